@@ -108,13 +108,14 @@ def train_privately(
 ) -> None:
     """Answers all tasks of a job with noise for patients. Call it after ``init``, instead of the loop.
 
-    The node samples the patients, clips each gradient, adds the noise and takes the steps. One thing is trusted: what
-    the two functions return for a patient depends on no other patient. If one raises an error, that patient adds
+    The node samples the patients, clips each gradient, adds the noise and takes the steps. It hands over one patient at
+    a time. One thing is trusted: the two functions remember no other patient. If one raises an error, that patient adds
     nothing. The global generators of ``random``, NumPy and PyTorch are seeded for each patient.
 
     :param gradient: Gets the read-only weights and one patient. Returns the gradient of her loss, name -> array.
     :param predict: Returns one prediction for each of her rows: the probability of yes, a number in the target's unit,
-        or one probability for each class. Without it, the model is not tested.
+        or one probability for each class. It must be the function that ``gradient`` trains. Without it, the model
+        is not tested.
     """
     _begun().train_privately(gradient, predict)
 

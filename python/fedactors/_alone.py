@@ -8,12 +8,14 @@ import shutil
 import sys
 import tempfile
 from pathlib import Path
-from typing import Any, Callable, Dict, Iterable, Optional
+from typing import Dict, Optional
 
 import numpy as np
 
 from . import safetensors
-from ._task import PatientTask, Result, Task
+from ._layout import Layout
+from ._patients import Answers, Gradient, Patient, Predict, describe_failure
+from ._task import Result, Task
 
 START = "start.safetensors"
 
@@ -32,29 +34,29 @@ class Alone:
         if self._has_begun:
             return None
         self._has_begun = True
-        data = Path(os.environ.get("FEDACTORS_DATA", "."))
+        data = _find_data()
         # A cache that lasted would hide changes of the script from its next run.
         folder = Path(tempfile.mkdtemp(prefix="fedactors-"))
         atexit.register(shutil.rmtree, folder, ignore_errors=True)
         return Task(safetensors.read(START), data, round=1, seed=1, job="alone", settings={}, folder=folder)
 
-    def next_with_patients(self) -> Optional[PatientTask]:
+    def serve(self, layout: Layout, gradient: Gradient, predict: Optional[Predict]) -> None:
         """Tries the first rows of ``patients.csv``, each as a patient, if there is such a file."""
-        task = self.next()
-        if task is None:
-            return None
-        rows = 0
-        if (task.data / "patients.csv").exists():
-            with open(task.data / "patients.csv", newline="", encoding="utf-8") as file:
-                rows = len(list(itertools.islice(csv.DictReader(file), _TRIED_ROWS)))
-        places = [{"first": row, "rows": 1, "seed": row} for row in range(rows)]
-        return PatientTask(**vars(task), tensors=tuple(task.weights), places=places)
-
-    def finish_each(self, results: Iterable[np.ndarray], report: Callable[[], Dict[str, Any]]) -> None:
-        tried = sum(1 for _ in results)
-        error = report()["error"]
-        outcome = f"tried {tried} gradients" if tried > 0 else "no patients.csv to try"
-        failure = "" if error is None else f" The first error: {error}."
+        data = _find_data()
+        rows = []
+        if (data / "patients.csv").exists():
+            with open(data / "patients.csv", newline="", encoding="utf-8") as file:
+                rows = list(itertools.islice(csv.DictReader(file), _TRIED_ROWS))
+        weights = safetensors.read(START)
+        answers = Answers(layout.join(weights), list(weights))
+        errors = []
+        for row in rows:
+            try:
+                answers.differentiate(gradient, Patient([row], data))
+            except Exception as error:  # as at a node, it costs only this patient
+                errors.append(describe_failure(error))
+        outcome = f"tried {len(rows)} gradients" if rows else "no patients.csv to try"
+        failure = f" The first error: {errors[0]}." if errors else ""
         print(f"fedactors: without a node: {outcome}.{failure} Start weights: {START}", file=sys.stderr)
 
     def progress(self, done: int, total: Optional[int]) -> None:
@@ -73,3 +75,7 @@ class Alone:
 
     def close(self) -> None:
         pass
+
+
+def _find_data() -> Path:
+    return Path(os.environ.get("FEDACTORS_DATA", "."))

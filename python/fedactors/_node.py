@@ -7,13 +7,13 @@ import os
 import threading
 import time
 from pathlib import Path
-from typing import Any, Callable, Iterable, Mapping, Optional, Tuple
+from typing import Any, Callable, Mapping, Optional, Tuple
 
 import numpy as np
 
 from . import _lines, safetensors
 from ._lines import FileLine, Line, Message, SocketLine
-from ._task import PatientTask, Result, Task
+from ._task import Result, Task
 from ._version import VERSION
 
 BEAT = 10.0
@@ -69,13 +69,12 @@ class Node:
             try:
                 # Behind files there may be another machine. If it deletes a mapped file, the system kills this program.
                 weights = safetensors.read(folder / "weights.safetensors", mapped=self._line is not self._files)
-                named = json.loads((folder / "patients.json").read_bytes()) if task.get("each") else None
             except FileNotFoundError:
                 _log.warning("Round %s ended before the script began it. Waiting for the next task.", task["round"])
                 self._is_open = False
                 continue
             self._number_type = next(iter(weights.values())).dtype
-            plain = Task(
+            return Task(
                 weights,
                 data=self._folder / task["data"],
                 round=task["round"],
@@ -85,15 +84,6 @@ class Node:
                 folder=self._folder / task["jobFolder"],
                 classes=tuple(task.get("classes", ())),
                 wants_pictures=task.get("show", False),
-            )
-            if named is None:
-                return plain
-            return PatientTask(
-                **vars(plain),
-                each=task["each"],
-                tensors=tuple(named["tensors"]),
-                outputs=named["outputs"],
-                places=named["patients"],
             )
 
     def progress(self, done: int, total: Optional[int]) -> None:
@@ -114,18 +104,6 @@ class Node:
                 with safetensors.replaced(self._result(task, ".images.json")) as file:
                     file.write(_encode_pictures(result.pictures))
             return {"patients": result.patients, "loss": result.loss}
-
-        self._deliver(write)
-
-    def finish_each(self, results: Iterable[np.ndarray], report: Callable[[], Message]) -> None:
-        """Answers a task with single patients. Each result is written before the next one is computed."""
-
-        def write(task: Message) -> Message:
-            with safetensors.replaced(self._result(task, ".each")) as file:
-                for numbers in results:
-                    with np.errstate(over="ignore"):  # the node leaves out a patient with an infinite number
-                        file.write(numbers.astype(np.dtype(self._number_type).newbyteorder("<")).data)
-            return report()
 
         self._deliver(write)
 

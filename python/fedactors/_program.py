@@ -4,16 +4,17 @@ import dataclasses
 import math
 import os
 from pathlib import Path
-from typing import Any, Iterator, Mapping, Optional, Union
+from typing import Any, Dict, Mapping, Optional, Union
 
 import numpy as np
 
-from . import _tests
+from . import _pipes, _tests
 from ._alone import Alone
 from ._layout import Layout, to_array
 from ._node import Node
-from ._patients import Answers, Gradient, PatientTable, Predict
-from ._task import PatientTask, Result, Task
+from ._patients import Gradient, Predict
+from ._pipes import Pipes
+from ._task import Result, Task
 
 
 class Stopped(Exception):
@@ -26,8 +27,7 @@ class Program:
     def __init__(self, weights: Mapping[str, Any]) -> None:
         self._layout = Layout(weights)
         _tests.begin(None)
-        folder = os.environ.get("FEDACTORS_TRAINER")
-        self._node: Union[Node, Alone] = Node(Path(folder)) if folder else Alone(self._layout.split(weights))
+        self._node = _connect(self._layout.split(weights))
         self._ready: Optional[Task] = None  # the script has not received it yet
         self._open: Optional[Task] = None  # the script has not sent its result yet
 
@@ -35,9 +35,7 @@ class Program:
         if self._open is not None:
             raise RuntimeError(f"Round {self._open.round} has no result yet: call fedactors.send(...) first.")
         if self._ready is None:
-            task = self._node.next()
-            if isinstance(task, PatientTask):
-                raise RuntimeError("The job has noise for patients. So the script must call fedactors.train_privately.")
+            task = self._require_rounds().next()
             if task is not None:
                 weights = self._layout.join(task.weights)
                 self._ready = dataclasses.replace(task, weights=weights)
@@ -51,7 +49,8 @@ class Program:
         return self._open
 
     def progress(self, done: int, total: Optional[int]) -> None:
-        self._node.progress(done, total)
+        if not isinstance(self._node, Pipes):
+            self._node.progress(done, total)
 
     def send(
         self,
@@ -79,38 +78,30 @@ class Program:
             if not np.isfinite(array).all():
                 raise ValueError(f"{name} contains NaN or infinity. Perhaps the learning rate is too high.")
         known = None if loss is None or not math.isfinite(loss) else float(loss)  # JSON has no infinity
-        self._node.finish(Result(trained, int(patients), known, p, y, measured, drawn))
+        self._require_rounds().finish(Result(trained, int(patients), known, p, y, measured, drawn))
         self._open = None
         _tests.begin(None)
 
     def train_privately(self, gradient: Gradient, predict: Optional[Predict]) -> None:
-        table = PatientTable()
-        wait = self._node.next_with_patients if isinstance(self._node, Alone) else self._node.next
-        for task in iter(wait, None):
-            if not isinstance(task, PatientTask):
-                raise RuntimeError("train_privately needs a job with noise for patients. Set job.privacy.mode.")
-            self._answer(task, table, gradient, predict)
+        if isinstance(self._node, Node):
+            raise RuntimeError("train_privately needs a job with noise for patients. Set job.privacy.mode.")
+        self._node.serve(self._layout, gradient, predict)
 
     def close(self) -> None:
         self._node.close()
 
-    def _answer(self, task: PatientTask, table: PatientTable, gradient: Gradient, predict: Optional[Predict]) -> None:
-        is_wanted = len(task.places) > 0 and (task.each == "gradients" or predict is not None)
-        patients = table.list(task.data, task.places, task.settings) if is_wanted else []
-        answers = Answers(task, self._layout.join(task.weights), patients)
-        if task.each == "predictions" and predict is not None:
-            results = answers.list_predictions(predict)
-        else:
-            results = answers.list_gradients(gradient)
+    def _require_rounds(self) -> Union[Node, Alone]:
+        if isinstance(self._node, Pipes):
+            raise RuntimeError("The job has noise for patients. So the script must call fedactors.train_privately.")
+        return self._node
 
-        def follow() -> Iterator[np.ndarray]:
-            for done, numbers in enumerate(results, 1):
-                yield numbers
-                self.progress(done, len(patients))
 
-        self._node.finish_each(
-            follow(), lambda: {"patients": len(patients), "failed": answers.failed, "error": answers.error}
-        )
+def _connect(weights: Dict[str, np.ndarray]) -> Union[Node, Pipes, Alone]:
+    folder = os.environ.get("FEDACTORS_TRAINER")
+    if not folder:
+        return Alone(weights)
+    descriptors = os.environ.get(_pipes.VARIABLE)
+    return Pipes(Path(folder), descriptors) if descriptors else Node(Path(folder))
 
 
 def _check_predictions(predictions: np.ndarray, outcomes: np.ndarray) -> None:

@@ -1,8 +1,8 @@
 from __future__ import annotations
 
-from dataclasses import dataclass, field
+from dataclasses import dataclass
 from pathlib import Path
-from typing import Dict, List, Optional, Tuple, Union
+from typing import Dict, Optional, Tuple, Union
 
 import numpy as np
 
@@ -39,23 +39,6 @@ class Task:
 
     wants_pictures: bool = False
     """Whether ``send`` passes pictures on. Only a simulation asks for them, once, for its report."""
-
-
-@dataclass(frozen=True)
-class PatientTask(Task):
-    """A task of a job with noise for patients. ``train_privately`` answers it."""
-
-    each: str = "gradients"
-    """What each patient gives: gradients or predictions."""
-
-    tensors: Tuple[str, ...] = ()
-    """The order of the tensors in a gradient."""
-
-    outputs: int = 1
-    """The numbers in the prediction of one row."""
-
-    places: List[Dict[str, int]] = field(default_factory=list)
-    """For each patient: her ``first`` row in the table, the number of her ``rows``, and her ``seed``."""
 
 
 @dataclass(frozen=True)

@@ -25,7 +25,7 @@ def to_torch(weights: Mapping[str, np.ndarray]) -> Dict[str, Any]:
 
 
 def load(model: Any, path: Union[str, "os.PathLike[str]"]) -> None:
-    """Loads a trained ``model.safetensors`` into a PyTorch module, strictly.
+    """Loads a trained ``model.safetensors`` into a PyTorch module, strictly, and sets it to evaluation mode.
 
     The file has no integer tensors, such as ``num_batches_tracked``. The module keeps its own. After
     ``train_privately``, the file has only the weights with ``requires_grad``. Freeze the same ones before this call.
@@ -37,6 +37,7 @@ def load(model: Any, path: Union[str, "os.PathLike[str]"]) -> None:
     layout = Layout(trained if trained.keys() == stored.keys() else model.state_dict())
     weights = layout.join(stored, fault=f"The weights in {path} do not fit the model")
     model.load_state_dict(to_torch(weights), strict=False)
+    model.eval()
 
 
 def train_privately(
@@ -44,20 +45,48 @@ def train_privately(
 ) -> None:
     """Trains the weights with ``requires_grad`` in a job with noise for patients. See ``fedactors.train_privately``.
 
-    Frozen weights never leave the hospital, so the script must load the same ones everywhere. Buffers, such as the
-    statistics of BatchNorm, get their old values back after each patient.
+    Frozen weights and buffers never leave the hospital, so the script must load the same ones everywhere.
+
+    Every module runs in evaluation mode, also for the loss. So training, test and the exported model compute the same
+    function: BatchNorm uses its stored statistics, and dropout is off.
 
     :param loss: Gets the model and one patient. Returns her loss as a scalar tensor.
-    :param predict: Gets the model in evaluation mode and one patient. Returns one prediction for each of her rows.
+    :param predict: Gets the model and one patient. Returns one prediction for each of her rows.
+    :raises ValueError: a BatchNorm layer has no stored statistics.
     """
+    import torch
+
     from . import init, train_privately as answer_tasks
 
     private = _PrivateModel(model)
     init(_list_trained(model))
-    answer_tasks(
-        lambda weights, patient: private.differentiate(loss, weights, patient),
-        None if predict is None else lambda weights, patient: private.predict(predict, weights, patient),
-    )
+    # The hook also reaches modules outside of the model, and a loss that calls model.train().
+    hook = torch.nn.modules.module.register_module_forward_pre_hook(_keep_evaluating)
+    try:
+        answer_tasks(
+            lambda weights, patient: private.differentiate(loss, weights, patient),
+            None if predict is None else lambda weights, patient: private.predict(predict, weights, patient),
+        )
+    finally:
+        hook.remove()
+
+
+def _keep_evaluating(module: Any, _: Any) -> None:
+    if module.training:
+        _require_statistics(module)
+        module.eval()
+
+
+def _require_statistics(model: Any) -> None:
+    """Without them, BatchNorm would scale a patient by herself in training, and by her batch after the export."""
+    import torch
+
+    for name, module in model.named_modules():
+        if isinstance(module, torch.nn.modules.batchnorm._BatchNorm) and module.running_mean is None:
+            raise ValueError(
+                f"The BatchNorm layer '{name}' has no stored statistics, so its result depends on the batch. "
+                "Use GroupNorm, or track_running_stats=True."
+            )
 
 
 def _list_trained(model: Any) -> Dict[str, Any]:
@@ -70,10 +99,13 @@ class _PrivateModel:
     def __init__(self, model: Any) -> None:
         import torch
 
+        _require_statistics(model)
+        model.eval()
+        if any(isinstance(module, torch.nn.RNNBase) for module in model.modules()):
+            torch.backends.cudnn.enabled = False  # it has no gradient for these layers in evaluation mode
         self._torch = torch
         self._model = model
         self._trained = _list_trained(model)
-        self._modes = [(module, module.training) for module in model.modules()]
         self._buffers = [
             (module, name, buffer.clone())
             for module in model.modules()
@@ -93,7 +125,6 @@ class _PrivateModel:
 
     def predict(self, predict: Callable[[Any, Patient], Any], weights: Weights, patient: Patient) -> Any:
         self._restore(weights)
-        self._model.eval()
         with self._torch.no_grad():
             return predict(self._model, patient)
 
@@ -106,5 +137,3 @@ class _PrivateModel:
                 tensor.copy_(self._tensors[name])
         for module, name, start in self._buffers:
             setattr(module, name, start.clone())
-        for module, is_training in self._modes:
-            module.training = is_training

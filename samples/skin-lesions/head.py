@@ -15,7 +15,7 @@ FEATURES = [f"f{number}" for number in range(1, 961)]
 
 @functools.lru_cache(None)
 def read(patient):
-    """Returns the encoder's numbers and the label of each image. Nothing here looks at another patient."""
+    """Returns the encoder's numbers and the label of each image. The cache keeps them for later rounds."""
     features = torch.tensor([[float(row[name]) for name in FEATURES] for row in patient.rows])
     labels = torch.tensor([float(row["malignant"]) for row in patient.rows])
     return features, labels

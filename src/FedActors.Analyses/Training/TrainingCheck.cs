@@ -54,7 +54,7 @@ public static class TrainingCheck
         var layout = job.Model.Layout;
         if (layout.Tensors.FirstOrDefault(tensor => tensor.IsStatistic) is { } statistic)
             yield return $"With noise, running statistics such as '{PeerText.Safe(statistic.Name)}' do not leave the "
-                + "hospitals. The model keeps their start values. Use GroupNorm, or freeze pretrained BatchNorm.";
+                + "hospitals. The model keeps their start values. Use GroupNorm, or train with model.eval().";
 
         var noiseLength = noise.Multiplier * Math.Sqrt(layout.Length);
         var overUpdates = 2 * noiseLength / hospitals;

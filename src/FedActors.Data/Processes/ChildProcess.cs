@@ -11,11 +11,16 @@ internal static class ChildProcess
     /// <summary>Starts a program with an empty standard input. The node's own input can tell it when to stop.</summary>
     public static Process Start(ProcessStartInfo start)
     {
-        start.RedirectStandardInput = true;
-        Process process;
-        lock (Starting)
-            process = Process.Start(start)!;
+        var process = StartWithInput(start);
         process.StandardInput.BaseStream.Close();
         return process;
+    }
+
+    /// <summary>Starts a program whose standard input the caller writes and closes.</summary>
+    public static Process StartWithInput(ProcessStartInfo start)
+    {
+        start.RedirectStandardInput = true;
+        lock (Starting)
+            return Process.Start(start)!;
     }
 }

@@ -47,8 +47,7 @@ internal sealed class JobProgram(ProgramTrainer trainer, IProgramTurns turns, Ho
     }
 
     public IPatientVectors SplitGradients(ReadOnlyMemory<double> weights) =>
-        new ProgramGradients(Patients, (patients, read, stop) =>
-            TakeTurnAsync(either => trainer.ReadGradientsAsync(weights, patients, read, either), stop));
+        trainer.SplitGradients(weights, TakeTurnAsync);
 
     /// <inheritdoc cref="ProgramTrainer.Admit"/>
     public void Admit(PatientFolder patients) => trainer.Admit(patients);

@@ -1,10 +1,11 @@
 //  The patients that test a script
-//      Five witnesses are the same in both tables. In the second table, nine others come before them. The others
-//      change every statistic of a column: they lie at both ends of a range, have a word that no witness has, only the
-//      first class, and other files. One witness has no value in any input, and one has two rows.
+//      In their order: three plain ones, the same three with another outcome, one with two rows, a crowd with a few
+//      gaps, some at the top of every range, some at its bottom, and some without any input. So every statistic of the
+//      patients so far takes another course if the order is reversed.
 //  Files:    from the trainer's folder made-up. With several columns of files, each has a folder of its own there.
 
 using System.Collections.Immutable;
+using FedActors.Analyses.Inputs;
 using FedActors.Analyses.Tables;
 using FedActors.Core.Dictionaries;
 using FedActors.Data.Faults;
@@ -15,41 +16,63 @@ using FedActors.Protocol.Studies;
 
 namespace FedActors.Data.Programs;
 
-/// <summary>Makes up two tables with the columns of a job. No value comes from a patient.</summary>
-/// <param name="names">The columns that the program gets.</param>
-/// <param name="needed">The columns that every patient has.</param>
-internal sealed class MadeUpPatients(
-    TrainerProgram program, DataDictionary dictionary, IReadOnlyList<string> names, IReadOnlyList<string> needed)
+/// <summary>Makes up a table with the columns of a job. No value comes from a patient.</summary>
+internal sealed class MadeUpPatients(TrainerProgram program, DataDictionary dictionary, Preparation preparation)
 {
-    public const int Witnesses = 5;
-
-    /// <summary>The first witnesses have one row, and every value.</summary>
+    /// <summary>The first patients have one row, and every value. Patient <c>Plain + k</c> differs from patient
+    /// <c>k</c> only in her outcome.</summary>
     public const int Plain = 3;
 
-    private const int WithTwoRows = Plain, WithGaps = Plain + 1;
+    // The first patient of each further group.
+    private const int WithTwoRows = 2 * Plain, AtTop = 110, AtBottom = 115, WithoutInputs = 120;
 
-    private const int Others = 9;
+    private const int Patients = 128;
 
-    // Witnesses take the middle of a range. Two of the others take its bottom, and the rest its top.
-    private const double WitnessShare = 0.4;
-    private const double EndShare = 0.1;
-    private const int AtBottom = 2;
+    // Shares of a range.
+    private const double PlainWidth = 0.4, OutcomeShift = 0.25, EndWidth = 0.1;
 
-    /// <summary>The witnesses alone.</summary>
+    private const double ChanceOfGap = 0.02;
+
+    /// <param name="names">The columns that the program gets.</param>
+    /// <returns>A folder in which all patients are held out, and also train.</returns>
     /// <exception cref="FaultException">FA-4059: the files for the test are missing.</exception>
-    public PatientFolder CreateAlone() => Create([.. Enumerable.Range(0, Witnesses)]);
+    public PatientFolder Create(IEnumerable<string> names)
+    {
+        Row[] rows = [.. Enumerable.Range(0, Patients).SelectMany(ListRows)];
+        var table = new Table([.. names.Select((name, number) => CreateColumn(name, number, rows))], rows.Length);
+        var records = Records.Of(table, [.. Enumerable.Range(0, rows.Length)], [.. rows.Select(row => row.Patient)]);
+        var source = new PatientSource("", program.Where) { Folders = [program.MadeUp], MayQuote = true };
+        return new PatientFolder(records, records, source);
+    }
 
-    /// <summary>The others, and then the witnesses from the last to the first.</summary>
-    /// <inheritdoc cref="CreateAlone" path="/exception"/>
-    public PatientFolder CreateInCompany() => Create([.. Enumerable.Range(0, Witnesses + Others).Reverse()]);
+    private static IEnumerable<Row> ListRows(int patient) =>
+        patient == WithTwoRows ? [new(patient, 0), new(patient, 1)] : [new(patient, 0)];
 
+    // The generator of one value. A plain patient and her twin get the same one.
+    private static SplitMix64 OpenRandom(int column, Row row)
+    {
+        var patient = row.IsTwin ? row.Patient - Plain : row.Patient;
+        return new SplitMix64((ulong)column << 32 | (uint)(2 * patient + row.Visit));
+    }
+
+    // Where the value lies in its range, from 0 to below 1.
     private static double DrawShare(int column, Row row)
     {
-        var random = new SplitMix64((ulong)column << 32 | (uint)(2 * row.Patient + row.Visit));
-        var uniform = random.NextUniform();
-        if (row.IsWitness)
-            return 0.5 + WitnessShare * (uniform - 0.5);
-        return row.Patient < Witnesses + AtBottom ? EndShare * uniform : 1 - EndShare * uniform;
+        var uniform = OpenRandom(column, row).NextUniform();
+        return row.Patient switch
+        {
+            < WithTwoRows => 0.5 + PlainWidth * (uniform - 0.5),
+            < AtTop => uniform,
+            < AtBottom => 1 - EndWidth + EndWidth * uniform,
+            _ => EndWidth * uniform,
+        };
+    }
+
+    private static bool DrawGap(int column, Row row)
+    {
+        if (row.Patient is > WithTwoRows and < AtTop)
+            return OpenRandom(~column, row).NextUniform() < ChanceOfGap;
+        return row.Patient >= WithoutInputs;
     }
 
     private static double DrawNumber(DeclaredColumn column, double share)
@@ -60,57 +83,49 @@ internal sealed class MadeUpPatients(
         return column.Step % 1 == 0 ? Math.Clamp(Math.Round(number), low, high) : number;
     }
 
-    private PatientFolder Create(int[] patients)
+    // The first patient has the last level, and the last patients have the first one.
+    private static int ChooseLevel(int column, Row row, int levels)
     {
-        Row[] rows = [.. patients.SelectMany(ListRows)];
-        var table = new Table([.. names.Select((name, number) => CreateColumn(name, number, rows))], rows.Length);
-        var records = Records.Of(table, [.. Enumerable.Range(0, rows.Length)], [.. rows.Select(row => row.Patient)]);
-        var source = new PatientSource("", program.Where) { Folders = [program.MadeUp], MayQuote = true };
-        return new PatientFolder(records, records, source);
-    }
-
-    private static IEnumerable<Row> ListRows(int patient) =>
-        patient == WithTwoRows ? [new(patient, 0), new(patient, 1)] : [new(patient, 0)];
-
-    private static int ChooseFile(Row row, int count)
-    {
-        var half = count / 2;
-        return row.IsWitness ? row.Patient % half : half + row.Patient % (count - half);
-    }
-
-    // Only the others have the word that comes first in the alphabet.
-    private static int ChooseWord(Row row, int column, ImmutableArray<string> words)
-    {
-        var sorted = words.Order(StringComparer.Ordinal).ToList();
-        var place = row.IsWitness && sorted.Count > 1 ? 1 + (row.Patient + column) % (sorted.Count - 1) : 0;
-        return words.IndexOf(sorted[place]);
+        if (row.Patient < WithTwoRows)
+            return levels - 1 - row.Patient % Plain % levels;
+        return Math.Min(levels - 1, (int)(DrawShare(column, row) * levels));
     }
 
     private Column CreateColumn(string name, int number, Row[] rows)
     {
         var declared = dictionary.Find(name)!;
         var type = declared.Type;
+        var isTarget = preparation.Target.Columns.Contains(name, StringComparer.OrdinalIgnoreCase);
+        var isNeeded = preparation.Needed.Contains(name, StringComparer.OrdinalIgnoreCase);
         if (type is ColumnType.Number or ColumnType.Boolean)
             return new Column(name, Array.ConvertAll(rows, Draw)) { Declared = type };
-        var words = type == ColumnType.File ? ListFiles(name) : declared.Values;
-        return new Column(name, Array.ConvertAll(rows, Choose), words) { Declared = type };
+        if (type != ColumnType.File)
+            return new Column(name, Array.ConvertAll(rows, ChooseWord), declared.Values) { Declared = type };
+        // The files of several columns pair up in the order of their names.
+        var files = ListFiles(name);
+        return new Column(name, Array.ConvertAll(rows, row => ChooseLevel(0, row, files.Length)), files)
+        {
+            Declared = type,
+        };
 
-        bool IsGap(Row row) => row.Patient == WithGaps && !needed.Contains(name, StringComparer.OrdinalIgnoreCase);
+        bool IsGap(Row row) => !isNeeded && DrawGap(number, row);
+
+        int ChooseWord(Row row) => IsGap(row) ? -1 : Choose(row, declared.Values.Length);
+
+        int Choose(Row row, int levels)
+        {
+            var shift = isTarget && row.IsTwin ? 1 : 0;
+            return (ChooseLevel(number, row, levels) + shift) % levels;
+        }
 
         double Draw(Row row)
         {
             if (IsGap(row))
                 return double.NaN;
-            if (type == ColumnType.Number)
-                return DrawNumber(declared, DrawShare(number, row));
-            return row.IsWitness ? (row.Patient + number) % 2 : 0;
-        }
-
-        int Choose(Row row)
-        {
-            if (type == ColumnType.File)
-                return ChooseFile(row, words.Length);
-            return IsGap(row) ? -1 : ChooseWord(row, number, words);
+            if (type == ColumnType.Boolean)
+                return Choose(row, levels: 2);
+            var shift = isTarget && row.IsTwin ? OutcomeShift : 0;
+            return DrawNumber(declared, DrawShare(number, row) + shift);
         }
     }
 
@@ -131,6 +146,6 @@ internal sealed class MadeUpPatients(
 
     private readonly record struct Row(int Patient, int Visit)
     {
-        public bool IsWitness => Patient < Witnesses;
+        public bool IsTwin => Patient is >= Plain and < WithTwoRows;
     }
 }

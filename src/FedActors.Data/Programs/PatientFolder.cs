@@ -4,10 +4,10 @@
 //      id. The folder also has the files and folders that columns of the type file name, under the
 //      same relative names.
 //  Training: a script gets no held-out patient while it trains. See ForTraining.
+//  Noise:    with noise for patients, no such folder is written. See SinglePatient.
 //  Size:     each file is a hard link if the file system allows it. Otherwise the file is a copy.
 
 using System.Collections.Immutable;
-using System.Globalization;
 using System.Runtime.InteropServices;
 using System.Security.Cryptography;
 using FedActors.Analyses.Faults;
@@ -52,12 +52,16 @@ public sealed class PatientFolder
     /// that learns from them. With noise, a name that leaves the folder costs only its row.</summary>
     public static PatientFolder Create(TrainingJob job, Records train, Records heldOut, PatientSource source)
     {
-        if (job.HasNoise)
-        {
-            train = KeepInsideFolder(train);
-            heldOut = KeepInsideFolder(heldOut);
-        }
-        return new(train, job.OnlyTests ? train : heldOut, source);
+        var tested = job.OnlyTests ? train : heldOut;
+        return job.HasNoise ? CreateInsideFolder(train, tested, source) : new(train, tested, source);
+    }
+
+    /// <summary>The patients without the rows that name a file outside of the folder.</summary>
+    public static PatientFolder CreateInsideFolder(Records train, Records heldOut, PatientSource source)
+    {
+        var inside = new PatientFolder(KeepInsideFolder(train), KeepInsideFolder(heldOut), source);
+        inside.RowsOutside = train.Rows.Length - inside.TrainedRows + heldOut.Rows.Length - inside.HeldOut.Rows.Length;
+        return inside;
     }
 
     /// <summary>The usual endings of image files, in lower case.</summary>
@@ -70,7 +74,18 @@ public sealed class PatientFolder
     /// <summary>The relative names of the patients' files.</summary>
     public IEnumerable<string> Names => PathColumns.SelectMany(ListNames).Distinct();
 
-    private IEnumerable<Column> PathColumns => _train.Table.Columns.Where(column => column.HoldsPaths);
+    /// <summary>The rows that <see cref="CreateInsideFolder"/> has left out.</summary>
+    internal int RowsOutside { get; private set; }
+
+    /// <summary>Whether a column names files.</summary>
+    internal bool HasFiles => PathColumns.Count > 0;
+
+    /// <summary>The columns that a program gets.</summary>
+    internal ProgramColumn[] Columns => field ??= [.. _train.Table.Columns.Select(column => new ProgramColumn(column))];
+
+    private List<Column> PathColumns => field ??= [.. _train.Table.Columns.Where(column => column.HoldsPaths)];
+
+    private Dictionary<string, PatientFile> FilesByName => field ??= Files.ToDictionary(file => file.Name);
 
     private IEnumerable<string> ListNames(Column column) =>
         _train.Rows.Concat(_heldOut.Rows).Select(column.Text).OfType<string>();
@@ -117,8 +132,7 @@ public sealed class PatientFolder
     internal PatientFolder WithFiles()
     {
         var missing = Missing.ToHashSet();
-        var paths = PathColumns.ToList();
-        bool HasFile(int row) => !paths.Exists(column => missing.Contains(column.Text(row) ?? ""));
+        bool HasFile(int row) => !PathColumns.Exists(column => missing.Contains(column.Text(row) ?? ""));
         return missing.Count == 0 ? this : new(_train.Where(HasFile), _heldOut.Where(HasFile), _source);
     }
 
@@ -132,7 +146,7 @@ public sealed class PatientFolder
     {
         var gaps = missing.ToHashSet();
         var names = PathColumns.Where(column => gaps.Overlaps(ListNames(column))).Select(column => $"'{column.Name}'");
-        return PathColumns.Count() == 1
+        return PathColumns.Count == 1
             ? $"the column '{PathColumns.Single().Name}'"
             : $"the table (see {string.Join(" and ", names)})";
     }
@@ -213,12 +227,6 @@ public sealed class PatientFolder
         return new PatientFolder(_train, standIns, _source);
     }
 
-    /// <summary>The training patients alone.</summary>
-    internal PatientFolder KeepTraining() => new(_train, new Records(_train.Table, [], []), _source);
-
-    /// <summary>The held-out patients alone.</summary>
-    internal PatientFolder KeepHeldOut() => new(new Records(_train.Table, [], []), _heldOut, _source);
-
     /// <summary>The same patients, but the training rows have each other's values in these columns.</summary>
     internal PatientFolder Shuffle(ImmutableArray<string> columns) =>
         new(_train, _heldOut, _source) { _shuffled = columns, _files = _files };
@@ -261,21 +269,35 @@ public sealed class PatientFolder
     /// <summary>Puts the patients' files into a folder, under their relative names.</summary>
     public void LinkFiles(string folder)
     {
-        var found = Files.Where(file => file.Path is not null).ToLookup(file => file.IsZipped);
+        using var archives = new OpenArchives();
+        LinkFiles(Files, folder, archives);
+    }
+
+    /// <summary>Puts only the files of some rows into a folder.</summary>
+    internal void LinkFiles(int[] rows, string folder, OpenArchives archives)
+    {
+        if (!HasFiles)
+            return;
+        var names = PathColumns.SelectMany(column => rows.Select(column.Text)).OfType<string>().SelectMany(ListFiles);
+        LinkFiles(names.Distinct().Select(FilesByName.GetValueOrDefault).OfType<PatientFile>(), folder, archives);
+    }
+
+    private static void LinkFiles(IEnumerable<PatientFile> files, string folder, OpenArchives archives)
+    {
+        var found = files.Where(file => file.Path is not null).ToLookup(file => file.IsZipped);
         foreach (var (name, path, _) in found[false])
             Link(new FileInfo(path!), new FileInfo(Path.Combine(folder, name)));
         foreach (var archive in found[true].GroupBy(file => file.Path!, file => file.Name))
-            ZippedFiles.Unpack(archive.Key, archive, folder);
+            ZippedFiles.Unpack(archive.Key, archive, folder, archives);
     }
 
     private void WriteTable(StreamWriter text)
     {
-        var columns = _train.Table.Columns.Select(column => (Column: column, column.HoldsWords,
-            IsShuffled: _shuffled.Contains(column.Name, StringComparer.OrdinalIgnoreCase))).ToArray();
+        var isShuffled = Array.ConvertAll(Columns, one => _shuffled.Contains(one.Name, StringComparer.OrdinalIgnoreCase));
         var donors = _train.Rows.ToArray();
         new Random(1).Shuffle(donors);
-        foreach (var (column, _, _) in columns)
-            text.Write(Field(column.NamesFiles ? PatientSource.FileColumn : column.Name) + ",");
+        foreach (var column in Columns)
+            text.Write(Field(column.Name) + ",");
         var numbersPatients = _train.HasSeveralRows || _heldOut.HasSeveralRows;
         if (numbersPatients)
             text.Write($"{PatientSource.PatientColumn},");
@@ -284,11 +306,10 @@ public sealed class PatientFolder
         {
             foreach (var (place, patient) in records.Patients.Index())
             {
-                foreach (var (column, holdsWords, isShuffled) in columns)
+                for (var column = 0; column < isShuffled.Length; column++)
                 {
-                    var row = isShuffled && side == "0" ? donors[place] : records.Rows[place];
-                    text.Write(holdsWords ? Field(column.Text(row) ?? "")
-                        : NumberText(column.Number(row)));
+                    var row = isShuffled[column] && side == "0" ? donors[place] : records.Rows[place];
+                    text.Write(Field(Columns[column].Write(row)));
                     text.Write(',');
                 }
                 if (numbersPatients)
@@ -297,9 +318,6 @@ public sealed class PatientFolder
             }
         }
     }
-
-    private static string NumberText(double number) =>
-        double.IsNaN(number) ? "" : number.ToString("R", CultureInfo.InvariantCulture);
 
     // RFC 4180.
     private static string Field(string value) => value.AsSpan().ContainsAny(",\"\r\n")
@@ -321,7 +339,9 @@ public sealed class PatientFolder
         return records.Where(row => !paths.Exists(column => LeavesFolder(column.Text(row) ?? "")));
     }
 
-    private static bool LeavesFolder(string name) => Path.IsPathRooted(name) || name.Split('/', '\\').Contains("..");
+    // No path can hold the character 0.
+    private static bool LeavesFolder(string name) =>
+        Path.IsPathRooted(name) || name.Split('/', '\\').Contains("..") || name.Contains('\0');
 
     private static void CheckName(PatientSource source, string name)
     {

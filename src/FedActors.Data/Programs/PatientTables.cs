@@ -27,13 +27,11 @@ internal sealed class PatientTables(string folder)
     /// <summary>Writes the patients that a kind of task gets.</summary>
     public WrittenTable Write(TaskKind kind, PatientFolder patients, ModelPlan model)
     {
-        var name = kind is TaskKind.Training or TaskKind.Gradients ? ProgramProcess.Data : ProgramProcess.TestData;
+        var name = kind == TaskKind.Training ? ProgramProcess.Data : ProgramProcess.TestData;
         var chosen = kind switch
         {
             TaskKind.Training => patients.ForTraining(),
             TaskKind.Control => patients.Shuffle([.. model.Preparation.Target.Columns]),
-            TaskKind.Gradients => patients.KeepTraining(),
-            TaskKind.Predictions => patients.KeepHeldOut(),
             _ => patients,
         };
         var content = chosen.WriteTo(Path.Combine(folder, name));

@@ -3,15 +3,16 @@ using FedActors.Protocol.Faults;
 
 namespace FedActors.Data.Programs;
 
-/// <summary>Asks a program for the gradients of some patients, in their order.</summary>
-internal delegate Task GradientTask(ReadOnlyMemory<int> patients, GradientReader read, CancellationToken stop);
+/// <summary>Asks a program for the gradients of some patients, in their order. Null stands for zeros.</summary>
+internal delegate Task<List<double[]?>> GradientTask(int[] patients, CancellationToken stop);
 
-/// <summary>A program's gradients for one sum. A task is slow to start, so each computes a batch of patients.</summary>
+/// <summary>A program's gradients for one sum. Jobs take turns with their programs, so each turn computes a batch of
+/// patients. The script still gets one at a time.</summary>
 internal sealed class ProgramGradients(int count, GradientTask compute) : IPatientVectors
 {
     private const int MostNumbersInBatch = 1 << 25;
 
-    private readonly Queue<double[]> _computed = [];
+    private Queue<double[]?> _computed = [];
     private ReadOnlyMemory<int> _waiting;
 
     public int Patients => count;
@@ -26,24 +27,21 @@ internal sealed class ProgramGradients(int count, GradientTask compute) : IPatie
     {
         if (_computed.Count == 0)
             await ComputeBatchAsync(Math.Clamp(MostNumbersInBatch / vector.Length, 1, _waiting.Length), stop);
-        _computed.Dequeue().CopyTo(vector);
+        _computed.Dequeue()?.CopyTo(vector);
     }
 
-    // The program itself gives zeros for a patient who fails. So a failure here has hit the whole batch.
+    // A patient's own failure has become null already. So an exception here has hit the whole batch.
     private async Task ComputeBatchAsync(int size, CancellationToken stop)
     {
         try
         {
-            await compute(_waiting[..size], gradient => _computed.Enqueue(gradient.ToArray()), stop);
+            _computed = new Queue<double[]?>(await compute(_waiting[..size].ToArray(), stop));
         }
-        catch (Exception e) when (!stop.IsCancellationRequested)
+        catch (Exception e) when (e is not IncidentException && !stop.IsCancellationRequested)
         {
             var cause = e is FaultException known ? known.Faults[0].Code : UnexpectedError.Locate(e);
             throw new IncidentException($"The training program has failed: {cause}");
         }
-        // A task that was repeated after half of its result would give some patients twice.
-        if (_computed.Count != size)
-            throw new IncidentException("The training program has not given one gradient for each patient.");
         _waiting = _waiting[size..];
     }
 }

@@ -8,4 +8,8 @@ namespace FedActors.Data.Programs;
 /// <param name="Version">The copy of the program's files, relative to the trainer's folder.</param>
 /// <param name="Job">The job's lasting folder, relative to the trainer's folder.</param>
 internal sealed record ProgramLaunch(
-    TrainerProgram Program, ImmutableArray<string> Command, string Folder, string Version, string Job);
+    TrainerProgram Program, ImmutableArray<string> Command, string Folder, string Version, string Job)
+{
+    /// <summary>Whether the program gets one patient at a time, through <see cref="PatientPipes"/>.</summary>
+    public bool HasPipes { get; init; }
+}

@@ -35,6 +35,9 @@ internal sealed class ProgramProcess
     private const string Script = "{ echo 1000 > /proc/$$/oom_score_adj; } 2> /dev/null; "
         + $"cat /proc/$$/stat > \"$0/{RecordFile}\" 2> /dev/null; exec \"$@\" >> \"$0/{LogFile}\" 2>&1 < /dev/null";
 
+    // The pipes move to other numbers, so that nothing that a script prints can reach them.
+    private const string MovePipes = "exec 4<&0 5>&1; ";
+
     private readonly Process _process;
     private readonly string _folder;
     private readonly GpuLock? _gpus;
@@ -52,6 +55,9 @@ internal sealed class ProgramProcess
 
     /// <summary>The folders of the trainer's folder that the program of each job can write to.</summary>
     public static string[] Writable { get; } = [Results, Lines];
+
+    /// <summary>Null unless this node has started the program for a job with noise for patients.</summary>
+    public PatientPipes? Pipes { get; private init; }
 
     public bool HasExited => _process.HasExited;
 
@@ -82,16 +88,19 @@ internal sealed class ProgramProcess
             Directory.CreateDirectory(Path.Combine(folder, name));
         string[] line = [.. Sandbox.IsHere ? Sandbox.Around(launch) : launch.Command];
         if (!OperatingSystem.IsWindows())
-            line = ["sh", "-c", Script, folder, .. line];
+            line = ["sh", "-c", launch.HasPipes ? MovePipes + Script : Script, folder, .. line];
         if (OperatingSystem.IsLinux())
             line = ["setsid", .. line];
         var start = new ProcessStartInfo(line[0], line[1..]);
         start.WorkingDirectory = Path.Combine(folder, launch.Version);
         SetVariables(start.Environment, launch, gpus);
-        var process = gpus is null ? ChildProcess.Start(start) : gpus.Start(() => ChildProcess.Start(start));
-        var running = new ProgramProcess(process, folder, gpus);
+        start.RedirectStandardOutput = launch.HasPipes;
+        var process = gpus is null ? StartChild() : gpus.Start(StartChild);
+        var running = new ProgramProcess(process, folder, gpus) { Pipes = launch.HasPipes ? new(process) : null };
         running.Watch(launch.Program);
         return running;
+
+        Process StartChild() => launch.HasPipes ? ChildProcess.StartWithInput(start) : ChildProcess.Start(start);
     }
 
     /// <summary>From now on, ends the program if it exceeds the limits in its settings.</summary>
@@ -136,6 +145,7 @@ internal sealed class ProgramProcess
     /// <param name="patience">How long to wait.</param>
     public async Task EndAsync(TimeSpan patience)
     {
+        Pipes?.EndInput();
         using var limit = new CancellationTokenSource(patience);
         await _process.WaitForExitAsync(limit.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         // One signal ends a whole sandbox. The walk through a tree stops each process first, and would leave it stopped
@@ -156,6 +166,7 @@ internal sealed class ProgramProcess
             left.ForEach(process => _ = Signal(process, Kill));
             await Task.Delay(10);
         }
+        Pipes?.EndOutput();
         _gpus?.Dispose();
         File.Delete(Path.Combine(_folder, RecordFile));
     }
@@ -231,6 +242,8 @@ internal sealed class ProgramProcess
         variables["HOME"] = variables["TMPDIR"] = scratch;
         variables[Variable] = Sandbox.IsHere ? Sandbox.Folder : launch.Folder;
         variables["FEDACTORS_STARTED"] = "1";
+        if (launch.HasPipes)
+            variables["FEDACTORS_PIPES"] = OperatingSystem.IsWindows() ? "0,1" : "4,5";
         variables["CUDA_DEVICE_ORDER"] = "PCI_BUS_ID";
         variables["CUDA_VISIBLE_DEVICES"] = gpus?.Visible ?? "";
     }

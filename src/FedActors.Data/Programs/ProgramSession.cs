@@ -50,6 +50,18 @@ internal sealed class ProgramSession(ProgramChoice choice, ProgramSite site, Job
         await FollowAsync(line, process, files, task.Progress, stop);
     }
 
+    /// <summary>The process for a job with noise for patients. Starts one unless the last one still runs.</summary>
+    public async Task<ProgramProcess> ProvidePipesAsync(string jobFolder, CancellationToken stop)
+    {
+        await _ending;
+        if (_process is { HasExited: false, Pipes: not null } running)
+            return running;
+        // The pipes of an earlier node's process have ended with that node.
+        _process ??= FindAbandoned();
+        await KillAsync();
+        return await StartAsync(choice.PlanLaunch(jobFolder) with { HasPipes = true }, stop);
+    }
+
     /// <summary>Tells the program that the node has read the result of its task.</summary>
     public void Commit(string task)
     {
@@ -111,12 +123,17 @@ internal sealed class ProgramSession(ProgramChoice choice, ProgramSite site, Job
             return running;
         await KillAsync();
         await task.DeleteOthersAsync();
+        return await StartAsync(choice.PlanLaunch(jobFolder), stop);
+    }
+
+    private async Task<ProgramProcess> StartAsync(ProgramLaunch launch, CancellationToken stop)
+    {
         _cleaning = Task.WhenAll(_cleaning, Leftovers.RenewAsync(Path.Combine(site.Folder, ProgramProcess.Results)),
             Leftovers.RenewAsync(Path.Combine(site.Folder, ProgramProcess.Scratch)));
-        jobs.LinkRuns(jobFolder, choice.Version!);
+        jobs.LinkRuns(launch.Job, choice.Version!);
         var pool = site.Gpus;
         var gpus = Program.Gpus == 0 ? null : await GpuLock.TakeAsync(Program.Gpus, pool.Cards, pool.Folder, stop);
-        _process = ProgramProcess.Start(choice.PlanLaunch(jobFolder), gpus);
+        _process = ProgramProcess.Start(launch, gpus);
         return _process;
     }
 

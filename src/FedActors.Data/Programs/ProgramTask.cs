@@ -1,9 +1,6 @@
-using System.Collections.Immutable;
-using System.Runtime.InteropServices;
 using FedActors.Analyses.Models;
 using FedActors.Analyses.Trainers;
 using FedActors.Core.Steps;
-using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 
 namespace FedActors.Data.Programs;
@@ -27,9 +24,6 @@ internal sealed record ProgramTask(ProgramJob Job, TaskKind Kind, int Round, ulo
     /// <summary>Whether the program should draw pictures of held-out patients.</summary>
     public bool WantsPictures { get; init; }
 
-    /// <summary>For gradients and predictions of single patients: these patients.</summary>
-    public ImmutableArray<TaskPatient> Patients { get; init; } = [];
-
     /// <summary>A finished task is not done again. So its id covers everything that the result depends on.</summary>
     /// <param name="version">Identifies the program's files.</param>
     /// <param name="patients">Identifies the table of patients.</param>
@@ -38,18 +32,10 @@ internal sealed record ProgramTask(ProgramJob Job, TaskKind Kind, int Round, ulo
         var hash = new CanonicalWriter("FA/trainer-task/v2")
             .Digest(Job.Hash).Int32(Round).Int64(unchecked((long)Seed))
             .Digest(ModelHash ?? Digest.Of(Model.Span)).Digest(version).Digest(patients)
-            .Text($"{Kind} {WantsPictures}").Digest(Digest.Of(MemoryMarshal.AsBytes(Patients.AsSpan()))).Seal();
+            .Text($"{Kind} {WantsPictures}").Seal();
         var id = hash.ToString()[..IdLength];
         return Kind is TaskKind.Test or TaskKind.Control ? TestPrefix + id : id;
     }
-
-    /// <summary>The content of the task's <c>patients.json</c>. See docs/trainers.md.</summary>
-    public object DescribePatients() => new
-    {
-        tensors = Job.Model.Layout.Tensors.Select(tensor => tensor.Name),
-        outputs = Job.Model.Layout.Outputs,
-        patients = Patients,
-    };
 
     /// <summary>The message that gives the task to a program. See docs/trainers.md.</summary>
     /// <param name="data">The folder with the patients.</param>
@@ -57,7 +43,6 @@ internal sealed record ProgramTask(ProgramJob Job, TaskKind Kind, int Round, ulo
     {
         type = "task",
         task = id,
-        each = Patients.IsEmpty ? null : EnumText.Of(Kind),
         job = Job.Name,
         round = Round,
         seed = (uint)Seed,

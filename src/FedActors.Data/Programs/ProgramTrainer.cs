@@ -1,4 +1,3 @@
-using FedActors.Analyses.Inputs;
 using FedActors.Analyses.Models;
 using FedActors.Analyses.Trainers;
 using FedActors.Core.Dictionaries;
@@ -11,6 +10,7 @@ namespace FedActors.Data.Programs;
 /// <summary>
 /// Trains and tests models with a hospital's own program. One call at a time. A task either trains or tests. A program
 /// that trains gets no held-out patient. A program that tests must not train: see <see cref="TestedWeights"/>.
+/// With noise for patients, it gets one patient at a time: see <see cref="PrivateScript"/>.
 /// </summary>
 public sealed class ProgramTrainer : IPatientGradients
 {
@@ -20,7 +20,7 @@ public sealed class ProgramTrainer : IPatientGradients
     private ProgramJob? _job;
     private bool _hasPassedControl;
     private bool _isIndependent;
-    private bool _hasToldOfFailures;
+    private PrivateScript? _script;
 
     /// <param name="folder">For the program, its tasks and the patients. No other trainer uses it. Ignored if the
     /// hospital starts the program itself: then <see cref="TrainerProgram.Meets"/> is the folder.</param>
@@ -58,6 +58,8 @@ public sealed class ProgramTrainer : IPatientGradients
     internal TaskRunner Tasks { get; }
 
     private ProgramJob Job => _job ?? throw new InvalidOperationException("The trainer was not prepared for a job.");
+
+    private PrivateScript Script => _script ??= new PrivateScript(Tasks, Choice, _site, Job, e => Failed?.Invoke(e));
 
     /// <summary>Ends the programs that a killed node has left running.</summary>
     /// <param name="trainers">The folder with one folder for each of the node's trainers. It need not exist.</param>
@@ -108,13 +110,8 @@ public sealed class ProgramTrainer : IPatientGradients
     {
         if (_isIndependent)
             return null;
-        string[] columns = [.. _all.Training.Table.Columns.Select(column => column.Name)];
-        string[] needed = [.. Job.Model.Preparation.Needed];
-        var patients = new MadeUpPatients(Choice.Program, new DataDictionary(Job.Dictionary), columns, needed);
-        var check = new IndependenceCheck(Tasks, Job, Choice.Faults);
-        var fault = await TryAsync(() => check.RunAsync(patients, weights, stop));
+        var fault = await TryAsync(() => TestWithMadeUpPatientsAsync(weights, stop));
         _isIndependent = fault is null;
-        CanPredict = check.Predicts;
         if (fault is not null)
             Failed?.Invoke(new FaultException(fault));
         return fault;
@@ -122,28 +119,34 @@ public sealed class ProgramTrainer : IPatientGradients
 
     /// <inheritdoc />
     public IPatientVectors SplitGradients(ReadOnlyMemory<double> weights) =>
-        new ProgramGradients(Patients, (patients, read, stop) => ReadGradientsAsync(weights, patients, read, stop));
+        SplitGradients(weights, takeTurn: (work, stop) => work(stop));
 
-    /// <summary>Replaces the empty table of a job with noise, after its charge. Prepare the trainer again.</summary>
-    internal void Admit(PatientFolder patients) => _all = patients;
-
-    internal async Task ReadGradientsAsync(
-        ReadOnlyMemory<double> weights, ReadOnlyMemory<int> patients, GradientReader read, CancellationToken stop)
+    /// <param name="takeTurn">Runs the work for one batch of patients.</param>
+    internal IPatientVectors SplitGradients(
+        ReadOnlyMemory<double> weights, Func<Func<CancellationToken, Task>, CancellationToken, Task> takeTurn)
     {
         if (!_isIndependent)
             throw new InvalidOperationException("The program has not passed its test with made-up patients.");
-        var all = TaskPatient.List(_patients.Training);
-        var drawn = Array.ConvertAll(patients.ToArray(), patient => all[patient]);
-        var tasks = new PatientTasks(Tasks, Job);
-        var report = await tasks.ReadGradientsAsync(_patients, tasks.ToBytes(weights.Span), drawn, read, stop);
-        TellOfFailures(report.Failed, "gradient", report.Error);
+        var all = SinglePatient.List(_patients, _patients.Training);
+        return new ProgramGradients(all.Length, ComputeAsync);
+
+        async Task<List<double[]?>> ComputeAsync(int[] drawn, CancellationToken stop)
+        {
+            var patients = Array.ConvertAll(drawn, patient => all[patient]);
+            List<double[]?> gradients = [];
+            await takeTurn(async either => gradients = await Script.DifferentiateAsync(weights, patients, either), stop);
+            return gradients;
+        }
     }
+
+    /// <summary>Replaces the empty table of a job with noise, after its charge. Prepare the trainer again.</summary>
+    internal void Admit(PatientFolder patients) => _all = patients;
 
     /// <inheritdoc />
     public async ValueTask<Predictions> PredictAsync(ReadOnlyMemory<byte> model, CancellationToken stop)
     {
         if (Job.ClipsPatients)
-            return await PredictEachAsync(model, stop);
+            return await Script.PredictAsync(_patients, model, stop);
         if (HasNobody(Job))
             return new ProgramTest(Job, _patients.HeldOut).Read(null, null);
         var test = await TestAsync(PlanTest(model), stop);
@@ -154,7 +157,7 @@ public sealed class ProgramTrainer : IPatientGradients
     /// </summary>
     public async Task<DrawnTest> TestAndDrawAsync(ReadOnlyMemory<byte> model, CancellationToken stop) =>
         Job.ClipsPatients
-            ? new DrawnTest(await PredictEachAsync(model, stop), [])
+            ? new DrawnTest(await PredictAsync(model, stop), [])
             : await TestAsync(PlanTest(model) with { WantsPictures = true }, stop);
 
     /// <summary>Ends the program until there is a task again. Deletes its patients, tasks and results.</summary>
@@ -175,35 +178,23 @@ public sealed class ProgramTrainer : IPatientGradients
         }
     }
 
-    private async Task<Predictions> PredictEachAsync(ReadOnlyMemory<byte> model, CancellationToken stop)
+    private async Task<Fault?> TestWithMadeUpPatientsAsync(ReadOnlyMemory<double> weights, CancellationToken stop)
     {
-        var heldOut = _patients.HeldOut;
-        var test = new ProgramTest(Job, heldOut);
-        if (heldOut.Count == 0 || Job.Model.Outcome == OutcomeKind.Nothing)
-            return test.Read(null, null);
-        var answers =
-            await new PatientTasks(Tasks, Job).PredictAsync(_patients, model, TaskPatient.List(heldOut), stop);
-        var predictions = test.ReadEach(answers);
-        if (answers.Length > 0)
-            TellOfFailures(heldOut.Count - predictions.PatientsOf(predictions.Truth.Rows), "prediction", error: null);
-        return predictions;
-    }
-
-    // The job has noise, so only the hospital's own log may tell.
-    private void TellOfFailures(int patients, string part, string? error)
-    {
-        if (patients == 0 || _hasToldOfFailures)
-            return;
-        _hasToldOfFailures = true;
-        var example = _all.MayQuote && error is not null ? $" The first error: {PeerText.Safe(error)}" : "";
-        _site.Log($"The training program '{Choice.Program.Name}' gave no {part} for {patients:#,0} patients. They add "
-            + $"nothing to the job.{example}");
+        var madeUp = new MadeUpPatients(Choice.Program, new DataDictionary(Job.Dictionary), Job.Model.Preparation);
+        var columns = _all.Training.Table.Columns.Select(column => column.Name);
+        var check = new IndependenceCheck(Tasks, Job, Choice.Faults, madeUp.Create(columns));
+        var fault = await check.RunAsync(weights, stop);
+        CanPredict = check.Predicts;
+        return fault;
     }
 
     private async Task<Fault?> AcceptAsync(ProgramJob job)
     {
         if (Choice.HasAccepted(job.Hash))
             return null;
+        if (job.ClipsPatients && Choice.Program.IsAttached)
+            return Choice.Faults.DescribeAttachedScript();
+        _script = null;
         _hasPassedControl = false;
         _isIndependent = false;
         // The program of the last plan has the old settings, and its copy may be deleted now.
@@ -222,6 +213,9 @@ public sealed class ProgramTrainer : IPatientGradients
         {
             return e.Faults[0];
         }
+        if (_all.RowsOutside > 0)
+            _site.Log($"Rows with a file name that leaves the folder: {_all.RowsOutside:#,0}. Training goes on without "
+                + "them.");
         var fault = job.HasNoise ? null : FindMissingFiles();
         if (_patients.Gaps is { Length: > 0 } gaps)
             _site.Log(fault is null ? $"{gaps} Training goes on without them." : gaps);

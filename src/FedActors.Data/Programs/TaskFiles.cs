@@ -26,8 +26,6 @@ internal sealed record TaskFiles(string Root, string Id)
     private const string Tested = ".predictions.safetensors";
     private const string Measured = ".metrics.safetensors";
     private const string Images = ".images.json";
-    private const string Each = ".each";
-    private const string Patients = "patients.json";
     private const string Done = ".json";
     private const int MostImageBytes = 32 << 20;
 
@@ -43,10 +41,6 @@ internal sealed record TaskFiles(string Root, string Id)
     public void Write(ProgramTask task)
     {
         Directory.CreateDirectory(Folder);
-        File.Delete(PathOf(Patients));
-        if (!task.Patients.IsEmpty)
-            File.WriteAllText(
-                PathOf(Patients), JsonSerializer.Serialize(task.DescribePatients(), JsonSerializerOptions.Web));
         File.Delete(PathOf(Weights + ".part"));
         using (var file =
             new FileStream(PathOf(Weights + ".part"), FileMode.CreateNew, FileAccess.Write, FileShare.None, 0))
@@ -68,35 +62,10 @@ internal sealed record TaskFiles(string Root, string Id)
             : Subtract(MemoryMarshal.Cast<byte, float>(model), MemoryMarshal.Cast<byte, float>(update));
         if (!isFinite)
             throw new FormatException("The weights are not finite.");
-        var said = ReadMessage<ProgramMessage>();
+        var said = ReadMessage();
         return said is { Patients: >= 0 and var trained }
             ? new TrainingResult(Math.Min(trained, patients.TrainedRows), said.Loss ?? double.PositiveInfinity)
             : throw new FormatException("The number of patients is missing.");
-    }
-
-    /// <summary>What the program says about a task with single patients.</summary>
-    /// <exception cref="FormatException">It says nothing.</exception>
-    public PatientReport ReadReport() =>
-        ReadMessage<PatientReport>() ?? throw new FormatException("The number of patients is missing.");
-
-    /// <summary>Reads vectors that follow each other in one file. If it throws, no vector has been read.</summary>
-    /// <exception cref="FormatException">The file has another length.</exception>
-    public PatientReport ReadEach(ElementType element, int length, int count, GradientReader read)
-    {
-        var report = ReadReport();
-        using var file = Open(Each);
-        var bytes = new byte[element.Size() * length];
-        if (file.Length != (long)bytes.Length * count)
-            throw new FormatException($"The file ID{Each} has {file.Length:#,0} bytes instead of "
-                + $"{(long)bytes.Length * count:#,0}.");
-        var vector = new double[length];
-        for (var done = 0; done < count; done++)
-        {
-            file.ReadExactly(bytes);
-            element.Read(bytes, vector);
-            read(vector);
-        }
-        return report;
     }
 
     /// <summary>Reads the weights that the program sent back, in the layout's type.</summary>
@@ -136,7 +105,7 @@ internal sealed record TaskFiles(string Root, string Id)
     /// <summary>Deletes the task and its result.</summary>
     public async Task DeleteAsync()
     {
-        foreach (var ending in (string[])[Done, Result, Tested, Measured, Images, Each])
+        foreach (var ending in (string[])[Done, Result, Tested, Measured, Images])
         {
             // A program can put a folder there. The folder is deleted before the next program starts.
             if (!Directory.Exists(ResultOf(ending)) || new FileInfo(ResultOf(ending)).LinkTarget is not null)
@@ -155,11 +124,11 @@ internal sealed record TaskFiles(string Root, string Id)
             await new TaskFiles(Root, old.Name).DeleteAsync();
     }
 
-    private T? ReadMessage<T>() where T : class
+    private ProgramMessage? ReadMessage()
     {
         using var done = Open(Done);
         return done.Length <= ProgramMessage.Longest
-            ? JsonSerializer.Deserialize<T>(done, JsonSerializerOptions.Web)
+            ? JsonSerializer.Deserialize<ProgramMessage>(done, JsonSerializerOptions.Web)
             : null;
     }
 

@@ -12,11 +12,4 @@ internal enum TaskKind
     /// <summary>A test in which the training patients have each other's outcomes. See <see cref="TestedWeights"/>.
     /// </summary>
     Control,
-
-    /// <summary>The task has only the training patients. It gives one gradient for each patient that it
-    /// names.</summary>
-    Gradients,
-
-    /// <summary>The task has only the held-out patients. It predicts each of them alone.</summary>
-    Predictions,
 }

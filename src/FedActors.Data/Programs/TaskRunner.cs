@@ -6,6 +6,7 @@
 //            second program. If this one fails too, RunAsync throws. Only the hospital's log tells why.
 //  Patients: the folder holds a copy of them. It is deleted when the job closes, or a day after the last task.
 //            A job's lasting folder stays longer: see JobFolders.
+//  Noise:    a job with noise for patients has no such tasks, and no copy. See PatientStream.
 //  Protocol: docs/trainers.md
 
 using System.Text.Json;
@@ -47,28 +48,41 @@ internal sealed class TaskRunner : IAsyncDisposable
 
     /// <summary>Does a task, unless it is done already, and reads the program's result.</summary>
     /// <exception cref="FaultException">The task has failed, or the folder cannot be used.</exception>
-    public async Task<T> RunAsync<T>(
-        ProgramTask task, PatientFolder patients, Func<TaskFiles, T> read, CancellationToken stop)
+    public Task<T> RunAsync<T>(ProgramTask task, PatientFolder patients, Func<TaskFiles, T> read, CancellationToken stop)
     {
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(stop, _closing.Token);
-        using var turn = await Turn.TakeAsync(_turn, either.Token);
-        _idle.Change(Never, Never);
-        _unused.Change(Never, Never);
-        try
+        if (task.Job.ClipsPatients)
+            throw new InvalidOperationException("With noise for patients, a program gets no table of patients.");
+        return WorkAsync(either => TryTwiceAsync(() => TryAsync(task, patients, read, either)), stop);
+    }
+
+    /// <summary>Lets the program of a job with noise for patients answer for single patients.</summary>
+    /// <exception cref="FaultException">The program does not start, or the folder cannot be used.</exception>
+    public Task<T> StreamAsync<T>(
+        ProgramJob job, Func<PatientStream, CancellationToken, Task<T>> ask, CancellationToken stop)
+    {
+        return WorkAsync(AskAsync, stop);
+
+        async Task<T> AskAsync(CancellationToken either)
         {
-            return await TryTwiceAsync(() => TryAsync(task, patients, read, either.Token));
-        }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
-        {
-            var fault = new FaultException(_choice.Faults.DescribeUnusableFolder(e));
-            _site.Log(fault.Message);
-            throw fault;
-        }
-        finally
-        {
-            // The hub may repeat the round, or begin the next one. If no task follows, stop the program.
-            _idle.Change(_choice.Program.Patience, Never);
-            _unused.Change(WorkFolder.PatientsKeptFor, Never);
+            await ClaimFolderAsync(job);
+            _jobs.Use(job.Folder);
+            using var stream = new PatientStream(_session, _choice, job, _site.Folder);
+            try
+            {
+                return await ask(stream, either);
+            }
+            catch (FaultException e)
+            {
+                _site.Log(e.Message);
+                _failed(e);
+                throw;
+            }
+            finally
+            {
+                // The next job may need the GPU.
+                if (_choice.Program.Gpus > 0)
+                    _session.BeginStop("The task is done.");
+            }
         }
     }
 
@@ -107,6 +121,31 @@ internal sealed class TaskRunner : IAsyncDisposable
         await _session.CloseAsync("The node stops.");
     }
 
+    private async Task<T> WorkAsync<T>(Func<CancellationToken, Task<T>> work, CancellationToken stop)
+    {
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(stop, _closing.Token);
+        using var turn = await Turn.TakeAsync(_turn, either.Token);
+        _idle.Change(Never, Never);
+        _unused.Change(Never, Never);
+        try
+        {
+            Directory.CreateDirectory(_site.Folder);
+            return await work(either.Token);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            var fault = new FaultException(_choice.Faults.DescribeUnusableFolder(e));
+            _site.Log(fault.Message);
+            throw fault;
+        }
+        finally
+        {
+            // The hub may repeat the round, or begin the next one. If no task follows, stop the program.
+            _idle.Change(_choice.Program.Patience, Never);
+            _unused.Change(WorkFolder.PatientsKeptFor, Never);
+        }
+    }
+
     private async Task<T> TryTwiceAsync<T>(Func<Task<T>> attempt)
     {
         try
@@ -138,7 +177,6 @@ internal sealed class TaskRunner : IAsyncDisposable
     private async Task<T> TryAsync<T>(
         ProgramTask task, PatientFolder patients, Func<TaskFiles, T> read, CancellationToken stop)
     {
-        Directory.CreateDirectory(_site.Folder);
         var table = _tables.Find(task.Kind) ?? await WriteTableAsync(task, patients);
         _jobs.Use(task.Job.Folder);
         var files = new TaskFiles(_site.Folder, task.ComputeId(_choice.Version?.Hash ?? default, table.Hash));
@@ -168,14 +206,18 @@ internal sealed class TaskRunner : IAsyncDisposable
 
     private async Task<PatientTables.WrittenTable> WriteTableAsync(ProgramTask task, PatientFolder patients)
     {
-        if (!_tables.BelongTo(task.Job.Hash))
-        {
-            await ForgetJobAsync();
-            if (!IsAttached)
-                ProgramProcess.HideLog(_site.Folder);
-            _tables.AssignTo(task.Job.Hash);
-        }
+        await ClaimFolderAsync(task.Job);
         return _tables.Write(task.Kind, patients, task.Job.Model);
+    }
+
+    private async Task ClaimFolderAsync(ProgramJob job)
+    {
+        if (_tables.BelongTo(job.Hash))
+            return;
+        await ForgetJobAsync();
+        if (!IsAttached)
+            ProgramProcess.HideLog(_site.Folder);
+        _tables.AssignTo(job.Hash);
     }
 
     private async Task DiscardAsync(TaskFiles task)

@@ -17,10 +17,10 @@ internal sealed class ZippedFiles(IEnumerable<string> folders)
     /// left out, as an unreadable one is: it must not stop the training on all other files.</summary>
     /// <param name="names">Relative names that do not leave the folder.</param>
     /// <exception cref="IOException">The archive cannot be opened any more, or the disk is full.</exception>
-    public static void Unpack(string archive, IEnumerable<string> names, string folder)
+    public static void Unpack(string archive, IEnumerable<string> names, string folder, OpenArchives open)
     {
         var changed = File.GetLastWriteTimeUtc(archive);
-        using var zip = Open(archive) ?? throw new IOException($"The archive '{archive}' cannot be read any more.");
+        var zip = open.Open(archive);
         foreach (var entry in names.Select(zip.GetEntry).OfType<ZipArchiveEntry>())
         {
             var copy = new FileInfo(Path.Combine(folder, entry.FullName));
@@ -86,7 +86,8 @@ internal sealed class ZippedFiles(IEnumerable<string> folders)
         return [.. zip?.Entries.Where(entry => entry.Name.Length > 0).Select(entry => entry.FullName) ?? []];
     }
 
-    private static ZipArchive? Open(string archive)
+    /// <summary>Null if the archive cannot be read.</summary>
+    public static ZipArchive? Open(string archive)
     {
         ZipArchive? zip = null;
         try

@@ -90,7 +90,9 @@ public sealed record SimulatedJob(OpenedJob Opened, TrainingJob Plan, FederatedD
     /// <exception cref="FaultException">FA-2001, FA-2005: the program needs a file that does not exist.</exception>
     public PatientFolder FolderOf(Records train, Records tests)
     {
-        var folder = new PatientFolder(train, tests, Source);
+        var folder = Plan.HasNoise
+            ? PatientFolder.CreateInsideFolder(train, tests, Source)
+            : new PatientFolder(train, tests, Source);
         return folder.MissingFiles() is { } fault ? throw new FaultException(fault) : folder;
     }
 

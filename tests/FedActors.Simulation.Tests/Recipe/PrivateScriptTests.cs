@@ -27,7 +27,6 @@ public sealed class PrivateScriptTests : IDisposable
         """;
 
     private const string Script = """
-        import csv
         import numpy as np
         import fedactors as fa
 
@@ -35,10 +34,6 @@ public sealed class PrivateScriptTests : IDisposable
 
         def read(rows):
             return np.array([[float(row["x"]), float(row["z"]), 1] for row in rows])
-
-        def read_all(patient):
-            with open(patient.data / "patients.csv") as file:
-                return [row for row in csv.DictReader(file) if row["x"]]
 
         def predict(weights, patient):
             return 1 / (1 + np.exp(-read(patient.rows) @ weights["w"]))
@@ -57,13 +52,14 @@ public sealed class PrivateScriptTests : IDisposable
         import fedactors as fa
 
         torch.manual_seed(0)
-        frozen = torch.nn.Linear(2, 6).requires_grad_(False)
-        model = torch.nn.Sequential(frozen, torch.nn.Dropout(0.001), torch.nn.Linear(6, 1))
+        frozen = torch.nn.Sequential(torch.nn.Linear(2, 6), torch.nn.BatchNorm1d(6)).requires_grad_(False)
+        model = torch.nn.Sequential(frozen, torch.nn.Dropout(0.5), torch.nn.Linear(6, 1))
 
         def score(model, patient):
             return model(torch.tensor([[float(row["x"]) - 11, float(row["z"]) - 11] for row in patient.rows]))[:, 0]
 
         def loss(model, patient):
+            model.train()
             labels = torch.tensor([float(row["ill"]) for row in patient.rows])
             return torch.nn.functional.binary_cross_entropy_with_logits(score(model, patient), labels)
 
@@ -87,8 +83,9 @@ public sealed class PrivateScriptTests : IDisposable
         Assert.That(File.ReadAllText(Path.Combine(_folder, "out", "report.html")), Does.Contain("no other patient"));
     }
 
+    // In training mode, this BatchNorm would fail for every patient with one row.
     [Test]
-    public async Task A_PyTorch_model_trains_only_the_weights_that_are_not_frozen()
+    public async Task A_PyTorch_model_trains_in_evaluation_mode_and_only_the_weights_that_are_not_frozen()
     {
         Needs.RequireProgram(Needs.Python, "python3-torch");
 
@@ -110,12 +107,9 @@ public sealed class PrivateScriptTests : IDisposable
         Assert.That(weights, Is.All.InRange(-0.011, 0.011).And.Some.Not.Zero);
     }
 
-    [TestCase("x = x / read(read_all(patient)).std()", "another gradient")]
-    [TestCase("weight = 1 / np.mean([row['ill'] == patient.rows[0]['ill'] for row in read_all(patient)])",
-        "another gradient")]
-    [TestCase("x = 0.8 * x + 0.2 * read([np.random.choice(read_all(patient))])", "another gradient")]
+    // OnePatientTests has more mistakes, at one node.
+    [TestCase("open(patient.data / 'patients.csv')", "FileNotFoundError")]
     [TestCase("seen.append(x.mean()); x = x - np.mean(seen)", "another gradient")]
-    [TestCase("x = x - read(read_all(patient)).min(0) / 2", "another gradient")]
     [TestCase("assert len(patient.rows) > 1", "with one row")]
     [TestCase("weight = 0", "all zeros")]
     [TestCase("raise KeyError('typo')", "KeyError")]

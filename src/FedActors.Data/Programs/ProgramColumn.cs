@@ -1,0 +1,22 @@
+using System.Globalization;
+using FedActors.Analyses.Tables;
+using FedActors.Data.Queries;
+
+namespace FedActors.Data.Programs;
+
+/// <summary>A column as a training program reads it.</summary>
+internal sealed class ProgramColumn(Column column)
+{
+    private readonly bool _holdsWords = column.HoldsWords;
+
+    public string Name { get; } = column.NamesFiles ? PatientSource.FileColumn : column.Name;
+
+    /// <summary>The text of a row's value; empty if it is missing.</summary>
+    public string Write(int row)
+    {
+        if (_holdsWords)
+            return column.Text(row) ?? "";
+        var number = column.Number(row);
+        return double.IsNaN(number) ? "" : number.ToString("R", CultureInfo.InvariantCulture);
+    }
+}
