@@ -25,7 +25,7 @@ internal sealed class IndependenceCheck(TaskRunner runner, ProgramJob job, Progr
     // All gradients of a large model would not fit into the memory.
     private const int SketchLength = 64;
 
-    private readonly SinglePatient[] _patients = SinglePatient.List(madeUp, madeUp.HeldOut);
+    private readonly SinglePatient[] _patients = madeUp.SinglePatients;
 
     /// <summary>Whether the program gave predictions.</summary>
     public bool Predicts { get; private set; }

@@ -83,6 +83,9 @@ public sealed class PatientFolder
     /// <summary>The columns that a program gets.</summary>
     internal ProgramColumn[] Columns => field ??= [.. _train.Table.Columns.Select(column => new ProgramColumn(column))];
 
+    /// <summary>The patients to train on, one by one.</summary>
+    internal SinglePatient[] SinglePatients => field ??= SinglePatient.List(this, _train);
+
     private List<Column> PathColumns => field ??= [.. _train.Table.Columns.Where(column => column.HoldsPaths)];
 
     private Dictionary<string, PatientFile> FilesByName => field ??= Files.ToDictionary(file => file.Name);

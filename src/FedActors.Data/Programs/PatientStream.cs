@@ -69,7 +69,7 @@ internal sealed class PatientStream(ProgramSession session, ProgramChoice choice
         var process = _process!;
         var layout = job.Model.Layout;
         var isHeldOut = question.Part == PatientPart.Predictions;
-        var count = isHeldOut ? layout.Outputs * patient.Rows.Length : layout.Length;
+        var count = isHeldOut ? layout.Outputs * patient.Rows : layout.Length;
         var message = new { type = "patient", seed, numbers = count };
         var bytes = new byte[sizeof(double) * count];
         try

@@ -48,7 +48,7 @@ internal sealed class PrivateScript(
         return predictions;
 
         IEnumerable<double> FillGap(double[]? numbers, SinglePatient patient) =>
-            numbers ?? Enumerable.Repeat(double.NaN, layout.Outputs * patient.Rows.Length);
+            numbers ?? Enumerable.Repeat(double.NaN, layout.Outputs * patient.Rows);
     }
 
     // Empty if the script has no function for the question.

@@ -127,7 +127,7 @@ public sealed class ProgramTrainer : IPatientGradients
     {
         if (!_isIndependent)
             throw new InvalidOperationException("The program has not passed its test with made-up patients.");
-        var all = SinglePatient.List(_patients, _patients.Training);
+        var all = _patients.SinglePatients;
         return new ProgramGradients(all.Length, ComputeAsync);
 
         async Task<List<double[]?>> ComputeAsync(int[] drawn, CancellationToken stop)
