@@ -13,7 +13,8 @@ internal sealed class OpenArchives : IDisposable
     {
         if (_open.TryGetValue(archive, out var known))
             return known;
-        var zip = ZippedFiles.Open(archive) ?? throw new IOException($"The archive '{archive}' cannot be read any more.");
+        var zip = ZippedFiles.Open(archive)
+            ?? throw new IOException($"The archive '{archive}' cannot be read any more.");
         return _open[archive] = zip;
     }
 

@@ -296,7 +296,8 @@ public sealed class PatientFolder
 
     private void WriteTable(StreamWriter text)
     {
-        var isShuffled = Array.ConvertAll(Columns, one => _shuffled.Contains(one.Name, StringComparer.OrdinalIgnoreCase));
+        var isShuffled =
+            Array.ConvertAll(Columns, one => _shuffled.Contains(one.Name, StringComparer.OrdinalIgnoreCase));
         var donors = _train.Rows.ToArray();
         new Random(1).Shuffle(donors);
         foreach (var column in Columns)

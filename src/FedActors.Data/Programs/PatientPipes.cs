@@ -102,7 +102,8 @@ internal sealed class PatientPipes
             throw new FormatException("A message is too long.");
         var json = new byte[messageBytes];
         await _fromScript.ReadExactlyAsync(json, stop);
-        var reply = JsonSerializer.Deserialize<ScriptReply>(json, JsonSerializerOptions.Web) ?? throw new JsonException();
+        var reply = JsonSerializer.Deserialize<ScriptReply>(json, JsonSerializerOptions.Web)
+            ?? throw new JsonException();
 
         var expected = reply.Type == ScriptReply.Numbers ? numbers.Length : 0;
         if (bodyBytes != expected)

@@ -32,7 +32,8 @@ internal sealed class PrivateScript(
 
     /// <summary>The predictions of the held-out patients. Those without one are left out.</summary>
     /// <inheritdoc cref="DifferentiateAsync" path="/exception"/>
-    public async Task<Predictions> PredictAsync(PatientFolder folder, ReadOnlyMemory<byte> model, CancellationToken stop)
+    public async Task<Predictions> PredictAsync(
+        PatientFolder folder, ReadOnlyMemory<byte> model, CancellationToken stop)
     {
         var test = new ProgramTest(job, folder.HeldOut);
         if (folder.HeldOut.Count == 0 || job.Model.Outcome == OutcomeKind.Nothing)
@@ -43,8 +44,9 @@ internal sealed class PrivateScript(
         var patients = SinglePatient.List(folder, folder.HeldOut);
         var answers = await AskAsync(new PatientQuestion(PatientPart.Predictions, weights), patients, stop);
         var predictions = test.ReadEach([.. answers.Zip(patients, FillGap).SelectMany(numbers => numbers)]);
+        var untested = patients.Length - predictions.PatientsOf(predictions.Truth.Rows);
         if (answers.Count > 0)
-            TellOfErrors(PatientPart.Predictions, patients.Length - predictions.PatientsOf(predictions.Truth.Rows), null);
+            TellOfErrors(PatientPart.Predictions, untested, error: null);
         return predictions;
 
         IEnumerable<double> FillGap(double[]? numbers, SinglePatient patient) =>
@@ -52,7 +54,8 @@ internal sealed class PrivateScript(
     }
 
     // Empty if the script has no function for the question.
-    private Task<List<double[]?>> AskAsync(PatientQuestion question, SinglePatient[] patients, CancellationToken stop) =>
+    private Task<List<double[]?>> AskAsync(
+        PatientQuestion question, SinglePatient[] patients, CancellationToken stop) =>
         runner.StreamAsync(job, (stream, either) => AskAllAsync(stream, question, patients, either), stop);
 
     private async Task<List<double[]?>> AskAllAsync(

@@ -134,7 +134,8 @@ public sealed class ProgramTrainer : IPatientGradients
         {
             var patients = Array.ConvertAll(drawn, patient => all[patient]);
             List<double[]?> gradients = [];
-            await takeTurn(async either => gradients = await Script.DifferentiateAsync(weights, patients, either), stop);
+            await takeTurn(
+                async either => gradients = await Script.DifferentiateAsync(weights, patients, either), stop);
             return gradients;
         }
     }

@@ -58,7 +58,10 @@ internal sealed class SameFunctionCheck(PatientStream stream, SinglePatient[] pa
             if (square == 0)
                 continue;
             foreach (var other in columns.Skip(done + 1).Append(target))
-                TensorPrimitives.MultiplyAdd(column, -TensorPrimitives.Dot<double>(column, other) / square, other, other);
+            {
+                var slope = TensorPrimitives.Dot<double>(column, other) / square;
+                TensorPrimitives.MultiplyAdd(column, -slope, other, other);
+            }
         }
         return Square(target) / whole;
     }

@@ -48,7 +48,8 @@ internal sealed class TaskRunner : IAsyncDisposable
 
     /// <summary>Does a task, unless it is done already, and reads the program's result.</summary>
     /// <exception cref="FaultException">The task has failed, or the folder cannot be used.</exception>
-    public Task<T> RunAsync<T>(ProgramTask task, PatientFolder patients, Func<TaskFiles, T> read, CancellationToken stop)
+    public Task<T> RunAsync<T>(
+        ProgramTask task, PatientFolder patients, Func<TaskFiles, T> read, CancellationToken stop)
     {
         if (task.Job.ClipsPatients)
             throw new InvalidOperationException("With noise for patients, a program gets no table of patients.");

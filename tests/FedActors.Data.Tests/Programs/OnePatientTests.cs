@@ -39,7 +39,8 @@ public sealed class OnePatientTests : IDisposable
         @functools.lru_cache(None)
         def read(patient):
             row = patient.rows[0]
-            return np.array([1, float(row["age"] or 55) / 50 - 1, float(row["lab"] or 100) / 100 - 1, row["sex"] == "M"])
+            age, lab = float(row["age"] or 55), float(row["lab"] or 100)
+            return np.array([1, age / 50 - 1, lab / 100 - 1, row["sex"] == "M"])
 
         def gradient(weights, patient):
             row, x, penalty = patient.rows[0], read(patient).copy(), 0
@@ -102,12 +103,14 @@ public sealed class OnePatientTests : IDisposable
         Assert.That(fault!.Fix, Does.Contain("there is no patients.csv"));
     }
 
-    [TestCase("if state['weights'] is not weights: state.update(weights=weights, last=np.mean(seen or [1])); seen.clear()",
-        TestName = "{m}(last-round)")]
+    [TestCase("if state['weights'] is not weights: "
+        + "state.update(weights=weights, last=np.mean(seen or [1])); seen.clear()", TestName = "{m}(last-round)")]
     [TestCase("counts[row['lab'] == ''] += 1; x[2] *= counts[True] <= counts[False]", TestName = "{m}(gaps so far)")]
     [TestCase("counts[row['sex']] += 1; x[3] *= counts['M'] >= 20", TestName = "{m}(rare so far)")]
-    [TestCase("counts[row['sex']] += 1; x[0] *= row['sex'] == 'M' or counts['F'] >= 100", TestName = "{m}(a late word)")]
-    [TestCase("counts['lab'] = max(counts['lab'], x[2], 1); x[2] /= counts['lab']", TestName = "{m}(a running maximum)")]
+    [TestCase("counts[row['sex']] += 1; x[0] *= row['sex'] == 'M' or counts['F'] >= 100",
+        TestName = "{m}(a late word)")]
+    [TestCase("counts['lab'] = max(counts['lab'], x[2], 1); x[2] /= counts['lab']",
+        TestName = "{m}(a running maximum)")]
     [TestCase("open('/tmp/n', 'a').write('.'); x /= os.path.getsize('/tmp/n')", TestName = "{m}(a memory on the disk)")]
     [TestCase("x *= np.random.default_rng().random()", TestName = "{m}(a generator of its own)")]
     public async Task A_script_that_remembers_earlier_patients_or_rounds_is_refused(string step)
