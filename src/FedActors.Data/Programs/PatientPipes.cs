@@ -19,13 +19,14 @@ internal sealed record ScriptReply(string? Type, string? Error, bool Predicts)
 }
 
 /// <summary>Exchanges frames with one process. After any exception, the process must be ended.</summary>
-internal sealed class PatientPipes
+internal sealed class PatientPipes : IDisposable
 {
     private const int HeadBytes = 2 * sizeof(int);
 
     private readonly Stream _toScript;
     private readonly Stream _fromScript;
     private readonly CancellationTokenSource _exited = new();
+    private readonly CancellationToken _exit;
     private readonly MemoryStream _frame = new();
     private readonly byte[] _head = new byte[HeadBytes];
 
@@ -34,6 +35,7 @@ internal sealed class PatientPipes
     {
         _toScript = process.StandardInput.BaseStream;
         _fromScript = new BufferedStream(process.StandardOutput.BaseStream, 1 << 16);
+        _exit = _exited.Token;
         _ = NoticeExitAsync(process);
     }
 
@@ -48,7 +50,7 @@ internal sealed class PatientPipes
         object message, ReadOnlyMemory<byte> body, Memory<byte> numbers, TimeSpan patience, CancellationToken stop)
     {
         // A child of the script can keep the pipes open after the script's end.
-        using var limit = CancellationTokenSource.CreateLinkedTokenSource(stop, _exited.Token);
+        using var limit = CancellationTokenSource.CreateLinkedTokenSource(stop, _exit);
         limit.CancelAfter(patience);
         try
         {
@@ -56,12 +58,12 @@ internal sealed class PatientPipes
             await _toScript.FlushAsync(limit.Token);
             return await ReadReplyAsync(numbers, limit.Token);
         }
-        catch (Exception e) when (e is IOException or OperationCanceledException)
+        catch (Exception e) when (e is IOException or ObjectDisposedException or OperationCanceledException)
         {
             stop.ThrowIfCancellationRequested();
-            if (e is IOException || _exited.IsCancellationRequested)
-                throw new EndOfStreamException();
-            throw new TimeoutException();
+            if (e is OperationCanceledException && !_exit.IsCancellationRequested)
+                throw new TimeoutException();
+            throw new EndOfStreamException();
         }
         catch (JsonException)
         {
@@ -73,12 +75,25 @@ internal sealed class PatientPipes
     public void EndInput() => _toScript.Dispose();
 
     /// <summary>Call this after the end of the process.</summary>
-    public void EndOutput() => _fromScript.Dispose();
+    public void Dispose()
+    {
+        _toScript.Dispose();
+        _fromScript.Dispose();
+        _frame.Dispose();
+        _exited.Dispose();
+    }
 
     private async Task NoticeExitAsync(Process process)
     {
         await process.WaitForExitAsync();
-        await _exited.CancelAsync();
+        try
+        {
+            await _exited.CancelAsync();
+        }
+        catch (ObjectDisposedException)
+        {
+            // The node has ended the process, and asks nothing more.
+        }
     }
 
     private ReadOnlyMemory<byte> BuildFrame(object message, ReadOnlySpan<byte> body)

@@ -166,7 +166,7 @@ internal sealed class ProgramProcess
             left.ForEach(process => _ = Signal(process, Kill));
             await Task.Delay(10);
         }
-        Pipes?.EndOutput();
+        Pipes?.Dispose();
         _gpus?.Dispose();
         File.Delete(Path.Combine(_folder, RecordFile));
     }

@@ -6,7 +6,6 @@ using FedActors.Analyses.Trainers;
 using FedActors.Core.Dictionaries;
 using FedActors.Core.Privacy;
 using FedActors.Core.Settings;
-using FedActors.Core.Steps;
 using FedActors.Data.Faults;
 using FedActors.Data.Programs;
 using FedActors.Protocol.Faults;
