@@ -1,12 +1,11 @@
 using System.Collections.Concurrent;
 using System.Collections.Immutable;
 using FedActors.Hospital.Approvals;
-using FedActors.Hospital.Sessions;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Machines;
 using FedActors.Protocol.SecureSum;
 
-namespace FedActors.Hospital.Agent;
+namespace FedActors.Hospital.Sessions;
 
 //  The watch over a job with noise, while it reads patients
 //      Each error, crash and missed deadline in that time goes into the book of studies. IncidentLog counts them.
