@@ -63,6 +63,7 @@ internal sealed partial record Syntax(Token Token)
         {
             _ when Token.Kind == TokenKind.Name => $"{Token.Text}({string.Join(", ", arguments)})",
             ("(", [var inner]) => $"({inner})",
+            ("[", [var spline, var column]) => $"{spline}[, {column}]",
             ("!", [var only]) => $"{rename(Token) ?? Token.Text}{only}",
             (var sign, [var only]) => $"{sign}{only}",
             ("/" or "^" or ":", _) => string.Join(Token.Text, arguments),

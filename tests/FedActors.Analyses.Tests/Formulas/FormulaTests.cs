@@ -31,6 +31,8 @@ public sealed class FormulaTests
         "y ~ log(`serum crea`+1) + I(sex=='M') - 1", "log(`serum crea` + 1)|I(sex == \"M\")FALSE|I(sex == \"M\")TRUE")]
     [TestCase("y ~ sex:age + age + 0 + 1", "(Intercept)|age|sexM:age")]
     [TestCase("y ~ 1", "(Intercept)")]
+    [TestCase("y ~ I(ns(age,knots=50,Boundary.knots=c(5,95))[,2]) - 1",
+        "I(ns(age, knots = 50, Boundary.knots = c(5, 95))[, 2])")]
     public void Columns_have_the_names_of_R(string formula, string names) =>
         Assert.That(string.Join('|', CreateDesign(formula).Columns.Select(column => column.Name)), Is.EqualTo(names));
 
