@@ -38,8 +38,8 @@ public static class Releases
         new(job.Noise!, hospitals: 3, random) { Grid = grid };
 
     /// <summary>The sum of each patient's gradients, one patient at a time.</summary>
-    public static IPatientVectors Split(IModel model, ReadOnlyMemory<double> weights, PatientTable table) =>
-        TabularTrainer.SplitGradients(model, weights, table, averagesRows: false);
+    public static IPatientVectors Split(IPerPatientModel model, ReadOnlyMemory<double> weights, PatientTable table) =>
+        new PatientVectors(table.Units, model.BindSummedGradients(weights, table));
 
     /// <summary>The clipped sum of all patients, before any noise.</summary>
     public static double[] AddAll(IPatientVectors patients, int length, double clip)

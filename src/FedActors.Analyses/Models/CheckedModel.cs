@@ -63,7 +63,7 @@ public abstract class CheckedModel(int features, ModelLayout layout) : IModel
             throw new ArgumentException("A batch without patients has no loss.", nameof(batch));
     }
 
-    private void CheckTable(ReadOnlySpan<double> parameters, PatientTable patients)
+    private protected void CheckTable(ReadOnlySpan<double> parameters, PatientTable patients)
     {
         CheckLength(parameters.Length, Layout.Length, nameof(parameters));
         CheckLength(patients.Features, Features, nameof(patients));

@@ -1,4 +1,5 @@
 using FedActors.Analyses.Tables;
+using FedActors.Core.Privacy;
 
 namespace FedActors.Analyses.Models;
 
@@ -50,4 +51,10 @@ public interface IModel
 /// A model whose loss is a sum over patients. So the contribution of one patient to a gradient can be clipped, which
 /// differential privacy needs.
 /// </summary>
-public interface IPerPatientModel : IModel;
+public interface IPerPatientModel : IModel
+{
+    /// <summary>Gives a function that writes the gradient of one patient's mean loss.</summary>
+    /// <param name="parameters">As long as the layout says. They stay unchanged while the function is in use.</param>
+    PatientWriter BindGradients(ReadOnlyMemory<double> parameters, PatientTable patients) => (patient, gradient) =>
+        LossAndGradient(parameters.Span, PatientBatch.OfPatient(patients, patient), gradient);
+}

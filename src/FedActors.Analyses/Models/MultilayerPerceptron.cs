@@ -15,6 +15,7 @@ using FedActors.Analyses.Inputs;
 using FedActors.Analyses.Numerics;
 using FedActors.Analyses.Tables;
 using FedActors.Core.Numerics;
+using FedActors.Core.Privacy;
 using FedActors.Protocol.Faults;
 
 namespace FedActors.Analyses.Models;
@@ -135,6 +136,24 @@ public sealed unsafe class MultilayerPerceptron : CheckedModel, IPerPatientModel
         }
     }
 
+    /// <inheritdoc />
+    public PatientWriter BindGradients(ReadOnlyMemory<double> parameters, PatientTable patients)
+    {
+        CheckTable(parameters.Span, patients);
+
+        // If the first patient reserved this memory, a lack of it would reveal that the job has selected somebody.
+        Reserve();
+        var weights = new float[_places];
+        fixed (float* places = weights)
+            Read(parameters.Span, places);
+        return (patient, gradient) =>
+        {
+            CheckLength(gradient.Length, Layout.Length, nameof(gradient));
+            fixed (float* places = weights)
+                WriteGradient(Reserve() with { Weights = places }, PatientBatch.OfPatient(patients, patient), gradient);
+        };
+    }
+
     /// <summary>
     /// Takes several steps w -= rate (gradient of the batch's mean loss + decay w), biases without decay. The weights
     /// stay in single precision between the steps, which saves conversions.
@@ -186,6 +205,34 @@ public sealed unsafe class MultilayerPerceptron : CheckedModel, IPerPatientModel
                 Backward(memory, rows.Count, memory.Gradient, keepWeights: 1);
         }
         return loss / batch.Count;
+    }
+
+    private void WriteGradient(Memory memory, PatientBatch rows, Span<double> gradient)
+    {
+        if (rows.Count == 1)
+        {
+            WriteRowGradient(memory, rows, gradient);
+            return;
+        }
+        MeanLoss(memory, rows, withGradient: true);
+        Write(memory.Gradient, gradient);
+    }
+
+    // The gradient of one row is an outer product in each layer. Writing it directly saves three passes over it.
+    private void WriteRowGradient(Memory memory, PatientBatch row, Span<double> gradient)
+    {
+        Forward(memory, row, scale: 1);
+        for (var l = _layers.Length - 1; l >= 0; l--)
+        {
+            if (l > 0)
+                DeltaBelow(memory, l, rows: 1);
+            var layer = _layers[l];
+            var inputs = memory.Input(l).At;
+            var ofBiases = gradient.Slice(layer.Offset + layer.In * layer.Out, layer.Out);
+            TensorPrimitives.ConvertTruncating<float, double>(new Span<float>(memory.Deltas(l), layer.Out), ofBiases);
+            for (var i = 0; i < layer.In; i++)
+                TensorPrimitives.Multiply(ofBiases, inputs[i], gradient.Slice(layer.Offset + i * layer.Out, layer.Out));
+        }
     }
 
     private void Backward(Memory memory, int rows, float* into, float keepWeights)
@@ -265,9 +312,9 @@ public sealed unsafe class MultilayerPerceptron : CheckedModel, IPerPatientModel
     }
 
     // Each row of a product depends only on its own input row. So old values after the last row of a chunk do no harm:
-    // nobody reads the rows that they produce.
+    // nobody reads the rows that they produce. A single row needs no tile.
     private static int WholeTiles(int rows) =>
-        (rows + MatrixProduct.TileRows - 1) / MatrixProduct.TileRows * MatrixProduct.TileRows;
+        rows == 1 ? 1 : (rows + MatrixProduct.TileRows - 1) / MatrixProduct.TileRows * MatrixProduct.TileRows;
 
     private void DeltaBelow(Memory memory, int l, int rows)
     {
@@ -360,7 +407,7 @@ public sealed unsafe class MultilayerPerceptron : CheckedModel, IPerPatientModel
             _gathered = _answers + 2 * (nint)Chunk * widths;
         }
 
-        public float* Weights { get; }
+        public float* Weights { get; init; }
 
         public float* Gradient { get; }
 

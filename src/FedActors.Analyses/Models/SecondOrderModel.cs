@@ -1,4 +1,3 @@
-using System.Numerics.Tensors;
 using FedActors.Analyses.Numerics;
 using FedActors.Analyses.Tables;
 using FedActors.Core.Numerics;
@@ -31,17 +30,7 @@ public abstract class SecondOrderModel(int features, ModelLayout layout) : Check
         OuterProducts.Sum(ListScores(parameters, patients), Layout.Length);
 
     /// <summary>Each patient's part of the gradient of the summed loss.</summary>
-    private protected virtual IEnumerable<double[]> ListScores(double[] parameters, PatientTable patients)
-    {
-        for (var unit = 0; unit < patients.Units; unit++)
-        {
-            var score = new double[Layout.Length];
-            var rows = PatientBatch.OfPatient(patients, unit);
-            Pass(parameters, rows, score);
-            TensorPrimitives.Multiply(score, rows.Count, score);
-            yield return score;
-        }
-    }
+    private protected abstract IEnumerable<double[]> ListScores(double[] parameters, PatientTable patients);
 
     private protected override double Pass(ReadOnlySpan<double> parameters, PatientBatch batch, Span<double> gradient)
     {

@@ -70,6 +70,17 @@ public sealed class SoftmaxRegression : SecondOrderModel, IPerPatientModel
         return loss / batch.Count;
     }
 
+    private protected override IEnumerable<double[]> ListScores(double[] parameters, PatientTable patients)
+    {
+        var write = this.BindSummedGradients(parameters, patients);
+        for (var patient = 0; patient < patients.Units; patient++)
+        {
+            var score = new double[Layout.Length];
+            write(patient, score);
+            yield return score;
+        }
+    }
+
     // A row adds (diag(p) - p pᵀ) ⊗ x xᵀ, where x ends with a 1 for the bias.
     private void AddHessian(ReadOnlySpan<double> parameters, PatientBatch batch, Span<double> hessian)
     {

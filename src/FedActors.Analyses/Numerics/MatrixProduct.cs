@@ -9,6 +9,7 @@
 //  Repeats:  the order of that sum is fixed. It does not depend on vector width, tile or the other sizes, so both forms
 //            give the same bits. Never split k, and never add a second accumulator.
 
+using System.Numerics.Tensors;
 using System.Runtime.CompilerServices;
 using System.Runtime.Intrinsics;
 using System.Runtime.Intrinsics.X86;
@@ -57,6 +58,11 @@ internal static unsafe class MatrixProduct
     public static void Run(
         int m, int n, int k, MatrixView a, MatrixView b, float* c, int cRow, float beta, float* scratch, SimdForm form)
     {
+        if (m == 1 && b.Column == 1 && beta == 0)
+        {
+            MultiplyRow(k, a, b, new Span<float>(c, n));
+            return;
+        }
         var tile = scratch;
         var panel = tile + TileRows * TileColumns;
         var edge = panel + TileColumns * k;
@@ -93,6 +99,14 @@ internal static unsafe class MatrixProduct
                     Store(tile, into, cRow, rows, columns, beta);
             }
         }
+    }
+
+    // One row uses each element of B once, so a copy of B would take longer than the product.
+    private static void MultiplyRow(int k, MatrixView a, MatrixView b, Span<float> c)
+    {
+        c.Clear();
+        for (var p = 0; p < k; p++)
+            TensorPrimitives.FusedMultiplyAdd(new Span<float>(b.From(p).At, c.Length), a.At[(nint)p * a.Column], c, c);
     }
 
     private static int WidthOf(SimdForm form) => form == SimdForm.Vector256 ? TileColumns / 2 : TileColumns;
@@ -145,23 +159,22 @@ internal static unsafe class MatrixProduct
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     private static void Tile512(int k, float* a, nint row, nint column, float* panel, Target target)
     {
-        var first = Vector512<float>.Zero;
-        var c00 = first;
-        var c01 = first;
-        var c10 = first;
-        var c11 = first;
-        var c20 = first;
-        var c21 = first;
-        var c30 = first;
-        var c31 = first;
-        var c40 = first;
-        var c41 = first;
-        var c50 = first;
-        var c51 = first;
-        var c60 = first;
-        var c61 = first;
-        var c70 = first;
-        var c71 = first;
+        var c00 = Vector512<float>.Zero;
+        var c01 = Vector512<float>.Zero;
+        var c10 = Vector512<float>.Zero;
+        var c11 = Vector512<float>.Zero;
+        var c20 = Vector512<float>.Zero;
+        var c21 = Vector512<float>.Zero;
+        var c30 = Vector512<float>.Zero;
+        var c31 = Vector512<float>.Zero;
+        var c40 = Vector512<float>.Zero;
+        var c41 = Vector512<float>.Zero;
+        var c50 = Vector512<float>.Zero;
+        var c51 = Vector512<float>.Zero;
+        var c60 = Vector512<float>.Zero;
+        var c61 = Vector512<float>.Zero;
+        var c70 = Vector512<float>.Zero;
+        var c71 = Vector512<float>.Zero;
         var row3 = 3 * row;
         for (var p = 0; p < k; p++, a += column, panel += TileColumns)
         {
@@ -207,15 +220,14 @@ internal static unsafe class MatrixProduct
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     private static void Tile256(int k, float* a, nint row, nint column, float* panel, Target target)
     {
-        var first = Vector256<float>.Zero;
-        var c00 = first;
-        var c01 = first;
-        var c10 = first;
-        var c11 = first;
-        var c20 = first;
-        var c21 = first;
-        var c30 = first;
-        var c31 = first;
+        var c00 = Vector256<float>.Zero;
+        var c01 = Vector256<float>.Zero;
+        var c10 = Vector256<float>.Zero;
+        var c11 = Vector256<float>.Zero;
+        var c20 = Vector256<float>.Zero;
+        var c21 = Vector256<float>.Zero;
+        var c30 = Vector256<float>.Zero;
+        var c31 = Vector256<float>.Zero;
         for (var p = 0; p < k; p++, a += column, panel += TileColumns / 2)
         {
             var b0 = Vector256.LoadAligned(panel);

@@ -1,6 +1,5 @@
 using System.Collections.Concurrent;
 using System.Numerics;
-using System.Numerics.Tensors;
 using System.Runtime.InteropServices;
 using FedActors.Analyses.Faults;
 using FedActors.Analyses.Inputs;
@@ -158,7 +157,8 @@ public sealed class TabularTrainer : IPatientGradients
     // Counts all rows, rounded up. If only the job's rows counted, a lack of memory would tell the hub their number.
     private static Fault? CheckWidth(Preparation preparation, long rows)
     {
-        var width = preparation.Inputs.Sum(one => (long)one.Inputs.Length);
+        // A row also needs memory for the prediction of each class.
+        var width = preparation.Inputs.Sum(one => (long)one.Inputs.Length) + preparation.Target.Classes.Length;
         var numbers = BitOperations.RoundUpToPowerOf2((uint)rows) * width;
         if (numbers <= Math.Min(1 << 30, GC.GetGCMemoryInfo().TotalAvailableMemoryBytes / (3 * sizeof(double))))
             return null;
@@ -209,20 +209,11 @@ public sealed class TabularTrainer : IPatientGradients
         ValueTask.FromResult(Model.Predict(NumbersOf(model, _element), _heldOut ?? _table));
 
     /// <inheritdoc />
-    public IPatientVectors SplitGradients(ReadOnlyMemory<double> weights) =>
-        SplitGradients((IPerPatientModel)Model, weights, _table, _averagesRows);
-
-    /// <param name="averagesRows">Whether a patient gives the mean of her rows' gradients, and not their sum.</param>
-    internal static PatientVectors SplitGradients(
-        IModel model, ReadOnlyMemory<double> weights, PatientTable table, bool averagesRows)
+    public IPatientVectors SplitGradients(ReadOnlyMemory<double> weights)
     {
-        return new PatientVectors(table.Units, (patient, gradient) =>
-        {
-            var rows = PatientBatch.OfPatient(table, patient);
-            model.LossAndGradient(weights.Span, rows, gradient);
-            if (rows.Count > 1 && !averagesRows)
-                TensorPrimitives.Multiply(gradient, rows.Count, gradient);
-        });
+        var model = (IPerPatientModel)Model;
+        var write = _averagesRows ? model.BindGradients(weights, _table) : model.BindSummedGradients(weights, _table);
+        return new PatientVectors(_table.Units, write);
     }
 
     /// <inheritdoc />

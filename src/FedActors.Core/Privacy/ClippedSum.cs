@@ -4,8 +4,6 @@
 //  Source:   Abadi et al., "Deep learning with differential privacy", CCS 2016, Algorithm 1.
 //  Proof:    ClippedSum.md
 
-using System.Numerics.Tensors;
-
 namespace FedActors.Core.Privacy;
 
 /// <summary>A sum of clipped vectors that has no noise yet.</summary>
@@ -54,8 +52,7 @@ public sealed class ClippedSum
                 sum.FirstFailure ??= e;
                 continue;
             }
-            NormClipping.Clip(vector, clip);
-            TensorPrimitives.Add(sum._values, vector, sum._values);
+            NormClipping.AddClipped(vector, clip, sum._values);
         }
         stop.ThrowIfCancellationRequested();
         return sum;

@@ -47,17 +47,35 @@ public static class NormClipping
     /// <exception cref="ArgumentOutOfRangeException">The clip is not a finite number above 0.</exception>
     public static bool Clip(Span<double> contribution, double clip)
     {
+        if (FindOrdinaryFactor(contribution, clip) is not { } factor)
+            return ClipExtreme(contribution, clip);
+        TensorPrimitives.Multiply(contribution, factor, contribution);
+        return true;
+    }
+
+    /// <summary>Adds the same bits that <see cref="Clip"/> would give, but saves one pass over a long vector.</summary>
+    /// <param name="contribution">Its values are unspecified afterwards.</param>
+    /// <param name="sum">As long as <paramref name="contribution"/>.</param>
+    /// <returns>False if a coordinate is not finite. In that case nothing is added.</returns>
+    /// <inheritdoc cref="Clip" path="/exception"/>
+    public static bool AddClipped(Span<double> contribution, double clip, Span<double> sum)
+    {
+        var factor = FindOrdinaryFactor(contribution, clip);
+        if (factor is null && !ClipExtreme(contribution, clip))
+            return false;
+        TensorPrimitives.MultiplyAdd(contribution, factor ?? 1, sum, sum);
+        return true;
+    }
+
+    // Null if a square may have overflowed or become 0.
+    private static double? FindOrdinaryFactor(ReadOnlySpan<double> contribution, double clip)
+    {
         RequireClip(clip);
         if (contribution.IsEmpty)
-            return true;
+            return 1;
         var square = EightLanes.Dot(contribution, contribution);
         var isOrdinary = square is > 1e-200 and < 1e200 && clip > 1e-100;
-        if (!isOrdinary)
-            return ClipExtreme(contribution, clip);
-        var factor = Factor(Math.Sqrt(square), clip, contribution.Length);
-        if (factor < 1)
-            TensorPrimitives.Multiply(contribution, factor, contribution);
-        return true;
+        return isOrdinary ? Factor(Math.Sqrt(square), clip, contribution.Length) : null;
     }
 
     private static bool ClipExtreme(Span<double> contribution, double clip)

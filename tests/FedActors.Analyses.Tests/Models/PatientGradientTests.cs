@@ -1,6 +1,6 @@
 using FedActors.Analyses.Models;
 using FedActors.Analyses.Tables;
-using FedActors.Analyses.Trainers;
+using FedActors.Core.Privacy;
 
 namespace FedActors.Analyses.Tests.Models;
 
@@ -14,13 +14,13 @@ public sealed class PatientGradientTests
 
     private static readonly int[] PatientOfRow = [.. Enumerable.Range(0, Rows).Select(row => row / RowsEach)];
 
-    private readonly IModel _model;
+    private readonly IPerPatientModel _model;
     private readonly PatientTable _table;
     private readonly double[] _weights;
 
     public PatientGradientTests(string name)
     {
-        _model = MadeUpOutcomes.Model(name, Features);
+        _model = (IPerPatientModel)MadeUpOutcomes.Model(name, Features);
         _table = MadeUpOutcomes.Patients(_model, Rows, Features, 5, PatientOfRow);
         _weights = MadeUpOutcomes.Parameters(_model, 5);
     }
@@ -32,10 +32,28 @@ public sealed class PatientGradientTests
         var mean = new double[_weights.Length];
         _model.LossAndGradient(_weights, PatientBatch.All(_table), mean);
 
-        var patients = TabularTrainer.SplitGradients(_model, _weights, _table, averagesRows);
+        var write = averagesRows
+            ? _model.BindGradients(_weights, _table)
+            : _model.BindSummedGradients(_weights, _table);
 
-        var sum = Releases.AddAll(patients, mean.Length, clip: 1e9);
+        var sum = Releases.AddAll(new PatientVectors(_table.Units, write), mean.Length, clip: 1e9);
         Assert.That(sum, Is.EqualTo(mean.Select(value => weight * value)).Within(1e-3));
+    }
+
+    // Another model on the same thread shares the working memory.
+    [Test]
+    public void A_patient_with_one_row_has_the_gradient_of_that_row()
+    {
+        var table = _table.SeparateRows();
+        var write = _model.BindGradients(_weights, table);
+        var expected = new double[_weights.Length];
+        _model.LossAndGradient(_weights, PatientBatch.Of(table, [7, 7]), expected);
+        _model.Loss(new double[_weights.Length], PatientBatch.All(table));
+
+        var actual = new double[_weights.Length];
+        write(7, actual);
+
+        Assert.That(actual, Is.EqualTo(expected).Within(1e-6));
     }
 
     // A model reuses its buffers.

@@ -16,6 +16,11 @@ public sealed class NormClippingTests
             });
 
     [Test]
+    public void Adding_gives_the_same_bits_as_clipping_first() =>
+        Gen.Select(Gen.Double.Array[0, 50], Gen.Double[-1e3, 1e3].Array[0, 50], Gen.Double[1e-3, 1e4]).Sample(
+            (any, ordinary, clip) => AddsAsClipped(any, clip) && AddsAsClipped(ordinary, clip));
+
+    [Test]
     public void A_contribution_shorter_than_the_clip_is_unchanged()
     {
         double[] values = [0.3, -0.4, 1e-200, 5e-324];
@@ -85,5 +90,14 @@ public sealed class NormClippingTests
         }
         var bound = Rational.Of(clip) * Rational.Of(clip);
         return (square.Numerator * bound.Denominator).CompareTo(bound.Numerator * square.Denominator);
+    }
+
+    private static bool AddsAsClipped(double[] values, double clip)
+    {
+        var clipped = values.ToArray();
+        var isFinite = NormClipping.Clip(clipped, clip);
+        var sum = Array.ConvertAll(values, _ => 0.1);
+        return NormClipping.AddClipped(values.ToArray(), clip, sum) == isFinite
+            && sum.SequenceEqual(clipped.Select(value => 0.1 + value));
     }
 }
