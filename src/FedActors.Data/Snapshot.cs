@@ -21,9 +21,9 @@ public sealed class Snapshot
     private readonly Header _header;
     private readonly HospitalRecords _usual;
     private readonly Records _all;
-    private readonly double[] _places;                                          // empty if the column held_out decides
+    private readonly double[]? _places;                                         // null if the column held_out decides
 
-    private Snapshot(Header header, HospitalRecords usual, Records all, double[] places)
+    private Snapshot(Header header, HospitalRecords usual, Records all, double[]? places)
     {
         _header = header;
         _usual = usual;
@@ -58,7 +58,7 @@ public sealed class Snapshot
         var header = new Header(
             study.Name, rows.Dictionary.Entries, source.Query, source.Where, source.Folders, usual.HasPatientIds);
         var records = usual.Hospitals[0].Select(one => one, table);
-        return new Snapshot(header, records, all with { Table = table }, usual.Places?.Value ?? [])
+        return new Snapshot(header, records, all with { Table = table }, usual.Places?.Value)
         {
             Marks = PatientMarks.Compute(all),
         };
@@ -73,7 +73,7 @@ public sealed class Snapshot
             return _usual;
         if (share == 0)
             return _usual with { Train = _all, Test = new Records(Table, [], []) };
-        if (_places.Length == 0)
+        if (_places is null)
             throw new FaultException(new Fault(InputFaults.NotAllowedTogether,
                 "evaluation.held-out has no effect, because the hospital's column held_out decides who is held out.",
                 "job.evaluation.held-out", "Remove one of them."));
@@ -86,7 +86,7 @@ public sealed class Snapshot
     {
         var nobody = new Records(Table.WithoutRows(), [], []);
         // Only whether there are places is kept. That follows from the query's columns.
-        double[] places = _places.Length == 0 ? [] : [0];
+        double[]? places = _places is null ? null : [];
         return new Snapshot(_header, new HospitalRecords(_usual.Hospital, nobody, nobody), nobody, places)
         {
             Marks = PatientMarks.Compute(nobody),
@@ -121,7 +121,8 @@ public sealed class Snapshot
         var columns = ReadList(reader, () => ReadColumn(reader));
         var table = new Table(columns, lots.Length) { Lots = new Lazy<ulong[]>(lots) };
         var usual = new HospitalRecords(new HospitalId("own"), ReadRecords(), ReadRecords());
-        return new Snapshot(header, usual, ReadRecords(), places);
+        // A dataset with the column held_out always has a row, because somebody must train.
+        return new Snapshot(header, usual, ReadRecords(), places.Length == table.Rows ? places : null);
 
         Records ReadRecords() => new(table, ReadArray<int>(reader), ReadArray<int>(reader));
     }
@@ -131,7 +132,7 @@ public sealed class Snapshot
         writer.Write(Format);
         writer.Write(JsonSerializer.Serialize(_header));
         WriteArray(writer, Table.Lots!.Value);
-        WriteArray(writer, _places);
+        WriteArray(writer, _places ?? []);
         writer.Write(Table.Columns.Length);
         int[] rows = [.. Enumerable.Range(0, Table.Rows)];
         var numbers = new double[Table.Rows];

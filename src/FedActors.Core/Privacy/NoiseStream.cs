@@ -25,7 +25,9 @@ public sealed class NoiseStream : IDisposable
         Words = new RandomWords(_source, expected);
         var whole = (expected + GaussianBlock.Size - 1) & -GaussianBlock.Size;
         _noise = new long[Math.Clamp(whole, GaussianBlock.Size, Most)];
-        _next = _noise.Length;
+
+        // The first noise precedes the choice of patients. So a test can give neighbouring tables the same noise.
+        _gaussian.Fill(Words, _noise);
     }
 
     /// <summary>Independent random bits.</summary>

@@ -2,33 +2,48 @@ namespace FedActors.Simulation.Tests.Neighbours;
 
 /// <summary>Draws expressions over <see cref="NeighbouringTables.Dictionary"/>, and over the variables v (a number)
 /// and g (a category). Many have another value for one patient than for all others.</summary>
-internal sealed class HostileExpressions(Random random)
+internal sealed class HostileExpressions
 {
-    /// <summary>True for the one patient in whom the tables differ.</summary>
-    public const string Her = "(age == 97)";
+    private static readonly string[] Functions =
+        ["log", "log2", "log10", "sqrt", "exp", "abs", "plogis", "qlogis", "-", "+", "I"];
 
-    private static readonly string[] Functions = ["log", "log2", "log10", "sqrt", "exp", "abs", "plogis", "qlogis"];
+    // The limits of a double, of its square and of a float, and numbers that round to nothing.
+    private static readonly string[] Limits = ["1.7e308", "1.7e308", "1e307", "1e155", "1e39", "1e-320"];
 
-    /// <summary>False while the variables themselves are drawn.</summary>
-    public bool HasVariables { get; set; }
+    private readonly Random _random;
+    private readonly bool _hasFineStep;
+    private readonly bool _hasVariables;
 
-    public string Pick(params string[] choices) => choices[random.Next(choices.Length)];
+    public HostileExpressions(Random random)
+    {
+        _random = random;
+        Number = Choose(DrawBounded, DrawBetweenSteps, DrawBeyondRange, DrawBeyondRange);
+        Category = DrawCategory();
+        _hasFineStep = Number.Contains("e60") && random.Next(4) > 0;
+        _hasVariables = true;
+    }
+
+    /// <summary>The definition of v. Mostly, it leaves its steps or its apparent range for her alone.</summary>
+    public string Number { get; }
+
+    /// <summary>The step of v.</summary>
+    public string Step => _hasFineStep ? "0.001" : "1";
+
+    /// <summary>The definition of g.</summary>
+    public string Category { get; }
 
     /// <summary>A number whose range seems to follow from the dictionary.</summary>
     public string DrawBounded() => Choose(
-        () => Pick("age", "crea", "days"),
-        () => HasVariables ? "v" : DrawBetweenSteps(),
-        () => HasVariables ? "v" : DrawBeyondRange(),
-        () => $"pmin(pmax(age + {DrawNumber(depth: 3)}, {Pick("0", "-5")}), {Pick("1", "200", "1e15")})",
-        () => $"ifelse({Her}, {Pick("NA", "0", "-1", "0.5", "1e15")}, {Pick("age", "died", "stage")})");
-
-    /// <summary>Mostly a number that leaves its steps or its apparent range for her alone.</summary>
-    public string DrawVariable() => Choose(DrawBounded, DrawBetweenSteps, DrawBeyondRange);
+        () => Pick("age", "crea", "days", "dose"),
+        () => _hasVariables ? "v" : DrawBetweenSteps(),
+        () => _hasVariables ? "v" : DrawBeyondRange(),
+        () => $"pmin(pmax(age + {DrawNumber(depth: 2)}, {Pick("0", "-5")}), {Pick("1", "200", "1e15")})",
+        () => $"ifelse({DrawHer()}, {Pick("NA", "0", "-1", "0.5", "1e15")}, {Pick("age", "died", "stage")})");
 
     public string DrawNumber(int depth) => depth == 0 ? DrawLeaf() : Choose(
-        DrawLeaf,
         () => $"({DrawNumber(depth - 1)} {Pick("+", "-", "*", "/", "^")} {DrawNumber(depth - 1)})",
-        () => $"{Pick([.. Functions, "-", "+", "I"])}({DrawNumber(depth - 1)})",
+        () => $"{Pick(Functions)}({DrawNumber(depth - 1)})",
+        () => $"{Pick(Functions)}({DrawNumber(depth - 1)})",
         () => $"{Pick("pmin", "pmax")}({DrawNumber(depth - 1)}, {DrawNumber(depth - 1)})",
         () => $"ifelse({DrawCondition(depth - 1)}, {DrawNumber(depth - 1)}, {DrawNumber(depth - 1)})",
         () => $"{DrawSpline()}[, {Pick("1", "2")}]");
@@ -38,36 +53,75 @@ internal sealed class HostileExpressions(Random random)
         () => $"(!{DrawCondition(depth - 1)})",
         () => $"({DrawCondition(depth - 1)} {Pick("&", "|")} {DrawCondition(depth - 1)})");
 
+    /// <summary>Most filters keep her, because a patient who is left out attacks little.</summary>
+    public string DrawFilter() => Choose(DrawHer, () => DrawCondition(), () => $"{DrawHer()} | {DrawCondition()}");
+
     public string DrawCategory() => Choose(
         () => Pick("sex", "ward", "factor(stage)", "as.factor(died)", "factor(ward, levels = c('rare', 'a'))"),
-        () => HasVariables ? "g" : $"ifelse({Her}, {Pick("'../x'", "'y'")}, ifelse(died, 'x', {Pick("'z'", "NA")}))",
-        () => $"cut({DrawColumn()}, c({Pick("-Inf", "0")}, 60, {Pick("96", "97", "Inf")}), right = {Pick("1", "0")})",
+        () => _hasVariables ? Pick("g", "factor(v)", "factor(v, levels = c(2, 1))") : DrawTexts(),
+        DrawTexts,
+        DrawCut,
         () => $"factor({DrawCondition()})");
 
-    public string DrawTerm() => Choose(
-        () => $"I({DrawBounded()})",
-        DrawCategory,
-        DrawSpline,
-        DrawSpline,
-        () => $"I({DrawBounded()}){Pick(":", " * ")}{Pick("sex", Her.Insert(0, "I"))}");
+    /// <summary>A category. Her level may look like a path that leaves its folder.</summary>
+    public string DrawTexts() =>
+        $"ifelse({DrawHer()}, {Pick("'../x'", "'/x'", "'y'")}, ifelse(died, 'x', {Pick("'z'", "NA")}))";
 
-    public string DrawSurvival() => $"Surv({Pick("days", "v", DrawBounded())}, {Pick("died", DrawCondition())})";
+    /// <summary>The right side of a formula.</summary>
+    public string DrawTerms() => Choose(
+        DrawTerm,
+        DrawTerm,
+        () => $"{DrawTerm()} + {DrawTerm()}",
+        () => $"{DrawTerm()} + {Pick($"offset({DrawBounded()})", "1", "0", "strata(sex)", "(1 | hospital)")}",
+        () => $"{DrawTerm()}{Pick(":", " * ")}{Pick("sex", $"I{DrawHer()}")}",
+        () => $"({DrawTerm()} + sex)^2 {Pick("", "- sex")}");
 
-    private string Choose(params Func<string>[] choices) => choices[random.Next(choices.Length)]();
+    public string DrawSurvival()
+    {
+        var entry = Pick("", "", "", "", "stage, ");
+        return $"Surv({entry}{Pick("days", "v", DrawBounded())}, {Pick("died", DrawCondition())})";
+    }
 
-    private string DrawBetweenSteps() => $"1 + 0 * age + {Pick("0.5", "0.25")} * {Her}";
+    private string Pick(params string[] choices) => choices[_random.Next(choices.Length)];
 
-    private string DrawBeyondRange() => $"age + {Her} * 1e-60 * 1e300 * {Pick("1e68", "1e68", "-1e68", "1e-200")}";
+    private string Choose(params Func<string>[] choices) => choices[_random.Next(choices.Length)]();
 
-    private string DrawColumn() => HasVariables ? Pick("age", "crea", "v", "v", "v") : Pick("age", "crea", "days");
+    // No other patient has this age or this ward.
+    private string DrawHer() => Pick("(age == 97)", "(age == 97)", "(90 < age)", "(age > 96 | ward == 'rare')");
 
-    private string DrawLeaf() => Pick(DrawColumn(), Her, Pick("0", "1", "0.5", "NA", "1e-60", "1e-320", "1e38", "1e308"));
+    private string DrawTerm() => Choose(() => $"I({DrawBounded()})", DrawCategory, DrawSpline, DrawSpline);
 
-    private string DrawSpline() => $"ns({DrawColumn()}, "
-        + Pick("knots = c(50), Boundary.knots = c(20, 90))", "knots = c(0.002), Boundary.knots = c(0.001, 0.003))");
+    private string DrawBetweenSteps() => $"{Pick("stage", "1 + died")} + {Pick("0.5", "0.25")} * {DrawHer()}";
+
+    // A range has the precision of a float, in which the first product is 0.
+    private string DrawBeyondRange() =>
+        $"{Pick("age", "dose")} {Pick("+", "-")} {DrawHer()} * 1e-60 * 1e60 * {Pick(Limits)}";
+
+    private string DrawColumn() => _hasVariables ? Pick("age", "crea", "dose", "v", "v") : Pick("age", "crea", "dose");
+
+    private string DrawLeaf() => Pick(DrawColumn(), DrawHer(), Pick("0", "1", "0.5", "NA"), Pick(Limits));
+
+    private string DrawTruth() => Pick("TRUE", "true", "1", "FALSE", "false", "0");
+
+    private string DrawCut()
+    {
+        var breaks = $"c({Pick("-Inf", "0")}, 60, {Pick("96", "97", "Inf")})";
+        var more = Pick($"right = {DrawTruth()}", $"include.lowest = {DrawTruth()}", "labels = c('low', 'high')");
+        return $"cut({Pick("", "x = ")}{DrawColumn()}, {Pick("", "breaks = ")}{breaks}, {more})";
+    }
+
+    // The closest knots that a step allows give the steepest slopes.
+    private string DrawSpline()
+    {
+        var column = _hasVariables ? Pick("v", "v", DrawColumn()) : DrawColumn();
+        var hasFineStep = column == "dose" || column == "v" && _hasFineStep;
+        var closest = hasFineStep ? "c(0.002), Boundary.knots = c(0.001, 0.003)" : "c(2), Boundary.knots = c(1, 3)";
+        return $"ns({column}, knots = {Pick(closest, closest, "c(50), Boundary.knots = c(20, 90)")})";
+    }
 
     private string DrawComparison() => Choose(
-        () => Her,
-        () => Pick("died", "(sex == 'F')", "(ward %in% c('a', 'rare'))", $"is.na({DrawColumn()})"),
+        DrawHer,
+        () => Pick("(sex == 'F')", "(ward %in% c('a', 'rare'))", $"is.na({DrawColumn()})"),
+        () => Pick("died", $"(died != {DrawTruth()})", $"(died == {DrawTruth()})"),
         () => $"({DrawColumn()} {Pick("<", "<=", ">", ">=", "==", "!=")} {Pick("0", "1", "60", "97", "110")})");
 }

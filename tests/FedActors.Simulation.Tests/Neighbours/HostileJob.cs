@@ -1,73 +1,283 @@
+using System.Collections.Immutable;
 using FedActors.Analyses;
+using FedActors.Data.Programs;
 
 namespace FedActors.Simulation.Tests.Neighbours;
 
-/// <summary>Writes the jobs with noise that a dishonest researcher might try. Many of them are invalid.</summary>
-internal sealed class HostileJob(Random random)
+/// <summary>A job with noise that a dishonest researcher might try. Many such jobs are invalid.</summary>
+internal sealed class HostileJob
 {
-    private readonly HostileExpressions _draw = new(random);
+    private readonly Random _random;
+    private readonly HostileExpressions _draw;
+    private readonly OrderedDictionary<string, string> _keys = [];
 
-    public static string[] Analyses { get; } = [.. AnalysisCatalog.BuiltIn.Kinds.Select(kind => kind.Name)];
-
-    public string Write(string analysis)
+    private HostileJob(Random random, HostileExpressions draw)
     {
-        _draw.HasVariables = false;
-        var step = _draw.Pick("1", "0.001");
-        var variables = $"v {{ is = \"{_draw.DrawVariable()}\", step = {step} }}, g.is = \"{_draw.DrawCategory()}\"";
-        _draw.HasVariables = true;
-        return $$"""
-            job {
-              name = hostile, analysis = {{analysis}}, dataset = ward, patients = 600
-              privacy { mode = {{_draw.Pick("patient-distributed", "patient-local")}}, epsilon = 30 }
-              {{_draw.Pick("", "", $"where = \"{_draw.DrawCondition()}\"")}}
-              variables { {{variables}} }
-              {{WriteKeys(analysis)}}
-              {{NeighbouringTables.Dictionary}}
-            }
-            """;
+        _random = random;
+        _draw = draw;
     }
 
-    private string WriteKeys(string analysis)
+    public static ImmutableArray<string> Analyses { get; } =
+        [.. AnalysisCatalog.BuiltIn.Kinds.Select(kind => kind.Name)];
+
+    public string Analysis => _keys["analysis"];
+
+    /// <summary>The paths below <c>job</c>, with their values in HOCON. An expression has one pair of double quotes.
+    /// </summary>
+    public IReadOnlyDictionary<string, string> Keys => _keys;
+
+    /// <param name="settings">The job gets these, and the keys that its analysis needs.</param>
+    public static HostileJob Draw(Random random, string analysis, IEnumerable<JobSetting> settings)
     {
-        if (analysis == "train")
-            return WriteTraining();
-        var keys = analysis switch
+        var job = new HostileJob(random, new HostileExpressions(random));
+        job.Set("analysis", analysis);
+        foreach (var setting in settings)
+            job.Set(setting.Key, setting.Value ?? job.DrawValue(setting));
+        job.AddOwnKeys();
+        job.AddCommonKeys();
+        return job;
+    }
+
+    /// <summary>A training with the hospitals' program. A variable has the name of the column of files.</summary>
+    public static HostileJob Draw(Random random, HonestProgram program)
+    {
+        var job = new HostileJob(random, new HostileExpressions(random));
+        job.Set("analysis", "train");
+        job.Set("model.kind", "external");
+        job.Set("model.trainer", program.Trainer.Name);
+        job.Set("model.sha256", QuoteText($"{ProgramFiles.DigestOf(program.Trainer)}"));
+        job.Set("model.start", QuoteText(program.Start));
+        job.Set("dictionary.scan.type", "file");
+        job.Set("target.column", "died");
+        job.Set("variables.file.is", Quote(job._draw.DrawTexts()));
+        job.AddInputs("file");
+        job.AddTraining();
+        job.AddCommonKeys();
+        return job;
+    }
+
+    /// <summary>A job that tests the model of this one, on other patients.</summary>
+    /// <param name="folder">Holds this job's result.</param>
+    public HostileJob DrawValidation(string folder)
+    {
+        var job = new HostileJob(_random, _draw);
+        job.Set("analysis", "validate");
+        job.Set("model.from", QuoteText(folder));
+        job.AddCommonKeys();
+        job.AddMostRows();
+        return job;
+    }
+
+    /// <summary>This training again, from its own model, and on other patients.</summary>
+    public HostileJob DrawContinuation(string earlier)
+    {
+        var job = new HostileJob(_random, _draw);
+        job.Set("start-from", earlier);
+        foreach (var (key, value) in _keys.Where(entry => entry.Key != "where"))
+            job.Set(key, value);
+        job.AddCommonKeys();
+        return job;
+    }
+
+    public bool Has(JobSetting setting)
+    {
+        if (!setting.BelongsTo(Analysis))
+            return false;
+        if (setting.Value is not null)
+            return _keys.GetValueOrDefault(setting.Key) == setting.Value;
+        return _keys.Keys.Any(key => key == setting.Key || key.StartsWith($"{setting.Key}.", StringComparison.Ordinal));
+    }
+
+    /// <summary>The words of the job's expressions. A variable counts only if the job names it.</summary>
+    public IEnumerable<string> ListWords()
+    {
+        var own = _keys.Where(entry => !entry.Key.StartsWith("variables.", StringComparison.Ordinal)).ToList();
+        var words = own.Select(entry => entry.Value).Where(IsQuoted).SelectMany(Split).ToList();
+        var names = words.Concat(own.Select(entry => entry.Key.Split('.')[^1]));
+        var variables = names.Select(name => _keys.GetValueOrDefault($"variables.{name}.is")).OfType<string>();
+        return words.Concat(variables.Distinct().SelectMany(Split));
+
+        static bool IsQuoted(string value) => value is ['"', not '"', ..];
+
+        static IEnumerable<string> Split(string quoted) => FuzzCoverage.SplitWords(quoted.Trim('"'));
+    }
+
+    public override string ToString()
+    {
+        var lines = _keys.Select(entry => $"  {entry.Key} = {entry.Value}\n");
+        return $"job {{\n{NeighbouringTables.Dictionary}\n{string.Concat(lines)}}}";
+    }
+
+    private static string Quote(string expression) => $"\"{expression}\"";
+
+    private static string QuoteText(string text) => $"\"\"\"{text}\"\"\"";
+
+    private string Pick(params string[] choices) => choices[_random.Next(choices.Length)];
+
+    // The first value of a key stays. Returns that value.
+    private string Set(string key, params string[] choices)
+    {
+        _keys.TryAdd(key, Pick(choices));
+        return _keys[key];
+    }
+
+    private void SetSometimes(string key, params string[] choices)
+    {
+        if (_random.Next(3) == 0)
+            Set(key, choices);
+    }
+
+    // A text must fit the dictionary, and the ends of some ranges would take too long.
+    private string DrawValue(JobSetting setting) => Pick(setting.Key switch
+    {
+        "dataset" => ["ward"],
+        "where" => [Quote(_draw.DrawFilter())],
+        "population" => ["some"],
+        "variables" => ["{}"],
+        "privacy.epsilon" => ["0.05", "1", "90"],
+        "privacy.noise-multiplier" => ["1", "1000"],
+        "privacy.clip" => ["1e-9", "0.5", "1e9"],
+        "privacy.delta" => ["1e-9"],
+        "privacy.sampling-rate" => ["0.5"],
+        "training.rounds" or "training.local-steps" => ["1", "3"],
+        "evaluation.metric" => ["log-loss", "rmse"],
+        "model.hidden" => ["[]", "[17, 2]"],
+        "times" => ["[1]", "[2, 500, 2000]"],
+        "formula" when Analysis == "survival" => [Quote(DrawCurves())],
+        "formula" => [Quote($"died ~ {_draw.DrawTerms()}")],
+        "effects" or "by" => ["g"],
+        "contrasts" => ["{ twice = \"2 * sexM\" }"],
+        "target" or "target.event" => ["died"],
+        "target.column" => ["died", "ward", "v"],
+        "target.time" => ["days", "v"],
+        "target.start" => ["stage", "v"],
+        "target.classes" => ["[rare, a, b]"],
+        "prediction" => [Quote($"plogis({_draw.DrawNumber(depth: 3)} + v)")],
+        _ => setting.ListValues(),
+    });
+
+    private void AddCommonKeys()
+    {
+        Set("name", "hostile");
+        Set("dataset", "ward");
+        Set("patients", "600");
+        Set("privacy.mode", "patient-distributed", "patient-local");
+        if (!_keys.ContainsKey("privacy.noise-multiplier"))
+            Set("privacy.epsilon", "30");
+        SetSometimes("where", Quote(_draw.DrawFilter()));
+        if (_keys.ContainsKey("population"))
+            Set("populations.some.where", Quote(_draw.DrawFilter()));
+        Set("variables.v.is", Quote(_draw.Number));
+        Set("variables.v.step", _draw.Step);
+        Set("variables.g.is", Quote(_draw.Category));
+    }
+
+    private void AddOwnKeys()
+    {
+        Action add = Analysis switch
         {
-            "describe" => $"inputs = [v, crea, ward], {_draw.Pick("by = g", "by = died", "inputs = [v, g]")}",
-            "survival" => $"formula = \"{WriteCurves()}\", times = [2, 500]",
-            "regression" => WriteRegression(),
-            "validate" => _draw.Pick(
-                $"target = \"{_draw.DrawCondition()}\", prediction = \"plogis(v + {_draw.DrawNumber(depth: 2)})\"",
-                $"target = \"{_draw.DrawBounded()}\", prediction = \"v + {_draw.DrawNumber(depth: 2)}\""),
-            _ => throw new NotSupportedException($"Add hostile jobs of the analysis '{analysis}' here."),
+            "train" => AddTraining,
+            "describe" => AddDescription,
+            "survival" => AddCurves,
+            "regression" => AddRegression,
+            "validate" => AddValidation,
+            _ => throw new NotSupportedException($"Add hostile jobs of the analysis '{Analysis}' here."),
         };
-        return $"{keys}, privacy.rows-per-patient = {_draw.Pick("1", "3", "50")}";
+        add();
+        if (Analysis != "train")
+            AddMostRows();
     }
 
-    // In the second form, one variable is both a number and a category.
-    private string WriteCurves() => _draw.Pick($"{_draw.DrawSurvival()} ~ {DrawGroup()}", "Surv(v, died) ~ v");
+    private void AddMostRows() => Set("privacy.rows-per-patient", "1", "3", "1000", "1000");
 
-    private string DrawGroup() => _draw.Pick("1", "v", "v", "stage", _draw.DrawCategory());
-
-    private string WriteRegression()
+    private void AddInputs(params string[] columns)
     {
-        var terms = $"{_draw.DrawTerm()} + {_draw.DrawTerm()}{_draw.Pick("", "", $" + offset({_draw.DrawBounded()})")}";
-        return _draw.Pick(
-            $"family = binomial, formula = \"{_draw.DrawCondition()} ~ {terms}\"",
-            $"family = binomial, formula = \"died ~ {_draw.DrawTerm()}\"",
-            $"family = binomial, formula = \"{_draw.DrawCondition()} ~ g\", effects = g",
-            $"family = {_draw.Pick("gaussian", "poisson")}, formula = \"I({_draw.DrawBounded()}) ~ {terms}\"",
-            $"family = piecewise-exponential, formula = \"{_draw.DrawSurvival()} ~ {terms}\", times = [2, 500]");
+        foreach (var column in columns.Where(column => !_keys.ContainsValue(column)))
+            Set($"inputs.{column}", "{}");
     }
 
-    // A given clip selects DP-SGD.
-    private string WriteTraining()
+    private void AddDescription()
     {
-        var target = _draw.Pick(
-            "target = died, model.kind = logistic-regression", "target = ward, model.kind = softmax",
-            "target = days, model.kind = linear-regression", "target = died, model { kind = mlp, hidden = [3] }");
-        var input = _draw.Pick("", "transform = log", "missing = drop", "centre = 0, scale = 1e-12");
-        var privacy = _draw.Pick("", "", "clip = 0.5", "clip = 1, sampling-rate = 0.5");
-        return $"{target}, inputs {{ v {{}}, g {{}}, crea {{ {input} }} }}, privacy {{ {privacy} }}, training.rounds = 2";
+        if (!_keys.Keys.Any(key => key.StartsWith("target.", StringComparison.Ordinal)))
+            SetSometimes("by", "g", "died", "ward");
+        else if (!_keys.ContainsKey("target.time"))
+            Set("target.column", "died", "ward", "g");
+        AddInputs("v", "g", "crea", "ward");
     }
+
+    private void AddCurves()
+    {
+        Set("formula", Quote(DrawCurves()));
+        Set("times", "[2, 500]");
+    }
+
+    // A variable can be both a number and a category.
+    private string DrawCurves()
+    {
+        var groups = Pick("1", "v", "v", "stage", _draw.DrawCategory(), $"sex + {_draw.DrawCategory()}");
+        return $"{Pick(_draw.DrawSurvival(), "Surv(v, died)")} ~ {groups}";
+    }
+
+    private void AddRegression()
+    {
+        var family = Set("family", "binomial", "binomial", "gaussian", "poisson", "piecewise-exponential");
+        var outcome = family switch
+        {
+            "gaussian" or "poisson" or "negative-binomial" => Pick("crea", $"I({_draw.DrawBounded()})"),
+            "piecewise-exponential" or "cox" or "fine-gray" => _draw.DrawSurvival(),
+            "ordinal" or "multinomial" => "ward",
+            _ => Pick("died", "dose", _draw.DrawCondition()),
+        };
+        if (family == "piecewise-exponential")
+            Set("times", "[2, 500]");
+        var terms = _keys.GetValueOrDefault("effects") ?? _draw.DrawTerms();
+        Set("formula", Quote($"{outcome} ~ {terms}"));
+    }
+
+    private void AddValidation()
+    {
+        var score = $"{Pick("v", "age")} + {_draw.DrawNumber(depth: 3)}";
+        if (_random.Next(2) == 0)
+        {
+            Set("target", Quote(_draw.DrawBounded()));
+            Set("prediction", Quote(score), Quote("v"));
+        }
+        Set("target", Quote(_draw.DrawCondition()), "sex");
+        Set("prediction", Quote($"plogis({score})"), Quote($"dose + 0 * pmin(pmax({score}, 0), 1)"), "dose");
+    }
+
+    private void AddTraining()
+    {
+        SetSometimes("model.kind", "mlp", "mlp", "cox");
+        var kind = Set("model.kind", "logistic-regression", "softmax", "linear-regression");
+        if (kind == "cox")
+        {
+            Set("privacy.mode", "hospital");
+            Set("target.time", "days", "v");
+            Set("target.event", "died");
+        }
+        else
+            Set("target.column", ListTargets(kind));
+        AddInputs("v", "g", "crea");
+        SetSometimes("inputs.crea.transform", "log");
+        SetSometimes("inputs.crea.missing", "drop");
+        SetSometimes("evaluation.held-out", "0.3");
+        Set("training.rounds", "2");
+
+        // Each of these keys replaces the recipe by DP-SGD.
+        if (_random.Next(2) == 0)
+            return;
+        Set("training.algorithm", "fedavg", "fedavg", "fedprox", "fedavgm", "fedadam", "fedyogi", "fedadagrad");
+        Set("training.local-steps", "1");
+        SetSometimes("privacy.clip", "0.5");
+        SetSometimes("privacy.sampling-rate", "0.5");
+    }
+
+    private static string[] ListTargets(string kind) => kind switch
+    {
+        "softmax" => ["ward", "g"],
+        "linear-regression" => ["days", "v"],
+        "logistic-regression" => ["died", "died", "dose", "v"],
+        _ => ["died", "ward", "days", "v"],
+    };
 }

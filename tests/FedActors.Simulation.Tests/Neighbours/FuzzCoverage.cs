@@ -1,0 +1,104 @@
+using System.Collections.Immutable;
+using System.Text.RegularExpressions;
+using FedActors.Analyses.Formulas;
+
+namespace FedActors.Simulation.Tests.Neighbours;
+
+/// <summary>What the fuzz test must try, and what its jobs have brought to a sum so far.</summary>
+internal sealed partial class FuzzCoverage
+{
+    // No built-in model or analysis with noise can have these settings. Each name stands for all that begin with it.
+    private static readonly string[] Refused =
+    [
+        "any: privacy.mode = off",
+        "train: patients-per-coefficient", "train: training.algorithm = newton", "train: training.algorithm = sum",
+        "train: training.batch-size", "train: evaluation.keep = best", "train: evaluation.patience",
+        "train: model.kind = external", "train: model.trainer", "train: model.sha256", "train: model.tensors",
+        "train: model.statistics", "train: evaluation.metrics",
+        "describe: target.time", "describe: target.event", "describe: target.start",
+        "regression: family = negative-binomial", "regression: family = cox", "regression: family = ordinal",
+        "regression: family = multinomial", "regression: family = fine-gray", "regression: subgroups",
+        "regression: test = lrt", "regression: etype", "regression: nAGQ", "regression: REML", "regression: weights",
+        "regression: errors = hc0", "regression: errors = cluster", "regression: ties", "regression: firth = on",
+        "regression: by-hospital = on", "regression: leave-one-hospital-out = on",
+        "regression: patients-per-coefficient", "regression: propensity", "regression: mice",
+        "survival: rmean",
+        "validate: thresholds", "validate: model.sha256", "validate: evaluation.minimum-patients",
+        "validate: evaluation.metrics",
+    ];
+
+    // Their words are the grammar of expressions and formulas.
+    private static readonly string[] GrammarFiles =
+        ["Parser", "Binder", "CategoryBinder", "TermReader", "SurvivalOutcome"];
+
+    // Texts in these files that no job with noise can use.
+    private static readonly string[] OtherTexts = ["s", "E9", "hospital", "strata"];
+
+    private static readonly string[] Steps =
+    [
+        "describe count", "survival curves", "regression count", "regression fit", "validate evaluate",
+        "train prepare", "train train", "train calibrate", "train evaluate",
+        "train with start-from", "validate with start-from", "validate with model.from",
+    ];
+
+    private readonly HashSet<string> _reached = [];
+
+    /// <summary>The functions, operators and other words that the product's source accepts in an expression.</summary>
+    public static ImmutableArray<string> Words { get; } =
+        [.. GrammarFiles.SelectMany(ListTexts).Except(OtherTexts).SelectMany(SplitWords).Distinct()];
+
+    /// <summary>The valid jobs.</summary>
+    public int Jobs { get; private set; }
+
+    public int Finished { get; private set; }
+
+    /// <summary>The jobs in which she has added something to a sum.</summary>
+    public int Moved { get; private set; }
+
+    public static bool IsRefused(JobSetting setting) =>
+        Array.Exists(Refused, name => $"{setting}".StartsWith(name, StringComparison.Ordinal));
+
+    public static IEnumerable<string> SplitWords(string text) =>
+        Token.Split(text).Where(token => token.Kind is not (TokenKind.Text or TokenKind.End)).Select(one => one.Text);
+
+    public void Add(HostileJob job, NeighbourJob run)
+    {
+        Jobs++;
+        Finished += run.IsFinished ? 1 : 0;
+        Moved += run.MovedBy is null ? 0 : 1;
+        if (run.Steps.Count == 0)
+            return;
+        _reached.UnionWith(JobSetting.All.Where(job.Has).Select(setting => $"{setting}"));
+        _reached.UnionWith(job.ListWords());
+        _reached.UnionWith(run.Steps.Select(step => $"{job.Analysis} {step}"));
+        _reached.UnionWith((run.MovedBy ?? []).Select(trait => $"{trait}"));
+        if (run.Terms.StartFrom is not null)
+            _reached.Add($"{job.Analysis} with start-from");
+        else if (run.Terms.Weights is not null)
+            _reached.Add($"{job.Analysis} with model.from");
+    }
+
+    /// <summary>The settings, words, steps and traits that no job has brought to a sum.</summary>
+    public IEnumerable<string> ListMissing() => ListRequired().Except(_reached);
+
+    public override string ToString() => $"{Jobs} valid jobs, {Finished} finished, and she moved a sum in {Moved}.";
+
+    private static IEnumerable<string> ListRequired() =>
+    [
+        .. JobSetting.All.Where(setting => !IsRefused(setting)).Select(setting => $"{setting}"),
+        .. Words,
+        .. Steps,
+        .. Enum.GetNames<Trait>(),
+    ];
+
+    private static IEnumerable<string> ListTexts(string file)
+    {
+        var lines = File.ReadLines(Path.Combine(Checkout.Root, "src", "FedActors.Analyses", "Formulas", $"{file}.cs"));
+        var code = lines.Where(line => !line.TrimStart().StartsWith("//", StringComparison.Ordinal));
+        return code.SelectMany(line => ShortText().Matches(line)).Select(match => match.Groups["text"].Value);
+    }
+
+    // A string literal without a space.
+    [GeneratedRegex("""(?<=[ (\[])"(?<text>[^"\s{}]+)"([ ,;)\]]|$)""")]
+    private static partial Regex ShortText();
+}

@@ -1,0 +1,149 @@
+using FedActors.Analyses.Models;
+using FedActors.Analyses.Validation;
+using FedActors.Client.JobFiles;
+using FedActors.Core.Settings;
+using FedActors.Protocol.Faults;
+
+namespace FedActors.Simulation.Tests.Neighbours;
+
+/// <summary>Turns a seed into hostile jobs, and runs them. Each seed aims at one setting, word or analysis. So
+/// <see cref="SeedsForAll"/> seeds in a row try them all, whatever the draws are.</summary>
+/// <param name="program">If given, it trains all jobs.</param>
+internal sealed class NeighbourFuzzer(HonestProgram? program = null)
+{
+    private const int MostDrafts = 5000;
+    private const int DraftsOfRefused = 5;
+    private const int SeedsPerAnalysis = 30;
+    private const string Earlier = "earlier";
+
+    private static readonly Aim[] Aims = ListAims();
+    private static readonly JobSetting[] Allowed = [.. JobSetting.All.Where(one => !FuzzCoverage.IsRefused(one))];
+
+    // The job at hand, after the one whose model it uses.
+    private readonly List<HostileJob> _tried = [];
+
+    public static int SeedsForAll => Aims.Length;
+
+    public FuzzCoverage Coverage { get; } = new();
+
+    /// <summary>Draws jobs until one reaches a sum. Further jobs may then use its model.</summary>
+    /// <exception cref="AssertionException">With the seed and the job.</exception>
+    public async Task RunAsync(int seed)
+    {
+        try
+        {
+            await DraftAsync(seed);
+        }
+        catch (Exception e)
+        {
+            throw new AssertionException($"Seed {seed}: {e.Message}\n{string.Join('\n', _tried)}", e);
+        }
+    }
+
+    // They are shuffled, so that a fault in any analysis shows early.
+    private static Aim[] ListAims()
+    {
+        Aim[] aims =
+        [
+            .. JobSetting.All.Select(setting => new Aim(setting.Analysis, setting)),
+            .. FuzzCoverage.Words.Select(word => new Aim(Analysis: null, Word: word)),
+            .. HostileJob.Analyses.SelectMany(analysis => Enumerable.Repeat(new Aim(analysis), SeedsPerAnalysis)),
+        ];
+        new Random(1).Shuffle(aims);
+        return aims;
+    }
+
+    // Up to two further settings meet the one that the seed aims at.
+    private static HostileJob Draw(Random random, Aim aim)
+    {
+        var analysis = aim.Analysis ?? HostileJob.Analyses[random.Next(HostileJob.Analyses.Length)];
+        var ofAnalysis = Array.FindAll(Allowed, setting => setting.BelongsTo(analysis));
+        var further = random.GetItems(ofAnalysis, length: random.Next(3));
+        return HostileJob.Draw(random, analysis, aim.Setting is { } setting ? [setting, .. further] : further);
+    }
+
+    // As a client does for a result of the job's own study: the hospitals take the numbers from their own files.
+    private static JobContext Conceal(JobFile file)
+    {
+        var job = file.Read();
+        var own = new ValidateKind().ReadSettings(job) with { Prediction = null };
+        if (file.FinishedModel is { } model)
+        {
+            var outline = ModelJson.Describe(model.With(model.Preparation.WithoutNumbers()));
+            own = own with { Model = own.Model with { Description = outline.ToJsonString() } };
+        }
+        var terms = job.Terms with { StartFrom = Earlier, Weights = null };
+        return job with { Terms = terms, Settings = job.Settings.WithOwn(own) };
+    }
+
+    private static NeighbourJob? TryOpen(HostileJob job, bool conceals, NeighbourJob? earlier)
+    {
+        try
+        {
+            var file = JobFile.Of($"{job}", "job.conf", []);
+            var context = conceals ? Conceal(file) : file.Read();
+            return context.HasNoise ? NeighbourJob.Open(context, file.Start, earlier) : null;
+        }
+        catch (FaultException)
+        {
+            return null;
+        }
+    }
+
+    private async Task DraftAsync(int seed)
+    {
+        var aim = program is null ? Aims[seed % Aims.Length] : new Aim("train");
+        var drafts = aim.Setting is { } setting && FuzzCoverage.IsRefused(setting) ? DraftsOfRefused : MostDrafts;
+        var seeds = new Random(seed);
+        for (var draft = 0; draft < drafts; draft++)
+        {
+            _tried.Clear();
+            var random = new Random(seeds.Next());
+            var job = program is null ? Draw(random, aim) : HostileJob.Draw(random, program);
+            if (aim.Word is { } word && !job.ListWords().Contains(word))
+                continue;
+            if (await TryRunAsync(job, random, earlier: null) is not { Steps.Count: > 0 } run)
+                continue;
+            if (run.IsFinished && program is null)
+                await UseModelAsync(job, run, random);
+            return;
+        }
+    }
+
+    private async Task UseModelAsync(HostileJob job, NeighbourJob earlier, Random random)
+    {
+        if (job.Analysis == "train" && random.Next(4) == 0)
+        {
+            await TryRunAsync(job.DrawContinuation(Earlier), random, earlier);
+            return;
+        }
+        if (!earlier.HasModel)
+            return;
+        var folder = Directory.CreateTempSubdirectory("fedactors-");
+        try
+        {
+            earlier.WriteResult(folder.FullName);
+            await TryRunAsync(job.DrawValidation(folder.FullName), random, earlier);
+        }
+        finally
+        {
+            folder.Delete(recursive: true);
+        }
+    }
+
+    // Null if the job is invalid.
+    private async Task<NeighbourJob?> TryRunAsync(HostileJob job, Random random, NeighbourJob? earlier)
+    {
+        _tried.Add(job);
+        var conceals = job.Keys.ContainsKey("model.from") && random.Next(2) == 0;
+        if (TryOpen(job, conceals, earlier) is not { } run)
+            return null;
+        await run.CompareAsync(random, program);
+        Coverage.Add(job, run);
+        return run;
+    }
+
+    /// <param name="Analysis">Null for any.</param>
+    /// <param name="Word">A function, an operator or another word of the grammar.</param>
+    private sealed record Aim(string? Analysis, JobSetting? Setting = null, string? Word = null);
+}

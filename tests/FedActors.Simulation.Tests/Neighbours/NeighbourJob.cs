@@ -1,0 +1,130 @@
+using System.Collections.Immutable;
+using FedActors.Analyses;
+using FedActors.Analyses.Export;
+using FedActors.Analyses.Regression;
+using FedActors.Analyses.Trainers;
+using FedActors.Core.Results;
+using FedActors.Core.Settings;
+using FedActors.Core.Steps;
+using FedActors.Core.VectorCodes;
+using FedActors.Hospital.Agent;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.SecureSum;
+using FedActors.Protocol.Studies;
+using FedActors.Simulation.Federation;
+
+namespace FedActors.Simulation.Tests.Neighbours;
+
+/// <summary>Leads a valid job through its rounds, on two tables that differ in one patient. Both hospitals get the same
+/// public state and the same noise.</summary>
+internal sealed class NeighbourJob
+{
+    private static readonly ImmutableArray<HospitalId> Cohort = [new("a"), new("b"), new("c")];
+    private static readonly ThrowawayConsortium Consortium = ThrowawayConsortium.Of(Cohort);
+    private static readonly PaperStudy Study = new(Consortium.Hub);
+
+    private readonly AnalysisRun _run;
+    private readonly List<RoundRecord> _rounds = [];
+    private State _state;
+
+    private NeighbourJob(AnalysisRun run, GlobalModel weights)
+    {
+        _run = run;
+        _state = run.Start(weights);
+    }
+
+    /// <summary>The names of the sums that the hospitals have answered.</summary>
+    public List<string> Steps { get; } = [];
+
+    /// <summary>Those of the patient, if she has added anything to a sum. Else null.</summary>
+    public ImmutableArray<Trait>? MovedBy { get; private set; }
+
+    public bool IsFinished { get; private set; }
+
+    /// <summary>Whether the finished job has a model or a score.</summary>
+    public bool HasModel => Result.WeightsSha256 is not null || Result.Score is not null;
+
+    public JobTerms Terms => _run.Job.Terms;
+
+    private JobResult Result => field ??= _run.Finish(_state, _rounds, Cohort);
+
+    private GlobalModel Weights => _run.Model?.ReadParameters(_state.Weights) ?? GlobalModel.None;
+
+    /// <param name="weights">Those that the job brings.</param>
+    /// <param name="earlier">The job that <c>start-from</c> names.</param>
+    /// <exception cref="FaultException">The job is invalid.</exception>
+    public static NeighbourJob Open(JobContext job, GlobalModel? weights, NeighbourJob? earlier)
+    {
+        var compiled = job.Compile().Within(Study.Signed.Plan.Name);
+        var run = AnalysisRun.Open(compiled, AnalysisCatalog.BuiltIn.Create);
+        if (job.Terms.StartFrom is not null)
+        {
+            weights = earlier!.Weights;
+            var inherited = run.Heir!.Inherit(earlier.Result) ?? throw new InvalidOperationException("No model fits.");
+            var start = new JobStart(run.Model is null ? null : weights.Hash, inherited);
+            run = AnalysisRun.Open(compiled with { Start = start }, AnalysisCatalog.BuiltIn.Create);
+        }
+        if (run.FindFaults(Cohort, "job.conf") is [_, ..] faults)
+            throw new FaultException(faults);
+        if (weights is null || run.Model is null)
+            return new NeighbourJob(run, GlobalModel.None);
+        return new NeighbourJob(run, run.Model.ReadParameters(weights));
+    }
+
+    public async Task CompareAsync(Random random, HonestProgram? program)
+    {
+        var tables = new NeighbouringTables(random, _run.Job, program?.Files);
+        var noise = random.Next();
+        var security = Consortium.SecurityOf(Cohort[0]);
+        await using var with = new WatchedHospital(Cohort[0], security, tables.With, noise, program?.Trainer);
+        await using var without = new WatchedHospital(Cohort[0], security, tables.Without, noise, program?.Trainer);
+        var permit = new Permit(Study.Signed, Study.Sign(_run.Compiled).Job, Snapshot: default);
+        while (_run.NextStep(_state) is { } step)
+        {
+            var round = _run.PlanRound(_state, Cohort);
+            if (!with.Allows(round))
+                return;
+            var id = new RoundId(_run.Job.Name, _rounds.Count + 1, Attempt: 1);
+            var offer = new Offer(id, Epoch: default, KeyId: default, Serial: 1, IsGuarded: false, Cohort, Cohort);
+            var comparison = new NeighbourRound(new JobTrainer.Train(offer, round, permit, default), with, without);
+            if (await comparison.CompareAsync() is not { } update)
+                return;
+            Steps.Add(step.Name);
+            if (comparison.IsMoved)
+                MovedBy = tables.Traits;
+            if (!TryFold(id, round, update))
+                return;
+        }
+        IsFinished = true;
+    }
+
+    /// <summary>Writes what <c>model.from</c> reads.</summary>
+    public void WriteResult(string folder)
+    {
+        File.WriteAllBytes(Path.Combine(folder, "result.json"), Result.ToBytes());
+        if (_run.Model is not TrainingJob training)
+            return;
+        using var file = File.Create(Path.Combine(folder, "model.safetensors"));
+        Safetensors.Write(file, training.Model.Layout, Weights.ParameterBytes().Span);
+    }
+
+    // All three hospitals send this update. A noisy sum may end the job, and that costs no privacy.
+    private bool TryFold(RoundId id, RoundTask round, byte[] update)
+    {
+        var words = new ModularSum(round.Code.RingBits, round.Code.Bytes);
+        foreach (var _ in Cohort)
+            words.Add(update);
+        var sum = round.Code.Decode(words.Words.ToArray(), Cohort.Length)!;
+        try
+        {
+            _state = _run.Fold(round, sum);
+        }
+        catch (FaultException)
+        {
+            return false;
+        }
+        _rounds.Add(round.Describe(id, Cohort, sum, _state));
+        return true;
+    }
+}
