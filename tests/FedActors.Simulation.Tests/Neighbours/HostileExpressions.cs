@@ -11,15 +11,17 @@ internal sealed class HostileExpressions
     private static readonly string[] Limits = ["1.7e308", "1.7e308", "1e307", "1e155", "1e39", "1e-320"];
 
     private readonly Random _random;
+    private readonly bool _hasLevels;                                           // v has so few steps
     private readonly bool _hasFineStep;
     private readonly bool _hasVariables;
 
     public HostileExpressions(Random random)
     {
         _random = random;
-        Number = Choose(DrawBounded, DrawBetweenSteps, DrawBeyondRange, DrawBeyondRange);
         Category = DrawCategory();
-        _hasFineStep = Number.Contains("e60") && random.Next(4) > 0;
+        _hasLevels = random.Next(3) == 0;
+        _hasFineStep = !_hasLevels && random.Next(4) > 0;
+        Number = _hasLevels ? DrawBetweenSteps() : Choose(DrawBounded, DrawBeyondRange, DrawBeyondRange);
         _hasVariables = true;
     }
 
@@ -58,8 +60,8 @@ internal sealed class HostileExpressions
 
     public string DrawCategory() => Choose(
         () => Pick("sex", "ward", "factor(stage)", "as.factor(died)", "factor(ward, levels = c('rare', 'a'))"),
-        () => _hasVariables ? Pick("g", "factor(v)", "factor(v, levels = c(2, 1))") : DrawTexts(),
-        DrawTexts,
+        () => _hasLevels ? Pick("factor(v)", "factor(v, levels = c(2, 1))") : DrawTexts(),
+        () => _hasVariables ? "g" : DrawTexts(),
         DrawCut,
         () => $"factor({DrawCondition()})");
 
@@ -79,7 +81,14 @@ internal sealed class HostileExpressions
     public string DrawSurvival()
     {
         var entry = Pick("", "", "", "", "stage, ");
-        return $"Surv({entry}{Pick("days", "v", DrawBounded())}, {Pick("died", DrawCondition())})";
+        return $"Surv({entry}{Pick("days", "v", "v", "v", DrawBounded())}, {Pick("died", DrawCondition())})";
+    }
+
+    /// <summary>A variable with few steps is often both the time and the group.</summary>
+    public string DrawCurves()
+    {
+        var groups = Pick("1", "stage", DrawCategory(), $"sex + {DrawCategory()}");
+        return $"{DrawSurvival()} ~ {(_hasLevels ? Pick("v", "v", "v", groups) : groups)}";
     }
 
     private string Pick(params string[] choices) => choices[_random.Next(choices.Length)];
@@ -91,7 +100,8 @@ internal sealed class HostileExpressions
 
     private string DrawTerm() => Choose(() => $"I({DrawBounded()})", DrawCategory, DrawSpline, DrawSpline);
 
-    private string DrawBetweenSteps() => $"{Pick("stage", "1 + died")} + {Pick("0.5", "0.25")} * {DrawHer()}";
+    // A sum of conditions would not do, because all its values are known, and become levels.
+    private string DrawBetweenSteps() => $"{Pick("stage", "pmin(stage, 2)")} + {Pick("0.5", "0.25")} * {DrawHer()}";
 
     // A range has the precision of a float, in which the first product is 0.
     private string DrawBeyondRange() =>

@@ -50,7 +50,7 @@ internal sealed class HostileJob
         job.Set("dictionary.scan.type", "file");
         job.Set("target.column", "died");
         job.Set("variables.file.is", Quote(job._draw.DrawTexts()));
-        job.AddInputs("file");
+        job.Set("inputs.file", "{}");
         job.AddTraining();
         job.AddCommonKeys();
         return job;
@@ -143,7 +143,7 @@ internal sealed class HostileJob
         "evaluation.metric" => ["log-loss", "rmse"],
         "model.hidden" => ["[]", "[17, 2]"],
         "times" => ["[1]", "[2, 500, 2000]"],
-        "formula" when Analysis == "survival" => [Quote(DrawCurves())],
+        "formula" when Analysis == "survival" => [Quote(_draw.DrawCurves())],
         "formula" => [Quote($"died ~ {_draw.DrawTerms()}")],
         "effects" or "by" => ["g"],
         "contrasts" => ["{ twice = \"2 * sexM\" }"],
@@ -207,15 +207,8 @@ internal sealed class HostileJob
 
     private void AddCurves()
     {
-        Set("formula", Quote(DrawCurves()));
+        Set("formula", Quote(_draw.DrawCurves()));
         Set("times", "[2, 500]");
-    }
-
-    // A variable can be both a number and a category.
-    private string DrawCurves()
-    {
-        var groups = Pick("1", "v", "v", "stage", _draw.DrawCategory(), $"sex + {_draw.DrawCategory()}");
-        return $"{Pick(_draw.DrawSurvival(), "Surv(v, died)")} ~ {groups}";
     }
 
     private void AddRegression()

@@ -17,7 +17,7 @@ public sealed class NeighbourFuzzTests
     public async Task One_patient_changes_only_her_own_clipped_vector()
     {
         var fuzzer = new NeighbourFuzzer();
-        for (var seed = 0; seed < NeighbourFuzzer.SeedsForAll; seed++)
+        foreach (var seed in ListSeeds(NeighbourFuzzer.SeedsForAll))
             await fuzzer.RunAsync(seed);
 
         var coverage = fuzzer.Coverage;
@@ -33,7 +33,7 @@ public sealed class NeighbourFuzzTests
     {
         using var program = new HonestProgram();
         var fuzzer = new NeighbourFuzzer(program);
-        for (var seed = 0; seed < SeedsOfProgram; seed++)
+        foreach (var seed in ListSeeds(SeedsOfProgram))
             await fuzzer.RunAsync(seed);
 
         Assert.That(fuzzer.Coverage.Finished, Is.EqualTo(SeedsOfProgram), $"{fuzzer.Coverage}");
@@ -61,5 +61,12 @@ public sealed class NeighbourFuzzTests
         }
         await TestContext.Out.WriteLineAsync($"{next - first} seeds from {first} on found nothing.");
         await TestContext.Out.WriteLineAsync($"{builtIn.Coverage} With a script: {scripts.Coverage}");
+    }
+
+    // A planted fault can name the seed that has found it. That only changes the order.
+    private static IEnumerable<int> ListSeeds(int count)
+    {
+        var isGiven = int.TryParse(Environment.GetEnvironmentVariable("FEDACTORS_FAULTS_SEED"), out var first);
+        return Enumerable.Range(isGiven ? first : 0, count).Select(seed => seed % count);
     }
 }

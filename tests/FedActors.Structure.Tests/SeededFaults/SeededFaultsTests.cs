@@ -21,6 +21,9 @@ public class SeededFaultsTests
 
     private const string Simulator = "The_fixed_seeds_break_no_invariant";
 
+    private static readonly string[] FuzzTests =
+        ["One_patient_changes_only_her_own_clipped_vector", "One_patient_changes_only_her_own_gradient_of_a_script"];
+
     // They hold the tests that must turn red.
     private static readonly string[] TestAssemblies =
     [
@@ -56,8 +59,8 @@ public class SeededFaultsTests
     [Test]
     public void The_unbroken_code_is_green()
     {
-        // The fault simulator takes minutes, and its own project runs it on the unbroken code.
-        var red = Faults.Select(fault => fault.Red).Except([Simulator]).ToArray();
+        // These tests take long, and their own project runs them on the unbroken code.
+        var red = Faults.Select(fault => fault.Red).Except([Simulator, .. FuzzTests]).ToArray();
         Assert.That(red, Has.Length.GreaterThanOrEqualTo(10));
         var results = RunAgainst(fault: 0, red);
         Assert.That(results.Sum(result => result.PassCount), Is.GreaterThanOrEqualTo(red.Length));
@@ -75,7 +78,10 @@ public class SeededFaultsTests
 
         Assert.That(result.FailCount, Is.GreaterThanOrEqualTo(1),
             $"{fault.Red} stays green: {result.PassCount} passed, {result.SkipCount} skipped");
-        TestContext.Out.WriteLine(Messages(result).Trim().Split('\n')[0]);
+        var message = Messages(result).Trim().Split('\n')[0];
+        TestContext.Out.WriteLine(message);
+        if (FuzzTests.Contains(fault.Red))
+            Assert.That(message, Does.StartWith("Seed "), "The fuzz test has lost its coverage, but found nothing.");
     }
 
     private static IEnumerable<Fault> ListDirectFaults() => Faults.Except(ListSimulatedFaults());
