@@ -162,7 +162,10 @@ public sealed record TrainingJob(JobContext Job, ModelPlan Model, TrainingPlan T
     public (double Low, double High)? FindTargetRange()
     {
         var target = Model.Preparation.Target;
-        if (Job.Columns.Find(target.Column) is not { Minimum: { } low, Maximum: { } high })
+        if (Job.Columns.Find(target.Column) is not { } declared)
+            return null;
+        if (PublicConstants.FindMinimum(declared) is not { } low
+            || PublicConstants.FindMaximum(declared) is not { } high)
             return null;
         var centre = target.Centre ?? 0;
         return ((low - centre) / Model.Unit, (high - centre) / Model.Unit);
