@@ -52,7 +52,8 @@ public sealed class ClippedSum
                 sum.FirstFailure ??= e;
                 continue;
             }
-            NormClipping.AddClipped(vector, clip, sum._values);
+            if (!NormClipping.AddClipped(vector, clip, sum._values))
+                sum.FirstFailure ??= new NotFiniteNumberException();
         }
         stop.ThrowIfCancellationRequested();
         return sum;

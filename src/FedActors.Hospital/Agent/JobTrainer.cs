@@ -336,8 +336,8 @@ public sealed class JobTrainer(HospitalSite site, Action<Effect.Log> log)
     {
         var place = UnexpectedError.Locate(failure);
         if (_notes.Add(place))
-            Log(Severity.Warning, "Some patients of {Hospital} add nothing to {RoundId}, because their rows caused an "
-                + "exception: {Place}", site.Hospital, id, place);
+            Log(Severity.Warning, "Some patients of {Hospital} add nothing to {RoundId}, because their computation "
+                + "has failed: {Place}", site.Hospital, id, place);
     }
 
     private void LogShortened(RoundId id, string tensor) => Log(Severity.Warning,
