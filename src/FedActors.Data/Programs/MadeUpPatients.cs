@@ -1,7 +1,9 @@
 //  The patients that test a script
 //      In their order: three plain ones, the same three with another outcome, one with two rows, a crowd with a few
-//      gaps, some at the top of every range, some at its bottom, and some without any input. So every statistic of the
-//      patients so far takes another course if the order is reversed.
+//      gaps, a ladder from the smallest numbers to the largest, some at the top of every range, some at its bottom, and
+//      some without any input. So every statistic of the patients so far takes another course if the order is reversed.
+//  Ladder:   a job chooses the ranges of its variables. A huge one would otherwise drown all other inputs in the test,
+//            although it can be small for every real patient.
 //  Files:    from the trainer's folder made-up. With several columns of files, each has a folder of its own there.
 
 using System.Collections.Immutable;
@@ -24,7 +26,7 @@ internal sealed class MadeUpPatients(TrainerProgram program, DataDictionary dict
     public const int Plain = 3;
 
     // The first patient of each further group.
-    private const int WithTwoRows = 2 * Plain, AtTop = 110, AtBottom = 115, WithoutInputs = 120;
+    private const int WithTwoRows = 2 * Plain, OnLadder = 90, AtTop = 110, AtBottom = 115, WithoutInputs = 120;
 
     private const int Patients = 128;
 
@@ -75,12 +77,22 @@ internal sealed class MadeUpPatients(TrainerProgram program, DataDictionary dict
         return row.Patient >= WithoutInputs;
     }
 
-    private static double DrawNumber(DeclaredColumn column, double share)
+    private static double DrawNumber(DeclaredColumn column, Row row, double share)
     {
         var low = column.Minimum ?? column.Maximum - 1 ?? 0;
         var high = column.Maximum ?? low + 1;
         var number = low + share * (high - low);
+        if (row.Patient is >= OnLadder and < AtTop)
+            number = ShrinkTowardsZero(number, Math.Clamp(0, low, high), rung: row.Patient - OnLadder);
         return column.Step % 1 == 0 ? Math.Clamp(Math.Round(number), low, high) : number;
+    }
+
+    // On the lowest rung, no number is further than 1 from the origin. The rungs are evenly spaced in its logarithm.
+    private static double ShrinkTowardsZero(double number, double origin, int rung)
+    {
+        var distance = Math.Abs(number - origin);
+        var shrunk = Math.Pow(distance, (double)rung / (AtTop - OnLadder));
+        return origin + Math.CopySign(Math.Min(distance, shrunk), number - origin);
     }
 
     // The first patient has the last level, and the last patients have the first one.
@@ -125,7 +137,7 @@ internal sealed class MadeUpPatients(TrainerProgram program, DataDictionary dict
             if (type == ColumnType.Boolean)
                 return Choose(row, levels: 2);
             var shift = isTarget && row.IsTwin ? OutcomeShift : 0;
-            return DrawNumber(declared, DrawShare(number, row) + shift);
+            return DrawNumber(declared, row, DrawShare(number, row) + shift);
         }
     }
 

@@ -120,6 +120,24 @@ public sealed class OnePatientTests : IDisposable
         Assert.That(fault!.What, Does.Contain("another gradient"));
     }
 
+    [Test]
+    public async Task A_variable_with_a_huge_range_does_not_hide_a_running_mean()
+    {
+        Definition[] variables = [new("big", "9e16 * (age == 0 & age == 1)")];
+        string[] inputs = ["age", "lab", "sex", "big"];
+        _job = _job with
+        {
+            Settings = _job.Settings with { Variables = [.. variables] },
+            Train = _job.Train with { Inputs = [.. inputs.Select(name => new InputSettings(name))] },
+        };
+
+        // A gap would expose the mean too. A job can leave out such rows.
+        var fault = await CheckAsync("x[1] = float(row['big'] or 9e16)\n"
+            + "    counts.update(n=1, lab=x[2]); x[2] -= counts['lab'] / counts['n']");
+
+        Assert.That(fault?.What, Does.Contain("another gradient"));
+    }
+
     [TestCase("", "x *= 1 + len(seen) / 1000", "another prediction")]
     [TestCase("x = (x - x.mean()) / x.std()", "", "another function")]
     [TestCase("x[2] /= 10", "", "another function")]
