@@ -1,4 +1,5 @@
 using FedActors.Analyses.Faults;
+using FedActors.Analyses.Inputs;
 using FedActors.Analyses.Numerics;
 using FedActors.Analyses.Questions;
 using FedActors.Analyses.Scoring;
@@ -70,7 +71,10 @@ public sealed class EvaluateWithNoise(TrainingJob job) : IAnalysis
         var canPay = job.Privacy is { ClipsPatients: true, Epsilon: not null };
         if (canPay && job.Privacy.EvaluationShare == 0)
             return result.Explain($"{NotTested} The job has privacy.evaluation-share = 0.");
-        return result.Warn(AnalysisFaults.NotEvaluated, $"{NotTested} {FindObstacle(state)}");
+        var text = $"{NotTested} {FindObstacle(state)}";
+        if (job.Model is { IsProgram: true, Outcome: OutcomeKind.Binary } && job.Privacy.ClipsPatients)
+            text += " Clipping often makes a script's risks too low, and nothing has checked or corrected them.";
+        return result.Warn(AnalysisFaults.NotEvaluated, text);
     }
 
     private string FindObstacle(State state)

@@ -89,7 +89,8 @@ public sealed class RoundSummary(AnalysisRun run, Quorum quorum, IReadOnlyList<R
         var names = NameSome(absent);
         var part = step.Count == 1 ? "" : "rounds of ";
         return result.Warn(JobFaults.HospitalsAbsent, $"These hospitals missed {part}the step '{step[0].Step}': "
-            + $"{names}. Those sums lack their patients. To include them, submit the job under another name.");
+            + $"{names}. Those sums lack their patients. 'fedactors rounds explain' says why. When the cause is gone, "
+            + "submit the job under another name.");
     }
 
     // A step of training may choose a narrower ring, and then says so in its review.

@@ -12,8 +12,10 @@ public sealed record Incident(int Number, ImmutableList<StudyEvent.ReadingFailed
 {
     /// <summary>Why an officer should look closely.</summary>
     public const string Risk = "One patient's rows can cause such a failure, and the researchers have seen that this "
-        + "hospital stopped. A job can be written to learn about a patient in this way. If you cannot explain the "
-        + "failure, refuse the job or withdraw from its study before you let jobs with noise continue.";
+        + "hospital stopped. A job can be written to learn about a patient in this way. So read the study's earlier "
+        + "jobs too: many similar ones can be a search for her value. If you cannot explain the failure, refuse the "
+        + "job or withdraw from its study before you let jobs with noise continue. Also refuse the job if its script "
+        + "is the cause: a running job keeps the old version, and would fail again. Tell its researchers why.";
 
     /// <summary>Null while the incident stops the jobs with noise.</summary>
     public StudyEvent.IncidentAcknowledged? Acknowledgement { get; init; }

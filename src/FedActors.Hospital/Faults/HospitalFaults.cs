@@ -80,9 +80,10 @@ public static class HospitalFaults
     /// <summary>An incident has stopped all jobs with noise at a hospital. A job with noise has failed while it read
     /// patients, or a study has had its third crash or missed deadline in that time. One patient's rows can cause such
     /// a failure, and epsilon does not cover it. Jobs without noise continue. A restart changes nothing.</summary>
-    /// <remedy>As a researcher, ask the hospital's data officer. The job continues by itself afterwards. As the
-    /// officer, read the console's inbox, or run <c>fedactors incidents list</c>. If you cannot explain the failure,
-    /// refuse the job or withdraw from its study. Then run <c>fedactors incidents acknowledge</c>.</remedy>
+    /// <remedy>As a researcher, ask the hospital's data officer. A job that needs this hospital waits, and continues by
+    /// itself. A job that allows dropouts goes on without it, unless you pause it. As the officer, read the console's
+    /// inbox, or run <c>fedactors incidents list</c>. If you cannot explain the failure, or if a script must be
+    /// corrected, refuse the job or withdraw from its study. Then run <c>fedactors incidents acknowledge</c>.</remedy>
     public static readonly FaultNumber IncidentOpen = new(6091, ExitCode.Refused);
 
     /// <summary>Another process is using the node's data folder.</summary>
