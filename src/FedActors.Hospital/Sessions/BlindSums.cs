@@ -64,8 +64,8 @@ public sealed class BlindSums : ISumProtection
     public ReadOnlyMemory<byte>? Open(SealedSum sum, SumShape shape, SessionCall call, out bool isWellFormed)
     {
         var offer = sum.Offer;
-        var epoch = GetEpoch(call);
-        if (_keys!.Find(offer.KeyId) is not { } key || !epoch.AllowsKey(offer))
+        GetEpoch(call);
+        if (_keys!.FindValid(offer) is not { } key)
             throw new ObjectionException(DropReason.CannotCatchUp, SumFaults.CannotCatchUp,
                 $"No member of the epoch has given this hospital a key for the sum of round {offer.Id.Round}.");
         var seal = new Seal(key, offer, shape);

@@ -147,6 +147,8 @@ internal sealed class EpochOpening(RoundId id, RunningJob job, HubContext hub, R
             End(epoch: null);
         else if (!hub.HospitalsUseMasks)
             End(Name(id: default, keyId: default));
+        else if (hellos.All(hello => hello.LastRound < id.Round - 1))
+            LeaveOutAll(hellos);
         else
         {
             _epoch = Hello.NameEpoch(hellos);
@@ -155,6 +157,14 @@ internal sealed class EpochOpening(RoundId id, RunningJob job, HubContext hub, R
             foreach (var member in _hellos.Keys)
                 effects.Tell(member, members);
         }
+    }
+
+    // Their epoch would end the job's keys before its last sum, for good. Nobody could catch up afterwards.
+    private void LeaveOutAll(ImmutableArray<Hello> hellos)
+    {
+        foreach (var hospital in hellos.Select(hello => hello.Hospital))
+            _outside[hospital] = Dropout.NotAsked(hospital, RoundPhase.Keys, "it needs a hospital of the last sum");
+        End(epoch: null);
     }
 
     private void SendKeys()

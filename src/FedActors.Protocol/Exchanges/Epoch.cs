@@ -54,11 +54,6 @@ public sealed class Epoch : IDisposable
     /// <summary>Whether no member is revoked or has a new key. Otherwise the epoch must be disposed.</summary>
     public bool HasSameMembers(Roster roster) => roster.HashKeys(Members) == _memberKeys;
 
-    /// <summary>Whether a sum may have this key. A former member knows older keys. So they count only for the rounds
-    /// that a present member had reached when the epoch began.</summary>
-    public bool AllowsKey(Offer offer) =>
-        offer.KeyId == KeyId || Hellos.Any(hello => hello.LastRound >= offer.Id.Round);
-
     /// <summary>Checks that this epoch has unused links for an offer.</summary>
     /// <exception cref="FaultException">It has none.</exception>
     public void Check(Offer offer)

@@ -1,5 +1,6 @@
 //  The beginning of an epoch
 //      Every pair of hospitals agrees on a link. Every hospital learns all job keys that any member has, and a new one.
+//      The older keys end at the round that their holders have reached.
 //  Cost:     for each other member one ECDH, one encapsulation, one decapsulation, one signature and two verifications.
 //  Proof:    BlindSums.md, "Epoch"
 
@@ -56,7 +57,8 @@ public sealed class KeyExchange : IDisposable
     }
 
     /// <summary>Opens the parcels of all other members. Dispose this object afterwards.</summary>
-    /// <param name="known">Gets all keys from the parcels. Store them before the epoch's first upload.</param>
+    /// <param name="known">Gets all keys from the parcels, and the last rounds of all but the new one. Store them
+    /// before the epoch's first upload.</param>
     /// <exception cref="FaultException">A parcel is missing or wrong.</exception>
     public Epoch Complete(ImmutableArray<KeyParcel> parcels, JobKeys known, Signer self)
     {
@@ -66,10 +68,9 @@ public sealed class KeyExchange : IDisposable
         foreach (var parcel in parcels)
             Unpack(parcel, epoch, self);
         var keyId = _newKey is null ? CheckNewKey(parcels[0], known) : Sent.KeyId;
-        foreach (var parcel in parcels)
-            known.Import(_pairs[parcel.From].Keys!.Span);
-        if (_newKey is not null)
-            known.Import(_newKey.Span);
+        using var older = CollectOlderKeys(known);
+        known.Import(older.Span);
+        known.Add(_newKey is null ? _pairs[parcels[0].From].Keys![^SecretKey.Size..] : _newKey.Span);
         var links = _pairs.ToDictionary(
             pair => pair.Key, pair => pair.Value.DeriveLink(epoch, self.Hospital < pair.Key));
         return new Epoch(epoch, keyId, _hellos, links, self);
@@ -132,6 +133,23 @@ public sealed class KeyExchange : IDisposable
         using var boxKey = pair.DeriveBoxKey(epoch, pair.Received, parcel.From, self.Hospital);
         pair.Keys = Cipher.Decrypt(boxKey, parcel.Box)
             ?? throw SumFaults.Refuse(SumFaults.SecaggBadKey, $"The job keys of {parcel.From} cannot be opened.");
+    }
+
+    // Each key ends at the highest round that a member with this key has reached. A member without the key must not
+    // count: it may have gone on for many rounds since a holder of the key was revoked.
+    private SecretBuffer CollectOlderKeys(JobKeys known)
+    {
+        using var own = known.Export();
+        using var all = new JobKeys();
+        foreach (var hello in _hellos.OrderByDescending(hello => hello.LastRound))
+            all.Import(hello.Hospital == Hello.Hospital ? own.Span : ReadOlderKeys(hello.Hospital), hello.LastRound);
+        return all.Export();
+    }
+
+    private Span<byte> ReadOlderKeys(HospitalId member)
+    {
+        var keys = _pairs[member].Keys!;
+        return member == _hellos[0].Hospital ? keys[..^SecretKey.Size] : keys.Span;
     }
 
     // An older key would be known to former members.

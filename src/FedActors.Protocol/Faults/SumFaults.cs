@@ -114,7 +114,7 @@ public static class SumFaults
 
     /// <summary>A hospital cannot catch up with a job, and is out of it. A hospital computes the job's state from all
     /// sums, and takes it from nobody. The hub has deleted a sum that this hospital lacks, or no member of the epoch
-    /// has the key of a sum.</summary>
+    /// has the key of a sum, or that key has ended before the sum's round.</summary>
     /// <remedy>If keys are missing, start the nodes of the hospitals that took part last, then submit the job again.
     /// If a sum is deleted, abort and export the job, and submit a new one with <c>start-from</c>. For longer
     /// absences, raise <c>node.hub.kept-sums</c>.</remedy>

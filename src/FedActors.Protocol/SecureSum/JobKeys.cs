@@ -1,57 +1,91 @@
+using System.Buffers.Binary;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Keys;
 
 namespace FedActors.Protocol.SecureSum;
 
-/// <summary>The keys of all epochs of one job, in the order of their arrival. A hospital needs the older ones to
-/// catch up. Not thread-safe.</summary>
+/// <summary>The keys of all epochs of one job. A hospital needs the older ones to catch up, but a former member knows
+/// them too. So each key has a last round, which never rises. See BlindSums.md, "Epoch". Not thread-safe.</summary>
 public sealed class JobKeys : IDisposable
 {
     /// <summary>The most keys of a job. A hub must not fill a hospital's disk by beginning epochs.</summary>
     public const int Most = 4096;
 
-    private readonly OrderedDictionary<Digest, SecretKey> _keys = [];
+    /// <summary>The bytes of one key in <see cref="Export"/>: the key, and its last round as a little-endian integer.
+    /// </summary>
+    public const int EntrySize = SecretKey.Size + sizeof(int);
+
+    private const int NoEnd = int.MaxValue;
+
+    private readonly OrderedDictionary<Digest, Entry> _entries = [];
 
     /// <summary>Null if the hospital has no key with this id. Do not dispose the key.</summary>
-    public SecretKey? Find(Digest id) => _keys.GetValueOrDefault(id);
+    public SecretKey? Find(Digest id) => _entries.GetValueOrDefault(id)?.Key;
 
-    /// <summary>Adds the keys that are new.</summary>
-    /// <param name="keys">As <see cref="Export"/> writes them.</param>
-    /// <exception cref="FaultException">FA-5021: the bytes are not keys, or there are too many.</exception>
-    public void Import(ReadOnlySpan<byte> keys)
+    /// <summary>The key that may open the sum of this offer; null if it is unknown, or has ended before that round. Do
+    /// not dispose it.</summary>
+    public SecretKey? FindValid(Offer offer)
     {
-        if (keys.Length % SecretKey.Size != 0)
-            throw SumFaults.Refuse(SumFaults.SecaggMalformed, "A list of job keys has a wrong length.");
-        for (; !keys.IsEmpty; keys = keys[SecretKey.Size..])
-        {
-            if (_keys.Count >= Most)
-                throw SumFaults.Refuse(SumFaults.SecaggMalformed, $"The job has had {Most} epochs.");
-            var key = SecretKey.Copy(keys[..SecretKey.Size]);
-            if (!_keys.TryAdd(key.Identify(), key))
-                key.Dispose();
-        }
+        if (_entries.GetValueOrDefault(offer.KeyId) is not { } entry || offer.Id.Round > entry.LastRound)
+            return null;
+        return entry.Key;
     }
 
-    /// <summary>All keys, one after the other.</summary>
-    /// <param name="last">A further key; null for none.</param>
-    public SecretBuffer Export(SecretKey? last = null)
+    /// <summary>Adds a copy of a new epoch's key, which has no last round yet.</summary>
+    /// <inheritdoc cref="Import" path="/exception"/>
+    public void Add(ReadOnlySpan<byte> key) => Merge(key, NoEnd, NoEnd);
+
+    /// <summary>Adds the keys that are new. A known key keeps the earlier of its two last rounds.</summary>
+    /// <param name="keys">As <see cref="Export"/> writes them.</param>
+    /// <param name="latestEnd">No new key gets a later last round than this one.</param>
+    /// <exception cref="FaultException">FA-5021: the bytes are not keys, or there are too many.</exception>
+    public void Import(ReadOnlySpan<byte> keys, int latestEnd = NoEnd)
     {
-        var keys = _keys.Values.Append(last).OfType<SecretKey>().ToList();
-        var bytes = new SecretBuffer(keys.Count * SecretKey.Size);
-        foreach (var (index, key) in keys.Index())
-            key.Span.CopyTo(bytes[(index * SecretKey.Size)..]);
+        if (keys.Length % EntrySize != 0)
+            throw SumFaults.Refuse(SumFaults.SecaggMalformed, "A list of job keys has a wrong length.");
+        for (; !keys.IsEmpty; keys = keys[EntrySize..])
+            Merge(keys[..SecretKey.Size], BinaryPrimitives.ReadInt32LittleEndian(keys[SecretKey.Size..]), latestEnd);
+    }
+
+    /// <summary>All keys with their last rounds, one after the other.</summary>
+    /// <param name="newKey">Follows them, without a last round; null for none.</param>
+    public SecretBuffer Export(SecretKey? newKey = null)
+    {
+        var bytes = new SecretBuffer(_entries.Count * EntrySize + (newKey is null ? 0 : SecretKey.Size));
+        var rest = bytes.Span;
+        foreach (var entry in _entries.Values)
+        {
+            entry.Key.Span.CopyTo(rest);
+            BinaryPrimitives.WriteInt32LittleEndian(rest[SecretKey.Size..], entry.LastRound);
+            rest = rest[EntrySize..];
+        }
+        newKey?.Span.CopyTo(rest);
         return bytes;
     }
 
     /// <summary>Erases the secrets.</summary>
     public void Dispose()
     {
-        foreach (var key in _keys.Values)
-            key.Dispose();
-        _keys.Clear();
+        foreach (var entry in _entries.Values)
+            entry.Key.Dispose();
+        _entries.Clear();
     }
 
     /// <summary>A name without any secret.</summary>
     public override string ToString() => "job keys";
+
+    private void Merge(ReadOnlySpan<byte> bytes, int lastRound, int latestEnd)
+    {
+        using var key = SecretKey.Copy(bytes);
+        var id = key.Identify();
+        if (_entries.TryGetValue(id, out var known))
+            _entries[id] = known with { LastRound = Math.Min(known.LastRound, lastRound) };
+        else if (_entries.Count < Most)
+            _entries.Add(id, new Entry(SecretKey.Copy(bytes), Math.Min(lastRound, latestEnd)));
+        else
+            throw SumFaults.Refuse(SumFaults.SecaggMalformed, $"The job has had {Most} epochs.");
+    }
+
+    private sealed record Entry(SecretKey Key, int LastRound);
 }

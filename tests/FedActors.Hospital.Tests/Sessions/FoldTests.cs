@@ -111,6 +111,24 @@ public sealed class FoldTests : IDisposable
     }
 
     [Test]
+    public void A_former_members_key_stays_ended_after_a_further_answer_a_restart_and_a_further_epoch()
+    {
+        _hub.RunRounds(1);
+        var stolen = _hub.StealKey(4, _hub.Epoch!.KeyId);
+        _hub.BeginEpoch(Ids[..4]);
+        var offered = _hub.MakeOffer(isGuarded: true, Ids[..4]);
+        _hub.Collect(offered);
+        for (var hospital = 0; hospital < 4; hospital++)
+            _hub[hospital].Restart();
+        _hub.BeginEpoch(Ids[..4]);
+        _hub.Sums.Add(Forge(offered.Offer with { KeyId = stolen.Identify() }, stolen));
+
+        var answer = _hub.Ask<Declined>(Ids[0], _hub.MakeOffer(isGuarded: true, Ids[..4]));
+
+        Assert.That(answer.Reason, Is.EqualTo(DropReason.CannotCatchUp));
+    }
+
+    [Test]
     public void A_hospital_folds_nothing_outside_an_epoch()
     {
         _hub.RunRounds(1);

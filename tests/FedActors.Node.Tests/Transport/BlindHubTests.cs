@@ -172,7 +172,7 @@ public sealed class BlindHubTests : IAsyncDisposable
         }
 
         var kept = OutcomeJson.Read<KeptResult>(OpenFiles("berlin").Read(Job, KeptFile.Result)![0])!;
-        secrets["the job key"] = keys.Export().Span.ToArray();
+        secrets["the job key"] = keys.Find(ListSums().First().Offer.KeyId)!.Span.ToArray();
         secrets["the key of the result"] = kept.Key;
         secrets["the result"] = JobOutcome.Parse(kept.Outcome)!.Result!;
         secrets["the model"] = [.. (await _federation.Study.FetchWeightsAsync("small")).ToBytes()];

@@ -64,9 +64,12 @@ internal sealed class Consortium : IDisposable
         return exchange.Answer(new EpochProtocol.Members(FirstRound, [.. hellos]), Ids, Keys[id], Signers[id]);
     }
 
-    public void BeginEpoch(ImmutableArray<HospitalId> members, int lastRound = 0)
+    public void BeginEpoch(ImmutableArray<HospitalId> members, int lastRound = 0) =>
+        BeginEpoch(members, _ => lastRound);
+
+    public void BeginEpoch(ImmutableArray<HospitalId> members, Func<HospitalId, int> lastRound)
     {
-        var exchanges = members.Select(id => Greet(id, lastRound)).ToList();
+        var exchanges = members.Select(id => Greet(id, lastRound(id))).ToList();
         var parcels = exchanges.SelectMany(own => Answer(own, exchanges.Select(one => one.Hello)).Parcels)
             .ToLookup(parcel => parcel.To);
         foreach (var (id, exchange) in members.Zip(exchanges))

@@ -113,11 +113,34 @@ public sealed class ForgedSumTests : IDisposable
 
         _consortium.BeginEpoch(Ids[..4], lastRound: 1);
 
-        var epoch = _consortium.Epochs[Ids[0]];
-        Assert.That(_consortium.Keys[Ids[4]].Find(epoch.KeyId), Is.Null);
-        Assert.That(epoch.AllowsKey(old), Is.True);
-        Assert.That(epoch.AllowsKey(old with { Id = old.Id with { Round = 2 } }), Is.False);
+        Assert.That(_consortium.Keys[Ids[4]].Find(_consortium.Epochs[Ids[0]].KeyId), Is.Null);
+        Assert.That(FindLastRound(Ids[0], old), Is.EqualTo(1));
     }
+
+    [Test]
+    public void A_later_epoch_does_not_extend_a_key_and_passes_its_end_to_a_hospital_that_was_absent()
+    {
+        var old = _consortium.MakeOffer();
+
+        _consortium.BeginEpoch(Ids[..3], lastRound: 1);
+        _consortium.BeginEpoch(Ids[..4], lastRound: 5);
+
+        Assert.That(Ids[..4].Select(id => FindLastRound(id, old)), Is.All.EqualTo(1));
+    }
+
+    [Test]
+    public void A_key_that_only_an_absent_hospital_shares_with_a_former_member_ends_at_that_hospitals_round()
+    {
+        _consortium.BeginEpoch(Ids[3..]);
+        var aside = _consortium.MakeOffer() with { KeyId = _consortium.Epochs[Ids[3]].KeyId };
+
+        _consortium.BeginEpoch(Ids[..4], id => id == Ids[3] ? 1 : 5);
+
+        Assert.That(Ids[..4].Select(id => FindLastRound(id, aside)), Is.All.EqualTo(1));
+    }
+
+    private int FindLastRound(HospitalId id, Offer offer) => Enumerable.Range(1, 9).Last(
+        round => _consortium.Keys[id].FindValid(offer with { Id = offer.Id with { Round = round } }) is not null);
 
     private static IEnumerable<ByteString> FlipEachBit(ByteString bytes)
     {

@@ -49,6 +49,7 @@ internal sealed class FaultSimulator : IDisposable
         Invariants = new Invariants(this);
         Network = new Network(this);
         Liar = new Liar(this);
+        Accomplice = new Accomplice(this);
         Database = new HubDatabase(Invariants);
         _operator = new Operator(this);
         var hubKey = CreateKey();
@@ -79,6 +80,8 @@ internal sealed class FaultSimulator : IDisposable
     public Network Network { get; }
 
     public Liar Liar { get; }
+
+    public Accomplice Accomplice { get; }
 
     /// <summary>The writes at which a node could have died.</summary>
     public int Writes { get; private set; }
@@ -217,6 +220,14 @@ internal sealed class FaultSimulator : IDisposable
             _operator.Propose([Studies[later.Key], .. later]);
         for (var second = 0; second < FaultsEnd.TotalSeconds - 1; second++)
             Time.After(TimeSpan.FromSeconds(second) + Time.UpTo(1), Disturb);
+        if (Scenario.Revokes)
+            Time.After(delay + Time.UpTo(4), Revoke);
+    }
+
+    private void Revoke()
+    {
+        HasHadFaults = true;
+        Accomplice.Revoke(Time.Choose(Hospitals.Values));
     }
 
     private void Disturb()

@@ -60,6 +60,14 @@ public sealed class FaultSimulatorTests
         Assert.That(run.Invariants.HubView.CountSecrets(), Is.Positive);
     }
 
+    [Test, Category("Slow")]
+    public void A_revoked_hospital_and_the_hub_forge_no_later_sum_through_many_epochs()
+    {
+        var forgeries = Enumerable.Range(1, 12).Sum(seed => RunWithRevocation((ulong)seed).Accomplice.Forgeries);
+
+        Assert.That(forgeries, Is.Positive);
+    }
+
     [Test]
     public void A_direct_round_takes_two_trips_one_flush_at_each_node_and_no_key_agreement()
     {
@@ -299,6 +307,7 @@ public sealed class FaultSimulatorTests
         if (ReadSetting("SEED") is { } only)
         {
             Run((ulong)only, trace: TestContext.Out.WriteLine);
+            RunWithRevocation((ulong)only, TestContext.Out.WriteLine);
             return;
         }
         var (clock, length) = (Stopwatch.StartNew(), TimeSpan.FromMinutes(ReadSetting("MINUTES") ?? 1));
@@ -310,6 +319,8 @@ public sealed class FaultSimulatorTests
             try
             {
                 moves += Run(seed).Time.Moves;
+                if (seed % 4 == 0)
+                    moves += RunWithRevocation(seed).Time.Moves;
             }
             catch (AssertionException e)
             {
@@ -332,6 +343,13 @@ public sealed class FaultSimulatorTests
         };
 
         Run((ulong)seed, scenario);
+    }
+
+    private static FaultSimulator RunWithRevocation(ulong seed, Action<string>? trace = null)
+    {
+        var faults = FaultRates.Draw(new Timeline(seed));
+        CompiledJob[] jobs = [Scenario.Train("first", rounds: 8), Scenario.Noisy("own-noise", rounds: 6)];
+        return Run(seed, new Scenario(Scenario.Name(6), [.. jobs], faults) { Revokes = true }, trace);
     }
 
     private static double? ReadSetting(string name) =>

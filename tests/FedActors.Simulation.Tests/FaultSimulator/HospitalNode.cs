@@ -9,6 +9,7 @@ using FedActors.Hospital.Policy;
 using FedActors.Hospital.Sessions;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
+using FedActors.Protocol.Keys;
 using FedActors.Protocol.Machines;
 using FedActors.Protocol.Messages;
 using FedActors.Protocol.SecureSum;
@@ -29,7 +30,8 @@ internal sealed class HospitalNode : Node, IFoldCache
         var scenario = world.Scenario;
         Ledger = new SimulatedLedger(world, $"{id}");
         var random = new SeededSource(world.Time.DrawSeed());
-        var security = new SiteSecurity(key, world.Identity.Roster, random, scenario.WithoutNoise);
+        Roster = world.Identity.Roster;
+        var security = new SiteSecurity(key, Roster, random, scenario.WithoutNoise) { Newest = () => Roster };
         Store = new SimulatedStore(world);
         Officer = new Officer(world, id);
         _site = new HospitalSite(id, new MadeUpData(id), security, Scenario.Analyse)
@@ -49,6 +51,9 @@ internal sealed class HospitalNode : Node, IFoldCache
     public bool IsForbidden { get; private set; }
 
     public Officer Officer { get; }
+
+    /// <summary>The members, by this hospital's file.</summary>
+    public Roster Roster { get; set; }
 
     /// <summary>How many entries of the book the agent has heard of.</summary>
     public int KnownEntries { get; private set; }
@@ -111,11 +116,18 @@ internal sealed class HospitalNode : Node, IFoldCache
         return new HospitalMachine.PolicyChanged(_told, input);
     }
 
-    JobHistory IFoldCache.Begin(Func<JobHistory> begin) => begin();
+    JobHistory IFoldCache.Begin(Func<JobHistory> begin)
+    {
+        var first = begin();
+        World.Accomplice.Follow(first);
+        return first;
+    }
 
     JobHistory? IFoldCache.Fold(JobHistory before, SealedSum sum, Func<JobHistory?> fold)
     {
         var next = fold();
+        if (next is not null)
+            World.Accomplice.Follow(next);
 
         // The session catches every exception, so the check is a move of its own.
         World.Time.After(TimeSpan.Zero, () => World.Invariants.CheckFold(this, before, sum, next));

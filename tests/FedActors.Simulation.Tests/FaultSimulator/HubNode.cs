@@ -81,11 +81,13 @@ internal sealed class HubNode : Node, IHospitalView
     {
         if (Suspended.Contains(hospital))
             return "suspended";
+        if (hospital == World.Accomplice.Revoked)
+            return "revoked";
         return World.Hospitals[hospital].Root is null ? "away" : null;
     }
 
-    public bool IsGone(HospitalId hospital) =>
-        Suspended.Contains(hospital) || World.Time.Elapsed - World.Hospitals[hospital].DownSince > Patience;
+    public bool IsGone(HospitalId hospital) => Suspended.Contains(hospital) || hospital == World.Accomplice.Revoked
+        || World.Time.Elapsed - World.Hospitals[hospital].DownSince > Patience;
 
     public override string ToString() => $"hub{Epoch}";
 

@@ -2,6 +2,7 @@ using System.Buffers;
 using System.Text;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Keys;
+using FedActors.Protocol.SecureSum;
 
 namespace FedActors.Simulation.Tests.FaultSimulator;
 
@@ -21,7 +22,7 @@ internal sealed class HubView
 
     public void NoteKeys(ReadOnlySpan<byte> keys)
     {
-        for (; !keys.IsEmpty; keys = keys[SecretKey.Size..])
+        for (; !keys.IsEmpty; keys = keys[JobKeys.EntrySize..])
             _secrets[new ByteString(keys[..SecretKey.Size])] = "a job key";
     }
 

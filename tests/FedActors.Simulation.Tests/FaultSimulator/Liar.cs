@@ -13,7 +13,8 @@ internal sealed class Liar(FaultSimulator world)
 {
     private readonly List<SealedSum> _sums = [];
 
-    public bool HasLied { get; private set; }
+    /// <summary>A hub with an accomplice counts as lying. Jobs may then fail for any reason.</summary>
+    public bool HasLied { get => field || world.Accomplice.Revoked is not null; private set; }
 
     private Timeline Time => world.Time;
 
@@ -21,6 +22,8 @@ internal sealed class Liar(FaultSimulator world)
     {
         if (message is Offered { Previous: { } seen } && !_sums.Contains(seen))
             _sums.Add(seen);
+        if (message is Offered honest && world.Accomplice.Change(honest) is { } forged)
+            return forged;
         var canLie = message is Offered or Sums { Rounds.IsEmpty: false } or Inbox or Survivors or UnmaskRequest
             or EpochProtocol.Members or ResultProtocol.ResultOffered or ResultProtocol.ReleaseWanted
             or StudyProtocol.StudyRelayed { Study.Plan.Version: > 1 };

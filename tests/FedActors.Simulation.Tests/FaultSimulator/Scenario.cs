@@ -60,6 +60,10 @@ internal sealed record Scenario(
     /// <summary>Whether the network loses each message that ends an attempt or a job.</summary>
     public bool LosesEnds { get; init; }
 
+    /// <summary>Whether a hospital is revoked, and becomes the hub's <see cref="Accomplice"/>. No job may need it.
+    /// </summary>
+    public bool Revokes { get; init; }
+
     /// <summary>The names of the jobs that their studies have not planned.</summary>
     public ImmutableArray<string> Unplanned { get; init; } = [];
 

@@ -2,11 +2,11 @@ using FedActors.Protocol.Identity;
 using FedActors.Protocol.Keys;
 using FedActors.Protocol.SecureSum;
 
-namespace FedActors.Hospital.Tests.Sessions;
+namespace FedActors.TestKit;
 
 /// <summary>What the hub can do with a job key. It follows BlindSums.md, and does not use the code of the seal.
 /// </summary>
-internal static class SumForger
+public static class SumForger
 {
     /// <summary>A sum in which each invited hospital seems to have sent this vector.</summary>
     public static SealedSum Forge(SecretKey key, Offer offer, SumShape shape, byte[] vector)
