@@ -13,6 +13,7 @@ namespace FedActors.Simulation.Tests.FaultSimulator;
 internal sealed class Accomplice(FaultSimulator world)
 {
     private readonly Dictionary<string, Loot> _loot = [];
+    private readonly Dictionary<string, int> _offered = [];                     // each job's highest round
     private readonly Dictionary<(string Job, int Round), JobHistory> _histories = [];
     private readonly Dictionary<(string Job, int Round), Digest> _firstEpochs = [];
 
@@ -30,7 +31,7 @@ internal sealed class Accomplice(FaultSimulator world)
         foreach (var job in hospital.Store.ListJobs())
         {
             if (hospital.Store.Read(job, KeptFile.Keys) is [var keys, ..])
-                _loot[job] = new Loot(keys[^JobKeys.EntrySize..][..SecretKey.Size], FindHighestRound(job));
+                _loot[job] = new Loot(keys[^JobKeys.EntrySize..][..SecretKey.Size], _offered.GetValueOrDefault(job));
         }
         var old = world.Identity.Roster;
         var members = old.Hospitals.Remove(hospital.Id).Select(id => KeyValuePair.Create(id, old.KeyOf(id)!));
@@ -46,6 +47,7 @@ internal sealed class Accomplice(FaultSimulator world)
     public Offered? Change(Offered offered)
     {
         var job = offered.Id.Job;
+        _offered[job] = Math.Max(offered.Id.Round, _offered.GetValueOrDefault(job));
         if (offered.Previous is not { Offer: var offer } || _loot.GetValueOrDefault(job) is not { } loot
             || offer.Id.Round <= loot.HighestRound)
             return null;
@@ -65,9 +67,7 @@ internal sealed class Accomplice(FaultSimulator world)
         return offered with { Previous = forged };
     }
 
-    private int FindHighestRound(string job) => world.Hospitals.Values.Max(one => one.Releases.FindLast(job).Round);
-
     /// <param name="Key">The newest job key of the revoked hospital.</param>
-    /// <param name="HighestRound">The highest round that any hospital had answered at the revocation.</param>
+    /// <param name="HighestRound">The highest round that the hub had offered at the revocation.</param>
     private sealed record Loot(byte[] Key, int HighestRound);
 }

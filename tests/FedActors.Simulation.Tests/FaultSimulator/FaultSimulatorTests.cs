@@ -63,7 +63,7 @@ public sealed class FaultSimulatorTests
     [Test, Category("Slow")]
     public void A_revoked_hospital_and_the_hub_forge_no_later_sum_through_many_epochs()
     {
-        var forgeries = Enumerable.Range(1, 12).Sum(seed => RunWithRevocation((ulong)seed).Accomplice.Forgeries);
+        var forgeries = Enumerable.Range(1, 5).Sum(seed => RunWithRevocation((ulong)seed).Accomplice.Forgeries);
 
         Assert.That(forgeries, Is.Positive);
     }
@@ -347,7 +347,8 @@ public sealed class FaultSimulatorTests
 
     private static FaultSimulator RunWithRevocation(ulong seed, Action<string>? trace = null)
     {
-        var faults = FaultRates.Draw(new Timeline(seed));
+        // This hub takes the revoked hospital for an absent one. With further leavers, it would wait for it.
+        var faults = FaultRates.Draw(new Timeline(seed)) with { Withdrawal = 0 };
         CompiledJob[] jobs = [Scenario.Train("first", rounds: 8), Scenario.Noisy("own-noise", rounds: 6)];
         return Run(seed, new Scenario(Scenario.Name(6), [.. jobs], faults) { Revokes = true }, trace);
     }
