@@ -43,7 +43,7 @@ internal static class CommandOverview
     /// <param name="purpose">The first line.</param>
     public static IReadOnlyList<string> Write(string purpose)
     {
-        List<string> lines = [purpose, "Usage: fedactors COMMAND [options]", ""];
+        List<string> lines = [purpose, "Usage: fedactors COMMAND [options]"];
         foreach (var role in Roles)
         {
             lines.Add($"{role.Title}:");

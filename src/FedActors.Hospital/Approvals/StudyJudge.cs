@@ -202,7 +202,7 @@ public sealed class StudyJudge(StudyReader reader, StudyBook book, SiteFacts sit
                 "This hospital has stopped its jobs with noise until its data officer has seen an incident.");
         if (study.NeedsCount(site.NominalPatients))
             return Wait(job, HospitalFaults.NominalPatientsFarOff,
-                "This hospital has changed its policy's nominal-patients. Its data officer must approve the study again.");
+                "This hospital has changed its nominal-patients. Its data officer must approve the study again.");
         return null;
     }
 

@@ -53,7 +53,8 @@ public sealed class IncidentTests : IDisposable
 
         Assert.That(Hospital.Releases.Entries, Is.Empty);
         Assert.That(Charges, Is.EqualTo(1));
-        Assert.That((stopped.Reason, stopped.Number), Is.EqualTo((DropReason.ApprovalPending, HospitalFaults.IncidentOpen)));
+        Assert.That(stopped.Reason, Is.EqualTo(DropReason.ApprovalPending));
+        Assert.That(stopped.Number, Is.EqualTo(HospitalFaults.IncidentOpen));
         var incident = Incidents.Open.Single();
         Assert.That(incident.Describe(), Does.Contain(nameof(InvalidOperationException)).And.Not.Contain(Secret));
         Assert.That($"{failed} {stopped}", Does.Not.Contain("Exception").And.Not.Contain(Secret));
