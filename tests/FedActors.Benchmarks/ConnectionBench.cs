@@ -42,9 +42,9 @@ internal static class ConnectionBench
         Console.WriteLine($"SHA-256 alone: {hashing:F0} MB/s");
         await CompareAsync("sum to the hospital", async () =>
         {
-            var file = new Download(Path.Combine(federation.Folder, "models"), name, TimeProvider.System);
+            var file = new Download(name, update.Length);
             await client.FetchAsync(file, default);
-            if (file.End() is null)
+            if (file.Bytes is null)
                 throw new InvalidDataException("The sum arrived damaged.");
         });
         await CompareAsync("masked update to the hub", async () =>

@@ -2,6 +2,7 @@ using FedActors.Hospital.Agent;
 using FedActors.Hospital.Sessions;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Machines;
+using FedActors.Protocol.Messages;
 
 namespace FedActors.Hospital.Tests;
 
@@ -10,6 +11,7 @@ internal sealed class InlineHospital(HospitalSite site) : IDisposable
 {
     private HospitalMachine? _machine;
     private JobTrainer? _trainer;
+    private StudyInbox? _inbox;
 
     /// <summary>A change counts from the next start.</summary>
     public HospitalSite Site { get; set; } = site with { Releases = new MemoryReleases() };
@@ -21,6 +23,9 @@ internal sealed class InlineHospital(HospitalSite site) : IDisposable
     /// <summary>Everything that the hospital has sent to the hub.</summary>
     public List<IWireMessage> Said { get; } = [];
 
+    /// <summary>The files that the hospital has let its connection fetch.</summary>
+    public List<ExpectedFile> Expected { get; } = [];
+
     public void Dispose() => Restart();
 
     public void Restart()
@@ -28,6 +33,7 @@ internal sealed class InlineHospital(HospitalSite site) : IDisposable
         _machine?.Dispose();
         _machine = null;
         _trainer = null;
+        _inbox = null;
     }
 
     /// <summary>Handles a message and all that follows from it. Returns the answers to the hub.</summary>
@@ -44,13 +50,24 @@ internal sealed class InlineHospital(HospitalSite site) : IDisposable
             Log.AddRange(effects.OfType<Effect.Log>());
             foreach (var send in effects.OfType<Effect.Send>())
             {
-                if (send.To == Peer.Parent)
+                if (send.Message is ExpectedFile file)
+                    Expected.Add(file);
+                else if (send.To == Peer.Parent)
                     Said.Add((IWireMessage)send.Message);
+                else if (send.Message is StudyProtocol.IQuestion question)
+                    Answer(question);
                 else
                     inputs.Enqueue((Work(send.Message), send.To == Peer.Self ? send.ReplyTo : send.To));
             }
         }
         return Said[known..];
+    }
+
+    private void Answer(StudyProtocol.IQuestion question)
+    {
+        _inbox ??= new StudyInbox(Site, Log.Add);
+        if (_inbox.Receive(question) is { } answer)
+            Said.Add(answer);
     }
 
     private object Work(object task) => task switch

@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Net;
 using System.Net.Sockets;
+using Akka.Event;
 using FedActors.Data;
 using FedActors.Node.Configuration;
 using FedActors.Node.Hosting;
@@ -31,6 +32,35 @@ public sealed class NodeLifetimeTests
 
         query.SetResult();
         Assert.That(plan.Data, Does.Not.Exist);
+    }
+
+    [Test]
+    public async Task A_hospital_starts_without_the_downloads_of_version_2_and_with_a_quota_on_its_log()
+    {
+        await using var federation = new SmallFederation();
+        var plan = NodeFile.Read(federation.WriteHospital("berlin"));
+        var downloads = Directory.CreateDirectory(Path.Combine(plan.Data, "downloads"));
+        await File.WriteAllTextAsync(Path.Combine(downloads.CreateSubdirectory("job").FullName, "failed.part"), "x");
+        var lines = 0;
+        var end = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        await using var node = await NodeHost.StartAsync(
+            plan, TimeProvider.System, HospitalTrainers.Load, new LogListener(Count));
+
+        for (var line = 0; line < 2000; line++)
+            node.System.Log.Warning("A message of the hub cannot be read: {Reason}", line);
+        node.System.Log.Warning("The flood is over");
+
+        await end.Task.WaitAsync(Patience);
+        Assert.That(lines, Is.InRange(50, 53));
+        Assert.That(downloads.FullName, Does.Not.Exist);
+
+        void Count(string line)
+        {
+            if (line.Contains("cannot be read", StringComparison.Ordinal))
+                lines++;
+            else if (line.Contains("The flood is over", StringComparison.Ordinal))
+                end.SetResult();
+        }
     }
 
     [TestCase(true)]

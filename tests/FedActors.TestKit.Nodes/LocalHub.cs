@@ -46,7 +46,7 @@ public sealed class LocalHub(IActorRef gateway, HospitalFiles files, HospitalId 
         if (files.Find(hospital, file.Name) is not { } bytes)
             throw new HubException(
                 new Fault(HospitalFaults.FileNotOffered, "The hub does not offer this file.", "", ""), true);
-        await file.ReadAsync(new MemoryStream(bytes.Span[file.Received..].ToArray()), bytes.Length, () => { }, stop);
+        await file.ReadAsync(new MemoryStream(bytes.Span[file.Received..].ToArray()), () => { }, stop);
         return true;
     });
 

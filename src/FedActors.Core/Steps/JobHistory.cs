@@ -114,8 +114,11 @@ public sealed class JobHistory
     }
 
     /// <summary>The <see cref="Link"/> after this sum.</summary>
-    public Digest Extend(SealedSum sum) =>
-        new CanonicalWriter("FA/history/v1").Digest(Link).Digest(sum.Offer.Hash).Hospitals(sum.ListHospitals()).Seal();
+    public Digest Extend(SealedSum sum) => Extend(Link, sum);
+
+    /// <summary>The link that follows this link and this sum.</summary>
+    public static Digest Extend(Digest link, SealedSum sum) =>
+        new CanonicalWriter("FA/history/v1").Digest(link).Digest(sum.Offer.Hash).Hospitals(sum.ListHospitals()).Seal();
 
     /// <summary>The history after the next round. Null if no honest hospitals can have sent these words.</summary>
     /// <param name="words">The open sum, after its tag has passed.</param>

@@ -1,5 +1,6 @@
 using Akka.Actor;
 using FedActors.Hospital.Approvals;
+using FedActors.Hospital.Connection;
 using FedActors.Hospital.Sessions;
 using FedActors.Protocol.Machines;
 using FedActors.Runtime.Actors;
@@ -14,6 +15,7 @@ namespace FedActors.Hospital.Agent;
 public sealed class HospitalAgent : JournalingActor
 {
     private readonly HospitalSite _site;
+    private readonly List<IActorRef> _workers = [];                             // they get the hub's messages
     private SitePrivacy? _privacy;                                              // the rules that the machine has
     private StudyBook? _book;                                                   // the book that the machine has
 
@@ -31,6 +33,14 @@ public sealed class HospitalAgent : JournalingActor
 
     public static Props Props(HospitalSite site, string journalPlugin = "") =>
         Akka.Actor.Props.Create<HospitalAgent>(site, journalPlugin);
+
+    protected override void OnCommand(object message)
+    {
+        if (message is Backlog.Receipt receipt)
+            _ = ConfirmAsync(receipt, [.. _workers]);
+        else
+            base.OnCommand(message);
+    }
 
     // The data officer writes files, so a decision also counts if the node is stopped.
     // The agent looks before every message.
@@ -52,14 +62,22 @@ public sealed class HospitalAgent : JournalingActor
                 Host.Start(start.Child, TrainingWorker.Props(_site));
                 break;
             case HospitalMachine.StartSessions start:
-                Host.Start(start.Child, SessionWorker.Props());
+                _workers.Add(Host.Start(start.Child, SessionWorker.Props()));
                 break;
             case HospitalMachine.StartInbox start:
-                Host.Start(start.Child, StudyWorker.Props(_site));
+                _workers.Add(Host.Start(start.Child, StudyWorker.Props(_site)));
                 break;
             default:
                 base.CarryOut(effect);
                 break;
         }
+    }
+
+    // An actor answers Identify after all earlier messages, and also if it has stopped.
+    private static async Task ConfirmAsync(Backlog.Receipt receipt, IActorRef[] workers)
+    {
+        var question = new Identify(null);
+        await Task.WhenAll(workers.Select(worker => worker.Ask<ActorIdentity>(question, CancellationToken.None)));
+        receipt.Confirm();
     }
 }

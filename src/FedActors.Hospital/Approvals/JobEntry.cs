@@ -19,6 +19,9 @@ public sealed record JobEntry(string Name, SignedJob Signed, DateTimeOffset Rece
     /// <summary>The last result that the hospital has held for its officer; null if there is none.</summary>
     public StudyEvent.ResultHeld? Held { get; init; }
 
+    /// <summary>The results that were held since the officer last accepted one.</summary>
+    public int UnreadResults { get; init; }
+
     /// <summary>The last result that the officer has accepted; null if there is none.</summary>
     public StudyEvent.ResultAccepted? Accepted { get; init; }
 

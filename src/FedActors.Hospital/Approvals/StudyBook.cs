@@ -69,8 +69,10 @@ public sealed record StudyBook
         StudyEvent.StudyRefused e when FindStudy(e.Study) is { } study => Put(study.Refuse(e)),
         StudyEvent.AmendmentRefused e when FindStudy(e.Study) is { } study =>
             Put(study with { RefusedAmendments = study.RefusedAmendments.Add(e) }),
-        StudyEvent.ResultHeld e when FindJob(e.Job) is { } job => Replace(job, job with { Held = e }),
-        StudyEvent.ResultAccepted e when FindJob(e.Job) is { } job => Replace(job, job with { Accepted = e }),
+        StudyEvent.ResultHeld e when FindJob(e.Job) is { } job =>
+            Replace(job, job with { Held = e, UnreadResults = job.UnreadResults + 1 }),
+        StudyEvent.ResultAccepted e when FindJob(e.Job) is { } job =>
+            Replace(job, job with { Accepted = e, UnreadResults = 0 }),
         StudyEvent.SnapshotDeleted e when FindStudy(e.Study) is { } study =>
             Put(study with { Snapshots = study.Snapshots.Remove(e.Snapshot) }),
         StudyEvent.JobDecided e when FindJob(e.Job) is { } job => Replace(job, job with { Decision = e }),

@@ -22,6 +22,9 @@ public sealed class HubClient : IHubClient
 {
     private const int PieceBytes = 1 << 18;
 
+    // An honest answer holds one batch of about 100 kB.
+    private const int LongestAnswer = 1 << 20;
+
     // From one piece of a file to the next.
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(20);
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(200);
@@ -110,10 +113,8 @@ public sealed class HubClient : IHubClient
         using var request = RequestTo(HttpMethod.Get, $"files/{file.Name}");
         request.Headers.Range = new RangeHeaderValue(file.Received, null);
         using var response = await SendAsync(request, patience.Token);
-        var total = response.Content.Headers.ContentRange?.Length
-            ?? throw Unreadable("The hub does not say how long the file is.");
         await using var body = await response.Content.ReadAsStreamAsync(patience.Token);
-        await file.ReadAsync(body, total, () => patience.CancelAfter(Patience), patience.Token);
+        await file.ReadAsync(body, () => patience.CancelAfter(Patience), patience.Token);
     }, stop);
 
     public Task SendAsync(Digest name, long total, Func<long, ByteString> pieceAt, CancellationToken stop)
@@ -172,6 +173,7 @@ public sealed class HubClient : IHubClient
             request.Content = new ByteArrayContent(WireSerializer.Write(question));
             using var response = await SendAsync(request, limit.Token);
             var kind = response.Headers.TryGetValues(HubHeaders.Kind, out var kinds) ? kinds.Single() : "";
+            await response.Content.LoadIntoBufferAsync(LongestAnswer, limit.Token);
             return WireSerializer.Read(kind, await response.Content.ReadAsByteArrayAsync(limit.Token));
         }
         catch (Exception e) when (!stop.IsCancellationRequested && TroubleOf(e) is { } trouble)

@@ -43,7 +43,7 @@ public sealed class HubConnection : ReceiveActor, IWithTimers
     public const string HeardMark = "hub-heard";
 
     /// <summary>The size limit of a message from the hub.</summary>
-    public const int MessageBytes = 64 << 20;
+    public const int MessageBytes = 4 << 20;
 
     private const int OutboxLimit = 4096;
 
@@ -100,11 +100,10 @@ public sealed class HubConnection : ReceiveActor, IWithTimers
     private DateTimeOffset _nextFetch;
     private DateTimeOffset _marked;
 
-    /// <param name="downloads">The folder for an unfinished <see cref="Download"/>.</param>
-    public HubConnection(Settings settings, IActorRef agent, string downloads)
+    public HubConnection(Settings settings, IActorRef agent)
     {
         _settings = settings;
-        _inboxProps = Akka.Actor.Props.Create<HubInbox>(settings, agent, downloads);
+        _inboxProps = Akka.Actor.Props.Create<HubInbox>(settings, agent, new Backlog(settings.Clock));
         _inbox = Context.ActorOf(_inboxProps);
         Receive<Answered>(FetchMembersFirst);
         Receive<Fetched>(OnFetched);
@@ -119,8 +118,8 @@ public sealed class HubConnection : ReceiveActor, IWithTimers
 
     public ITimerScheduler Timers { get; set; } = null!;
 
-    public static Props Props(Settings settings, IActorRef agent, string downloads) =>
-        Akka.Actor.Props.Create<HubConnection>(settings, agent, downloads);
+    public static Props Props(Settings settings, IActorRef agent) =>
+        Akka.Actor.Props.Create<HubConnection>(settings, agent);
 
     protected override void PreStart() => Connect();
 
@@ -401,7 +400,7 @@ public sealed class HubConnection : ReceiveActor, IWithTimers
         {
             case SessionStep.Whole whole:
                 if (WireSerializer.TryRead(whole.Manifest, whole.Bytes, out var message, out var reason))
-                    _inbox.Tell(new HubInbox.Letter(whole.Conversation, message));
+                    _inbox.Tell(new HubInbox.Letter(whole.Conversation, message, whole.Bytes.Length));
                 else
                     _log.Warning("A message of the hub cannot be read: {Reason}", PeerText.Safe(reason));
                 return true;

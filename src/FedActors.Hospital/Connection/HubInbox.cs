@@ -1,7 +1,7 @@
-using System.Text;
 using Akka.Actor;
 using Akka.Event;
 using FedActors.Hospital.Agent;
+using FedActors.Hospital.Sessions;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Messages;
 using FedActors.Protocol.SecureSum;
@@ -11,14 +11,16 @@ namespace FedActors.Hospital.Connection;
 
 /// <summary>
 /// Passes the hub's messages to a hospital's agent, and the agent's answers to the connection. It moves each large
-/// <see cref="Payload"/> as a file. A job has one download and one upload at a time, and delays no other job. The inbox
-/// is replaced when the hub restarts. Parent: the <see cref="HubConnection"/>. Children: none.
+/// <see cref="Payload"/> as a file. It fetches only an <see cref="ExpectedFile"/>. A job has one download and one
+/// upload at a time, and delays no other job. The inbox is replaced when the hub restarts. Parent: the
+/// <see cref="HubConnection"/>. Children: none.
 /// </summary>
 internal sealed class HubInbox : ReceiveActor
 {
     /// <summary>Connection → inbox: a message of the hub. Inbox → connection: the agent's answer.</summary>
     /// <param name="Conversation">Stands for the hub's actor that asked.</param>
-    public sealed record Letter(long Conversation, IWireMessage Message);
+    /// <param name="Bytes">The size of the hub's message.</param>
+    public sealed record Letter(long Conversation, IWireMessage Message, int Bytes = 0);
 
     private sealed record Answer(Letter Letter) : INoSerializationVerificationNeeded;
 
@@ -33,17 +35,17 @@ internal sealed class HubInbox : ReceiveActor
     private readonly ILoggingAdapter _log = Context.GetLogger();
     private readonly HubConnection.Settings _settings;
     private readonly IActorRef _agent;
-    private readonly string _folder;
+    private readonly Backlog _backlog;
     private readonly Dictionary<string, Transfer> _downloads = [];
     private readonly Dictionary<string, Transfer> _uploads = [];
 
-    /// <param name="downloads">The folder for unfinished downloads.</param>
-    public HubInbox(HubConnection.Settings settings, IActorRef agent, string downloads)
+    public HubInbox(HubConnection.Settings settings, IActorRef agent, Backlog backlog)
     {
         _settings = settings;
         _agent = agent;
-        _folder = downloads;
-        Receive<Letter>(Route);
+        _backlog = backlog;
+        Receive<Letter>(Admit);
+        Receive<Transfer>(BeginDownload);
         Receive<Answer>(answer => Send(answer.Letter));
         Receive<Fetched>(OnFetched);
         Receive<Uploaded>(done => End(_uploads, done.Transfer));
@@ -55,6 +57,19 @@ internal sealed class HubInbox : ReceiveActor
             transfer.Stop.Cancel();
     }
 
+    private void Admit(Letter letter)
+    {
+        // Answers and the log repeat the job's name.
+        if (letter.Message is IRoundMessage { Id.Job: var job } && !HospitalId.IsPlain(job))
+            _log.Warning("A message of the hub names no valid job");
+        else if (_backlog.TryAdd(letter.Bytes))
+            Route(letter);
+        else
+            _log.Warning("A message of the hub is dropped, because too many earlier ones still wait");
+        if (_backlog.TakeReceipt() is { } receipt)
+            _agent.Tell(receipt);
+    }
+
     private void Route(Letter letter)
     {
         switch (letter.Message)
@@ -62,9 +77,8 @@ internal sealed class HubInbox : ReceiveActor
             case SessionProtocol.FileWanted wanted:
                 BeginUpload(wanted);
                 return;
-            case ICarriesPayload message when message.GetPayload() is { IsInMemory: false } payload:
-                if (payload is { IsLarge: true, File: not null })
-                    BeginDownload(new Transfer(letter.Conversation, message));
+            case ICarriesPayload message
+                when message.GetPayload() is { IsInMemory: false } and not { IsLarge: true, File: not null }:
                 return;
             // A transfer of an attempt that is over would only delay the next one.
             case RoundProtocol.AttemptClosed or RoundProtocol.JobClosed:
@@ -146,25 +160,16 @@ internal sealed class HubInbox : ReceiveActor
             return;
         _downloads[job] = transfer;
         var progress = LogProgress($"Downloading a file of {transfer.Message.Id}");
-        var file = new Download(NameFolder(job), transfer.File, _settings.Clock) { Progress = progress };
+        var file = new Download(transfer.File, transfer.Length) { Progress = progress };
         Task.Run(() => DownloadAsync(file, transfer.Stop.Token)).PipeTo(Self,
             success: bytes => new Fetched(transfer, bytes, Failure: null),
             failure: e => new Fetched(transfer, Bytes: null, e));
     }
 
-    // A cancelled download keeps its saved part. A restarted hub offers the same file again.
     private async Task<byte[]> DownloadAsync(Download file, CancellationToken stop)
     {
-        try
-        {
-            await _settings.Hub.FetchAsync(file, stop);
-        }
-        catch (InvalidDataException)
-        {
-            file.End();
-            throw;
-        }
-        return file.End() ?? throw new InvalidDataException("The file arrived damaged.");
+        await _settings.Hub.FetchAsync(file, stop);
+        return file.Bytes ?? throw new InvalidDataException("The file arrived damaged.");
     }
 
     // Without its file, the message is lost. The hub's deadline then ends the attempt.
@@ -182,11 +187,8 @@ internal sealed class HubInbox : ReceiveActor
 
     private void CloseDownloads(RoundId next)
     {
-        if (_downloads.GetValueOrDefault(next.Job) is { } download && next.IsBefore(download.Message.Id))
-            return;
-        if (_downloads.Remove(next.Job, out var ended))
-            ended.Stop.Cancel();
-        Download.DeleteFolder(NameFolder(next.Job));
+        if (_downloads.GetValueOrDefault(next.Job) is { } download && !next.IsBefore(download.Message.Id))
+            End(_downloads, download);
     }
 
     // False if a newer transfer has replaced this one.
@@ -197,19 +199,19 @@ internal sealed class HubInbox : ReceiveActor
         return transfers.GetValueOrDefault(job) == transfer && transfers.Remove(job);
     }
 
-    // The hub chooses the job's name, so the name is no safe path.
-    private string NameFolder(string job) => Path.Combine(_folder, $"{Digest.Of(Encoding.UTF8.GetBytes(job))}"[..16]);
-
     private TransferProgress LogProgress(string activity) =>
         new(activity, line => _log.Info("{Progress}", line), _settings.Clock);
 
-    private sealed class Transfer(long conversation, ICarriesPayload message)
+    private sealed class Transfer(long conversation, ICarriesPayload message) : INoSerializationVerificationNeeded
     {
         public long Conversation { get; set; } = conversation;
 
         public ICarriesPayload Message { get; set; } = message;
 
         public Digest File { get; } = message.GetPayload().File!.Value;
+
+        /// <summary>For a download: as <see cref="ExpectedFile.Length"/>.</summary>
+        public int Length { get; init; }
 
         public CancellationTokenSource Stop { get; } = new();
     }
@@ -222,7 +224,12 @@ internal sealed class HubInbox : ReceiveActor
 
         public override IActorRefProvider Provider => ((IInternalActorRef)inbox).Provider;
 
-        protected override void TellInternal(object message, IActorRef sender) =>
-            inbox.Tell(new Answer(new Letter(conversation, (IWireMessage)message)), sender);
+        protected override void TellInternal(object message, IActorRef sender)
+        {
+            if (message is ExpectedFile file)
+                inbox.Tell(new Transfer(conversation, file.Message) { Length = file.Length }, sender);
+            else
+                inbox.Tell(new Answer(new Letter(conversation, (IWireMessage)message)), sender);
+        }
     }
 }

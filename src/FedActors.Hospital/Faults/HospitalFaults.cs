@@ -57,7 +57,7 @@ public static class HospitalFaults
 
     /// <summary>The hospital takes part in no further attempt at this round. The limit is ten times
     /// <c>job.cohort.attempts</c>, and never more than 1000. Each attempt could release another sum of the same
-    /// updates.</summary>
+    /// updates. A job also ends at 1000 entries in the hospital's release record, plus two for each round.</summary>
     /// <remedy>Run <c>fedactors rounds explain</c> to find out why the round fails. Then submit the job under another
     /// name with <c>start-from</c>. The new job continues from the last committed model.</remedy>
     public static readonly FaultNumber TooManyAttempts = new(6042, ExitCode.Failed);

@@ -9,7 +9,17 @@ namespace FedActors.Hospital.Releases;
 /// <param name="Vectors">The attempts at this round that got a vector.</param>
 public sealed record LastRelease(int Round, string? State, int Vectors)
 {
+    /// <summary>A job may have this many entries, and two more for each round.</summary>
+    public const int SpareEntries = 1000;
+
     public static LastRelease None { get; } = new(Round: 0, State: null, Vectors: 0);
+
+    /// <summary>All entries of the job.</summary>
+    public int Entries { get; private init; }
+
+    /// <summary>Whether the job may add no further entry. A hub that repeats its questions must not fill the disk.
+    /// </summary>
+    public bool IsFull => Entries >= SpareEntries + 2L * Round;
 
     /// <summary>Whether the hospital has rejected any sum of the job.</summary>
     public bool HasRejected { get; private init; }
@@ -20,7 +30,12 @@ public sealed record LastRelease(int Round, string? State, int Vectors)
     /// <summary>The hospitals of the first rejected sum of that round.</summary>
     public ImmutableArray<HospitalId> RejectedHospitals { get; private init; } = [];
 
-    public LastRelease After(ReleaseEntry entry) => entry switch
+    public LastRelease After(ReleaseEntry entry) => Follow(entry) with { Entries = Entries + 1 };
+
+    public LastRelease AfterVector(int round, string? state) =>
+        this with { Round = round, State = state, Vectors = round == Round ? Vectors + 1 : 1 };
+
+    private LastRelease Follow(ReleaseEntry entry) => entry switch
     {
         { Kind: ReleaseKind.Vector, Round: { } round } => AfterVector(round, entry.State),
         { Kind: ReleaseKind.Rejection, Round: { } round, Partners.IsEmpty: false } when round > RejectedRound =>
@@ -33,7 +48,4 @@ public sealed record LastRelease(int Round, string? State, int Vectors)
         { Kind: ReleaseKind.Rejection } => this with { HasRejected = true },
         _ => this,
     };
-
-    public LastRelease AfterVector(int round, string? state) =>
-        this with { Round = round, State = state, Vectors = round == Round ? Vectors + 1 : 1 };
 }

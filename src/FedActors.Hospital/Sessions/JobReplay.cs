@@ -89,6 +89,12 @@ internal sealed class JobReplay(ISumProtection protection)
 
     public bool Awaits(RoundProtocol.Sums sums) => sums.Round == History?.NextRound;
 
+    /// <summary>The bytes of the next round's sum; null if that round cannot have had this sum's offer.</summary>
+    public int? MeasureSum(SealedSum sum) => FindShape(sum.Offer)?.Bytes;
+
+    /// <inheritdoc cref="StartWeights.Expects"/>
+    public bool ExpectsStart(Payload file, SessionCall call) => new StartWeights(_nominalPatients, call).Expects(file);
+
     /// <summary>Folds the sums that the hospital has asked for.</summary>
     /// <param name="before">The round of the hub's question.</param>
     public void Fold(RoundProtocol.Sums sums, int before, SessionCall call)
@@ -208,7 +214,7 @@ internal sealed class JobReplay(ISumProtection protection)
         var entry = ReleaseEntry.DescribeRejection(call.Permit, id, hospitals);
         var before = ReadLastRelease(call);
         _last = before.After(entry);
-        if (_rejections++ < MostRejections || _last != before)
+        if (_rejections++ < MostRejections || _last.RejectedRound != before.RejectedRound)
         {
             call.Effects.Error("{Hospital} rejects the sum of {RoundId}. {Note}", call.Hospital, id, entry.Note);
             call.UseDisk(() => call.Site.Releases?.Append(entry));

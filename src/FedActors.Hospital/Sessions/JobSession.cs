@@ -1,5 +1,6 @@
 using FedActors.Core.Steps;
 using FedActors.Core.VectorCodes;
+using FedActors.Hospital.Faults;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Keys;
@@ -85,12 +86,10 @@ public sealed class JobSession(ISumProtection protection) : IDisposable
                 Answer(new Question((IRoundMessage)request, call.Sender), call);
                 break;
             case RoundProtocol.Sums sums when _waiting is { } waiting && _replay.Awaits(sums):
-                _replay.Fold(sums, waiting.Message.Id.Round, call);
-                Answer(waiting, call);
+                Fold(sums, waiting, call);
                 break;
             case RoundProtocol.StartSent start when _waiting is { } waiting && _replay.History is null:
-                _replay.Begin(start.Start, protection.RequireEpoch(waiting.Epoch, call), call);
-                Answer(waiting, call);
+                Begin(start, waiting, call);
                 break;
             case RoundProtocol.Inbox or RoundProtocol.Survivors or RoundProtocol.UnmaskRequest:
                 Send(protection.Answer((IRoundMessage)request, call), call);
@@ -142,12 +141,40 @@ public sealed class JobSession(ISumProtection protection) : IDisposable
         }
     }
 
+    // A file with another length is not fetched. Its sum then fails the check.
+    private void Fold(RoundProtocol.Sums sums, Question waiting, SessionCall call)
+    {
+        if (sums.GetPayload() is { IsInMemory: false } file && _replay.MeasureSum(sums.Rounds[0]) is { } length
+            && length == file.Length)
+        {
+            call.Effects.Send(call.Sender, new ExpectedFile(sums, length));
+            return;
+        }
+
+        _replay.Fold(sums, waiting.Message.Id.Round, call);
+        Answer(waiting, call);
+    }
+
+    private void Begin(RoundProtocol.StartSent start, Question waiting, SessionCall call)
+    {
+        var key = protection.RequireEpoch(waiting.Epoch, call);
+        if (!start.Start.IsInMemory && _replay.ExpectsStart(start.Start, call))
+        {
+            call.Effects.Send(call.Sender, new ExpectedFile(start, (int)start.Start.Length));
+            return;
+        }
+
+        _replay.Begin(start.Start, key, call);
+        Answer(waiting, call);
+    }
+
     // Each of these questions is about the state after all rounds before its own.
     private void Answer(Question question, SessionCall call)
     {
         var message = question.Message;
         var key = protection.RequireEpoch(question.Epoch, call);
         _waiting = null;
+        RequireRoomInRecord(call);
         // The last upload can be as large as the sum that comes now.
         if (_sent?.Answer.Id.IsBefore(message.Id) == true)
             EndAttempt(_sent.Answer.Id);
@@ -167,11 +194,25 @@ public sealed class JobSession(ISumProtection protection) : IDisposable
             Sign(question, history, key, call);
     }
 
+    // Each question can add an entry. The record itself counts them, because the hub can end a session.
+    private static void RequireRoomInRecord(SessionCall call)
+    {
+        if (call.UseDisk(() => call.Site.Releases?.FindLast(call.JobName)) is { IsFull: true } last)
+            throw new ObjectionException(DropReason.Refused, HospitalFaults.TooManyAttempts,
+                $"The hub has repeated its questions so often that the job has {last.Entries} entries in this "
+                    + "hospital's release record.");
+    }
+
     private void Sign(Question question, JobHistory history, SecretKey key, SessionCall call)
     {
-        IRoundAnswer answer = question.Message is ResultProtocol.ResultOffered offered
-            ? ResultSigner.Judge(offered, history, key, protection.ChooseReleaseRule(history, call), call)
-            : ResultSigner.Propose(question.Message.Id, history, key, call);
+        object answer = question.Message switch
+        {
+            ResultProtocol.ResultOffered { Result.Content.IsInMemory: false } named =>
+                ResultSigner.Expect(named, history, key, call),
+            ResultProtocol.ResultOffered offered =>
+                ResultSigner.Judge(offered, history, key, protection.ChooseReleaseRule(history, call), call),
+            var wanted => ResultSigner.Propose(wanted.Id, history, key, call),
+        };
         call.Effects.Send(question.Sender, answer);
         if (_replay.HasHeads)
             call.Tell(new SessionNews.StorageDue());

@@ -16,6 +16,9 @@ namespace FedActors.Hospital.Sessions;
 /// <see cref="ObjectionException"/> if the hospital does not answer.</summary>
 internal static class ResultSigner
 {
+    // Each held result is an entry in the book, and an alert. A hub that offers two in turn must not flood the officer.
+    private const int MostUnread = 10;
+
     /// <summary>The hospital's own outcome, under a new key.</summary>
     public static ResultProtocol.ResultProposed Propose(
         RoundId id, JobHistory history, SecretKey jobKey, SessionCall call)
@@ -26,26 +29,34 @@ internal static class ResultSigner
             && own.FindDifference(signed) is null)
             own = signed;
         using var key = SecretKey.Draw(call.Random);
-        var result = SealedResult.Pack(jobKey, key, own.ToBytes(), own.Fault is not null, call.Random);
+        var result = SealedResult.Pack(jobKey, history.Link, key, own.ToBytes(), own.Fault is not null, call.Random);
         return new ResultProtocol.ResultProposed(id, call.Hospital, result);
+    }
+
+    /// <summary>Lets the hospital fetch an offered result, if it is as long as the hospital's own.</summary>
+    public static ExpectedFile Expect(
+        ResultProtocol.ResultOffered offered, JobHistory history, SecretKey jobKey, SessionCall call)
+    {
+        using var key = offered.Result.Unwrap(jobKey, history.Link) ?? throw RefuseResult();
+        var length = Cipher.MeasurePadded(history.Conclude(call.StudyHospitals).ToBytes().Length);
+        return offered.Result.Content.Length == length ? new ExpectedFile(offered, length) : throw RefuseResult();
     }
 
     /// <summary>Compares another hospital's outcome with this one's, records the verdict, and signs it.</summary>
     public static ResultProtocol.ResultAnswered Judge(
         ResultProtocol.ResultOffered offered, JobHistory history, SecretKey jobKey, ReleaseRule rule, SessionCall call)
     {
-        using var key = offered.Result.Unwrap(jobKey);
-        var bytes = key is null ? null : ResultPart.Outcome.Decrypt(key, offered.Result.Content.Bytes);
+        using var key = offered.Result.Unwrap(jobKey, history.Link) ?? throw RefuseResult();
+        var bytes = ResultPart.Outcome.Decrypt(key, offered.Result.Content.Bytes);
         if (bytes is null || JobOutcome.Parse(bytes) is not { } proposed
             || offered.Result.HasFailed != proposed.Fault is not null)
-            throw new ObjectionException(
-                DropReason.Withdrew, SumFaults.SecaggMalformed, "The offered result cannot be opened.");
+            throw RefuseResult();
 
         var claim = proposed.Claim(call.Permit.Study, call.Job);
         var signed = FindSigned(claim, call);
         var difference = history.Conclude(call.StudyHospitals).FindDifference(proposed);
         var name = offered.Result.Name();
-        var kept = new KeptResult(call.Job.Hash, bytes, []) { Sealed = name, Key = key!.Span.ToArray(), Hold = rule };
+        var kept = new KeptResult(call.Job.Hash, bytes, []) { Sealed = name, Key = key.Span.ToArray(), Hold = rule };
         var answer = difference is null
             ? Agree(claim, proposed, kept, signed, history, call)
             : Disagree(claim, difference, call);
@@ -72,6 +83,9 @@ internal static class ResultSigner
         var boxes = ReaderBox.PackForAll(key, call.ListReaders(), call.Random);
         return new ResultProtocol.Released(wanted.Id, call.Hospital, wanted.Result, boxes, model);
     }
+
+    private static ObjectionException RefuseResult() => new(DropReason.Withdrew, SumFaults.SecaggMalformed,
+        "The offered result cannot be opened, or belongs to other sums than this hospital has folded.");
 
     private static KeptResult LiftHold(
         KeptResult kept, ReleaseRule rule, ImmutableArray<SealedVerdict> verdicts, SecretKey key, SessionCall call)
@@ -128,7 +142,7 @@ internal static class ResultSigner
         var job = book.Read().FindJob(call.JobName)!;
         if (job.Accepted?.Result == result)
             return;
-        if (job.Held?.Result != result)
+        if (job.Held?.Result != result && job.UnreadResults < MostUnread)
         {
             call.Site.KeepResult(call.JobName, outcome);
             call.UseDisk(() =>

@@ -15,6 +15,9 @@ namespace FedActors.Hospital.Sessions;
 /// <param name="nominalPatients">What the hub has added.</param>
 internal sealed class StartWeights(long nominalPatients, SessionCall call)
 {
+    // The hospital has not seen the result that it imports. So it knows only a limit of its length.
+    private const long LongestImport = 64 << 20;
+
     private JobTerms Terms => call.Job.Job.Terms;
 
     /// <summary>The hospital's stored state, or else the job's first state. Null if the hub must send something.
@@ -29,6 +32,15 @@ internal sealed class StartWeights(long nominalPatients, SessionCall call)
         }
 
         return EarlierResult.Find(name, call) is { IsLast: true } earlier ? Inherit(earlier) : null;
+    }
+
+    /// <summary>Whether the job's start can be a file with this name and this length.</summary>
+    public bool Expects(Payload file)
+    {
+        if (Terms.StartFrom is not null)
+            return file.Length <= Math.Min(LongestImport + call.Job.Outline.ModelBytes, Array.MaxLength);
+        var run = Open(new JobStart(NominalPatients: nominalPatients));
+        return file.File == Terms.Weights && file.Length == run.Model!.Bytes;
     }
 
     /// <summary>The first state of a job that brings its weights.</summary>

@@ -23,6 +23,7 @@ using FedActors.Protocol.Numerics;
 using FedActors.Protocol.Studies;
 using FedActors.Runtime.Actors;
 using FedActors.Runtime.Hocon;
+using FedActors.Runtime.Logs;
 using FedActors.Runtime.Membership;
 using FedActors.Runtime.Storage;
 using FedActors.Runtime.Transport;
@@ -93,6 +94,7 @@ internal sealed class HospitalRole : IRole
 
     public void Configure(AkkaConfigurationBuilder akka)
     {
+        akka.AddHocon(AkkaLogger.QuotaConfig, HoconAddMode.Prepend);
         akka.AddHocon(Database.PersistenceConfig().WithFallback(HospitalJournal.Config), HoconAddMode.Prepend);
         if (_hospital.Cluster is { } cluster)
             HubCluster.Join(akka, cluster, _identity, hospitalsAt: null, _clock);
@@ -101,6 +103,7 @@ internal sealed class HospitalRole : IRole
     public Task StartAsync(ActorSystem system)
     {
         _log = system.Log;
+        DeleteDownloads();
         if (_hospital.Cluster is { } cluster)
             system.ActorOf(JoinDeadline.Props(cluster.StableAfter), "join");
         _log.Info("{Patients}", _patients.Remember(_plan.Data));
@@ -185,8 +188,22 @@ internal sealed class HospitalRole : IRole
             FetchMembers = stop => FetchMembersAsync(addresses, stop),
             CheckExpiry = () => _identity.Members.CheckExpiry(_clock.GetUtcNow()),
         };
-        var downloads = Path.Combine(_plan.Data, "downloads");
-        return system.ActorOf(HubConnection.Props(settings, agent, downloads), "connection");
+        return system.ActorOf(HubConnection.Props(settings, agent), "connection");
+    }
+
+    // Version 2 saved failed downloads. Now no download touches the disk.
+    private void DeleteDownloads()
+    {
+        var folder = new DirectoryInfo(Path.Combine(_plan.Data, "downloads"));
+        try
+        {
+            if (folder.Exists)
+                folder.Delete(recursive: true);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            _log.Warning("The folder {Folder} is not needed, but cannot be deleted: {Reason}", folder, e.Message);
+        }
     }
 
     private void KeepResult(string job, JobOutcome outcome)

@@ -36,13 +36,19 @@ public static class Cipher
     public static ByteString EncryptPadded(
         SecretKey key, ReadOnlySpan<byte> message, IRandomSource random, int leastLength = 0)
     {
-        var length = Math.Max(LeastPadded, sizeof(int) + Math.Max(message.Length, leastLength));
-        if (length < MostPadded)
-            length = (int)BitOperations.RoundUpToPowerOf2((uint)length);
-        var bytes = new byte[NonceSize + length + TagSize];
+        var bytes = new byte[MeasurePadded(Math.Max(message.Length, leastLength))];
         BinaryPrimitives.WriteInt32BigEndian(bytes.AsSpan(NonceSize), message.Length);
         message.CopyTo(bytes.AsSpan(NonceSize + sizeof(int)));
         return EncryptInPlace(key, bytes, random);
+    }
+
+    /// <summary>The bytes that <see cref="EncryptPadded"/> makes of a message with this length.</summary>
+    public static int MeasurePadded(int length)
+    {
+        var padded = Math.Max(LeastPadded, sizeof(int) + length);
+        if (padded < MostPadded)
+            padded = (int)BitOperations.RoundUpToPowerOf2((uint)padded);
+        return padded + Overhead;
     }
 
     /// <summary>Reverses <see cref="Encrypt"/>. Null if the bytes were changed, or have another key.</summary>

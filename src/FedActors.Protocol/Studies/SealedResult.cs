@@ -7,7 +7,8 @@ namespace FedActors.Protocol.Studies;
 
 /// <summary>A job's outcome under a random key R. Hospitals get R from the job key, and researchers from a
 /// <see cref="ReaderBox"/>.</summary>
-/// <param name="WrappedKey">R, encrypted under a key that follows from the epoch's job key.</param>
+/// <param name="WrappedKey">R, encrypted under a key that follows from the epoch's job key, and from the sums
+/// that the result belongs to. So the hub cannot make a hospital dispute the true result of another round.</param>
 /// <param name="HasFailed">Whether a sum has ended the job. The reason is within the content.</param>
 public sealed record SealedResult(ByteString WrappedKey, bool HasFailed, Payload Content)
 {
@@ -16,23 +17,26 @@ public sealed record SealedResult(ByteString WrappedKey, bool HasFailed, Payload
         new CanonicalWriter("FA/sealed-result/v1").Bytes(WrappedKey).Flag(HasFailed).Digest(Content.Name().File!.Value)
             .Seal();
 
+    /// <param name="history">The running hash of all folded sums.</param>
     /// <param name="key">R.</param>
     public static SealedResult Pack(
-        SecretKey jobKey, SecretKey key, ReadOnlySpan<byte> outcome, bool hasFailed, IRandomSource random)
+        SecretKey jobKey, Digest history, SecretKey key, ReadOnlySpan<byte> outcome, bool hasFailed,
+        IRandomSource random)
     {
-        using var wrapping = DeriveWrapping(jobKey);
+        using var wrapping = DeriveWrapping(jobKey, history);
         var wrapped = Cipher.Encrypt(wrapping, key.Span, random);
         return new SealedResult(wrapped, hasFailed, Payload.Of(ResultPart.Outcome.Encrypt(key, outcome, random)));
     }
 
-    /// <summary>R; null if it was wrapped under another job key.</summary>
-    public SecretKey? Unwrap(SecretKey jobKey)
+    /// <summary>R; null if it was wrapped under another job key, or after other sums.</summary>
+    public SecretKey? Unwrap(SecretKey jobKey, Digest history)
     {
-        using var wrapping = DeriveWrapping(jobKey);
+        using var wrapping = DeriveWrapping(jobKey, history);
         return Cipher.DecryptKey(wrapping, WrappedKey);
     }
 
-    private static SecretKey DeriveWrapping(SecretKey jobKey) => jobKey.Derive(new CanonicalWriter("FA/result-key/v1"));
+    private static SecretKey DeriveWrapping(SecretKey jobKey, Digest history) =>
+        jobKey.Derive(new CanonicalWriter("FA/result-key/v2").Digest(history));
 }
 
 /// <summary>One kind of message under a key. Each kind derives its own key, so no part can pass for another.</summary>

@@ -19,12 +19,19 @@ public sealed partial class AkkaLogger : LoggerFactoryLogger
     // Largest number of different lines whose repetitions are counted.
     private const int Remembered = 1000;
 
+    private const string QuotaKey = "fedactors.log-quota";
+
     private readonly Dictionary<string, int> _times = [];
+    private readonly LogQuota? _quota = Context.System.Settings.Config.GetBoolean(QuotaKey) ? new LogQuota() : null;
     private readonly ILogger _log =
         Context.System.Settings.Setup.Get<LoggerFactorySetup>().Value.LoggerFactory.CreateLogger<ActorSystem>();
 
     /// <summary>Selects this logger. The actor system also needs a <see cref="LoggerFactorySetup"/>.</summary>
     public static Config Config { get; } = $"akka.loggers = [\"{typeof(AkkaLogger).FullName}, FedActors.Runtime\"]";
+
+    /// <summary>Puts all lines under a <see cref="LogQuota"/>. A hospital needs it, because its hub can provoke lines.
+    /// </summary>
+    public static Config QuotaConfig { get; } = $"{QuotaKey} = on";
 
     protected override void Log(LogEvent log, ActorPath path)
     {
@@ -36,27 +43,33 @@ public sealed partial class AkkaLogger : LoggerFactoryLogger
         var line = new LogRecord(log.Timestamp, ReadLevel(log), log.LogSource, $"{log.Message}");
         if (IsOfRemote(log))
         {
-            WriteShortened(line, log.Cause);
+            WriteShortened(line, log);
             return;
         }
         if (log.TryGetProperties(out var values) && values is not null)
             line = line with { Values = values };
-        Write(line.WithCause(log.Cause));
+        Write(line.WithCause(log.Cause), log);
     }
 
     // The line gets no values, because they could contain the text that was cut off.
-    private void WriteShortened(LogRecord whole, Exception? cause)
+    private void WriteShortened(LogRecord whole, LogEvent log)
     {
         var firstLine = whole.Message.Split('\n')[0].TrimEnd();
-        var line = (whole with { Message = firstLine }).WithCause(cause);
+        var line = (whole with { Message = firstLine }).WithCause(log.Cause);
         var times = Count($"{line.Level} {line.Message}");
         if (times == 1)
-            Write(line);
+            Write(line, log);
         else if (IsPowerOfTen(times))
-            Write(line with { Message = $"{line.Message} (repeated {times} times)" });
+            Write(line with { Message = $"{line.Message} (repeated {times} times)" }, log);
     }
 
-    private void Write(LogRecord line) => _log.Log(line.Level, default, line, null, (state, _) => state.Message);
+    private void Write(LogRecord line, LogEvent log)
+    {
+        var template = (log.Message as LogMessage)?.Format ?? log.LogClass.Name;
+        var admitted = _quota is null ? line : _quota.Admit(line, template);
+        if (admitted is not null)
+            _log.Log(line.Level, default, admitted, null, (state, _) => state.Message);
+    }
 
     private static bool IsPowerOfTen(int number) => number.ToString(CultureInfo.InvariantCulture).TrimEnd('0') == "1";
 

@@ -12,6 +12,9 @@ namespace FedActors.Runtime.Transport;
 /// <param name="limit">The most messages. Beyond this number, the oldest ones are dropped.</param>
 public sealed class Outbox(bool keepsLast, int limit)
 {
+    /// <summary>The most bytes at a hospital's end. The hub could ask for long answers, and confirm none.</summary>
+    public const int MostBytes = 64 << 20;
+
     // With the largest piece, still less than Akka's limit of 128,000 bytes for a frame.
     private const int BatchBytes = 100_000;
     private const int OverheadBytes = 300;
@@ -39,7 +42,8 @@ public sealed class Outbox(bool keepsLast, int limit)
 
     public void Add(long conversation, IWireMessage message)
     {
-        _entries.Add(new Entry(conversation, message));
+        var bytes = keepsLast ? 0 : WireSerializer.Write(message).Length;
+        _entries.Add(new Entry(conversation, message, bytes));
         Prune();
     }
 
@@ -100,10 +104,12 @@ public sealed class Outbox(bool keepsLast, int limit)
         }
         if (_entries.Count > limit)
             _entries.RemoveRange(0, _entries.Count - limit);
+        for (var bytes = _entries.Sum(entry => (long)entry.Bytes); bytes > MostBytes; _entries.RemoveAt(0))
+            bytes -= _entries[0].Bytes;
         _closed.IntersectWith(later);
     }
 
-    private sealed record Entry(long Conversation, IWireMessage Message)
+    private sealed record Entry(long Conversation, IWireMessage Message, int Bytes)
     {
         /// <summary>The number of the message's last piece. Null until the message is signed.</summary>
         public long? Number { get; set; }

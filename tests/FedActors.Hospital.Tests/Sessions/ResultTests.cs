@@ -1,10 +1,12 @@
 using System.Collections.Immutable;
 using FedActors.Core.Results;
+using FedActors.Core.Steps;
 using FedActors.Hospital.Approvals;
 using FedActors.Hospital.Releases;
 using FedActors.Hospital.Sessions;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
+using FedActors.Protocol.Machines;
 using FedActors.Protocol.Messages;
 using FedActors.Protocol.Numerics;
 using FedActors.Protocol.Studies;
@@ -49,18 +51,47 @@ public sealed class ResultTests : IDisposable
         _hub.RunRounds(Rounds);
         var jobKey = _hub.StealKey(4, _hub.Epoch!.KeyId);
         var honest = Propose();
-        using var key = honest.Unwrap(jobKey)!;
+        var history = _hub.Sums.Aggregate(_hub.Permit.Job.Job.Hash, JobHistory.Extend);
+        using var key = honest.Unwrap(jobKey, history)!;
         var outcome = JobOutcome.Parse(ResultPart.Outcome.Decrypt(key, honest.Content.Bytes))!;
         outcome = changesModel
             ? outcome with { Model = Digest.Of([1]) }
             : outcome with { Result = (JobResult.Parse(outcome.Result) with { MinimumCount = 77 }).ToBytes() };
-        var forged = SealedResult.Pack(jobKey, key, outcome.ToBytes(), hasFailed: false, SecureRandomSource.Instance);
+        var forged = SealedResult.Pack(
+            jobKey, history, key, outcome.ToBytes(), hasFailed: false, SecureRandomSource.Instance);
 
         var verdicts = Sign(forged, Ids[..4]);
 
         Assert.That(verdicts.Select(verdict => verdict.Agrees), Is.All.False);
         Assert.That(verdicts[0].Open(key)!.Detail, Does.Contain(changesModel ? "model" : "minimumCount"));
         _hub.Ask<Declined>(Ids[0], WantRelease(forged, verdicts));
+    }
+
+    // The audit's hub got a signed dissent in this way.
+    [Test]
+    public void The_true_result_offered_a_round_early_makes_no_hospital_sign_a_dissent()
+    {
+        _hub.RunRounds(Rounds);
+        var early = _hub.Next with { Round = Rounds };
+
+        _hub.Ask<Declined>(Ids[1], new ResultOffered(early, _hub.Epoch!.Epoch, Propose()));
+
+        Assert.That(_hub[1].Releases.Entries.Select(entry => entry.Kind), Has.None.EqualTo(ReleaseKind.Signature));
+        Assert.That(_hub[1].Log.Select(line => line.Severity), Has.None.EqualTo(Severity.Error));
+        Assert.That(Sign(Propose(), Ids[1..2]).Single().Agrees, Is.True);
+    }
+
+    [Test]
+    public void The_true_result_of_another_sum_of_the_same_round_makes_no_hospital_sign_a_dissent()
+    {
+        var other = _hub.Collect(_hub.MakeOffer(isGuarded: true, Ids[..4]));
+        _hub.RunRounds(1);
+        var result = Propose();
+        _hub.Sums[0] = other;
+
+        _hub.Ask<Declined>(Ids[1], new ResultOffered(_hub.Next, _hub.Epoch!.Epoch, result));
+
+        Assert.That(_hub[1].Releases.Entries.Select(entry => entry.Kind), Has.None.EqualTo(ReleaseKind.Signature));
     }
 
     [Test]

@@ -30,11 +30,7 @@ public sealed class DisturbedLineTests() : VirtualTimeTest("fedactors.tests.faul
     // Each vector, each sum and the model travel as a file.
     private static readonly ModelSettings Large = new() { Kind = ModelKind.Mlp, Hidden = [130, 130] };
 
-    private readonly string _folder = Directory.CreateTempSubdirectory("fedactors-test-").FullName;
     private readonly ConcurrentDictionary<Digest, ImmutableArray<byte>> _blobs = new();
-
-    [TearDown]
-    public void RemoveFolder() => Directory.Delete(_folder, recursive: true);
 
     [Test]
     public async Task A_job_ends_with_the_undisturbed_model_and_one_commit_a_round([Values(1, 2, 3)] int seed)
@@ -67,8 +63,7 @@ public sealed class DisturbedLineTests() : VirtualTimeTest("fedactors.tests.faul
             lines.Add(line);
             var settings = new HubConnection.Settings(
                 site.Hospital, security.Key, () => consortium.Hub.Roster, line, SecureRandomSource.Instance, Clock);
-            var downloads = Path.Combine(_folder, $"{site.Hospital}");
-            actors.AddRange([agent, Sys.ActorOf(HubConnection.Props(settings, agent, downloads))]);
+            actors.AddRange([agent, Sys.ActorOf(HubConnection.Props(settings, agent))]);
         }
 
         var start = PaperStudy.Start(permit) with { SubmittedAt = Clock.GetUtcNow() };

@@ -42,22 +42,8 @@ public sealed class FileTransferTests : ActorTest
 
         await ClientOf("berlin").FetchAsync(file, CancellationToken.None);
 
-        Assert.That(file.End(), Is.Not.Null);
+        Assert.That(file.Bytes, Is.Not.Null);
         AssertBytesSent(link, file.Received);
-    }
-
-    [Test]
-    public async Task A_model_that_was_complete_before_a_restart_is_not_sent_again()
-    {
-        var link = await Listen();
-        var name = Offer();
-        File.WriteAllBytes(_office.PathOf("berlin", $"{name}.part"), _files.Find(Berlin, name)!.Value.Span);
-        var file = DownloadOf(name);
-
-        await ClientOf("berlin").FetchAsync(file, CancellationToken.None);
-
-        Assert.That(file.End(), Is.Not.Null);
-        Assert.That(link.Carried, Is.LessThan(20_000));
     }
 
     [Test]
@@ -117,7 +103,7 @@ public sealed class FileTransferTests : ActorTest
         return client;
     }
 
-    private Download DownloadOf(Digest name) => new(_office.PathOf("berlin"), name, TimeProvider.System);
+    private static Download DownloadOf(Digest name) => new(name, Bytes);
 
     private Digest Offer() => _files.Offer(Berlin, new RoundProtocol.StartSent(Round, Noise)).GetPayload().File!.Value;
 

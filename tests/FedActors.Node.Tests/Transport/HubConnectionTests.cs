@@ -2,18 +2,14 @@ using System.Threading.Channels;
 using Akka.Actor;
 using Akka.Event;
 using FedActors.Hospital.Connection;
-using FedActors.Hospital.Faults;
 using FedActors.Hub.Gateway;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
-using FedActors.Protocol.Messages;
 using FedActors.Protocol.Numerics;
-using FedActors.Protocol.SecureSum;
 using FedActors.Runtime.Faults;
 using FedActors.Runtime.Transport;
 using FedActors.Simulation.Federation;
 using static FedActors.Runtime.Transport.SessionProtocol;
-using Hello = FedActors.Runtime.Transport.SessionProtocol.Hello;
 
 namespace FedActors.Node.Tests.Transport;
 
@@ -25,11 +21,7 @@ public sealed class HubConnectionTests : VirtualTimeTest
 
     private readonly ThrowawayConsortium _consortium = ThrowawayConsortium.Of([Berlin]);
     private readonly PlayedHub _hub = new();
-    private readonly DirectoryInfo _downloads = Directory.CreateTempSubdirectory("fedactors-downloads-");
     private IActorRef _connection = ActorRefs.Nobody;
-
-    [TearDown]
-    public void DeleteDownloads() => _downloads.Delete(recursive: true);
 
     [Test]
     public async Task A_hospital_rejects_a_node_that_led_the_hub_before_another_node_did()
@@ -226,38 +218,6 @@ public sealed class HubConnectionTests : VirtualTimeTest
     }
 
     [Test]
-    public async Task The_download_for_a_round_that_is_over_does_not_delay_later_messages()
-    {
-        var (offer, say) = (OfferOfUnknownModel(), await Attached());
-        await say(offer);
-        await say(new RoundProtocol.AttemptClosed(offer.Id));
-
-        Assert.That(await ExpectMsgAsync<IWireMessage>(Patience), Is.InstanceOf<RoundProtocol.AttemptClosed>());
-    }
-
-    [Test]
-    public async Task A_hospital_keeps_its_partial_download_while_a_restarted_hub_offers_no_file()
-    {
-        var (offer, say) = (OfferOfUnknownModel(), await Attached());
-        var folder = _downloads.CreateSubdirectory($"{Digest.Of("small"u8)}"[..16]);
-        var part = Path.Combine(folder.FullName, $"{offer.Start.File}.part");
-        await File.WriteAllTextAsync(part, "unkn");
-        var asked = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        _hub.Fetch = _ =>
-        {
-            asked.SetResult();
-            throw new HubException(new Fault(HospitalFaults.FileNotOffered, "Unknown.", "", ""), isFinal: true);
-        };
-
-        await say(offer);
-        await asked.Task.WaitAsync(Patience);
-        await say(new RoundProtocol.AttemptClosed(offer.Id));
-
-        Assert.That(await ExpectMsgAsync<IWireMessage>(Patience), Is.InstanceOf<RoundProtocol.AttemptClosed>());
-        Assert.That(part, Does.Exist);
-    }
-
-    [Test]
     public void A_session_cannot_be_replayed_after_thousands_of_others()
     {
         var (hub, roster) = (LedBy("first", epoch: 1), _consortium.Hub.Roster);
@@ -286,30 +246,13 @@ public sealed class HubConnectionTests : VirtualTimeTest
         Advance(TimeSpan.FromSeconds(3));
     }
 
-    private static RoundProtocol.StartSent OfferOfUnknownModel() =>
-        new(new RoundId("small", 1, 1), new Payload(1_000_000, default, Digest.Of("unknown"u8)));
-
-    // Returns a function that sends a message of the hub.
-    private async Task<Func<IWireMessage, Task>> Attached()
-    {
-        Connect();
-        var (hub, end) = (LedBy("first", epoch: 1), (SessionEndpoint?)null);
-        await _hub.Answer<Hello>(hub.Answer);
-        await _hub.Answer<Posted, Heard>(posted =>
-        {
-            end = hub.Begin(posted.Messages[0], _consortium.Hub.Roster.KeyOf(Berlin)!, PieceBytes);
-            return new Heard(end!.Heard);
-        });
-        return message => _hub.Answer<MailWanted, Mail>(_ => new Mail([.. WireSerializer.Seal(end!, 1, message)]));
-    }
-
     private void Connect(Func<HubConnection.Settings, HubConnection.Settings>? change = null)
     {
         var settings = new HubConnection.Settings(
             Berlin, _consortium.SecurityOf(Berlin).Key, () => _consortium.Hub.Roster, _hub,
             SecureRandomSource.Instance, Clock);
         settings = change?.Invoke(settings) ?? settings;
-        _connection = Sys.ActorOf(HubConnection.Props(settings, TestActor, _downloads.FullName));
+        _connection = Sys.ActorOf(HubConnection.Props(settings, TestActor));
     }
 
     private SessionAcceptor LedBy(string node, long epoch) =>
@@ -358,10 +301,7 @@ public sealed class HubConnectionTests : VirtualTimeTest
             return asked!;
         }
 
-        /// <summary>By default, the file never arrives.</summary>
-        public Func<CancellationToken, Task> Fetch { get; set; } = stop => Task.Delay(Timeout.Infinite, stop);
-
-        public Task FetchAsync(Download file, CancellationToken stop) => Fetch(stop);
+        public Task FetchAsync(Download file, CancellationToken stop) => Task.Delay(Timeout.Infinite, stop);
 
         public Task SendAsync(Digest name, long total, Func<long, ByteString> pieceAt, CancellationToken stop) =>
             Task.CompletedTask;

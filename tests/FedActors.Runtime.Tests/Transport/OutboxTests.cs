@@ -26,6 +26,18 @@ public sealed class OutboxTests
     }
 
     [Test]
+    public void A_hub_that_confirms_nothing_cannot_fill_a_hospital_with_long_answers()
+    {
+        var outbox = new Outbox(keepsLast: false, limit: 4096);
+        var answer = new StudyProtocol.Answered(new("berlin"), 1, [new(default, default, new string('x', 4 << 20))]);
+
+        for (var asked = 0; asked < 40; asked++)
+            outbox.Add(1, answer);
+
+        Assert.That(outbox.Count, Is.EqualTo(Outbox.MostBytes / (4 << 20) - 1));
+    }
+
+    [Test]
     public void The_hub_resends_the_last_message_of_each_open_conversation_even_if_acknowledged()
     {
         _hub.Add(1, Say(1));
