@@ -256,7 +256,7 @@ public sealed class HubClusterTests : IAsyncDisposable
 
     private static async Task<NodeHost> Leading(NodeHost node)
     {
-        await node.Scheduler.Ask<HubLeader.Leading>(new HubLeader.WhenLeading(), Patience);
+        await node.Scheduler.Ask<LeaderProtocol.Leading>(new LeaderProtocol.WhenLeading(), Patience);
         return node;
     }
 }

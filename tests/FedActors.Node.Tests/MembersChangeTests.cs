@@ -102,7 +102,7 @@ public sealed class MembersChangeTests
         await using var first = await StartWithOwnFolder(files[0]);
         await using var second = await StartWithOwnFolder(files[1]);
         await using var third = await StartWithOwnFolder(files[2]);
-        await first.Scheduler.Ask<HubLeader.Leading>(new HubLeader.WhenLeading(), Patience);
+        await first.Scheduler.Ask<LeaderProtocol.Leading>(new LeaderProtocol.WhenLeading(), Patience);
 
         var invitation = office.Federation.Invite("rita", Role.Researcher, office.Folder, TimeSpan.FromDays(1));
         Fedactors.RunHere("join", invitation, "--identity", office.IdentityOf("rita"));

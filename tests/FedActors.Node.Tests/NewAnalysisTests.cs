@@ -89,7 +89,7 @@ public sealed class NewAnalysisTests : IAsyncDisposable
     {
         _nodes.Add(
             await SmallFederation.StartNode(NodeFile.Read(_federation.WriteHub("")) with { Analyses = Extended }));
-        await Hub.Scheduler.Ask<HubLeader.Leading>(new HubLeader.WhenLeading(), Patience);
+        await Hub.Scheduler.Ask<LeaderProtocol.Leading>(new LeaderProtocol.WhenLeading(), Patience);
         foreach (var hospital in SmallFederation.Hospitals)
         {
             _federation.WritePolicy(hospital, $"without-noise = same-hospitals, nominal-patients = {Patients}");

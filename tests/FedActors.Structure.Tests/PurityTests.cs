@@ -15,8 +15,9 @@ public sealed class PurityTests
         .. File.ReadLines(Path.Combine(Checkout.Root, "src", "BannedSymbols.txt")).Select(line => line.Split(';')[0]),
     ];
 
-    [TestCase("Hub", "AggregatorMachine CoordinatorMachine SchedulerMachine SupervisorMachine")]
-    [TestCase("Hospital", "HospitalMachine")]
+    [TestCase("Hub",
+        "AggregatorMachine CoordinatorMachine GatewayMachine LeaderMachine SchedulerMachine SupervisorMachine")]
+    [TestCase("Hospital", "ConnectionMachine HospitalMachine")]
     public void A_machine_and_all_that_it_uses_have_no_actor_clock_or_disk(string project, string expected)
     {
         var compilation = Source.Of(project).Compilation;

@@ -202,7 +202,7 @@ public sealed class SmallFederation(params string[] hospitals) : IAsyncDisposabl
     public async Task<NodeHost> StartHub(string section, string node = "")
     {
         var hub = await StartAsync(WriteHub(section, node));
-        await hub.Scheduler.Ask<HubLeader.Leading>(new HubLeader.WhenLeading(), TimeSpan.FromSeconds(60));
+        await hub.Scheduler.Ask<LeaderProtocol.Leading>(new LeaderProtocol.WhenLeading(), TimeSpan.FromSeconds(60));
         return hub;
     }
 

@@ -6,6 +6,7 @@ using FedActors.Protocol.Identity;
 using FedActors.Protocol.Messages;
 using FedActors.Protocol.SecureSum;
 using FedActors.Runtime.Transport;
+using Letter = FedActors.Hospital.Connection.ConnectionMachine.Letter;
 
 namespace FedActors.Hospital.Connection;
 
@@ -17,11 +18,6 @@ namespace FedActors.Hospital.Connection;
 /// </summary>
 internal sealed class HubInbox : ReceiveActor
 {
-    /// <summary>Connection → inbox: a message of the hub. Inbox → connection: the agent's answer.</summary>
-    /// <param name="Conversation">Stands for the hub's actor that asked.</param>
-    /// <param name="Bytes">The size of the hub's message.</param>
-    public sealed record Letter(long Conversation, IWireMessage Message, int Bytes = 0);
-
     private sealed record Answer(Letter Letter) : INoSerializationVerificationNeeded;
 
     /// <param name="Bytes">Null if the file did not arrive.</param>

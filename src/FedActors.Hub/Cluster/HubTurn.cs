@@ -14,11 +14,11 @@ public sealed class HubTurn : ReceiveActor
     public HubTurn(IActorRef leader)
     {
         _leader = leader;
-        Receive<HubLeader.Resign>(leader.Tell);
-        Receive<HubLeader.Resigned>(_ => Context.Stop(Self));
+        Receive<LeaderProtocol.Resign>(leader.Tell);
+        Receive<LeaderProtocol.Resigned>(_ => Context.Stop(Self));
     }
 
     public static Props Props(IActorRef leader) => Akka.Actor.Props.Create<HubTurn>(leader);
 
-    protected override void PreStart() => _leader.Tell(new HubLeader.Lead());
+    protected override void PreStart() => _leader.Tell(new LeaderProtocol.Lead());
 }

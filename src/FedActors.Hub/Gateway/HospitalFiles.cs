@@ -59,14 +59,14 @@ public sealed class HospitalFiles(string folder)
         }
     }
 
-    /// <summary>Lets a hospital read a message's payload. Returns the message without it.</summary>
-    public ICarriesPayload Offer(HospitalId hospital, ICarriesPayload message)
+    /// <summary>Lets a hospital read a message's payload. Returns the name of its file.</summary>
+    public Digest Offer(HospitalId hospital, ICarriesPayload message)
     {
         var payload = message.GetPayload().Name();
         var offered = OpenJob(message.Id.Job).Offered;
         if (offered.GetValueOrDefault(hospital)?.Payload.File != payload.File)
             offered[hospital] = new OfferedFile(payload);
-        return message.With(payload.WithoutBytes());
+        return payload.File!.Value;
     }
 
     /// <summary>The bytes of a file; null if this hospital may not read it.</summary>

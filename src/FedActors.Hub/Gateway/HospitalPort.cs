@@ -197,7 +197,7 @@ public sealed class HospitalPort : IAsyncDisposable
         if (FindRole(peer) == Role.Hospital)
         {
             connection.ConnectionClosed.Register(() =>
-                _gateway.Tell(new HospitalGateway.Disconnected(peer.Hospital, null)));
+                _gateway.Tell(new GatewayMachine.Disconnected(peer.Hospital, null)));
             await next(connection);
             return;
         }
@@ -403,7 +403,7 @@ public sealed class HospitalPort : IAsyncDisposable
         finally
         {
             if (context.RequestAborted.IsCancellationRequested)
-                _gateway.Tell(new HospitalGateway.Disconnected(member.Hospital, question));
+                _gateway.Tell(new GatewayMachine.Disconnected(member.Hospital, question));
         }
     }
 

@@ -1,32 +1,20 @@
-using System.Collections.Concurrent;
 using System.Collections.Immutable;
 using Akka.Actor;
 using FedActors.Hub.Adding;
 using FedActors.Protocol.Identity;
-using FedActors.Protocol.SecureSum;
 
 namespace FedActors.Hub.Gateway;
 
 /// <summary>
 /// Hospitals on other nodes, behind the <see cref="HospitalGateway"/>. A message to a hospital that is away for a
-/// moment waits for it. A hospital that is away for longer than the hub's patience is gone: no round waits for it.
+/// moment waits for it.
 /// </summary>
 /// <param name="members">The hospitals of the federation at this moment, sorted.</param>
 /// <param name="patience">How long a hospital may be away.</param>
-public sealed class RemoteHospitals(
-    Func<ImmutableArray<HospitalId>> members, TimeSpan patience, TimeProvider clock) : IHospitalDirectory
+public sealed class RemoteHospitals(Func<ImmutableArray<HospitalId>> members, TimeSpan patience, TimeProvider clock)
+    : HospitalPresence(members, patience, clock), IHospitalDirectory
 {
-    private readonly DateTimeOffset _start = clock.GetUtcNow();
-    private readonly ConcurrentDictionary<HospitalId, (DateTimeOffset At, bool IsLost)> _heard = new();
-    private readonly ConcurrentDictionary<HospitalId, string> _versions = new();
     private IActorRef _gateway = ActorRefs.Nobody;
-
-    public TimeSpan Patience => patience;
-
-    public ImmutableArray<HospitalId> Members => members();
-
-    /// <summary>The hospitals that an operator has suspended. Rounds treat them as absent.</summary>
-    public ImmutableHashSet<HospitalId> Suspended { get; private set; } = [];
 
     /// <summary>The files of the gateway; null until the gateway serves these hospitals.</summary>
     internal HospitalFiles? Files { get; set; }
@@ -34,37 +22,11 @@ public sealed class RemoteHospitals(
     /// <summary>Set once, before the first round.</summary>
     public void Open(IActorRef gateway) => _gateway = gateway;
 
-    public void Suspend(ImmutableHashSet<HospitalId> hospitals) => Suspended = hospitals;
-
-    /// <summary>The version of a hospital's software; empty if it has not connected yet.</summary>
-    public string VersionOf(HospitalId hospital) => _versions.GetValueOrDefault(hospital, "");
-
-    /// <summary>When a hospital was last heard, or null.</summary>
-    public DateTimeOffset? LastHeard(HospitalId hospital) =>
-        _heard.TryGetValue(hospital, out var last) && last.At != default ? last.At : null;
-
-    /// <summary>Whether a round can invite the hospital now.</summary>
-    public bool IsAttached(HospitalId hospital) => ExplainAbsence(hospital) is null;
-
-    public string? ExplainAbsence(HospitalId hospital)
-    {
-        if (!HospitalSet.Holds(Members, hospital))
-            return "no member any more";
-        if (Suspended.Contains(hospital))
-            return "suspended";
-        if (!_heard.TryGetValue(hospital, out var last) || last.IsLost || clock.GetUtcNow() - last.At > patience)
-            return "away";
-        return null;
-    }
-
-    public bool IsGone(HospitalId hospital) => !HospitalSet.Holds(Members, hospital) || Suspended.Contains(hospital)
-        || clock.GetUtcNow() - (_heard.TryGetValue(hospital, out var last) ? last.At : _start) > patience;
-
     public bool TryTell(HospitalId hospital, IWireMessage message, IActorRef sender)
     {
         if (IsGone(hospital))
             return false;
-        _gateway.Tell(new HospitalGateway.Say(hospital, message), sender);
+        _gateway.Tell(new GatewayMachine.Say(hospital, message), sender);
         return true;
     }
 
@@ -72,27 +34,4 @@ public sealed class RemoteHospitals(
 
     // The gateway closes a job's files in the order of the job's messages. So it must open them in that order too.
     public void AllowFiles(string job, long mostBytes) => _gateway.Tell(new AllowFiles(job, mostBytes));
-
-    public HospitalView Describe(HospitalId hospital) =>
-        new(hospital, IsAttached(hospital), LastHeard(hospital), Suspended: null)
-        {
-            Version = VersionOf(hospital),
-        };
-
-    internal void Hear(HospitalId hospital) => _heard[hospital] = (clock.GetUtcNow(), false);
-
-    // The text comes from another node and is shown to operators.
-    internal void HearVersion(HospitalId hospital, string version) =>
-        _versions[hospital] =
-            version.Length <= 40 && version.All(c => char.IsAsciiLetterOrDigit(c) || c is '.' or '-') ? version : "?";
-
-    /// <summary>The hospital's key has changed. The open round must not wait for its signatures.</summary>
-    internal void Forget(HospitalId hospital) => _heard[hospital] = (default, true);
-
-    /// <summary>The hospital's connection has ended. The hospital may return at any moment.</summary>
-    internal void Lose(HospitalId hospital)
-    {
-        if (_heard.TryGetValue(hospital, out var last))
-            _heard[hospital] = (last.At, true);
-    }
 }

@@ -187,11 +187,12 @@ internal sealed class HubRole : IRole
     {
         if (_hub.Cluster is null)
         {
-            leader.Tell(new HubLeader.Lead());
+            leader.Tell(new LeaderProtocol.Lead());
             return;
         }
         var turns = ClusterSingletonManagerSettings.Create(system).WithRole(ClusterRole.Coordinating);
-        system.ActorOf(ClusterSingletonManager.Props(HubTurn.Props(leader), new HubLeader.Resign(), turns), "turn");
+        var singleton = ClusterSingletonManager.Props(HubTurn.Props(leader), new LeaderProtocol.Resign(), turns);
+        system.ActorOf(singleton, "turn");
     }
 
     // Another node that can aggregate, because this node leads the round. If there are several, always the same one.

@@ -9,6 +9,11 @@ public abstract class MachineActor(StateMachine machine, TimeProvider clock, Mac
 {
     public ITimerScheduler Timers { get; set; } = null!;
 
+    protected MachineHost Host => host;
+
+    /// <summary>Carries out one effect. Override this for the machine's own effects.</summary>
+    protected virtual void CarryOut(Effect effect) => host.CarryOut(effect, Timers);
+
     protected override void OnReceive(object message)
     {
         var (input, sender) = host.Translate(message);
@@ -16,7 +21,7 @@ public abstract class MachineActor(StateMachine machine, TimeProvider clock, Mac
         if (!reaction.Events.IsEmpty)
             throw new InvalidOperationException("This actor has no journal.");
         foreach (var effect in reaction.Effects)
-            host.CarryOut(effect, Timers);
+            CarryOut(effect);
     }
 
     protected override SupervisorStrategy SupervisorStrategy() => host.StopAndTell();

@@ -31,8 +31,8 @@ public sealed class HubInboxTests() : VirtualTimeTest("akka.loglevel = ERROR")
 
         for (var file = 0; file < 20; file++)
         {
-            inbox.Tell(new HubInbox.Letter(1, Announced with { Id = Round with { Job = $"invented-{file}" } }));
-            Assert.That(ExpectMsg<HubInbox.Letter>().Message, Is.InstanceOf<Declined>());
+            inbox.Tell(new ConnectionMachine.Letter(1, Announced with { Id = Round with { Job = $"invented-{file}" } }));
+            Assert.That(ExpectMsg<ConnectionMachine.Letter>().Message, Is.InstanceOf<Declined>());
         }
 
         Assert.That(_files.Fetched, Is.Empty);
@@ -42,7 +42,7 @@ public sealed class HubInboxTests() : VirtualTimeTest("akka.loglevel = ERROR")
     public void An_expected_file_is_fetched_at_the_expected_length_and_delivered()
     {
         var agent = CreateTestProbe();
-        Open(agent).Tell(new HubInbox.Letter(1, Announced with { Start = Announced.Start with { Length = 1 << 30 } }));
+        Open(agent).Tell(new ConnectionMachine.Letter(1, Announced with { Start = Announced.Start with { Length = 1 << 30 } }));
 
         var message = agent.ExpectMsg<StartSent>();
         agent.LastSender.Tell(new ExpectedFile(message, Bytes.Length));
@@ -56,11 +56,11 @@ public sealed class HubInboxTests() : VirtualTimeTest("akka.loglevel = ERROR")
         _files.Hangs = true;
         var agent = CreateTestProbe();
         var inbox = Open(agent);
-        inbox.Tell(new HubInbox.Letter(1, Announced));
+        inbox.Tell(new ConnectionMachine.Letter(1, Announced));
         var message = agent.ExpectMsg<StartSent>();
         agent.LastSender.Tell(new ExpectedFile(message, Bytes.Length));
 
-        inbox.Tell(new HubInbox.Letter(1, new AttemptClosed(Round)));
+        inbox.Tell(new ConnectionMachine.Letter(1, new AttemptClosed(Round)));
 
         agent.ExpectMsg<AttemptClosed>();
     }
@@ -71,8 +71,8 @@ public sealed class HubInboxTests() : VirtualTimeTest("akka.loglevel = ERROR")
         var agent = CreateTestProbe();
         var inbox = Open(agent);
 
-        inbox.Tell(new HubInbox.Letter(1, new AttemptClosed(Round with { Job = new string('x', 100_000) })));
-        inbox.Tell(new HubInbox.Letter(1, new AttemptClosed(Round)));
+        inbox.Tell(new ConnectionMachine.Letter(1, new AttemptClosed(Round with { Job = new string('x', 100_000) })));
+        inbox.Tell(new ConnectionMachine.Letter(1, new AttemptClosed(Round)));
 
         Assert.That(agent.ExpectMsg<AttemptClosed>().Id, Is.EqualTo(Round));
     }
@@ -82,7 +82,7 @@ public sealed class HubInboxTests() : VirtualTimeTest("akka.loglevel = ERROR")
     {
         var agent = CreateTestProbe();
         var backlog = new Backlog(Clock);
-        var letter = new HubInbox.Letter(1, new StudyProtocol.DatasetsWanted(), Bytes: 1 << 20);
+        var letter = new ConnectionMachine.Letter(1, new StudyProtocol.DatasetsWanted(), Bytes: 1 << 20);
 
         for (var restart = 0; restart < 3; restart++)
         {

@@ -71,7 +71,7 @@ public sealed class HospitalFilesTests
     private static Payload Fill(byte value) => MadeUpHub.Fill(value, Bytes).Words;
 
     private Digest Offer(string job, HospitalId hospital, byte value) =>
-        _files.Offer(hospital, new StartSent(new RoundId(job, 1, 1), Fill(value))).GetPayload().File!.Value;
+        _files.Offer(hospital, new StartSent(new RoundId(job, 1, 1), Fill(value)));
 
     private bool Expect(string job) =>
         _files.Expect(Berlin, new ModelSent(new RoundId(job, 1, 1), Berlin, Fill(1).WithoutBytes()), _delivered.Add);

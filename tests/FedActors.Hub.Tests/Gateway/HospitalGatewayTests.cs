@@ -28,7 +28,7 @@ public sealed class HospitalGatewayTests : VirtualTimeTest
         var hub = new HubIdentity(Members.HubKey, Members.Roster);
         _gateway = Sys.ActorOf(HospitalGateway.Props(hub, Clock, new HospitalFiles(Path.GetTempPath())));
         _hospitals = new RemoteHospitals(() => [Berlin, Paris], TimeSpan.FromMinutes(1), Clock);
-        _gateway.Tell(new HospitalGateway.Open(_hospitals, default, 0));
+        _gateway.Tell(new GatewayMachine.Open(_hospitals, default, 0));
         var challenge = Ask<Challenge>(new Hello(Berlin, default) { Version = "1.0" });
         var session = SessionOf(Berlin, default, challenge.HubNonce);
         _berlin = new SessionEndpoint(session, Berlin, isHospital: true, Key, Members.HubKey.Public, PieceBytes);
@@ -39,7 +39,7 @@ public sealed class HospitalGatewayTests : VirtualTimeTest
     public void A_question_with_an_impossible_time_to_wait_is_answered(
         [Values(long.MinValue, long.MaxValue)] long ticks)
     {
-        _gateway.Tell(new HospitalGateway.Say(Berlin, new WitnessProtocol.LedgersAsked([])), TestActor);
+        _gateway.Tell(new GatewayMachine.Say(Berlin, new WitnessProtocol.LedgersAsked([])), TestActor);
         var wanted = new MailWanted(Berlin, _berlin.Session, 0, TimeSpan.FromTicks(ticks));
 
         var mail = Ask<Mail>(wanted with { Signature = Key.Sign(wanted.Statement()) });
@@ -59,16 +59,16 @@ public sealed class HospitalGatewayTests : VirtualTimeTest
     [Test]
     public void A_long_batch_takes_several_questions_and_loses_nothing()
     {
-        const int Count = HospitalGateway.PiecesAtOnce + 3;
+        const int Count = GatewayMachine.PiecesAtOnce + 3;
         var asker = CreateTestProbe();
-        _gateway.Tell(new HospitalGateway.Say(Berlin, new WitnessProtocol.LedgersAsked([])), asker);
+        _gateway.Tell(new GatewayMachine.Say(Berlin, new WitnessProtocol.LedgersAsked([])), asker);
         var answers = Enumerable.Range(1, Count).Select(i => new RoundProtocol.Ready(new("job", i, 1), Berlin));
         var pieces = answers.SelectMany(answer => WireSerializer.Seal(_berlin, 1, answer)).ToArray();
 
         var heard = Ask<Heard>(new Posted(Berlin, [.. pieces])).Number;
         Ask<Heard>(new Posted(Berlin, [.. pieces.Where(piece => piece.Number > heard)]));
 
-        Assert.That(heard, Is.EqualTo(1 + HospitalGateway.PiecesAtOnce));
+        Assert.That(heard, Is.EqualTo(1 + GatewayMachine.PiecesAtOnce));
         Assert.That(asker.ReceiveN(Count), Is.EqualTo(answers));
     }
 
@@ -100,9 +100,9 @@ public sealed class HospitalGatewayTests : VirtualTimeTest
         void Answer(int round) => Ask<Heard>(new Posted(Berlin,
             [.. WireSerializer.Seal(_berlin, 1, new RoundProtocol.Ready(new("job", round, 1), Berlin))]));
 
-        _gateway.Tell(new HospitalGateway.Say(Paris, new WitnessProtocol.LedgersAsked([])), asker);
+        _gateway.Tell(new GatewayMachine.Say(Paris, new WitnessProtocol.LedgersAsked([])), asker);
         Answer(1);
-        _gateway.Tell(new HospitalGateway.Say(Berlin, new WitnessProtocol.LedgersAsked([])), asker);
+        _gateway.Tell(new GatewayMachine.Say(Berlin, new WitnessProtocol.LedgersAsked([])), asker);
         // The open round may still wait for a hospital that an operator has just suspended.
         _hospitals.Suspend([Berlin]);
         Answer(2);
@@ -145,11 +145,11 @@ public sealed class HospitalGatewayTests : VirtualTimeTest
         var warnings = CreateTestProbe();
         Sys.EventStream.Subscribe(warnings, typeof(Warning));
 
-        for (var step = 1; step < 3 * HospitalGateway.LinesPerMinute; step++)
+        for (var step = 1; step < 3 * GatewayMachine.LinesPerMinute; step++)
             Ask<VersionRefused>(new Hello(Berlin, default) { Protocol = ProtocolVersion.Current + step });
 
         // The minute's first line said that berlin is attached.
-        var last = (Warning)warnings.ReceiveN(HospitalGateway.LinesPerMinute - 1).Last();
+        var last = (Warning)warnings.ReceiveN(GatewayMachine.LinesPerMinute - 1).Last();
         Assert.That($"{last.Message}", Does.Contain("berlin").And.Contain("leaves out similar lines"));
         warnings.ExpectNoMsg(TimeSpan.Zero);
     }

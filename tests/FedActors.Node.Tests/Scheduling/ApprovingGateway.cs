@@ -9,9 +9,9 @@ namespace FedActors.Node.Tests.Scheduling;
 internal sealed class ApprovingGateway : ReceiveActor
 {
     public ApprovingGateway(
-        IActorRef others, Func<HospitalGateway.Say, StudyProtocol.Answer, StudyProtocol.Answer?> change)
+        IActorRef others, Func<GatewayMachine.Say, StudyProtocol.Answer, StudyProtocol.Answer?> change)
     {
-        Receive<HospitalGateway.Say>(say =>
+        Receive<GatewayMachine.Say>(say =>
         {
             if (say.Message is not StudyProtocol.AnswersWanted wanted)
             {
@@ -26,6 +26,6 @@ internal sealed class ApprovingGateway : ReceiveActor
 
     /// <param name="change">Gives another answer than the approval; null for none.</param>
     public static Props Props(
-        IActorRef others, Func<HospitalGateway.Say, StudyProtocol.Answer, StudyProtocol.Answer?>? change = null) =>
+        IActorRef others, Func<GatewayMachine.Say, StudyProtocol.Answer, StudyProtocol.Answer?>? change = null) =>
         Akka.Actor.Props.Create<ApprovingGateway>(others, change ?? ((_, answer) => answer));
 }

@@ -38,7 +38,7 @@ public sealed class HubLeaderTests : VirtualTimeTest
         _leader.Tell(new SchedulerProtocol.Suspend("a", "new scanner"), TestActor);
         Assert.That(ExpectMsg<SchedulerProtocol.NotLeading>().IsBeginning, Is.False);
 
-        _leader.Tell(new HubLeader.Lead());
+        _leader.Tell(new LeaderProtocol.Lead());
         _leader.Tell(new SchedulerProtocol.ViewWanted(), TestActor);
 
         Assert.That(ExpectMsg<SchedulerProtocol.View>().Hospitals.Select(hospital => hospital.Suspended), Is.All.Null);
@@ -49,14 +49,14 @@ public sealed class HubLeaderTests : VirtualTimeTest
     {
         using var away = new ManualResetEventSlim();
         _claim = () => away.Wait(TimeSpan.FromMinutes(1));
-        _leader.Tell(new HubLeader.Lead());
+        _leader.Tell(new LeaderProtocol.Lead());
         _leader.Tell(new SchedulerProtocol.Suspend("a", "new scanner"), TestActor);
         await Received(_leader);
 
         Advance(OperatorHub.Patience);
         Assert.That(ExpectMsg<SchedulerProtocol.NotLeading>().IsBeginning, Is.True);
         away.Set();
-        await _leader.Ask<HubLeader.Leading>(new HubLeader.WhenLeading(), TimeSpan.FromSeconds(30));
+        await _leader.Ask<LeaderProtocol.Leading>(new LeaderProtocol.WhenLeading(), TimeSpan.FromSeconds(30));
 
         _leader.Tell(new SchedulerProtocol.ViewWanted(), TestActor);
         Assert.That(ExpectMsg<SchedulerProtocol.View>().Hospitals.Select(hospital => hospital.Suspended), Is.All.Null);
@@ -67,10 +67,10 @@ public sealed class HubLeaderTests : VirtualTimeTest
     {
         _claim = () => throw new SqliteException("The database is away.", 14);
         var failed = LogLine.Of(Sys, "This node cannot claim the lead of the hub: The database is away.");
-        _leader.Tell(new HubLeader.Lead());
+        _leader.Tell(new LeaderProtocol.Lead());
         await failed;
-        _leader.Tell(new HubLeader.Resign(), TestActor);
-        ExpectMsg<HubLeader.Resigned>();
+        _leader.Tell(new LeaderProtocol.Resign(), TestActor);
+        ExpectMsg<LeaderProtocol.Resigned>();
 
         Advance(TimeSpan.FromMinutes(1));
 
@@ -90,15 +90,15 @@ public sealed class HubLeaderTests : VirtualTimeTest
             asked.SetResult();
             answer.Wait(TimeSpan.FromMinutes(1));
         };
-        _leader.Tell(new HubLeader.Lead());
+        _leader.Tell(new LeaderProtocol.Lead());
         await asked.Task;
 
-        _leader.Tell(new HubLeader.Resign(), TestActor);
+        _leader.Tell(new LeaderProtocol.Resign(), TestActor);
         await Received(_leader);
         Assert.That(HasMessages, Is.False);
         answer.Set();
 
-        ExpectMsg<HubLeader.Resigned>();
+        ExpectMsg<LeaderProtocol.Resigned>();
         _leader.Tell(new SchedulerProtocol.ViewWanted(), TestActor);
         Assert.That(ExpectMsg<SchedulerProtocol.NotLeading>().IsBeginning, Is.False);
     }
@@ -108,11 +108,11 @@ public sealed class HubLeaderTests : VirtualTimeTest
     {
         for (var claims = 1; claims <= 2; claims++)
         {
-            _leader.Tell(new HubLeader.Lead());
-            await _leader.Ask<HubLeader.Leading>(new HubLeader.WhenLeading(), TimeSpan.FromSeconds(30));
+            _leader.Tell(new LeaderProtocol.Lead());
+            await _leader.Ask<LeaderProtocol.Leading>(new LeaderProtocol.WhenLeading(), TimeSpan.FromSeconds(30));
             Assert.That(_claims, Is.EqualTo(claims));
-            _leader.Tell(new HubLeader.Resign(), TestActor);
-            ExpectMsg<HubLeader.Resigned>();
+            _leader.Tell(new LeaderProtocol.Resign(), TestActor);
+            ExpectMsg<LeaderProtocol.Resigned>();
         }
     }
 

@@ -91,7 +91,7 @@ public sealed class LedgerQuestionTests : VirtualTimeTest
         Hospitals.ToDictionary(each => each, Told<EpochProtocol.HelloWanted>)[hospital];
 
     private TMessage Told<TMessage>(HospitalId hospital) =>
-        (TMessage)_gateway.ExpectMsg<HospitalGateway.Say>(say => say.Hospital == hospital).Message;
+        (TMessage)_gateway.ExpectMsg<GatewayMachine.Say>(say => say.Hospital == hospital).Message;
 
     private SignedLedgerHead HeadOf(HospitalId hospital, long record) => SignedLedgerHead.By(
         _consortium.SecurityOf(hospital).Key, hospital, "ward",

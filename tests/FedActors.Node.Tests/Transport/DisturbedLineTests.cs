@@ -44,7 +44,7 @@ public sealed class DisturbedLineTests() : VirtualTimeTest("fedactors.tests.faul
         var files = new HospitalFiles(Path.GetTempPath());
         var gateway = Sys.ActorOf(HospitalGateway.Props(consortium.Hub, Clock, files), "hospitals");
         hospitals.Open(gateway);
-        gateway.Tell(new HospitalGateway.Open(hospitals, Digest.Of("hub"u8), Epoch: 0));
+        gateway.Tell(new GatewayMachine.Open(hospitals, Digest.Of("hub"u8), Epoch: 0));
         var blobs = Sys.ActorOf(Props.Create<MemoryBlobs>(_blobs));
         var hub = new HubServices(hospitals, blobs, Clock, new HubContext(hospitals, consortium.Hub));
         var permit = new PaperStudy(consortium.Hub).Allow(plan);

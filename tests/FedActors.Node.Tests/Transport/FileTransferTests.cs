@@ -105,7 +105,7 @@ public sealed class FileTransferTests : ActorTest
 
     private static Download DownloadOf(Digest name) => new(name, Bytes);
 
-    private Digest Offer() => _files.Offer(Berlin, new RoundProtocol.StartSent(Round, Noise)).GetPayload().File!.Value;
+    private Digest Offer() => _files.Offer(Berlin, new RoundProtocol.StartSent(Round, Noise));
 
     private void Expect() =>
         _files.Expect(

@@ -125,7 +125,7 @@ public sealed class HospitalPortTests : ActorTest
         string status)
     {
         // The hub can end the connection after such a request.
-        IgnoreMessages(message => message is HospitalGateway.Disconnected);
+        IgnoreMessages(message => message is GatewayMachine.Disconnected);
         await using var berlin = await Connect("berlin");
 
         var answer = await Ask(

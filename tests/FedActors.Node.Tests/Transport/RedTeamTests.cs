@@ -246,7 +246,7 @@ public sealed class RedTeamTests : IAsyncDisposable
         var clock = new FakeTimeProvider(TimeProvider.System.GetUtcNow());
         _federation.WriteJob();
         await using var hub = await SmallFederation.StartNode(NodeFile.Read(_federation.WriteHub(WithAllPorts)), clock);
-        await hub.Scheduler.Ask<HubLeader.Leading>(new HubLeader.WhenLeading(), TimeSpan.FromSeconds(60));
+        await hub.Scheduler.Ask<LeaderProtocol.Leading>(new LeaderProtocol.WhenLeading(), TimeSpan.FromSeconds(60));
         using var certificate = CertificateOf(_federation.Office);
         await using var line = await SiteLine.Attach(_federation.Office, "berlin");
 

@@ -1,0 +1,432 @@
+using FedActors.Hospital.Faults;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.Keys;
+using FedActors.Protocol.Machines;
+using FedActors.Protocol.Numerics;
+using FedActors.Runtime.Faults;
+using FedActors.Runtime.Membership;
+using FedActors.Runtime.Transport;
+
+namespace FedActors.Hospital.Connection;
+
+/// <summary>
+/// A hospital's end of the <see cref="SessionProtocol"/>. It always asks, because the hub cannot connect to a hospital.
+/// It decides which node it accepts as its hub, when it asks again, and when it begins a new session. It gives the
+/// hub's messages to an inbox, and sends the inbox's answers.
+/// </summary>
+/// <param name="roster">Returns the current list of members.</param>
+/// <param name="checkExpiry">Returns a fault if the members file has expired.</param>
+public sealed class ConnectionMachine(
+    HospitalId hospital, SiteKey key, Func<Roster> roster, IRandomSource random, Func<Fault?> checkExpiry)
+    : StateMachine
+{
+    /// <summary>Host → machine. The first input.</summary>
+    public sealed record Start;
+
+    /// <summary>Machine → inbox: a message of the hub. Inbox → machine: the agent's answer.</summary>
+    /// <param name="Conversation">Stands for the hub's actor that asked.</param>
+    /// <param name="Bytes">The size of the hub's message.</param>
+    public sealed record Letter(long Conversation, IWireMessage Message, int Bytes = 0);
+
+    /// <summary>Host → machine. A question has ended.</summary>
+    /// <param name="Reply">The hub's message, or a <see cref="NoAnswer"/>.</param>
+    /// <param name="Uptime">The time of a clock that nobody can set.</param>
+    public sealed record Answered(SessionProtocol.IQuestion Question, object Reply, TimeSpan Uptime);
+
+    /// <summary>Why a question has no answer.</summary>
+    /// <param name="WasCut">Whether the connection ended without an answer, as after a cut by a proxy.</param>
+    public sealed record NoAnswer(Fault Fault, bool WasCut);
+
+    /// <summary>Host → machine. The end of a <see cref="FetchMembers"/>.</summary>
+    /// <param name="Waiting">The answer that is read after the fetch, with the uptime of now.</param>
+    /// <param name="Failure">Null if the fetch has succeeded.</param>
+    public sealed record Fetched(Answered Waiting, string? Failure);
+
+    /// <summary>Host → machine. The hospital has a new members file.</summary>
+    public sealed record MembersChanged;
+
+    /// <summary>Asks the hub. The machine gets one <see cref="Answered"/>.</summary>
+    /// <param name="Patience">How long the answer may take.</param>
+    public sealed record AskHub(SessionProtocol.IQuestion Question, TimeSpan Patience) : Effect;
+
+    /// <summary>Fetches and accepts the hub's members file. The machine gets <see cref="Fetched"/>.</summary>
+    public sealed record FetchMembers(Answered Waiting) : Effect;
+
+    /// <summary>Starts the inbox for the messages of one lead of the hub.</summary>
+    public sealed record StartInbox(Peer.Child Child) : Effect.StartChild(Child);
+
+    /// <summary>Says the hub's time, also if the clocks differ.</summary>
+    public sealed record ReportHubTime(DateTimeOffset At) : Effect;
+
+    /// <summary>Lets a monitor see that the hub has answered at this time.</summary>
+    public sealed record MarkHeard(DateTimeOffset At) : Effect;
+
+    private sealed record AskAgain(SessionProtocol.IQuestion Question);
+
+    /// <param name="Uptime">When the hub said this time.</param>
+    private sealed record HubTime(DateTimeOffset At, TimeSpan Uptime);
+
+    /// <summary>The node to which this hospital has attached last.</summary>
+    private sealed record Leader(SitePublicKey Key, Digest Nonce, long Epoch);
+
+    private sealed record LoggedFault(Fault Fault, DateTimeOffset At);
+
+    /// <summary>The size limit of a message from the hub.</summary>
+    public const int MessageBytes = 4 << 20;
+
+    private const int OutboxLimit = 4096;
+
+    // How long the hub may wait for a message before it answers. Proxies cut connections that are silent for longer.
+    // So each cut halves the time, and each answer adds the shortest time.
+    private static readonly TimeSpan LongestWait = TimeSpan.FromSeconds(15);
+    private static readonly TimeSpan ShortestWait = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan LongestPause = TimeSpan.FromSeconds(2);
+
+    // A directory locks an account after a few wrong logins.
+    private static readonly TimeSpan FirstLoginPause = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan LongestLoginPause = TimeSpan.FromMinutes(10);
+
+    private static readonly TimeSpan LogEvery = TimeSpan.FromSeconds(10);
+
+    // A hub that announces a members file but sends none must not cause a request for each message.
+    private static readonly TimeSpan FetchEvery = TimeSpan.FromSeconds(10);
+
+    // During a round, the hub answers many times a second.
+    private static readonly TimeSpan MarkEvery = TimeSpan.FromSeconds(1);
+
+    private readonly Outbox _outbox = new(keepsLast: false, OutboxLimit);
+    private readonly SessionLosses _losses = new();
+    private long _inboxNumber;
+    private SessionProtocol.Hello? _hello;
+    private SessionProtocol.Posted? _posted;
+    private SessionProtocol.MailWanted? _wanted;
+    private Leader? _leader;
+    private HubTime? _hubTime;
+    private TimeSpan _wait = LongestWait;
+    private TimeSpan _pause = Pause;
+    private LoggedFault? _logged;
+    private DateTimeOffset _nextFetch;
+    private DateTimeOffset _marked;
+
+    private Peer.Child Inbox => new($"inbox-{_inboxNumber}");
+
+    protected override void React(object input, Peer sender)
+    {
+        switch (input)
+        {
+            case Start:
+                Effects.Add(new StartInbox(Inbox));
+                Connect();
+                break;
+            case Answered answered:
+                FetchMembersFirst(answered);
+                break;
+            case Fetched fetched:
+                OnFetched(fetched);
+                break;
+            case AskAgain again:
+                Ask(again.Question);
+                break;
+            // A replaced inbox answers a former leader. The new leader gives the same numbers to other conversations.
+            case Letter answer when sender == Inbox:
+                _outbox.Add(answer.Conversation, answer.Message);
+                Post();
+                break;
+            case MembersChanged:
+                LeaveFormerHub();
+                break;
+        }
+    }
+
+    private void Connect() => Ask(NewSession());
+
+    private SessionProtocol.Hello NewSession()
+    {
+        var nonce = SessionProtocol.NewNonce(random);
+        _posted = null;
+        _wanted = null;
+        _outbox.Restart(null);
+        return _hello = new SessionProtocol.Hello(hospital, nonce) { Version = SoftwareVersion.Text };
+    }
+
+    // The office may have replaced the hub's key because it was stolen. Drop all messages that the old key signed.
+    private bool LeaveFormerHub()
+    {
+        if (_leader is null || _leader.Key.Equals(roster().Coordinator))
+            return false;
+        Effects.Warn("The members file has a new key of the hub. {Hospital} ends its session", hospital);
+        _leader = null;
+        Forget();
+        Connect();
+        return true;
+    }
+
+    private void Ask(SessionProtocol.IQuestion question)
+    {
+        if (!IsOpen(question))
+            return;
+        var patience = question is SessionProtocol.MailWanted ? LongestWait + Patience : Patience;
+        Effects.Add(new AskHub(question, patience));
+    }
+
+    // Answers to questions of an earlier session no longer count.
+    private bool IsOpen(SessionProtocol.IQuestion question) => ReferenceEquals(question, _hello)
+        || ReferenceEquals(question, _posted) || ReferenceEquals(question, _wanted);
+
+    // The hub's next offer may name a hospital that has just joined. So the new file must arrive before the offer.
+    private void FetchMembersFirst(Answered answered)
+    {
+        if (IsOpen(answered.Question) && HintsAtNewerMembers(answered.Reply) && Now >= _nextFetch)
+            Effects.Add(new FetchMembers(answered));
+        else
+            OnAnswered(answered);
+    }
+
+    private bool HintsAtNewerMembers(object reply) => reply switch
+    {
+        SessionProtocol.WithMembers answer => answer.MembersVersion > roster().Version,
+        // The hub may have a new key.
+        NoAnswer failure => failure.Fault.Number == HospitalFaults.HubNotGenuine,
+        _ => false,
+    };
+
+    private void OnFetched(Fetched fetched)
+    {
+        if (HintsAtNewerMembers(fetched.Waiting.Reply))
+            _nextFetch = Now + FetchEvery;
+        if (fetched is { Failure: { } failure, Waiting.Reply: SessionProtocol.WithMembers })
+            Effects.Warn("The hub's members file cannot be used: {Reason}", failure);
+        OnAnswered(fetched.Waiting);
+    }
+
+    private void OnAnswered(Answered answered)
+    {
+        if (LeaveFormerHub() || !IsOpen(answered.Question))
+            return;
+        switch (answered.Question, answered.Reply)
+        {
+            case (SessionProtocol.MailWanted, NoAnswer { WasCut: true }) when _wait > ShortestWait:
+                _wait = _wait / 2 > ShortestWait ? _wait / 2 : ShortestWait;
+                AskForMail();
+                break;
+            case (_, NoAnswer failure):
+                Retry(answered.Question, failure.Fault);
+                break;
+            case (SessionProtocol.Hello, _) when ProtocolVersion.CheckAnswer(answered.Reply) is { } mismatch:
+                Retry(answered.Question, mismatch);
+                break;
+            case (SessionProtocol.Hello, SessionProtocol.Challenge challenge):
+                // Anybody gets a challenge. Only the next answer shows that the hub accepts this hospital.
+                if (RefusalOf(challenge, answered.Uptime) is { } refusal)
+                    Retry(answered.Question, refusal);
+                else
+                    Attach(challenge);
+                break;
+            case (SessionProtocol.Posted, SessionProtocol.Heard heard):
+                OnHeard(heard);
+                break;
+            case (SessionProtocol.MailWanted, SessionProtocol.Mail mail):
+                OnMail(mail, answered.Uptime);
+                break;
+            case (_, SessionProtocol.Broken) when _wanted is null:
+                Retry(NewSession(), new Fault(
+                    RuntimeFaults.HubUnreachable, "The hub does not accept this hospital's new session.", "",
+                    "If this continues, the hub probably has a different key for this hospital. Ask the federation's "
+                        + "office."));
+                break;
+            case (_, SessionProtocol.Broken):
+                Reconnect();
+                break;
+            default:
+                Effects.Warn("The hub's answer does not fit the question: {Answer}", answered.Reply.GetType().Name);
+                AskLater(answered.Question);
+                break;
+        }
+    }
+
+    private void OnHeard(SessionProtocol.Heard heard)
+    {
+        _posted = null;
+        _outbox.Heard(heard.Number);
+        Post();
+        if (_wanted is null)
+        {
+            Effects.Info("{Hospital} is attached to its hub", hospital);
+            AskForMail();
+        }
+        NoteSuccess();
+    }
+
+    private void OnMail(SessionProtocol.Mail mail, TimeSpan uptime)
+    {
+        // Somebody has set this clock. The hub's next challenge shows whether it is right now.
+        if (CompareClocks(uptime) is not null)
+        {
+            Connect();
+            return;
+        }
+        if (checkExpiry() is { } expired)
+        {
+            Forget();
+            Retry(NewSession(), expired);
+            return;
+        }
+        _wait = _wait + ShortestWait < LongestWait ? _wait + ShortestWait : LongestWait;
+        if (mail.Messages.All(Take))
+            AskForMail();
+        else
+            Connect();
+        NoteSuccess();
+    }
+
+    private void NoteSuccess()
+    {
+        if (Now - _marked >= MarkEvery)
+        {
+            _marked = Now;
+            Effects.Add(new MarkHeard(Now));
+        }
+        if (_logged is not null)
+            Effects.Info("{Hospital} is connected to its hub again", hospital);
+        _pause = Pause;
+        _logged = null;
+    }
+
+    private void Retry(SessionProtocol.IQuestion question, Fault trouble)
+    {
+        Log(trouble);
+        AskLater(question);
+    }
+
+    private void Reconnect()
+    {
+        if (_losses.Add(hospital, Now) is { } twins)
+            Effects.Warn("{Fault}", twins);
+        if (_losses.AreFrequent)
+        {
+            _pause = LongestPause;
+            AskLater(NewSession());
+        }
+        else
+            Connect();
+    }
+
+    // Many hospitals lose their hub at the same moment. They must not all return at the same moment.
+    private void AskLater(SessionProtocol.IQuestion question)
+    {
+        Span<byte> jitter = stackalloc byte[1];
+        random.Fill(jitter);
+        var (least, most) = _logged?.Fault.Number == RuntimeFaults.ProxyLoginNeeded
+            ? (FirstLoginPause, LongestLoginPause)
+            : (Pause, LongestPause);
+        var pause = TimeSpan.FromTicks(Math.Clamp(_pause.Ticks, least.Ticks, most.Ticks));
+        Effects.StartTimer(new AskAgain(question), pause * (0.5 + jitter[0] / 256.0));
+        _pause = 2 * pause;
+    }
+
+    // The hospital keeps trying. The log has one line until the trouble changes. FA-7101 has many causes.
+    private void Log(Fault fault)
+    {
+        if (_logged is var (last, at) && last.Number == fault.Number
+            && (fault.Number != RuntimeFaults.HubUnreachable || last.Fix == fault.Fix || Now - at < LogEvery))
+            return;
+        Effects.Warn("{Hospital} cannot reach its hub, and keeps trying. {Fault}", hospital, fault);
+        _logged = new LoggedFault(fault, Now);
+    }
+
+    private Fault? RefusalOf(SessionProtocol.Challenge challenge, TimeSpan uptime)
+    {
+        if (challenge.Hospital != hospital || challenge.Nonce != _hello!.Nonce
+            || !roster().Coordinator.Verifies(challenge.Statement(), challenge.Signature))
+            return new Fault(HospitalFaults.HubNotGenuine, "The answer does not have the hub's signature.", "",
+                "Check that hub and hospital have joined the same federation.");
+        _hubTime = challenge.At is { } at ? new HubTime(at, uptime) : null;
+        // A clock that is far ahead also makes the members file look expired.
+        if ((CompareClocks(uptime) ?? checkExpiry()) is { } fault)
+            return fault;
+        if (challenge.Epoch < _leader?.Epoch)
+            return new Fault(JobFaults.HubNotReady,
+                $"The node that answers led the hub before another node did: epoch {challenge.Epoch}, "
+                    + $"now {_leader.Epoch}.",
+                "", "Wait. This node will notice that another one leads.");
+        return null;
+    }
+
+    private Fault? CompareClocks(TimeSpan uptime)
+    {
+        if (_hubTime is null)
+            return null;
+        var hub = _hubTime.At + (uptime - _hubTime.Uptime);
+        Effects.Add(new ReportHubTime(hub));
+        // Two sites may differ by this much on whether a certificate is valid.
+        return (hub - Now).Duration() > Certificates.Slack
+            ? new Fault(
+                HospitalFaults.ClockOff, $"This machine's clock says {Now:u}, and the hub's clock says {hub:u}.", "",
+                "Set the wrong clock. The hospital then takes part again.")
+            : null;
+    }
+
+    private void Attach(SessionProtocol.Challenge challenge)
+    {
+        // Another start of the hub: the actors that asked are gone. The new ones ask again.
+        if (_leader?.Nonce != challenge.HubNonce)
+            Forget();
+        _leader = new Leader(roster().Coordinator, challenge.HubNonce, challenge.Epoch);
+        var session = SessionProtocol.SessionOf(hospital, challenge.Nonce, challenge.HubNonce);
+        var end = new SessionEndpoint(session, hospital, isHospital: true, key, _leader.Key, MessageBytes);
+        _hello = null;
+        _outbox.Restart(end, new SessionProtocol.Attach(challenge.Nonce));
+        Post();
+    }
+
+    private void Forget()
+    {
+        _outbox.Clear();
+        Effects.Stop(Inbox);
+        _inboxNumber++;
+        Effects.Add(new StartInbox(Inbox));
+    }
+
+    private void Post()
+    {
+        if (_posted is not null || _outbox.Batch() is not { IsEmpty: false } messages)
+            return;
+        Ask(_posted = new(hospital, messages));
+    }
+
+    private void AskForMail()
+    {
+        var wanted = new SessionProtocol.MailWanted(hospital, _outbox.End!.Session, _outbox.End.Heard, _wait)
+        {
+            Version = SoftwareVersion.Text,
+        };
+        Ask(_wanted = wanted with { Signature = key.Sign(wanted.Statement()) });
+    }
+
+    /// <summary>False if only a new session can help.</summary>
+    private bool Take(SessionProtocol.Envelope piece)
+    {
+        switch (_outbox.End!.Open(piece))
+        {
+            case SessionStep.Whole whole:
+                if (WireSerializer.TryRead(whole.Manifest, whole.Bytes, out var message, out var reason))
+                    Effects.Send(Inbox, new Letter(whole.Conversation, message, whole.Bytes.Length));
+                else
+                    Effects.Warn("A message of the hub cannot be read: {Reason}", PeerText.Safe(reason));
+                return true;
+            case SessionStep.Refused refused:
+                Effects.Warn("A message in the name of the hub is refused: {Reason}", refused.Reason);
+                return false;
+            case SessionStep.Broken broken:
+                Effects.Warn("{Hospital} starts a new session with its hub: {Reason}", hospital, broken.Reason);
+                return false;
+            case SessionStep.Known:
+                return true;
+            case var other:
+                throw new InvalidOperationException($"Unknown step of a session: {other.GetType().Name}.");
+        }
+    }
+}

@@ -1,0 +1,276 @@
+using FedActors.Hub.Gateway;
+using FedActors.Hub.Scheduling;
+using FedActors.Protocol.Machines;
+
+namespace FedActors.Hub.Cluster;
+
+/// <summary>
+/// Decides when a node runs its hub's jobs. The node claims the lead in the database, opens the gateway for hospitals,
+/// and passes every request to the job scheduler. While another node leads, it refuses operators' requests: a request
+/// that waited here could run much later than its sender expects.
+/// <code>
+///   Starting ─▶ Idle ─▶ Claiming ─▶ Reading ─▶ Serving ─▶ Stopping ─▶ Closing ─▶ Idle
+/// </code>
+/// A node without the turn goes back to Idle from Claiming and Reading, too. It has resigned only when it is there.
+/// </summary>
+/// <param name="patience">How long an operator waits for an answer.</param>
+public sealed class LeaderMachine(TimeSpan patience) : StateMachine
+{
+    /// <summary>Host → machine. The first input.</summary>
+    public sealed record Start;
+
+    /// <summary>Host → machine. The database now accepts only this node's writes.</summary>
+    /// <param name="Epoch">0 in a database that only one node can use.</param>
+    public sealed record Claimed(long Epoch);
+
+    /// <summary>Host → machine. The claim has failed.</summary>
+    public sealed record NotClaimed(string Reason);
+
+    /// <summary>A reader → machine. The journal can be used.</summary>
+    public sealed record JournalRead;
+
+    /// <summary>Claims the lead in the database. The answer is <see cref="Claimed"/> or <see cref="NotClaimed"/>.
+    /// </summary>
+    public sealed record Claim : Effect;
+
+    /// <summary>Starts a child that reads the journal once, and then says <see cref="JournalRead"/>.</summary>
+    /// <param name="Epoch">The epoch of the last claim; 0 before any claim.</param>
+    public sealed record StartReader(Peer.Child Child, long Epoch) : Effect.StartChild(Child);
+
+    /// <summary>Opens the gateway for the last claim, and starts <see cref="Blobs"/> and <see cref="Scheduler"/>.
+    /// </summary>
+    public sealed record Serve(long Epoch) : Effect;
+
+    /// <summary>Sends <see cref="GatewayMachine.Close"/> to the gateway.</summary>
+    public sealed record CloseGateway : Effect;
+
+    /// <summary>Stops the node. Its service manager restarts it.</summary>
+    public sealed record StopNode : Effect;
+
+    private sealed record ClaimAgain;
+
+    // Requests that arrived before this time have timed out.
+    private sealed record Late;
+
+    private sealed record Request(object Message, Peer Sender);
+
+    private enum Phase
+    {
+        Starting,
+        Idle,
+        Claiming,
+        Reading,
+        Serving,
+        Stopping,
+        Closing,
+    }
+
+    private static readonly TimeSpan Pause = TimeSpan.FromSeconds(1);
+
+    private readonly HashSet<Peer> _writers = [];
+    private readonly List<Request> _waiting = [];
+    private readonly List<Peer> _resigners = [];
+    private Phase _phase;
+    private Peer.Child? _reader;
+    private long _epoch;
+    private bool _hasTurn;
+    private bool _isLate;
+
+    /// <summary>The blob store.</summary>
+    public static Peer.Child Blobs { get; } = new("blobs");
+
+    /// <summary>The job scheduler's supervisor.</summary>
+    public static Peer.Child Scheduler { get; } = new("scheduler");
+
+    protected override void React(object input, Peer sender)
+    {
+        switch (input)
+        {
+            // The first use of a database creates its tables and takes a second. A takeover must not wait for that.
+            case Start:
+                ReadJournal();
+                break;
+            case LeaderProtocol.Lead:
+                _hasTurn = true;
+                _isLate = false;
+                Effects.StartTimer(new Late(), patience);
+                ClaimIfPossible();
+                break;
+            case LeaderProtocol.Resign:
+                Resign(sender);
+                break;
+            case Late:
+                _isLate = true;
+                RouteWaiting();
+                break;
+            case ClaimAgain:
+                ClaimIfPossible();
+                break;
+            case Claimed claimed:
+                OnClaimed(claimed.Epoch);
+                break;
+            case NotClaimed failed:
+                Effects.Warn("This node cannot claim the lead of the hub: {Reason}", failed.Reason);
+                Effects.StartTimer(new ClaimAgain(), Pause);
+                BecomeIdle();
+                break;
+            case JournalRead:
+                OnJournalRead(sender);
+                break;
+            case Signal.ChildStopped:
+                OnChildStopped(sender);
+                break;
+            case GatewayMachine.Closed:
+                BecomeIdle();
+                ClaimIfPossible();
+                break;
+            default:
+                Route(new Request(input, sender));
+                break;
+        }
+    }
+
+    private void ClaimIfPossible()
+    {
+        if (!_hasTurn || _phase != Phase.Idle)
+            return;
+        _phase = Phase.Claiming;
+        Effects.Add(new Claim());
+    }
+
+    private void OnClaimed(long epoch)
+    {
+        _epoch = epoch;
+        if (_resigners.Count > 0)
+        {
+            BecomeIdle();
+            ClaimIfPossible();
+        }
+        else if (epoch == 0)
+            BeginServing();
+        else
+        {
+            // Akka treats the journal of each epoch as a new one. So it is also read once before anything relies on it.
+            _phase = Phase.Reading;
+            ReadJournal();
+        }
+    }
+
+    private void ReadJournal()
+    {
+        _reader = new Peer.Child($"reader-{_epoch}");
+        Effects.Add(new StartReader(_reader, _epoch));
+    }
+
+    private void OnJournalRead(Peer reader)
+    {
+        // This node has resigned since, and may have made a newer claim.
+        if (reader != _reader)
+            return;
+        StopReader();
+        if (_phase == Phase.Reading)
+        {
+            BeginServing();
+            return;
+        }
+        BecomeIdle();
+        ClaimIfPossible();
+    }
+
+    private void StopReader()
+    {
+        Effects.Stop(_reader!);
+        _reader = null;
+    }
+
+    private void BeginServing()
+    {
+        if (_epoch > 0)
+            Effects.Info("This node now leads the hub. Epoch: {Epoch}", _epoch);
+        _phase = Phase.Serving;
+        _writers.UnionWith([Scheduler, Blobs]);
+        Effects.Add(new Serve(_epoch));
+        RouteWaiting();
+    }
+
+    private void Resign(Peer sender)
+    {
+        _hasTurn = false;
+        _resigners.Add(sender);
+        switch (_phase)
+        {
+            // Wait for a running claim. If it ended after another node's claim, it would take the lead back.
+            case Phase.Claiming or Phase.Stopping or Phase.Closing:
+                break;
+            case Phase.Serving:
+                _phase = Phase.Stopping;
+                Effects.Stop(Scheduler);
+                Effects.Stop(Blobs);
+                CloseIfStopped();
+                break;
+            case Phase.Reading:
+                StopReader();
+                BecomeIdle();
+                break;
+            default:
+                AnswerResigners();
+                break;
+        }
+        RouteWaiting();
+    }
+
+    private void OnChildStopped(Peer child)
+    {
+        if (child == _reader)
+        {
+            // Akka does not reopen a failed journal in the same actor system.
+            Effects.Error("The journal cannot be read. The node stops");
+            Effects.Add(new StopNode());
+        }
+        _writers.Remove(child);
+        CloseIfStopped();
+    }
+
+    private void CloseIfStopped()
+    {
+        if (_phase != Phase.Stopping || _writers.Count > 0)
+            return;
+        _phase = Phase.Closing;
+        Effects.Add(new CloseGateway());
+    }
+
+    private void BecomeIdle()
+    {
+        _phase = Phase.Idle;
+        AnswerResigners();
+    }
+
+    private void AnswerResigners()
+    {
+        foreach (var resigner in _resigners)
+            Effects.Send(resigner, new LeaderProtocol.Resigned());
+        _resigners.Clear();
+    }
+
+    private void RouteWaiting()
+    {
+        Request[] waiting = [.. _waiting];
+        _waiting.Clear();
+        foreach (var request in waiting)
+            Route(request);
+    }
+
+    private void Route(Request request)
+    {
+        var hasNoDeadline = request.Message is LeaderProtocol.WhenLeading or SchedulerProtocol.WhenEnded;
+        var mayWait = hasNoDeadline || _hasTurn && !_isLate;
+        if (_phase == Phase.Serving && request.Message is LeaderProtocol.WhenLeading)
+            Effects.Send(request.Sender, new LeaderProtocol.Leading(_epoch));
+        else if (_phase == Phase.Serving)
+            Effects.Forward(Scheduler, request.Message, request.Sender);
+        else if (mayWait)
+            _waiting.Add(request);
+        else
+            Effects.Send(request.Sender, new SchedulerProtocol.NotLeading(_hasTurn));
+    }
+}

@@ -1,0 +1,529 @@
+using System.Collections.Immutable;
+using FedActors.Hub.Adding;
+using FedActors.Hub.Scheduling;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.Machines;
+using FedActors.Protocol.Messages;
+using FedActors.Runtime.Transport;
+
+namespace FedActors.Hub.Gateway;
+
+/// <summary>
+/// The hub's end of the <see cref="SessionProtocol"/>. Each hospital has a mailbox here. A hospital can send only
+/// messages that <see cref="IFromHospital"/> marks, signed with its own key and in its own name. The gateway passes
+/// each answer to the actor that asked this hospital. Each such actor has one conversation, and they count from 1.
+/// </summary>
+/// <param name="leader">Where the leading node accepts hospitals, as host:port; empty if it is not known.</param>
+public sealed class GatewayMachine(HubIdentity identity, Func<string> leader) : StateMachine
+{
+    /// <summary>
+    /// A hub's actor → gateway. Sends the message to a hospital. The hospital's answers go to the sender.
+    /// </summary>
+    public sealed record Say(HospitalId Hospital, IWireMessage Message);
+
+    /// <summary>Hub → gateway. This node leads the hub from now on. Before, and after <see cref="Close"/>, the gateway
+    /// answers every question with <see cref="SessionProtocol.NotLeading"/>.</summary>
+    /// <param name="Hospitals">The gateway notes here when it hears a hospital.</param>
+    /// <param name="Nonce">Random, new for each lead.</param>
+    /// <param name="Epoch">The number of the lead.</param>
+    public sealed record Open(HospitalPresence Hospitals, Digest Nonce, long Epoch);
+
+    /// <summary>Hub → gateway. This node no longer leads the hub. The answer is <see cref="Closed"/>.</summary>
+    public sealed record Close;
+
+    /// <summary>Gateway → hub.</summary>
+    public sealed record Closed;
+
+    /// <summary>Hospitals' port → gateway. A connection of this hospital has ended.</summary>
+    /// <param name="Question">The question that can no longer be answered; null if there is none.</param>
+    public sealed record Disconnected(HospitalId Hospital, SessionProtocol.IQuestion? Question);
+
+    /// <summary>Host → machine. The hub has a new members file.</summary>
+    /// <param name="Left">The hospitals that are no members any more, or have another key.</param>
+    public sealed record MembersChanged(ImmutableHashSet<HospitalId> Left);
+
+    /// <summary>Host → machine. The answer to <see cref="AwaitFile"/>.</summary>
+    /// <param name="IsAllowed">False if the job allows no such file.</param>
+    public sealed record FileAwaited(AwaitFile File, bool IsAllowed);
+
+    /// <summary>Host → machine. An effect has thrown an exception.</summary>
+    public sealed record EffectFailed(Effect Effect, Exception Cause);
+
+    /// <summary>The machine gets <see cref="Signal.ChildStopped"/> from this actor when it ends.</summary>
+    public sealed record Watch(Peer Asker) : Effect;
+
+    /// <summary>Lets hospitals read and send files.</summary>
+    public sealed record OpenFiles(HospitalPresence Hospitals) : Effect;
+
+    /// <summary>Ends all transfers, and allows no new one.</summary>
+    public sealed record CloseFiles : Effect;
+
+    /// <summary>Ends the transfers of a job.</summary>
+    public sealed record CloseJobFiles(string Job) : Effect;
+
+    /// <summary>Ends the transfers of a hospital.</summary>
+    public sealed record CloseHospitalFiles(HospitalId Hospital) : Effect;
+
+    /// <summary>Lets a hospital read the large payload of this message.</summary>
+    public sealed record OfferFile(HospitalId Hospital, ICarriesPayload Message) : Effect;
+
+    /// <summary>Gives the message to its asker when its file has arrived. The host answers at once with
+    /// <see cref="FileAwaited"/>.</summary>
+    public sealed record AwaitFile(HospitalId Hospital, long Conversation, ICarriesPayload Message, Peer Asker)
+        : Effect;
+
+    /// <summary>Removes all hospitals' nodes from the hub's cluster, except those of these senders.</summary>
+    public sealed record KeepOnlyNodes(ImmutableArray<Peer> Readers) : Effect;
+
+    private sealed record Look;
+
+    /// <summary>The size limit of a message from a hospital. Its keys for the largest epoch fit.</summary>
+    public const int MessageBytes = 2 << 20;
+
+    /// <summary>The gateway takes at most this many pieces from one question. The hospital sends the rest again. So a
+    /// question costs few checks of signatures, and the other hospitals get their turn.</summary>
+    public const int PiecesAtOnce = 8;
+
+    /// <summary>The log gets at most this many lines a minute about the sessions of one hospital.</summary>
+    public const int LinesPerMinute = 30;
+
+    // The hub forgets the oldest messages to a hospital that stays away. Each running job has a few.
+    private const int OutboxLimit = 32 * SchedulerMachine.MostRunning;
+
+    private static readonly TimeSpan Rhythm = TimeSpan.FromSeconds(1);
+
+    private readonly Dictionary<HospitalId, Mailbox> _boxes = [];
+    private readonly Dictionary<Peer, long> _conversations = [];
+    private readonly Dictionary<long, Asker> _askers = [];
+    private readonly LogLimit _strangers = new(), _errors = new();
+    private long _lastConversation;
+    private HospitalPresence? _hospitals;
+    private SessionAcceptor? _acceptor;
+
+    private bool IsOpen => _hospitals is not null;
+
+    private HospitalPresence Hospitals => _hospitals!;
+
+    // A restart would forget that this node leads, and so shut out all hospitals. No message may cause one. The effects
+    // so far must be kept, because the sessions have already counted their messages.
+    protected override void React(object input, Peer sender)
+    {
+        try
+        {
+            Route(input, sender);
+        }
+        catch (Exception e)
+        {
+            LogFailure(input, e);
+        }
+    }
+
+    private void Route(object input, Peer sender)
+    {
+        switch (input)
+        {
+            case Open open:
+                OnOpen(open);
+                break;
+            case Close:
+                OnClose(sender);
+                break;
+            case MembersChanged changed:
+                OnMembersChanged(changed);
+                break;
+            case Disconnected ended:
+                OnDisconnected(ended);
+                break;
+            case Look:
+                LookForSilent();
+                break;
+            case Say say when IsOpen:
+                Tell(say.Hospital, ConversationOf(sender), say.Message);
+                break;
+            case AllowFiles allowed:
+                Effects.Add(allowed);
+                break;
+            case FileAwaited awaited:
+                OnFileAwaited(awaited);
+                break;
+            case EffectFailed failed:
+                LogFailure(failed.Effect, failed.Cause);
+                break;
+            case Signal.ChildStopped:
+                End(sender);
+                break;
+            case SessionProtocol.IQuestion when !IsOpen:
+                Effects.Send(sender, new SessionProtocol.NotLeading(leader()));
+                break;
+            case SessionProtocol.Hello hello:
+                Answer(hello, sender);
+                break;
+            case SessionProtocol.Posted posted:
+                Take(posted, sender);
+                break;
+            case SessionProtocol.MailWanted wanted:
+                HandOut(wanted, sender);
+                break;
+        }
+    }
+
+    private void OnOpen(Open open)
+    {
+        Forget();
+        _hospitals = open.Hospitals;
+        _acceptor = new SessionAcceptor(identity.Key, open.Nonce, open.Epoch);
+        Effects.Add(new OpenFiles(open.Hospitals));
+        Effects.Repeat(new Look(), Rhythm);
+    }
+
+    private void OnClose(Peer sender)
+    {
+        foreach (var box in _boxes.Values)
+            Reply(box, new SessionProtocol.NotLeading(leader()));
+        Forget();
+        _hospitals = null;
+        _acceptor = null;
+        Effects.CancelTimer(new Look());
+        Effects.Send(sender, new Closed());
+    }
+
+    private void Answer(SessionProtocol.Hello hello, Peer sender)
+    {
+        if (!identity.Roster.Contains(hello.Hospital))
+        {
+            Log(_strangers, Severity.Warning, "'{Hospital}' connects, but is not a member of the federation",
+                hello.Hospital);
+            return;
+        }
+        // A hello has no signature. Its version counts only until the hospital has a session.
+        if (BoxOf(hello.Hospital).End is null)
+            Hospitals.HearVersion(hello.Hospital, hello.Version);
+        if (ProtocolVersion.Check($"{hello.Hospital}", hello.Protocol) is { } mismatch)
+        {
+            var box = BoxOf(hello.Hospital);
+            if (mismatch != box.VersionLogged)
+                Log(box.Lines, Severity.Warning, "{Fault}", mismatch);
+            box.VersionLogged = mismatch;
+            Effects.Send(sender, new SessionProtocol.VersionRefused(ProtocolVersion.Current));
+            return;
+        }
+        Effects.Send(sender, _acceptor!.Answer(hello) with
+        {
+            At = Now,
+            Version = SoftwareVersion.Text,
+            MembersVersion = identity.Roster.Version,
+        });
+    }
+
+    private void Take(SessionProtocol.Posted posted, Peer sender)
+    {
+        if (identity.Roster.KeyOf(posted.Hospital) is not { } key)
+            return;
+        var box = BoxOf(posted.Hospital);
+        foreach (var piece in posted.Messages.Take(PiecesAtOnce))
+        {
+            if (piece.Hospital != posted.Hospital)
+                return;
+            if (box.End?.Session != piece.Session)
+            {
+                if (!TryAttach(box, piece, key))
+                {
+                    Effects.Send(sender, new SessionProtocol.Broken(piece.Session));
+                    return;
+                }
+                continue;
+            }
+            switch (box.End.Open(piece))
+            {
+                case SessionStep.Whole whole:
+                    Hear(posted.Hospital, box);
+                    Read(posted.Hospital, whole);
+                    break;
+                case SessionStep.Known:
+                    Hear(posted.Hospital, box);
+                    break;
+                case SessionStep.Refused refused:
+                    LogRefusal(posted.Hospital, refused.Reason);
+                    return;
+                case SessionStep.Broken broken:
+                    Log(box.Lines, Severity.Info, "{Hospital} must start a new session: {Reason}",
+                        posted.Hospital, broken.Reason);
+                    box.Outbox.Restart(null);
+                    Effects.Send(sender, new SessionProtocol.Broken(piece.Session));
+                    return;
+            }
+        }
+        Effects.Send(sender, new SessionProtocol.Heard(box.End?.Heard ?? 0));
+    }
+
+    private bool TryAttach(Mailbox box, SessionProtocol.Envelope piece, SitePublicKey key)
+    {
+        if (_acceptor!.Begin(piece, key, MessageBytes) is not { } end)
+            return false;
+        if (box.End is not null && box.Losses.Add(piece.Hospital, Now) is { } twins)
+            Effects.Warn("{Fault}", twins);
+        Reply(box, new SessionProtocol.Mail([]));
+        box.Outbox.Restart(end);
+        box.IsAway = false;
+        box.LostAt = null;
+        box.VersionLogged = null;
+        Hospitals.Hear(piece.Hospital);
+        Log(box.Lines, Severity.Info, "{Hospital} is attached", piece.Hospital);
+        return true;
+    }
+
+    private void Read(HospitalId hospital, SessionStep.Whole whole)
+    {
+        if (!WireSerializer.TryRead(whole.Manifest, whole.Bytes, out var message, out var reason))
+            LogRefusal(hospital, $"It cannot be read: {reason}");
+        else if (message is not IFromHospital from || from.Hospital != hospital)
+            LogRefusal(hospital, $"{hospital} may not send {message.GetType().Name}.");
+        else if (_askers.TryGetValue(whole.Conversation, out var asker) && asker.Asked.Contains(hospital))
+            Deliver(hospital, whole.Conversation, message, asker.Actor);
+    }
+
+    // A message with a large payload waits for its file.
+    private void Deliver(HospitalId hospital, long conversation, IWireMessage message, Peer asker)
+    {
+        if (message is not ICarriesPayload carrier)
+            Effects.Send(asker, message);
+        else if (carrier.GetPayload() is { IsInMemory: true, IsLarge: false } small)
+            Effects.Send(asker, carrier.With(Payload.Of(small.Bytes)));
+        else
+            Effects.Add(new AwaitFile(hospital, conversation, carrier, asker));
+    }
+
+    private void OnFileAwaited(FileAwaited awaited)
+    {
+        var (hospital, conversation, message, _) = awaited.File;
+        if (awaited.IsAllowed)
+            Tell(hospital, conversation, new SessionProtocol.FileWanted(message.GetPayload().File!.Value));
+        else
+            LogRefusal(hospital, "The job allows no such file.");
+    }
+
+    // A peer can cause these lines as often as it likes. They must not fill the disk.
+    private void Log(LogLimit limit, Severity severity, string template, params ImmutableArray<object?> values)
+    {
+        var lines = limit.Count(Now);
+        if (lines < LinesPerMinute)
+            Effects.Add(new Effect.Log(severity, template, values));
+        else if (lines == LinesPerMinute)
+            Effects.Add(
+                new Effect.Log(severity, $"{template}. The log leaves out similar lines for up to a minute", values));
+    }
+
+    private void LogFailure(object handled, Exception cause) =>
+        Log(_errors, Severity.Error, "{Number}: the hub cannot handle {Message} {Hospital}: {Place}",
+            OwnFaults.Unexpected.Code(), handled.GetType().Name,
+            $"{(handled as SessionProtocol.IQuestion)?.Hospital}", UnexpectedError.Locate(cause));
+
+    // A flood must not fill the disk. The reason can quote the message.
+    private void LogRefusal(HospitalId hospital, string reason)
+    {
+        var box = BoxOf(hospital);
+        if (Now - box.RefusalLogged < Rhythm)
+            return;
+        box.RefusalLogged = Now;
+        Effects.Warn("A message in the name of {Hospital} is refused: {Reason}", hospital, PeerText.Safe(reason));
+    }
+
+    private void HandOut(SessionProtocol.MailWanted wanted, Peer sender)
+    {
+        if (identity.Roster.KeyOf(wanted.Hospital) is not { } key)
+            return;
+        var box = BoxOf(wanted.Hospital);
+        if (box.End?.Session != wanted.Session)
+        {
+            Effects.Send(sender, new SessionProtocol.Broken(wanted.Session));
+            return;
+        }
+        if (!key.Verifies(wanted.Statement(), wanted.Signature))
+        {
+            LogRefusal(wanted.Hospital, "Its signature is wrong.");
+            return;
+        }
+        Hear(wanted.Hospital, box);
+        Hospitals.HearVersion(wanted.Hospital, wanted.Version);
+        box.Outbox.Heard(wanted.Heard);
+        // The newest question counts. An older one belongs to a connection that failed.
+        Reply(box, new SessionProtocol.Mail([]));
+        var wait = TimeSpan.FromTicks(Math.Clamp(wanted.Wait.Ticks, 0, Hospitals.Patience.Ticks / 2));
+        box.Poll = new Poll(sender, wanted, Now + wait);
+        box.LastReader = sender;
+        SendReady(box);
+    }
+
+    private void SendReady(Mailbox box)
+    {
+        if (box.Poll is not null && box.Outbox.Batch() is { IsEmpty: false } messages)
+            SendMail(box, messages);
+    }
+
+    private void SendMail(Mailbox box, ImmutableArray<SessionProtocol.Envelope> messages) =>
+        Reply(box, new SessionProtocol.Mail(messages) { MembersVersion = identity.Roster.Version });
+
+    /// <summary>Answers the hospital's open question, if there is one.</summary>
+    private void Reply(Mailbox box, IWireMessage answer)
+    {
+        if (box.Poll is { } poll)
+            Effects.Send(poll.Reader, answer);
+        box.Poll = null;
+    }
+
+    private void Tell(HospitalId hospital, long conversation, IWireMessage message)
+    {
+        if (!identity.Roster.Contains(hospital))
+            return;
+        _askers[conversation].Asked.Add(hospital);
+        if (message is ICarriesPayload carrier && carrier.GetPayload().IsLarge)
+            message = OfferAsFile(hospital, carrier);
+        else if (message is RoundProtocol.JobClosed closed)
+            Effects.Add(new CloseJobFiles(closed.Id.Job));
+        var box = BoxOf(hospital);
+        box.Outbox.Add(conversation, message);
+        SendReady(box);
+    }
+
+    /// <summary>Returns the message without the bytes of its payload.</summary>
+    private ICarriesPayload OfferAsFile(HospitalId hospital, ICarriesPayload message)
+    {
+        var payload = message.GetPayload().Name();
+        Effects.Add(new OfferFile(hospital, message.With(payload)));
+        return message.With(payload.WithoutBytes());
+    }
+
+    private void Hear(HospitalId hospital, Mailbox box)
+    {
+        Hospitals.Hear(hospital);
+        if (box.IsAway)
+            Log(box.Lines, Severity.Info, "{Hospital} is back", hospital);
+        box.IsAway = false;
+        box.LostAt = null;
+    }
+
+    // A proxy may have cut a connection that was only waiting. The hospital then asks again at once.
+    private void OnDisconnected(Disconnected ended)
+    {
+        if (!_boxes.TryGetValue(ended.Hospital, out var box))
+            return;
+        if (ReferenceEquals(ended.Question, box.Poll?.Question))
+            box.Poll = null;
+        if (box.Poll is null)
+            box.LostAt ??= Now;
+    }
+
+    private void LookForSilent()
+    {
+        foreach (var (hospital, box) in _boxes)
+        {
+            if (Now >= box.Poll?.Until)
+                SendMail(box, []);
+            if (box.End is null || box.IsAway)
+                continue;
+            var isCut = box.LostAt is { } lost && Now - lost >= Rhythm;
+            if (!isCut && Now - Hospitals.LastHeard(hospital) <= Hospitals.Patience)
+                continue;
+            box.IsAway = true;
+            Hospitals.Lose(hospital);
+            Log(box.Lines, Severity.Warning, "{Hospital} is away: {Reason}", hospital,
+                isCut ? "its connection has ended" : $"the hub has not heard it for {Hospitals.Patience}");
+        }
+    }
+
+    private void OnMembersChanged(MembersChanged changed)
+    {
+        foreach (var hospital in changed.Left)
+        {
+            _hospitals?.Forget(hospital);
+            if (!_boxes.Remove(hospital, out var box))
+                continue;
+            Effects.Warn(
+                "{Hospital} is not a member any more, or has another key. The hub ends its connections", hospital);
+            Reply(box, new SessionProtocol.Broken(box.End?.Session ?? default));
+            Effects.Add(new CloseHospitalFiles(hospital));
+        }
+        // All hospitals learn the new list at once.
+        foreach (var box in _boxes.Values)
+            SendMail(box, []);
+        if (IsOpen && !changed.Left.IsEmpty)
+            Effects.Add(new KeepOnlyNodes([.. _boxes.Values.Select(box => box.LastReader)]));
+    }
+
+    private void Forget()
+    {
+        _conversations.Clear();
+        _askers.Clear();
+        _boxes.Clear();
+        Effects.Add(new CloseFiles());
+    }
+
+    private long ConversationOf(Peer asker)
+    {
+        if (_conversations.TryGetValue(asker, out var known))
+            return known;
+        Effects.Add(new Watch(asker));
+        _askers[++_lastConversation] = new Asker(asker, []);
+        return _conversations[asker] = _lastConversation;
+    }
+
+    private void End(Peer asker)
+    {
+        if (!_conversations.Remove(asker, out var conversation))
+            return;
+        _askers.Remove(conversation);
+        foreach (var box in _boxes.Values)
+            box.Outbox.Close(conversation);
+    }
+
+    private Mailbox BoxOf(HospitalId hospital) => _boxes.GetValueOrDefault(hospital) ?? (_boxes[hospital] = new());
+
+    private sealed class LogLimit
+    {
+        private DateTimeOffset _since;
+        private int _lines;
+
+        /// <summary>Counts one more line, and returns the number of lines in the current minute.</summary>
+        public int Count(DateTimeOffset now)
+        {
+            if ((now - _since).Duration() >= TimeSpan.FromMinutes(1))
+                (_since, _lines) = (now, 0);
+            return ++_lines;
+        }
+    }
+
+    /// <param name="Asked">The hospitals that may answer.</param>
+    private sealed record Asker(Peer Actor, HashSet<HospitalId> Asked);
+
+    private sealed record Poll(Peer Reader, SessionProtocol.MailWanted Question, DateTimeOffset Until);
+
+    /// <summary>The messages to one hospital, and its open question.</summary>
+    private sealed class Mailbox
+    {
+        public Outbox Outbox { get; } = new(keepsLast: true, OutboxLimit);
+
+        public SessionEndpoint? End => Outbox.End;
+
+        public SessionLosses Losses { get; } = new();
+
+        /// <summary>Null if the hospital does not wait for messages at the moment.</summary>
+        public Poll? Poll { get; set; }
+
+        /// <summary>The sender of the last signed question for messages.</summary>
+        public Peer LastReader { get; set; } = Peer.Nobody;
+
+        /// <summary>When a connection ended, if the hospital has not asked again since.</summary>
+        public DateTimeOffset? LostAt { get; set; }
+
+        /// <summary>Whether the log says that the hospital is away.</summary>
+        public bool IsAway { get; set; }
+
+        /// <summary>The last difference between the versions that the log mentions.</summary>
+        public Fault? VersionLogged { get; set; }
+
+        public DateTimeOffset RefusalLogged { get; set; }
+
+        public LogLimit Lines { get; } = new();
+    }
+}

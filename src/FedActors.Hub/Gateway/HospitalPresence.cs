@@ -1,0 +1,77 @@
+using System.Collections.Concurrent;
+using System.Collections.Immutable;
+using FedActors.Hub.Adding;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.SecureSum;
+
+namespace FedActors.Hub.Gateway;
+
+/// <summary>
+/// Which hospitals a leader can reach. The <see cref="GatewayMachine"/> writes this, and the hub's other machines read
+/// it. A hospital that is away for longer than the hub's patience is gone: no round waits for it. Thread-safe.
+/// </summary>
+/// <param name="members">The hospitals of the federation at this moment, sorted.</param>
+/// <param name="patience">How long a hospital may be away.</param>
+public class HospitalPresence(Func<ImmutableArray<HospitalId>> members, TimeSpan patience, TimeProvider clock)
+    : IHospitalView
+{
+    private readonly DateTimeOffset _start = clock.GetUtcNow();
+    private readonly ConcurrentDictionary<HospitalId, (DateTimeOffset At, bool IsLost)> _heard = new();
+    private readonly ConcurrentDictionary<HospitalId, string> _versions = new();
+
+    public TimeSpan Patience => patience;
+
+    public ImmutableArray<HospitalId> Members => members();
+
+    /// <summary>The hospitals that an operator has suspended. Rounds treat them as absent.</summary>
+    public ImmutableHashSet<HospitalId> Suspended { get; private set; } = [];
+
+    public void Suspend(ImmutableHashSet<HospitalId> hospitals) => Suspended = hospitals;
+
+    /// <summary>The version of a hospital's software; empty if it has not connected yet.</summary>
+    public string VersionOf(HospitalId hospital) => _versions.GetValueOrDefault(hospital, "");
+
+    /// <summary>When a hospital was last heard, or null.</summary>
+    public DateTimeOffset? LastHeard(HospitalId hospital) =>
+        _heard.TryGetValue(hospital, out var last) && last.At != default ? last.At : null;
+
+    /// <summary>Whether a round can invite the hospital now.</summary>
+    public bool IsAttached(HospitalId hospital) => ExplainAbsence(hospital) is null;
+
+    public string? ExplainAbsence(HospitalId hospital)
+    {
+        if (!HospitalSet.Holds(Members, hospital))
+            return "no member any more";
+        if (Suspended.Contains(hospital))
+            return "suspended";
+        if (!_heard.TryGetValue(hospital, out var last) || last.IsLost || clock.GetUtcNow() - last.At > patience)
+            return "away";
+        return null;
+    }
+
+    public bool IsGone(HospitalId hospital) => !HospitalSet.Holds(Members, hospital) || Suspended.Contains(hospital)
+        || clock.GetUtcNow() - (_heard.TryGetValue(hospital, out var last) ? last.At : _start) > patience;
+
+    public HospitalView Describe(HospitalId hospital) =>
+        new(hospital, IsAttached(hospital), LastHeard(hospital), Suspended: null)
+        {
+            Version = VersionOf(hospital),
+        };
+
+    internal void Hear(HospitalId hospital) => _heard[hospital] = (clock.GetUtcNow(), false);
+
+    // The text comes from another node and is shown to operators.
+    internal void HearVersion(HospitalId hospital, string version) =>
+        _versions[hospital] =
+            version.Length <= 40 && version.All(c => char.IsAsciiLetterOrDigit(c) || c is '.' or '-') ? version : "?";
+
+    /// <summary>The hospital's key has changed. The open round must not wait for its signatures.</summary>
+    internal void Forget(HospitalId hospital) => _heard[hospital] = (default, true);
+
+    /// <summary>The hospital's connection has ended. The hospital may return at any moment.</summary>
+    internal void Lose(HospitalId hospital)
+    {
+        if (_heard.TryGetValue(hospital, out var last))
+            _heard[hospital] = (last.At, true);
+    }
+}
