@@ -1,0 +1,131 @@
+using FedActors.Hospital.Connection;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.Keys;
+using FedActors.Protocol.Machines;
+using FedActors.Protocol.Messages;
+using FedActors.Runtime.Faults;
+using static FedActors.Hospital.Connection.ConnectionMachine;
+using static FedActors.Runtime.Transport.SessionProtocol;
+using IQuestion = FedActors.Runtime.Transport.SessionProtocol.IQuestion;
+
+namespace FedActors.Hospital.Tests.Connection;
+
+/// <summary>The test plays the hub's leaders.</summary>
+[FixtureLifeCycle(LifeCycle.InstancePerTestCase)]
+public sealed class ConnectionMachineTests : IDisposable
+{
+    private static readonly HospitalId Berlin = new("berlin");
+    private static readonly MadeUpStudy Members = new([Berlin]);
+    private static readonly NoAnswer Silence = new(new Fault(RuntimeFaults.HubUnreachable, "Away.", "", ""), false);
+
+    private static readonly ConnectionMachine.Letter Ready = new(1, new RoundProtocol.Ready(new("job", 1, 1), Berlin));
+
+    private readonly ConnectionMachine _machine;
+    private readonly List<Effect> _effects = [];
+    private Roster _roster = Members.Roster;
+
+    public ConnectionMachineTests()
+    {
+        _machine = new ConnectionMachine(Berlin, Members.Keys[Berlin], () => _roster, new SeededSource(1), () => null);
+        Handle(new Start());
+    }
+
+    private Peer Inbox => _effects.OfType<StartInbox>().Last().Child;
+
+    public void Dispose() => _machine.Dispose();
+
+    [Test]
+    public void An_unconfirmed_answer_is_sent_again_only_to_the_leader_that_asked([Values(1, 2)] int nextEpoch)
+    {
+        AttachTo(epoch: 1);
+        Handle(Ready, Inbox);
+        Answer<Posted>(new Broken(default));
+
+        Challenge(nextEpoch);
+
+        // The first piece begins the session.
+        Assert.That(Last<Posted>().Messages, Has.Length.EqualTo(nextEpoch == 1 ? 2 : 1));
+    }
+
+    [Test]
+    public void A_late_answer_of_a_former_leaders_inbox_does_not_reach_the_new_leader()
+    {
+        AttachTo(epoch: 1);
+        var former = Inbox;
+        Answer<MailWanted>(new Broken(default));
+        AttachTo(epoch: 2);
+
+        Assert.That(Handle(Ready, former), Is.Empty);
+        Assert.That(Handle(Ready, Inbox), Has.One.InstanceOf<AskHub>());
+    }
+
+    [Test]
+    public void A_former_leader_gets_no_session()
+    {
+        AttachTo(epoch: 2);
+        Answer<MailWanted>(new Broken(default));
+
+        Assert.That(Challenge(epoch: 1), Has.None.InstanceOf<AskHub>().And.One.InstanceOf<Effect.StartTimer>());
+    }
+
+    [Test]
+    public void The_end_of_a_question_of_an_earlier_session_changes_nothing()
+    {
+        AttachTo(epoch: 1);
+        Handle(Ready, Inbox);
+        var retry = Answer<Posted>(Silence).OfType<Effect.StartTimer>().Single().Message;
+        Answer<MailWanted>(new Broken(default));
+
+        Assert.That(Handle(retry), Is.Empty);
+        Assert.That(Answer<Posted>(new Heard(2)), Is.Empty);
+    }
+
+    [Test]
+    public void The_pauses_grow_to_a_limit_and_the_log_gets_one_line()
+    {
+        var pauses = new List<double>();
+        for (var failures = 0; failures < 20; failures++)
+            pauses.Add(Answer<Hello>(Silence).OfType<Effect.StartTimer>().Single().After.TotalSeconds);
+
+        Assert.That(pauses[0], Is.LessThan(0.2));
+        Assert.That(pauses[10..], Is.All.InRange(1, 3));
+        Assert.That(_effects, Has.One.InstanceOf<Effect.Log>());
+    }
+
+    [Test]
+    public void A_new_key_of_the_hub_ends_the_session_and_its_inbox()
+    {
+        AttachTo(epoch: 1);
+        var former = Inbox;
+        _roster = new Roster(Members.Researcher.Public, [KeyValuePair.Create(Berlin, Members.Keys[Berlin].Public)]);
+
+        var effects = Handle(new MembersChanged());
+
+        Assert.That(effects, Does.Contain(new Effect.Stop(former)));
+        Assert.That(effects.OfType<AskHub>().Single().Question, Is.InstanceOf<Hello>());
+    }
+
+    private void AttachTo(int epoch)
+    {
+        Challenge(epoch);
+        Answer<Posted>(new Heard(1));
+    }
+
+    private Effect[] Challenge(int epoch)
+    {
+        var challenge = new Challenge(Berlin, Last<Hello>().Nonce, Digest.Of([(byte)epoch]), epoch);
+        return Answer<Hello>(challenge with { Signature = Members.HubKey.Sign(challenge.Statement()) });
+    }
+
+    private T Last<T>() => _effects.OfType<AskHub>().Select(ask => ask.Question).OfType<T>().Last();
+
+    private Effect[] Answer<T>(object reply) where T : IQuestion => Handle(new Answered(Last<T>(), reply, default));
+
+    private Effect[] Handle(object input, Peer? sender = null)
+    {
+        var effects = _machine.Handle(input, sender ?? Peer.Nobody, DateTimeOffset.UnixEpoch).Effects;
+        _effects.AddRange(effects);
+        return [.. effects];
+    }
+}
