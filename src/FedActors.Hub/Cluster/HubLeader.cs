@@ -60,6 +60,11 @@ public sealed class HubLeader(HubLeader.Settings settings)
             case LeaderMachine.Claim:
                 Claim();
                 break;
+            case LeaderMachine.ReadEpoch:
+                Task.Run(_database.ReadEpoch).PipeTo(Self,
+                    success: epoch => new LeaderMachine.EpochRead(epoch),
+                    failure: _ => new LeaderMachine.EpochRead(null));
+                break;
             case LeaderMachine.StartReader start:
                 if (start.Epoch > 0)
                     Context.System.Settings.InjectTopLevelFallback(_database.JournalConfig(NameJournal(start.Epoch)));
@@ -73,6 +78,9 @@ public sealed class HubLeader(HubLeader.Settings settings)
                 break;
             case LeaderMachine.StopNode:
                 Context.System.Terminate();
+                break;
+            case LeaderMachine.StopFormerLeader:
+                FormerLeader.End(Context.System);
                 break;
             default:
                 base.CarryOut(effect);

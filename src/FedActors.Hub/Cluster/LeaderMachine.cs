@@ -26,12 +26,19 @@ public sealed class LeaderMachine(TimeSpan patience) : StateMachine
     /// <summary>Host → machine. The claim has failed.</summary>
     public sealed record NotClaimed(string Reason);
 
+    /// <summary>Host → machine. The answer to <see cref="ReadEpoch"/>.</summary>
+    /// <param name="Epoch">The epoch of the newest claim of any node; null if the database has not answered.</param>
+    public sealed record EpochRead(long? Epoch);
+
     /// <summary>A reader → machine. The journal can be used.</summary>
     public sealed record JournalRead;
 
     /// <summary>Claims the lead in the database. The answer is <see cref="Claimed"/> or <see cref="NotClaimed"/>.
     /// </summary>
     public sealed record Claim : Effect;
+
+    /// <summary>Asks the database who leads. The answer is <see cref="EpochRead"/>.</summary>
+    public sealed record ReadEpoch : Effect;
 
     /// <summary>Starts a child that reads the journal once, and then says <see cref="JournalRead"/>.</summary>
     /// <param name="Epoch">The epoch of the last claim; 0 before any claim.</param>
@@ -47,7 +54,12 @@ public sealed class LeaderMachine(TimeSpan patience) : StateMachine
     /// <summary>Stops the node. Its service manager restarts it.</summary>
     public sealed record StopNode : Effect;
 
+    /// <summary>Stops the node as a refused write does, because another node has claimed the lead.</summary>
+    public sealed record StopFormerLeader : Effect;
+
     private sealed record ClaimAgain;
+
+    private sealed record CheckDue;
 
     // Requests that arrived before this time have timed out.
     private sealed record Late;
@@ -66,6 +78,7 @@ public sealed class LeaderMachine(TimeSpan patience) : StateMachine
     }
 
     private static readonly TimeSpan Pause = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan CheckInterval = TimeSpan.FromSeconds(5);
 
     private readonly HashSet<Peer> _writers = [];
     private readonly List<Request> _waiting = [];
@@ -113,6 +126,12 @@ public sealed class LeaderMachine(TimeSpan patience) : StateMachine
                 Effects.Warn("This node cannot claim the lead of the hub: {Reason}", failed.Reason);
                 Effects.StartTimer(new ClaimAgain(), Pause);
                 BecomeIdle();
+                break;
+            case CheckDue:
+                Effects.Add(new ReadEpoch());
+                break;
+            case EpochRead newest:
+                OnEpochRead(newest.Epoch);
                 break;
             case JournalRead:
                 OnJournalRead(sender);
@@ -186,11 +205,26 @@ public sealed class LeaderMachine(TimeSpan patience) : StateMachine
     private void BeginServing()
     {
         if (_epoch > 0)
+        {
             Effects.Info("This node now leads the hub. Epoch: {Epoch}", _epoch);
+            Effects.StartTimer(new CheckDue(), CheckInterval);
+        }
         _phase = Phase.Serving;
         _writers.UnionWith([Scheduler, Blobs]);
         Effects.Add(new Serve(_epoch));
         RouteWaiting();
+    }
+
+    // The slow claim of a node that the cluster has replaced can end after this node's claim. Hospitals that have seen
+    // that epoch refuse this node. Without hospitals, it may never write, and so never learn of it from a refusal.
+    private void OnEpochRead(long? newest)
+    {
+        if (_phase != Phase.Serving)
+            return;
+        if (newest > _epoch)
+            Effects.Add(new StopFormerLeader());
+        else
+            Effects.StartTimer(new CheckDue(), CheckInterval);
     }
 
     private void Resign(Peer sender)

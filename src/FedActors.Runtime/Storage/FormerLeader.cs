@@ -12,8 +12,13 @@ public static class FormerLeader
     /// <summary>Stops the node if a write was refused for this reason. The service manager restarts it.</summary>
     public static void EndsAt(Exception refusal, ActorSystem system)
     {
-        if (!PostgresDatabase.IsOfFormerLeader(refusal))
-            return;
+        if (PostgresDatabase.IsOfFormerLeader(refusal))
+            End(system);
+    }
+
+    /// <summary>Stops the node. The service manager restarts it.</summary>
+    public static void End(ActorSystem system)
+    {
         system.Log.Error("Another node now leads this hub. This node stops and must be restarted");
         // Abort without leaving the cluster: the node would wait for a cluster that it no longer belongs to.
         ((ExtendedActorSystem)system).Abort();

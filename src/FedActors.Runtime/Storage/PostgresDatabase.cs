@@ -170,6 +170,14 @@ public sealed class PostgresDatabase : StateDatabase
         return (new PostgresDatabase(own.ToString()), epoch);
     }
 
+    public override long ReadEpoch()
+    {
+        using var connection = CreateConnection();
+        connection.Open();
+        using var command = connection.Command("SELECT epoch FROM leader");
+        return (long)command.ExecuteScalar()!;
+    }
+
     internal override DbConnection CreateConnection() => new NpgsqlConnection(ConnectionString);
 
     private static string StringOf(PostgresPlan plan) => new NpgsqlConnectionStringBuilder

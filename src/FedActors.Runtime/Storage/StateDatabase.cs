@@ -132,6 +132,10 @@ public abstract class StateDatabase(string connectionString)
     /// </summary>
     public virtual (StateDatabase Database, long Epoch) Claim() => (this, 0);
 
+    /// <summary>The epoch of the newest claim of any node. Call it only after a claim.</summary>
+    /// <exception cref="DbException">The database cannot be reached.</exception>
+    public virtual long ReadEpoch() => 0;
+
     /// <summary>Gives free space back to the file system, unless the database does that by itself.</summary>
     /// <exception cref="DbException">The database cannot be written.</exception>
     public virtual void Shrink(DbConnection connection)

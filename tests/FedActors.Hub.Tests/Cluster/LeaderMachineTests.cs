@@ -89,6 +89,32 @@ public sealed class LeaderMachineTests : IDisposable
         Assert.That(Handle(new Signal.ChildStopped(), old), Is.Empty);
     }
 
+    [TestCase(8L, true)]
+    [TestCase(7L, false)]
+    [TestCase(null, false)]
+    public void A_leader_that_writes_nothing_still_stops_after_a_later_claim(long? newest, bool stops)
+    {
+        BeginClaim();
+        var reader = Handle(new Claimed(7)).OfType<StartReader>().Single().Child;
+        var check = Handle(new JournalRead(), reader).OfType<Effect.StartTimer>().Single();
+        Assert.That(Handle(check.Message), Is.EqualTo((Effect[])[new ReadEpoch()]));
+
+        var effects = Handle(new EpochRead(newest));
+
+        Assert.That(effects.Single(), Is.EqualTo(stops ? new StopFormerLeader() : (Effect)check));
+    }
+
+    [Test]
+    public void A_node_that_has_resigned_does_not_stop_because_its_successor_has_claimed()
+    {
+        BeginClaim();
+        var reader = Handle(new Claimed(7)).OfType<StartReader>().Single().Child;
+        Handle(new JournalRead(), reader);
+        Handle(new Resign(), Singleton);
+
+        Assert.That(Handle(new EpochRead(8)), Is.Empty);
+    }
+
     [Test]
     public void A_journal_that_cannot_be_read_stops_the_node()
     {

@@ -245,6 +245,7 @@ public sealed class PostgresDatabaseTests : ActorTest
         var (next, second) = database.Claim();
 
         Assert.That(second, Is.GreaterThan(first));
+        Assert.That(old.ReadEpoch(), Is.EqualTo(second));
         Write(next);
         foreach (var stale in (StateDatabase[])[old, database])
             Assert.That(() => Write(stale),
