@@ -1,5 +1,6 @@
 using FedActors.Core.Steps;
 using FedActors.Hospital.Sessions;
+using FedActors.Hub.Gateway;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Keys;
 using FedActors.Protocol.SecureSum;
@@ -23,7 +24,8 @@ internal sealed class Accomplice(FaultSimulator world)
     /// <summary>How many forged sums the hub has sent.</summary>
     public int Forgeries { get; private set; }
 
-    /// <summary>Every other hospital gets the new members file at once.</summary>
+    /// <summary>Every other hospital gets the new members file at once. The hub ends the connections of this one.
+    /// </summary>
     public void Revoke(HospitalNode hospital)
     {
         world.Time.Note($"FAULT: {hospital} is revoked, and helps the hub");
@@ -38,6 +40,8 @@ internal sealed class Accomplice(FaultSimulator world)
         var roster = new Roster(old.Coordinator, members) { People = old.People };
         foreach (var other in world.Hospitals.Values.Where(other => other != hospital))
             other.Roster = roster;
+        foreach (var hub in world.Cluster.Nodes)
+            hub.Gateway.Post(new GatewayMachine.MembersChanged([hospital.Id]), null);
     }
 
     /// <summary>A forger needs the job's state. It would follow from its own forged sums.</summary>

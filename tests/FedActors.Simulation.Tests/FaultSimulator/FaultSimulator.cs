@@ -29,7 +29,7 @@ internal sealed class FaultSimulator : IDisposable
 {
     public const string Researcher = "ada";
 
-    private static readonly TimeSpan FaultsEnd = TimeSpan.FromSeconds(40);
+    private static readonly TimeSpan FaultsLast = TimeSpan.FromSeconds(40);
     private static readonly TimeSpan LongestAct = TimeSpan.FromMinutes(20);
 
     private readonly ulong _seed;
@@ -45,9 +45,9 @@ internal sealed class FaultSimulator : IDisposable
         _seed = seed;
         Time = new Timeline(seed) { Trace = trace };
         Scenario = scenario ?? Scenario.Draw(Time);
-        Faults = Scenario.Faults;
         Invariants = new Invariants(this);
         Network = new Network(this);
+        Cluster = new Cluster(this);
         Liar = new Liar(this);
         Accomplice = new Accomplice(this);
         Database = new HubDatabase(Invariants);
@@ -71,13 +71,15 @@ internal sealed class FaultSimulator : IDisposable
 
     public Scenario Scenario { get; }
 
-    public FaultRates Faults { get; private set; }
+    public FaultRates Faults { get; private set; } = FaultRates.None;
 
     public bool HasHadFaults { get; private set; }
 
     public Invariants Invariants { get; }
 
     public Network Network { get; }
+
+    public Cluster Cluster { get; }
 
     public Liar Liar { get; }
 
@@ -95,9 +97,6 @@ internal sealed class FaultSimulator : IDisposable
 
     public ILookup<string, SignedStudy> Amendments { get; }
 
-    /// <summary>The newest leader.</summary>
-    public HubNode Hub { get; private set; } = null!;
-
     public OrderedDictionary<HospitalId, HospitalNode> Hospitals { get; } = [];
 
     /// <summary>The warnings and errors in the hub's log.</summary>
@@ -109,8 +108,10 @@ internal sealed class FaultSimulator : IDisposable
     {
         try
         {
+            StartNodes();
+            Faults = Scenario.Faults;
             Begin();
-            RunUntil(FaultsEnd);
+            RunUntil(Time.Elapsed + FaultsLast);
             Faults = FaultRates.None;
             Time.Note("The faults stop.");
             FinishJobs();
@@ -144,7 +145,7 @@ internal sealed class FaultSimulator : IDisposable
 
     public void Kill(Node writer, string when)
     {
-        Node[] victims = Scenario.KillsAll ? [Hub, .. Hospitals.Values] : [writer];
+        Node[] victims = Scenario.KillsAll ? [.. Cluster.Nodes, .. Hospitals.Values] : [writer];
         foreach (var node in victims)
             node.Kill(when);
     }
@@ -171,27 +172,14 @@ internal sealed class FaultSimulator : IDisposable
         return new(signed.SignedBy(_researcher), $"{job}.conf");
     }
 
-    public void StartLeader()
-    {
-        Hub = new HubNode(this);
-        Hub.Start();
-    }
-
-    /// <summary>Delivers within a node at once, as Akka does, and between nodes through the network.</summary>
-    public void Send(Mailbox from, Mailbox to, object message, Mailbox? replyTo)
-    {
-        if (from.Node == to.Node)
-            to.Post(message, replyTo);
-        else
-            Network.SendUp((HospitalNode)from.Node, to, (IWireMessage)message);
-    }
-
     public void Log(Mailbox actor, Effect.Log line)
     {
         var parts = line.Template.Split('{', '}');
         Invariants.Require(parts.Length / 2 == line.Values.Length, $"The values do not fit '{line.Template}'.");
         var text = string.Concat(parts.Select((part, index) => index % 2 == 0 ? part : $"{line.Values[index / 2]}"));
         Invariants.Require(!text.Contains(OwnFaults.Unexpected.Code(), StringComparison.Ordinal), text);
+        if (actor is SimulatedGateway or SimulatedConnection && line.Severity != Severity.Info)
+            Invariants.CheckWarningOfSession(text);
         if (actor.Node is HubNode)
             Invariants.HubView.Note(Encoding.UTF8.GetBytes(text));
         Time.Note($"{actor} logs: {text}");
@@ -207,18 +195,24 @@ internal sealed class FaultSimulator : IDisposable
         return _keys[^1];
     }
 
-    private void Begin()
+    private void StartNodes()
     {
+        Cluster.Start();
+        RunUntil(TimeSpan.FromSeconds(1));
         foreach (var hospital in Hospitals.Values)
             hospital.Start();
-        StartLeader();
+        RunUntil(TimeSpan.FromSeconds(2));
+    }
+
+    private void Begin()
+    {
         var spread = Time.Choose(0.001, 0.5, 4);
         var delay = TimeSpan.Zero;
         foreach (var job in Scenario.Jobs)
             Time.After(delay += Time.UpTo(spread), () => _operator.Submit(job.Terms.Name));
         foreach (var later in Amendments)
             _operator.Propose([Studies[later.Key], .. later]);
-        for (var second = 0; second < FaultsEnd.TotalSeconds - 1; second++)
+        for (var second = 0; second < FaultsLast.TotalSeconds - 1; second++)
             Time.After(TimeSpan.FromSeconds(second) + Time.UpTo(1), Disturb);
         if (Scenario.Revokes)
             Time.After(delay + Time.UpTo(4), Revoke);
@@ -233,14 +227,11 @@ internal sealed class FaultSimulator : IDisposable
     private void Disturb()
     {
         if (Strikes(Faults.Kill))
-            Time.Choose<Node>(Hub, Time.Choose(Hospitals.Values), Time.Choose(Hospitals.Values)).Kill("by chance");
+            ChooseVictim().Kill("by chance");
         if (Strikes(Faults.NewLeader))
-        {
-            var former = Hub;
-            Time.Note($"FAULT: {former} is replaced, and does not know it");
-            StartLeader();
-            Time.After(Time.UpTo(10), () => former.Kill("by its cluster"));
-        }
+            Cluster.Split();
+        if (Strikes(Faults.HandOver))
+            Cluster.HandOver();
         if (Strikes(Faults.Command))
             _operator.Disturb();
         if (Strikes(Faults.FaultyPolicy))
@@ -248,6 +239,9 @@ internal sealed class FaultSimulator : IDisposable
         if (Strikes(Faults.Withdrawal))
             Time.Choose(Hospitals.Values).Officer.Disturb();
     }
+
+    private Node ChooseVictim() =>
+        Time.Choose<Node>(Cluster.Chosen, Time.Choose(Hospitals.Values), Time.Choose(Hospitals.Values));
 
     private void RunUntil(TimeSpan end)
     {
@@ -315,8 +309,14 @@ internal sealed class FaultSimulator : IDisposable
     private void CheckIdle()
     {
         RunUntil(Time.Elapsed + TimeSpan.FromSeconds(10));
-        var actors = string.Join(", ", Hub.Root!.Children);
+        Invariants.CheckConnected();
+        var actors = string.Join(", ", Cluster.Chosen.Root!.Children);
         Invariants.Require(actors.Length == 0, $"All jobs have ended, but these actors live: {actors}.");
+        // A day of empty questions and answers would take longer than the whole run.
+        Cluster.Chosen.Leader.Stop();
+        Cluster.Chosen.Gateway.Stop();
+        foreach (var hospital in Hospitals.Values)
+            hospital.Connection.Stop();
         if (HasHadFaults)
             RunUntil(Time.Elapsed + TimeSpan.FromHours(26));
         foreach (var hospital in Hospitals.Values)

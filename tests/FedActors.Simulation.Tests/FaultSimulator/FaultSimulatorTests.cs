@@ -14,6 +14,7 @@ namespace FedActors.Simulation.Tests.FaultSimulator;
 public sealed class FaultSimulatorTests
 {
     private const int FixedSeeds = 150;
+    private const int RestlessSeeds = 30;
 
     private static readonly Scenario Calm = new(Scenario.Name(4), [], FaultRates.None);
 
@@ -38,6 +39,13 @@ public sealed class FaultSimulatorTests
     {
         for (var seed = 4; seed <= 25; seed++)
             RunAmended(seed);
+    }
+
+    [Test, Category("Slow")]
+    public void Leaders_and_connections_that_keep_changing_break_no_invariant()
+    {
+        for (var seed = 1UL; seed <= RestlessSeeds; seed++)
+            Run(seed, Scenario.Restless());
     }
 
     [Test]
@@ -260,7 +268,7 @@ public sealed class FaultSimulatorTests
         for (var write = writes / 3; write < writes / 3 + 8; write++)
             Run(1, scenario with { FatalWrite = write }, lines.Add);
 
-        Assert.That(lines, Has.Some.Contains("hub2 starts").And.None.Contains("because the hub has ended it"));
+        Assert.That(lines, Has.Some.Contains("hub1 is killed").And.None.Contains("because the hub has ended it"));
     }
 
     // In these runs, a restarted hub ends a job whose attempt is open.
@@ -308,6 +316,7 @@ public sealed class FaultSimulatorTests
         {
             Run((ulong)only, trace: TestContext.Out.WriteLine);
             RunWithRevocation((ulong)only, TestContext.Out.WriteLine);
+            Run((ulong)only, Scenario.Restless(), TestContext.Out.WriteLine);
             return;
         }
         var (clock, length) = (Stopwatch.StartNew(), TimeSpan.FromMinutes(ReadSetting("MINUTES") ?? 1));
@@ -319,6 +328,7 @@ public sealed class FaultSimulatorTests
             try
             {
                 moves += Run(seed).Time.Moves;
+                moves += Run(seed, Scenario.Restless()).Time.Moves;
                 if (seed % 4 == 0)
                     moves += RunWithRevocation(seed).Time.Moves;
             }

@@ -5,6 +5,7 @@ using FedActors.Core.Steps;
 using FedActors.Core.Studies;
 using FedActors.Hospital.Agent;
 using FedActors.Hospital.Approvals;
+using FedActors.Hospital.Connection;
 using FedActors.Hospital.Policy;
 using FedActors.Hospital.Sessions;
 using FedActors.Protocol.Faults;
@@ -19,6 +20,7 @@ namespace FedActors.Simulation.Tests.FaultSimulator;
 /// <summary>A hospital's node. Its journal, job files, ledger and release record survive a kill.</summary>
 internal sealed class HospitalNode : Node, IFoldCache
 {
+    private readonly SiteKey _key;
     private HospitalSite _site;
     private SitePrivacy? _told;
     private StudyBook? _toldBook;
@@ -26,6 +28,7 @@ internal sealed class HospitalNode : Node, IFoldCache
     public HospitalNode(FaultSimulator world, HospitalId id, SiteKey key) : base(world)
     {
         Id = id;
+        _key = key;
         Journal = new Journal(world.Invariants);
         var scenario = world.Scenario;
         Ledger = new SimulatedLedger(world, $"{id}");
@@ -71,11 +74,7 @@ internal sealed class HospitalNode : Node, IFoldCache
     // This hospital shares nothing. The checks only watch it fold.
     JobHistory? IFoldCache.Newest => null;
 
-    /// <summary>Null while the node runs.</summary>
-    public TimeSpan? DownSince { get; private set; }
-
-    /// <summary>The newest leader that this hospital has heard. It ignores older ones.</summary>
-    public int Epoch { get; set; }
+    public SimulatedConnection Connection { get; private set; } = null!;
 
     /// <summary>The number of programs that train now.</summary>
     public int RunningPrograms => Root?.Children.OfType<Trainer>().Count(trainer => trainer.RunsProgram) ?? 0;
@@ -87,13 +86,6 @@ internal sealed class HospitalNode : Node, IFoldCache
         Store.Read(job, KeptFile.Result) is [var bytes] && OutcomeJson.Read<KeptResult>(bytes)?.Hold is not null;
 
     public override string ToString() => $"{Id}";
-
-    public override void Start()
-    {
-        DownSince = null;
-        base.Start();
-        World.Network.RepeatQuestions(this);
-    }
 
     /// <summary>The data officer breaks or repairs the policy file. The agent hears of it before its next message.
     /// </summary>
@@ -159,11 +151,23 @@ internal sealed class HospitalNode : Node, IFoldCache
         return new(this, "agent", parent: null, () => new HospitalMachine(_site), Journal);
     }
 
-    protected override void Restart()
+    protected override void StartActors()
     {
-        DownSince = World.Time.Elapsed;
-        World.Time.After(World.Time.UpTo(World.Time.Choose(1, 1, 15)), Start);
+        StartRoot();
+        var random = new SeededSource(World.Time.DrawSeed());
+        Connection = new SimulatedConnection(
+            this, () => new ConnectionMachine(Id, _key, () => Roster, random, checkExpiry: () => null));
+        Connection.Post(new ConnectionMachine.Start(), null);
     }
+
+    protected override void StopActors()
+    {
+        Connection.Stop();
+        foreach (var hub in World.Cluster.Nodes)
+            hub.Lead?.Up[Id].Excuse();
+    }
+
+    protected override TimeSpan DrawDowntime() => World.Time.UpTo(World.Time.Choose(1, 1, 15));
 
     private HospitalPolicy ChoosePolicy(Scenario scenario) => new(
         $"{Id}", scenario.WithoutNoise, [PrivacyMode.PatientLocal, PrivacyMode.PatientDistributed], scenario.Budget,
@@ -226,7 +230,7 @@ internal sealed class HospitalNode : Node, IFoldCache
         protected override void Receive(object message, Mailbox? sender) => Later(Time.UpTo(0.03), () =>
         {
             if (_inbox.Receive((StudyProtocol.IQuestion)message) is { } answer)
-                hospital.World.Send(this, sender!, answer, this);
+                sender!.Post(answer, this);
             Finish();
         });
     }

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using FedActors.Hub.Adding;
+using FedActors.Hub.Cluster;
 using FedActors.Hub.Jobs;
 using FedActors.Hub.Rounds;
 using FedActors.Hub.Scheduling;
@@ -15,7 +16,7 @@ internal sealed class HubDatabase(Invariants invariants)
     private readonly Dictionary<Digest, ImmutableArray<byte>> _blobs = [];
     private readonly HashSet<(string Owner, Digest Name)> _owned = [];
 
-    public int Epoch { get; set; }
+    public long Epoch { get; set; }
 
     public int CountBlobs() => _blobs.Count;
 
@@ -52,61 +53,48 @@ internal sealed class HubDatabase(Invariants invariants)
     }
 }
 
-/// <summary>One leader of the hub, from its claim until it is killed. A replaced leader keeps running until the
-/// database refuses one of its writes.</summary>
-internal sealed class HubNode : Node, IHospitalView
+/// <summary>One node of the hub. A leader that was replaced without its knowledge keeps running for a while.</summary>
+internal sealed class HubNode(FaultSimulator world, string name) : Node(world)
 {
-    private readonly HubContext _context;
+    private HubContext _context = null!;
 
-    public HubNode(FaultSimulator world) : base(world)
+    /// <summary>Whether the node was told to lead, and has neither resigned nor died since.</summary>
+    public bool HasTurn { get; set; }
+
+    public SimulatedLeader Leader { get; private set; } = null!;
+
+    public SimulatedGateway Gateway { get; private set; } = null!;
+
+    /// <summary>The last lead of this node; null before the first.</summary>
+    public Lead? Lead { get; private set; }
+
+    /// <summary>The blob store of the last lead.</summary>
+    public Mailbox? Blobs { get; private set; }
+
+    public override bool MayWrite => Lead?.Epoch == World.Database.Epoch;
+
+    public override string ToString() => name;
+
+    /// <summary>Starts the blob store and the scheduler.</summary>
+    public void Begin(Lead lead)
     {
-        Epoch = ++world.Database.Epoch;
+        Invariants.Require(Root is null, $"{this} runs two schedulers.");
+        Lead = lead;
+        _context = new HubContext(lead, World.Identity);
         Blobs = new BlobStore(this);
-        _context = new HubContext(this, world.Identity);
-    }
-
-    public int Epoch { get; }
-
-    public Mailbox Blobs { get; }
-
-    public override bool MayWrite => Epoch == World.Database.Epoch;
-
-    public ImmutableArray<HospitalId> Members => World.Scenario.Hospitals;
-
-    public ImmutableHashSet<HospitalId> Suspended { get; private set; } = [];
-
-    public TimeSpan Patience => TimeSpan.FromSeconds(5);
-
-    public string? ExplainAbsence(HospitalId hospital)
-    {
-        if (Suspended.Contains(hospital))
-            return "suspended";
-        if (hospital == World.Accomplice.Revoked)
-            return "revoked";
-        return World.Hospitals[hospital].Root is null ? "away" : null;
-    }
-
-    public bool IsGone(HospitalId hospital) => Suspended.Contains(hospital) || hospital == World.Accomplice.Revoked
-        || World.Time.Elapsed - World.Hospitals[hospital].DownSince > Patience;
-
-    public override string ToString() => $"hub{Epoch}";
-
-    public override void Kill(string when)
-    {
-        Blobs.Stop();
-        base.Kill(when);
+        StartRoot();
     }
 
     public override void CarryOut(SimulatedActor actor, Effect effect)
     {
         switch (effect)
         {
-            case Effect.TellHospital told when IsGone(told.Hospital):
+            case Effect.TellHospital told when Lead!.IsGone(told.Hospital):
                 actor.Post(new Signal.Undelivered(told.Hospital, told.Message), actor);
                 break;
             case Effect.TellHospital told:
                 World.Invariants.CheckReceiver(told, this);
-                World.Network.SendDown(actor, World.Hospitals[told.Hospital], told.Message);
+                World.Network.PassDown(actor, World.Hospitals[told.Hospital], told.Message);
                 break;
             case SchedulerMachine.StartCoordinator start:
                 var journal = SchedulerMachine.NameJournal(start.Job);
@@ -120,7 +108,7 @@ internal sealed class HubNode : Node, IHospitalView
                 StartChild(actor, start, () => new AggregatorMachine(), journal: null);
                 break;
             case SchedulerMachine.SetSuspended suspended:
-                Suspended = suspended.Hospitals;
+                Lead!.Suspend(suspended.Hospitals);
                 break;
             case not (SchedulerMachine.CountAttempt or AllowFiles):
                 throw new InvalidOperationException($"The simulated hub cannot carry out {effect}.");
@@ -132,11 +120,22 @@ internal sealed class HubNode : Node, IHospitalView
         () => new SchedulerMachine(_context),
         World.Database.Open("scheduler"));
 
-    protected override void Restart() => World.Time.After(World.Time.UpTo(4), () =>
+    protected override void StartActors()
     {
-        if (MayWrite)
-            World.StartLeader();
-    });
+        Gateway = new SimulatedGateway(this);
+        Leader = new SimulatedLeader(this);
+        Leader.Post(new LeaderMachine.Start(), null);
+    }
+
+    protected override void StopActors()
+    {
+        HasTurn = false;
+        Gateway.Stop();
+        Leader.Stop();
+        World.Cluster.OnKilled(this);
+    }
+
+    protected override TimeSpan DrawDowntime() => World.Time.UpTo(4);
 
     private void StartChild(
         SimulatedActor parent, Effect.StartChild start, Func<StateMachine> create, string? journal)
@@ -146,7 +145,7 @@ internal sealed class HubNode : Node, IHospitalView
         parent.Adopt(start.Child, child);
     }
 
-    private sealed class BlobStore(HubNode hub) : Mailbox(hub, "blobs", parent: null)
+    private sealed class BlobStore(HubNode hub) : Mailbox(hub, "blobs", hub.Leader)
     {
         private HubDatabase Database => hub.World.Database;
 

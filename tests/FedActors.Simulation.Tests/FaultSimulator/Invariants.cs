@@ -39,6 +39,10 @@ namespace FedActors.Simulation.Tests.FaultSimulator;
 /// has accepted it.</item>
 /// <item>The release record has one entry for each update and each signature, before they leave.</item>
 /// <item>The leading hub sends nothing to a hospital that its journal has suspended.</item>
+/// <item>A node that has resigned neither claims, writes nor answers. No command runs after its operator has given up.
+/// <see cref="Cluster"/>, <see cref="SimulatedLeader"/> and <see cref="SimulatedGateway"/> check this.</item>
+/// <item>The sessions lose no message, and keep the order: see <see cref="Deliveries"/>. No hospital returns to a
+/// former leader. After the faults, all hospitals are attached to the one node that may write.</item>
 /// </list>
 /// </summary>
 internal sealed class Invariants(FaultSimulator world)
@@ -209,6 +213,26 @@ internal sealed class Invariants(FaultSimulator world)
     public void CheckReceiver(Effect.TellHospital told, HubNode hub) =>
         Require(!hub.MayWrite || !_suspended.Contains(told.Hospital),
             $"{hub} sends {told.Message.GetType().Name} to {told.Hospital}, which is suspended.");
+
+    /// <summary>The gateway or a connection has logged a warning. Nobody forges a signature in a simulation.</summary>
+    public void CheckWarningOfSession(string text)
+    {
+        Require(world.HasHadFaults, $"A session has trouble without a fault: {text}");
+        Require(!text.Contains("in the name of", StringComparison.Ordinal), $"An honest message is refused: {text}");
+    }
+
+    /// <summary>The last fault is long ago.</summary>
+    public void CheckConnected()
+    {
+        var hub = world.Cluster.Chosen;
+        Require(hub is { Root: not null, MayWrite: true }, $"{hub} has the turn, but does not lead.");
+        foreach (var hospital in world.Scenario.Hospitals.Where(hospital => hospital != world.Accomplice.Revoked))
+        {
+            Require(hub.Lead!.IsAttached(hospital), $"{hospital} does not return to its hub.");
+            hub.Lead.Down[hospital].CheckNoneIsStuck();
+            hub.Lead.Up[hospital].CheckNoneIsStuck();
+        }
+    }
 
     /// <summary>A message is about to leave the hub, before any lie.</summary>
     public void CheckHubMessage(IWireMessage message)

@@ -1,77 +1,75 @@
+using FedActors.Hospital.Connection;
+using FedActors.Hub.Gateway;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Messages;
 
 namespace FedActors.Simulation.Tests.FaultSimulator;
 
 /// <summary>
-/// Carries the messages between hub and hospitals as bytes. Without faults, each direction keeps its order. With
-/// faults, it is worse than the real connection: it loses messages, and a delayed or repeated message lets later ones
-/// pass.
+/// Everything between the hub's actors and a hospital's connection. Faults strike in two places:
+/// <code>
+///   hub's actor ◀── (1) ──▶ gateway ◀── (2) ──▶ connection ◀──▶ inbox ◀──▶ agent
+/// </code>
+/// At (1), messages are lost, delayed and repeated, so that later ones pass. Nothing repairs that. A dishonest hub can
+/// do the same. At (2), each <see cref="Request"/> can fail, and the sessions must repair that.
 /// </summary>
 internal sealed class Network(FaultSimulator world)
 {
-    private readonly Dictionary<(Node From, Node To), TimeSpan> _lastArrival = [];
-    private readonly OrderedDictionary<(Mailbox Asker, HospitalNode Hospital), IWireMessage> _lastQuestions = [];
+    private readonly List<Request> _open = [];
 
     private Timeline Time => world.Time;
 
-    public void SendDown(Mailbox asker, HospitalNode hospital, IWireMessage message)
+    public void PassDown(Mailbox asker, HospitalNode hospital, IWireMessage message)
     {
         world.Invariants.CheckHubMessage(message);
-        _lastQuestions[(asker, hospital)] = message;
         var hub = (HubNode)asker.Node;
-        Carry(hub, hospital, world.Liar.Change(hospital.Id, message), copy =>
+        var lead = hub.Lead;
+        var say = new GatewayMachine.Say(hospital.Id, world.Liar.Change(hospital.Id, message));
+        Pass(hub, hospital, say.Message, () =>
         {
-            if (hub.Epoch < hospital.Epoch || hospital.Root is not { } agent)
-                return;
-            hospital.Epoch = hub.Epoch;
-            agent.Post(copy, asker);
+            if (hub.Lead == lead && hub.Root is not null)
+                hub.Gateway.Post(say, asker);
         });
     }
 
-    public void SendUp(HospitalNode hospital, Mailbox asker, IWireMessage message)
+    public void PassUp(HospitalNode hospital, Mailbox asker, IWireMessage message)
     {
-        world.Invariants.CheckHospitalMessage(message, hospital);
         var agent = hospital.Root;
-        Carry(hospital, asker.Node, message, copy => asker.Post(copy, agent));
+        Pass(hospital, asker.Node, message, () => asker.Post(message, agent));
     }
 
-    /// <summary>As the hub's gateway does for a hospital that returns: repeats the last message of each conversation.
-    /// </summary>
-    public void RepeatQuestions(HospitalNode hospital)
+    public void Ask(SimulatedConnection connection, ConnectionMachine.AskHub ask)
     {
-        foreach (var ((asker, asked), message) in _lastQuestions.ToArray())
-        {
-            if (!asker.IsAlive)
-                _lastQuestions.Remove((asker, asked));
-            else if (asked == hospital)
-                SendDown(asker, hospital, message);
-        }
+        _open.RemoveAll(request => request.HasEnded);
+        _open.Add(new Request(connection, ask));
+        _open[^1].Begin();
     }
 
-    private void Carry(Node from, Node to, IWireMessage message, Action<IWireMessage> deliver)
+    /// <summary>The peers of a dead node notice it at once, unless the network is bad.</summary>
+    public void OnKilled(Node node)
     {
-        var sent = RealFormats.WriteMessage(message);
-        var name = message.GetType().Name;
-        world.Invariants.HubView.Note(sent.Bytes);
+        var isSilent = world.Faults.Cut > 0 && Time.Chance(0.3);
+        foreach (var request in _open.Where(request => request.Joins(node) && !isSilent).ToArray())
+            request.Cut();
+    }
+
+    private void Pass(Node from, Node to, IWireMessage message, Action deliver)
+    {
         var isEnd = message is RoundProtocol.AttemptClosed or RoundProtocol.JobClosed;
         if (world.Strikes(isEnd && world.Scenario.LosesEnds ? 1 : world.Faults.Loss))
         {
-            Time.Note($"FAULT: {name} from {from} to {to} is lost");
+            Time.Note($"FAULT: {message.GetType().Name} from {from} to {to} is lost");
             return;
         }
-        var arrival = Time.Elapsed + Time.UpTo(0.02);
+        var delay = TimeSpan.Zero;
         if (world.Strikes(world.Faults.Delay))
-            arrival += Time.UpTo(Time.Choose(0.3, 0.3, 3, 15));
-        else
         {
-            var last = _lastArrival.GetValueOrDefault((from, to));
-            arrival = _lastArrival[(from, to)] = arrival > last ? arrival : last;
+            delay = Time.UpTo(Time.Choose(0.3, 0.3, 3, 15));
+            Time.After(delay, deliver);
         }
-        Time.After(arrival - Time.Elapsed, Deliver);
+        else
+            deliver();
         if (world.Strikes(world.Faults.Repeat))
-            Time.After(arrival - Time.Elapsed + Time.UpTo(Time.Choose(0.05, 0.5, 5)), Deliver);
-
-        void Deliver() => deliver(RealFormats.ReadMessage(sent));
+            Time.After(delay + Time.UpTo(Time.Choose(0.05, 0.5, 5)), deliver);
     }
 }

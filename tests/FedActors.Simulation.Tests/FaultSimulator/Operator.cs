@@ -79,21 +79,14 @@ internal sealed class Operator(FaultSimulator world)
 
     private void Command(object command, Action<object>? then = null)
     {
-        var hub = world.Hub;
-        hub.Root?.Post(command, new Terminal(hub, answer =>
+        var hub = world.Cluster.Chosen;
+        if (world.Strikes(world.Faults.HandOver))
+            hub = world.Cluster.FindOther(hub);
+        hub.Leader.Post(command, new Callback(hub, "operator", answer =>
         {
             if (answer is SchedulerProtocol.Accepted { WasNew: true })
                 world.Invariants.CheckAcknowledged(command);
             then?.Invoke(answer);
         }));
-    }
-
-    private sealed class Terminal(HubNode hub, Action<object> show) : Mailbox(hub, "operator", parent: null)
-    {
-        protected override void Receive(object message, Mailbox? sender)
-        {
-            show(message);
-            Finish();
-        }
     }
 }

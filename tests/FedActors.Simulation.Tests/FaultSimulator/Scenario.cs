@@ -12,7 +12,7 @@ using FedActors.Protocol.Studies;
 namespace FedActors.Simulation.Tests.FaultSimulator;
 
 /// <summary>How often each fault happens. Each seed switches some faults off, so that the others get far.</summary>
-/// <param name="Loss">For each message between nodes, as are the next two.</param>
+/// <param name="Loss">For each message between the gateway and an actor of the hub, as are the next two.</param>
 /// <param name="WriteFailure">For each write of a journal, a blob, a job's file or a ledger.</param>
 /// <param name="KillAtWrite">For each write of a journal, a job's file or a release record: the node dies just
 /// before or just after it.</param>
@@ -20,10 +20,14 @@ namespace FedActors.Simulation.Tests.FaultSimulator;
 /// <param name="Command">An operator pauses or aborts a job, or suspends a hospital.</param>
 /// <param name="Withdrawal">A data officer leaves a study, or renews its snapshot.</param>
 /// <param name="Lie">For each message of the hub that a <see cref="Liar"/> can change.</param>
+/// <param name="Cut">For each question and each answer of a <see cref="Request"/>.</param>
+/// <param name="HandOver">For each second: the leader must resign. For each command: it goes to the wrong node.</param>
+/// <param name="BadClaim">For each claim of the lead: it is slow. For each claim and each read of the
+/// epoch: it fails.</param>
 internal sealed record FaultRates(
     double Loss = 0, double Repeat = 0, double Delay = 0, double WriteFailure = 0, double KillAtWrite = 0,
     double Kill = 0, double NewLeader = 0, double Command = 0, double FaultyPolicy = 0, double Withdrawal = 0,
-    double Lie = 0)
+    double Lie = 0, double Cut = 0, double HandOver = 0, double BadClaim = 0)
 {
     public static FaultRates None { get; } = new();
 
@@ -32,7 +36,8 @@ internal sealed record FaultRates(
         WriteFailure: time.Choose(0, 0, 0.005, 0.03), KillAtWrite: time.Choose(0, 0.005, 0.03),
         Kill: time.Choose(0, 0.05, 0.3), NewLeader: time.Choose(0, 0, 0.1), Command: time.Choose(0, 0.1, 0.4),
         FaultyPolicy: time.Choose(0, 0, 0.3), Withdrawal: time.Choose(0, 0.1, 0.5),
-        Lie: time.Choose(0, 0, 0.05, 0.3));
+        Lie: time.Choose(0, 0, 0.05, 0.3), Cut: time.Choose(0, 0, 0.003, 0.03), HandOver: time.Choose(0, 0, 0, 0.1),
+        BadClaim: time.Choose(0, 0.3));
 }
 
 /// <summary>The federation, the jobs and the faults of one run.</summary>
@@ -146,6 +151,10 @@ internal sealed record Scenario(
             LongestDecision = time.Choose(0, 2, 12),
         };
     }
+
+    /// <summary>One short job, while leaders and connections change all the time.</summary>
+    public static Scenario Restless() => new(Name(4), [Train("first")],
+        new FaultRates(Kill: 0.1, NewLeader: 0.2, Command: 0.2, Cut: 0.05, HandOver: 0.1, BadClaim: 0.4));
 
     public static CompiledJob Train(string name, int rounds = 3) => Plan(name, rounds).Compile();
 

@@ -9,6 +9,7 @@ internal sealed record Address(Mailbox Mailbox) : Peer;
 internal abstract class Mailbox(Node node, string name, SimulatedActor? parent)
 {
     private readonly Queue<(object Message, Mailbox? Sender)> _messages = new();
+    private List<Mailbox>? _watchers;
     private bool _isBusy;
 
     public Node Node => node;
@@ -23,7 +24,7 @@ internal abstract class Mailbox(Node node, string name, SimulatedActor? parent)
 
     public override string ToString() => $"{node}/{name}";
 
-    public void Post(object message, Mailbox? sender)
+    public virtual void Post(object message, Mailbox? sender)
     {
         _messages.Enqueue((message, sender));
         if (!_isBusy)
@@ -36,6 +37,16 @@ internal abstract class Mailbox(Node node, string name, SimulatedActor? parent)
             return;
         IsAlive = false;
         parent?.OnChildStopped(this);
+        _watchers?.ForEach(AddWatcher);
+    }
+
+    /// <summary>The watcher hears when this mailbox stops, or at once if it has stopped.</summary>
+    public void AddWatcher(Mailbox watcher)
+    {
+        if (IsAlive)
+            (_watchers ??= []).Add(watcher);
+        else
+            watcher.Post(new Signal.ChildStopped(), this);
     }
 
     /// <summary>Handles a message, and calls <see cref="Finish"/> now or later.</summary>
@@ -63,9 +74,19 @@ internal abstract class Mailbox(Node node, string name, SimulatedActor? parent)
     }
 }
 
+/// <summary>A sender that is no actor. It handles each answer at once.</summary>
+internal sealed class Callback(Node node, string name, Action<object> handle) : Mailbox(node, name, parent: null)
+{
+    public TimeSpan Created { get; } = node.World.Time.Elapsed;
+
+    public override void Post(object message, Mailbox? sender) => Receive(message, sender);
+
+    protected override void Receive(object message, Mailbox? sender) => handle(message);
+}
+
 /// <summary>Hosts a machine as its actor does on a real node: it asks, writes, and then carries out the effects. Faults
 /// can strike between any two of these steps.</summary>
-internal sealed class SimulatedActor : Mailbox
+internal class SimulatedActor : Mailbox
 {
     private readonly StateMachine _machine;
     private readonly Journal? _journal;
@@ -99,7 +120,7 @@ internal sealed class SimulatedActor : Mailbox
         foreach (var child in _children.Values)
             child.Stop();
         _machine.Dispose();
-        if (Parent is null)
+        if (Node.Root == this)
             Node.OnRootStopped();
     }
 
@@ -123,14 +144,27 @@ internal sealed class SimulatedActor : Mailbox
         var from = Identify(sender);
         if (message is Signal.ChildStopped)
             _children.Remove(from);
-        if (message.GetType().Name is not "Look" and var kind)
-            Time.Note($"{this} gets {kind}{(sender is null ? "" : $" from {sender}")}");
-        var reaction = _machine.Handle(Node.AddNews(message), from, Time.GetUtcNow());
+        if (!IsRoutine(message))
+            Time.Note($"{this} gets {message.GetType().Name}{(sender is null ? "" : $" from {sender}")}");
+        if (Node.Root == this)
+            message = Node.AddNews(message);
+        var reaction = _machine.Handle(message, from, Time.GetUtcNow());
         if (reaction.Events.IsEmpty)
             CarryOut(reaction);
         else
             Later(Time.UpTo(0.005), () => Write(reaction));
     }
+
+    /// <summary>Whether the history leaves this input out.</summary>
+    protected virtual bool IsRoutine(object message) => message.GetType().Name is "Look";
+
+    protected virtual void Send(Mailbox receiver, object message, Mailbox? replyTo) => receiver.Post(message, replyTo);
+
+    /// <summary>Carries out an effect that only some machines have.</summary>
+    protected virtual void CarryOut(Effect effect) => Node.CarryOut(this, effect);
+
+    /// <summary>Gives the machine the result of an effect, before any message that waits.</summary>
+    protected void AnswerAtOnce(object input) => CarryOutAll(_machine.Handle(input, Peer.Nobody, Time.GetUtcNow()));
 
     private Peer Identify(Mailbox? sender)
     {
@@ -169,13 +203,19 @@ internal sealed class SimulatedActor : Mailbox
 
     private void CarryOut(Reaction reaction)
     {
+        CarryOutAll(reaction);
+        Finish();
+    }
+
+    private void CarryOutAll(Reaction reaction)
+    {
         var stops = new List<Mailbox?>();
         foreach (var effect in reaction.Effects)
         {
             switch (effect)
             {
                 case Effect.Send send when Find(send.To) is { } receiver:
-                    Node.World.Send(this, receiver, send.Message, Find(send.ReplyTo));
+                    Send(receiver, send.Message, Find(send.ReplyTo));
                     break;
                 case Effect.StartTimer timer:
                     Start(timer);
@@ -190,13 +230,12 @@ internal sealed class SimulatedActor : Mailbox
                     Node.World.Log(this, line);
                     break;
                 case not Effect.Send:
-                    Node.CarryOut(this, effect);
+                    CarryOut(effect);
                     break;
             }
         }
         // Akka stops an actor only after its current message.
         stops.ForEach(mailbox => mailbox?.Stop());
-        Finish();
     }
 
     private void Start(Effect.StartTimer effect)

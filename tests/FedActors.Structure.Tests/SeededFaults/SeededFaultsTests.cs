@@ -19,7 +19,12 @@ public class SeededFaultsTests
 {
     private const string Switch = "static class Seeded { public static int Fault; }";
 
+    // A hospital names its version when it connects.
+    private const string Version = "[assembly: System.Reflection.AssemblyInformationalVersion(\"seeded\")]\n";
+
     private const string Simulator = "The_fixed_seeds_break_no_invariant";
+
+    private const string Restless = "Leaders_and_connections_that_keep_changing_break_no_invariant";
 
     private static readonly string[] FuzzTests =
         ["One_patient_changes_only_her_own_clipped_vector", "One_patient_changes_only_her_own_gradient_of_a_script"];
@@ -60,7 +65,7 @@ public class SeededFaultsTests
     public void The_unbroken_code_is_green()
     {
         // These tests take long, and their own project runs them on the unbroken code.
-        var red = Faults.Select(fault => fault.Red).Except([Simulator, .. FuzzTests]).ToArray();
+        var red = Faults.Select(fault => fault.Red).Except([Simulator, Restless, .. FuzzTests]).ToArray();
         Assert.That(red, Has.Length.GreaterThanOrEqualTo(10));
         var results = RunAgainst(fault: 0, red);
         Assert.That(results.Sum(result => result.PassCount), Is.GreaterThanOrEqualTo(red.Length));
@@ -96,7 +101,7 @@ public class SeededFaultsTests
             Source.Parse(file.FilePath, Seed(file.ToString(), $"{source.Project}/{file.FilePath}")));
         var friends = source.ReadItems("InternalsVisibleTo")
             .Select(name => $"[assembly: System.Runtime.CompilerServices.InternalsVisibleTo(\"{name}\")]\n");
-        var marks = Source.Parse("Seeded.cs", string.Concat(friends) + Switch);
+        var marks = Source.Parse("Seeded.cs", string.Concat(friends) + Version + Switch);
 
         using var image = new MemoryStream();
         var emitted = source.Compile([.. files, marks]).Emit(image);
