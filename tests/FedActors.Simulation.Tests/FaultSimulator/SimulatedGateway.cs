@@ -1,7 +1,6 @@
 using FedActors.Hub.Gateway;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Machines;
-using FedActors.Protocol.Messages;
 using FedActors.Runtime.Transport;
 
 namespace FedActors.Simulation.Tests.FaultSimulator;
