@@ -44,6 +44,9 @@ internal sealed class PlayedHub : IDisposable
     /// <summary>The first member's answer in the newest epoch; null before the first.</summary>
     public EpochProtocol.Keys? Epoch { get; private set; }
 
+    /// <summary>The signature that the next epoch names.</summary>
+    public Signature Submission { get; set; }
+
     public RoundId Next => new(Permit.Job.Job.Terms.FullName, Sums.Count + 1, _attempt);
 
     public InlineHospital this[int index] => _hospitals[Ids[index]];
@@ -96,7 +99,7 @@ internal sealed class PlayedHub : IDisposable
     }
 
     public EpochProtocol.HelloWanted WantHello() =>
-        new(Next, ++_tickets, Permit.Job.Hash, NominalPatients: 0, Ledgers: []);
+        new(Next, ++_tickets, Permit.Job.Hash, NominalPatients: 0, Ledgers: []) { Submission = Submission };
 
     public void BeginEpoch(params ImmutableArray<HospitalId> members)
     {

@@ -17,7 +17,7 @@ public static class SumForger
         using var pads = new Masks();
         foreach (var id in offer.Invited)
         {
-            MaskStream.Add(words, vector, shape.WordBits);
+            MaskStream.Add(words.AsSpan(0, vector.Length), vector, shape.WordBits);
             pads.Add(key.Derive(new CanonicalWriter("FA/pad/v1").Digest(view).Hospital(id).Bytes(nonce).Flag(false)));
         }
         using var tagKey = key.Derive(new CanonicalWriter("FA/tag/v1").Digest(view));

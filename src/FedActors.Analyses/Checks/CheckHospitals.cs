@@ -23,6 +23,8 @@ internal sealed class CheckHospitals(JobContext job, CountCohort cohort) : IAnal
         ],
     };
 
+    public VectorLengths Longest => DataComparison.MeasureLongest(cohort.Selection);
+
     public Step? NextStep(State state)
     {
         if (state.Sums >= Limits.MostRounds || !HasEnoughData(state))

@@ -1,7 +1,9 @@
 using FedActors.Analyses.Groups;
+using FedActors.Analyses.Inputs;
 using FedActors.Analyses.Questions;
 using FedActors.Analyses.Tables;
 using FedActors.Core.Results;
+using FedActors.Core.Steps;
 
 namespace FedActors.Analyses.Checks;
 
@@ -34,6 +36,16 @@ internal sealed class DataComparison
     private static IReadOnlyList<Difference> Kinds => Difference.OfColumns;
 
     private string Outcome => $"outcome '{_selection.Outcome?.Name}'";
+
+    /// <summary>The lengths of both sums if no group is too small for a comparison.</summary>
+    public static VectorLengths MeasureLongest(Selection selection)
+    {
+        var columns = selection.Watched;
+        var profiles = columns.Count(column => column.Kind != ColumnKind.Category) * (long)NumberProfile.Length;
+        var features = columns.Sum(column => Math.Max(1L, column.Values.Length));
+        var relations = Correlation.Length * OutcomeRelations.CountMostOutcomes(selection) * features;
+        return VectorLengths.OfReals(profiles + relations).Join(new VectorLengths(columns.Length * Kinds.Count + 1));
+    }
 
     /// <summary>One hospital's moments.</summary>
     public double[] Sum(JobPatients patients) => Sum(new PatientSample(_selection.Apply(patients)));

@@ -35,6 +35,14 @@ internal sealed class OutcomeRelations
     /// <summary>The length of <see cref="Sum"/>.</summary>
     public int Length => Correlation.Length * _outcomes.Count * _features.Count;
 
+    /// <summary>The most numbers that stand for the outcome.</summary>
+    public static int CountMostOutcomes(Selection selection)
+    {
+        if (selection.Outcome is not { } outcome)
+            return 0;
+        return Split(outcome).Count() + (selection.Time is null ? 0 : 1);
+    }
+
     /// <summary>One hospital's part of the sum.</summary>
     public double[] Sum(PatientSample sample) =>
         [.. _outcomes.SelectMany(read => Correlate(sample, read(sample))).SelectMany(one => one.ToNumbers())];

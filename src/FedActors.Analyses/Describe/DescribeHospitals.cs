@@ -34,6 +34,9 @@ internal sealed class DescribeHospitals(JobInputs inputs, Selection selection) :
         ShowsHospitals = true,
     };
 
+    public VectorLengths Longest =>
+        new(1 + _columns.Length) { PerHospital = WideNumbers.Measure(CountFigures([.. _columns])) };
+
     public Step? NextStep(State state)
     {
         if (state.Sums == 0)

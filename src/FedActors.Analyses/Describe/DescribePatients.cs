@@ -16,6 +16,8 @@ public sealed class DescribePatients(JobInputs inputs) : IAnalysis
     /// <inheritdoc cref="Disclosure.Work"/>
     internal const string Work = "describes the patients in a table";
 
+    private const int YesNoMissing = 3;
+
     public Disclosure Limits => new(MostRounds: 3)
     {
         Work = [Work],
@@ -23,6 +25,21 @@ public sealed class DescribePatients(JobInputs inputs) : IAnalysis
         MostCells = PublishedStatistics.CountMostCells(inputs.Preparation),
         IsExact = true,
     };
+
+    // A number's quartiles are longer than its histogram. A target that divides nobody is described like an input.
+    public VectorLengths Longest
+    {
+        get
+        {
+            var target = inputs.Preparation.Target;
+            var lines = target.Column.Length == 0 ? 1 : CountMostLines(target);
+            var columns = inputs.Preparation.Inputs.Sum(input => MeasureLongest(input, lines));
+            var ofTarget = target.Column.Length == 0 ? 0 : MeasureLongest(target.AsInput(), lines: 1);
+            var curve = target.Time.Length == 0 ? 0 : YesNoMissing * (Histogram.MostTimeEdges + 2);
+            var moments = PreparationStatistics.Before(inputs).Length + PatientsQuestion.Everybody.Length;
+            return new VectorLengths(moments + columns + ofTarget + curve);
+        }
+    }
 
     private JobContext Job => inputs.Job;
 
@@ -55,6 +72,18 @@ public sealed class DescribePatients(JobInputs inputs) : IAnalysis
         if (allowed is not null)
             shown = HiddenGroups.AddTo(shown, inputs, allowed);
         return PublishedStatistics.Add(statistics, shown, ReadQuartiles(state), inputs.Preparation.Target, result);
+    }
+
+    // The groups of the target's axis. Quartiles have a line for all patients instead of the one for missing values.
+    private static int CountMostLines(TargetPlan target) =>
+        Math.Max(YesNoMissing, Math.Min(target.Classes.Length, PatientStatistics.MostClasses) + 2);
+
+    // Patients with several records add a cross table, which has one more line and one more column.
+    private static long MeasureLongest(InputPlan input, int lines)
+    {
+        if (input.Kind != ColumnKind.Category && !input.IsBoolean)
+            return (long)lines * QuartileQuestion.MostLength;
+        return (2L * lines + 1) * (Math.Max(1, input.Values.Length) + 3);
     }
 
     // The columns without their small groups.

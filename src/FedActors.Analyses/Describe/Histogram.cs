@@ -18,6 +18,10 @@ namespace FedActors.Analyses.Describe;
 /// <summary>Chooses the bins for a column of numbers, and reads quantiles from their counts.</summary>
 internal static class Histogram
 {
+    /// <summary>The most edges of a <see cref="TimeAxis"/>: its intervals, its tail, and two for each visit and 0.
+    /// </summary>
+    public static int MostTimeEdges => 2 * Bins + 2 * (Visits.Length * MostVisits + 1);
+
     private const int Bins = 60;
     private const double HalfWidth = 3;                                         // deviations on each side of the mean
     private const double Growth = 1.25;                                         // of bins near 0

@@ -67,8 +67,8 @@ internal sealed class NoisyDescription
             MostCells = (long)(Groups + 1) * GroupLength,
         };
         const string Sums = "counts of patients for each value, and sums of each number and of its square, by group";
-        return new Sequence(
-            _cohort, new RepeatedSum(_cohort, "count", Sums, _ => cells), new Publication(limits, Publish));
+        var counts = new RepeatedSum(_cohort, "count", Sums, _ => cells) { Longest = new(cells.Length) };
+        return new Sequence(_cohort, counts, new Publication(limits, Publish));
     }
 
     private static NoisyColumn Bind(DataDictionary dictionary, string name)

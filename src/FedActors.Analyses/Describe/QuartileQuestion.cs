@@ -28,6 +28,9 @@ internal sealed record QuartileQuestion(CountAxis? Target, int Group, CountAxis 
 
     private static readonly double[] Shares = [0.25, 0.5, 0.75];
 
+    /// <summary>Each quartile lies between two ranks, and each rank's bin is divided.</summary>
+    public static int MostLength => CountsAt + 2 * Shares.Length * (2 * (MostParts + 2) + 2) + 3;
+
     public override int Length => CountsAt + Column.Groups;
 
     private static int CountsAt => MomentSums.Length;

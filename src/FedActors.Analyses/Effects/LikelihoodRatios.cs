@@ -24,9 +24,12 @@ internal sealed class LikelihoodRatios
         _main = main;
         _tested = [.. terms.Where(
             term => !terms.Any(other => other != term && !term.Variables.Except(other.Variables).Any()))];
-        FitSeveral.CheckSize(_tested.Count, main.Model.CreateMethod(main.Model.WidestDesign).Parameters, "test");
+        FitSeveral.CheckSize(_tested.Count, main.Model.WidestMethod.Parameters, "test");
         _fits = new FitSeveral(
-            main.Job, "lrt", main.MostSums, state => _tested.ConvertAll(term => Remove(state, term)));
+            main.Job, "lrt", main.MostSums, state => _tested.ConvertAll(term => Remove(state, term)))
+        {
+            Widest = Enumerable.Repeat(main.Model.WidestMethod, _tested.Count),
+        };
     }
 
     public IEnumerable<IAnalysis> ListParts() => [_fits, new Publication(new Disclosure(0), Publish)];

@@ -30,6 +30,9 @@ internal sealed class MarginalEffects(FormulaFit main, Treatment treatment) : IA
         MostCells = 3L * CellsOfEffect * treatment.Arms.Value.Levels.Length,
     };
 
+    public VectorLengths Longest =>
+        VectorLengths.OfReals(new Shape(treatment.Arms.Value.Levels.Length, main.Model.WidestMethod.Columns).Length);
+
     public Step? NextStep(State state)
     {
         if (state.Sums > 0 || main.Fitting.Read(state).Search!.Status != FitStatus.Converged)

@@ -73,7 +73,10 @@ internal sealed class Subgroups
         var models = _all.Select(one => one.Model).Concat(testsLikelihood ? _all.Select(RemoveInteraction) : [])
             .ToList();
         var fits = new FitSeveral(
-            main.Job, Key, main.MostSums, state => models.ConvertAll(model => main.CreateInput(state, model)));
+            main.Job, Key, main.MostSums, state => models.ConvertAll(model => main.CreateInput(state, model)))
+        {
+            Widest = models.Select(model => model.WidestMethod),
+        };
         var cells = CellsOfLevel * (1 + _all.Sum(one => one.Variable.Value.Levels.Length));
         yield return fits;
         yield return new Publication(new Disclosure(0) { MostCells = cells },

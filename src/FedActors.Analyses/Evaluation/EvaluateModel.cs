@@ -16,7 +16,7 @@ namespace FedActors.Analyses.Evaluation;
 /// first.
 /// </summary>
 /// <param name="jobIn">The job with its inputs decided.</param>
-public sealed class EvaluateModel(Func<State, TrainingJob> jobIn) : IAnalysis
+public sealed class EvaluateModel(TrainingJob asSigned, Func<State, TrainingJob> jobIn) : IAnalysis
 {
     internal const string TestedOnTraining = "The hospitals' own test uses training patients, so it looks too good.";
 
@@ -24,6 +24,9 @@ public sealed class EvaluateModel(Func<State, TrainingJob> jobIn) : IAnalysis
     {
         Sums = ["counts of test patients by outcome and by range of prediction", "sums of the errors in the test"],
     };
+
+    public VectorLengths Longest =>
+        asSigned.Evaluation.ByHospitals ? TestQuestion.MeasureLongest(asSigned.Model) : default;
 
     public Step? NextStep(State state) => state.Sums < Limits.MostRounds && FindObstacle(state) is null
         ? jobIn(state).Ask("evaluate", Ask(state))

@@ -13,9 +13,11 @@ namespace FedActors.Analyses.Evaluation;
 /// <summary>One sum without noise gives the metrics that the job declares, for the final model. The hospitals' program
 /// computes them for its held-out patients.</summary>
 /// <param name="jobIn">The job with its inputs decided.</param>
-public sealed class EvaluateOwnMetrics(Func<State, TrainingJob> jobIn) : IAnalysis
+public sealed class EvaluateOwnMetrics(TrainingJob asSigned, Func<State, TrainingJob> jobIn) : IAnalysis
 {
     public Disclosure Limits { get; } = new(MostRounds: 1) { Sums = ["sums of the metrics that the program computes"] };
+
+    public VectorLengths Longest => new(new OwnMetricsQuestion(asSigned, GlobalModel.None).Length);
 
     public Step? NextStep(State state)
     {

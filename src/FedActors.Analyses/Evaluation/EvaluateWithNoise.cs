@@ -19,6 +19,9 @@ public sealed class EvaluateWithNoise(TrainingJob job) : IAnalysis
 
     public Disclosure Limits => field ??= DescribeLimits();
 
+    public VectorLengths Longest =>
+        new(job.Model.Outcome == OutcomeKind.Class ? job.Model.Classes.Length * job.Model.Classes.Length : 0);
+
     /// <summary>The parts of the budget that the test will take; 0 if there will be none.</summary>
     internal static int CountParts(TrainingJob job, State state)
     {

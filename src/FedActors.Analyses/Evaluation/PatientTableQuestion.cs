@@ -48,6 +48,14 @@ internal sealed class PatientTableQuestion : ITableQuestion
 
     public int Length => CreateTally().Length;
 
+    /// <summary>The most <see cref="Length"/>. If sums remove inputs, later ones with more values enter the table.
+    /// </summary>
+    public static long MeasureLongest(TrainingJob job)
+    {
+        var later = job.Model.IsProgram ? [] : job.Model.Preparation.Inputs.Skip(MostInputs);
+        return new PatientTableQuestion(job, job).Length + later.Sum(input => input.Values.Length + 1L);
+    }
+
     public Tally CreateTally() => Tally.Create(_counts, 2 * Columns.Count);
 
     public Readiness Check(JobPatients patients) =>

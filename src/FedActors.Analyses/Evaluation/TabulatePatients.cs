@@ -22,6 +22,8 @@ public sealed class TabulatePatients(TrainingJob job, Func<State, TrainingJob> j
         Sums = [CountGroups.Sums, PreparationStatistics.Sums, "counts of hospitals that filled in values"],
     };
 
+    public VectorLengths Longest => new(PatientTableQuestion.MeasureLongest(job));
+
     public Step? NextStep(State state) => state.Sums > 0 ? null : jobIn(state).Ask("patients", Ask(state));
 
     public State Fold(State state, OpenSum sum)

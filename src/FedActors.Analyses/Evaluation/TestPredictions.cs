@@ -1,5 +1,6 @@
 using FedActors.Analyses.Checks;
 using FedActors.Analyses.Faults;
+using FedActors.Analyses.Models;
 using FedActors.Analyses.Scoring;
 using FedActors.Core.Results;
 using FedActors.Core.Settings;
@@ -24,6 +25,11 @@ internal sealed class TestPredictions(JobContext job, Func<State, TestedModel?> 
     {
         Sums = ["counts of patients by outcome and by range of prediction", "sums of the errors of the predictions"],
     };
+
+    /// <summary>The tested model, if its outcome can have classes or labels; else null.</summary>
+    public ModelPlan? Finished { get; init; }
+
+    public VectorLengths Longest => TestQuestion.MeasureLongest(Finished);
 
     public Step? NextStep(State state)
     {

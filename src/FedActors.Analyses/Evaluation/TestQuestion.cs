@@ -1,4 +1,5 @@
 using FedActors.Analyses.Checks;
+using FedActors.Analyses.Inputs;
 using FedActors.Analyses.Models;
 using FedActors.Analyses.Questions;
 using FedActors.Analyses.Scoring;
@@ -17,6 +18,21 @@ internal sealed record TestQuestion(Predictor Predict, ModelTest Test, double[]?
     private const int PatientsAt = 0, FailuresAt = 1, OtherOutcomesAt = 2, ContradictionsAt = 3, TallyAt = 4;
 
     public int Length => TallyAt + CreateTally().Length;
+
+    /// <summary>The lengths of both sums. Sums can decide whether a target is a number, or yes or no.</summary>
+    /// <param name="model">Null if the outcome has no classes and no labels.</param>
+    public static VectorLengths MeasureLongest(ModelPlan? model)
+    {
+        ModelTest test = model?.Outcome switch
+        {
+            OutcomeKind.Class => new ClassTest(model.Classes),
+            OutcomeKind.Labels => new LabelTest(model.Classes),
+            // Its histogram is longer than each sum of a test of numbers or of survival, and than its own decisions.
+            _ => new BinaryTest(share: 0.5, threshold: 0.5, specificity: 0.5),
+        };
+        var histogram = Tally.Create(test.HistogramLength, 0);
+        return new VectorLengths(TallyAt + Math.Max(histogram.Length, test.CreateTally().Length));
+    }
 
     public Tally CreateTally() => Histogram is null ? Tally.Create(Test.HistogramLength, 0) : Test.CreateTally();
 

@@ -108,6 +108,16 @@ internal sealed record FitMethod(Family? Family, int Columns)
         return fit.Counts is { IsClustered: true } && !Objective.IsWide ? StandardErrors.Cluster : StandardErrors.Model;
     }
 
+    /// <summary>The largest <see cref="IFitStep.Length"/> of a fit, whatever its sums are.</summary>
+    public int MeasureLongest()
+    {
+        var mayCluster = Errors == StandardErrors.Automatic && Parameters <= Derivatives.MostForHessian;
+        var errors = new ErrorsStep(
+            mayCluster ? this with { Errors = StandardErrors.Cluster } : this, new Fit(FitStage.Errors));
+        var theta = IsNegativeBinomial ? Derivatives.Measure(Columns + 1) + 1 : 0;
+        return Math.Max(errors.Length, Math.Max(theta, new MomentsStep(this).Length));
+    }
+
     /// <summary>The next sum of a fit; null if it is finished.</summary>
     public IFitStep? PlanStep(Fit fit) => fit.Stage switch
     {

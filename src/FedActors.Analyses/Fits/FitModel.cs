@@ -23,6 +23,12 @@ internal sealed class FitModel(JobContext job, string name, int mostSums, Func<S
 {
     public Disclosure Limits { get; } = new(mostSums) { IsExact = true, Sums = [FitQuestion.Sums] };
 
+    /// <summary>The method if all values occur. Null if the fit is short, or if its owner declares its length.
+    /// </summary>
+    public FitMethod? Widest { get; init; }
+
+    public VectorLengths Longest => VectorLengths.OfReals(Widest?.MeasureLongest() ?? 0);
+
     public Fit Read(State state) => state.Find<Fits>()?.ByName.GetValueOrDefault(name) ?? new Fit(FitStage.Moments);
 
     /// <summary>The state in which <see cref="Read"/> finds this fit.</summary>

@@ -20,6 +20,12 @@ internal sealed class FitSeveral(JobContext job, string name, int mostSums, Func
 
     public Disclosure Limits { get; } = new(mostSums) { IsExact = true, Sums = [FitQuestion.Sums] };
 
+    /// <summary>The method of each fit if all values occur.</summary>
+    public required IEnumerable<FitMethod> Widest { get; init; }
+
+    // Each fit has its own flags.
+    public VectorLengths Longest => new(Widest.Sum(method => WideNumbers.MeasureMany(method.MeasureLongest())));
+
     /// <param name="key">The key of the job that asks for the fits.</param>
     /// <exception cref="FaultException">FA-4100: the sums would be too large.</exception>
     public static void CheckSize(int fits, int parameters, string key)

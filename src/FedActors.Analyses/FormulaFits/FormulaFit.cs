@@ -19,7 +19,7 @@ internal sealed class FormulaFit
         Model = model;
         Cohort = cohort;
         _weigh = weigh;
-        Fitting = new FitModel(job, "fit", MostSums, CreateInput);
+        Fitting = new FitModel(job, "fit", MostSums, CreateInput) { Widest = model.WidestMethod };
     }
 
     public JobContext Job { get; }
@@ -30,7 +30,7 @@ internal sealed class FormulaFit
 
     public FitModel Fitting { get; }
 
-    public int MostSums => Model.CreateMethod(Model.WidestDesign).MostSums;
+    public int MostSums => Model.WidestMethod.MostSums;
 
     public Design CreateDesign(State state) => Model.CreateDesign(Cohort.Read(state));
 

@@ -63,6 +63,9 @@ internal sealed class FormulaModel
     /// <summary>The most columns, whatever levels the patients have.</summary>
     public Design WidestDesign => CreateDesign(ListAllLevels);
 
+    /// <summary>The method of the <see cref="WidestDesign"/>.</summary>
+    public FitMethod WidestMethod => CreateMethod(WidestDesign);
+
     public static ImmutableArray<int> ListAllLevels(Variable variable) =>
         [.. variable.Value.Levels.Select((_, level) => level)];
 

@@ -39,6 +39,8 @@ internal sealed class CountCohort : IAnalysis
 
     public Disclosure Limits { get; }
 
+    public VectorLengths Longest => new(CohortCounts.Measure(Selection));
+
     public Selection Selection { get; }
 
     /// <summary>Whether the job's inputs have their own rules for missing values. A formula needs every value.

@@ -26,6 +26,8 @@ public sealed class CountGroups(JobInputs inputs) : IAnalysis
         Sums = inputs.Job.HasNoise ? [] : [Sums],
     };
 
+    public VectorLengths Longest => inputs.Job.HasNoise ? default : new(Question.Length);
+
     internal CountCohort Cohort =>
         field ??= new CountCohort(inputs.Job, UsableRows.Select(inputs), Limits.Columns) { ImputesValues = true };
 

@@ -43,6 +43,17 @@ internal sealed class ChainedEquations(ImputationPlan plan, FormulaFit main, Gap
         Work = [$"imputes missing values {plan.Settings.M} times, and these values stay at the hospital"],
     };
 
+    public VectorLengths Longest
+    {
+        get
+        {
+            var widest = new ImputationModels(plan.ListPredictors(FormulaModel.ListAllLevels), moments: []);
+            var moments = ImputationModels.MomentsOfPredictor * widest.Predictors.Count;
+            var models = plan.Imputed.Select((_, column) => (long)Imputations * Measure(widest, column));
+            return VectorLengths.OfReals(models.Append(moments).Max());
+        }
+    }
+
     private int Imputations => plan.Settings.M;
 
     /// <summary>The column of each draw, in order.</summary>

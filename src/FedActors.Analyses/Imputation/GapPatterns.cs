@@ -21,6 +21,8 @@ internal sealed class GapPatterns(ImputationPlan plan, CountCohort cohort, JobCo
 
     public Disclosure Limits { get; } = new(MostRounds: 1) { Sums = ["how many patients lack each pair of columns"] };
 
+    public VectorLengths Longest => new(PackedUpper.Length(Patterns));
+
     // All patients count as a last pattern.
     private int Patterns => plan.Imputed.Length + 1;
 

@@ -34,7 +34,10 @@ internal sealed class MultipleImputation
         _main = main;
         _gaps = new GapPatterns(plan, main.Cohort, main.Job, patientsPerCoefficient);
         _chains = new ChainedEquations(plan, main, _gaps);
-        _fits = new FitSeveral(main.Job, "fit", main.MostSums, ListInputs);
+        _fits = new FitSeveral(main.Job, "fit", main.MostSums, ListInputs)
+        {
+            Widest = Enumerable.Repeat(plan.Model.WidestMethod, plan.Settings.M),
+        };
     }
 
     private int Imputations => _plan.Settings.M;

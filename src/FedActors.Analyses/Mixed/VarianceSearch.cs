@@ -26,6 +26,9 @@ internal sealed class VarianceSearch(FormulaFit main, bool isRestricted) : IAnal
 
     public Disclosure Limits { get; } = new(Zooms + 1) { Sums = [FitQuestion.Sums] };
 
+    public VectorLengths Longest =>
+        VectorLengths.OfReals((long)Points * Profile.Measure(main.Model.WidestMethod.Columns));
+
     /// <summary>The variance of the intercepts over that of the errors, and the log-likelihood.</summary>
     public static Found? Read(State state) => state.Find<Found>();
 

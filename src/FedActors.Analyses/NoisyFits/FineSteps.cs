@@ -25,6 +25,9 @@ internal sealed class FineSteps(NoisyModel model) : IAnalysis
         Noise = [model.Cohort.PlanNoise(PartsOfStep, Steps)],
     };
 
+    // The gradient, the Hessian and the products of the scores. The rough steps are shorter.
+    public VectorLengths Longest => new(model.Size + model.Size * (model.Size + 1));
+
     public Step? NextStep(State state)
     {
         if (state.Sums >= Steps)

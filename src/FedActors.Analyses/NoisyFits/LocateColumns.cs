@@ -31,6 +31,8 @@ internal sealed class LocateColumns(NoisyModel model) : IAnalysis
         Noise = [model.Cohort.PlanNoise(CountParts + HistogramParts, rounds: 1)],
     };
 
+    public VectorLengths Longest => new(Bins * Numbers.Length + model.Family.Cells);
+
     private int[] Numbers => field ??= [.. Enumerable.Range(0, _ranges.Length).Where(k => _ranges[k] is not null)];
 
     private double CountWeight => Numbers.Length == 0 ? 1 : Math.Sqrt((double)CountParts / CountSpent(isFirst: true));

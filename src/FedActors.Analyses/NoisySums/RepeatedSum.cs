@@ -34,6 +34,9 @@ internal sealed class RepeatedSum(NoisyCohort cohort, string name, string phrase
         Noise = [cohort.PlanNoise(PartsOfRepeat, Repeats)],
     };
 
+    /// <summary>The longest plan; 0 if it is shorter than <see cref="VectorLengths.Least"/>.</summary>
+    public VectorLengths Longest { get; init; }
+
     /// <param name="otherParts">Those of the job's other sum, which is no dearer than a repeat.</param>
     public static NoiseBudget PlanBudget(JobContext job, int otherParts = 0) =>
         new(job.Privacy) { Parts = Parts + otherParts, DearestSum = PartsOfRepeat };

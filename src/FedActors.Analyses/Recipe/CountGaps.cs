@@ -25,6 +25,8 @@ internal sealed class CountGaps(TrainingJob job) : IAnalysis
         Noise = [job.Budget!.PlanNoise(job.Budget.ToParts(Aim.LargestShare))],
     };
 
+    public VectorLengths Longest => new(Inputs.Length);
+
     private InputPlan[] Inputs => field ??= [.. job.Model.Preparation.Inputs.Where(input => input.IsFilled)];
 
     private double Weight => 1 / Math.Sqrt(Inputs.Length);

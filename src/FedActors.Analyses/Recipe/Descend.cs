@@ -41,6 +41,8 @@ internal sealed class Descend(TrainingJob job) : IAnalysis
         Noise = [job.Noise!],
     };
 
+    public VectorLengths Longest => new() { InTraining = Weights };
+
     private int Steps => job.Training.Rounds;
 
     private int Weights => job.Model.Layout.Length;

@@ -25,6 +25,8 @@ internal sealed class LocateInputs(TrainingJob job) : IAnalysis
         Noise = [job.Budget!.PlanNoise(job.Budget.ToParts(Mean.LargestShare))],
     };
 
+    public VectorLengths Longest => new(job.Model.Features.Length);
+
     private bool HasNumericTarget => job.Model.Outcome == OutcomeKind.Real;
 
     public State Start(State before)

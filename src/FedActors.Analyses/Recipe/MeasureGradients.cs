@@ -29,6 +29,9 @@ internal sealed class MeasureGradients(TrainingJob job) : IAnalysis
         Noise = [job.Budget!.PlanNoise(job.Budget.ToParts(Direction.LargestShare))],
     };
 
+    public VectorLengths Longest =>
+        job.Model.Layout.Length <= MostWeightsOfDirection ? new(job.Model.Layout.Length) : default;
+
     public State Start(State before)
     {
         var weights = job.Model.Layout.Length;

@@ -33,6 +33,8 @@ internal sealed class Recalibrate(TrainingJob job) : IAnalysis
         Sums = ["counts of training patients by outcome and by range of prediction, with noise"],
     };
 
+    public VectorLengths Longest => new(Outputs * Cells);
+
     private int Features => job.Model.Features.Length;
 
     private int Outputs => job.Model.Layout.Outputs;

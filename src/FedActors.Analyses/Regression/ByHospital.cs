@@ -31,6 +31,9 @@ internal sealed class ByHospital(RegressionJob regression) : IAnalysis
         ShowsHospitals = true,
     };
 
+    public VectorLengths Longest =>
+        new(Numbers: 1) { PerHospital = WideNumbers.Measure(2 * regression.Plan.Model.WidestMethod.Columns) };
+
     public Step? NextStep(State state)
     {
         if (state.Sums == 0)

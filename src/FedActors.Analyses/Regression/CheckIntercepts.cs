@@ -24,6 +24,9 @@ internal sealed class CheckIntercepts(RegressionJob regression) : IAnalysis
 
     public Disclosure Limits { get; } = new(MostRounds: 1) { Sums = [FitQuestion.Sums] };
 
+    public VectorLengths Longest =>
+        VectorLengths.OfReals(Derivatives.Measure(regression.Plan.Model.WidestMethod.Columns));
+
     public Step? NextStep(State state)
     {
         var fit = regression.Main.Fitting.Read(state);

@@ -56,7 +56,10 @@ internal sealed class NoisyEffects
     public Sequence Compose()
     {
         var cells = new NoisyCells(2 * Arms, _cohort.Read(Bind));
-        var counts = new RepeatedSum(_cohort, "count", "counts of patients by arm and outcome", _ => cells);
+        var counts = new RepeatedSum(_cohort, "count", "counts of patients by arm and outcome", _ => cells)
+        {
+            Longest = new(cells.Length),
+        };
         return new Sequence(_cohort, counts, new Publication(_plan.DescribeLimits(), Publish));
     }
 

@@ -39,7 +39,8 @@ internal sealed class PropensityWeights : IAnalysis
         _estimand = estimand;
         _selection = selection;
         _cohort = cohort;
-        Fitting = new FitModel(job, "propensity", model.CreateMethod(model.WidestDesign).MostSums, CreateInput);
+        var widest = model.WidestMethod;
+        Fitting = new FitModel(job, "propensity", widest.MostSums, CreateInput) { Widest = widest };
     }
 
     /// <summary>The part that must come before this one.</summary>
@@ -48,6 +49,8 @@ internal sealed class PropensityWeights : IAnalysis
     public Disclosure Limits { get; } = new(
         MostRounds: 1)
     { Sums = ["sums of the inputs among treated and untreated"] };
+
+    public VectorLengths Longest => VectorLengths.OfReals(MeasureBalance(_model.WidestDesign));
 
     /// <exception cref="FaultException">FA-4060: the propensity model has no finite fit.</exception>
     public State Start(State before)
@@ -63,7 +66,7 @@ internal sealed class PropensityWeights : IAnalysis
     {
         if (state.Sums > 0)
             return null;
-        var length = HospitalBalance.Length + 2 * ArmSums.Measure(CreateDesign(state).Columns.Length);
+        var length = MeasureBalance(CreateDesign(state));
         return new SumStep("balance", _job, TableQuestion.AskForReals(length, patients => SumArms(state, patients)));
     }
 
@@ -131,6 +134,9 @@ internal sealed class PropensityWeights : IAnalysis
         }
         return weights;
     }
+
+    private static int MeasureBalance(Design design) =>
+        HospitalBalance.Length + 2 * ArmSums.Measure(design.Columns.Length);
 
     private Design CreateDesign(State state) => _model.CreateDesign(_cohort.Read(state));
 

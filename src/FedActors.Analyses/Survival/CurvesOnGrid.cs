@@ -22,6 +22,8 @@ internal sealed class CurvesOnGrid(SurvivalJob survival) : IAnalysis
 
     public Disclosure Limits => DescribeLimits(survival) with { MostRounds = 1, Sums = [Sums] };
 
+    public VectorLengths Longest => new(survival.Groups * GroupLength);
+
     private int GroupLength => (survival.Times.Length + 1) * LifeTable.MeasureInterval(survival.Causes);
 
     private SmallCounts Small => new(survival.Job.MinimumCount);

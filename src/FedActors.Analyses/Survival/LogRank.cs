@@ -20,6 +20,8 @@ internal sealed class LogRank(SurvivalJob survival) : IAnalysis
 {
     public Disclosure Limits { get; } = new(MostRounds: 1) { Sums = ["observed and expected events in each group"] };
 
+    public VectorLengths Longest => VectorLengths.OfReals(survival.Causes * CauseLength);
+
     private int Groups => survival.Groups;
 
     // For one cause: observed events, expected events, and the covariance of their differences.

@@ -46,11 +46,11 @@ internal sealed class NoisyCurves
     public IEnumerable<IAnalysis> ListParts()
     {
         var cells = new NoisyCells(_survival.Groups * GroupLength, _cohort.Read(Bind));
+        var counts = new RepeatedSum(_cohort, "curves", CurvesOnGrid.Sums, _ => cells) { Longest = new(cells.Length) };
         var limits = CurvesOnGrid.DescribeLimits(_survival);
         return
         [
-            _cohort, _survival.Description, new RepeatedSum(_cohort, "curves", CurvesOnGrid.Sums, _ => cells),
-            new Publication(limits, Publish),
+            _cohort, _survival.Description, counts, new Publication(limits, Publish),
         ];
     }
 

@@ -30,6 +30,8 @@ internal sealed class RestrictedMeans(SurvivalJob survival, double end) : IAnaly
         MostCells = CellsOfGroup * survival.Groups,
     };
 
+    public VectorLengths Longest => VectorLengths.OfReals(GroupsAt + 2 * Groups);
+
     private int Groups => survival.Groups;
 
     /// <summary>The area under the Kaplan-Meier curve up to the end, and its variance. As in R, a curve that ends

@@ -138,6 +138,18 @@ public sealed record TrainingJob(JobContext Job, ModelPlan Model, TrainingPlan T
         return this with { Model = model, Training = FollowsRecipe ? Training : Training.For(model) };
     }
 
+    /// <summary>The job with the most features and the longest test that sums can decide: each input marks its missing
+    /// values, and an open target is yes or no.</summary>
+    public TrainingJob Widen()
+    {
+        var (inputs, target) = Model.Preparation;
+        if (IsDecided || inputs.IsEmpty)
+            return this;
+        var marked = inputs.Select(input => input with { MarksMissing = true });
+        var widest = new Preparation([.. marked], target with { Kind = target.Kind ?? OutcomeKind.Binary });
+        return this with { Model = Model.With(widest) };
+    }
+
     /// <summary>The algorithm in one word.</summary>
     public string NameMethod() => FollowsRecipe ? "recipe" : EnumText.Of(Training.Algorithm);
 

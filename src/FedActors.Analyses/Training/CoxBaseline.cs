@@ -1,4 +1,5 @@
 using FedActors.Analyses.Describe;
+using FedActors.Analyses.Inputs;
 using FedActors.Analyses.Models;
 using FedActors.Analyses.Survival;
 using FedActors.Analyses.Trainers;
@@ -15,6 +16,8 @@ public sealed class CoxBaseline(Func<State, TrainingJob> jobIn) : IAnalysis
     {
         Sums = ["counts of events and sums of times at risk, in intervals of time"],
     };
+
+    public VectorLengths Longest => new(new BaselineQuestion(Preparation.None, Weights: []).Length);
 
     public Step? NextStep(State state) =>
         state.Sums > 0 ? null : jobIn(state).Ask("baseline", new Questionnaire([Ask(state)]));

@@ -20,6 +20,8 @@ public sealed class PrepareInputs(TrainingJob job) : IAnalysis
 
     public Disclosure Limits => new(_isNeeded ? 1 : 0) { Sums = _isNeeded ? [PreparationStatistics.Sums] : [] };
 
+    public VectorLengths Longest => _isNeeded ? new(PreparationStatistics.Before(job.Inputs).Length) : default;
+
     /// <summary>The job with its inputs decided. The same findings give the same object.</summary>
     public TrainingJob JobIn(State state)
     {

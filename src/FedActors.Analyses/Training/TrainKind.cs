@@ -86,8 +86,8 @@ public sealed class TrainKind : AnalysisKind<TrainSettings>
         var hasOwnMetrics = !job.Evaluation.Metrics.IsEmpty;
         // For a job with neither, EvaluateModel says why nothing was tested.
         if (job.Model.Outcome != OutcomeKind.Nothing || !hasOwnMetrics)
-            yield return new EvaluateModel(jobIn);
+            yield return new EvaluateModel(job, jobIn);
         if (hasOwnMetrics)
-            yield return new EvaluateOwnMetrics(jobIn);
+            yield return new EvaluateOwnMetrics(job, jobIn);
     }
 }

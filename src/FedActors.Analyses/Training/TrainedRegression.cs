@@ -4,6 +4,7 @@ using FedActors.Analyses.Inputs;
 using FedActors.Analyses.Models;
 using FedActors.Analyses.Questions;
 using FedActors.Analyses.Trainers;
+using FedActors.Core.Numerics;
 using FedActors.Core.Results;
 using FedActors.Core.Settings;
 using FedActors.Core.Steps;
@@ -29,6 +30,7 @@ public sealed class TrainedRegression : IAnalysis
         "If the rows are periods of one follow-up, name the column of their beginning in target.start. If each row "
             + "really begins at time 0, name a column of zeros.");
 
+    private readonly TrainingJob _job;
     private readonly Func<State, TrainingJob> _jobIn;
     private readonly TrainingPlan _training;
     private readonly bool _isExact;
@@ -37,6 +39,7 @@ public sealed class TrainedRegression : IAnalysis
     /// <param name="jobIn">The job with its inputs decided.</param>
     public TrainedRegression(TrainingJob job, Func<State, TrainingJob> jobIn)
     {
+        _job = job;
         _jobIn = jobIn;
         _training = job.Training;
         _isExact = job.IsExactFit;
@@ -46,6 +49,25 @@ public sealed class TrainedRegression : IAnalysis
     }
 
     public Disclosure Limits { get; }
+
+    public VectorLengths Longest
+    {
+        get
+        {
+            if (!MayAsk)
+                return default;
+            var widest = _job.Widen().Model;
+            var withHessian = CountMostWithHessian(widest);
+            var derivatives = Math.Max(Derivatives.Measure(widest.Layout.Length), Derivatives.Measure(withHessian));
+            var newton = RowCounts.Length + derivatives;
+            var errors = newton + PackedUpper.Length(withHessian) + 2 * widest.Features.Length;
+            return VectorLengths.OfReals(errors) with
+            {
+                InTraining = _isExact ? WideNumbers.Measure(newton) : 0,
+                WeightBytes = (long)widest.Layout.Length * widest.Element.Size(),
+            };
+        }
+    }
 
     public IJobModel? Model { get; }
 
@@ -99,6 +121,15 @@ public sealed class TrainedRegression : IAnalysis
 
     public JobResult Review(State state, JobResult result, IReadOnlyList<RoundRecord> rounds) =>
         _isExact ? TrainingReview.AddTo(result, _jobIn(state), rounds) : result;
+
+    // A wide fit has no Hessian. But it gets one if sums remove enough inputs. Room for that would make each round of
+    // a very wide fit hundreds of times as long. So such a fit ends if it loses most of its inputs.
+    private int CountMostWithHessian(ModelPlan widest)
+    {
+        if (_job.Model.Layout.Length > 2 * Derivatives.MostForHessian)
+            return 0;
+        return Math.Min(widest.Layout.Length, Derivatives.MostForHessian);
+    }
 
     private Disclosure DescribeLimits(TrainingJob job)
     {

@@ -20,6 +20,20 @@ public sealed class TrainingRounds(TrainingJob job, Func<State, TrainingJob> job
 {
     public Disclosure Limits => field ??= job.Disclose(job.LastRound) with { Sums = [.. ListSums()] };
 
+    public VectorLengths Longest
+    {
+        get
+        {
+            var weights = CountMostWeights();
+            var vectors = 1 + AggregationStrategies.Create(job).FirstState(1).Length;
+            return new VectorLengths
+            {
+                InTraining = weights + (job.HospitalsEvaluate ? FederatedEvaluation.Counts(job.Widen()) : 0),
+                WeightBytes = weights * vectors * job.Model.Element.Size(),
+            };
+        }
+    }
+
     public IJobModel Model => job;
 
     /// <summary>Only the training, for a job that leaves nothing open.</summary>
@@ -95,7 +109,7 @@ public sealed class TrainingRounds(TrainingJob job, Func<State, TrainingJob> job
 
     private IEnumerable<string> ListSums()
     {
-        var weights = DescribeWeights(job.Model);
+        var weights = DescribeWeights();
         if (job.HasNoise)
         {
             yield return $"changes of {weights}, with noise";
@@ -109,12 +123,15 @@ public sealed class TrainingRounds(TrainingJob job, Func<State, TrainingJob> job
     }
 
     // Sums decide which inputs an open model has. Each of its columns may get an input that marks missing values.
-    private static string DescribeWeights(ModelPlan model)
+    // The layout of a model that is too large cannot be built.
+    private long CountMostWeights() =>
+        job.IsDecided ? job.Model.Layout.Length : (long)TrainingLimits.WeightsOf(job.Widen().Model);
+
+    private string DescribeWeights()
     {
-        if (model.IsDecided)
-            return FormattableString.Invariant($"the model's {model.Layout.Length:#,0} weights");
-        var marked = model.Preparation.Inputs.Select(input => input with { MarksMissing = true });
-        var most = TrainingLimits.WeightsOf(model.With(model.Preparation with { Inputs = [.. marked] }));
+        var most = CountMostWeights();
+        if (job.IsDecided)
+            return FormattableString.Invariant($"the model's {most:#,0} weights");
         return FormattableString.Invariant($"the model's weights (at most {most:#,0})");
     }
 

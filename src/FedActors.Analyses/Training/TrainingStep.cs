@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using FedActors.Analyses.Evaluation;
 using FedActors.Analyses.Models;
 using FedActors.Analyses.Trainers;
 using FedActors.Core.Steps;
@@ -29,6 +30,9 @@ public sealed record TrainingStep : Step
 
     /// <summary>The model that the round starts from, with the state of its optimiser.</summary>
     public GlobalModel Weights { get; }
+
+    public override int Length =>
+        Job.Model.Layout.Length + (Job.HospitalsEvaluateIn(Iteration) ? FederatedEvaluation.Counts(Job) : 0);
 
     public override FixedPointCode ChooseCode(int hospitals) => TrainingCode.Choose(Job, Iteration, hospitals);
 

@@ -61,14 +61,17 @@ internal sealed class ValidationJob
         if (_validated.Outcome != OutcomeKind.Nothing)
         {
             yield return new MeasureOutcome(_job, state => _validated.CreatePredictor(state, _selection));
-            yield return new TestPredictions(_job, CreateModel, "Its predictions are not finite, or a program failed.");
+            yield return new TestPredictions(_job, CreateModel, "Its predictions are not finite, or a program failed.")
+            {
+                Finished = finished?.Model,
+            };
         }
 
         if (_validated.Outcome is OutcomeKind.Binary or OutcomeKind.Real)
             yield return new Sequence(
                 new Calibration(_job, cohort, _validated.Outcome, Target, CreateModel).ListParts());
         if (finished is { Evaluation.Metrics.IsEmpty: false })
-            yield return new EvaluateOwnMetrics(_ => finished);
+            yield return new EvaluateOwnMetrics(finished, _ => finished);
     }
 
     private TestedModel CreateModel(State state)

@@ -20,9 +20,12 @@ public sealed class AnalysisRun
     private const int MostFaults = 5;
 
     private readonly IAnalysis _analysis;
+    private readonly Lazy<VectorLengths> _longest;
 
-    private AnalysisRun(CompiledJob compiled, JobContext job, IAnalysis analysis)
+    private AnalysisRun(CompiledJob compiled, JobContext job, AnalysisFactory analyses)
     {
+        var analysis = analyses(job);
+        _longest = new(() => FindLongest(analyses));
         Compiled = compiled;
         Job = job;
         _analysis = analysis;
@@ -39,6 +42,9 @@ public sealed class AnalysisRun
 
     /// <inheritdoc cref="IAnalysis.Limits"/>
     public Disclosure Limits { get; }
+
+    /// <inheritdoc cref="IAnalysis.Longest"/>
+    public VectorLengths Longest => _longest.Value;
 
     /// <summary>Null for a job without noise.</summary>
     public NoiseBudget? Budget => Limits.MainNoise?.Budget;
@@ -61,7 +67,7 @@ public sealed class AnalysisRun
     public static AnalysisRun Open(CompiledJob job, AnalysisFactory analyses)
     {
         var context = JobContext.Read(job);
-        var run = new AnalysisRun(job, context, analyses(context));
+        var run = new AnalysisRun(job, context, analyses);
         run.CheckStart();
         run.CheckBudget();
         return run;
@@ -109,6 +115,8 @@ public sealed class AnalysisRun
             throw Mismatch($"This is round {state.Sums + 1}, but the job has at most {Limits.MostRounds}.");
         if (!HasPlannedNoise(state, step))
             throw Mismatch($"The step '{step.Name}' does not have the noise that its job has planned.");
+        if (step.Length > Longest.MeasureRoom(step, state.Find<FixedHospitals>()?.Names.Length ?? 1))
+            throw RefuseLength(step);
         return step;
     }
 
@@ -165,6 +173,14 @@ public sealed class AnalysisRun
         return summary.WarnOfUninvited(_analysis.Review(state, result, rounds), members);
     }
 
+    // The inputs of an earlier model follow from that job's sums. So only the job as it is signed counts.
+    private VectorLengths FindLongest(AnalysisFactory analyses)
+    {
+        if (Job.Start.Inherited.Length == 0)
+            return _analysis.Longest;
+        return Open(Compiled with { Start = JobStart.None }, analyses).Longest;
+    }
+
     private JobOutline DrawOutline() =>
         new(PeerText.Safe(Limits.Method ?? Job.Settings.Analysis), EnumText.Of(Job.Privacy.Mode))
         {
@@ -180,6 +196,10 @@ public sealed class AnalysisRun
 
     private static FaultException Mismatch(string what) => new(new Fault(
         SumFaults.SecaggPlanMismatch, what, "", "Use the same version of FedActors at the hub and the hospitals."));
+
+    private static FaultException RefuseLength(Step step) => new(new Fault(SumFaults.SecaggPlanMismatch,
+        $"The step '{step.Name}' is longer than its job has planned. Its length could tell the hub something.", "job",
+        "Remove the inputs that are constant or too rare. An analysis of your own must declare Longest."));
 
     private static FaultException RefuseNoise(string what) => new(new Fault(SumFaults.SecaggPlanMismatch, what,
         "job.privacy", "The analysis has a fault. Its Limits.Noise must list its noise, all of one budget."));

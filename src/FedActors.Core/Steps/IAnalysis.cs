@@ -17,6 +17,9 @@ public interface IAnalysis
     /// <summary>The most that this analysis asks, whatever the sums are.</summary>
     Disclosure Limits { get; }
 
+    /// <summary>The longest answers that this analysis asks for, whatever the sums are.</summary>
+    VectorLengths Longest => default;
+
     /// <summary>The weights that the job trains or applies, before any sum has decided something. Null if it has none.
     /// </summary>
     IJobModel? Model => null;

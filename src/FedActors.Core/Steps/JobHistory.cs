@@ -110,8 +110,11 @@ public sealed class JobHistory
         var plan = new CanonicalWriter("FA/plan/v1").Digest(Link).Digest(State.Hash);
         round.Code.WriteTo(plan.Text(round.Step.Name).Int32(round.Step.Iteration));
         round.Step.Noise?.WriteTo(plan, round.Cohort.Length);
-        return new SumShape(round.Code.RingBits, round.Code.Words, round.Thresholds, plan.Seal());
+        return new SumShape(round.Code.RingBits, round.PaddedWords, round.Thresholds, plan.Seal());
     }
+
+    /// <summary>The length that the weights are padded to when they leave a hospital.</summary>
+    public int MeasureModelRoom() => checked((int)Math.Max(Run.Longest.WeightBytes, State.Weights.Bytes));
 
     /// <summary>The <see cref="Link"/> after this sum.</summary>
     public Digest Extend(SealedSum sum) => Extend(Link, sum);
@@ -126,7 +129,8 @@ public sealed class JobHistory
     {
         var round = Plan(sum.Offer.Cohort);
         var hospitals = sum.ListHospitals();
-        if (round.Code.Decode(words, hospitals.Length) is not { } decoded)
+        var withoutPadding = words[..Math.Min(words.Length, round.Code.Bytes)];
+        if (round.Code.Decode(withoutPadding, hospitals.Length) is not { } decoded)
             return null;
         var (next, end) = TryFold(round, decoded);
         var record = round.Describe(sum.Offer.Id, hospitals, decoded, next);

@@ -19,6 +19,11 @@ public sealed record RoundTask(
     /// <exception cref="ArgumentException">The ring has no room for so many hospitals.</exception>
     public FixedPointCode Code => field ??= Step.ChooseCode(Cohort.Length);
 
+    /// <summary>The words that leave a hospital: those of the code, and then zeros. Their number follows from the job.
+    /// </summary>
+    /// <inheritdoc cref="Code" path="/exception"/>
+    public int PaddedWords => checked((int)(Code.Words - Step.Length + Run.Longest.MeasureRoom(Step, Cohort.Length)));
+
     public Thresholds Thresholds => Quorum.ChooseThresholds(Cohort.Length);
 
     /// <summary>Whether the step needs the job's grant from the hospital's ledger.</summary>

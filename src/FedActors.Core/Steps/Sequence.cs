@@ -37,6 +37,8 @@ public sealed class Sequence : IAnalysis
 
     public Disclosure Limits { get; }
 
+    public VectorLengths Longest => _parts.Aggregate(default(VectorLengths), (most, part) => most.Join(part.Longest));
+
     public IJobModel? Model => _parts.Select(part => part.Model).FirstOrDefault(model => model is not null);
 
     public IHeir? Heir => _parts.Select(part => part.Heir).FirstOrDefault(heir => heir is not null);

@@ -37,6 +37,9 @@ public abstract record Step(string Name)
     /// the step invites every hospital.</summary>
     public long? FullWeight { get; init; }
 
+    /// <summary>The numbers in an answer. The code adds words whose number follows from the job.</summary>
+    public abstract int Length { get; }
+
     /// <summary>The code of the hospitals' vectors.</summary>
     /// <exception cref="ArgumentException">The ring has no room for so many hospitals.</exception>
     public abstract FixedPointCode ChooseCode(int hospitals);

@@ -36,12 +36,13 @@ public sealed record SumStep : Step
 
     public IQuestion Question { get; }
 
+    public override int Length => Math.Max(1, Question.Length);
+
     public override FixedPointCode ChooseCode(int hospitals)
     {
         if (Noise is not null)
             return Noise.ChooseCode(hospitals);
-        var counts = Math.Max(1, Question.Length);
-        return new FixedPointCode(64, hospitals, weightCap: 1, range: 1, values: 1, counts, mostScaleBits: 8);
+        return new FixedPointCode(64, hospitals, weightCap: 1, range: 1, values: 1, Length, mostScaleBits: 8);
     }
 
     public override ValueTask<Readiness> PrepareAsync(IJobData data) => Question.PrepareAsync(data);

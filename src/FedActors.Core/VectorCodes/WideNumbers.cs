@@ -33,7 +33,10 @@ public static class WideNumbers
     public static double SmallestExact { get; } = Math.ScaleB(1, -68);
 
     /// <summary>The length of an answer with this many real numbers.</summary>
-    public static int Measure(int numbers) => checked(NumbersAt + Digits * numbers);
+    public static int Measure(int numbers) => checked((int)MeasureMany(numbers));
+
+    /// <summary>As <see cref="Measure"/>, for a limit that no real answer need reach.</summary>
+    public static long MeasureMany(long numbers) => NumbersAt + Digits * numbers;
 
     /// <summary>Writes the numbers. If one is too large or not finite, the answer says only this.</summary>
     /// <param name="answer">All zeros, or the sum of other answers. It is increased.</param>

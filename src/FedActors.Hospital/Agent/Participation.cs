@@ -227,7 +227,7 @@ internal sealed class Participation(HospitalMachine hospital, Permit permit) : I
         if (!IsAfterJob)
             Effects.Info("Job {Job} has ended or pauses. The last round for which {Hospital} made an update: {Round}",
                 Name, hospital.Id, _lastUpdate?.ToString() ?? "none since the job was offered");
-        if (closed.IsFinal)
+        if (closed.IsFinal || !closed.IsPause)
             hospital.Compute(CreateTask(closed, Peer.Nobody));
         hospital.Leave(this);
     }

@@ -291,7 +291,8 @@ public sealed class DataOfficer
     {
         var folder = new JobFolder(Path.Combine(_node.Data, JobFolder.Name));
         var isApproved = study.FindVerdict(confirmed) == Verdict.Approved;
-        var files = study.Plan.HasEnded(confirmed) ? Enum.GetValues<KeptFile>() : [KeptFile.Keys, KeptFile.State];
+        KeptFile[] ofRounds = [KeptFile.Keys, KeptFile.State, KeptFile.Vector];
+        var files = study.Plan.HasEnded(confirmed) ? Enum.GetValues<KeptFile>() : ofRounds;
         foreach (var job in study.Jobs.Where(job => !isApproved || job.Decision is { IsApproved: false }))
         {
             foreach (var file in files)

@@ -50,7 +50,7 @@ public sealed record ReleaseEntry(ReleaseKind Kind, string Person, string Study,
     /// <summary>The job's privacy mode; <c>off</c> without noise.</summary>
     public string? Noise { get; init; }
 
-    /// <summary>The length of the vector.</summary>
+    /// <summary>The length of the vector, with its padding.</summary>
     public long? Bytes { get; init; }
 
     /// <summary>The hash of the state that the vector answers. Exports leave it out, because it could confirm a guess
@@ -81,7 +81,7 @@ public sealed record ReleaseEntry(ReleaseKind Kind, string Person, string Study,
             Columns = run.Limits.Columns,
             Step = round.Step.Name,
             Noise = EnumText.Of(run.Job.Privacy.Mode),
-            Bytes = round.Code.Bytes,
+            Bytes = (long)round.PaddedWords * round.Code.ValueBytes,
             State = $"{round.State.Hash}",
             Partners = [.. offer.Invited.Where(other => other != hospital).Select(other => $"{other}")],
         };

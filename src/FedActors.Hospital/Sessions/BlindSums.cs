@@ -3,6 +3,7 @@ using System.Security.Cryptography;
 using FedActors.Core.Privacy;
 using FedActors.Core.Results;
 using FedActors.Core.Steps;
+using FedActors.Core.VectorCodes;
 using FedActors.Hospital.Releases;
 using FedActors.Protocol.Exchanges;
 using FedActors.Protocol.Faults;
@@ -81,9 +82,10 @@ public sealed class BlindSums : ISumProtection
         var seal = new Seal(RequireEpoch(offer.Epoch, call), offer, shape);
         var keys = _epoch!.Use(offer, seal);
         var note = call.Job.Outline.HasNoise ? call.Site.SignLedgerHead() : null;
+        var padded = Pad(vector, shape);
         if (!offer.IsGuarded)
-            return keys.MaskDirectly(vector, note);
-        _guarded = new GuardedAttempt(keys, vector, note, call.Random);
+            return keys.MaskDirectly(padded, note);
+        _guarded = new GuardedAttempt(keys, padded, note, call.Random);
         return _guarded.Deal;
     }
 
@@ -133,6 +135,17 @@ public sealed class BlindSums : ISumProtection
 
     private static ObjectionException LackKeys() => new(
         DropReason.NeedsKeys, SumFaults.SecaggSecretsLost, "The hospital does not have the keys of this attempt.");
+
+    // The masks cover the zeros too.
+    private static byte[] Pad(byte[] vector, SumShape shape)
+    {
+        if (vector.Length == shape.Bytes)
+            return vector;
+        var padded = new byte[shape.Bytes];
+        vector.CopyTo(padded, 0);
+        UpdateBuffers.Return(vector);
+        return padded;
+    }
 
     private EpochProtocol.HelloSent Greet(EpochProtocol.HelloWanted wanted, int lastRound, SessionCall call)
     {

@@ -14,6 +14,8 @@ namespace FedActors.Hospital.Sessions;
 /// </summary>
 internal sealed class EarlierResult
 {
+    private const int BytesPerAnswer = 1 << 10;
+
     private readonly string _job;
     private readonly JobResult _result;
 
@@ -49,10 +51,13 @@ internal sealed class EarlierResult
         if (call.Job.Job.Terms.EarlierJob is not { } name || Find(name, call) is not { IsLast: true })
             return Payload.Empty;
         var kept = KeptResult.Read(name, call)!;
-        var header = OutcomeJson.Write(new KeptResult(kept.Job, kept.Outcome, kept.Answers));
+        var header = OutcomeJson.Write(kept.ToImport());
         var weights = call.Read(name, KeptFile.Model) is [var bytes] ? bytes : [];
+        // Base64 makes four bytes of three.
+        var room = kept.Room / 3 * 4L + (kept.Answers.Length + 1) * BytesPerAnswer + kept.ModelRoom;
         // JSON has no zero byte.
-        return Payload.Of(ResultPart.Start.Encrypt(jobKey, [.. header, 0, .. weights], call.Random));
+        byte[] packed = [.. header, 0, .. weights];
+        return Payload.Of(ResultPart.Start.Encrypt(jobKey, packed, call.Random, (int)Math.Min(room, int.MaxValue)));
     }
 
     /// <summary>Checks and keeps what another hospital has packed.</summary>
@@ -69,7 +74,7 @@ internal sealed class EarlierResult
                 $"This hospital has no released result of job '{terms.EarlierJob}', and no other hospital has sent it "
                 + "with enough signatures. A hospital that has it may be away or suspended.");
         call.Write(terms.EarlierJob!, KeptFile.Model, weights);
-        new KeptResult(kept.Job, kept.Outcome, kept.Answers).Write(terms.EarlierJob!, call);
+        kept.ToImport().Write(terms.EarlierJob!, call);
     }
 
     /// <summary>Whether a job that brings this model would name it so.</summary>

@@ -21,6 +21,13 @@ public enum KeptFile
 
     /// <summary>A marker that exists while a job with noise reads patients. It shows a crash.</summary>
     Reading = 5,
+
+    /// <summary>Without noise: the vector of the newest round, so that no repeat gets another one. Deleted with the
+    /// keys.</summary>
+    Vector = 6,
+
+    /// <summary>The <see cref="ClosedSubmissions"/>. Kept until the study ends.</summary>
+    Closed = 7,
 }
 
 /// <summary>A hospital's files of its jobs. A file is a list of byte strings. Thread-safe. Each call may wait for the

@@ -21,6 +21,7 @@ internal sealed class JobReplay(ISumProtection protection)
     private long _nominalPatients;
     private LastRelease? _last;
     private bool? _hasLastResult;
+    private bool _isClosed;
     private long _unstoredBytes;
     private int _rejections;
 
@@ -47,6 +48,7 @@ internal sealed class JobReplay(ISumProtection protection)
             throw new ObjectionException(DropReason.NotApproved, StudyFaults.JobRunsOnce,
                 "The job has begun with another plan. Give it another name.");
         _nominalPatients = wanted.NominalPatients;
+        _isClosed = ClosedSubmissions.Contains(wanted.Submission, call);
         _hasLastResult = null;
     }
 
@@ -67,6 +69,9 @@ internal sealed class JobReplay(ISumProtection protection)
         if (_hasLastResult.Value)
             throw new ObjectionException(DropReason.NotApproved, StudyFaults.JobRunsOnce,
                 "The hospital has signed a result of this job. To go on, submit a new job with start-from.");
+        if (_isClosed)
+            throw new ObjectionException(DropReason.Refused, StudyFaults.JobRunsOnce,
+                "The hub has closed this job, and its author has not submitted it again since.");
     }
 
     /// <summary>Folds all that the hospital has. Returns what it must ask the hub for; null if it has reached the round

@@ -104,8 +104,8 @@ public sealed class JobSession(ISumProtection protection) : IDisposable
             case RoundProtocol.AttemptClosed closed:
                 EndAttempt(closed.Id);
                 break;
-            case RoundProtocol.JobClosed:
-                DeleteFiles(call);
+            case RoundProtocol.JobClosed closed:
+                End(closed, call);
                 break;
             case SessionRequest own:
                 Dispatch(own, call);
@@ -136,7 +136,7 @@ public sealed class JobSession(ISumProtection protection) : IDisposable
                 _replay.Store(call);
                 break;
             case SessionRequest.Close:
-                Dispose();
+                Close(call);
                 break;
         }
     }
@@ -232,7 +232,10 @@ public sealed class JobSession(ISumProtection protection) : IDisposable
             throw new ObjectionException(
                 new Objection(DropReason.OtherDraw, "The step needs other hospitals.") { Subject = draw });
         var round = history.Plan(offer.Cohort);
-        protection.Check(offer, round, _replay.ReadLastRelease(call), call);
+        var last = _replay.ReadLastRelease(call);
+        protection.Check(offer, round, last, call);
+        if (last.Round == offer.Id.Round && KeepsVector(call))
+            _kept ??= KeptVector.Read(call);
         var hasVector = _kept?.Plan == history.Describe(round).Plan;
         call.Tell(new SessionNews.StepDerived(offered, round, hasVector, sender));
     }
@@ -245,12 +248,17 @@ public sealed class JobSession(ISumProtection protection) : IDisposable
         var shape = history.Describe(mask.Round);
         _replay.NoteRelease();
         var vector = mask.Update ?? _kept!.Vector;
-        // Without noise, a repeated attempt must get the same vector, even from a program that is not deterministic.
-        if (!call.Job.Outline.HasNoise && protection.RepeatsAnswers)
+        if (KeepsVector(call))
         {
             if (mask.Update is not null)
+            {
                 ForgetVector();
-            _kept = new KeptVector(history.NextRound, shape.Plan, vector);
+                _kept = new KeptVector(history.NextRound, shape.Plan, vector);
+            }
+
+            // After a crash, a program could compute another vector. Its rounds are long, so the write costs little.
+            if (history.Run.Limits.RunsProgram)
+                _kept = _kept!.Store(call);
             vector = [.. vector];
         }
 
@@ -309,8 +317,40 @@ public sealed class JobSession(ISumProtection protection) : IDisposable
         _kept = null;
     }
 
-    private static void DeleteFiles(SessionCall call) => call.UseDisk(() =>
+    // With noise, each attempt has a new vector and a new charge.
+    private bool KeepsVector(SessionCall call) => !call.Job.Outline.HasNoise && protection.RepeatsAnswers;
+
+    // The hub can end a session in many ways. None of them may cost the vector.
+    private void Close(SessionCall call)
     {
+        try
+        {
+            _kept?.Store(call);
+        }
+        finally
+        {
+            Dispose();
+        }
+    }
+
+    private void End(RoundProtocol.JobClosed closed, SessionCall call)
+    {
+        // A full disk must not keep the keys.
+        try
+        {
+            ClosedSubmissions.Add(closed, call);
+        }
+        finally
+        {
+            if (closed.IsFinal)
+                DeleteFiles(call);
+        }
+    }
+
+    private void DeleteFiles(SessionCall call) => call.UseDisk(() =>
+    {
+        ForgetVector();
+        call.Site.Store.Delete(call.JobName, KeptFile.Vector);
         call.Site.Store.Delete(call.JobName, KeptFile.State);
         call.Site.Store.Delete(call.JobName, KeptFile.Keys);
         return true;
@@ -327,9 +367,6 @@ public sealed class JobSession(ISumProtection protection) : IDisposable
             _ => default,
         };
     }
-
-    /// <param name="Plan">As <see cref="SumShape.Plan"/>.</param>
-    private sealed record KeptVector(int Round, Digest Plan, byte[] Vector);
 
     /// <summary>The first answer of the newest attempt. A repeated offer gets the same bytes.</summary>
     private sealed record Sent(Digest Offer, IRoundAnswer Answer);

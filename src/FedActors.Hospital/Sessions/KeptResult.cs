@@ -18,12 +18,21 @@ public sealed record KeptResult(Digest Job, byte[] Outcome, ImmutableArray<byte[
     /// <summary>R; empty for an imported result.</summary>
     public byte[] Key { get; init; } = [];
 
+    /// <summary>As <see cref="OutcomeRoom"/>.</summary>
+    public int Room { get; init; }
+
+    /// <summary>The length that the weights are padded to.</summary>
+    public int ModelRoom { get; init; }
+
     /// <summary>The signatures that the result still needs; null once it is released.</summary>
     public ReleaseRule? Hold { get; init; }
 
     /// <summary>Null if the hospital has no result of this job.</summary>
     internal static KeptResult? Read(string job, SessionCall call) =>
         call.Read(job, KeptFile.Result) is [var bytes] ? OutcomeJson.Read<KeptResult>(bytes) : null;
+
+    /// <summary>The result without this hospital's key and rule, as another hospital may have it.</summary>
+    internal KeptResult ToImport() => new(Job, Outcome, Answers) { Room = Room, ModelRoom = ModelRoom };
 
     internal void Write(string job, SessionCall call) => call.Write(job, KeptFile.Result, OutcomeJson.Write(this));
 

@@ -29,7 +29,9 @@ internal static class ResultSigner
             && own.FindDifference(signed) is null)
             own = signed;
         using var key = SecretKey.Draw(call.Random);
-        var result = SealedResult.Pack(jobKey, history.Link, key, own.ToBytes(), own.Fault is not null, call.Random);
+        var bytes = own.ToBytes();
+        var room = OutcomeRoom.Measure(history, bytes.Length);
+        var result = SealedResult.Pack(jobKey, history.Link, key, bytes, room, own.Fault is not null, call.Random);
         return new ResultProtocol.ResultProposed(id, call.Hospital, result);
     }
 
@@ -38,7 +40,8 @@ internal static class ResultSigner
         ResultProtocol.ResultOffered offered, JobHistory history, SecretKey jobKey, SessionCall call)
     {
         using var key = offered.Result.Unwrap(jobKey, history.Link) ?? throw RefuseResult();
-        var length = Cipher.MeasurePadded(history.Conclude(call.StudyHospitals).ToBytes().Length);
+        var own = history.Conclude(call.StudyHospitals).ToBytes();
+        var length = Cipher.MeasurePadded(OutcomeRoom.Measure(history, own.Length));
         return offered.Result.Content.Length == length ? new ExpectedFile(offered, length) : throw RefuseResult();
     }
 
@@ -56,7 +59,14 @@ internal static class ResultSigner
         var signed = FindSigned(claim, call);
         var difference = history.Conclude(call.StudyHospitals).FindDifference(proposed);
         var name = offered.Result.Name();
-        var kept = new KeptResult(call.Job.Hash, bytes, []) { Sealed = name, Key = key.Span.ToArray(), Hold = rule };
+        var kept = new KeptResult(call.Job.Hash, bytes, [])
+        {
+            Sealed = name,
+            Key = key.Span.ToArray(),
+            Hold = rule,
+            Room = OutcomeRoom.Measure(history, bytes.Length),
+            ModelRoom = history.MeasureModelRoom(),
+        };
         var answer = difference is null
             ? Agree(claim, proposed, kept, signed, history, call)
             : Disagree(claim, difference, call);
@@ -79,7 +89,11 @@ internal static class ResultSigner
 
         var model = Payload.Empty;
         if (wanted.WithModel && EarlierResult.Find(call.JobName, call) is { Result.WeightsSha256: not null } own)
-            model = Payload.Of(ResultPart.Model.Encrypt(key, own.ReadWeights(call).ToBytes().AsSpan(), call.Random));
+        {
+            var weights = own.ReadWeights(call).ToBytes();
+            model = Payload.Of(ResultPart.Model.Encrypt(key, weights.AsSpan(), call.Random, kept.ModelRoom));
+        }
+
         var boxes = ReaderBox.PackForAll(key, call.ListReaders(), call.Random);
         return new ResultProtocol.Released(wanted.Id, call.Hospital, wanted.Result, boxes, model);
     }

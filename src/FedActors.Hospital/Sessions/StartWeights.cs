@@ -16,7 +16,10 @@ namespace FedActors.Hospital.Sessions;
 internal sealed class StartWeights(long nominalPatients, SessionCall call)
 {
     // The hospital has not seen the result that it imports. So it knows only a limit of its length.
-    private const long LongestImport = 64 << 20;
+    private const long LongestImport = 128 << 20;
+
+    // The weights, and the state of an optimiser.
+    private const int ModelsPerImport = 3;
 
     private JobTerms Terms => call.Job.Job.Terms;
 
@@ -38,7 +41,11 @@ internal sealed class StartWeights(long nominalPatients, SessionCall call)
     public bool Expects(Payload file)
     {
         if (Terms.StartFrom is not null)
-            return file.Length <= Math.Min(LongestImport + call.Job.Outline.ModelBytes, Array.MaxLength);
+        {
+            var longest = LongestImport + ModelsPerImport * call.Job.Outline.ModelBytes;
+            return file.Length <= Math.Min(longest, Array.MaxLength);
+        }
+
         var run = Open(new JobStart(NominalPatients: nominalPatients));
         return file.File == Terms.Weights && file.Length == run.Model!.Bytes;
     }

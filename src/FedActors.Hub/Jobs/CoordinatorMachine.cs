@@ -66,8 +66,10 @@ public sealed class CoordinatorMachine : StateMachine
             case JobProtocol.AbortJob abort when abort.Job == _name && _job is { AbortReason: null }:
                 Abort(_job, abort.Reason);
                 break;
-            case JobProtocol.Dismiss:
+            case JobProtocol.Dismiss dismiss:
                 Release(isFinal: false);
+                if (dismiss.Ended is { } submission && _state.Result is not { IsFinal: true })
+                    TellHospitals(DescribeClosing(isFinal: false) with { IsPause = false, Submission = submission });
                 Effects.Stop(Peer.Self);
                 break;
             case JobProtocol.RecordsWanted:
@@ -525,16 +527,21 @@ public sealed class CoordinatorMachine : StateMachine
             Release(isFinal: false);
     }
 
+    // No offer has named this attempt. Only the scheduler knows whether the job ends, or goes on after a pause.
+    private RoundProtocol.JobClosed DescribeClosing(bool isFinal) =>
+        new(_state.Next with { Attempt = _state.Next.Attempt + 1 }, isFinal) { IsPause = !isFinal };
+
+    private void TellHospitals(RoundProtocol.JobClosed closed)
+    {
+        foreach (var hospital in _state.Roster)
+            Effects.Tell(hospital, closed);
+    }
+
     // Frees the job's memory here and at the hospitals. The next start asks every hospital again.
     private void Release(bool isFinal)
     {
         if (_hasAsked)
-        {
-            // No offer has named this attempt.
-            var closed = new RoundProtocol.JobClosed(_state.Next with { Attempt = _state.Next.Attempt + 1 }, isFinal);
-            foreach (var hospital in _state.Roster)
-                Effects.Tell(hospital, closed);
-        }
+            TellHospitals(DescribeClosing(isFinal));
         if (_supervisor is not null)
             Effects.Stop(_supervisor);
         _opening?.Cancel();

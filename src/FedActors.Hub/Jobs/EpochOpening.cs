@@ -39,10 +39,12 @@ internal sealed class EpochOpening(RoundId id, RunningJob job, HubContext hub, R
     public ImmutableArray<Dropout> Outside => [.. _outside.Values];
 
     /// <summary>The question that begins an epoch for one hospital.</summary>
-    public static HelloWanted CreateQuestion(RoundId id, long ticket, RunningJob job, HospitalId hospital) => new(
-        id, ticket, job.Signed.Hash, job.Start.NominalPatients, job.Signed.Outline.HasNoise
-            ? [.. job.Witness.Of(hospital)]
-            : []);
+    public static HelloWanted CreateQuestion(RoundId id, long ticket, RunningJob job, HospitalId hospital)
+    {
+        var signed = job.Signed;
+        var ledgers = signed.Outline.HasNoise ? job.Witness.Of(hospital) : [];
+        return new(id, ticket, signed.Hash, job.Start.NominalPatients, [.. ledgers]) { Submission = signed.Signature };
+    }
 
     public void Begin(IEnumerable<HospitalId> candidates, DateTimeOffset now)
     {

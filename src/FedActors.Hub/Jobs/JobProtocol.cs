@@ -64,7 +64,8 @@ public static class JobProtocol
     }
 
     /// <summary>Scheduler → coordinator. Stop, once the earlier questions are answered.</summary>
-    public sealed record Dismiss : IJobMessage;
+    /// <param name="Ended">The signature of the submission whose end the scheduler has journaled; else null.</param>
+    public sealed record Dismiss(Signature? Ended = null) : IJobMessage;
 
     /// <summary>Scheduler → coordinator. Heads of privacy ledgers that hospitals sent after the job had begun.
     /// </summary>

@@ -442,7 +442,7 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
     {
         _phase = Phase.Idle;
         AnswerSubmitter(notice: null);
-        DismissCoordinator();
+        DismissCoordinator(Job.Signed.Signature);
         Effects.CancelTimer(new AnswersDue(name));
         scheduler.End(new SchedulerEvent.JobEnded(Now, name, stage, reason)
         {
@@ -453,9 +453,9 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
     }
 
     // The coordinator also tells the hospitals that they may free the job's memory.
-    private void DismissCoordinator()
+    private void DismissCoordinator(Signature? ended = null)
     {
-        Effects.Send(_coordinator ?? Peer.Nobody, new JobProtocol.Dismiss());
+        Effects.Send(_coordinator ?? Peer.Nobody, new JobProtocol.Dismiss(ended));
         _coordinator = null;
     }
 }

@@ -98,7 +98,7 @@ public static class SumFaults
     public static readonly FaultNumber SecaggSecretsLost = new(5025, ExitCode.Failed);
 
     /// <summary>The hub offered a round that does not follow from the job and its sums. For example, an exact job
-    /// began with other hospitals.</summary>
+    /// began with other hospitals. Or a step is longer than its job has planned.</summary>
     /// <remedy>Run the same version at the hub and the hospitals. If the error returns, report it: the hub may be
     /// dishonest.</remedy>
     public static readonly FaultNumber SecaggPlanMismatch = new(5027, ExitCode.Failed);

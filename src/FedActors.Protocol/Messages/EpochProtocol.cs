@@ -26,7 +26,11 @@ public static class EpochProtocol
     /// The hospital's own ledger must contain them.</param>
     public sealed record HelloWanted(
         RoundId Id, long Ticket, Digest Job, long NominalPatients, ImmutableArray<SignedLedgerHead> Ledgers)
-        : IRoundMessage;
+        : IRoundMessage
+    {
+        /// <summary>The author's signature of the job's newest submission. Default for the first one.</summary>
+        public Signature Submission { get; init; }
+    }
 
     /// <summary>Hospital → coordinator.</summary>
     public sealed record HelloSent(RoundId Id, long Ticket, Hello Hello) : IRoundAnswer

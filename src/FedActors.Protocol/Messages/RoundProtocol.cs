@@ -185,8 +185,15 @@ public static class RoundProtocol
     /// and the keys of the epoch.</summary>
     /// <param name="Id">The attempt that would come next. If the hospital knows it, the job has continued since.</param>
     /// <param name="IsFinal">Whether the hub has the job's last result. The hospital then deletes the job's keys and
-    /// its state.</param>
-    public sealed record JobClosed(RoundId Id, bool IsFinal) : IRoundMessage;
+    /// its state, and never answers a round of the job again.</param>
+    public sealed record JobClosed(RoundId Id, bool IsFinal) : IRoundMessage
+    {
+        /// <summary>Whether the hub may go on by itself. Else the job's author must submit the job again.</summary>
+        public bool IsPause { get; init; }
+
+        /// <summary>The author's signature of the submission that has ended. Default for the first one.</summary>
+        public Signature Submission { get; init; }
+    }
 }
 
 /// <summary>Whether a hospital answers an offer with its vector, or first with <see cref="RoundProtocol.Ready"/>.

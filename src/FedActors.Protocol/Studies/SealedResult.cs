@@ -19,13 +19,15 @@ public sealed record SealedResult(ByteString WrappedKey, bool HasFailed, Payload
 
     /// <param name="history">The running hash of all folded sums.</param>
     /// <param name="key">R.</param>
+    /// <param name="room">The outcome is padded to this length.</param>
     public static SealedResult Pack(
-        SecretKey jobKey, Digest history, SecretKey key, ReadOnlySpan<byte> outcome, bool hasFailed,
+        SecretKey jobKey, Digest history, SecretKey key, ReadOnlySpan<byte> outcome, int room, bool hasFailed,
         IRandomSource random)
     {
         using var wrapping = DeriveWrapping(jobKey, history);
         var wrapped = Cipher.Encrypt(wrapping, key.Span, random);
-        return new SealedResult(wrapped, hasFailed, Payload.Of(ResultPart.Outcome.Encrypt(key, outcome, random)));
+        var content = ResultPart.Outcome.Encrypt(key, outcome, random, room);
+        return new SealedResult(wrapped, hasFailed, Payload.Of(content));
     }
 
     /// <summary>R; null if it was wrapped under another job key, or after other sums.</summary>
@@ -58,10 +60,11 @@ public sealed class ResultPart
     /// <summary>Under the job key of a later job: the result that this job starts from.</summary>
     public static ResultPart Start { get; } = new("FA/start/v1");
 
-    public ByteString Encrypt(SecretKey key, ReadOnlySpan<byte> message, IRandomSource random)
+    /// <param name="room">The message is padded at least to this length.</param>
+    public ByteString Encrypt(SecretKey key, ReadOnlySpan<byte> message, IRandomSource random, int room = 0)
     {
         using var own = key.Derive(new CanonicalWriter(_label));
-        return Cipher.EncryptPadded(own, message, random);
+        return Cipher.EncryptPadded(own, message, random, room);
     }
 
     /// <summary>Null if the bytes were changed, or have another key.</summary>

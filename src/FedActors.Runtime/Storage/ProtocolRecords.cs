@@ -17,7 +17,8 @@ public static class ProtocolRecords
 {
     public static ImmutableArray<Line> Lines { get; } =
     [
-        Message<EpochProtocol.HelloWanted>("hello-wanted/1", "Id", "Ticket", "Job", "NominalPatients", "Ledgers"),
+        Message<EpochProtocol.HelloWanted>(
+            "hello-wanted/1", "Id", "Ticket", "Job", "NominalPatients", "Ledgers", "Submission"),
         Message<EpochProtocol.HelloSent>("hello-sent/1", "Id", "Ticket", "Hello"),
         Message<EpochProtocol.Members>("members/1", "Id", "Hellos"),
         Message<EpochProtocol.Keys>("keys/1", "Id", "Hospital", "Epoch", "KeyId", "Parcels"),
@@ -45,7 +46,7 @@ public static class ProtocolRecords
         Message<ModelSent>("model-sent/1", "Id", "Hospital", "Model"),
         Message<Reported>("reported/1", "Id", "Letter"),
         Message<AttemptClosed>("attempt-closed/1", "Id"),
-        Message<JobClosed>("job-closed/1", "Id", "IsFinal"),
+        Message<JobClosed>("job-closed/1", "Id", "IsFinal", "IsPause", "Submission"),
         Part<Offer>("Id", "Epoch", "KeyId", "Serial", "IsGuarded", "Cohort", "Invited", "Draw"),
         Part<SealedSum>("Offer", "Contributions", "Vector"),
         Part<Contribution>("Hospital", "Nonce", "Note"),

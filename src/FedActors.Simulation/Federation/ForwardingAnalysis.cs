@@ -10,6 +10,8 @@ internal abstract class ForwardingAnalysis(IAnalysis inner) : IAnalysis
 {
     public Disclosure Limits => inner.Limits;
 
+    public VectorLengths Longest => inner.Longest;
+
     public IJobModel? Model => inner.Model;
 
     public IHeir? Heir => inner.Heir;

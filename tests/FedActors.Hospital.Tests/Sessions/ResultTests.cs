@@ -58,7 +58,7 @@ public sealed class ResultTests : IDisposable
             ? outcome with { Model = Digest.Of([1]) }
             : outcome with { Result = (JobResult.Parse(outcome.Result) with { MinimumCount = 77 }).ToBytes() };
         var forged = SealedResult.Pack(
-            jobKey, history, key, outcome.ToBytes(), hasFailed: false, SecureRandomSource.Instance);
+            jobKey, history, key, outcome.ToBytes(), room: 0, hasFailed: false, SecureRandomSource.Instance);
 
         var verdicts = Sign(forged, Ids[..4]);
 

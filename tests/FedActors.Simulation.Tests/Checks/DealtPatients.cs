@@ -69,6 +69,8 @@ public sealed class DealtPatients(CompiledJob job, Table table)
     {
         public Disclosure Limits => analysis.Limits;
 
+        public VectorLengths Longest => analysis.Longest;
+
         public IJobModel? Model => analysis.Model;
 
         public Step? NextStep(State state) => state.Sums < sums ? analysis.NextStep(state) : null;

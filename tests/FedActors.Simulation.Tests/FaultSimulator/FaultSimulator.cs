@@ -151,8 +151,12 @@ internal sealed class FaultSimulator : IDisposable
     }
 
     /// <summary>What the researcher can decrypt of a result; null if she can decrypt nothing.</summary>
-    public JobOutcome? Open(ReleasedResult result) =>
-        result.Open(_researcher.Public.Hash, _reader) is var (_, bytes) ? JobOutcome.Parse(bytes) : null;
+    public JobOutcome? Open(ReleasedResult result)
+    {
+        if (result.Result.Content is { IsInMemory: false, File: { } name } && Database.Find(name) is { } stored)
+            result = result with { Result = result.Result with { Content = Payload.Of(new(stored.AsSpan())) } };
+        return result.Open(_researcher.Public.Hash, _reader) is var (_, bytes) ? JobOutcome.Parse(bytes) : null;
+    }
 
     /// <summary>Whether a fault of this probability happens now.</summary>
     public bool Strikes(double probability)

@@ -96,8 +96,8 @@ public sealed class FaultSimulatorTests
         var entries = run.Hospitals.Values.Select(one => one.Releases.Entries.Count(entry => entry.Round == 2));
         Assert.That(entries, Is.All.EqualTo(1));
 
-        // The keys, the model and the result twice. No round writes a job's file.
-        Assert.That(run.Hospitals.Values.Select(hospital => hospital.Store.Writes), Is.All.EqualTo(4));
+        // The keys, the model, the result twice, and the job's end. No round writes a job's file.
+        Assert.That(run.Hospitals.Values.Select(hospital => hospital.Store.Writes), Is.All.EqualTo(5));
     }
 
     [Test, Category("Slow")]
