@@ -63,6 +63,9 @@ internal sealed class HubRole : IRole
     /// <summary>The hub's interface for operators. It exists after the start.</summary>
     public OperatorHub Operators { get; private set; } = null!;
 
+    /// <summary>The files that travel between this node and the hospitals. Null before the start.</summary>
+    public HospitalFiles? Files { get; private set; }
+
     public void Configure(AkkaConfigurationBuilder akka)
     {
         // For a node that was built with Petabridge.Cmd. By default, it would listen on every address of the machine.
@@ -87,7 +90,7 @@ internal sealed class HubRole : IRole
         }
         IActorRef gateway = ActorRefs.Nobody;
         IActorRef leader = ActorRefs.Nobody;
-        var files = new HospitalFiles(_plan.Data);
+        var files = Files = new HospitalFiles(_plan.Data);
         if (Address is not null)
         {
             // The journal takes a second to start. Start it now, in parallel with the rest.

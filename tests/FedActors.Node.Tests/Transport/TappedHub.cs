@@ -2,11 +2,13 @@ using System.Collections.Concurrent;
 using Akka.Actor;
 using FedActors.Hub.Gateway;
 using FedActors.Node.Hosting;
+using FedActors.Node.Roles;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Messages;
 using FedActors.Runtime.Membership;
 using FedActors.Runtime.Transport;
 using FedActors.Simulation.Rehearsals;
+using Microsoft.Extensions.DependencyInjection;
 using static FedActors.Runtime.Transport.SessionProtocol;
 using Envelope = FedActors.Runtime.Transport.SessionProtocol.Envelope;
 
@@ -38,9 +40,9 @@ internal sealed class TappedHub : IAsyncDisposable
         var tap = new TappedHub(office.Open(LocalFederation.Hub));
         var gateway = await hub.System.ActorSelection("/user/hospitals").ResolveOne(TimeSpan.FromMinutes(1));
         var relay = hub.System.ActorOf(Props.Create<Relay>(tap, gateway));
+        var files = hub.Services.GetRequiredService<HubRole>().Files!;
         tap._door = await HospitalPort.OpenAsync(
-            "127.0.0.1", tap._port, tap._identity, relay, new HospitalFiles(office.Folder), TimeProvider.System,
-            hub.System.Log);
+            "127.0.0.1", tap._port, tap._identity, relay, files, TimeProvider.System, hub.System.Log);
         return tap;
     }
 
