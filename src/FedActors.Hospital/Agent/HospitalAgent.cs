@@ -1,6 +1,5 @@
 using Akka.Actor;
 using FedActors.Hospital.Approvals;
-using FedActors.Hospital.Connection;
 using FedActors.Hospital.Sessions;
 using FedActors.Protocol.Machines;
 using FedActors.Runtime.Actors;

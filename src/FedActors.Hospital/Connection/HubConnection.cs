@@ -1,4 +1,5 @@
 using Akka.Actor;
+using FedActors.Hospital.Agent;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Keys;

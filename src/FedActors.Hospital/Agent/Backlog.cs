@@ -1,11 +1,11 @@
 using Akka.Actor;
 
-namespace FedActors.Hospital.Connection;
+namespace FedActors.Hospital.Agent;
 
 /// <summary>
 /// Limits the hub's messages that wait in a hospital's mailboxes. A <see cref="Receipt"/> follows the messages from
 /// time to time, and shows that they are handled. A message beyond the limit is lost, and the hub's deadline or its
-/// next question makes up for it. The hub can replace the <see cref="HubInbox"/>, so all inboxes share one backlog.
+/// next question makes up for it. The hub can replace the connection's inbox, so all inboxes share one backlog.
 /// Thread-safe.
 /// </summary>
 internal sealed class Backlog(TimeProvider clock)
