@@ -75,8 +75,9 @@ public sealed class BlindHubTests : IAsyncDisposable
             Assert.That(FindHolders(seen, Digest.Of(secret).ToBytes()), Is.Empty, $"the hash of {name}");
         }
 
-        // The search finds what is known to be there.
-        Assert.That(FindHolders(seen, ListSums()[0].Vector.Words.TakeBytes()), Has.Count.AtLeast(2));
+        // The search finds what is known to be there. The database divides a long sum among its pages.
+        var shortest = ListSums().Select(sum => sum.Vector.Words).MinBy(words => words.Length)!;
+        Assert.That(FindHolders(seen, shortest.TakeBytes()), Has.Count.AtLeast(2));
         Assert.That(seen["the log"], Is.Not.Empty);
     }
 
@@ -163,10 +164,11 @@ public sealed class BlindHubTests : IAsyncDisposable
         {
             var id = sum.Offer.Id;
             var key = keys.Find(sum.Offer.KeyId)!;
-            var shape = history.Describe(history.Plan(sum.Offer.Cohort));
+            var round = history.Plan(sum.Offer.Cohort);
+            var shape = history.Describe(round);
             var words = new Seal(key, sum.Offer, shape).Open(sum)!;
             history = history.Fold(sum, words.ToArray())!;
-            secrets[$"the sum of {id}"] = words;
+            secrets[$"the sum of {id}"] = words[..round.Code.Bytes];
             secrets[$"the plan of {id}"] = shape.Plan.ToBytes();
             secrets[$"the state after {id}"] = history.State.Hash.ToBytes();
         }
