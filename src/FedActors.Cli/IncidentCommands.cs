@@ -9,12 +9,12 @@ using static FedActors.CommandLine.CommandOptions;
 namespace FedActors.Cli;
 
 /// <summary><c>fedactors incidents</c>: shows a data officer why jobs with noise have stopped, and lets them continue.
-/// </summary>
+/// It also shows steered fits.</summary>
 internal sealed class IncidentCommands(Terminal terminal, Option<bool> json)
 {
     private readonly Option<string> _config = Required("--config", "NODE.conf", "The hospital's node file.");
 
-    public Command Create() => new("incidents", "At a hospital: shows the failures that have stopped jobs with noise.")
+    public Command Create() => new("incidents", "At a hospital: shows steered fits, and why jobs with noise stop.")
     {
         CreateList(), CreateAcknowledge(),
     };
@@ -49,8 +49,8 @@ internal sealed class IncidentCommands(Terminal terminal, Option<bool> json)
             var node = HospitalNode.Read(parsed.GetValue(_config)!);
             var log = new DataOfficer(node, OfficerCommands.RequireText(parsed, officer), terminal.Clock)
                 .Acknowledge(parsed.GetValue(number), OfficerCommands.RequireText(parsed, reason));
-            var open = string.Join(", ", log.Open.Select(incident => incident.Number));
-            var outlook = log.Open.IsEmpty ? "Jobs with noise continue." : $"Jobs with noise still wait for: {open}.";
+            var open = string.Join(", ", log.Stopping.Select(incident => incident.Number));
+            var outlook = open.Length == 0 ? "Jobs with noise continue." : $"Jobs with noise still wait for: {open}.";
             Print(parsed, log, $"Incident {parsed.GetValue(number)} is acknowledged. {outlook}");
         });
         return command;
@@ -82,9 +82,12 @@ internal sealed class IncidentCommands(Terminal terminal, Option<bool> json)
             new($"Crashes and missed deadlines. {IncidentLog.InterruptionsPerIncident} in one study are an incident",
                 log.Interruptions.Select(failure => failure.Describe())),
         ];
-        var state = log.Open.IsEmpty
-            ? "No incident is open."
-            : "All jobs with noise at this hospital have stopped. Jobs without noise continue.";
+        var state = log switch
+        {
+            { Open.IsEmpty: true } => "No incident is open.",
+            { Stopping.IsEmpty: true } => "A partner may have steered a fit. No job has stopped.",
+            _ => "All jobs with noise at this hospital have stopped. Jobs without noise continue.",
+        };
         var shown = sections.Where(section => !section.IsEmpty()).Select(section => $"{section}");
         return string.Join("\n\n", shown.Prepend(state));
     }
@@ -96,12 +99,12 @@ internal sealed class IncidentCommands(Terminal terminal, Option<bool> json)
         return new Passage($"Incident {incident.Number} waits for you",
         [
             incident.Describe(),
-            Incident.Risk,
+            incident.Risk,
             "To read the job, to refuse it, or to leave its study:",
             $"fedactors study show {target} --job {job}",
             $"fedactors study refuse {target} --job {job} --reason TEXT",
             $"fedactors study withdraw {target} --reason TEXT",
-            "To let jobs with noise continue:",
+            incident.IsSteeredFit ? "To close the incident:" : "To let jobs with noise continue:",
             $"fedactors incidents acknowledge {incident.Number} --config {config} --reason TEXT",
         ]);
     }

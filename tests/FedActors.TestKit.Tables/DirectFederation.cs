@@ -33,6 +33,8 @@ public static class DirectFederation
             throw new FaultException(fault);
         var answer = new double[question.Length];
         await hospital.AnswerAsync(question, answer, CancellationToken.None);
+        // A sum with the flag "too large" has no use for the other words.
+        answer.AsSpan().Replace(WideNumbers.Withheld, 0);
         Assert.That(answer.All(number => double.IsInteger(number) && number is >= 0 and <= SumStep.LargestNumber));
         for (var i = 0; i < totals.Length; i++)
             totals[i] += (long)answer[i];

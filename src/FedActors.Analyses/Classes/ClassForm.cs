@@ -33,9 +33,11 @@ internal abstract class RowLikelihood : ILikelihood
 {
     public abstract int Parameters { get; }
 
-    public abstract double[] Begin(double[] columns);
+    public abstract double[] Begin(double[] columns, ColumnMoments moments);
 
     public abstract Contrast[] ListTerms(Contrast[] columns, ColumnMoments moments);
+
+    public virtual void Judge(PatientTable rows, double[] point) => Tripwire.Check(rows, point[..rows.Features]);
 
     public Derivatives Differentiate(PatientTable rows, double[] point)
     {

@@ -48,7 +48,7 @@ internal sealed class MultinomialLikelihood(int columns, ImmutableArray<int> cla
 {
     public override int Parameters => columns * (classes.Length - 1);
 
-    public override double[] Begin(double[] start) => new double[Parameters];
+    public override double[] Begin(double[] start, ColumnMoments moments) => new double[Parameters];
 
     public override Contrast[] ListTerms(Contrast[] ofFirst, ColumnMoments moments) =>
     [
@@ -58,12 +58,15 @@ internal sealed class MultinomialLikelihood(int columns, ImmutableArray<int> cla
                part => part with { Parameter = shift + part.Parameter })] },
     ];
 
+    public override void Judge(PatientTable rows, double[] point) =>
+        Tripwire.CheckClasses(rows, (row, label) => Score(rows.Row(row), classes.IndexOf(label), point));
+
     /// <summary>The chance of each class.</summary>
     public double[] Predict(ReadOnlySpan<double> inputs, double[] point)
     {
         var chances = new double[classes.Length];
         for (var k = 1; k < chances.Length; k++)
-            chances[k] = EightLanes.Dot(inputs, point.AsSpan((k - 1) * columns, columns));
+            chances[k] = Score(inputs, k, point);
         var largest = chances.Max();
         for (var k = 0; k < chances.Length; k++)
             chances[k] = Math.Exp(chances[k] - largest);
@@ -88,6 +91,9 @@ internal sealed class MultinomialLikelihood(int columns, ImmutableArray<int> cla
         }
         return weight * StableMath.Log1p(AddOthers(chances, own) / chances[own]);
     }
+
+    private double Score(ReadOnlySpan<double> inputs, int place, double[] point) =>
+        place <= 0 ? 0 : EightLanes.Dot(inputs, point.AsSpan((place - 1) * columns, columns));
 
     private static double AddOthers(double[] chances, int own)
     {

@@ -58,10 +58,10 @@ internal sealed class Ordinal : ClassForm
 
         private int Thresholds => classes.Length - 1;
 
-        // All classes are equally likely.
-        public override double[] Begin(double[] start) =>
+        // All classes are equally likely at the mean offset.
+        public override double[] Begin(double[] start, ColumnMoments moments) =>
             [.. start, .. Enumerable.Range(1, Thresholds).Select(
-                k => PortableMath.Log((double)k / (classes.Length - k)))];
+                k => PortableMath.Log((double)k / (classes.Length - k)) + moments.MeanOffset)];
 
         public override Contrast[] ListTerms(Contrast[] slopes, ColumnMoments moments)
         {

@@ -128,10 +128,12 @@ internal sealed class MarginalEffects(FormulaFit main, Treatment treatment) : IA
         for (var row = 0; row < rows.Rows; row++)
             parts[rows.UnitOf(row)][shape.Arms] += rows.GetWeight(row);
         var slopes = new double[shape.Arms * shape.Columns];
+        // The true rows have passed the tripwire. The outcomes do not belong to the rows of another arm.
+        var imagined = method with { IsJudged = false };
         foreach (var (k, arm) in treatment.ListArms(main.Cohort.Read(state)).Index())
         {
             var assigned =
-                method.Prepare(main.Model.Evaluate(design, records, weights, treatment.Assign(arm)), fit, point);
+                imagined.Prepare(main.Model.Evaluate(design, records, weights, treatment.Assign(arm)), fit, point);
             var own = slopes.AsSpan(k * shape.Columns, shape.Columns);
             for (var row = 0; row < rows.Rows; row++)
             {

@@ -1,6 +1,7 @@
 using FedActors.Analyses.Inputs;
 using FedActors.Analyses.Models;
 using FedActors.Analyses.Tables;
+using FedActors.Core.Steps;
 using FedActors.Protocol.Faults;
 
 namespace FedActors.Analyses.Fits;
@@ -74,6 +75,10 @@ internal sealed record FitMethod(Family? Family, int Columns)
 
     public WeightKind Weights { get; init; }
 
+    /// <summary>Whether the <see cref="Tripwire"/> judges each point. It need not if the rows lie in one place.
+    /// </summary>
+    public bool IsJudged { get; init; } = true;
+
     public bool IsCox => Family is null && !HasClasses && Model is not SoftmaxRegression;
 
     public bool IsGaussian => Family is Family.Gaussian;
@@ -134,8 +139,9 @@ internal sealed record FitMethod(Family? Family, int Columns)
     /// <exception cref="FaultException">The rows cannot be fitted.</exception>
     public Fit Run(PatientTable rows)
     {
+        var alone = this with { IsJudged = false };
         var fit = new Fit(FitStage.Moments);
-        while (PlanStep(fit) is { } step)
+        while (alone.PlanStep(fit) is { } step)
         {
             var numbers = step.Sum(rows);
             fit = step.Fold(Array.TrueForAll(numbers, double.IsFinite) ? numbers : null);
@@ -149,12 +155,14 @@ internal sealed record FitMethod(Family? Family, int Columns)
         fit.FirstTheta > 0 ? new Family.NegativeBinomial(fit.FirstTheta * Math.Exp(point[Columns])) : Family!;
 
     /// <summary>A hospital's rows in the scale of the fit, and with the hospital's own intercept if it has one.
-    /// </summary>
+    /// Every sum at a point gets its rows here, so none can pass the <see cref="Tripwire"/> by.</summary>
+    /// <exception cref="SteeredFitException">The rows contradict the point.</exception>
     public PatientTable Prepare(PatientTable rows, Fit fit, double[] point)
     {
-        if (Model is not null)
-            return rows;
-        var scaled = rows.Standardise(fit.Moments!.Centres, fit.Moments.Scales);
+        var scaled = Model is null ? rows.Standardise(fit.Moments!.Centres, fit.Moments.Scales) : rows;
+        // Each row of a linear regression has the same curvature at every point, so no point can select one.
+        if (IsJudged && !IsGaussian)
+            Judge(scaled, point);
         return HasOwnIntercepts ? OwnIntercept.Absorb(FindFamily(fit, point), scaled, point[..Columns]) : scaled;
     }
 
@@ -186,5 +194,15 @@ internal sealed record FitMethod(Family? Family, int Columns)
             _ => FitStage.Errors,
         };
         return fit with { Stage = stage, Search = search };
+    }
+
+    private void Judge(PatientTable scaled, double[] point)
+    {
+        if (Model is SoftmaxRegression softmax)
+            Tripwire.CheckClasses(scaled, (row, label) => softmax.Score(point, scaled.Row(row), label));
+        else if (Likelihood is not null)
+            Likelihood.Judge(scaled, point);
+        else
+            Tripwire.Check(scaled, point[..Columns]);
     }
 }

@@ -14,6 +14,8 @@ internal sealed record FitQuestion(FitInput Input, IFitStep Step) : ITableQuesti
 
     public Readiness Check(JobPatients patients) => Input.Check(patients);
 
+    public double[] AnswerTooLarge() => WideNumbers.FlagTooLarge(Step.Length);
+
     public async ValueTask AnswerAsync(JobPatients patients, Memory<double> answer, CancellationToken stop)
     {
         var rows = await Input.Read(patients, stop);

@@ -69,6 +69,8 @@ internal sealed class FitSeveral(JobContext job, string name, int mostSums, Func
     {
         public int Length => Parts.Sum(part => part.Length);
 
+        public double[] AnswerTooLarge() => [.. Parts.SelectMany(part => part.AnswerTooLarge())];
+
         public async ValueTask AnswerAsync(JobPatients patients, Memory<double> answer, CancellationToken stop)
         {
             foreach (var part in Parts)

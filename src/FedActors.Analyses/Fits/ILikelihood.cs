@@ -10,11 +10,15 @@ internal interface ILikelihood
 
     /// <summary>Where the search begins. Gives the same bits on every platform.</summary>
     /// <param name="columns">The start of a model with one parameter for each column.</param>
-    double[] Begin(double[] columns);
+    double[] Begin(double[] columns, ColumnMoments moments);
 
     /// <summary>The sums of one hospital.</summary>
     /// <param name="rows">With scaled columns.</param>
     Derivatives Differentiate(PatientTable rows, double[] point);
+
+    /// <summary>Gives the linear predictors of a point to the <see cref="Tripwire"/>.</summary>
+    /// <inheritdoc cref="Differentiate" path="/param"/>
+    void Judge(PatientTable rows, double[] point) => Tripwire.Check(rows, point[..rows.Features]);
 
     /// <summary>The totals with a Hessian that leads downhill.</summary>
     Derivatives Stabilise(Derivatives totals, double[] point) => totals;

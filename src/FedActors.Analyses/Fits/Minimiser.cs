@@ -31,7 +31,14 @@ public sealed class Minimiser(Objective objective, int mostSums)
     // Share of the first objective.
     private const double SmallestLoss = 1e-4;
 
+    // In multiples of the objective. Newton's step promises twice the gain of a parabola.
+    private const double LargestPromise = 2;
+
     private const int MostHalvings = 50;
+
+    // In one search. Bisection is slow, so it must not use up the sums.
+    private const int MostBisections = 6;
+
     private const int MostNewtonSums = 100;
 
     // One step solves a linear regression. Further steps only remove rounding errors.
@@ -71,8 +78,10 @@ public sealed class Minimiser(Objective objective, int mostSums)
         };
     }
 
-    private static Search Halve(Search search) =>
-        search with { Step = Array.ConvertAll(search.Step, step => step / 2), Halvings = search.Halvings + 1 };
+    private static Search Halve(Search search) => Shorten(search, 0.5) with { Halvings = search.Halvings + 1 };
+
+    private static Search Shorten(Search search, double factor) =>
+        search with { Step = Array.ConvertAll(search.Step, step => step * factor) };
 
     // Null if the step was too long.
     private Search? TryAccept(Search search, Derivatives? sums)
@@ -96,8 +105,48 @@ public sealed class Minimiser(Objective objective, int mostSums)
             Halvings = 0,
             History = objective.IsWide ? Lbfgs.Remember(search, gradient) : [],
         };
-        return objective.IsWide ? PlanLbfgsStep(moved, sums) : PlanNewtonStep(moved, sums);
+        var next = objective.IsWide ? PlanLbfgsStep(moved, sums) : PlanNewtonStep(moved, sums);
+        if (!canOvershoot || next is not { Status: FitStatus.Running })
+            return next;
+        if (search.Sums == 1)
+            return LimitFirstStep(next);
+        return objective.IsWide ? LimitGrowth(next) : LimitReturn(next, search.Step);
     }
+
+    // With a rare outcome, the first step can be a thousand times too long, and would set off the hospitals'
+    // tripwires. Such a step promises to gain far more than the whole loss.
+    private static Search LimitFirstStep(Search search)
+    {
+        var promise = Math.Abs(EightLanes.Dot(search.Gradient, search.Step));
+        var most = LargestPromise * search.Value;
+        // An objective below 0, as Firth's can be, bounds no gain.
+        return promise > most && most > 0 ? Shorten(search, most / promise) : search;
+    }
+
+    // Where a curvature is nearly lost, L-BFGS can leap in any direction.
+    private static Search LimitGrowth(Search search)
+    {
+        var length = Math.Sqrt(Multiply(search, search.Step, search.Step));
+        var most = Math.Sqrt(Multiply(search, search.Point, search.Point)) / 2;
+        return length > most && most > 0 ? Shorten(search, most / length) : search;
+    }
+
+    // Beyond a minimum, the loss can be nearly straight. Newton's step back is then far too long, so the search
+    // bisects until that step is short again.
+    private static Search LimitReturn(Search search, double[] last)
+    {
+        var length = Math.Sqrt(Multiply(search, search.Step, search.Step));
+        var lastLength = Math.Sqrt(Multiply(search, last, last));
+        var turnsBack = Multiply(search, search.Step, last) < 0;
+        var radius = turnsBack && length > lastLength ? lastLength / 2 : search.Radius;
+        if (radius == 0 || length <= radius || search.Bisections == MostBisections)
+            return search with { Radius = 0 };
+        return Shorten(search, radius / length) with { Radius = radius, Bisections = search.Bisections + 1 };
+    }
+
+    // The dot product in the scale of the first Hessian's diagonal.
+    private static double Multiply(Search search, double[] one, double[] other) =>
+        search.FirstCurvatures.Select((curvature, i) => Math.Abs(curvature) * one[i] * other[i]).Sum();
 
     private Search? PlanNewtonStep(Search search, Derivatives sums)
     {

@@ -14,6 +14,8 @@ internal sealed record ColumnMoments(double[] Centres, double[] Scales, double M
 {
     public bool HasOffsets { get; init; }
 
+    public double MeanOffset { get; init; }
+
     public double OutcomeMean { get; init; }
 
     public double OutcomeDeviation { get; init; }
@@ -23,10 +25,10 @@ internal sealed record ColumnMoments(double[] Centres, double[] Scales, double M
 /// </summary>
 internal sealed class MomentsStep(FitMethod method) : IFitStep
 {
-    private const int RowsAt = 0, WeightAt = 1, OffsetsAt = 2, ObservedAt = 3, ExposureAt = 4;
+    private const int RowsAt = 0, WeightAt = 1, OffsetsAt = 2, ObservedAt = 3, ExposureAt = 4, OffsetSumAt = 5;
 
     // Each column, and then the outcome, has a sum and a sum of squares.
-    private const int ColumnsAt = 5;
+    private const int ColumnsAt = 6;
 
     // A smaller share of the mean square is a rounding error.
     private const double LeastVariance = 1e-15;
@@ -44,6 +46,7 @@ internal sealed class MomentsStep(FitMethod method) : IFitStep
             sums[RowsAt]++;
             sums[WeightAt] += weight;
             sums[OffsetsAt] += offset == 0 ? 0 : 1;
+            sums[OffsetSumAt] += offset;
             sums[ObservedAt] += weight * (method.IsGaussian ? outcome - offset : outcome);
             sums[ExposureAt] += weight * (method.Family is Family.Poisson ? Math.Exp(offset) : 1);
             for (var k = 0; k <= method.Columns; k++)
@@ -79,6 +82,7 @@ internal sealed class MomentsStep(FitMethod method) : IFitStep
             centres, scales, totals[WeightAt] / rows, totals[ObservedAt] / totals[ExposureAt])
         {
             HasOffsets = totals[OffsetsAt] > 0,
+            MeanOffset = totals[OffsetSumAt] / rows,
             OutcomeMean = means[^1],
             OutcomeDeviation = ChooseScale(means[^1], squares[^1]),
         };
@@ -96,11 +100,11 @@ internal sealed class MomentsStep(FitMethod method) : IFitStep
             {
                 Family.Gaussian => mean,
                 Family.Poisson when mean > 0 => PortableMath.Log(mean),
-                Family.Binomial when mean is > 0 and < 1 && !moments.HasOffsets => PortableMath.Log(mean / (1 - mean)),
+                Family.Binomial when mean is > 0 and < 1 => PortableMath.Log(mean / (1 - mean)) - moments.MeanOffset,
                 _ => 0,
             };
         return method.Likelihood is { } own
-            ? Search.Begin(own.Parameters) with { Point = own.Begin(search.Point) }
+            ? Search.Begin(own.Parameters) with { Point = own.Begin(search.Point, moments) }
             : search;
     }
 

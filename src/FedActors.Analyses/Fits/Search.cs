@@ -29,6 +29,13 @@ public sealed record Search(double[] Point, double[] Step)
     /// <summary>How often <see cref="Step"/> was halved.</summary>
     public int Halvings { get; init; }
 
+    /// <summary>The longest step that the search allows while it returns from an overshoot, in the scale of
+    /// <see cref="FirstCurvatures"/>. 0 at other times.</summary>
+    public double Radius { get; init; }
+
+    /// <summary>The steps so far that <see cref="Radius"/> has shortened.</summary>
+    public int Bisections { get; init; }
+
     /// <summary>The objective at <see cref="Point"/>.</summary>
     public double Value { get; init; } = double.PositiveInfinity;
 

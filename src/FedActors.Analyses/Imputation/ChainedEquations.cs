@@ -83,18 +83,22 @@ internal sealed class ChainedEquations(ImputationPlan plan, FormulaFit main, Gap
 
     public State Fold(State state, OpenSum sum)
     {
-        var totals = WideNumbers.Read(sum.Totals.AsSpan()) ?? throw Minimiser.RefuseScale("large");
+        var totals = WideNumbers.Read(sum.Totals.AsSpan());
         if (state.Find<Chains>() is not { } chains)
-            return state.With(new Chains(totals, Draws: [], Searches: [], Aliased: []));
+            return state.With(new Chains(Require(totals), Draws: [], Searches: [], Aliased: []));
         var column = Schedule(state)[chains.Draws.Length];
         var models = ReadModels(state);
-        double[][] parts = [.. totals.Chunk(Measure(models, column))];
-        return state.With(models.FindLikelihood(column) is { Parameters: var parameters }
-            ? AdvanceClasses(chains, column, Array.ConvertAll(parts, part => Derivatives.Read(part, parameters)))
-            : DrawNumbers(chains, column, parts, models.CountInputs(column)));
+        var parts = totals?.Chunk(Measure(models, column)).ToArray();
+        if (models.FindLikelihood(column) is not { Parameters: var size })
+            return state.With(DrawNumbers(chains, column, Require(parts), models.CountInputs(column)));
+        // A number that is too large halves the step of each imputation.
+        var sums = parts?.Select(part => Derivatives.Read(part, size)).ToArray() ?? new Derivatives?[Imputations];
+        return state.With(AdvanceClasses(chains, column, sums, size));
     }
 
     public JobResult Finish(State state, JobResult result) => result;
+
+    private static T Require<T>(T? totals) where T : class => totals ?? throw Minimiser.RefuseScale("large");
 
     private static int Measure(ImputationModels models, int column) => models.FindLikelihood(column) is { } likelihood
         ? Derivatives.Measure(likelihood.Parameters)
@@ -130,9 +134,8 @@ internal sealed class ChainedEquations(ImputationPlan plan, FormulaFit main, Gap
         return chains.Add(new Draw(column, [.. parameters]), isAliased);
     }
 
-    private Chains AdvanceClasses(Chains chains, int column, Derivatives[] sums)
+    private Chains AdvanceClasses(Chains chains, int column, Derivatives?[] sums, int size)
     {
-        var size = sums[0].Gradient.Length;
         var objective = new Objective(ModelLayout.Linear([size], "bias", 0, OutcomeKind.Binary), Ridge);
         var minimiser = new Minimiser(objective, MostSumsOfClasses);
         Search[] searches = [.. sums.Select((own, k) => minimiser.Advance(FindSearch(chains, column, k, size), own))];
@@ -141,7 +144,7 @@ internal sealed class ChainedEquations(ImputationPlan plan, FormulaFit main, Gap
             var random = new PublicDraws(chains.Draws.Length);
             var parameters = searches.Zip(sums, double[] (search, own) =>
             {
-                var errors = objective.Factorise(own, Enumerable.Range(0, size)).Scatter(random.DrawNormals(size));
+                var errors = objective.Factorise(own!, Enumerable.Range(0, size)).Scatter(random.DrawNormals(size));
                 return [.. search.Propose().Zip(errors, (estimate, error) => estimate + error)];
             });
             return chains.Add(new Draw(column, [.. parameters]), Array.Exists(searches, one => one.Aliased.Length > 0));
@@ -173,15 +176,16 @@ internal sealed class ChainedEquations(ImputationPlan plan, FormulaFit main, Gap
         stop.ThrowIfCancellationRequested();
         var chains = state.Find<Chains>()!;
         var models = ReadModels(state);
-        var inputs = models.CountInputs(column);
-        var known = Open(state, patients).ListKnown(chains.Draws, imputation, column).ToList();
+        var known = Open(state, patients).ListKnown(chains.Draws, imputation, column);
         if (models.FindLikelihood(column) is not { } likelihood)
-            return OuterProducts.Sum(
-                known.Select(double[] (row) => [.. row.Inputs, models.Standardise(column, row.Value)]), inputs + 1);
-        var rows = new PatientTable([.. Enumerable.Range(0, inputs).Select(k => $"{k}")],
-            [.. known.SelectMany(row => row.Inputs)], Outcomes.Real([.. known.Select(row => row.Value)]), null);
-        return likelihood.Differentiate(rows, FindSearch(chains, column, imputation, likelihood.Parameters).Propose())
-            .ToNumbers();
+        {
+            var rows = Enumerable.Range(0, known.Rows)
+                .Select(double[] (row) => [.. known.Row(row), models.Standardise(column, known.Labels[row])]);
+            return OuterProducts.Sum(rows, known.Features + 1);
+        }
+        var point = FindSearch(chains, column, imputation, likelihood.Parameters).Propose();
+        likelihood.Judge(known, point);
+        return likelihood.Differentiate(known, point).ToNumbers();
     }
 
     /// <param name="Searches">Of the column in turn, if it has classes and has had a sum.</param>

@@ -4,6 +4,7 @@ using System.Security.Cryptography;
 using System.Text;
 using FedActors.Analyses.Formulas;
 using FedActors.Analyses.Tables;
+using FedActors.Core.Steps;
 using FedActors.Protocol.Numerics;
 using FedActors.Protocol.Studies;
 
@@ -49,28 +50,35 @@ internal sealed class CompletedRecords
 
     /// <summary>The patients who have a column, as rows of that column's model.</summary>
     /// <param name="draws">All so far, in order.</param>
-    public IEnumerable<(double[] Inputs, double Value)> ListKnown(
-        ImmutableArray<Draw> draws, int imputation, int column)
-    {
-        var values = Read(draws, imputation);
-        return All.Where(i => !double.IsNaN(_observed[column][i]))
-            .Select(i => (_models.Encode(values, i, column), values[column][i]));
-    }
+    /// <exception cref="SteeredFitException">The patients contradict a draw.</exception>
+    public PatientTable ListKnown(ImmutableArray<Draw> draws, int imputation, int column) =>
+        ListKnown(Read(draws, imputation), column);
 
     /// <summary>All patients, with the values of one imputation.</summary>
-    /// <inheritdoc cref="ListKnown" path="/param"/>
+    /// <inheritdoc cref="ListKnown(ImmutableArray{Draw}, int, int)" path="/param|/exception"/>
     public Records Complete(ImmutableArray<Draw> draws, int imputation) => Tabulate(Read(draws, imputation), [.. All]);
+
+    private PatientTable ListKnown(double[][] values, int column)
+    {
+        int[] known = [.. All.Where(i => !double.IsNaN(_observed[column][i]))];
+        var width = _models.CountInputs(column);
+        var inputs = new double[known.Length * width];
+        foreach (var (row, record) in known.Index())
+            _models.Encode(values, record, column).CopyTo(inputs, row * width);
+        var outcomes = Outcomes.Real(Array.ConvertAll(known, record => values[column][record]));
+        return new PatientTable([.. Enumerable.Range(0, width).Select(k => $"{k}")], inputs, outcomes);
+    }
 
     private double[][] Read(ImmutableArray<Draw> draws, int imputation)
     {
         lock (_lock)
         {
-            if (!Continues(draws))
-            {
-                _applied = [];
+            var done = Continues(draws) ? _applied.Length : 0;
+            if (done == 0)
                 _filled.Clear();
-            }
-            foreach (var (step, draw) in draws.Index().Skip(_applied.Length))
+            // If a draw throws, the next call begins anew.
+            _applied = [];
+            foreach (var (step, draw) in draws.Index().Skip(done))
                 Apply(draw, step);
             _applied = draws;
             return Fill(imputation);
@@ -104,6 +112,7 @@ internal sealed class CompletedRecords
             var seed = HMACSHA256.HashData(_secret, MemoryMarshal.AsBytes<int>([step, imputation]));
             var secret = new SplitMix64(BitConverter.ToUInt64(seed));
             var values = Fill(imputation);
+            _models.Judge(column, ListKnown(values, column), parameters);
             values[column] = [.. values[column]];
             var open = _gaps[column];
             for (var tries = 0; tries < MostTries && open.Length > 0; tries++)

@@ -1,4 +1,5 @@
 using FedActors.Analyses.Classes;
+using FedActors.Analyses.Fits;
 using FedActors.Analyses.Tables;
 using FedActors.Core.Numerics;
 using FedActors.Protocol.Numerics;
@@ -16,6 +17,9 @@ internal sealed record Draw(int Column, double[][] Parameters);
 internal sealed class ImputationModels(List<Predictor> predictors, double[] moments)
 {
     public const int MomentsOfPredictor = 3;
+
+    // A perfect fit has only rounding errors.
+    private const double LeastDeviation = 1e-6;
 
     public List<Predictor> Predictors => predictors;
 
@@ -62,6 +66,20 @@ internal sealed class ImputationModels(List<Predictor> predictors, double[] mome
     }
 
     public double Standardise(int predictor, double value) => (value - ReadMean(predictor)) / ReadScale(predictor);
+
+    /// <summary>Gives parameters of a column's model to the <see cref="Tripwire"/>.</summary>
+    /// <param name="known">The patients who have the column.</param>
+    public void Judge(int column, PatientTable known, double[] parameters)
+    {
+        if (FindLikelihood(column) is { } likelihood)
+        {
+            likelihood.Judge(known, parameters);
+            return;
+        }
+        // A draw with small errors is steep: a cut of the imputed number would divide the patients sharply.
+        var deviation = Math.Max(Math.Abs(parameters[^1]), LeastDeviation);
+        Tripwire.Check(known, Array.ConvertAll(parameters[..^1], parameter => parameter / deviation));
+    }
 
     /// <summary>One patient's value: the model's prediction, and a random error.</summary>
     public double Impute(int column, double[] inputs, double[] parameters, SplitMix64 secret)

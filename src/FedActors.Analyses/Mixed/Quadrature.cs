@@ -30,7 +30,7 @@ internal sealed class Quadrature(Family family, int columns, int points) : ILike
 
     public int Parameters => columns + 1;
 
-    public double[] Begin(double[] start) => [.. start, FirstDeviation];
+    public double[] Begin(double[] start, ColumnMoments moments) => [.. start, FirstDeviation];
 
     public Derivatives Differentiate(PatientTable rows, double[] point)
     {

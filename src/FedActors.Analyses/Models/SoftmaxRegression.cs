@@ -118,11 +118,14 @@ public sealed class SoftmaxRegression : SecondOrderModel, IPerPatientModel
         return loss;
     }
 
+    /// <summary>The linear predictor of a row for one class.</summary>
+    internal double Score(ReadOnlySpan<double> parameters, ReadOnlySpan<double> row, int label) =>
+        EightLanes.Dot(parameters.Slice(label * Features, Features), row) + parameters[_classes * Features + label];
+
     private void Score(ReadOnlySpan<double> parameters, ReadOnlySpan<double> row, Span<double> scores)
     {
-        var biases = parameters[(_classes * Features)..];
         for (var k = 0; k < _classes; k++)
-            scores[k] = EightLanes.Dot(parameters.Slice(k * Features, Features), row) + biases[k];
+            scores[k] = Score(parameters, row, k);
     }
 
     private void AddGradient(ReadOnlySpan<double> row, ReadOnlySpan<double> residuals, Span<double> gradient)

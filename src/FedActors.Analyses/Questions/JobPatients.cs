@@ -36,8 +36,18 @@ public sealed record JobPatients(Records Train, Records Test, ITrainer Trainer) 
 
     public Readiness Check(IQuestion question) => ((ITableQuestion)question).Check(this);
 
-    public ValueTask AnswerAsync(IQuestion question, Memory<double> answer, CancellationToken stop) =>
-        ((ITableQuestion)question).AnswerAsync(this, answer, stop);
+    public async ValueTask AnswerAsync(IQuestion question, Memory<double> answer, CancellationToken stop)
+    {
+        try
+        {
+            await ((ITableQuestion)question).AnswerAsync(this, answer, stop);
+        }
+        catch (SteeredFitException)
+        {
+            OnFinding(OwnFinding.ContradictedFit);
+            throw;
+        }
+    }
 
     public ValueTask<IPatientVectors> SplitByPatientAsync(IQuestion question, CancellationToken stop) =>
         ((ITableQuestion)question).SplitByPatientAsync(this, stop);

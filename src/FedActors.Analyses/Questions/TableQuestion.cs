@@ -13,6 +13,9 @@ internal sealed record TableQuestion(int Length, Func<JobPatients, CancellationT
     /// <summary>The hospital refuses the question if its table lacks one of these columns.</summary>
     public ImmutableArray<string> Columns { get; init; } = [];
 
+    // Null if the question asks for counts.
+    private int? Reals { get; init; }
+
     /// <summary>Asks for whole numbers from 0 on.</summary>
     public static TableQuestion AskForCounts(int length, Func<JobPatients, double[]> count) =>
         new(length, (patients, _) => new(count(patients)));
@@ -29,7 +32,10 @@ internal sealed record TableQuestion(int Length, Func<JobPatients, CancellationT
             var answer = new double[WideNumbers.Measure(length)];
             WideNumbers.Write(await sum(patients, stop), answer);
             return answer;
-        });
+        })
+        { Reals = length };
+
+    public double[]? AnswerTooLarge() => Reals is { } reals ? WideNumbers.FlagTooLarge(reals) : null;
 
     public Readiness Check(JobPatients patients) => new(PreparedTable.Missing(Columns, patients.Train.Table), 1);
 

@@ -130,6 +130,9 @@ public sealed class PatientTable
         return EightLanes.Dot(parameters[..Features], Row(row)) + bias + (Offsets?[row] ?? 0);
     }
 
+    /// <summary>Pairs of patients whose outcomes differ. Drawn once.</summary>
+    internal List<OutcomePair> Pairs => field ??= OutcomePair.Draw(this);
+
     /// <summary>Whether a patient can have several rows.</summary>
     internal bool HasSeveralRows => _unitOfRow is not null;
 

@@ -72,9 +72,15 @@ public sealed class TrainKind : AnalysisKind<TrainSettings>
             yield return new TrainingRounds(job, inputs.JobIn);
         if (job.TrainsWithoutNoise)
             yield return new Publication(new Disclosure(0), (_, result) => Disclosure.WarnOfRows(result));
+        var tests = ListExactTests(job, inputs.JobIn);
         if (ModelTraits.Of(job.Model.Kind).HasHessian)
-            yield return new TrainedRegression(job, inputs.JobIn);
-        yield return new Sequence(ListExactTests(job, inputs.JobIn));
+        {
+            var regression = new TrainedRegression(job, inputs.JobIn);
+            yield return regression;
+            if (job.IsExactFit)
+                tests = tests.Select(test => new AfterExactFit(regression, inputs.JobIn, test));
+        }
+        yield return new Sequence(tests);
     }
 
     private static IEnumerable<IAnalysis> ListExactTests(TrainingJob job, Func<State, TrainingJob> jobIn)

@@ -131,6 +131,15 @@ public sealed class TrainedRegression : IAnalysis
         return Math.Min(widest.Layout.Length, Derivatives.MostForHessian);
     }
 
+    /// <summary>Runs at a hospital, before a later sum applies the weights of the fit.</summary>
+    /// <exception cref="SteeredFitException">The patients contradict the weights.</exception>
+    internal void Judge(State state, JobPatients patients)
+    {
+        var model = _jobIn(state).Model;
+        var fit = _fitting.Read(state);
+        _ = CreateMethod(model).Prepare(FindTrainer(patients).PrepareTable(model), fit, fit.Search!.Point);
+    }
+
     private Disclosure DescribeLimits(TrainingJob job)
     {
         // Epsilon does not cover exact sums.
@@ -171,6 +180,8 @@ public sealed class TrainedRegression : IAnalysis
             L2 = _training.L2,
             MostInSearch = _training.Rounds,
             Errors = StandardErrors.Automatic,
+            // Honest gradient steps can diverge, and they have revealed more than any point could.
+            IsJudged = _isExact,
         };
     }
 

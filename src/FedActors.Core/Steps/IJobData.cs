@@ -26,7 +26,9 @@ public interface IJobData
     Readiness Check(IQuestion question);
 
     /// <summary>Answers a <see cref="SumStep"/> without noise. The same question gives the same answer.</summary>
-    /// <param name="answer">All zeros. Receives whole numbers from 0 to <see cref="SumStep.LargestNumber"/>.</param>
+    /// <param name="answer">All zeros. Receives whole numbers from 0 to <see cref="SumStep.LargestNumber"/>, or
+    /// <see cref="VectorCodes.WideNumbers.Withheld"/>.</param>
+    /// <exception cref="SteeredFitException">The patients contradict the question's coefficients.</exception>
     ValueTask AnswerAsync(IQuestion question, Memory<double> answer, CancellationToken stop);
 
     /// <summary>For a <see cref="SumStep"/> with noise: what each patient adds to the answer.</summary>

@@ -69,6 +69,9 @@ public sealed record StepInput(HospitalId Hospital, IJobData Data, FixedPointCod
     /// <summary>Null in a job without noise. Otherwise the ledger has been charged.</summary>
     public NoiseSource? Noise { get; init; }
 
+    /// <summary>The source of the words that replace a withheld answer.</summary>
+    public IRandomSource Random { get; init; } = SecureRandomSource.Instance;
+
     /// <summary>Receives the progress. The hub never gets it, because it can reveal the number of patients.</summary>
     public IProgress<StepProgress>? Progress { get; init; }
 }
@@ -90,6 +93,9 @@ public readonly record struct StepOutcome(bool HasFailed, Exception? Cause)
     /// <summary>For the hospital's log in a job with noise: the first tensor that exceeded the range, or null.
     /// </summary>
     public string? TensorBeyond { get; init; }
+
+    /// <summary>Whether the hospital has withheld its answer because of a <see cref="SteeredFitException"/>.</summary>
+    public bool IsSteered { get; init; }
 
     /// <inheritdoc cref="ClippedSum.FirstFailure"/>
     public Exception? PatientFailure { get; init; }

@@ -9,7 +9,8 @@ namespace FedActors.Core.Steps;
 
 //  One hospital's answer to a question
 //      Without noise: count -> encode. With noise: clip each patient -> add noise -> encode.
-//  Failures: without noise, the hospital sends zeros, and adds one to a masked count of failures, which ends the job.
+//  Failures: without noise, the hospital sends random words, and adds one to a masked count of failures, which ends the
+//            job. If a fit seems steered, it sends random words with the question's flag "too large".
 //            With noise, a failure costs only its patient. Any other failure throws, and nothing is sent.
 
 /// <summary>All hospitals answer a question with whole numbers. The sum is exact, and caps no hospital.</summary>
@@ -76,14 +77,29 @@ public sealed record SumStep : Step
         {
             var answer = new double[Question.Length];
             await input.Data.AnswerAsync(Question.For(input.Hospital), answer, stop);
-            input.Code.Encode([0], weight: 1, encoded.Span, Array.ConvertAll(answer, ToWhole));
+            Encode(input, answer, hasFailed: false, encoded.Span);
             return new StepOutcome(HasFailed: false, Cause: null);
+        }
+        catch (SteeredFitException)
+        {
+            var flagged = Question.AnswerTooLarge();
+            Encode(input, flagged ?? WithholdAll(), hasFailed: flagged is null, encoded.Span);
+            return new StepOutcome { IsSteered = true };
         }
         catch (Exception e) when (!stop.IsCancellationRequested)
         {
-            input.Code.Encode([0], weight: 1, encoded.Span, new long[Question.Length], hasFailed: true);
+            Encode(input, WithholdAll(), hasFailed: true, encoded.Span);
             return new StepOutcome(HasFailed: true, e);
         }
+    }
+
+    private double[] WithholdAll() => [.. Enumerable.Repeat(WideNumbers.Withheld, Question.Length)];
+
+    private static void Encode(StepInput input, double[] answer, bool hasFailed, Span<byte> encoded)
+    {
+        input.Code.Encode([0], weight: 1, encoded, Array.ConvertAll(answer, ToWhole), hasFailed);
+        int[] withheld = [.. Enumerable.Range(0, answer.Length).Where(at => answer[at] == WideNumbers.Withheld)];
+        input.Code.Scramble(withheld, input.Random, encoded);
     }
 
     private async ValueTask<StepOutcome> ReleaseAsync(
@@ -100,6 +116,8 @@ public sealed record SumStep : Step
 
     private static long ToWhole(double number)
     {
+        if (number == WideNumbers.Withheld)
+            return 0;
         if (!double.IsInteger(number) || number is < 0 or > LargestNumber)
             throw new InvalidOperationException("An answer is not a whole number within its limits.");
         return (long)number;
@@ -115,6 +133,10 @@ public interface IQuestion
     /// <summary>The question as one hospital answers it. Only a job with figures of single hospitals needs the name.
     /// </summary>
     IQuestion For(HospitalId hospital) => this;
+
+    /// <summary>The answer that says only "too large", as <see cref="WideNumbers.FlagTooLarge"/> makes it. Null if
+    /// the question has no such flag. A hospital that withholds its answer then counts as failed.</summary>
+    double[]? AnswerTooLarge() => null;
 
     /// <inheritdoc cref="Step.PrepareAsync"/>
     ValueTask<Readiness> PrepareAsync(IJobData data) => new(data.Check(this));

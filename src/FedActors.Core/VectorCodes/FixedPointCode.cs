@@ -15,7 +15,9 @@
 //            total weight.
 
 using System.Runtime.InteropServices;
+using FedActors.Core.Privacy;
 using FedActors.Protocol.Identity;
+using FedActors.Protocol.Numerics;
 
 namespace FedActors.Core.VectorCodes;
 
@@ -179,6 +181,23 @@ public sealed record FixedPointCode : UpdateCode
             Put(residues, i, whole[i]);
         Put(residues, Values, weight);
         Put(residues, ConstantOneAt, 1);
+    }
+
+    /// <summary>Replaces counts of an encoded update by random words. They cover the whole range that the secure sum
+    /// allows a party, which is far wider than any true count. So they hide the other parties' counts too.</summary>
+    /// <param name="places">Among the counts, from 0.</param>
+    public void Scramble(IReadOnlyList<int> places, IRandomSource random, Span<byte> encoded)
+    {
+        var largest = (RingBits == 32 ? int.MaxValue : long.MaxValue) / Parties;
+        var choices = 2 * (UInt128)largest + 1;
+        using var words = new RandomWords(random, 2L * places.Count);
+        foreach (var place in places)
+        {
+            // With 128 bits, the remainder has no bias that anybody could measure.
+            var bits = new UInt128(words.Next(), words.Next());
+            var aboveSmallest = (Int128)(bits % choices);
+            Put(encoded, CountsAt + place, (long)(aboveSmallest - largest));
+        }
     }
 
     /// <summary>Decodes the sum of <paramref name="parties"/> encoded updates.</summary>

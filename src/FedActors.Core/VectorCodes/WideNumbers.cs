@@ -17,6 +17,10 @@ public static class WideNumbers
     /// <summary>Each number is a whole multiple of 2 to the power of minus this.</summary>
     public const int FractionBits = 120;
 
+    /// <summary>Stands in an answer for a number that the hospital withholds. The hospital sends a random word there.
+    /// With a zero, a partner could make all hospitals but one withhold, and read the numbers of that one.</summary>
+    public const double Withheld = double.NegativeInfinity;
+
     /// <summary>A number travels as digits to this base.</summary>
     internal const long DigitBase = 1L << 36;
 
@@ -42,12 +46,13 @@ public static class WideNumbers
     /// <param name="answer">All zeros, or the sum of other answers. It is increased.</param>
     public static void Write(double[] numbers, Span<double> answer)
     {
-        answer[HospitalsAt]++;
         if (!Array.TrueForAll(numbers, number => Math.Abs(number) <= Largest))
         {
-            answer[OverflowsAt]++;
+            foreach (var (place, word) in FlagTooLarge(numbers.Length).Index())
+                answer[place] += word;
             return;
         }
+        answer[HospitalsAt]++;
         var at = NumbersAt;
         foreach (var number in numbers)
         {
@@ -59,6 +64,16 @@ public static class WideNumbers
                 rest = (rest - digit) * DigitBase;
             }
         }
+    }
+
+    /// <summary>An answer with the flag "too large". All its digits are <see cref="Withheld"/>.</summary>
+    public static double[] FlagTooLarge(int numbers)
+    {
+        var answer = new double[Measure(numbers)];
+        answer[HospitalsAt] = 1;
+        answer[OverflowsAt] = 1;
+        answer.AsSpan(NumbersAt).Fill(Withheld);
+        return answer;
     }
 
     /// <summary>The sums of the hospitals' numbers; null if a hospital's numbers did not fit.</summary>

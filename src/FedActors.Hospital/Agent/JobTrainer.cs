@@ -4,6 +4,7 @@ using FedActors.Core.Privacy;
 using FedActors.Core.Steps;
 using FedActors.Core.VectorCodes;
 using FedActors.Hospital.Approvals;
+using FedActors.Hospital.Faults;
 using FedActors.Hospital.Policy;
 using FedActors.Hospital.Releases;
 using FedActors.Hospital.Sessions;
@@ -269,6 +270,8 @@ public sealed class JobTrainer(HospitalSite site, Action<Effect.Log> log)
             var outcome = await task.Round.Step.AnswerAsync(input, update, task.Stop);
             if (outcome.HasFailed)
                 LogFailure(id, outcome.Cause);
+            if (outcome.IsSteered)
+                ReportSteering(id);
             if (outcome.PatientFailure is { } failure)
                 LogPatientFailure(id, failure);
             if (outcome.TensorBeyond is { } tensor && _notes.Add(tensor))
@@ -330,6 +333,13 @@ public sealed class JobTrainer(HospitalSite site, Action<Effect.Log> log)
             Log(Severity.Info,
                 "{Number}: the training of {Hospital} for {RoundId} gave NaN or infinity. Check its inputs' units",
                 JobFaults.NotFinite.Code(), site.Hospital, id);
+    }
+
+    private void ReportSteering(RoundId id)
+    {
+        Log(Severity.Warning, "{Number}: {Hospital} withholds its sums for {RoundId}, because its patients contradict "
+            + "the coefficients of the fit", HospitalFaults.FitSteered.Code(), site.Hospital, id);
+        site.Readings?.ReportSteering(id);
     }
 
     private void LogPatientFailure(RoundId id, Exception failure)

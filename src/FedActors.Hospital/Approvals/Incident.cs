@@ -5,24 +5,43 @@ using FedActors.Protocol.Faults;
 namespace FedActors.Hospital.Approvals;
 
 /// <summary>A failure that the hub can see, and that one patient's rows may have caused. Epsilon does not cover it. So
-/// the hospital stops all its jobs with noise until its data officer has acknowledged it.</summary>
+/// the hospital stops all its jobs with noise until its data officer has acknowledged it. Or an exact fit that
+/// seems steered. That stops nothing, because the hospital has withheld its sums, and the hub has seen no sign.
+/// </summary>
 /// <param name="Number">Counts the hospital's incidents, from 1.</param>
 /// <param name="Failures">One error, or the crashes and missed deadlines of one study. Oldest first.</param>
 public sealed record Incident(int Number, ImmutableList<StudyEvent.ReadingFailed> Failures)
 {
-    /// <summary>Why an officer should look closely.</summary>
-    public const string Risk = "One patient's rows can cause such a failure, and the researchers have seen that this "
+    private const string RiskOfSteering = "Another hospital of the study can steer a fit to read single patients' "
+        + "rows from the sums. Your node has sent random numbers instead of its sums. The job goes on, and a partner "
+        + "can try again with more care. The cause can also be harmless: a column of yours may have another unit or "
+        + "coding than at the other hospitals, or the search may have overshot. Ask their officers whether they have "
+        + "this incident too. If you cannot explain it, refuse the job or withdraw from its study, and tell the "
+        + "federation's office.";
+
+    private const string RiskOfFailure =
+        "One patient's rows can cause such a failure, and the researchers have seen that this "
         + "hospital stopped. A job can be written to learn about a patient in this way. So read the study's earlier "
         + "jobs too: many similar ones can be a search for her value. If you cannot explain the failure, refuse the "
         + "job or withdraw from its study before you let jobs with noise continue. Also refuse the job if its script "
         + "is the cause: a running job keeps the old version, and would fail again. Tell its researchers why.";
 
-    /// <summary>Null while the incident stops the jobs with noise.</summary>
+    /// <summary>Null while the incident waits for the officer.</summary>
     public StudyEvent.IncidentAcknowledged? Acknowledgement { get; init; }
 
     public DateTimeOffset At => Failures[^1].At;
 
     public string Study => Failures[^1].GetStudy();
+
+    public bool IsSteeredFit => Failures[^1].Kind == ReadingFailure.SteeredFit;
+
+    /// <summary>The incident and its consequence, without a full stop.</summary>
+    public string Headline => IsSteeredFit
+        ? $"Incident {Number}: a partner may have steered a fit"
+        : $"Incident {Number} has stopped all jobs with noise";
+
+    /// <summary>Why an officer should look closely.</summary>
+    public string Risk => IsSteeredFit ? RiskOfSteering : RiskOfFailure;
 
     /// <summary>What has happened, in sentences. They stay at the hospital.</summary>
     public string Describe()
@@ -37,13 +56,15 @@ public sealed record Incident(int Number, ImmutableList<StudyEvent.ReadingFailed
     public string Summarise()
     {
         var text = $"Incident {Number}: {Describe()}";
-        if (Acknowledgement is not { } seen)
-            return $"{text} It stops all jobs with noise until you acknowledge it.";
-        return $"{text} {seen.Officer} acknowledged it at {seen.At:u}: {seen.Reason}";
+        if (Acknowledgement is { } seen)
+            return $"{text} {seen.Officer} acknowledged it at {seen.At:u}: {seen.Reason}";
+        return IsSteeredFit
+            ? $"{text} A partner may have steered the fit to read rows."
+            : $"{text} It stops all jobs with noise until you acknowledge it.";
     }
 
     /// <summary>For the hospital's own log and health checks.</summary>
-    public Fault ToFault() => new(HospitalFaults.IncidentOpen,
-        $"Incident {Number} has stopped all jobs with noise at this hospital. {Describe()}", "",
+    public Fault ToFault() => new(IsSteeredFit ? HospitalFaults.FitSteered : HospitalFaults.IncidentOpen,
+        $"{Headline} at this hospital. {Describe()}", "",
         "Tell the data officer. The console's inbox and 'fedactors incidents list' say how to continue.");
 }

@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 
 namespace FedActors.Hospital.Approvals;
 
-/// <summary>Decides which failures of jobs with noise are incidents. An error is one at once. A crash or a missed
+/// <summary>Decides which failures of jobs are incidents. An error or a steered fit is one at once. A crash or a missed
 /// deadline usually has an ordinary cause, so only the third in a study is one. Immutable. See ClippedSum.md.</summary>
 public sealed record IncidentLog
 {
@@ -18,8 +18,15 @@ public sealed record IncidentLog
     /// <summary>The crashes and missed deadlines that belong to no incident yet, oldest first.</summary>
     public ImmutableList<StudyEvent.ReadingFailed> Interruptions { get; private init; } = [];
 
-    /// <summary>The incidents that no officer has acknowledged. While there is one, no job with noise runs.</summary>
+    /// <summary>The incidents that no officer has acknowledged.</summary>
     public ImmutableList<Incident> Open => All.FindAll(incident => incident.Acknowledgement is null);
+
+    /// <summary>The open incidents of jobs with noise. While there is one, no job with noise runs.</summary>
+    public ImmutableList<Incident> Stopping => Open.FindAll(incident => !incident.IsSteeredFit);
+
+    /// <summary>Whether an open incident says that the fit of this job seems steered.</summary>
+    public bool HasSteeredFit(string job) =>
+        Open.Exists(incident => incident.IsSteeredFit && incident.Failures[^1].Job == job);
 
     public Incident? Find(int number) => All.Find(incident => incident.Number == number);
 
@@ -28,7 +35,7 @@ public sealed record IncidentLog
 
     internal IncidentLog Add(StudyEvent.ReadingFailed failure)
     {
-        if (failure.Kind == ReadingFailure.Error)
+        if (failure.Kind is ReadingFailure.Error or ReadingFailure.SteeredFit)
             return Raise([failure]);
 
         var interruptions = Interruptions.Add(failure);

@@ -1,6 +1,6 @@
 namespace FedActors.Hospital.Approvals;
 
-/// <summary>Why a job with noise has read patients, but has sent no sum.</summary>
+/// <summary>Why a job has read patients, but has sent no sum.</summary>
 public enum ReadingFailure
 {
     /// <summary>Something has failed outside a single patient's own computation.</summary>
@@ -11,4 +11,8 @@ public enum ReadingFailure
 
     /// <summary>The round has ended without this hospital.</summary>
     MissedDeadline = 3,
+
+    /// <summary>An exact fit has asked at a point that the patients contradict. All other kinds belong to jobs with
+    /// noise.</summary>
+    SteeredFit = 4,
 }

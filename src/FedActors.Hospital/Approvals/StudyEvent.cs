@@ -92,7 +92,7 @@ public abstract record StudyEvent(DateTimeOffset At)
         public long Renewals { get; init; }
     }
 
-    /// <summary>A job with noise has read patients, but has sent no sum. See <see cref="IncidentLog"/>.</summary>
+    /// <summary>A job has read patients, but has sent no sum. See <see cref="IncidentLog"/>.</summary>
     /// <param name="Job">STUDY.JOB.</param>
     /// <param name="Cause">The kind and place of an error; else empty. It contains no value of a patient.</param>
     public sealed record ReadingFailed(DateTimeOffset At, string Job, int Round, ReadingFailure Kind, string Cause)
@@ -111,6 +111,7 @@ public abstract record StudyEvent(DateTimeOffset At)
             {
                 ReadingFailure.Crash => $"{reading}, and the node died.",
                 ReadingFailure.MissedDeadline => $"{reading}, and missed the deadline.",
+                ReadingFailure.SteeredFit => $"{reading}, and they contradict the coefficients of its fit.",
                 _ => $"{reading}, and failed: {Cause.TrimEnd('.')}.",
             };
         }

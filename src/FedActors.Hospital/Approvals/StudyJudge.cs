@@ -197,7 +197,7 @@ public sealed class StudyJudge(StudyReader reader, StudyBook book, SiteFacts sit
             return Wait(job, HospitalFaults.PopulationChanged,
                 "This hospital has a new privacy ledger, and its data officer has not recorded why.");
         // All jobs get the same words. The cause stays at the hospital.
-        if (!book.Incidents.Open.IsEmpty)
+        if (!book.Incidents.Stopping.IsEmpty)
             return Wait(job, HospitalFaults.IncidentOpen,
                 "This hospital has stopped its jobs with noise until its data officer has seen an incident.");
         if (study.NeedsCount(site.NominalPatients))

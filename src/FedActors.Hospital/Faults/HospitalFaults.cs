@@ -86,6 +86,16 @@ public static class HospitalFaults
     /// corrected, refuse the job or withdraw from its study. Then run <c>fedactors incidents acknowledge</c>.</remedy>
     public static readonly FaultNumber IncidentOpen = new(6091, ExitCode.Refused);
 
+    /// <summary>An exact fit has asked for sums at coefficients that this hospital's patients clearly contradict.
+    /// Another hospital may have steered the fit to read single rows. The hospital has sent random numbers instead, so
+    /// the fit halves its step, or ends. No job stops for this incident. The check is a tripwire, and no
+    /// proof.</summary>
+    /// <remedy>As the officer, read the console's inbox, or run <c>fedactors incidents list</c>. Check whether a column
+    /// has another unit or coding than at the other hospitals. If you cannot explain the incident, refuse the job or
+    /// withdraw from its study, and tell the federation's office. Then run <c>fedactors incidents acknowledge</c>. In
+    /// a simulation nobody lies, so check the named hospital's data.</remedy>
+    public static readonly FaultNumber FitSteered = new(6096, ExitCode.Refused);
+
     /// <summary>Another process is using the node's data folder.</summary>
     /// <remedy>Give each node its own folder, or stop the other process.</remedy>
     public static readonly FaultNumber NodeFolderInUse = new(7029, ExitCode.Failed);

@@ -104,7 +104,7 @@ public sealed record HospitalSite(
     /// <summary>Gets an entry before anything leaves the hospital. Null in a simulation.</summary>
     public IReleaseRecord? Releases { get; init; }
 
-    /// <summary>Records the failures of jobs with noise. Null in a simulation, which has no officer.</summary>
+    /// <summary>Records incidents. Null in a simulation, which has no officer.</summary>
     public ReadingWatch? Readings { get; init; }
 
     /// <summary>Gets the name of a job and its outcome, unless the hospital disputes it. It never throws.</summary>

@@ -13,7 +13,8 @@ namespace FedActors.Hospital.Sessions;
 //  Failure:  if the book takes no entry, the marker stays, and no job with noise reads until the entry is written.
 //  Proof:    ClippedSum.md
 
-/// <summary>Records the failures of a node's jobs with noise. Thread-safe. Each call may wait for the disk.</summary>
+/// <summary>Records the failures of a node's jobs with noise, and its steered fits. Thread-safe. Each call may wait for
+/// the disk.</summary>
 /// <param name="log">Writes a line to the hospital's own log.</param>
 public sealed class ReadingWatch(IStoredBook book, IJobStore store, TimeProvider clock, Action<Effect.Log> log)
 {
@@ -39,7 +40,7 @@ public sealed class ReadingWatch(IStoredBook book, IJobStore store, TimeProvider
     public void Check()
     {
         Save();
-        if (book.Read().Incidents.Open is [var incident, ..])
+        if (book.Read().Incidents.Stopping is [var incident, ..])
             throw new FaultException(incident.ToFault());
     }
 
@@ -55,6 +56,18 @@ public sealed class ReadingWatch(IStoredBook book, IJobStore store, TimeProvider
             _reading.Add(id.Job);
         }
         return new Reading(this, id, lateFrom, stop);
+    }
+
+    /// <summary>Makes a steered fit an incident, unless its job has an open one. A fault goes to the log, because the
+    /// hub must see no difference.</summary>
+    public void ReportSteering(RoundId id)
+    {
+        lock (_writing)
+        {
+            if (!book.Read().Incidents.HasSteeredFit(id.Job) && !_unwritten.Any(other => other.Job == id.Job))
+                Report(id, ReadingFailure.SteeredFit);
+            TrySave();
+        }
     }
 
     /// <summary>The node stops as planned. That is no crash, and neither is what it does to open readings.</summary>

@@ -312,6 +312,8 @@ public sealed class Doctor(TimeProvider clock, TrainerFactory trainers)
             "studies", new StudyBookFile(plan.Data).ReadOrThrow, read => $"{read.Studies.Count()} have arrived");
         foreach (var study in book?.Studies ?? [])
             CheckStudy(plan.AsHospital(), study);
+        if (book?.Incidents.Open is [_, ..] incidents)
+            Fail("incidents", [.. incidents.Select(incident => incident.ToFault())]);
         foreach (var note in patients?.Notes ?? [])
             Add("note", note);
         if (hospital.Privacy is { } privacy)
@@ -450,8 +452,6 @@ public sealed class Doctor(TimeProvider clock, TrainerFactory trainers)
             "policy file", () => PolicyFile.Read(files.Policy), read => $"for the patients of '{read.Scope}'");
         if (policy is null)
             return;
-        if (book?.Incidents.Open is [_, ..] incidents)
-            Fail("incidents", [.. incidents.Select(incident => incident.ToFault())]);
         // Only jobs with noise use the nominal number.
         if (patients is { Trained: > 0 } && !policy.Modes.IsEmpty
             && policy.Misjudges(patients.Trained) is { } misjudged)

@@ -34,6 +34,6 @@ internal sealed class WaitingApprovals(NodePlan node, TimeProvider clock) : INee
                 $"The result of job {job.Name} waits for the data officer. {advice}");
         foreach (var incident in review.Incidents.Where(incident => incident.Acknowledgement is null))
             yield return new Need(Incident, name, incident.At,
-                $"All jobs with noise wait until the data officer has seen incident {incident.Number}. {advice}");
+                $"{incident.Headline}. It waits for the data officer. {advice}");
     }
 }

@@ -1,10 +1,11 @@
+using FedActors.Analyses.Questions;
 using FedActors.Core.Results;
 using FedActors.Simulation.Patients;
 using FedActors.Simulation.Runs;
 
 namespace FedActors.Simulation.Tests.Papers;
 
-/// <summary>Runs a job on simulated hospitals.</summary>
+/// <summary>Runs a job on simulated hospitals. All are honest, so the job must set off no tripwire.</summary>
 internal static class Paper
 {
     /// <summary>Holds ward.csv, the made-up patients of four hospitals, and what R says about them.</summary>
@@ -21,7 +22,9 @@ internal static class Paper
         {
             await File.WriteAllTextAsync(file, job);
             var options = new SimulationOptions(file, data, null, [], Fresh: false);
-            return (await SimulatedAnalysis.RunAsync(options, default)).Result;
+            var simulated = await SimulatedAnalysis.RunAsync(options, default);
+            Assert.That(simulated.Notes, Has.None.Contain(OwnFinding.ContradictedFit.Text));
+            return simulated.Result;
         }
         finally
         {
