@@ -68,7 +68,7 @@ public sealed class CoordinatorMachine : StateMachine
                 break;
             case JobProtocol.Dismiss dismiss:
                 Release(isFinal: false);
-                if (dismiss.Ended is { } submission && _state.Result is not { IsFinal: true })
+                if (dismiss.Ended is { } submission && _state is { Job: not null, Result: not { IsFinal: true } })
                     TellHospitals(DescribeClosing(isFinal: false) with { IsPause = false, Submission = submission });
                 Effects.Stop(Peer.Self);
                 break;

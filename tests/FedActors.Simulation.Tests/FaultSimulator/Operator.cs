@@ -15,7 +15,7 @@ internal sealed class Operator(FaultSimulator world)
     public void Submit(string job)
     {
         var study = world.Studies[Scenario.ChooseStudy(job)];
-        Insist(new SchedulerProtocol.Propose(study), then: () => Insist(world.Sign(job), then: () => { }));
+        Insist(() => new SchedulerProtocol.Propose(study), then: () => Insist(() => world.Sign(job), then: () => { }));
     }
 
     /// <summary>Proposes the versions of a study, each a while after the last.</summary>
@@ -23,7 +23,7 @@ internal sealed class Operator(FaultSimulator world)
     {
         if (versions is [var next, .. var later])
             world.Time.After(
-                world.Time.UpTo(8), () => Insist(new SchedulerProtocol.Propose(next), () => Propose(later)));
+                world.Time.UpTo(8), () => Insist(() => new SchedulerProtocol.Propose(next), () => Propose(later)));
     }
 
     /// <summary>Pauses or aborts a job, or suspends a hospital. <see cref="Restore"/> undoes this.</summary>
@@ -58,10 +58,11 @@ internal sealed class Operator(FaultSimulator world)
             hospital.Officer.Restore();
     }
 
-    private void Insist(object command, Action then)
+    // The researcher signs a job each time she submits it. Hospitals refuse a submission that has ended.
+    private void Insist(Func<object> command, Action then)
     {
         var isAccepted = false;
-        Command(command, answer =>
+        Command(command(), answer =>
         {
             // A job whose earlier job has ended unfinished is submitted again in the last act.
             var lacksStart = answer is SchedulerProtocol.Refused { Faults: [var fault] }
