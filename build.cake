@@ -101,6 +101,22 @@ Task("Neighbours").IsDependentOn("Build").Does(() => DotNetTest("tests/FedActors
     },
 }));
 
+// Tells each lie of the hub to each command, with new seeds for at least --minutes=N. --command=WORDS chooses commands.
+Task("LyingHub").IsDependentOn("Build").Does(() => DotNetTest("tests/FedActors.Simulation.Tests", new DotNetTestSettings
+{
+    Configuration = configuration,
+    NoBuild = true,
+    Filter = "Name=No_lie_of_the_hub_changes_what_any_command_signs_sends_or_saves",
+    Loggers = { "console;verbosity=detailed" },
+    ArgumentCustomization = ShowOutput,
+    EnvironmentVariables =
+    {
+        ["FEDACTORS_FUZZ_MINUTES"] = Argument("minutes", "0"),
+        ["FEDACTORS_FUZZ_SEED"] = Argument("seed", ""),
+        ["FEDACTORS_FUZZ_COMMAND"] = Argument("command", ""),
+    },
+}));
+
 // Deals the stroke trial and the biopsies to hospitals 200 times, and counts the findings of the checks.
 Task("FalseAlarms").IsDependentOn("Build").Does(() => DotNetTest("tests/FedActors.Simulation.Tests", new DotNetTestSettings
 {

@@ -25,15 +25,15 @@ internal sealed class HubOptions
     }
 
     /// <summary>An option wins over a variable, and an identity wins over the loopback port.</summary>
-    /// <inheritdoc cref="HubEndpoint.ConnectAsync" path="/exception"/>
+    /// <exception cref="Protocol.Faults.FaultException">The person is not admitted, or the hub is away.</exception>
     public async Task<HubEndpoint> ConnectAsync(ParseResult parsed, Terminal terminal, CancellationToken cancel)
     {
         if (parsed.GetValue(_identity) is { } folder)
-            return await HubEndpoint.ConnectAsync(folder, terminal.ToProgress(), cancel);
+            return await HubEndpoint.ConnectAsync(folder, terminal.ToProxy(), terminal.ToProgress(), cancel);
         if (parsed.GetValue(_node) is { } node)
             return HubEndpoint.AtLoopback(node);
         if (terminal.Variable(IdentityVariable) is { Length: > 0 } usual)
-            return await HubEndpoint.ConnectAsync(usual, terminal.ToProgress(), cancel);
+            return await HubEndpoint.ConnectAsync(usual, terminal.ToProxy(), terminal.ToProgress(), cancel);
         return HubEndpoint.AtLoopback(terminal.Variable(NodeVariable) is { Length: > 0 } named ? named : UsualNode);
     }
 }

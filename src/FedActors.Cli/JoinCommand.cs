@@ -33,7 +33,7 @@ internal static class JoinCommand
         command.SetAction(async (parsed, cancel) =>
         {
             var invitation = InvitationFile.Read(parsed.GetValue(file)!);
-            var proxyPlan = ProxyPlan.OfSystem with { Address = ParseProxy(parsed.GetValue(proxy)) };
+            var proxyPlan = terminal.ToProxy() with { Address = ParseProxy(parsed.GetValue(proxy)) };
             var files = new SiteFiles(parsed.GetValue(site)!);
             var folder = new IdentityFolder(
                 parsed.GetValue(identity) ?? ChooseFolder(invitation, parsed.GetValue(site)!, terminal));

@@ -42,10 +42,13 @@ internal static class OperatorCommands
         var command = OperatorPalette.Find(request);
         var format = command.IsStream ? ResultJson.Compact : ResultJson.Indented;
         var exit = ExitCode.Done;
+        string? mark = null;
         try
         {
             await foreach (var reply in OperatorClient.RunAsync(request, node, cancel))
             {
+                if (reply.Mark != mark)
+                    terminal.Mark(mark = reply.Mark);
                 var line = isJson ? JsonSerializer.Serialize(reply.Document.ToJson(), format) : reply.Text;
                 terminal.OutputText.WriteLine(line);
                 if (command.IsStream && reply.Document is JobStatus { HasFailed: true, Fault: { } fault })

@@ -49,6 +49,7 @@ internal sealed class ResearcherCommands(Terminal terminal, Option<bool> json)
             using var endpoint = await hub.ConnectAsync(parsed, terminal, cancel);
             var reply = await new Researcher(endpoint, terminal.ToProgress())
                 .SubmitAsync(parsed.GetValue(_study)!, parsed.GetValue(_job)!, cancel);
+            terminal.Mark(reply.Mark);
             terminal.Answer(parsed.GetValue(json), reply.Document.ToJson(), reply.Text);
         });
         return command;
@@ -127,7 +128,7 @@ internal sealed class ResearcherCommands(Terminal terminal, Option<bool> json)
             var dataset = await OperatorClient.AskAsync<DatasetDetails>(endpoint, request, cancel);
             using (var writer = OutputFile.Create(file))
                 await writer.WriteAsync(dataset.Dictionary);
-            terminal.Notes(dataset.Differences.Select(PeerText.Safe));
+            terminal.Notes(dataset.Differences);
             terminal.Answer(parsed.GetValue(json), dataset.ToJson(),
                 $"The dictionary is in {file}. To make up patients: fedactors data mock {file} --out made-up.csv");
             return (int)ExitCode.Done;

@@ -1,4 +1,5 @@
 using FedActors.Client.Connection;
+using FedActors.Runtime.Hocon;
 
 namespace FedActors.Cli;
 
@@ -7,4 +8,16 @@ internal static class TerminalProgress
 {
     public static ProgressLog ToProgress(this Terminal terminal) =>
         new(terminal.ProgressText.WriteLine, terminal.Clock);
+
+    /// <summary>How a person's commands reach the hub.</summary>
+    public static ProxyPlan ToProxy(this Terminal terminal) =>
+        ProxyPlan.OfSystem with { Intercept = terminal.Intercept };
+
+    /// <summary>Says which parts of the next answer are only the hub's word. It goes to standard error, so that scripts
+    /// can still read the answer.</summary>
+    public static void Mark(this Terminal terminal, string? mark)
+    {
+        if (mark is not null)
+            terminal.Notes([mark]);
+    }
 }

@@ -20,6 +20,9 @@ public sealed record Terminal(
 
     private const int StandardOutput = 1;
 
+    /// <summary>Wraps the HTTP handler of each connection to the hub. A test puts a lying hub there.</summary>
+    public Func<HttpMessageHandler, HttpMessageHandler>? Intercept { get; init; }
+
     public TextWriter OutputText => Output.Profile.Out.Writer;
 
     public TextWriter ProgressText => Progress.Profile.Out.Writer;

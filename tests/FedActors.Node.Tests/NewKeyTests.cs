@@ -55,6 +55,27 @@ public sealed class NewKeyTests : StudyFixture
     }
 
     [Test]
+    public async Task An_export_counts_no_signature_of_a_revoked_hospital_although_the_hub_still_does()
+    {
+        await StartAsync();
+        Propose("table", "analysis = describe");
+        ApproveEverywhere();
+        Research($"job run {In("table.conf")} --study trial --out {In("first")}");
+        var verify = $"--fingerprint {Office.Federation.Fingerprint}";
+
+        Office.Federation.Revoke("paris");
+        Office.Local.Publish(Person);
+        Research($"job export trial.table --out {In("second")}");
+        Assert.That(ListAnswers(), Is.EqualTo("approved approved not-heard"));
+        Assert.That(Run(null, $"result verify {In("second")} {verify}"), Is.EqualTo("6 FA-8215"));
+
+        Office.Federation.Revoke("madrid");
+        Office.Local.Publish(Person);
+        Assert.That(Run(Office.Researcher, $"job export trial.table --out {In("third")}"), Is.EqualTo("6 FA-8211"));
+        Assert.That(Run(null, $"result verify {In("first")} {verify}"), Is.EqualTo("0"));
+    }
+
+    [Test]
     public async Task A_running_job_waits_after_a_hospitals_new_key_and_goes_on_after_one_approval_at_each_hospital()
     {
         await StartAsync();

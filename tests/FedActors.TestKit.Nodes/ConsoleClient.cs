@@ -34,6 +34,13 @@ public sealed partial class ConsoleClient : IDisposable
     public Task<Answer> GetAsync(string path, string? host = null) =>
         SendAsync(new HttpRequestMessage(HttpMethod.Get, path) { Headers = { Host = host } });
 
+    /// <summary>Gets a file, or the page that says why there is none.</summary>
+    public async Task<(int Status, byte[] Bytes)> DownloadAsync(string path)
+    {
+        using var answer = await _http.GetAsync(path);
+        return ((int)answer.StatusCode, await answer.Content.ReadAsByteArrayAsync());
+    }
+
     /// <summary>Sends a form with this session's token.</summary>
     public async Task<Answer> SubmitAsync(string path, string reason = "") =>
         await PostAsync(path, await ReadTokenAsync(), reason);

@@ -41,7 +41,13 @@ public static class Fedactors
     /// Runs a command in this process, which saves seconds of startup. Use it to check only results and messages.
     /// A rehearsal gets <see cref="HostedNode"/>s.
     /// </summary>
-    public static (int ExitCode, string Output, string Error) RunHere(params string[] arguments)
+    public static (int ExitCode, string Output, string Error) RunHere(params string[] arguments) =>
+        RunHere(TimeProvider.System, intercept: null, arguments);
+
+    /// <inheritdoc cref="RunHere(string[])"/>
+    /// <param name="intercept">As <see cref="Terminal.Intercept"/>.</param>
+    public static (int ExitCode, string Output, string Error) RunHere(
+        TimeProvider clock, Func<HttpMessageHandler, HttpMessageHandler>? intercept, string[] arguments)
     {
         // Child processes use the same working directory.
         Environment.CurrentDirectory = Root;
@@ -49,9 +55,22 @@ public static class Fedactors
         var terminal = new Terminal(
             Terminal.ConsoleOn(output, plain: true, colours: false),
             Terminal.ConsoleOn(TextWriter.Synchronized(error), plain: true, colours: false), IsLive: false,
-            Environment.GetEnvironmentVariable, TimeProvider.System);
+            Environment.GetEnvironmentVariable, clock);
+        terminal = terminal with { Intercept = intercept };
         var exit = new AllCommands(terminal, SimulationRun.RunAsync, HostedNode.Start).RunAsync(arguments);
         return (exit.WaitAsync(Patience).GetAwaiter().GetResult(), output.ToString(), error.ToString());
+    }
+
+    /// <summary>The commands that have this option, such as "study show".</summary>
+    public static IEnumerable<string> ListCommandsWith(string option)
+    {
+        return List(new AllCommands(Terminal.OfProcess(), SimulationRun.RunAsync).Root, "");
+
+        IEnumerable<string> List(System.CommandLine.Command command, string words)
+        {
+            var below = command.Subcommands.SelectMany(one => List(one, $"{words} {one.Name}".Trim()));
+            return command.Options.Any(one => one.Name == option) ? below.Prepend(words) : below;
+        }
     }
 
     public static RunningProcess Start(params string[] arguments) => Start([], arguments);

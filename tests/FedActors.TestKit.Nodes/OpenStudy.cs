@@ -188,7 +188,7 @@ public sealed class OpenStudy(
         {
             var result = await OperatorClient.FetchResultAsync(hub, Qualify(job), default);
             var download = Silent.FollowTransfer("");
-            weights = result.OpenWeights(await OperatorClient.FetchModelAsync(hub, Qualify(job), download, default));
+            weights = await OperatorClient.FetchWeightsAsync(hub, result, download, default);
         });
         return weights;
     }
@@ -206,7 +206,7 @@ public sealed class OpenStudy(
     public CompiledJob Compile(string jobFile) => Prepare(jobFile).Job;
 
     private JobSubmission Prepare(string jobFile) =>
-        JobSubmission.Prepare(JobFile.Open(jobFile, []), Signed.Plan, Signed.Hash);
+        JobSubmission.Prepare(JobFile.Open(jobFile, []), Signed.Plan, Signed.Federation);
 
     private void ApproveIfNeeded(CompiledJob job)
     {

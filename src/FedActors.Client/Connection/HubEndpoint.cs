@@ -1,3 +1,4 @@
+using FedActors.Client.Sealed;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Runtime.Faults;
@@ -22,12 +23,14 @@ public sealed class HubEndpoint : IDisposable
     private static readonly TimeSpan LeaderPatience = TimeSpan.FromSeconds(15);
 
     private readonly TimeProvider _clock;
+    private readonly ProxyPlan _proxy;
 
-    private HubEndpoint(Uri address, MemberIdentity? person, TimeProvider clock)
+    private HubEndpoint(Uri address, MemberIdentity? person, TimeProvider clock, ProxyPlan proxy)
     {
         Address = address;
         Person = person;
         _clock = clock;
+        _proxy = proxy;
         Opener = person?.Role == Role.Researcher ? new ReplyOpener(this) : null;
     }
 
@@ -35,6 +38,9 @@ public sealed class HubEndpoint : IDisposable
 
     /// <summary>The person's name, key and roster. Null at the loopback port.</summary>
     public MemberIdentity? Person { get; }
+
+    /// <summary>Null at the loopback port.</summary>
+    internal StudyMemory? Memory { get; private init; }
 
     /// <summary>Null unless the person is a researcher.</summary>
     internal ReplyOpener? Opener { get; }
@@ -53,7 +59,7 @@ public sealed class HubEndpoint : IDisposable
     {
         if (Uri.TryCreate($"http://{node}/", UriKind.Absolute, out var uri) && uri.PathAndQuery == "/"
             && uri.UserInfo.Length == 0 && !uri.IsDefaultPort)
-            return new HubEndpoint(uri, null, TimeProvider.System);
+            return new HubEndpoint(uri, null, TimeProvider.System, ProxyPlan.OfSystem);
         throw new FaultException(new Fault(InputFaults.Usage, $"'{node}' is not of the form HOST:PORT.",
             $"--node or {NodeVariable}", "Write, for example, 127.0.0.1:7072."));
     }
@@ -63,13 +69,18 @@ public sealed class HubEndpoint : IDisposable
     /// certificate in time, and finds the node that leads the hub.
     /// </summary>
     /// <exception cref="FaultException">The person is not admitted, or the hub cannot be reached.</exception>
+    public static Task<HubEndpoint> ConnectAsync(
+        string identityFolder, ProgressLog progress, CancellationToken cancel) =>
+        ConnectAsync(identityFolder, ProxyPlan.OfSystem, progress, cancel);
+
+    /// <inheritdoc cref="ConnectAsync(string, ProgressLog, CancellationToken)"/>
     public static async Task<HubEndpoint> ConnectAsync(
-        string identityFolder, ProgressLog progress, CancellationToken cancel)
+        string identityFolder, ProxyPlan proxy, ProgressLog progress, CancellationToken cancel)
     {
         var clock = progress.Clock;
         var folder = new IdentityFolder(identityFolder);
         if (folder.IsWaiting)
-            await MembershipClient.JoinAsync(folder, [], ProxyPlan.OfSystem, clock, cancel);
+            await MembershipClient.JoinAsync(folder, [], proxy, clock, cancel);
         var person = MemberIdentity.Open(identityFolder);
         try
         {
@@ -79,10 +90,13 @@ public sealed class HubEndpoint : IDisposable
                     identityFolder, "Use the identity folder of a researcher, an operator or an auditor."));
             if (person.CheckCertificate(clock.GetUtcNow()) is { } invalid)
                 throw new FaultException(invalid);
-            await UpdateAsync(person, progress, cancel);
+            await UpdateAsync(person, proxy, progress, cancel);
             foreach (var notice in person.ListNotices(clock.GetUtcNow()))
                 progress.Note($"{notice}");
-            return new HubEndpoint(await FindLeaderAsync(person, clock, cancel), person, clock);
+            return new HubEndpoint(await FindLeaderAsync(person, proxy, clock, cancel), person, clock, proxy)
+            {
+                Memory = new StudyMemory(folder.StudiesFolder, progress.Note),
+            };
         }
         catch
         {
@@ -98,19 +112,28 @@ public sealed class HubEndpoint : IDisposable
         $"Name your identity folder with --identity, or in the environment variable {IdentityVariable}."));
 
     /// <summary>A client without a time limit. The caller disposes it.</summary>
-    public HttpClient CreateClient()
+    internal HttpClient CreateClient()
     {
         if (Person is not null)
-            return HubTls.CreateClient(Person, _clock);
+            return HubTls.CreateClient(Person, _clock, _proxy);
         // A loopback address is never behind a proxy.
         return new HttpClient(new SocketsHttpHandler { UseProxy = false }) { Timeout = Timeout.InfiniteTimeSpan };
     }
 
     public void Dispose() => Person?.Dispose();
 
-    private static async Task UpdateAsync(MemberIdentity person, ProgressLog progress, CancellationToken cancel)
+    /// <summary>Fetches the office's members file from the hub, if the hub has a newer one.</summary>
+    internal async Task RefreshMembersAsync(CancellationToken cancel)
     {
-        using var client = new MembershipClient(person, ProxyPlan.OfSystem, progress.Clock);
+        var person = RequirePerson();
+        using var client = new MembershipClient(person, _proxy, _clock);
+        await client.RefreshAsync(person, person.Members.List.Hubs, cancel);
+    }
+
+    private static async Task UpdateAsync(
+        MemberIdentity person, ProxyPlan proxy, ProgressLog progress, CancellationToken cancel)
+    {
+        using var client = new MembershipClient(person, proxy, progress.Clock);
         await client.RefreshAsync(person, person.Members.List.Hubs, cancel);
         try
         {
@@ -123,13 +146,14 @@ public sealed class HubEndpoint : IDisposable
     }
 
     // Without a leader, a node that answers explains this best.
-    private static async Task<Uri> FindLeaderAsync(MemberIdentity person, TimeProvider clock, CancellationToken cancel)
+    private static async Task<Uri> FindLeaderAsync(
+        MemberIdentity person, ProxyPlan proxy, TimeProvider clock, CancellationToken cancel)
     {
         var nodes = person.Members.List.Hubs.Select(hub => new Uri($"https://{hub}/")).ToList();
         var chosen = nodes[0];
         if (nodes.Count == 1)
             return chosen;
-        using var http = HubTls.CreateClient(person, clock);
+        using var http = HubTls.CreateClient(person, clock, proxy);
         http.Timeout = LeaderPatience;
         foreach (var node in nodes)
         {

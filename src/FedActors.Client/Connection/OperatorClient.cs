@@ -1,32 +1,28 @@
-using System.Net;
-using System.Net.Http.Json;
 using System.Runtime.CompilerServices;
 using System.Text;
-using System.Text.Json;
 using FedActors.Client.Sealed;
 using FedActors.Core.VectorCodes;
 using FedActors.Protocol.Faults;
-using FedActors.Protocol.Identity;
 using FedActors.Protocol.Studies;
 using FedActors.Runtime.Api;
 using FedActors.Runtime.Commands;
-using FedActors.Runtime.Faults;
 using FedActors.Runtime.Transport;
 
 namespace FedActors.Client.Connection;
 
-/// <summary>Runs operator commands at a hub.</summary>
+/// <summary>
+/// Runs commands at a hub. It is the client's one enforcement point: every reply passes <see cref="ReplyCheck"/> here,
+/// and no other class can reach <see cref="HubExchange"/>. The commands, the console, Python and R all use it.
+/// </summary>
+/// <remarks>On the hub's own machine, there is no person and no members file. Nothing is signed or checked there.
+/// </remarks>
 public static class OperatorClient
 {
-    private const int PieceBytes = 1 << 18;
-    private const string NotAnEndpoint = "the program at this address is not a management endpoint";
-
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(15);
-
     /// <summary>Runs a command at a node and returns its answers one by one. For a researcher, this adds what the
     /// hospitals have encrypted to her.</summary>
-    /// <exception cref="FaultException">The node cannot be reached, or it refused the command.</exception>
-    public static async IAsyncEnumerable<OperatorReply> RunAsync(
+    /// <exception cref="FaultException">The node cannot be reached, it refused the command, or its reply is false.
+    /// </exception>
+    public static async IAsyncEnumerable<CheckedReply> RunAsync(
         OperatorRequest request, HubEndpoint node, [EnumeratorCancellation] CancellationToken cancel)
     {
         if (request is OperatorRequest.ExportJob export)
@@ -34,17 +30,124 @@ public static class OperatorClient
             yield return Show(await FetchResultAsync(node, export.Name, cancel), export);
             yield break;
         }
-        await foreach (var reply in ExchangeAsync(request, node, cancel))
+        // A console runs for hours, and must not show an old members file.
+        if (request is OperatorRequest.ListMembers && node.Person is not null)
+            await node.RefreshMembersAsync(cancel);
+        var seen = ReplyCheck.NameStudy(request) is { } study ? node.Memory?.FindStudy(study) : null;
+        await foreach (var reply in HubExchange.AskAsync(request, node, cancel))
         {
-            if (request is OperatorRequest.ShowDataset { Name: var name } && reply.Document is DatasetDetails dataset
-                && node.Person is { } person)
-                yield return reply with { Document = SignedDictionary.Check(dataset, name, person.Roster) };
-            else
-                yield return node.Opener is { } opener ? await opener.CompleteAsync(reply, cancel) : reply;
+            if (node.Person is null)
+            {
+                yield return ShowUnchecked(reply);
+                continue;
+            }
+            var passed = await CheckAsync(node, check => check.Check(request, reply, seen), cancel);
+            yield return node.Opener is { } opener ? await opener.CompleteAsync(passed, cancel) : passed;
         }
     }
 
-    private static OperatorReply Show(OpenResult opened, OperatorRequest.ExportJob request)
+    /// <summary>Runs a command that has only one answer.</summary>
+    /// <inheritdoc cref="RunAsync" path="/exception"/>
+    public static async Task<CheckedReply> AnswerAsync(
+        HubEndpoint node, OperatorRequest request, CancellationToken cancel)
+    {
+        await foreach (var reply in RunAsync(request, node, cancel))
+            return reply;
+        throw HubExchange.DescribeStranger(node);
+    }
+
+    /// <summary>As <see cref="AnswerAsync"/>, without the text for people.</summary>
+    public static async Task<TReply> AskAsync<TReply>(
+        HubEndpoint node, OperatorRequest request, CancellationToken cancel) where TReply : HubReply =>
+        (await AnswerAsync(node, request, cancel)).Document as TReply ?? throw HubExchange.DescribeStranger(node);
+
+    /// <summary>The answers of <c>job watch</c>.</summary>
+    public static IAsyncEnumerable<CheckedReply> WatchAsync(HubEndpoint node, string job, CancellationToken cancel) =>
+        RunAsync(new OperatorRequest.WatchJob(job), node, cancel);
+
+    /// <summary>The newest version of a study, with its jobs and each hospital's answer.</summary>
+    /// <inheritdoc cref="RunAsync" path="/exception"/>
+    public static async Task<CheckedStudy> FetchStudyAsync(HubEndpoint node, string name, CancellationToken cancel)
+    {
+        var seen = node.Memory?.FindStudy(name);
+        var reply = await ReceiveAsync<StudyDetails>(node, new OperatorRequest.ShowStudy(name), cancel);
+        return await CheckAsync(node, check => check.CheckStudy(name, reply, seen), cancel);
+    }
+
+    /// <summary>Fetches, decrypts and checks a job's result, without its weights.</summary>
+    /// <param name="job">STUDY.JOB, or only JOB.</param>
+    /// <exception cref="FaultException">The node cannot be reached, or has no genuine result of the job.</exception>
+    public static async Task<OpenResult> FetchResultAsync(HubEndpoint node, string job, CancellationToken cancel)
+    {
+        if (node.Opener?.FindResult(job) is { } known)
+            return known;
+        var export = await ReceiveAsync<SealedExport>(node, new OperatorRequest.ExportJob(job), cancel);
+        var isOwn = await CheckAsync(node, check => check.CheckJob(job, export.Job), cancel);
+        var result = await CheckAsync(node, _ => OpenResult.Open(export, node.RequirePerson()), cancel);
+        if (isOwn)
+            return result;
+
+        // Other people may have a study of the same name at other hospitals.
+        var study = await FetchStudyAsync(node, export.Job.Job.Terms.Study, cancel);
+        if (study.FindVersion(export.Study.Hash) is null)
+            throw HubsWord.Refuse($"The hub has sent a result that belongs to no version of '{study.Plan.Name}'.");
+        return result;
+    }
+
+    /// <summary>Downloads and decrypts the weights of a result, and checks them against its hash.</summary>
+    /// <exception cref="FaultException">The node cannot be reached, or has sent other weights.</exception>
+    public static async Task<GlobalModel> FetchWeightsAsync(
+        HubEndpoint node, OpenResult result, TransferProgress progress, CancellationToken cancel) =>
+        result.OpenWeights(await HubExchange.FetchModelAsync(node, result.Job, progress, cancel));
+
+    /// <inheritdoc cref="HubExchange.SendWeightsAsync"/>
+    public static Task SendWeightsAsync(
+        HubEndpoint node, string job, GlobalModel weights, TransferProgress progress, CancellationToken cancel) =>
+        HubExchange.SendWeightsAsync(node, job, weights, progress, cancel);
+
+    /// <summary>The letters about a job. The job is checked here, and each letter when it is opened.</summary>
+    /// <param name="after">The caller knows the rounds up to this one.</param>
+    internal static async Task<SealedLetters> FetchLettersAsync(
+        HubEndpoint node, string job, int after, CancellationToken cancel)
+    {
+        var news = await ReceiveAsync<SealedLetters>(node, new OperatorRequest.ListLetters(job, after), cancel);
+        await CheckAsync(node, check => check.CheckJob(job, news.Job), cancel);
+        return news;
+    }
+
+    private static async Task<TReply> ReceiveAsync<TReply>(
+        HubEndpoint node, OperatorRequest request, CancellationToken cancel) where TReply : HubReply
+    {
+        await foreach (var reply in HubExchange.AskAsync(request, node, cancel))
+            return reply.Document as TReply ?? throw HubsWord.RefuseKind();
+        throw HubExchange.DescribeStranger(node);
+    }
+
+    // The office may have admitted a signer since this program started. The second check is as strict as the first.
+    private static async Task<T> CheckAsync<T>(HubEndpoint node, Func<ReplyCheck, T> check, CancellationToken cancel)
+    {
+        var person = node.RequirePerson();
+        var members = person.Members;
+        try
+        {
+            return check(new ReplyCheck(members, node.Memory!));
+        }
+        catch (FaultException e) when (e.Faults[0].Number == StudyFaults.SignatureWrong)
+        {
+            await node.RefreshMembersAsync(cancel);
+            if (person.Members == members)
+                throw;
+        }
+        return check(new ReplyCheck(person.Members, node.Memory!));
+    }
+
+    private static CheckedReply ShowUnchecked(OperatorReply reply)
+    {
+        var document = reply.Document is StudyDetails study ? study with { Evidence = null } : reply.Document;
+        return new CheckedReply(document, PeerText.RemoveControlsInLines(reply.Text));
+    }
+
+    private static CheckedReply Show(OpenResult opened, OperatorRequest.ExportJob request)
     {
         opened.RequireResult();
         var evidence = opened.Evidence;
@@ -52,245 +155,11 @@ public static class OperatorClient
         if (!request.Signatures)
             return evidence.FindDispute() is { } dispute
                 ? throw new FaultException(dispute)
-                : new OperatorReply(result, result.ToJson().GetRawText());
+                : new CheckedReply(result, result.ToJson().GetRawText(), opened.DescribeChoice(request.Name));
 
-        var job = evidence.Claim.Job.Job.Terms.FullName;
-        var document = new JobSignatures(job, Encoding.UTF8.GetString(result.Json), new SignatureFile(evidence));
+        var document = new JobSignatures(opened.Job, Encoding.UTF8.GetString(result.Json), new SignatureFile(evidence));
         var lines = evidence.Answers.Select(answer =>
             PeerText.Safe($"{answer.Hospital} {ResultAnswer.Describe(answer.Verdict)}. {answer.Detail}".TrimEnd()));
-        return new OperatorReply(document, string.Join('\n', lines));
-    }
-
-    private static async IAsyncEnumerable<OperatorReply> ExchangeAsync(
-        OperatorRequest request, HubEndpoint node, [EnumeratorCancellation] CancellationToken cancel)
-    {
-        var command = OperatorPalette.Find(request);
-        using var http = node.CreateClient();
-        using var message = WriteMessage(command, node, request);
-        using var response = await ReachAsync(node, () => WhileAliveAsync(
-            http.SendAsync(message, HttpCompletionOption.ResponseHeadersRead, cancel), node, command.IsChange, cancel));
-        await ThrowIfFailedAsync(node, response, cancel);
-        await using var stream = await ReachAsync(node, () => response.Content.ReadAsStreamAsync(cancel));
-        if (response.Content.Headers.ContentType?.MediaType != "text/event-stream")
-        {
-            var body = await ReachAsync(node, () => new StreamReader(stream).ReadToEndAsync(cancel));
-            yield return ReadReply(node, body);
-            yield break;
-        }
-        using var lines = new StreamReader(stream);
-        var hasFailed = false;
-        while (true)
-        {
-            var line = await ReachAsync(
-                    node, () => WhileAliveAsync(lines.ReadLineAsync(cancel).AsTask(), node, command.IsChange, cancel))
-                ?? throw Unreachable(node, "the connection was closed too early");
-            if (line == "event: end")
-                yield break;
-            hasFailed |= line == "event: fault";
-            if (!line.StartsWith("data: ", StringComparison.Ordinal))
-                continue;
-            var data = line["data: ".Length..];
-            if (hasFailed)
-                throw ReadFailure(node, data);
-            yield return ReadReply(node, data);
-        }
-    }
-
-    /// <summary>Runs a command that has only one answer.</summary>
-    /// <exception cref="FaultException">The node cannot be reached, or it refused the command.</exception>
-    public static async Task<(TReply Document, string Text)> AnswerAsync<TReply>(
-        HubEndpoint node, OperatorRequest request, CancellationToken cancel) where TReply : HubReply
-    {
-        await foreach (var reply in RunAsync(request, node, cancel))
-        {
-            if (reply.Document is TReply document)
-                return (document, reply.Text);
-        }
-        throw Unreachable(node, NotAnEndpoint);
-    }
-
-    /// <summary>As <see cref="AnswerAsync"/>, without the text for people.</summary>
-    public static async Task<TReply> AskAsync<TReply>(
-        HubEndpoint node, OperatorRequest request, CancellationToken cancel) where TReply : HubReply =>
-        (await AnswerAsync<TReply>(node, request, cancel)).Document;
-
-    /// <summary>The answers of <c>job watch</c>.</summary>
-    public static IAsyncEnumerable<OperatorReply> WatchAsync(HubEndpoint node, string job, CancellationToken cancel) =>
-        RunAsync(new OperatorRequest.WatchJob(job), node, cancel);
-
-    /// <summary>Fetches, decrypts and checks a job's result, without its weights.</summary>
-    /// <exception cref="FaultException">The node cannot be reached, or has no genuine result of the job.</exception>
-    public static async Task<OpenResult> FetchResultAsync(HubEndpoint node, string job, CancellationToken cancel)
-    {
-        if (node.Opener?.FindResult(job) is { } known)
-            return known;
-        await foreach (var reply in ExchangeAsync(new OperatorRequest.ExportJob(job), node, cancel))
-        {
-            if (reply.Document is SealedExport export)
-                return OpenResult.Open(export, job, node.RequirePerson());
-        }
-        throw Unreachable(node, NotAnEndpoint);
-    }
-
-    /// <summary>Uploads the weights that a submitted job waits for.</summary>
-    /// <exception cref="FaultException">The node cannot be reached, or it refused the weights.</exception>
-    public static async Task SendWeightsAsync(
-        HubEndpoint node, string job, GlobalModel weights, TransferProgress progress, CancellationToken cancel)
-    {
-        using var http = node.CreateClient();
-        using var content = new Upload(weights.ParameterBytes(), progress);
-        var address = new Uri(node.Address, $"weights/{Uri.EscapeDataString(job)}");
-        using var response = await ReachAsync(node, () => WhileAliveAsync(
-            http.PutAsync(address, content, cancel), node, isChange: false, cancel));
-        await ThrowIfFailedAsync(node, response, cancel);
-    }
-
-    /// <summary>Downloads the encrypted weights of a job's result.</summary>
-    /// <exception cref="FaultException">The node cannot be reached, or the job has no model.</exception>
-    public static async Task<ByteString> FetchModelAsync(
-        HubEndpoint node, string job, TransferProgress progress, CancellationToken cancel)
-    {
-        using var http = node.CreateClient();
-        var address = new Uri(node.Address, $"models/{Uri.EscapeDataString(job)}");
-        using var response = await ReachAsync(node, () => WhileAliveAsync(
-            http.GetAsync(address, HttpCompletionOption.ResponseHeadersRead, cancel), node, isChange: false, cancel));
-        await ThrowIfFailedAsync(node, response, cancel);
-        if (response.Content.Headers.ContentLength is not { } length || length > Array.MaxLength)
-            throw Unreachable(node, NotAnEndpoint);
-        var file = await ReachAsync(node, () => WhileAliveAsync(
-            ReadAsync(response.Content, (int)length, progress, cancel), node, isChange: false, cancel));
-        return ByteString.Own(file);
-    }
-
-    private static async Task<byte[]> ReadAsync(
-        HttpContent content, int length, TransferProgress progress, CancellationToken cancel)
-    {
-        await using var body = await content.ReadAsStreamAsync(cancel);
-        var bytes = new byte[length];
-        for (var done = 0; done < length;)
-        {
-            var piece = bytes.AsMemory(done, Math.Min(PieceBytes, length - done));
-            await body.ReadExactlyAsync(piece, cancel);
-            done += piece.Length;
-            progress.Report(done, length);
-        }
-        return bytes;
-    }
-
-    // A hub explains a failure in JSON. A server error without JSON means that the hub could not even do that.
-    private static async Task ThrowIfFailedAsync(
-        HubEndpoint node, HttpResponseMessage response, CancellationToken cancel)
-    {
-        if (response.IsSuccessStatusCode)
-            return;
-        var isJson = response.Content.Headers.ContentType?.MediaType == "application/json";
-        if (!isJson && response.StatusCode >= HttpStatusCode.InternalServerError)
-            throw new FaultException(new Fault(RuntimeFaults.EndpointFailed,
-                $"The program at this address failed with the HTTP status {(int)response.StatusCode}, and gave no "
-                    + "reason.", node.Address.Authority, "Read the hub's log. Check that --node names the hub."));
-        throw ReadFailure(node, await ReachAsync(node, () => response.Content.ReadAsStringAsync(cancel)));
-    }
-
-    // A command can take long, for example the export of a large model. A frozen hub does not even answer /livez.
-    private static async Task<T> WhileAliveAsync<T>(
-        Task<T> answer, HubEndpoint node, bool isChange, CancellationToken cancel)
-    {
-        while (await Task.WhenAny(answer, Task.Delay(Patience, cancel)) != answer)
-        {
-            using var http = node.CreateClient();
-            try
-            {
-                (await http.GetAsync(new Uri(node.Address, "livez"), cancel).WaitAsync(Patience, cancel)).Dispose();
-            }
-            catch (TimeoutException) when (answer.IsCompleted)
-            {
-                break;
-            }
-            catch (TimeoutException)
-            {
-                throw Unreachable(node, "the hub accepted the connection, but does not answer"
-                    + (isChange ? ". The hub may still run the command if it wakes up" : ""));
-            }
-        }
-        return await answer;
-    }
-
-    private static HttpRequestMessage WriteMessage(OperatorCommand command, HubEndpoint node, OperatorRequest request)
-    {
-        var address = new Uri(node.Address, command.Path);
-        var values = JsonSerializer.SerializeToNode(request, command.RequestType, JsonSerializerOptions.Web)!;
-        if (command.IsChange)
-            return new HttpRequestMessage(HttpMethod.Post, address) { Content = JsonContent.Create(values) };
-        var query = values.AsObject().Where(pair => pair.Value is not null)
-            .Select(pair => $"{pair.Key}={Uri.EscapeDataString($"{pair.Value}")}");
-        return new HttpRequestMessage(HttpMethod.Get, new UriBuilder(address) { Query = string.Join('&', query) }.Uri);
-    }
-
-    private static OperatorReply ReadReply(HubEndpoint node, string json) =>
-        Parse(node, json, (OperatorReply reply) => reply);
-
-    private static FaultException ReadFailure(HubEndpoint node, string json) =>
-        Parse(node, json, (FailureReply failure) => failure.ToException());
-
-    private static TResult Parse<T, TResult>(HubEndpoint node, string json, Func<T, TResult> convert)
-    {
-        try
-        {
-            return convert(JsonSerializer.Deserialize<T>(json, ReplyJson.Options) ?? throw new JsonException());
-        }
-        catch (Exception e) when (e is JsonException or FormatException or OverflowException)
-        {
-            throw Unreachable(node, NotAnEndpoint);
-        }
-    }
-
-    private static async Task<T> ReachAsync<T>(HubEndpoint node, Func<Task<T>> work)
-    {
-        try
-        {
-            return await work();
-        }
-        // This exception's message has the proxy's address with its password.
-        catch (HttpRequestException e) when (e.HttpRequestError == HttpRequestError.ProxyTunnelError)
-        {
-            throw Unreachable(node, "the proxy does not connect to it");
-        }
-        // The client cancels a connection that nobody answers. That is no interruption by the user.
-        catch (OperationCanceledException e) when (e.InnerException is TimeoutException)
-        {
-            throw Unreachable(node, "nobody answers at this address");
-        }
-        catch (Exception e) when (e is HttpRequestException or IOException)
-        {
-            throw Unreachable(node, e.GetBaseException().Message.TrimEnd('.'));
-        }
-    }
-
-    private static FaultException Unreachable(HubEndpoint node, string reason)
-    {
-        var endpoint = node.Person is null ? "The hub's management endpoint" : "The hub";
-        return new FaultException(new Fault(RuntimeFaults.EndpointUnreachable,
-            $"{endpoint} cannot be reached: {reason}.", node.Address.Authority, node.Advice));
-    }
-
-    /// <summary>Sends bytes piece by piece, and reports each piece.</summary>
-    private sealed class Upload(ReadOnlyMemory<byte> bytes, TransferProgress progress) : HttpContent
-    {
-        protected override async Task SerializeToStreamAsync(Stream stream, TransportContext? context)
-        {
-            for (var done = 0; done < bytes.Length;)
-            {
-                var piece = bytes.Slice(done, Math.Min(PieceBytes, bytes.Length - done));
-                await stream.WriteAsync(piece);
-                done += piece.Length;
-                progress.Report(done, bytes.Length);
-            }
-        }
-
-        protected override bool TryComputeLength(out long length)
-        {
-            length = bytes.Length;
-            return true;
-        }
+        return new CheckedReply(document, string.Join('\n', lines), opened.DescribeChoice(request.Name));
     }
 }

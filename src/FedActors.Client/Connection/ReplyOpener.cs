@@ -15,7 +15,7 @@ internal sealed class ReplyOpener(HubEndpoint hub)
     private readonly ConcurrentDictionary<string, (SealedJob Job, SemaphoreSlim Turn)> _jobs = new();
 
     /// <summary>The reply as a researcher sees it.</summary>
-    public async Task<OperatorReply> CompleteAsync(OperatorReply reply, CancellationToken cancel)
+    public async Task<CheckedReply> CompleteAsync(CheckedReply reply, CancellationToken cancel)
     {
         if (NameJob(reply) is not { } name)
             return reply;
@@ -27,7 +27,8 @@ internal sealed class ReplyOpener(HubEndpoint hub)
             if (reply.Document is not CommittedRound round || round.Round > job.Letters.Newest && !IsPast(round, job))
                 await job.RefreshAsync(cancel);
             var completed = Complete(reply, job);
-            return completed with { Text = job.Letters.Reveal(completed.Text) };
+            var text = PeerText.RemoveControlsInLines(job.Letters.Reveal(completed.Text));
+            return reply with { Document = completed.Document, Text = text };
         }
         finally
         {
@@ -42,7 +43,7 @@ internal sealed class ReplyOpener(HubEndpoint hub)
     // The last refresh came after a later round. So this one gets no letter.
     private static bool IsPast(CommittedRound round, SealedJob job) => round.Round < job.Committed - JobNews.MostRounds;
 
-    private static string? NameJob(OperatorReply reply) => reply.Document switch
+    private static string? NameJob(CheckedReply reply) => reply.Document switch
     {
         CommittedRound round => round.Job,
         FailedAttempt attempt when reply.Text.Contains(RoundWords.SealedReason, StringComparison.Ordinal) =>
@@ -54,7 +55,7 @@ internal sealed class ReplyOpener(HubEndpoint hub)
         _ => null,
     };
 
-    private static OperatorReply Complete(OperatorReply reply, SealedJob job) => reply.Document switch
+    private static CheckedReply Complete(CheckedReply reply, SealedJob job) => reply.Document switch
     {
         CommittedRound round => Complete(reply.Text, round, job.Letters),
         FailedAttempt attempt => reply with { Document = attempt with { Reason = job.Letters.Reveal(attempt.Reason) } },
@@ -66,22 +67,22 @@ internal sealed class ReplyOpener(HubEndpoint hub)
         _ => reply,
     };
 
-    private static OperatorReply Complete(string text, CommittedRound blind, LetterBox letters)
+    private static CheckedReply Complete(string text, CommittedRound blind, LetterBox letters)
     {
         var round = RoundFigures.Complete(blind, letters);
         text = text.Replace(RoundText.WriteLine(blind), RoundText.WriteLine(round), StringComparison.Ordinal);
         text = text.Replace(RoundText.WritePage(blind), RoundText.WritePage(round), StringComparison.Ordinal);
-        return new OperatorReply(round, text);
+        return new CheckedReply(round, text);
     }
 
-    private static OperatorReply Complete(string text, RoundListing blind, LetterBox letters)
+    private static CheckedReply Complete(string text, RoundListing blind, LetterBox letters)
     {
         var listing = blind with { Rounds = [.. blind.Rounds.Select(round => RoundFigures.Complete(round, letters))] };
         text = text.Replace(RoundText.WriteTable(blind), RoundText.WriteTable(listing), StringComparison.Ordinal);
-        return new OperatorReply(listing, text);
+        return new CheckedReply(listing, text);
     }
 
-    private static OperatorReply Complete(string text, RoundExplanation blind, SealedJob job)
+    private static CheckedReply Complete(string text, RoundExplanation blind, SealedJob job)
     {
         var explanation = blind with { Warning = JoinWarnings(blind.Warning, job) };
         List<string> lines = [text];
@@ -92,16 +93,16 @@ internal sealed class ReplyOpener(HubEndpoint hub)
         }
         if (job.Result?.Outcome.Fault is { } fault)
             lines.Add($"The reason: {fault}");
-        return AddWarnings(new OperatorReply(explanation, string.Join('\n', lines)), job);
+        return AddWarnings(new CheckedReply(explanation, string.Join('\n', lines)), job);
     }
 
-    private static OperatorReply RevealEnd(string text, JobStatus blind, SealedJob job)
+    private static CheckedReply RevealEnd(string text, JobStatus blind, SealedJob job)
     {
         var known = blind.Fault?.ToFault();
         var isBySum = known?.Number == SumFaults.EndedBySum;
         var fault = isBySum ? job.Result?.Outcome.Fault : known is null ? null : job.Letters.Reveal(known);
         if (fault is null || fault == known)
-            return new OperatorReply(blind with { Reason = job.Letters.Reveal(blind.Reason) }, text);
+            return new CheckedReply(blind with { Reason = job.Letters.Reveal(blind.Reason) }, text);
 
         var status = blind with
         {
@@ -110,10 +111,10 @@ internal sealed class ReplyOpener(HubEndpoint hub)
             Refused = fault.Number.IsRefusal(),
             Fault = FailureReply.Reason.From(fault),
         };
-        return new OperatorReply(status, text.Replace(blind.Reason, status.Reason, StringComparison.Ordinal));
+        return new CheckedReply(status, text.Replace(blind.Reason, status.Reason, StringComparison.Ordinal));
     }
 
-    private static OperatorReply AddModel(OperatorReply reply, SealedJob job)
+    private static CheckedReply AddModel(CheckedReply reply, SealedJob job)
     {
         var details = (JobDetails)reply.Document;
         var rounds = job.Letters.Rounds.ToList();
@@ -139,10 +140,10 @@ internal sealed class ReplyOpener(HubEndpoint hub)
             lines.Add($"Tested by the hospitals: {tested}");
 
         details = details with { Warning = JoinWarnings(details.Warning, job) };
-        return AddWarnings(new OperatorReply(details, string.Join('\n', lines)), job);
+        return AddWarnings(new CheckedReply(details, string.Join('\n', lines)), job);
     }
 
-    private static OperatorReply AddWarnings(OperatorReply reply, SealedJob job) =>
+    private static CheckedReply AddWarnings(CheckedReply reply, SealedJob job) =>
         JoinWarnings(first: null, job) is { } warnings ? reply with { Text = $"{reply.Text}\n{warnings}" } : reply;
 
     private static string? JoinWarnings(string? first, SealedJob job)

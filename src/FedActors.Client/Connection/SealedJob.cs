@@ -1,8 +1,6 @@
 using FedActors.Client.Sealed;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
-using FedActors.Runtime.Api;
-using FedActors.Runtime.Commands;
 
 namespace FedActors.Client.Connection;
 
@@ -25,15 +23,13 @@ internal sealed class SealedJob(HubEndpoint hub, string name)
     public async Task RefreshAsync(CancellationToken cancel)
     {
         var person = hub.RequirePerson();
-        var request = new OperatorRequest.ListLetters(name, Letters.Newest);
-        var news = await OperatorClient.AskAsync<SealedLetters>(hub, request, cancel);
+        var news = await OperatorClient.FetchLettersAsync(hub, name, Letters.Newest, cancel);
         if (news.Job.Hash != _signed)
             Letters = new LetterBox(_signed = news.Job.Hash);
 
         // A letter's signature covers the job's hash, and that covers its name.
         using var reader = person.Folder.ReadReaderKey();
-        if (news.Job.Job.Terms.FullName == name)
-            Letters.Open(news.Letters, reader, person.Roster);
+        Letters.Open(news.Letters, reader, person.Roster);
 
         if (!news.HasResult || news.Committed != Committed)
             Result = null;

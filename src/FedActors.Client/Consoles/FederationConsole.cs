@@ -26,6 +26,9 @@ internal sealed class FederationConsole(HubLine hub, TimeProvider clock) : ICons
 
     public IReadOnlyList<MenuItem> Menu { get; } = [.. ListMenu(hub)];
 
+    public string Footnote => "Studies, dictionaries, members and results are checked against their signatures on "
+        + $"their own pages. {HubsWord.Mark("Everything else")}";
+
     public void MapPages(IEndpointRouteBuilder routes)
     {
         routes.MapGet("/", ShowOverviewAsync);
@@ -107,7 +110,7 @@ internal sealed class FederationConsole(HubLine hub, TimeProvider clock) : ICons
         // Only 'job show' has the reasons that researchers alone can read.
         var status = hub.Allows<ShowJob>()
             ? await hub.AskAsync<JobDetails>(new ShowJob(grid.Job), visit.Cancel)
-            : (await ListJobsAsync(visit)).First(one => one.Name == grid.Job);
+            : (await ListJobsAsync(visit)).FirstOrDefault(one => one.Name == grid.Job) ?? throw HubsWord.RefuseKind();
         var model = new JobPage.Model(status, grid)
         {
             MayExport = hub.Allows<ExportJob>(),

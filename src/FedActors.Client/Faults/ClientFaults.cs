@@ -26,4 +26,11 @@ public static class ClientFaults
     /// <remedy>Ask that hospital, or export the job yourself. To rely on the other hospitals alone, add
     /// <c>--accept-missing-signers</c>.</remedy>
     public static readonly FaultNumber SignerMissing = new(8215, ExitCode.VerificationFailed);
+
+    /// <summary>The hub shows a study without a version that this machine has seen. Either the hub was restored from a
+    /// backup, or it wants you to sign jobs of an older version. The identity folder remembers each study in
+    /// <c>studies/NAME</c>. A damaged file there gives this fault too.</summary>
+    /// <remedy>Ask the hub's operator. After a restore, delete that folder, and send the lost versions again with
+    /// <c>study propose</c> and <c>study amend</c>. Otherwise tell the federation's office.</remedy>
+    public static readonly FaultNumber StudyGoesBack = new(8216, ExitCode.VerificationFailed);
 }

@@ -24,9 +24,9 @@ internal sealed class FinishedModel
 
     private readonly JobResult _result;
 
-    private readonly SignedJob? _origin;
+    private readonly ResultClaim? _origin;
 
-    private FinishedModel(JobResult result, SignedJob? origin)
+    private FinishedModel(JobResult result, ResultClaim? origin)
     {
         _result = result;
         _origin = origin;
@@ -75,10 +75,11 @@ internal sealed class FinishedModel
     }
 
     /// <summary>The job without this model's numbers, if the hospitals have them. Else null.</summary>
-    /// <param name="study">The <see cref="SignedStudy.Hash"/> of each version of the job's study.</param>
-    internal JobContext? Conceal(JobContext job, IEnumerable<Digest> study)
+    /// <remarks>Only files of this machine decide it. If a reply of the hub did, a lie would get the model.</remarks>
+    /// <param name="federation">The fingerprint of the federation of the job's study.</param>
+    internal JobContext? Conceal(JobContext job, Digest federation)
     {
-        if (_origin is null || !study.Contains(_origin.Study))
+        if (_origin is null || _origin.Study.Federation != federation || _origin.Study.Plan.Name != job.Terms.Study)
             return null;
         var own = new ValidateKind().ReadSettings(job) with { Prediction = null };
         if (Model is { } model)
@@ -86,17 +87,17 @@ internal sealed class FinishedModel
             var outline = ModelJson.Describe(model.With(model.Preparation.WithoutNumbers()));
             own = own with { Model = own.Model with { Description = outline.ToJsonString() } };
         }
-        var terms = job.Terms with { StartFrom = _origin.Job.Terms.Name, Weights = null };
+        var terms = job.Terms with { StartFrom = _origin.Job.Job.Terms.Name, Weights = null };
         return job with { Terms = terms, Settings = job.Settings.WithOwn(own) };
     }
 
     // Null for a simulation's result, and for a folder whose result is not the signed one.
-    private static SignedJob? ReadOrigin(string folder)
+    private static ResultClaim? ReadOrigin(string folder)
     {
         if (!File.Exists(Path.Combine(folder, SignatureFile.Name)))
             return null;
         var claim = new SignedFolder(folder).ReadSignatures().Evidence.Claim;
-        return claim.Result == Digest.Of(File.ReadAllBytes(Path.Combine(folder, "result.json"))) ? claim.Job : null;
+        return claim.Result == Digest.Of(File.ReadAllBytes(Path.Combine(folder, "result.json"))) ? claim : null;
     }
 
     private static FinishedModel ReadFolder(HoconReader model, string folder)

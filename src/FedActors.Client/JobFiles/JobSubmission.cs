@@ -14,8 +14,9 @@ public sealed record JobSubmission(CompiledJob Job, GlobalModel? Start)
 
     /// <summary>Puts a job into a study. The job reads the study's dataset, unless it names another.</summary>
     /// <exception cref="FaultException">No hub would accept the job, or a file cannot be read.</exception>
-    /// <param name="signed">The hash of each signed version of the study.</param>
-    public static JobSubmission Prepare(JobFile file, StudyPlan study, params IEnumerable<Digest> signed)
+    /// <param name="federation">The fingerprint of the study's federation; default if the study is not signed yet.
+    /// </param>
+    public static JobSubmission Prepare(JobFile file, StudyPlan study, Digest federation = default)
     {
         var faults = file.Faults.ToList();
         var program = file.ReadTrainer(faults);
@@ -31,7 +32,7 @@ public sealed record JobSubmission(CompiledJob Job, GlobalModel? Start)
             job = job with { Settings = job.Settings with { Dataset = study.Dataset } };
         job = job with { Terms = job.Terms with { Study = study.Name } };
         var compiled = file.Check(job).Compiled;
-        if (file.Finished?.Conceal(job, signed) is { } named)
+        if (file.Finished?.Conceal(job, federation) is { } named)
             return new JobSubmission(file.Check(named).Compiled, Start: null);
         return new JobSubmission(compiled, file.Start) { ShowsModel = file.Finished is not null };
     }

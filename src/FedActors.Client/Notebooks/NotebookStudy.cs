@@ -25,14 +25,14 @@ public sealed class NotebookStudy(HubEndpoint hub, ProgressLog progress)
     public async Task<JobAccepted> SubmitAsync(NotebookRequest request, CancellationToken cancel)
     {
         var study = await _researcher.FetchStudyAsync($"{request.Study}", cancel);
-        var plan = study.Signed.Plan;
+        var plan = study.Plan;
         var source = NotebookRequest.ReadJob(request.Job);
         var submission = await _researcher.PrepareAsync(await CompleteAsync(source, plan, cancel), study, cancel);
         var job = Trim(submission.Job, source, plan);
         var named = ContentName.Give(job);
         // An amendment can plan a job that the hub has already. A second run would spend its budget again.
         var wasAsked = job.Terms.Name == ContentName.None
-            && study.Jobs.Any(known => known.Name == named.Terms.FullName && (known.IsDone || !known.IsOver));
+            && study.FindSubmission(named) is { } earlier && study.MayHaveBegun(earlier);
         job = wasAsked ? named : ContentName.FindPlanned(job, plan) ?? named;
         return (await _researcher.SubmitAsync(study, submission with { Job = job }, source.Path, cancel)).Document;
     }
@@ -76,7 +76,7 @@ public sealed class NotebookStudy(HubEndpoint hub, ProgressLog progress)
     {
         var dataset = await OperatorClient.AskAsync<DatasetDetails>(hub, new OperatorRequest.ShowDataset(name), cancel);
         foreach (var difference in dataset.Differences)
-            progress.Note(PeerText.Safe(difference));
+            progress.Note(difference);
         return DictionaryFile.Describe(dataset.Columns);
     }
 

@@ -4,7 +4,6 @@ using FedActors.Core.VectorCodes;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Studies;
 using FedActors.Runtime.Api;
-using FedActors.Runtime.Commands;
 
 namespace FedActors.Client.Results;
 
@@ -27,11 +26,10 @@ public sealed record ResultExport(byte[] Result, GlobalModel? Weights, ResultEvi
         if (result.WeightsSha256 is not null)
         {
             var download = progress.FollowTransfer("Downloading the trained model");
-            weights = opened.OpenWeights(await OperatorClient.FetchModelAsync(hub, job, download, cancel));
+            weights = await OperatorClient.FetchWeightsAsync(hub, opened, download, cancel);
         }
+        var study = (await OperatorClient.FetchStudyAsync(hub, opened.Evidence.Claim.Study.Plan.Name, cancel)).Shown;
         new ResultExport(opened.Outcome.Result!, weights, opened.Evidence).Write(folder, progress);
-        var question = new OperatorRequest.ShowStudy(opened.Evidence.Claim.Study.Plan.Name);
-        var study = await OperatorClient.AskAsync<StudyDetails>(hub, question, cancel);
         var outdated = FindOutdated(opened.Evidence, study);
         new ResultFolder(folder).MarkOutdated(outdated);
         if (ListUnheard(opened.Evidence, study) is [_, ..] unheard)

@@ -9,7 +9,7 @@ using FedActors.Runtime.Membership;
 namespace FedActors.Client.Results;
 
 /// <summary>An exported result whose signatures and files are checked.</summary>
-/// <param name="Members">The members of the federation when the job ended.</param>
+/// <param name="Members">The members of the federation when the result was exported.</param>
 public sealed record VerifiedResult(SignatureFile Signatures, MembersList Members, CheckedFiles Files)
 {
     public const string AcceptMissingSigners = "--accept-missing-signers";
@@ -113,7 +113,7 @@ public sealed record VerifiedResult(SignatureFile Signatures, MembersList Member
         yield return "A hospital may have replaced its data since. 'fedactors study show' names the present snapshots.";
         if (!Missing.IsEmpty)
             yield return "Not all hospitals of the study have signed. The signers alone could have made this result.";
-        yield return "The members file is that of the job's end. Ask the office whether it has revoked a signer since.";
+        yield return "The members file is that of the export. Ask the office whether it has revoked a signer since.";
         foreach (var former in Members.Revoked.Where(revoked => Name(Signed).Contains(revoked.Name)))
             yield return $"The office replaced the key of {former.Name} on {former.At.UtcDateTime:u}. Only the office "
                 + "vouches for the new key. Ask this hospital whether it has signed.";

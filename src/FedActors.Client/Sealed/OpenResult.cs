@@ -31,26 +31,32 @@ public sealed class OpenResult
     /// <summary>Null if a sum has ended the job before it had a model.</summary>
     public JobResult? Result => Outcome.Result is { } bytes ? JobResult.Parse(bytes) : null;
 
-    /// <param name="name">The job that the researcher has asked for: STUDY.JOB, or only JOB.</param>
-    /// <exception cref="FaultException">FA-8213: the hub has sent something else than the job's signed outcome.
-    /// </exception>
-    public static OpenResult Open(SealedExport export, string name, MemberIdentity person)
-    {
-        var terms = export.Job.Job.Terms;
-        if (name != terms.FullName && name != terms.Name)
-            throw Forged($"The hub has sent the result of another job than '{name}'.");
+    /// <summary>STUDY.JOB.</summary>
+    public string Job => Evidence.Claim.Job.Job.Terms.FullName;
 
+    /// <summary>Only a key of the person's own members file counts. Otherwise the hub could bring an older file, and
+    /// sign any result with the keys of revoked hospitals.</summary>
+    /// <exception cref="FaultException">FA-8213: the hub has sent something else than the job's signed outcome.
+    /// FA-8211: too few members have signed it.</exception>
+    internal static OpenResult Open(SealedExport export, MemberIdentity person)
+    {
         using var reader = person.Folder.ReadReaderKey();
         if (export.Result.Open(person.SiteKey.Public.Hash, reader) is not var (key, bytes)
             || JobOutcome.Parse(bytes) is not { } outcome)
-            throw Forged("Your key does not open the result that the hub has sent.");
+            throw HubsWord.Refuse("Your key does not open the result that the hub has sent.");
 
-        var evidence = CollectEvidence(export, key, outcome);
-        var members = MembersFile.Open([.. evidence.Members], person.Roster.Federation, "the hub's result");
-        if ((evidence.FindForgery(members.Roster, members.ListFormerKeys) ?? evidence.FindLackOfSigners()) is { } fault)
-            throw Forged(fault.What);
+        var members = person.Members;
+        var evidence = CollectEvidence(export, key, outcome, members);
+        if (evidence.FindForgery(members.Roster, members.ListFormerKeys) is { } forgery)
+            throw HubsWord.Refuse(forgery.What);
+        if (evidence.FindLackOfSigners() is { } lack)
+            throw new FaultException(lack with { What = $"{lack.What} A revoked or replaced key does not count." });
         return new OpenResult(key, outcome, evidence);
     }
+
+    /// <summary>Names the job in full, if the person has left out its study; else null.</summary>
+    /// <param name="asked">The name that she has written.</param>
+    public string? DescribeChoice(string asked) => asked == Job ? null : $"This is the result of {Job}.";
 
     /// <summary>The result.</summary>
     /// <exception cref="FaultException">The fault with which a sum has ended the job.</exception>
@@ -59,25 +65,43 @@ public sealed class OpenResult
 
     /// <summary>Decrypts the weights of the result, and checks them against its hash.</summary>
     /// <exception cref="FaultException">FA-8213: they are other weights.</exception>
-    public GlobalModel OpenWeights(ByteString encrypted)
+    internal GlobalModel OpenWeights(ByteString encrypted)
     {
         var result = RequireResult();
         if (ResultPart.Model.Decrypt(_key, encrypted) is { } bytes && Digest.Of(bytes) is var hash
             && $"{hash}" == result.WeightsSha256)
             return GlobalModel.Unread(bytes, hash).As(ModelJson.Read(result.Model!).Layout);
-        throw Forged("The hub has sent other weights than the hospitals have signed.");
+        throw HubsWord.Refuse("The hub has sent other weights than the hospitals have signed.");
     }
 
-    private static ResultEvidence CollectEvidence(SealedExport export, SecretKey key, JobOutcome outcome)
+    private static ResultEvidence CollectEvidence(
+        SealedExport export, SecretKey key, JobOutcome outcome, MembersFile members)
     {
-        var released = export.Result;
-        var signed = released.Verdicts.Select(verdict => verdict.Open(key)).OfType<ResultAnswer>().ToList();
-        var silent = released.Hospitals.Except(signed.Select(answer => answer.Hospital))
-            .Select(hospital => ResultAnswer.WithoutSignature(hospital, "It was away, or has declined."));
+        var verdicts = export.Result.Verdicts.Where(verdict => CheckVerdict(verdict, export.Job, members));
+        var signed = verdicts.Select(verdict => verdict.Open(key)).OfType<ResultAnswer>().ToList();
+        var named = outcome.Result is { } result ? JobResult.Parse(result).Hospitals : [];
+        var silent = export.Study.Plan.Hospitals.Where(hospital => named.Contains($"{hospital}"))
+            .Except(signed.Select(answer => answer.Hospital))
+            .Select(hospital => ResultAnswer.WithoutSignature(hospital, ExplainSilence(hospital, members)));
         var answers = signed.Concat(silent).OrderBy(answer => answer.Hospital);
-        return new ResultEvidence(outcome.Claim(export.Study, export.Job), [.. answers], released.Members);
+
+        // No signature of the result covers the snapshots.
+        var claim = outcome.Claim(export.Study, export.Job with { Snapshots = [] });
+        return new ResultEvidence(claim, [.. answers], [.. members.Bytes]);
     }
 
-    private static FaultException Forged(string what) => new(new Fault(StudyFaults.SignatureWrong, what, "",
-        "Nothing was written. Export the job again. If the fault stays, tell the federation's office."));
+    // Returns whether the verdict counts. That of a former key does not.
+    private static bool CheckVerdict(SealedVerdict verdict, SignedJob job, MembersFile members)
+    {
+        if (verdict.IsGenuine(members.Roster, job.Hash))
+            return true;
+        if (members.HasFormerKey($"{verdict.Hospital}"))
+            return false;
+        throw HubsWord.Refuse($"The hub has sent a verdict on the result that {verdict.Hospital} has not signed.");
+    }
+
+    private static string ExplainSilence(HospitalId hospital, MembersFile members) =>
+        members.HasFormerKey($"{hospital}")
+            ? "It was away, or the office has since revoked or replaced the key with which it signed."
+            : "It was away or has declined, or the hub withholds its answer.";
 }

@@ -1,7 +1,6 @@
 using FedActors.Client.Connection;
-using FedActors.Core.Settings;
+using FedActors.Client.Sealed;
 using FedActors.Protocol.Studies;
-using FedActors.Runtime.Api;
 
 namespace FedActors.Client.Signing;
 
@@ -10,9 +9,9 @@ namespace FedActors.Client.Signing;
 internal static class PlannedRuns
 {
     /// <summary>The job under the name of its current run. A job that is not planned keeps its name.</summary>
-    public static CompiledJob Choose(CompiledJob job, StudyDetails study, ProgressLog progress)
+    public static CompiledJob Choose(CompiledJob job, CheckedStudy study, ProgressLog progress)
     {
-        if (!study.Signed.Plan.Jobs.Any(planned => planned.Hash == job.Hash))
+        if (!study.Plan.Jobs.Any(planned => planned.Hash == job.Hash))
             return job;
         var last = study.Jobs.Where(known => FindRun(known).Job == job.Terms.Name)
             .MaxBy(known => FindRun(known).Number);
@@ -22,23 +21,23 @@ internal static class PlannedRuns
         if (ExplainNewRun(job.Rename(run.Name), last, study) is not { } reason)
             return job.Rename(run.Name);
         var next = run with { Number = run.Number + 1 };
-        progress.Note($"Job {last.Name} is outdated: {reason}. The job runs again, as {next.Name}.");
+        progress.Note($"Job {last.Terms.FullName} is outdated: {reason}. The job runs again, as {next.Name}.");
         return job.Rename(next.Name);
     }
 
-    private static JobRun FindRun(JobStatus job) => JobRun.Parse(job.Name[(job.Study.Length + 1)..]);
+    private static JobRun FindRun(JobHeader job) => JobRun.Parse(job.Terms.Name);
 
     // Only a person may spend budget a second time, or choose the model that a new run starts from.
-    private static string? ExplainNewRun(CompiledJob job, JobStatus last, StudyDetails study)
+    private static string? ExplainNewRun(CompiledJob job, JobHeader last, CheckedStudy study)
     {
-        if (last.PlanHash != $"{job.Hash}")
+        if (last.Plan != job.Hash)
             return "an amendment has changed it";
-        var hasSpent = last.IsDone && JobContext.Read(job).HasNoise;
-        if (hasSpent || job.Terms.StartFrom is not null)
+        var mayHaveSpent = last.Outline.HasNoise && study.MayHaveBegun(last);
+        if (mayHaveSpent || job.Terms.StartFrom is not null)
             return null;
-        if (study.ListRenewals(last.Name) is [_, ..] renewals)
+        if (study.ListRenewals(last.Terms.FullName) is [_, ..] renewals)
             return $"{string.Join(", ", renewals)} replaced its data";
-        var hasOtherHospitals = study.FindVersion(last)?.Hospitals.SequenceEqual(study.Signed.Plan.Hospitals) == false;
-        return hasOtherHospitals ? "an amendment has changed the hospitals" : null;
+        var hasSameHospitals = study.FindVersion(last.Study)!.Plan.Hospitals.SequenceEqual(study.Plan.Hospitals);
+        return hasSameHospitals ? null : "an amendment has changed the hospitals";
     }
 }

@@ -3,6 +3,7 @@ using FedActors.Analyses;
 using FedActors.Client.Connection;
 using FedActors.Client.JobFiles;
 using FedActors.Client.Results;
+using FedActors.Client.Sealed;
 using FedActors.Core.Studies;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Studies;
@@ -67,36 +68,34 @@ public sealed class Researcher(HubEndpoint hub, ProgressLog progress)
     /// Signs a job for a study, and submits it. If the job starts from weights of this machine, they follow it.
     /// </summary>
     /// <param name="path">The job's file. The files that it names are looked for beside it.</param>
-    public async Task<(JobAccepted Document, string Text)> SubmitAsync(
-        string study, string path, CancellationToken cancel)
+    public async Task<Submitted> SubmitAsync(string study, string path, CancellationToken cancel)
     {
         var shown = await FetchStudyAsync(study, cancel);
         return await SubmitAsync(shown, await PrepareAsync(JobSource.Read(path), shown, cancel), path, cancel);
     }
 
     /// <summary>Compiles a job for a study.</summary>
-    internal async Task<JobSubmission> PrepareAsync(JobSource source, StudyDetails study, CancellationToken cancel)
+    internal async Task<JobSubmission> PrepareAsync(JobSource source, CheckedStudy study, CancellationToken cancel)
     {
-        var file = await OpenJobAsync(source, study.Signed.Plan, cancel);
+        var file = await OpenJobAsync(source, study.Plan, cancel);
         if (file.QueryNotice is { } notice)
             progress.Note(notice);
-        var submission = JobSubmission.Prepare(file, study.Signed.Plan, study.Versions.Select(version => version.Hash));
+        var submission = JobSubmission.Prepare(file, study.Plan, study.Signed.Federation);
         if (submission.ShowsModel)
             progress.Note("The job brings a model from this machine. The hub can read it.");
         return submission;
     }
 
     /// <summary>Submits a job as the study has planned it. It can bring no weights.</summary>
-    public async Task<JobAccepted> SubmitPlannedAsync(StudyDetails study, CompiledJob job, CancellationToken cancel)
+    public async Task<JobAccepted> SubmitPlannedAsync(CheckedStudy study, CompiledJob job, CancellationToken cancel)
     {
-        var known = study.Jobs.FirstOrDefault(one => one.Name == job.Terms.FullName);
         if (job.Terms.Weights is null)
             return (await SubmitAsync(study, new JobSubmission(job, Start: null), job.Terms.Name, cancel)).Document;
-        return known is not null
-            ? new JobAccepted(known.Name, Accepted: true, New: false, Notice: null)
-            : throw new FaultException(
-                new Fault(JobFaults.NoModelToStartFrom, "The job brings weights from a file.", "",
+        if (study.FindSubmission(job) is not { } known)
+            throw new FaultException(new Fault(JobFaults.NoModelToStartFrom, "The job brings weights from a file.", "",
                 "Submit it once with 'fedactors job submit JOB.conf'. Then run this command again."));
+        hub.Memory!.Remember(known);
+        return new JobAccepted(known.Terms.FullName, Accepted: true, New: false, Notice: null);
     }
 
     /// <summary>Shows the progress of a submitted job until it is done.</summary>
@@ -113,16 +112,9 @@ public sealed class Researcher(HubEndpoint hub, ProgressLog progress)
     public async Task AwaitEndAsync(string job, CancellationToken cancel) =>
         RequireDone(await FollowAsync(job, cancel));
 
-    /// <summary>The newest version of a study, with each hospital's answer.</summary>
-    /// <remarks>Its hash is computed on this machine. So the hub cannot get a job signed for another study.</remarks>
-    public async Task<StudyDetails> FetchStudyAsync(string name, CancellationToken cancel)
-    {
-        var shown = await OperatorClient.AskAsync<StudyDetails>(hub, new OperatorRequest.ShowStudy(name), cancel);
-        if (shown.Signed.Plan.Name == name)
-            return shown;
-        throw new FaultException(new Fault(
-            JobFaults.UnknownStudy, "The hub has sent another study.", name, "Tell the federation's office."));
-    }
+    /// <inheritdoc cref="OperatorClient.FetchStudyAsync"/>
+    public Task<CheckedStudy> FetchStudyAsync(string name, CancellationToken cancel) =>
+        OperatorClient.FetchStudyAsync(hub, name, cancel);
 
     /// <summary>Passes the fault of a job on, with its remedy and its exit code.</summary>
     /// <param name="end">The status of a job that has ended.</param>
@@ -132,7 +124,7 @@ public sealed class Researcher(HubEndpoint hub, ProgressLog progress)
         if (end.IsDone)
             return;
         throw new FaultException(end.Fault?.ToFault() ?? new Fault(JobFaults.JobFailed,
-            $"Job '{end.Name}' has {end.Stage}: {end.Reason}", "", "'fedactors job show' says more."));
+            $"{HubsWord.Lead}Job '{end.Name}' has {end.Stage}: {end.Reason}", "", "'fedactors job show' says more."));
     }
 
     internal OperatorRequest.ProposeStudy Sign(StudyPlan plan)
@@ -147,38 +139,36 @@ public sealed class Researcher(HubEndpoint hub, ProgressLog progress)
         return new OperatorRequest.ProposeStudy(JsonSerializer.Serialize(study, StudyJson.Options));
     }
 
-    internal async Task<(JobAccepted Document, string Text)> SubmitAsync(
-        StudyDetails study, JobSubmission submission, string path, CancellationToken cancel)
+    internal async Task<Submitted> SubmitAsync(
+        CheckedStudy study, JobSubmission submission, string path, CancellationToken cancel)
     {
         var job = Sign(PlannedRuns.Choose(submission.Job, study, progress), study, path);
         var request = new OperatorRequest.SubmitJob(
             JsonSerializer.Serialize(job, StudyJson.Options), path, WithWeights: submission.Start is not null);
-        var (accepted, message) = await OperatorClient.AnswerAsync<JobAccepted>(hub, request, cancel);
-        var reviewers = study.Hospitals.Where(one => one.Use?.Reviews == true).Select(one => one.Hospital).ToList();
-        if (reviewers.Count > 0 && !study.Jobs.Any(known => known.Name == accepted.Job && known.IsOver))
-            progress.Note($"The result of {accepted.Job} will wait until the data officer of "
-                + $"{string.Join(", ", reviewers)} has seen it.");
-        if (submission.Start is not { } start || !accepted.AwaitsWeights)
-            return (accepted, message);
-        var upload = progress.FollowTransfer("Uploading the start weights");
-        await OperatorClient.SendWeightsAsync(hub, accepted.Job, start, upload, cancel);
-        return (accepted with { AwaitsWeights = false }, message);
+        var reply = await OperatorClient.AnswerAsync(hub, request, cancel);
+        var accepted = (JobAccepted)reply.Document;
+        if (study.DescribeReview(accepted.Job) is { } review)
+            progress.Note(review);
+        if (submission.Start is { } start && accepted.AwaitsWeights)
+        {
+            var upload = progress.FollowTransfer("Uploading the start weights");
+            await OperatorClient.SendWeightsAsync(hub, accepted.Job, start, upload, cancel);
+        }
+        return new Submitted(accepted with { AwaitsWeights = false }, reply.Text, reply.Mark);
     }
 
-    private SignedJob Sign(CompiledJob job, StudyDetails study, string path)
+    private SignedJob Sign(CompiledJob job, CheckedStudy study, string path)
     {
         var run = new StudyReader(AnalysisCatalog.BuiltIn.Create).ReadJob(study.Signed, job, path).Run;
-        if (run.FindFaults([.. study.Signed.Plan.Hospitals.Where(_person.Roster.Contains)], path) is [_, ..] faults)
+        if (run.FindFaults([.. study.Plan.Hospitals.Where(_person.Roster.Contains)], path) is [_, ..] faults)
             throw new FaultException(faults);
 
         // A job that is submitted again must stay the same. Each hospital checks these terms against its own records.
-        var earlier = study.Jobs.FirstOrDefault(known => known.Name == job.Terms.FullName);
+        var earlier = study.FindSubmission(job);
         var needsAll = !run.Job.HasNoise && (earlier?.NeedsAll ?? study.NeedsAll);
-        var version = earlier is null ? study.Signed.Hash : study.FindVersion(earlier)?.Hash ?? study.Signed.Hash;
-        var snapshots = study.Hospitals.Select(one => one.Use?.Snapshot).OfType<SignedSnapshot>();
-        var signed = new SignedJob(version, job, run.Outline, needsAll, _person.Name)
+        var signed = new SignedJob(earlier?.Study ?? study.Signed.Hash, job, run.Outline, needsAll, _person.Name)
         {
-            Snapshots = [.. snapshots.Where(snapshot => snapshot.Name.Number > 1)],
+            Snapshots = [.. study.Snapshots.Where(snapshot => snapshot.Name.Number > 1)],
         };
         return signed.SignedBy(_person.SiteKey);
     }
@@ -227,7 +217,8 @@ public sealed class Researcher(HubEndpoint hub, ProgressLog progress)
                     var isRoutine = reply.Document is CommittedRound && progress.Clock.GetElapsedTime(saidAt) < Silence;
                     if (isRoutine && progress.IsBrief)
                         continue;
-                    progress.Say(reply.Text);
+                    foreach (var line in reply.Text.Split('\n'))
+                        progress.Say(HubsWord.LineLead + line);
                     saidAt = progress.Clock.GetTimestamp();
                 }
             }
@@ -243,3 +234,7 @@ public sealed class Researcher(HubEndpoint hub, ProgressLog progress)
         }
     }
 }
+
+/// <summary>The hub's answer to a submitted job.</summary>
+/// <inheritdoc cref="CheckedReply" path="/param"/>
+public sealed record Submitted(JobAccepted Document, string Text, string? Mark);

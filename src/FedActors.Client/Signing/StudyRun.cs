@@ -1,4 +1,5 @@
 using FedActors.Client.Connection;
+using FedActors.Client.Faults;
 using FedActors.Client.Results;
 using FedActors.Core.Results;
 using FedActors.Protocol.Faults;
@@ -32,11 +33,11 @@ public sealed class StudyRun(HubEndpoint hub, ProgressLog progress)
 
     /// <summary>Submits all jobs, and writes each result into a folder with the job's name. A job that fails does not
     /// stop the others.</summary>
-    /// <exception cref="FaultException">The study is unknown or plans no job, or the hub is away.</exception>
+    /// <exception cref="FaultException">The study is unknown or plans no job, or the hub is away or lies.</exception>
     public async Task<List<PlannedOutcome>> RunAsync(string name, string folder, CancellationToken cancel)
     {
         var study = await _researcher.FetchStudyAsync(name, cancel);
-        var planned = study.Signed.Plan.Jobs;
+        var planned = study.Plan.Jobs;
         if (planned.IsEmpty)
             throw new FaultException(new Fault(JobFaults.UnknownJob, "The study plans no job.", name,
                 "Run your jobs with 'fedactors job run', or plan them with 'fedactors study amend'."));
@@ -45,16 +46,22 @@ public sealed class StudyRun(HubEndpoint hub, ProgressLog progress)
         {
             submissions.Add(SubmitAsync(job));
             await ((Task)submissions[^1]).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            if (submissions[^1].Exception?.InnerException is FaultException fault && !IsFaultOfJob(fault))
+                throw fault;
         }
         var outcomes = new List<PlannedOutcome>();
         foreach (var (job, submission) in planned.Zip(submissions))
             outcomes.Add(await FinishAsync(job.Terms.Name, submission, folder, cancel));
-        PlannedOutcome.Report(study.Signed.Plan, outcomes, folder, progress);
+        PlannedOutcome.Report(study.Plan, outcomes, folder, progress);
         return outcomes;
 
         async Task<string> SubmitAsync(CompiledJob job) =>
             (await _researcher.SubmitPlannedAsync(study, job, cancel)).Job;
     }
+
+    // An absent or a lying hub stops the whole command.
+    private static bool IsFaultOfJob(FaultException failure) => failure.ExitCode != ExitCode.CannotConnect
+        && !failure.Faults[0].Number.IsAnyOf(StudyFaults.SignatureWrong, ClientFaults.StudyGoesBack);
 
     private async Task<PlannedOutcome> FinishAsync(
         string job, Task<string> submission, string parent, CancellationToken cancel)
@@ -68,7 +75,7 @@ public sealed class StudyRun(HubEndpoint hub, ProgressLog progress)
             var result = await ResultExport.ExportAsync(hub, name, folder, progress, cancel);
             return new PlannedOutcome(job, folder, result, Fault: null);
         }
-        catch (FaultException e) when (e.ExitCode is not ExitCode.CannotConnect)
+        catch (FaultException e) when (IsFaultOfJob(e))
         {
             if (Directory.Exists(folder))
                 new ResultFolder(folder)

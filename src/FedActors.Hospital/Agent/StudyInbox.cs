@@ -35,7 +35,7 @@ public sealed class StudyInbox(HospitalSite site, Action<Effect.Log> log)
     public IWireMessage? Receive(StudyProtocol.IQuestion question) => question switch
     {
         AnswersWanted wanted => new Answered(site.Hospital, wanted.Number, [.. Judge(wanted.Requests)]),
-        StudyRelayed { Study: var study } => Keep(study.Hash, book => AdmitStudy(book, study)),
+        StudyRelayed { Study: var study } => Sign(Keep(study.Hash, book => AdmitStudy(book, study))),
         JobRelayed { Job: var job } => Keep(job.Hash, book => AdmitJob(book, job)),
         DatasetsWanted => new DatasetsListed(
             site.Hospital, [.. _studies.ListDatasets().Select(dataset => dataset.SignedBy(site.Security.Key))]),
@@ -65,9 +65,13 @@ public sealed class StudyInbox(HospitalSite site, Action<Effect.Log> log)
             if (book.FindStudy(request) is { } study && study.Newest.Hash == request && book.Damage is null)
                 answer = AddObstacle(answer, study) with { Use = study.WasApproved ? DescribeUse(study) : null };
             TellOfficer(book, answer);
-            yield return answer;
+            yield return book.FindStudy(request) is null ? answer : answer.SignedBy(site.Security.Key);
         }
     }
+
+    private Answered? Sign(Answered? answered) => answered is null
+        ? null
+        : answered with { Answers = [.. answered.Answers.Select(answer => answer.SignedBy(site.Security.Key))] };
 
     // The researchers should not wait for an officer who cannot approve.
     private Answer AddObstacle(Answer answer, StudyEntry study)
@@ -86,7 +90,8 @@ public sealed class StudyInbox(HospitalSite site, Action<Effect.Log> log)
         var policy = (site.ReadPrivacy?.Invoke() ?? site.Privacy)?.Policy;
         return new StudyUse(snapshot, study.CountJobsLeft(), policy?.ReviewsResults == true,
             [.. study.Jobs.Where(study.IsOutdated).Select(job => job.Name)],
-            [.. study.Jobs.Where(job => job.AwaitsReview).Select(job => job.Name)]);
+            [.. study.Jobs.Where(job => job.AwaitsReview).Select(job => job.Name)],
+            [.. study.Jobs.Where(job => job.Begun is not null).Select(job => job.Name)]);
     }
 
     private void TellOfficer(StudyBook book, Answer answer)

@@ -150,7 +150,7 @@ public sealed class StudyJudge(StudyReader reader, StudyBook book, SiteFacts sit
             return Refuse(job, StudyFaults.ApprovalRefused, $"The data officer has refused this job. {refusal.Reason}");
         if (study.IsOutdated(job))
             return Refuse(job, StudyFaults.JobRunsOnce, "The job has begun with patients that the hospital has since "
-                + "replaced. Run a planned job again, and give any other job a new name.");
+                + "replaced. Run a planned job without noise again, and give any other job a new name.");
         if (JudgeRestore(job, study) is { } doubt)
             return doubt;
         if (JudgePolicyFile(job) is { } unusable)

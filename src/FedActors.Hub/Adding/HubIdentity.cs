@@ -15,9 +15,6 @@ public sealed class HubIdentity(SiteKey key, Func<Roster> roster)
 
     public Roster Roster => roster();
 
-    /// <summary>Returns the office's file that the roster comes from. A signed result keeps a copy.</summary>
-    public Func<byte[]> ReadMembersFile { get; init; } = () => [];
-
     /// <summary>
     /// The same identity with a fixed roster. An attempt at a round keeps the roster that it starts with.
     /// </summary>

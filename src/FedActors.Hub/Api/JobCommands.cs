@@ -193,8 +193,6 @@ public static class JobCommands
             Since = job.Progress?.Since,
             SecondsPerRound = perRound > TimeSpan.Zero ? Math.Round(perRound.TotalSeconds, 3) : null,
             PlanHash = $"{job.Job.Signed.Job.Hash}",
-            NeedsAll = job.Job.Signed.NeedsAll,
-            StudyHash = $"{job.Job.Signed.Study}",
         };
     }
 

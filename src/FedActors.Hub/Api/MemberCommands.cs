@@ -1,11 +1,9 @@
 using System.Globalization;
 using System.Text;
 using FedActors.Protocol.Faults;
-using FedActors.Protocol.Keys;
 using FedActors.Runtime.Api;
 using FedActors.Runtime.Commands;
 using FedActors.Runtime.Faults;
-using FedActors.Runtime.Hocon;
 using FedActors.Runtime.Membership;
 using static FedActors.Runtime.Commands.OperatorRequest;
 
@@ -14,33 +12,8 @@ namespace FedActors.Hub.Api;
 /// <summary>The hub's side of <c>members list|pull|push</c> and <c>audit list</c>.</summary>
 internal static class MemberCommands
 {
-    public static Task<OperatorReply> ListAsync(OperatorHub hub, ListMembers request, CancellationToken cancel)
-    {
-        var file = Require(hub.Identity).Members;
-        var list = file.List;
-        var document = new MemberListing(
-            list.Federation, $"{file.Roster.Federation}", list.Version, list.Expires,
-            [.. list.Hubs.Select(address => $"{address}")],
-            [.. list.Members.Select(one => new MemberListing.Member(one.Name, Names.Of(one.Role), one.Until))],
-            [.. list.Revoked.Select(one => new MemberListing.Revocation(one.Name, one.At))]);
-        var rows = list.Members.Select(member =>
-            new[] { member.Name, Names.Of(member.Role), Day(member.Until), NameKey(file.Roster, member.Name) });
-        List<string> lines =
-        [
-            $"{list.Federation}: members file of version {list.Version}, valid until {Day(list.Expires)}",
-            $"Fingerprint: {file.Roster.Federation}",
-            TextTable.Of(["MEMBER", "ROLE", "CERTIFICATE UNTIL", "KEY"], rows),
-            .. list.Revoked.Select(revocation => $"A key of {revocation.Name} was revoked on {Day(revocation.At)}."),
-        ];
-        return Task.FromResult(new OperatorReply(document, string.Join('\n', lines)));
-    }
-
-    // An officer's page shows the same digits of a new key.
-    private static string NameKey(Roster roster, string name)
-    {
-        var hospital = roster.Hospitals.Where(one => $"{one}" == name).Select(roster.KeyOf).FirstOrDefault();
-        return (roster.FindPerson(name)?.Key ?? hospital) is { } key ? $"{key.Hash}"[..16] : "";
-    }
+    public static Task<OperatorReply> ListAsync(OperatorHub hub, ListMembers request, CancellationToken cancel) =>
+        Task.FromResult(MembersText.Describe(Require(hub.Identity).Members));
 
     public static async Task<OperatorReply> PullAsync(OperatorHub hub, PullRequests request, CancellationToken cancel)
     {
@@ -82,8 +55,6 @@ internal static class MemberCommands
         throw new FaultException(new Fault(
             InputFaults.Usage, $"'{PeerText.Safe(text)}' is not a day.", "--since", "Write, for example, 2027-01-31."));
     }
-
-    private static string Day(DateTimeOffset at) => at.UtcDateTime.ToString("yyyy-MM-dd", CultureInfo.InvariantCulture);
 
     private static T Require<T>(T? service) where T : class => service ?? throw new FaultException(
         new Fault(RuntimeFaults.NodeNotLeading, "This node cannot answer for the hub.", "",

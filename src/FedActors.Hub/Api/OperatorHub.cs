@@ -54,9 +54,6 @@ public sealed record OperatorHub(IActorRef Scheduler, Func<ImmutableArray<HubNod
     /// <summary>Who did what. Null at a node without a database.</summary>
     public AuditTrail? Trail { get; init; }
 
-    /// <summary>Returns the bytes of the hub's current members file.</summary>
-    public Func<byte[]> ReadMembersFile { get; init; } = () => [];
-
     /// <summary>The current fault of the hub's database, or null.</summary>
     public Func<Fault?> Storage { get; init; } = () => null;
 

@@ -16,8 +16,6 @@ namespace FedActors.Hub.Api;
 /// <summary>The hub's commands about studies and datasets.</summary>
 internal static class StudyCommands
 {
-    private const string NotHeard = "not-heard";
-
     public static async Task<OperatorReply> ProposeAsync(
         OperatorHub hub, ProposeStudy request, CancellationToken cancel)
     {
@@ -26,14 +24,7 @@ internal static class StudyCommands
             cancel);
         var shown = await ShowAsync(hub, new ShowStudy(name), cancel);
         var details = (StudyDetails)shown.Document with { New = wasNew };
-        var news = study.Plan switch
-        {
-            _ when !wasNew => "was already proposed. Nothing was changed",
-            { IsRetracted: true } => "is retracted. Each hospital deletes its snapshot",
-            { Version: > 1 } => "is amended",
-            _ => "is proposed",
-        };
-        return new OperatorReply(details, $"Study '{name}' {news}.\n\n{shown.Text}");
+        return new OperatorReply(details, StudyText.WriteProposal(study.Plan, details));
     }
 
     /// <inheritdoc cref="StudyStatus.DescribeResult" path="/summary"/>
@@ -87,15 +78,16 @@ internal static class StudyCommands
             new Fault(JobFaults.UnknownStudy, $"{hub.Caller.Name} has no study '{request.Name}'.", "",
                 "'study list' shows your studies, and 'study propose' adds one."));
         var jobs = (await hub.ViewAsync(cancel)).Jobs.Where(job => job.Job.Signed.Job.Terms.Study == request.Name);
-        var versions = view.Versions.Select(one => new StudyVersion(
-            one.Study.Plan.Version, one.Study.Hash, one.Study.Author, one.At, one.Study.Plan.Reason,
-            one.Study.Plan.Hospitals));
-        var document = new StudyDetails(
-            Describe(view), [.. jobs.Select(job => JobCommands.Describe(job, job.Job.Reason))], view.Study)
-        {
-            Versions = [.. versions],
-        };
-        return new OperatorReply(document, string.Join('\n', ListLines(view, document)));
+        var evidence = new StudyEvidence(
+            [.. view.Versions.SkipLast(1).Select(version => version.Study)], ListAnswers(view),
+            [.. jobs.Select(job => job.Job.Signed.ToHeader())]);
+        // A client refuses a false signature. So one hospital could block the study, if the hub passed it on.
+        if (hub.Identity is { Roster: var roster })
+            evidence = evidence.KeepSignedAnswers(roster);
+        var document = StudyDetails.Describe(
+            view.Study, evidence, [.. view.Versions.Select(version => version.At)], Replies.ListNames(view.Away),
+            [.. jobs.Select(job => JobCommands.Describe(job, job.Job.Reason))]);
+        return new OperatorReply(document, StudyText.Write(document));
     }
 
     public static async Task<OperatorReply> ListDatasetsAsync(
@@ -134,10 +126,7 @@ internal static class StudyCommands
             + $"missing or declared otherwise: {string.Join(", ", ListDifferences(usual, other))}.")).ToList();
         var document = new DatasetDetails(
             request.Name, Replies.ListNames(usual.Hospitals), dictionary, usual.Columns, usual.Signature, [.. notes]);
-        var lines = dictionary.TrimEnd().Split('\n').Select(PeerText.Safe).Concat(notes);
-        return new OperatorReply(
-            document,
-            string.Join('\n', lines.Prepend($"Dataset {request.Name} at {string.Join(", ", usual.Hospitals)}")));
+        return new OperatorReply(document, StudyText.Write(document));
     }
 
     private static async Task<ImmutableArray<SchedulerProtocol.StudyView>> AskStudiesAsync(
@@ -147,82 +136,15 @@ internal static class StudyCommands
         return studies.All.RemoveAll(view => !hub.Caller.MaySee(view.Study));
     }
 
-    private static IEnumerable<string> ListLines(SchedulerProtocol.StudyView view, StudyDetails study)
-    {
-        var plan = view.Study.Plan;
-        yield return $"Study {plan.Name}, version {plan.Version}, {(plan.IsRetracted ? "retracted" : "proposed")} by "
-            + $"{study.Author}";
-        yield return $"Purpose:      {PeerText.Safe(plan.Purpose)}";
-        yield return $"People:       {string.Join(", ", plan.People)}";
-        yield return $"Dataset:      {PeerText.Safe($"{plan.Dataset}, with {string.Join(", ", plan.Columns)}")}";
-        yield return $"Variables:    {ListNames(plan.Variables)}";
-        yield return $"Populations:  {ListNames(plan.Populations)}";
-        yield return $"Planned:      {plan.Jobs.Length} jobs";
-        yield return $"Explore:      {plan.Explore.Jobs} jobs of "
-            + $"{string.Join(", ", plan.Explore.Analyses.DefaultIfEmpty("no analysis"))}";
-        yield return $"Budget:       {plan.Budget?.ToString() ?? "none, so no job has noise"}";
-        yield return $"Ends:         {plan.Ends:yyyy-MM-dd}";
-        foreach (var version in study.Versions.Skip(1))
-            yield return $"Version {version.Number}:    {PeerText.Safe(version.Reason)} ({version.Author}, "
-                + $"{version.ProposedAt:yyyy-MM-dd})";
+    private static ImmutableArray<StudyEvidence.Entry> ListAnswers(SchedulerProtocol.StudyView view) =>
+        [.. view.Answers.OrderBy(pair => pair.Key).Select(pair => new StudyEvidence.Entry(pair.Key, pair.Value))];
 
-        var answers = plan.Hospitals.Zip(study.Hospitals, string[] (hospital, own) =>
-            [own.Hospital, own.Answer, $"{own.Use?.Snapshot.Name}", $"{own.Use?.JobsLeft}",
-                ExplainAnswer(view, hospital)]);
-        yield return $"\n{TextTable.Of(["HOSPITAL", "ANSWER", "DATA", "JOBS LEFT", ""], answers)}";
-        var stages =
-            study.Jobs.Select(string[] (job) => [job.Name, job.Stage, job.SubmittedBy, study.DescribeResult(job.Name)]);
-        if (!study.Jobs.IsEmpty)
-            yield return $"\n{TextTable.Of(["JOB", "STAGE", "BY", ""], stages)}";
-
-        static string ListNames(ImmutableArray<Definition> definitions) =>
-            PeerText.Safe(string.Join(", ", definitions.Select(one => one.Name).DefaultIfEmpty("none")));
-    }
-
-    private static StudyStatus Describe(SchedulerProtocol.StudyView view)
-    {
-        var plan = view.Study.Plan;
-        var answers = plan.Hospitals.Select(hospital => new StudyStatus.Approval(
-            $"{hospital}", NameAnswer(view, hospital), view.Answers.GetValueOrDefault(hospital)?.Reason,
-            view.Away.Contains(hospital))
-        {
-            Use = view.Answers.GetValueOrDefault(hospital)?.Use,
-        });
-        return new StudyStatus
-        {
-            Name = plan.Name,
-            Author = view.Study.Author,
-            Purpose = plan.Purpose,
-            People = plan.People,
-            Dataset = plan.Dataset,
-            Ends = $"{plan.Ends:yyyy-MM-dd}",
-            Version = plan.Version,
-            ProposedAt = view.Versions[^1].At,
-            Hospitals = [.. answers],
-            NeedsAll = NeedsAll(view),
-        };
-    }
-
-    // A hospital that has not kept the study says nothing of its policy.
-    private static bool NeedsAll(SchedulerProtocol.StudyView view) =>
-        view.Answers.IsEmpty || view.Answers.Values.Any(answer => answer.NeedsAll);
-
-    private static string NameAnswer(SchedulerProtocol.StudyView view, HospitalId hospital) =>
-        view.Answers.TryGetValue(hospital, out var answer) ? view.Study.Plan.NameVerdict(answer.Verdict) : NotHeard;
-
-    private static string ExplainAnswer(SchedulerProtocol.StudyView view, HospitalId hospital)
-    {
-        var reason = view.Answers.GetValueOrDefault(hospital)?.Reason;
-        if (!view.Away.Contains(hospital))
-            return reason ?? "It has not answered yet.";
-        if (reason is null)
-            return "It is away or suspended.";
-        return $"{reason} It is away or suspended, so this may be old.".Trim();
-    }
+    private static StudyStatus Describe(SchedulerProtocol.StudyView view) =>
+        StudyStatus.Describe(view.Study, ListAnswers(view), view.Versions[^1].At, Replies.ListNames(view.Away));
 
     private static string Summarise(SchedulerProtocol.StudyView view)
     {
-        var groups = view.Study.Plan.Hospitals.GroupBy(hospital => NameAnswer(view, hospital));
+        var groups = Describe(view).Hospitals.GroupBy(approval => approval.Answer, approval => approval.Hospital);
         return string.Join("; ", groups.Select(group => $"{group.Key}: {string.Join(", ", group)}"));
     }
 

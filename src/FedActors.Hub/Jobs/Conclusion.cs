@@ -215,8 +215,7 @@ internal sealed class Conclusion(
     {
         Cancel();
         Released = new ReleasedResult(
-            result, signers, [.. _verdicts.Values], [.. _boxes.Values.SelectMany(boxes => boxes)], model,
-            [.. hub.Identity.ReadMembersFile()]);
+            result, signers, [.. _verdicts.Values], [.. _boxes.Values.SelectMany(boxes => boxes)], model);
     }
 
     private void Fail(FaultNumber number, string reason)

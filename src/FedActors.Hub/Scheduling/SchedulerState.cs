@@ -109,7 +109,7 @@ public sealed record SchedulerState
         var (_, job, signed) = submitted;
         if (Find(job) is not { } known)
             return Decision<SchedulerEvent>.Accept(submitted);
-        if (!IsSame(known.Signed, signed))
+        if (!known.Signed.ToHeader().IsSameAs(signed.ToHeader()))
             return Decision<SchedulerEvent>.Reject($"There is a job '{job}' already, with other settings.");
         if (known.Stage is not (JobStage.Failed or JobStage.Aborted))
             return Decision<SchedulerEvent>.Accept();
@@ -252,10 +252,6 @@ public sealed record SchedulerState
         _ => throw new InvalidOperationException(
             $"The scheduler's journal holds a {@event.GetType().Name} that cannot follow."),
     };
-
-    // The hospitals know a job by the hash that its author has signed.
-    private static bool IsSame(SignedJob known, SignedJob again) =>
-        known.Hash == (again with { Author = known.Author }).Hash;
 
     private static SchedulerState Restore(SchedulerEvent.Snapshot snapshot) => new()
     {

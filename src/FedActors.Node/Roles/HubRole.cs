@@ -78,10 +78,7 @@ internal sealed class HubRole : IRole
 
     public async Task StartAsync(ActorSystem system)
     {
-        var identity = new HubIdentity(_identity.SiteKey, () => _identity.Roster)
-        {
-            ReadMembersFile = () => _identity.Members.Bytes,
-        };
+        var identity = new HubIdentity(_identity.SiteKey, () => _identity.Roster);
         if (_hub.Cluster is { } cluster)
         {
             system.ActorOf(JoinDeadline.Props(cluster.StableAfter), "join");
@@ -105,7 +102,6 @@ internal sealed class HubRole : IRole
             Storage = () => StorageTrouble.Of(system).Now,
             Folder = _plan.Data,
             Identity = _identity,
-            ReadMembersFile = () => _identity.Members.Bytes,
             Requests = Database is null ? null : new WaitingRequests(_identity, new RequestStore(Database), _clock),
             Trail = Database is null ? null : new AuditTrail(Database),
         };

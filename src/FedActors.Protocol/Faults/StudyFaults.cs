@@ -49,8 +49,9 @@ public static class StudyFaults
     public static readonly FaultNumber ResultNotSigned = new(8211, ExitCode.VerificationFailed);
 
     /// <summary><c>signatures.json</c> is damaged, or it holds a study, a job or a signature that is forged or belongs
-    /// to another result. Or the hub has sent a dictionary that no hospital has signed.</summary>
-    /// <remedy>Do not use the result or the dictionary. Fetch it again, and tell the federation's office if the fault
-    /// stays.</remedy>
+    /// to another result. Or a reply of the hub has failed its check: a study, a job, a hospital's answer, a dictionary
+    /// or a result lacks its signature, or the reply is about something else than you have asked for.</summary>
+    /// <remedy>Do not use the result. Run the command again, and tell the federation's office if the fault stays.
+    /// </remedy>
     public static readonly FaultNumber SignatureWrong = new(8213, ExitCode.VerificationFailed);
 }

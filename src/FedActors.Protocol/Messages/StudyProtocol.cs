@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
+using FedActors.Protocol.Keys;
 using FedActors.Protocol.Studies;
 
 namespace FedActors.Protocol.Messages;
@@ -16,8 +17,9 @@ namespace FedActors.Protocol.Messages;
 ///      │ ── DatasetsWanted ────────────────▶ │
 ///      │ ◀──────────────── DatasetsListed ── │
 /// </code>
-/// The answers only help the hub to plan. A hospital checks each offer against its own records, so a hub gains nothing
-/// by inventing an answer. No answer depends on patients.
+/// The answers help the hub to plan. A hospital checks each offer against its own records, so a hub gains nothing by
+/// inventing an answer. A hospital signs its answer about a study, because the hub passes it on to researchers. No
+/// answer depends on patients.
 /// </summary>
 public static class StudyProtocol
 {
@@ -50,9 +52,23 @@ public static class StudyProtocol
     /// <param name="Reviews">Whether the officer sees each result before the researchers do.</param>
     /// <param name="Outdated">The jobs that have read an earlier snapshot, as STUDY.JOB.</param>
     /// <param name="Held">The jobs whose result waits for the officer.</param>
+    /// <param name="Begun">The jobs that have begun to read patients.</param>
     public sealed record StudyUse(
         SignedSnapshot Snapshot, int JobsLeft, bool Reviews, ImmutableArray<string> Outdated,
-        ImmutableArray<string> Held);
+        ImmutableArray<string> Held, ImmutableArray<string> Begun)
+    {
+        internal void WriteTo(CanonicalWriter writer)
+        {
+            Snapshot.Name.WriteTo(writer.Hospital(Snapshot.Hospital)).Bytes(Snapshot.Signature.Span);
+            writer.Int32(JobsLeft).Flag(Reviews);
+            foreach (var jobs in (ImmutableArray<string>[])[Outdated, Held, Begun])
+            {
+                writer.Int32(jobs.Length);
+                foreach (var job in jobs)
+                    writer.Text(job);
+            }
+        }
+    }
 
     /// <summary>What a hospital says about one study or job.</summary>
     /// <param name="Reason">Whole sentences for the researcher; empty if the request is approved.</param>
@@ -69,9 +85,35 @@ public static class StudyProtocol
         /// <summary>For a study that the hospital has ever approved; else null.</summary>
         public StudyUse? Use { get; init; }
 
+        /// <summary>For a study: the hospital's signature of all other values. Else default.</summary>
+        public Signature Signature { get; init; }
+
         /// <summary>Whether only a new decision or a new request can change the answer.</summary>
         public bool IsFinal => Verdict is Verdict.Refused or Verdict.Withdrawn or Verdict.Ended;
 
+        /// <summary>The hub shortens the reason and removes its control characters. So this is done first.</summary>
+        public Answer SignedBy(SiteKey key)
+        {
+            var safe = this with { Reason = PeerText.Safe(Reason) };
+            return safe with { Signature = key.Sign(safe.Describe()) };
+        }
+
+        /// <summary>Whether this member has signed exactly this answer.</summary>
+        public bool IsSignedBy(HospitalId hospital, Roster roster) =>
+            roster.KeyOf(hospital)?.Verifies(Describe(), Signature) == true;
+
         public override string ToString() => Number is { } number ? $"{number.Code()}: {Reason}" : Reason;
+
+        private Digest Describe()
+        {
+            using var writer = new CanonicalWriter("FA/study-answer/v1");
+            var number = Number.GetValueOrDefault();
+            writer.Digest(Request).Int32((int)Verdict).Text(Reason).Int32(number.Value).Int32((int)number.ExitCode);
+            writer.Flag(NeedsAll).Int32(Readers.Length);
+            foreach (var reader in Readers)
+                writer.Digest(reader);
+            Use?.WriteTo(writer);
+            return writer.Hash();
+        }
     }
 }

@@ -21,7 +21,11 @@ public sealed record Quorum(CohortRules Cohort, SharedNoise? Noise)
     public int CountNeeded(int cohort) => ChooseThresholds(cohort).MinSurvivors;
 
     /// <summary>The signatures that a result needs: n_c + 1, for the smallest cohort that the job allows.</summary>
-    public int CountSigners() => ChooseThresholds(Math.Max(CountLeast(0), Thresholds.LeastHospitals)).Convincing;
+    public int CountSigners()
+    {
+        int[] floors = [Thresholds.LeastHospitals, CountLeast(0), Cohort.Require.Length];
+        return ChooseThresholds(floors.Max()).Convincing;
+    }
 
     /// <summary>Whether a sum may lack a hospital of this cohort.</summary>
     public bool AllowsDropouts(ImmutableArray<HospitalId> cohort) =>

@@ -7,7 +7,7 @@ namespace FedActors.Protocol.Studies;
 
 /// <summary>Everything that proves, without a hub, who asked for a result and which hospitals computed it.</summary>
 /// <param name="Answers">One for each hospital of the result, sorted.</param>
-/// <param name="Members">The office's members file when the job ended. Later revocations do not change it.</param>
+/// <param name="Members">The researcher's own members file at the export. Later revocations do not change it.</param>
 public sealed record ResultEvidence(
     ResultClaim Claim, ImmutableArray<ResultAnswer> Answers, ImmutableArray<byte> Members)
 {
@@ -67,7 +67,7 @@ public sealed record ResultEvidence(
     public Fault? FindLackOfSigners()
     {
         var signers = List(ResultVerdict.Computed).Length;
-        var needed = Claim.Job.Quorum.CountSigners();
+        var needed = Claim.Job.CountSigners(Claim.Study.Plan);
         if (signers >= needed)
             return null;
         return new Fault(StudyFaults.ResultNotSigned,

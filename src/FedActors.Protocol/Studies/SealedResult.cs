@@ -108,10 +108,9 @@ public sealed record SealedVerdict(HospitalId Hospital, Digest Result, bool Agre
 /// <param name="Verdicts">From those of them that have answered, sorted.</param>
 /// <param name="Boxes">R, from each hospital that agrees, for each researcher.</param>
 /// <param name="Model">The weights under R; empty if the job has none.</param>
-/// <param name="Members">The office's members file when the job ended. Later revocations do not change it.</param>
 public sealed record ReleasedResult(
     SealedResult Result, ImmutableArray<HospitalId> Hospitals, ImmutableArray<SealedVerdict> Verdicts,
-    ImmutableArray<ReaderBox> Boxes, Payload Model, ImmutableArray<byte> Members)
+    ImmutableArray<ReaderBox> Boxes, Payload Model)
 {
     /// <summary>R, and the bytes of the outcome. Null if no box opens the result for this reader. Anybody can make
     /// such a box, so the caller must check the verdicts.</summary>

@@ -40,11 +40,14 @@ public sealed record SignedJob(Digest Study, CompiledJob Job, JobOutline Outline
     public SignedJob SignedBy(SiteKey key) => this with { Signature = key.Sign(ComputeHash()) };
 
     /// <summary>Names the job. It covers everything but the signatures.</summary>
-    public Digest ComputeHash()
-    {
-        var writer = new CanonicalWriter("FA/job/v3").Digest(Study).Digest(Job.Hash).Flag(NeedsAll).Text(Author);
-        return Outline.WriteTo(Job.Terms.WriteTo(writer)).Seal();
-    }
+    public Digest ComputeHash() => ToHeader().ComputeHash();
+
+    public JobHeader ToHeader() => new(Study, Job.Hash, Job.Terms, Outline, NeedsAll, Author, Signature);
+
+    /// <summary>The signatures that the job's result needs: n_c + 1, for the smallest cohort that the signed terms
+    /// allow. The hub chooses the cohort, so no larger one can be assumed.</summary>
+    /// <param name="study">The version that the job names.</param>
+    public int CountSigners(StudyPlan study) => (NeedsAll ? Quorum.NeedingAll(study.Hospitals) : Quorum).CountSigners();
 
     /// <summary>Whether a researcher of this roster has signed exactly this job.</summary>
     public bool IsGenuine(Roster roster) =>

@@ -21,6 +21,9 @@ public sealed record Frame(string Site, string Title, Type Page, object View, st
     /// <summary>A sentence for the top of every page, such as that the hub is away; null if all is well.</summary>
     public string? Alarm { get; init; }
 
+    /// <summary>A sentence for the end of every page; null if there is none.</summary>
+    public string? Footnote { get; init; }
+
     /// <summary>A time for people: how long ago it was, or its day.</summary>
     public string Ago(DateTimeOffset at) => (Now - at) switch
     {

@@ -14,6 +14,9 @@ public interface IConsole
     /// <inheritdoc cref="Frame.Alarm"/>
     string? Alarm => null;
 
+    /// <inheritdoc cref="Frame.Footnote"/>
+    string? Footnote => null;
+
     /// <summary>Adds the pages and the forms. A handler may throw a fault, which then becomes the page.</summary>
     void MapPages(IEndpointRouteBuilder routes);
 }

@@ -57,6 +57,7 @@ public sealed partial class Visit(HttpContext context)
                 Section = $"{context.Request.Path}/".Split('/')[1],
                 FormToken = services.GetRequiredService<IAntiforgery>().GetAndStoreTokens(context).RequestToken!,
                 Alarm = console.Alarm,
+                Footnote = console.Footnote,
             };
         }
         return SendHtml(Pages.Render(frame), status);

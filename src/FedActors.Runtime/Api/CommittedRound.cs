@@ -48,4 +48,16 @@ public sealed record CommittedRound : HubReply
 
     /// <summary>The hash of the model after the round; null if the job has none.</summary>
     public string? WeightsSha256 { get; init; }
+
+    /// <summary>The round with only what the hub can know.</summary>
+    public CommittedRound WithoutFigures() => this with
+    {
+        Step = null,
+        Loss = null,
+        Failed = 0,
+        ByHospitals = null,
+        Tested = null,
+        Records = null,
+        WeightsSha256 = null,
+    };
 }

@@ -1,5 +1,4 @@
 using System.Text.Json.Serialization;
-using FedActors.Protocol.Studies;
 
 namespace FedActors.Runtime.Api;
 
@@ -42,12 +41,6 @@ public record JobStatus : HubReply
     public required double? SecondsPerRound { get; init; }
 
     public required string? PlanHash { get; init; }
-
-    /// <inheritdoc cref="SignedJob.NeedsAll"/>
-    public bool NeedsAll { get; init; }
-
-    /// <summary>The hash of the study's version that the job names.</summary>
-    public string StudyHash { get; init; } = "";
 
     [JsonIgnore]
     public string Study => Name.Split('.')[0];

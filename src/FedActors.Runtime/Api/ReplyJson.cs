@@ -25,6 +25,7 @@ public static class ReplyJson
             EmbedAsStudy<SignedJob>(),
             EmbedAsStudy<SignedSnapshot>(),
             EmbedAsStudy<StudyVersion>(),
+            EmbedAsStudy<StudyEvidence>(),
             EmbedAsStudy<Letter>(),
             EmbedAsStudy<Signature>(),
             EmbedAsStudy<ReleasedResult>(),

@@ -15,7 +15,7 @@ public sealed record StudyDetails : StudyStatus
     }
 
     [SetsRequiredMembers]
-    public StudyDetails(StudyStatus study, ImmutableArray<JobStatus> jobs, SignedStudy signed) : base(study)
+    private StudyDetails(StudyStatus study, ImmutableArray<JobStatus> jobs, SignedStudy signed) : base(study)
     {
         Jobs = jobs;
         Signed = signed;
@@ -33,9 +33,23 @@ public sealed record StudyDetails : StudyStatus
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool? New { get; init; }
 
-    /// <summary>The version that a job names.</summary>
-    public StudyVersion? FindVersion(JobStatus job) =>
-        Versions.FirstOrDefault(version => $"{version.Hash}" == job.StudyHash);
+    /// <summary>For the person's program, which checks it and does not print it.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public StudyEvidence? Evidence { get; init; }
+
+    /// <summary>Describes a study. The hub does so, and a person's program does so again from the checked evidence.
+    /// Nobody has signed the last three parameters.</summary>
+    /// <param name="times">When each version was proposed, oldest first.</param>
+    /// <param name="away">The hospitals that could not be asked now.</param>
+    public static StudyDetails Describe(
+        SignedStudy newest, StudyEvidence evidence, IReadOnlyList<DateTimeOffset> times, IEnumerable<string> away,
+        ImmutableArray<JobStatus> jobs)
+    {
+        var versions = evidence.Earlier.Append(newest).Zip(times, (version, at) => new StudyVersion(
+            version.Plan.Version, version.Hash, version.Author, at, version.Plan.Reason, version.Plan.Hospitals));
+        var status = Describe(newest, evidence.Answers, times[^1], away);
+        return new StudyDetails(status, jobs, newest) { Versions = [.. versions], Evidence = evidence };
+    }
 }
 
 /// <summary>One version of a study.</summary>

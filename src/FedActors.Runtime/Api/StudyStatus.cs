@@ -1,6 +1,8 @@
 using System.Collections.Immutable;
 using System.Text.Json.Serialization;
+using FedActors.Protocol.Identity;
 using FedActors.Protocol.Messages;
+using FedActors.Protocol.Studies;
 
 namespace FedActors.Runtime.Api;
 
@@ -37,6 +39,37 @@ public record StudyStatus : HubReply
     {
         /// <summary>Null if the hospital has never approved the study.</summary>
         public StudyProtocol.StudyUse? Use { get; init; }
+    }
+
+    /// <summary>Describes a study by its newest version and the hospitals' answers about it.</summary>
+    /// <param name="away">The hospitals that could not be asked now.</param>
+    public static StudyStatus Describe(
+        SignedStudy study, ImmutableArray<StudyEvidence.Entry> answers, DateTimeOffset proposedAt,
+        IEnumerable<string> away)
+    {
+        var plan = study.Plan;
+        return new StudyStatus
+        {
+            Name = plan.Name,
+            Author = study.Author,
+            Purpose = plan.Purpose,
+            People = plan.People,
+            Dataset = plan.Dataset,
+            Ends = $"{plan.Ends:yyyy-MM-dd}",
+            Version = plan.Version,
+            ProposedAt = proposedAt,
+            Hospitals = [.. plan.Hospitals.Select(DescribeAnswer)],
+            // A hospital that has not kept the study says nothing of its policy.
+            NeedsAll = answers.IsEmpty || answers.Any(entry => entry.Answer.NeedsAll),
+        };
+
+        Approval DescribeAnswer(HospitalId hospital)
+        {
+            var answer = answers.FirstOrDefault(entry => entry.Hospital == hospital)?.Answer;
+            var word = answer is null ? "not-heard" : plan.NameVerdict(answer.Verdict);
+            var name = $"{hospital}";
+            return new Approval(name, word, answer?.Reason, away.Contains(name)) { Use = answer?.Use };
+        }
     }
 
     /// <summary>The hospitals that have replaced the data of this job, each with its present snapshot.</summary>

@@ -117,7 +117,7 @@ public static class OperatorPalette
                 new("since", "DAY", "The first day, in UTC. Default: the beginning.", ArgumentKind.Option),
                 new("person", "NAME", "Only the commands of this person.", ArgumentKind.Option),
             ]).AsExport().For(Role.Auditor),
-        Query<ListMembers>("members", "list", "Lists the members in the hub's members file, and the fingerprint.",
+        Query<ListMembers>("members", "list", "Lists the members in the newest members file, and the fingerprint.",
             "members list", []).For(Everybody),
         Query<PullRequests>("members", "pull", "Gets the requests to join or renew that wait for the office.",
             "members pull", []).AsExport(),

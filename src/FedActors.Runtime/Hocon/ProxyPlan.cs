@@ -14,6 +14,9 @@ public sealed record ProxyPlan(Uri? Address, string User, string PasswordFile)
     /// <summary>Whether the hospital connects directly, even if the system names a proxy.</summary>
     public bool IsNone { get; init; }
 
+    /// <summary>Wraps the HTTP handler of each connection to the hub. A test puts a lying hub there.</summary>
+    public Func<HttpMessageHandler, HttpMessageHandler>? Intercept { get; init; }
+
     public static ProxyPlan Read(HoconReader reader)
     {
         var text = reader.Text("address");

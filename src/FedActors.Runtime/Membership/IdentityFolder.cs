@@ -33,6 +33,10 @@ public sealed class IdentityFolder(string path)
     /// <summary>The newest <see cref="MembersFile"/> that the member has accepted.</summary>
     public string MembersPath => Path.Combine(path, MembersFile.UsualName);
 
+    /// <summary>Where a person's program remembers the studies that it has seen, and the jobs that she has signed.
+    /// </summary>
+    public string StudiesFolder => Path.Combine(path, "studies");
+
     /// <summary>The request, for somebody who carries it to the office.</summary>
     public string RequestFile => Path.Combine(path, "request.json");
 

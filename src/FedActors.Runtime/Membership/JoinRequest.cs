@@ -70,14 +70,22 @@ public sealed record JoinRequest(
     /// <param name="oneTimeKey">The public key of the invitation; null for a renewal.</param>
     public bool IsSigned(Digest fingerprint, SitePublicKey? oneTimeKey)
     {
+        if (!IsSignedByItsKey(fingerprint))
+            return false;
+        if (oneTimeKey is null || InvitationSignature is null)
+            return oneTimeKey is null && InvitationSignature is null;
+        return Verifies(() => oneTimeKey, InvitationSignature, fingerprint);
+    }
+
+    /// <summary>The part of <see cref="IsSigned"/> that needs no invitation.</summary>
+    public bool IsSignedByItsKey(Digest fingerprint) =>
+        Verifies(() => Certificates.ParseKey(Key), KeySignature, fingerprint);
+
+    private bool Verifies(Func<SitePublicKey> readKey, string signature, Digest fingerprint)
+    {
         try
         {
-            var statement = Statement(fingerprint);
-            if (!Certificates.ParseKey(Key).Verifies(statement, new Signature(Convert.FromHexString(KeySignature))))
-                return false;
-            if (oneTimeKey is null || InvitationSignature is null)
-                return oneTimeKey is null && InvitationSignature is null;
-            return oneTimeKey.Verifies(statement, new Signature(Convert.FromHexString(InvitationSignature)));
+            return readKey().Verifies(Statement(fingerprint), new Signature(Convert.FromHexString(signature)));
         }
         catch (Exception e) when (MembershipJson.IsMalformed(e))
         {

@@ -108,6 +108,13 @@ public sealed class MembersFile
     public IEnumerable<SitePublicKey> ListFormerKeys(string name) =>
         List.Revoked.Where(revoked => revoked.Name == name).Select(revoked => Certificates.ParseKey(revoked.Key));
 
+    /// <summary>Whether the office has revoked or replaced a key of this member.</summary>
+    public bool HasFormerKey(string name) => List.Revoked.Any(revoked => revoked.Name == name);
+
+    /// <summary>Whether one of <see cref="ListFormerKeys"/> has made this signature.</summary>
+    public bool HasFormerKeySigned(string name, Digest statement, Signature signature) =>
+        ListFormerKeys(name).Any(key => key.Verifies(statement, signature));
+
     /// <summary>FA-7200 if the file has expired; else null.</summary>
     public Fault? CheckExpiry(DateTimeOffset now)
     {

@@ -65,8 +65,8 @@ public static class ProtocolRecords
         Message<StudyProtocol.JobRelayed>("job-relayed/1", "Job"),
         Message<StudyProtocol.DatasetsWanted>("datasets-wanted/1"),
         Message<StudyProtocol.DatasetsListed>("datasets-listed/1", "Hospital", "Datasets"),
-        Part<StudyProtocol.Answer>("Request", "Verdict", "Reason", "Number", "NeedsAll", "Readers", "Use"),
-        Part<StudyProtocol.StudyUse>("Snapshot", "JobsLeft", "Reviews", "Outdated", "Held"),
+        Part<StudyProtocol.Answer>("Request", "Verdict", "Reason", "Number", "NeedsAll", "Readers", "Use", "Signature"),
+        Part<StudyProtocol.StudyUse>("Snapshot", "JobsLeft", "Reviews", "Outdated", "Held", "Begun"),
         Part<OfferedDataset>("Name", "Columns", "Signature"),
 
         Message<ResultProtocol.ResultWanted>("result-wanted/1", "Id", "Epoch"),
@@ -77,7 +77,7 @@ public static class ProtocolRecords
         Message<ResultProtocol.Released>("released/1", "Id", "Hospital", "Result", "Boxes", "Model"),
         Part<SealedResult>("WrappedKey", "HasFailed", "Content"),
         Part<SealedVerdict>("Hospital", "Result", "Agrees", "Answer", "Signature"),
-        Part<ReleasedResult>("Result", "Hospitals", "Verdicts", "Boxes", "Model", "Members"),
+        Part<ReleasedResult>("Result", "Hospitals", "Verdicts", "Boxes", "Model"),
         Part<CommittedSum>("Id", "Included", "Dropped", "Iteration", "IsGuarded", "BytesUp", "BytesDown", "Duration"),
         Part<Dropout>("Hospital", "Phase", "Reason", "Detail", "Number"),
 

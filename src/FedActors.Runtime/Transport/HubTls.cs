@@ -18,13 +18,13 @@ public static class HubTls
     private static readonly TimeSpan ConnectPatience = TimeSpan.FromSeconds(10);
 
     /// <summary>A client for a person's commands. It accepts only the hub of the person's members file.</summary>
-    public static HttpClient CreateClient(MemberIdentity person, TimeProvider clock)
+    public static HttpClient CreateClient(MemberIdentity person, TimeProvider clock, ProxyPlan? proxy = null)
     {
         var own = new OwnCertificate(person);
         var admission = new Admission(person, member => member.Role == Role.Hub, clock);
         return CreateClient(
             () => own.Newest.TargetCertificate, person.Members.Root, shown => admission.RefusalOf(shown) is null,
-            ProxyPlan.OfSystem);
+            proxy ?? ProxyPlan.OfSystem);
     }
 
     public static HttpClient CreateClient(
@@ -46,7 +46,7 @@ public static class HubTls
                 RemoteCertificateValidationCallback = (_, shown, _, _) => shown is X509Certificate2 hub && isHub(hub),
             },
         };
-        return new HttpClient(handler) { Timeout = Timeout.InfiniteTimeSpan };
+        return new HttpClient(proxy.Intercept?.Invoke(handler) ?? handler) { Timeout = Timeout.InfiniteTimeSpan };
     }
 
     // An answer may take long, so a request has no time limit. Only keep-alive probes show that the hub has vanished.

@@ -427,7 +427,7 @@ public sealed class OperatorPaletteTests : IAsyncDisposable
         using var hub = await HubEndpoint.ConnectAsync(
             _federation.Office.Researcher, OpenStudy.Silent, _patience.Token);
         await foreach (var reply in OperatorClient.RunAsync(request, hub, _patience.Token))
-            yield return reply;
+            yield return new OperatorReply(reply.Document, reply.Text);
     }
 
     private static async Task<FaultNumber?> Refusal(Func<Task> work)

@@ -114,6 +114,24 @@ public sealed class ResultEvidenceTests : IDisposable
         Assert.That(Sign().FindLackOfSigners()?.Number, Is.EqualTo(StudyFaults.ResultNotSigned));
     }
 
+    [TestCase(50, true, 3, 0, 17)]
+    [TestCase(7, true, 3, 0, 3)]
+    [TestCase(4, true, 3, 0, 2)]
+    [TestCase(50, false, 3, 0, 2)]
+    [TestCase(50, false, 30, 0, 10)]
+    [TestCase(50, false, 3, 20, 7)]
+    public void The_signed_terms_decide_how_many_signers_a_result_needs(
+        int hospitals, bool needsAll, int minimum, int required, int signers)
+    {
+        var plan = _claim.Study.Plan with { Hospitals = [.. MadeUpStudy.NameHospitals(hospitals).Order()] };
+        var cohort = new CohortRules { Minimum = minimum, Require = plan.Hospitals[..required] };
+        var compiled = _claim.Job.Job with { Terms = _claim.Job.Job.Terms with { Cohort = cohort } };
+        var job = _claim.Job with { Job = compiled, NeedsAll = needsAll };
+        var claim = _claim with { Study = _claim.Study with { Plan = plan }, Job = job };
+
+        Assert.That($"{new ResultEvidence(claim, [], []).FindLackOfSigners()}", Does.Contain($"It needs {signers}."));
+    }
+
     private Fault? FindForgery(ResultEvidence evidence) => evidence.FindForgery(_study.Roster, formerKeys: _ => []);
 
     private ResultEvidence Sign(params ResultVerdict[] verdicts) =>

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Reflection;
 using System.Runtime.Loader;
+using FedActors.Simulation.Tests.LyingHub;
 using Microsoft.CodeAnalysis;
 using Microsoft.CodeAnalysis.CSharp.Syntax;
 using NUnit.Framework.Api;
@@ -26,8 +27,13 @@ public class SeededFaultsTests
 
     private const string Restless = "Leaders_and_connections_that_keep_changing_break_no_invariant";
 
+    private const string LyingHub = "No_lie_of_the_hub_changes_what_any_command_signs_sends_or_saves";
+
     private static readonly string[] FuzzTests =
-        ["One_patient_changes_only_her_own_clipped_vector", "One_patient_changes_only_her_own_gradient_of_a_script"];
+    [
+        "One_patient_changes_only_her_own_clipped_vector", "One_patient_changes_only_her_own_gradient_of_a_script",
+        LyingHub,
+    ];
 
     // They hold the tests that must turn red.
     private static readonly string[] TestAssemblies =
@@ -75,8 +81,11 @@ public class SeededFaultsTests
     [Order(1)]
     [TestCaseSource(nameof(ListDirectFaults))]
     [TestCaseSource(nameof(ListSimulatedFaults), Category = "ManyRuns")]
-    public void A_broken_rule_turns_its_test_red(Fault fault)
+    public async Task A_broken_rule_turns_its_test_red(Fault fault)
     {
+        Environment.SetEnvironmentVariable("FEDACTORS_FUZZ_COMMAND", fault.Red == LyingHub ? fault.Seed : null);
+        if (fault.Red == LyingHub)
+            await TrueStory.PrepareAsync();
         Environment.SetEnvironmentVariable("FEDACTORS_FAULTS_SEED", fault.Seed);
 
         var result = RunAgainst(Faults.IndexOf(fault) + 1, [fault.Red]).Single();
@@ -84,7 +93,7 @@ public class SeededFaultsTests
         Assert.That(result.FailCount, Is.GreaterThanOrEqualTo(1),
             $"{fault.Red} stays green: {result.PassCount} passed, {result.SkipCount} skipped");
         var message = Messages(result).Trim().Split('\n')[0];
-        TestContext.Out.WriteLine(message);
+        await TestContext.Out.WriteLineAsync(message);
         if (FuzzTests.Contains(fault.Red))
             Assert.That(message, Does.StartWith("Seed "), "The fuzz test has lost its coverage, but found nothing.");
     }
@@ -93,7 +102,7 @@ public class SeededFaultsTests
 
     // Without a seed, the simulator searches until it finds the fault.
     private static IEnumerable<Fault> ListSimulatedFaults() =>
-        Faults.Where(fault => fault is { Red: Simulator, Seed: "" });
+        Faults.Where(fault => fault is { Red: Simulator, Seed: "" } or { Red: LyingHub });
 
     private static byte[] Compile(Source source)
     {

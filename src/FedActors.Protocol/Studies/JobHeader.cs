@@ -1,0 +1,25 @@
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.Keys;
+
+namespace FedActors.Protocol.Studies;
+
+/// <summary>A <see cref="SignedJob"/> without the text of its settings. It is enough to check the signature.</summary>
+/// <param name="Study">As <see cref="SignedJob.Study"/>.</param>
+/// <param name="Plan">The <see cref="CompiledJob.Hash"/>, which covers the settings.</param>
+public sealed record JobHeader(
+    Digest Study, Digest Plan, JobTerms Terms, JobOutline Outline, bool NeedsAll, string Author, Signature Signature)
+{
+    /// <summary>Names the job. It covers everything but the signature.</summary>
+    public Digest ComputeHash()
+    {
+        var writer = new CanonicalWriter("FA/job/v3").Digest(Study).Digest(Plan).Flag(NeedsAll).Text(Author);
+        return Outline.WriteTo(Terms.WriteTo(writer)).Seal();
+    }
+
+    /// <summary>Whether both are the same job, even if two people of the study have signed them.</summary>
+    public bool IsSameAs(JobHeader other) => ComputeHash() == (other with { Author = Author }).ComputeHash();
+
+    /// <summary>Whether a researcher of this roster has signed exactly this job.</summary>
+    public bool IsGenuine(Roster roster) =>
+        roster.FindPerson(Author) is { Role: Role.Researcher } author && author.Key.Verifies(ComputeHash(), Signature);
+}

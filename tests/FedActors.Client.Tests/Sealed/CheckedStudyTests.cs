@@ -1,0 +1,142 @@
+using FedActors.Client.Connection;
+using FedActors.Client.Sealed;
+using FedActors.Client.Signing;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.Messages;
+using FedActors.Protocol.Studies;
+using FedActors.Runtime.Api;
+using FedActors.Runtime.Hocon;
+using FedActors.Runtime.Membership;
+using FedActors.Runtime.Storage;
+
+namespace FedActors.Client.Tests.Sealed;
+
+/// <summary>A hub withholds what hospitals have signed, or uses a stranger's key or a revoked one.</summary>
+public sealed class CheckedStudyTests
+{
+    private static readonly HospitalId[] Hospitals = [.. MadeUpStudy.NameHospitals(4)];
+    private static readonly TimeSpan Day = TimeSpan.FromDays(1);
+    private static readonly CompiledJob Planned = MadeUpStudy.Job;
+
+    private readonly string _folder = Directory.CreateTempSubdirectory("fedactors-").FullName;
+    private readonly Dictionary<string, SiteKey> _keys = [];
+    private CertificateAuthority _office;
+    private MembersFile _members;
+    private SignedStudy _first;
+
+    [OneTimeSetUp]
+    public void EnrolMembers()
+    {
+        _office = CertificateAuthority.Init(
+            Path.Combine(_folder, "office"), "test", [new HostPort("hub", 1)], passphrase: null, TimeProvider.System);
+        Enrol("hub", Role.Hub);
+        foreach (var hospital in Hospitals)
+            Enrol($"{hospital}", Role.Hospital);
+        foreach (var person in (string[])["ada", "gone", "stranger"])
+            Enrol(person, Role.Researcher);
+        _office.Revoke("gone");
+        _members = MembersFile.Open(_office.Issue(Day), _office.Fingerprint, "");
+        _first = Sign(MadeUpStudy.Plan([.. Hospitals]) with { People = ["ada", "gone"] }, "ada");
+    }
+
+    [OneTimeTearDown]
+    public void Close()
+    {
+        foreach (var key in _keys.Values)
+            key.Dispose();
+        Directory.Delete(_folder, recursive: true);
+    }
+
+    [Test]
+    public void An_amendment_of_a_researcher_outside_the_study_is_refused()
+    {
+        var plan = _first.Plan with { Version = 2, Reason = "Mine.", People = ["ada", "stranger"] };
+
+        var refusal = Assert.Throws<FaultException>(() => Check(Sign(plan, "stranger"), [], []))!;
+
+        Assert.That(refusal.Faults[0].Number, Is.EqualTo(StudyFaults.SignatureWrong));
+    }
+
+    [Test]
+    public void A_revoked_key_cannot_tie_an_invented_job_to_a_true_version()
+    {
+        var invented = CompiledJob.Seal(Planned.Terms with { Name = "other" }, "{ }");
+        var forged = Sign(_first.Plan with { Version = 2, Reason = "More.", Jobs = [Planned, invented] }, "gone");
+
+        var study = Check(forged, [], [Submit(Planned, "gone"), Submit(invented, "gone")]);
+
+        Assert.That(study.FindSubmission(invented), Is.Null);
+        Assert.That(study.FindSubmission(Planned)?.Study, Is.EqualTo(_first.Hash));
+    }
+
+    [Test]
+    public void A_job_that_she_has_submitted_counts_although_the_hub_hides_it()
+    {
+        var amended = Sign(_first.Plan with { Version = 2, Reason = "Later." }, "ada");
+
+        var study = Check(amended, [], [], own: [Submit(Planned, "ada")]);
+
+        Assert.That(study.FindSubmission(Planned)?.Study, Is.EqualTo(_first.Hash));
+    }
+
+    [Test]
+    public void Without_any_answer_a_job_needs_all_hospitals()
+    {
+        var amended = Sign(_first.Plan with { Version = 2, Reason = "Later." }, "ada");
+
+        Assert.That(Check(amended, [Answer(amended, Hospitals[0], hasBegun: false)], []).NeedsAll, Is.False);
+        Assert.That(Check(amended, [], []).NeedsAll, Is.True);
+    }
+
+    [TestCase(3, false, "job.run2")]
+    [TestCase(3, true, "job")]
+    [TestCase(2, false, "job")]
+    public void A_job_with_noise_runs_again_only_if_each_hospital_has_signed_that_it_has_not_begun(
+        int heard, bool hasOneBegun, string name)
+    {
+        var plan = _first.Plan with { Version = 2, Reason = "One has left.", Hospitals = [.. Hospitals[..3]] };
+        var fewer = Sign(plan, "ada");
+        var answers = Hospitals[..heard].Select(one => Answer(fewer, one, hasOneBegun && one == Hospitals[0]));
+
+        var study = Check(fewer, [.. answers], [Submit(Planned, "ada", guarantee: "epsilon 1")]);
+
+        var chosen = PlannedRuns.Choose(Planned, study, new ProgressLog(_ => { }, TimeProvider.System));
+        Assert.That(chosen.Terms.Name, Is.EqualTo(name));
+    }
+
+    private void Enrol(string name, Role role)
+    {
+        var folder = new IdentityFolder(Path.Combine(_folder, name));
+        var invitation = InvitationFile.Read(_office.Invite(name, role, _folder, Day));
+        _office.Admit([folder.Join(invitation, TimeProvider.System.GetUtcNow())], Day);
+        _keys[name] = SiteKey.Own(PrivateFile.Read(folder.KeyFile));
+    }
+
+    private SignedStudy Sign(StudyPlan plan, string author) =>
+        SignedStudy.Sign(_office.Fingerprint, plan, author, _keys[author]);
+
+    private JobHeader Submit(CompiledJob job, string author, string guarantee = "")
+    {
+        var unsigned = MadeUpStudy.Wrap(job, _first.Hash, author);
+        var outline = unsigned.Outline with { Guarantee = guarantee };
+        return (unsigned with { Outline = outline }).SignedBy(_keys[author]).ToHeader();
+    }
+
+    private StudyEvidence.Entry Answer(SignedStudy study, HospitalId hospital, bool hasBegun)
+    {
+        var use = new StudyProtocol.StudyUse(
+            new SignedSnapshot(hospital, SnapshotName.None), JobsLeft: 0, Reviews: false, Outdated: [], Held: [],
+            Begun: hasBegun ? [Planned.Terms.FullName] : []);
+        var answer = new StudyProtocol.Answer(study.Hash, Verdict.Approved) { Use = use };
+        return new StudyEvidence.Entry(hospital, answer.SignedBy(_keys[$"{hospital}"]));
+    }
+
+    private CheckedStudy Check(
+        SignedStudy second, StudyEvidence.Entry[] answers, JobHeader[] jobs, JobHeader[]? own = null)
+    {
+        var evidence = new StudyEvidence([_first], [.. answers], [.. jobs]);
+        var reply = StudyDetails.Describe(second, evidence, times: [default, default], away: [], jobs: []);
+        return CheckedStudy.Check(reply, _first.Plan.Name, _members, own ?? []);
+    }
+}
