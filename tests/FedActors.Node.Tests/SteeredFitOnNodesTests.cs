@@ -6,7 +6,6 @@ using FedActors.Hospital.Setup;
 using FedActors.Hub.Scheduling;
 using FedActors.Node.Configuration;
 using FedActors.Node.Monitoring;
-using FedActors.Protocol.Faults;
 
 namespace FedActors.Node.Tests;
 
