@@ -35,7 +35,8 @@ public static class TrainingCode
     }
 
     /// <summary>The bits of the ring. If a program's job leaves them open, its ring has 32 bits if these are fine
-    /// enough for an update of 1e-6.</summary>
+    /// enough for an update of 1e-6. The hub sees the bits, so the number of patients or rows must not decide them.
+    /// </summary>
     /// <param name="hospitals">Those invited to a round.</param>
     public static int ChooseRingBits(TrainingJob job, int hospitals)
     {
@@ -44,13 +45,12 @@ public static class TrainingCode
             return rules.RingBits;
         if (!job.Model.IsProgram || job.Privacy.IsDistributed)
             return 32;
-        if (FindUsualWeight(job, hospitals) is not { } weight)
+        if (FindUsualWeight(job, hospitals) is null)
             return 64;
 
-        var scaleBits = FixedPointCode.ChooseScaleBits(32, hospitals, weight, rules.Range);
-        // The scale suits the rows, but a program may weigh its update by its fewer patients.
-        var patientsPerRow = (double)job.Persons / job.Patients;
-        return Math.ScaleB(weight * patientsPerRow, scaleBits) >= LeastStepsPerUnit ? 32 : 64;
+        // The scale is a power of two that suits the weight. So each weight gets at least half the steps of a weight 1.
+        var scaleBits = FixedPointCode.ChooseScaleBits(32, hospitals, weight: 1, rules.Range);
+        return Math.ScaleB(1, scaleBits - 1) >= LeastStepsPerUnit ? 32 : 64;
     }
 
     /// <summary>Why the ring is too small for so many hospitals; null if it is not.</summary>

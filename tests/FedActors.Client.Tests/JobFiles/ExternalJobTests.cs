@@ -77,6 +77,21 @@ public sealed class ExternalJobTests : IDisposable
     }
 
     [Test]
+    public void The_hub_learns_nothing_about_patients_or_rows_from_the_bits_of_the_ring(
+        [Values(3, 16, 20, 31)] int hospitals)
+    {
+        var plan = Read(JobText());
+
+        var bits =
+            from patients in Enumerable.Range(1, 200)
+            from rows in (int[])[1, 50]
+            select TrainingCode.ChooseRingBits(
+                plan with { Patients = 7 * patients * rows, DistinctPatients = 7 * patients }, hospitals);
+
+        Assert.That(bits.Distinct().Count(), Is.EqualTo(1));
+    }
+
+    [Test]
     public void Training_may_take_a_day_if_the_job_does_not_say_otherwise()
     {
         Assert.That(Read(JobText()).Job.Cohort.Deadline, Is.EqualTo(TimeSpan.FromDays(1)));
