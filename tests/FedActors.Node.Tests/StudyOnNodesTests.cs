@@ -87,6 +87,28 @@ public sealed class StudyOnNodesTests : StudyFixture
     }
 
     [Test]
+    public async Task The_advice_for_a_hub_that_has_lost_an_amendment_brings_the_study_back()
+    {
+        await StartAsync();
+        Propose("table", "analysis = describe", study: "explore { analyses = [describe], jobs = 5 }");
+        ApproveEverywhere();
+        await File.AppendAllTextAsync(In("study.conf"), "\nstudy.explore.jobs = 3");
+        Research($"study amend {In("study.conf")} --reason Fewer.");
+        Assert.That(ListAnswers, Is.EqualTo("approved approved approved").After(60_000, 50));
+        await Federation.StopAsync("hub");
+        Directory.Delete(In("state"), recursive: true);
+        await Federation.StartHub("");
+
+        var first = Path.Combine(Office.Researcher, "studies", "trial", "version-1.signed");
+        var (exit, _, error) = Fedactors.RunHere("study", "propose", first, "--identity", Office.Researcher);
+        Assert.That(exit, Is.EqualTo(6));
+        Assert.That(error, Does.Contain("FA-8216"));
+        Research(error[error.IndexOf("study propose ", StringComparison.Ordinal)..].Trim());
+
+        Assert.That(ListAnswers, Is.EqualTo("approved approved approved").After(60_000, 50));
+    }
+
+    [Test]
     public async Task After_a_renewal_an_export_is_marked_and_the_study_runs_on_the_new_data()
     {
         await StartAsync();

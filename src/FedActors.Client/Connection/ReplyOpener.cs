@@ -111,6 +111,8 @@ internal sealed class ReplyOpener(HubEndpoint hub)
             Refused = fault.Number.IsRefusal(),
             Fault = FailureReply.Reason.From(fault),
         };
+        if (blind.Reason.Length == 0)
+            return new CheckedReply(status, $"{text}\n{status.Reason}");
         return new CheckedReply(status, text.Replace(blind.Reason, status.Reason, StringComparison.Ordinal));
     }
 

@@ -30,7 +30,8 @@ public static class ClientFaults
     /// <summary>The hub shows a study without a version that this machine has seen. Either the hub was restored from a
     /// backup, or it wants you to sign jobs of an older version. The identity folder remembers each study in
     /// <c>studies/NAME</c>. A damaged file there gives this fault too.</summary>
-    /// <remedy>Ask the hub's operator. After a restore, delete that folder, and send the lost versions again with
-    /// <c>study propose</c> and <c>study amend</c>. Otherwise tell the federation's office.</remedy>
+    /// <remedy>Ask the hub's operator. After a restore, the author of each lost version sends it again, oldest first:
+    /// <c>fedactors study propose IDENTITY/studies/NAME/version-2.signed</c>. Do not amend the study before that,
+    /// because the hospitals still have those versions. Without a restore, tell the federation's office.</remedy>
     public static readonly FaultNumber StudyGoesBack = new(8216, ExitCode.VerificationFailed);
 }

@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using System.Text.Json.Nodes;
 using FedActors.Client.Connection;
 using FedActors.Client.JobFiles;
@@ -72,12 +73,15 @@ public sealed class NotebookStudy(HubEndpoint hub, ProgressLog progress)
     }
 
     /// <summary>The dictionary that most hospitals have for a dataset, with the keys of its file.</summary>
-    public async Task<JsonObject> FetchDictionaryAsync(string name, CancellationToken cancel)
+    public async Task<JsonObject> FetchDictionaryAsync(string name, CancellationToken cancel) =>
+        DictionaryFile.Describe(await FetchColumnsAsync(name, cancel));
+
+    private async Task<ImmutableArray<DeclaredColumn>> FetchColumnsAsync(string name, CancellationToken cancel)
     {
         var dataset = await OperatorClient.AskAsync<DatasetDetails>(hub, new OperatorRequest.ShowDataset(name), cancel);
         foreach (var difference in dataset.Differences)
             progress.Note(difference);
-        return DictionaryFile.Describe(dataset.Columns);
+        return dataset.Columns;
     }
 
     private async Task<StudyPlan> ReadPlanAsync(JsonObject study, CancellationToken cancel)
@@ -110,7 +114,11 @@ public sealed class NotebookStudy(HubEndpoint hub, ProgressLog progress)
             job = job.Rename(ContentName.None);
         if (job.Has(DictionaryFile.Key))
             return job;
-        _dictionary ??= HoconWriter.WriteValue(await FetchDictionaryAsync(study.Dataset, cancel));
+        if (_dictionary is null)
+        {
+            var columns = hub.Memory!.KeepLabels(study.Name, await FetchColumnsAsync(study.Dataset, cancel));
+            _dictionary = HoconWriter.WriteValue(DictionaryFile.Describe(columns));
+        }
         return job.Set(DictionaryFile.Key, _dictionary);
     }
 

@@ -30,6 +30,9 @@ public sealed class CheckedStudy
 
     public StudyPlan Plan => Signed.Plan;
 
+    /// <summary>Oldest first.</summary>
+    public ImmutableArray<SignedStudy> Versions => _versions;
+
     /// <summary>The jobs that its people have submitted. Each has another name.</summary>
     public ImmutableArray<JobHeader> Jobs { get; }
 
@@ -48,9 +51,11 @@ public sealed class CheckedStudy
     /// <summary>Checks the hub's reply about a study.</summary>
     /// <param name="name">The study that the person has asked for.</param>
     /// <param name="own">The jobs of this study that she has submitted. They win over the hub's.</param>
+    /// <param name="seen">What this machine remembers of the study.</param>
     /// <exception cref="FaultException">FA-8213: a signature is wrong, or the reply does not follow from them.
     /// </exception>
-    public static CheckedStudy Check(StudyDetails reply, string name, MembersFile members, IEnumerable<JobHeader> own)
+    public static CheckedStudy Check(
+        StudyDetails reply, string name, MembersFile members, IEnumerable<JobHeader> own, SeenStudy? seen = null)
     {
         if (reply.Evidence is not { } evidence || reply.Versions.Length != evidence.Earlier.Length + 1)
             throw HubsWord.Refuse("The hub has sent a study without the signatures of all its versions.");
@@ -60,22 +65,28 @@ public sealed class CheckedStudy
             throw HubsWord.Refuse("The hub's description of the study does not follow from what was signed.");
 
         var present = CheckAnswers(evidence, reply.Signed, members);
-        var listed = evidence.Jobs.Where(job => CheckJob(job, versions, members)).ToList();
+        if (!reply.Signed.IsGenuine(members.Roster) && seen?.Versions.Contains(reply.Signed.Hash) != true)
+            RequireWitness(reply.Signed, present);
+        var listed = evidence.Jobs.Where(job => CheckJob(job, versions, present, members)).ToList();
         var jobs = own.Where(job => versions.Any(version => version.Hash == job.Study)).Concat(listed);
         return new CheckedStudy(Describe(reply, present), present, [.. jobs.DistinctBy(job => job.Terms.Name)]);
     }
 
     /// <summary>Refuses a study that lacks a version which this machine has seen.</summary>
-    /// <param name="memory">The folder that remembers it, for the fault.</param>
+    /// <param name="locate">The file in which this machine keeps a version, by its place from 0. For the fault.</param>
     /// <exception cref="FaultException">FA-8216.</exception>
-    public void RequireVersions(SeenStudy seen, string memory)
+    public void RequireVersions(SeenStudy seen, Func<int, string> locate)
     {
-        if (!Summarise().Versions.AsSpan().StartsWith(seen.Versions.AsSpan()))
-            throw new FaultException(new Fault(ClientFaults.StudyGoesBack,
-                $"This machine has seen the study up to version {seen.Newest}. The hub now shows other versions, up to "
-                    + $"version {Plan.Version}.", $"study {Plan.Name}",
-                $"Ask the hub's operator whether the hub was restored from a backup. If so, delete the folder "
-                    + $"{memory}, and send the lost versions again. If not, tell the federation's office."));
+        var common = Summarise().Versions.AsSpan().CommonPrefixLength(seen.Versions.AsSpan());
+        if (common == seen.Versions.Length)
+            return;
+        var fix = common == _versions.Length
+            ? $"If so, the author of the first lost version runs: fedactors study propose {locate(common)}"
+            : $"If so, somebody has since signed another version. Delete the file 'versions' beside {locate(common)}";
+        throw new FaultException(new Fault(ClientFaults.StudyGoesBack,
+            $"This machine has seen the study up to version {seen.Newest}. The hub lacks one of those versions.",
+            $"study {Plan.Name}",
+            $"Ask the hub's operator whether the hub was restored from a backup. If not, tell the office. {fix}"));
     }
 
     /// <summary>What a machine remembers of the study.</summary>
@@ -116,7 +127,6 @@ public sealed class CheckedStudy
         return StudyDetails.Describe(reply.Signed, evidence, times, away, reply.Jobs) with { New = reply.New };
     }
 
-    // A study may outlast its author's key. If a thief invents a version with such a key, no hospital accepts it.
     private static void CheckVersions(ImmutableArray<SignedStudy> versions, string name, MembersFile members)
     {
         foreach (var (place, version) in versions.Index())
@@ -133,6 +143,14 @@ public sealed class CheckedStudy
         }
     }
 
+    // A study may outlast its author's key. But a thief of that key could invent a version, which no hospital keeps.
+    private static void RequireWitness(SignedStudy newest, StudyEvidence present)
+    {
+        if (!present.Answers.Any(entry => entry.Answer.Number != JobFaults.SignerUnknown))
+            throw HubsWord.Refuse($"Version {newest.Plan.Version} of the study has a former key of {newest.Author}, "
+                + "and no hospital has confirmed that it knows this version. One of its hospitals must be connected.");
+    }
+
     // The hub may not know yet that the office has revoked a hospital's key. Such an answer counts as not heard.
     private static StudyEvidence CheckAnswers(StudyEvidence evidence, SignedStudy newest, MembersFile members)
     {
@@ -147,9 +165,10 @@ public sealed class CheckedStudy
         return present;
     }
 
-    // Returns whether the job counts. A stolen key could tie an invented job to a true version of the study. So a job
-    // with a former key counts only if that version plans it.
-    private static bool CheckJob(JobHeader job, ImmutableArray<SignedStudy> versions, MembersFile members)
+    // Returns whether the job counts. A stolen key could invent a job, or a further run of one. So a job with a former
+    // key counts only if its version plans it, and if a hospital has signed that it has begun.
+    private static bool CheckJob(
+        JobHeader job, ImmutableArray<SignedStudy> versions, StudyEvidence present, MembersFile members)
     {
         var study = versions.FirstOrDefault(version => version.Hash == job.Study)?.Plan;
         if (study is null || job.Terms.Study != study.Name || !study.People.Contains(job.Author))
@@ -159,6 +178,7 @@ public sealed class CheckedStudy
         if (!members.HasFormerKeySigned(job.Author, job.ComputeHash(), job.Signature))
             throw HubsWord.Refuse("The hub lists a job that no researcher has signed.");
         var planned = study.Jobs.FirstOrDefault(one => one.Terms.Name == JobRun.Parse(job.Terms.Name).Job);
-        return planned?.Rename(job.Terms.Name).Hash == job.Plan;
+        var hasBegun = present.Answers.Any(entry => entry.Answer.Use?.Begun.Contains(job.Terms.FullName) == true);
+        return hasBegun && planned?.Rename(job.Terms.Name).Hash == job.Plan;
     }
 }

@@ -56,7 +56,7 @@ public static class HubsWord
     {
         What = (isMarked ? Lead : "") + PeerText.RemoveControls(fault.What),
         Where = PeerText.RemoveControls(fault.Where),
-        Fix = PeerText.RemoveControls(fault.Fix),
+        Fix = (isMarked ? Lead : "") + PeerText.RemoveControls(fault.Fix),
     };
 
     // The serializer checks the properties of a record for null, but not the items of a list.

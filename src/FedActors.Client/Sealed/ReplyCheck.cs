@@ -49,9 +49,9 @@ internal sealed class ReplyCheck(MembersFile members, StudyMemory memory)
     {
         if (reply is not StudyDetails details)
             throw HubsWord.RefuseKind();
-        var study = CheckedStudy.Check(details, name, members, memory.ListJobs(name));
+        var study = CheckedStudy.Check(details, name, members, memory.ListJobs(name), seen);
         if (seen is not null)
-            study.RequireVersions(seen, memory.Locate(name));
+            study.RequireVersions(seen, place => memory.LocateVersion(name, place));
         memory.Remember(study);
         return study;
     }
@@ -69,7 +69,10 @@ internal sealed class ReplyCheck(MembersFile members, StudyMemory memory)
         if (memory.FindJob(job.Job.Terms.FullName) is not { } own)
             return false;
         if (!own.IsSameAs(job.ToHeader()))
-            throw HubsWord.Refuse($"The hub answers about another job than the one that you have signed as '{name}'.");
+            throw new FaultException(new Fault(StudyFaults.SignatureWrong,
+                $"The hub answers about another job than the one that you have signed as '{name}'.", "",
+                "If the hub was restored from a backup, a colleague may have taken this name. Then delete "
+                    + $"{memory.LocateJob(own.Terms.FullName)} to read her job. Else tell the federation's office."));
         return true;
     }
 
@@ -78,7 +81,7 @@ internal sealed class ReplyCheck(MembersFile members, StudyMemory memory)
     private static CheckedReply Show(CheckedStudy study, Func<StudyDetails, string> write)
     {
         var shown = (StudyDetails)HubsWord.RemoveControls(study.Shown);
-        var mark = HubsWord.Mark("Each date, each absence and the list of jobs");
+        var mark = HubsWord.Mark("What this says about the jobs, the times of proposals and who is away");
         return new CheckedReply(shown, PeerText.RemoveControlsInLines(write(shown)), mark);
     }
 

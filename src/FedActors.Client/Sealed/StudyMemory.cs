@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using System.Collections.Immutable;
 using System.Text.Json;
 using FedActors.Client.Faults;
 using FedActors.Protocol.Faults;
@@ -17,13 +18,22 @@ namespace FedActors.Client.Sealed;
 /// <param name="warn">Is told if a fact cannot be stored. It then lasts until the program ends.</param>
 internal sealed class StudyMemory(string folder, Action<string> warn)
 {
+    /// <summary>Ends the name of a file with a signed version of a study.</summary>
+    public const string SignedEnding = ".signed";
+
     private const string VersionFile = "versions";
+    private const string DictionaryFile = "dictionary";
     private const string JobEnding = ".job";
 
     private readonly ConcurrentDictionary<string, object> _unstored = [];
 
-    /// <summary>The folder of one study.</summary>
-    public string Locate(string study) => Path.Combine(folder, study);
+    /// <summary>The copy of a version, which its author can send again if the hub loses it.</summary>
+    /// <param name="place">Among all versions, from 0.</param>
+    public string LocateVersion(string study, int place) =>
+        Path.Combine(Locate(study), $"version-{place + 1}{SignedEnding}");
+
+    /// <param name="name">STUDY.JOB.</param>
+    public string LocateJob(string name) => Path.Combine(Locate(name.Split('.')[0]), name + JobEnding);
 
     /// <summary>Null if this machine has not seen the study.</summary>
     /// <exception cref="FaultException">FA-8216: the file is damaged.</exception>
@@ -54,8 +64,13 @@ internal sealed class StudyMemory(string folder, Action<string> warn)
     public void Remember(CheckedStudy study)
     {
         var seen = study.Summarise();
-        if (FindStudy(study.Plan.Name) is not { } known || known.Newest < seen.Newest)
-            Write(Path.Combine(Locate(study.Plan.Name), VersionFile), seen);
+        var name = study.Plan.Name;
+        var known = FindStudy(name)?.Versions.Length ?? 0;
+        if (known >= seen.Versions.Length)
+            return;
+        foreach (var (place, version) in study.Versions.Index().Skip(known))
+            Write(LocateVersion(name, place), version);
+        Write(Path.Combine(Locate(name), VersionFile), seen);
     }
 
     /// <param name="job">The hub has accepted it.</param>
@@ -65,7 +80,25 @@ internal sealed class StudyMemory(string folder, Action<string> warn)
             Write(LocateJob(job.Terms.FullName), job);
     }
 
-    private string LocateJob(string name) => Path.Combine(Locate(name.Split('.')[0]), name + JobEnding);
+    /// <summary>The same columns, with the labels and in the order that they first had in this study. A notebook names
+    /// a job by its content. With other labels, the same question would be a new job, and spend its budget again.
+    /// </summary>
+    public ImmutableArray<DeclaredColumn> KeepLabels(string study, ImmutableArray<DeclaredColumn> columns)
+    {
+        if (!StudyRules.IsName(study))
+            return columns;
+        var file = Path.Combine(Locate(study), DictionaryFile);
+        var known = Read<DeclaredColumn[]>(file) ?? [];
+
+        // A column's text is its declaration without the labels.
+        var added = columns.ExceptBy(known.Select(column => $"{column}"), column => $"{column}").ToArray();
+        DeclaredColumn[] all = [.. known, .. added];
+        if (added.Length > 0)
+            Write(file, all);
+        return [.. all.IntersectBy(columns.Select(column => $"{column}"), column => $"{column}")];
+    }
+
+    private string Locate(string study) => Path.Combine(folder, study);
 
     private T? Read<T>(string file) where T : class
     {

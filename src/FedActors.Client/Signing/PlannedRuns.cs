@@ -1,5 +1,6 @@
 using FedActors.Client.Connection;
 using FedActors.Client.Sealed;
+using FedActors.Core.Settings;
 using FedActors.Protocol.Studies;
 
 namespace FedActors.Client.Signing;
@@ -32,7 +33,7 @@ internal static class PlannedRuns
     {
         if (last.Plan != job.Hash)
             return "an amendment has changed it";
-        var mayHaveSpent = last.Outline.HasNoise && study.MayHaveBegun(last);
+        var mayHaveSpent = JobContext.Read(job).HasNoise && study.MayHaveBegun(last);
         if (mayHaveSpent || job.Terms.StartFrom is not null)
             return null;
         if (study.ListRenewals(last.Terms.FullName) is [_, ..] renewals)

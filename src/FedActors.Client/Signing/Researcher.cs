@@ -1,6 +1,7 @@
 using System.Text.Json;
 using FedActors.Analyses;
 using FedActors.Client.Connection;
+using FedActors.Client.Faults;
 using FedActors.Client.JobFiles;
 using FedActors.Client.Results;
 using FedActors.Client.Sealed;
@@ -30,8 +31,24 @@ public sealed class Researcher(HubEndpoint hub, ProgressLog progress)
 
     private readonly MemberIdentity _person = hub.RequirePerson();
 
-    /// <summary>Reads a study file and its jobs, and signs them.</summary>
-    public OperatorRequest.ProposeStudy SignStudy(string file) => Sign(StudyFile.Read(file));
+    /// <summary>Reads a study file and its jobs, and signs them. A version from the identity folder is signed already,
+    /// and is sent as it is.</summary>
+    public OperatorRequest.ProposeStudy SignStudy(string file)
+    {
+        if (!file.EndsWith(StudyMemory.SignedEnding, StringComparison.Ordinal))
+            return Sign(StudyFile.Read(file));
+        try
+        {
+            var signed = JsonSerializer.Deserialize<SignedStudy>(File.ReadAllText(file), StudyJson.Options);
+            return Propose(signed ?? throw new JsonException());
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException or JsonException)
+        {
+            throw new FaultException(new Fault(ClientFaults.StudyGoesBack,
+                "The file is missing, or holds no signed version of a study.", file,
+                "Give the file that FA-8216 has named. Each machine that has seen the version has a copy."));
+        }
+    }
 
     /// <summary>Signs a study file as the next version of its study. If the newest version has this content and this
     /// reason already, the request repeats that version.</summary>
@@ -133,11 +150,11 @@ public sealed class Researcher(HubEndpoint hub, ProgressLog progress)
         return Send(plan);
     }
 
-    private OperatorRequest.ProposeStudy Send(StudyPlan plan)
-    {
-        var study = SignedStudy.Sign(_person.Roster.Federation, plan, _person.Name, _person.SiteKey);
-        return new OperatorRequest.ProposeStudy(JsonSerializer.Serialize(study, StudyJson.Options));
-    }
+    private OperatorRequest.ProposeStudy Send(StudyPlan plan) =>
+        Propose(SignedStudy.Sign(_person.Roster.Federation, plan, _person.Name, _person.SiteKey));
+
+    private static OperatorRequest.ProposeStudy Propose(SignedStudy study) =>
+        new(JsonSerializer.Serialize(study, StudyJson.Options));
 
     internal async Task<Submitted> SubmitAsync(
         CheckedStudy study, JobSubmission submission, string path, CancellationToken cancel)

@@ -14,7 +14,14 @@ public sealed record SimulationStorage(StateDatabase Hub, IJobStore Hospitals)
     public static SimulationStorage InMemory => new(StateDatabase.InMemory, new MemoryJobStore());
 
     /// <exception cref="FaultException">The folder's database cannot be opened.</exception>
-    public static SimulationStorage In(string folder) => new(
-        SqliteDatabase.Open(Path.Combine(folder, "state.db")),
-        new JobFolder(Path.Combine(folder, JobFolder.Name), isFlushed: false));
+    public static SimulationStorage In(string folder)
+    {
+        var journal = Path.Combine(folder, "state.db");
+        var hospitals = Path.Combine(folder, JobFolder.Name);
+
+        // Without its journal, the run begins anew. The hospitals must then not remember that its job has ended.
+        if (!File.Exists(journal) && Directory.Exists(hospitals))
+            Directory.Delete(hospitals, recursive: true);
+        return new SimulationStorage(SqliteDatabase.Open(journal), new JobFolder(hospitals, isFlushed: false));
+    }
 }

@@ -1,4 +1,5 @@
 using FedActors.Client.Connection;
+using FedActors.Client.JobFiles;
 using FedActors.Client.Sealed;
 using FedActors.Client.Signing;
 using FedActors.Protocol.Faults;
@@ -17,7 +18,7 @@ public sealed class CheckedStudyTests
 {
     private static readonly HospitalId[] Hospitals = [.. MadeUpStudy.NameHospitals(4)];
     private static readonly TimeSpan Day = TimeSpan.FromDays(1);
-    private static readonly CompiledJob Planned = MadeUpStudy.Job;
+    private static readonly CompiledJob Planned = PlanWithNoise();
 
     private readonly string _folder = Directory.CreateTempSubdirectory("fedactors-").FullName;
     private readonly Dictionary<string, SiteKey> _keys = [];
@@ -37,7 +38,7 @@ public sealed class CheckedStudyTests
             Enrol(person, Role.Researcher);
         _office.Revoke("gone");
         _members = MembersFile.Open(_office.Issue(Day), _office.Fingerprint, "");
-        _first = Sign(MadeUpStudy.Plan([.. Hospitals]) with { People = ["ada", "gone"] }, "ada");
+        _first = Sign(MadeUpStudy.Plan([.. Hospitals]) with { People = ["ada", "gone"], Jobs = [Planned] }, "ada");
     }
 
     [OneTimeTearDown]
@@ -59,15 +60,41 @@ public sealed class CheckedStudyTests
     }
 
     [Test]
-    public void A_revoked_key_cannot_tie_an_invented_job_to_a_true_version()
+    public void A_version_with_a_revoked_key_needs_a_hospital_that_has_kept_it()
+    {
+        var forged = Sign(_first.Plan with { Version = 2, Reason = "More." }, "gone");
+        var doubt = new StudyProtocol.Answer(forged.Hash, Verdict.Refused, "Who?", JobFaults.SignerUnknown);
+        var refusal = new StudyEvidence.Entry(Hospitals[0], doubt.SignedBy(_keys["h1"]));
+
+        Assert.Throws<FaultException>(() => Check(forged, [], []));
+        Assert.Throws<FaultException>(() => Check(forged, [refusal], []));
+        Assert.That(Check(forged, [Answer(forged, Hospitals[0], hasBegun: false)], []).Plan.Version, Is.EqualTo(2));
+    }
+
+    [Test]
+    public void A_revoked_key_can_invent_neither_a_job_nor_a_further_run()
     {
         var invented = CompiledJob.Seal(Planned.Terms with { Name = "other" }, "{ }");
-        var forged = Sign(_first.Plan with { Version = 2, Reason = "More.", Jobs = [Planned, invented] }, "gone");
+        var amended = Sign(_first.Plan with { Version = 2, Reason = "More." }, "ada");
+        CompiledJob[] listed = [Planned, invented, Planned.Rename("job.run2")];
+        var jobs = Array.ConvertAll(listed, job => Submit(job, "gone"));
 
-        var study = Check(forged, [], [Submit(Planned, "gone"), Submit(invented, "gone")]);
+        var study = Check(amended, [Answer(amended, Hospitals[0], hasBegun: true)], jobs);
 
-        Assert.That(study.FindSubmission(invented), Is.Null);
-        Assert.That(study.FindSubmission(Planned)?.Study, Is.EqualTo(_first.Hash));
+        Assert.That(study.Jobs.Select(job => job.Terms.Name), Is.EqualTo(["job"]));
+    }
+
+    [Test]
+    public void A_notebook_keeps_the_labels_that_a_column_first_had_in_the_study()
+    {
+        var memory = new StudyMemory(Path.Combine(_folder, "studies"), Assert.Fail);
+        var drug = new DeclaredColumn("drug", ColumnType.Boolean) { Label = "Heparin" };
+        var age = new DeclaredColumn("age", ColumnType.Number) { Label = "Age" };
+        memory.KeepLabels("one", [drug]);
+
+        var columns = memory.KeepLabels("one", [age, drug with { Label = "Aspirin" }]);
+
+        Assert.That(columns.Select(column => column.Label), Is.EqualTo(["Heparin", "Age"]));
     }
 
     [Test]
@@ -81,12 +108,15 @@ public sealed class CheckedStudyTests
     }
 
     [Test]
-    public void Without_any_answer_a_job_needs_all_hospitals()
+    public void A_job_needs_all_hospitals_unless_more_of_them_allow_fewer_than_may_collude()
     {
         var amended = Sign(_first.Plan with { Version = 2, Reason = "Later." }, "ada");
+        var first = Answer(amended, Hospitals[0], hasBegun: false);
+        var left = new StudyProtocol.Answer(amended.Hash, Verdict.Withdrawn).SignedBy(_keys["h2"]);
 
-        Assert.That(Check(amended, [Answer(amended, Hospitals[0], hasBegun: false)], []).NeedsAll, Is.False);
         Assert.That(Check(amended, [], []).NeedsAll, Is.True);
+        Assert.That(Check(amended, [first, new(Hospitals[1], left)], []).NeedsAll, Is.True);
+        Assert.That(Check(amended, [first, Answer(amended, Hospitals[1], hasBegun: false)], []).NeedsAll, Is.False);
     }
 
     [TestCase(3, false, "job.run2")]
@@ -99,10 +129,22 @@ public sealed class CheckedStudyTests
         var fewer = Sign(plan, "ada");
         var answers = Hospitals[..heard].Select(one => Answer(fewer, one, hasOneBegun && one == Hospitals[0]));
 
-        var study = Check(fewer, [.. answers], [Submit(Planned, "ada", guarantee: "epsilon 1")]);
+        var study = Check(fewer, [.. answers], [Submit(Planned, "ada")]);
 
         var chosen = PlannedRuns.Choose(Planned, study, new ProgressLog(_ => { }, TimeProvider.System));
         Assert.That(chosen.Terms.Name, Is.EqualTo(name));
+    }
+
+    private static CompiledJob PlanWithNoise()
+    {
+        const string Text = """
+            job {
+              name = job, analysis = describe, privacy { mode = patient-distributed, epsilon = 1 }
+              dictionary.age { type = number, minimum = 0, maximum = 100, step = 1 }
+            }
+            """;
+        var study = MadeUpStudy.Plan([.. Hospitals]);
+        return JobSubmission.Prepare(new JobSource(Text, "job.conf").Open(study), study).Job;
     }
 
     private void Enrol(string name, Role role)
@@ -116,12 +158,8 @@ public sealed class CheckedStudyTests
     private SignedStudy Sign(StudyPlan plan, string author) =>
         SignedStudy.Sign(_office.Fingerprint, plan, author, _keys[author]);
 
-    private JobHeader Submit(CompiledJob job, string author, string guarantee = "")
-    {
-        var unsigned = MadeUpStudy.Wrap(job, _first.Hash, author);
-        var outline = unsigned.Outline with { Guarantee = guarantee };
-        return (unsigned with { Outline = outline }).SignedBy(_keys[author]).ToHeader();
-    }
+    private JobHeader Submit(CompiledJob job, string author) =>
+        MadeUpStudy.Wrap(job, _first.Hash, author).SignedBy(_keys[author]).ToHeader();
 
     private StudyEvidence.Entry Answer(SignedStudy study, HospitalId hospital, bool hasBegun)
     {
