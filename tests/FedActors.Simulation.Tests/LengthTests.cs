@@ -1,7 +1,6 @@
 using System.Collections.Immutable;
 using System.Text;
 using FedActors.Analyses;
-using FedActors.Core.Results;
 using FedActors.Core.Steps;
 using FedActors.Core.VectorCodes;
 using FedActors.Protocol.Identity;

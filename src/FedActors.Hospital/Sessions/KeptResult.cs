@@ -18,7 +18,7 @@ public sealed record KeptResult(Digest Job, byte[] Outcome, ImmutableArray<byte[
     /// <summary>R; empty for an imported result.</summary>
     public byte[] Key { get; init; } = [];
 
-    /// <summary>As <see cref="OutcomeRoom"/>.</summary>
+    /// <summary>As <see cref="Core.Steps.OutcomeRoom"/>.</summary>
     public int Room { get; init; }
 
     /// <summary>The length that the weights are padded to.</summary>

@@ -1,6 +1,6 @@
-using FedActors.Core.Steps;
+using FedActors.Core.Results;
 
-namespace FedActors.Core.Results;
+namespace FedActors.Core.Steps;
 
 /// <summary>The length that a job's outcome is padded to. Warnings, hidden rows and the digits of numbers change the
 /// true length. So the room follows only from the job and from its rounds, which the hub knows.</summary>
