@@ -8,8 +8,6 @@ namespace FedActors.Simulation.Tests.LyingHub;
 [Category("Slow")]
 public sealed class LyingHubTests
 {
-    private const int MostFaults = 40;
-
     // The client makes these itself.
     private static readonly Type[] NeverSent = [typeof(ExportedResult), typeof(JobSignatures), typeof(StudyStatus)];
 
@@ -78,16 +76,14 @@ public sealed class LyingHubTests
     {
         await using var fuzzer = new LyingHubFuzzer(story);
         var told = new HashSet<(string Path, Falsehood Way)>();
-        var faults = new Dictionary<string, string>();
-        foreach (var lie in lies.TakeWhile(_ => faults.Count < MostFaults))
+        foreach (var lie in lies)
         {
             if (isEachToldOnce && told.Contains((lie.Path, lie.Way)) || lie.Script() is not { } script)
                 continue;
             told.Add((lie.Path, lie.Way));
             if (await fuzzer.FindFaultAsync(lie, script) is { } fault)
-                faults.TryAdd(lie.Path, $"Seed {seed}: {lie}. {fault[..Math.Min(fault.Length, 400)]}");
+                Assert.Fail($"Seed {seed}: {lie}. {fault}");
         }
-        Assert.That(faults, Has.Count.Zero, string.Join('\n', faults.Values));
         Assert.That(told.Select(one => one.Way).Distinct(), Is.EquivalentTo(Enum.GetValues<Falsehood>()));
         await TestContext.Out.WriteLineAsync($"Seed {seed}: {fuzzer.Told} lies in {story.Count} scenes fooled nobody.");
     }
