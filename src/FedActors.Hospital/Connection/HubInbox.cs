@@ -1,6 +1,7 @@
 using Akka.Actor;
 using Akka.Event;
 using FedActors.Hospital.Agent;
+using FedActors.Hospital.Faults;
 using FedActors.Hospital.Sessions;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Messages;
@@ -178,7 +179,16 @@ internal sealed class HubInbox : ReceiveActor
             _agent.Tell(
                 transfer.Message.With(Payload.Own(bytes, transfer.File)), new Relay(Self, transfer.Conversation));
         else
-            _log.Error("A file of the hub cannot be fetched: {Reason}", fetched.Failure!.GetBaseException().Message);
+            LogFailure(transfer.Message.Id, fetched.Failure!.GetBaseException());
+    }
+
+    // The hub goes on once enough hospitals have answered, and withdraws its file. A slower hospital catches up.
+    private void LogFailure(RoundId id, Exception failure)
+    {
+        if (failure is HubException { Fault.Number: var number } && number == HospitalFaults.FileNotOffered)
+            _log.Info("The hub no longer offers the file of {RoundId}", id);
+        else
+            _log.Error("A file of the hub cannot be fetched: {Reason}", failure.Message);
     }
 
     private void CloseDownloads(RoundId next)
