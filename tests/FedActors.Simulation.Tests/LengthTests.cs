@@ -107,7 +107,7 @@ public sealed class LengthTests
     private static async Task<Lengths> RunAsync(NoisyRun opened)
     {
         ImmutableArray<HospitalId> all = [new("a"), new("b"), new("c")];
-        var history = JobHistory.Begin(opened.Run, GlobalModel.None);
+        var history = JobHistory.Begin(opened.Run, GlobalModel.None, members: 3);
         var vectors = new List<Vector>();
         var random = new SeededSource(1);
         while (history.NextStep is { } step)

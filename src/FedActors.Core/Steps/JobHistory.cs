@@ -60,12 +60,17 @@ public sealed class JobHistory
     // The model of the last step that improved one.
     private IJobModel? Trained { get; init; }
 
+    // The number of the study's hospitals.
+    private int Members { get; init; }
+
     /// <param name="weights">The job's start weights; <see cref="GlobalModel.None"/> if it names none.</param>
+    /// <param name="members">The number of the study's hospitals.</param>
     /// <exception cref="FaultException">The weights do not fit the job.</exception>
-    public static JobHistory Begin(AnalysisRun run, GlobalModel weights) => new(run, run.Start(weights), [], run.Hash);
+    public static JobHistory Begin(AnalysisRun run, GlobalModel weights, int members) =>
+        new(run, run.Start(weights), [], run.Hash) { Members = members };
 
     /// <summary>Reads <see cref="Write"/>. Null if the parts are damaged, or belong to another job.</summary>
-    public static JobHistory? Read(AnalysisRun run, IReadOnlyList<byte[]> parts)
+    public static JobHistory? Read(AnalysisRun run, IReadOnlyList<byte[]> parts, int members)
     {
         if (parts is not [var header, var findings, var weights, var kept]
             || OutcomeJson.Read<Stored>(header) is not { } stored)
@@ -80,6 +85,7 @@ public sealed class JobHistory
         var hasTrained = stored.Rounds.Any(round => round.Iteration > 0);
         return new JobHistory(run, state, [.. stored.Rounds], stored.Link)
         {
+            Members = members,
             Trained = hasTrained ? run.NextStep(state)?.Model : null,
         };
     }
@@ -99,7 +105,7 @@ public sealed class JobHistory
     {
         if (_planned is { } known && (known.Cohort == cohort || known.Cohort.SequenceEqual(cohort)))
             return known;
-        return _planned = Run.PlanRound(State, NextStep!, cohort);
+        return _planned = Run.PlanRound(State, NextStep!, cohort).FixCode(Members);
     }
 
     /// <summary>Everything that the hospitals of a round must agree on. Masks cancel only between equal shapes.
@@ -138,6 +144,7 @@ public sealed class JobHistory
             record = record with { Iteration = 0 };
         return new JobHistory(Run, next, Rounds.Add(record), Extend(sum), end)
         {
+            Members = Members,
             Trained = end is null ? round.Step.Model ?? Trained : Trained,
         };
     }

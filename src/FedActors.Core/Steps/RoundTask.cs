@@ -15,9 +15,12 @@ namespace FedActors.Core.Steps;
 public sealed record RoundTask(
     AnalysisRun Run, State State, Step Step, ImmutableArray<HospitalId> Cohort, Quorum Quorum)
 {
+    /// <summary>The most hospitals in a sum of this code. See <see cref="FixCode"/>.</summary>
+    public int Parties { get; private init; } = Cohort.Length;
+
     /// <summary>The code of the hospitals' vectors.</summary>
     /// <exception cref="ArgumentException">The ring has no room for so many hospitals.</exception>
-    public FixedPointCode Code => field ??= Step.ChooseCode(Cohort.Length);
+    public FixedPointCode Code => field ??= Step.ChooseCode(Parties);
 
     /// <summary>The words that leave a hospital: those of the code, and then zeros. Their number follows from the job.
     /// </summary>
@@ -26,8 +29,24 @@ public sealed record RoundTask(
 
     public Thresholds Thresholds => Quorum.ChooseThresholds(Cohort.Length);
 
+    /// <summary>Whether all attempts at this round must have the same code.</summary>
+    public bool KeepsCode => Run.Limits.RunsProgram && Step.Noise is null;
+
     /// <summary>Whether the step needs the job's grant from the hospital's ledger.</summary>
     public bool BeginsGrant => Step.Noise is not null && State.Sums == 0;
+
+    /// <summary>
+    /// The same round, with a code that the hub cannot change. Another code needs a new vector, and a program need not
+    /// compute the same one twice. So without noise, a program's code suits the largest cohort that its job invites.
+    /// </summary>
+    /// <param name="members">The number of the study's hospitals.</param>
+    public RoundTask FixCode(int members)
+    {
+        if (!KeepsCode)
+            return this;
+        var parties = Math.Max(Quorum.Cohort.CountInvited(members), Cohort.Length);
+        return new RoundTask(Run, State, Step, Cohort, Quorum) { Parties = parties };
+    }
 
     /// <summary>Whether the sum of these vectors could wrap.</summary>
     /// <inheritdoc cref="Code" path="/exception"/>

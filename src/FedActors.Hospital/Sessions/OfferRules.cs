@@ -29,6 +29,8 @@ public static class OfferRules
         var least = Math.Max(round.Thresholds.MinSurvivors, Thresholds.LeastHospitals);
         if (offer.Invited.Length < least)
             return Weak($"{offer.Invited.Length} hospitals are invited, and a secure sum of this job needs {least}.");
+        if (round.KeepsCode && !job.NeedsAll && offer.Cohort.Length > round.Quorum.Cohort.CountInvited(study.Length))
+            return Weak("The cohort has more hospitals than the job invites.");
         if (round.Overflows())
             return Objection.Of(DropReason.Refused, SumFaults.SecaggOverflow, "The sum of these vectors could wrap.");
         // With noise, each attempt has a new vector and a new charge.

@@ -93,11 +93,11 @@ internal sealed class StartWeights(long nominalPatients, SessionCall call)
         }
     }
 
-    private static JobHistory Begin(AnalysisRun run, GlobalModel weights)
+    private JobHistory Begin(AnalysisRun run, GlobalModel weights)
     {
         try
         {
-            return JobHistory.Begin(run, weights);
+            return JobHistory.Begin(run, weights, call.StudyHospitals.Length);
         }
         catch (FaultException e)
         {
@@ -106,7 +106,9 @@ internal sealed class StartWeights(long nominalPatients, SessionCall call)
     }
 
     private JobHistory? Load(AnalysisRun run) =>
-        call.Read(call.JobName, KeptFile.State) is { } parts ? JobHistory.Read(run, parts) : null;
+        call.Read(call.JobName, KeptFile.State) is { } parts
+            ? JobHistory.Read(run, parts, call.StudyHospitals.Length)
+            : null;
 
     private void RequireKnown(AnalysisRun run)
     {

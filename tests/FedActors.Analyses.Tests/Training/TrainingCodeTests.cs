@@ -51,6 +51,19 @@ public sealed class TrainingCodeTests
         static Digest SessionOf(int rounds) => Describe(PlanRound(Plans.Small(rounds), hospitals: 3)).Plan;
     }
 
+    // A hospital computes its vector again for another plan, and a program need not be deterministic.
+    [Test]
+    public void The_hub_cannot_change_the_plan_of_a_program_by_the_size_of_its_cohort([Values(1, 0.5)] double share)
+    {
+        var run = Plans.Small(fraction: share).ForProgram("script", "weight 4").Open(Plans.OnlyTraining);
+        var history = JobHistory.Begin(run, GlobalModel.None, members: 12);
+        var cohorts = Enumerable.Range(3, (int)(12 * share) - 2).Select(size => MadeUpStudy.NameHospitals(size).Sort());
+
+        var plans = cohorts.Select(cohort => history.Describe(history.Plan(cohort)).Plan);
+
+        Assert.That(plans.Distinct().Count(), Is.EqualTo(1));
+    }
+
     private static SmallJob Of(PrivacyPlan privacy) => Plans.Small(rounds: 20, patients: 1000).With(privacy)
         .WithTraining(training => training with { LocalSteps = 1 })
         .WithEvaluation(_ => new EvaluationPlan());
@@ -61,5 +74,6 @@ public sealed class TrainingCodeTests
         return run.PlanRound(run.Start(GlobalModel.None), MadeUpStudy.NameHospitals(hospitals).Sort());
     }
 
-    private static SumShape Describe(RoundTask round) => JobHistory.Begin(round.Run, GlobalModel.None).Describe(round);
+    private static SumShape Describe(RoundTask round) =>
+        JobHistory.Begin(round.Run, GlobalModel.None, round.Cohort.Length).Describe(round);
 }

@@ -142,7 +142,8 @@ public sealed class FoldTests : IDisposable
     // The forger needs the state. It follows the job as every hospital does, and plays all hospitals of the offer.
     private SealedSum Forge(Offer offer, SecretKey key)
     {
-        var history = JobHistory.Begin(AnalysisRun.Open(_hub.Permit.Job.Job, Plans.OnlyTraining), GlobalModel.None);
+        var opened = AnalysisRun.Open(_hub.Permit.Job.Job, Plans.OnlyTraining);
+        var history = JobHistory.Begin(opened, GlobalModel.None, _hub.Ids.Length);
         var first = _hub.Sums[0];
         history = history.Fold(first, new Seal(key, first.Offer, history.Describe(history.Plan(Ids))).Open(first))!;
         var round = history.Plan(Ids);

@@ -158,7 +158,8 @@ public sealed class BlindHubTests : IAsyncDisposable
     private async Task<Dictionary<string, byte[]>> ListSecretsAsync(JobKeys keys)
     {
         var job = _federation.Study.Compile(_federation.WriteJob());
-        var history = JobHistory.Begin(AnalysisRun.Open(job, AnalysisCatalog.BuiltIn.Create), GlobalModel.None);
+        var opened = AnalysisRun.Open(job, AnalysisCatalog.BuiltIn.Create);
+        var history = JobHistory.Begin(opened, GlobalModel.None, members: 3);
         var secrets = new Dictionary<string, byte[]>();
         foreach (var sum in ListSums())
         {
