@@ -14,24 +14,23 @@ namespace FedActors.Client.Sealed;
 /// what to sign from this alone.</summary>
 public sealed class CheckedStudy
 {
-    private readonly ImmutableArray<SignedStudy> _versions;
     private readonly ImmutableArray<StudyEvidence.Entry> _answers;
 
     private CheckedStudy(StudyDetails shown, StudyEvidence evidence, ImmutableArray<JobHeader> jobs)
     {
-        _versions = [.. evidence.Earlier, shown.Signed];
+        Versions = [.. evidence.Earlier, shown.Signed];
         _answers = evidence.Answers;
         Shown = shown with { Evidence = null };
         Jobs = jobs;
     }
 
     /// <summary>The newest version.</summary>
-    public SignedStudy Signed => _versions[^1];
+    public SignedStudy Signed => Versions[^1];
 
     public StudyPlan Plan => Signed.Plan;
 
     /// <summary>Oldest first.</summary>
-    public ImmutableArray<SignedStudy> Versions => _versions;
+    public ImmutableArray<SignedStudy> Versions { get; }
 
     /// <summary>The jobs that its people have submitted. Each has another name.</summary>
     public ImmutableArray<JobHeader> Jobs { get; }
@@ -80,20 +79,21 @@ public sealed class CheckedStudy
         var common = Summarise().Versions.AsSpan().CommonPrefixLength(seen.Versions.AsSpan());
         if (common == seen.Versions.Length)
             return;
-        var fix = common == _versions.Length
-            ? $"If so, the author of the first lost version runs: fedactors study propose {locate(common)}"
-            : $"If so, somebody has since signed another version. Delete the file 'versions' beside {locate(common)}";
+        var fix = common == Versions.Length
+            ? $"If it was, the author of the first lost version runs: fedactors study propose {locate(common)}"
+            : $"If it was, somebody has since signed another version. Delete the file 'versions' beside "
+                + locate(common);
         throw new FaultException(new Fault(ClientFaults.StudyGoesBack,
             $"This machine has seen the study up to version {seen.Newest}. The hub lacks one of those versions.",
             $"study {Plan.Name}",
-            $"Ask the hub's operator whether the hub was restored from a backup. If not, tell the office. {fix}"));
+            $"Ask the hub's operator whether the hub was restored from a backup. {fix}. If it was not, tell the office."));
     }
 
     /// <summary>What a machine remembers of the study.</summary>
-    public SeenStudy Summarise() => new(Plan.Version, [.. _versions.Select(version => version.Hash)]);
+    public SeenStudy Summarise() => new(Plan.Version, [.. Versions.Select(version => version.Hash)]);
 
     /// <summary>Null if the study has no version with this hash.</summary>
-    public SignedStudy? FindVersion(Digest hash) => _versions.FirstOrDefault(version => version.Hash == hash);
+    public SignedStudy? FindVersion(Digest hash) => Versions.FirstOrDefault(version => version.Hash == hash);
 
     /// <summary>The earlier submission of exactly this job; null if there is none.</summary>
     public JobHeader? FindSubmission(CompiledJob job) => Jobs.FirstOrDefault(known => known.Plan == job.Hash);
@@ -116,8 +116,9 @@ public sealed class CheckedStudy
     public bool MayHaveBegun(JobHeader job)
     {
         var hospitals = FindVersion(job.Study)!.Plan.Hospitals.Intersect(Plan.Hospitals);
-        var isAnyUnheard = hospitals.Except(_answers.Select(entry => entry.Hospital)).Any();
-        return isAnyUnheard || Uses.Any(use => use.Begun.Contains(job.Terms.FullName));
+        var denials = _answers.Where(entry => entry.Answer.DeniesBeginning(job.Terms.FullName));
+        var hasOneBegun = Uses.Any(use => use.Begun.Contains(job.Terms.FullName));
+        return hasOneBegun || hospitals.Except(denials.Select(entry => entry.Hospital)).Any();
     }
 
     private static StudyDetails Describe(StudyDetails reply, StudyEvidence evidence)

@@ -63,7 +63,11 @@ public sealed class StudyInbox(HospitalSite site, Action<Effect.Log> log)
                         JobFaults.ApprovalPending);
             }
             if (book.FindStudy(request) is { } study && study.Newest.Hash == request && book.Damage is null)
-                answer = AddObstacle(answer, study) with { Use = study.WasApproved ? DescribeUse(study) : null };
+                answer = AddObstacle(answer, study) with
+                {
+                    Use = study.WasApproved ? DescribeUse(study) : null,
+                    IsUnused = !study.WasApproved,
+                };
             TellOfficer(book, answer);
             yield return book.FindStudy(request) is null ? answer : answer.SignedBy(site.Security.Key);
         }

@@ -82,14 +82,22 @@ public static class StudyProtocol
         /// </summary>
         public ImmutableArray<Digest> Readers { get; init; } = [];
 
-        /// <summary>For a study that the hospital has ever approved; else null.</summary>
+        /// <summary>For the newest version of a study that the hospital has ever approved; else null.</summary>
         public StudyUse? Use { get; init; }
+
+        /// <summary>True for the newest version of a study that the hospital has never approved.</summary>
+        public bool IsUnused { get; init; }
 
         /// <summary>For a study: the hospital's signature of all other values. Else default.</summary>
         public Signature Signature { get; init; }
 
         /// <summary>Whether only a new decision or a new request can change the answer.</summary>
         public bool IsFinal => Verdict is Verdict.Refused or Verdict.Withdrawn or Verdict.Ended;
+
+        /// <summary>Whether the answer shows that the hospital has not begun this job. An answer about an older
+        /// version shows nothing.</summary>
+        /// <param name="job">STUDY.JOB.</param>
+        public bool DeniesBeginning(string job) => IsUnused || Use?.Begun.Contains(job) == false;
 
         /// <summary>The hub shortens the reason and removes its control characters. So this is done first.</summary>
         public Answer SignedBy(SiteKey key)
@@ -109,7 +117,7 @@ public static class StudyProtocol
             using var writer = new CanonicalWriter("FA/study-answer/v1");
             var number = Number.GetValueOrDefault();
             writer.Digest(Request).Int32((int)Verdict).Text(Reason).Int32(number.Value).Int32((int)number.ExitCode);
-            writer.Flag(NeedsAll).Int32(Readers.Length);
+            writer.Flag(NeedsAll).Flag(IsUnused).Int32(Readers.Length);
             foreach (var reader in Readers)
                 writer.Digest(reader);
             Use?.WriteTo(writer);

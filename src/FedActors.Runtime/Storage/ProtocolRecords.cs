@@ -65,7 +65,8 @@ public static class ProtocolRecords
         Message<StudyProtocol.JobRelayed>("job-relayed/1", "Job"),
         Message<StudyProtocol.DatasetsWanted>("datasets-wanted/1"),
         Message<StudyProtocol.DatasetsListed>("datasets-listed/1", "Hospital", "Datasets"),
-        Part<StudyProtocol.Answer>("Request", "Verdict", "Reason", "Number", "NeedsAll", "Readers", "Use", "Signature"),
+        Part<StudyProtocol.Answer>(
+            "Request", "Verdict", "Reason", "Number", "NeedsAll", "Readers", "Use", "Signature", "IsUnused"),
         Part<StudyProtocol.StudyUse>("Snapshot", "JobsLeft", "Reviews", "Outdated", "Held", "Begun"),
         Part<OfferedDataset>("Name", "Columns", "Signature"),
 

@@ -135,6 +135,22 @@ public sealed class CheckedStudyTests
         Assert.That(chosen.Terms.Name, Is.EqualTo(name));
     }
 
+    // A hospital signs such an answer about a version that it does not keep, or that is not its newest.
+    [TestCase(false, "job")]
+    [TestCase(true, "job.run2")]
+    public void An_answer_without_a_list_of_jobs_denies_nothing_unless_the_study_is_unused(bool isUnused, string name)
+    {
+        var plan = _first.Plan with { Version = 2, Reason = "One has left.", Hospitals = [.. Hospitals[..3]] };
+        var fewer = Sign(plan, "ada");
+        var bare = new StudyProtocol.Answer(fewer.Hash, Verdict.Pending) { IsUnused = isUnused };
+        var answers = Hospitals[..3].Select(one => new StudyEvidence.Entry(one, bare.SignedBy(_keys[$"{one}"])));
+
+        var study = Check(fewer, [.. answers], [Submit(Planned, "ada")]);
+
+        var chosen = PlannedRuns.Choose(Planned, study, new ProgressLog(_ => { }, TimeProvider.System));
+        Assert.That(chosen.Terms.Name, Is.EqualTo(name));
+    }
+
     private static CompiledJob PlanWithNoise()
     {
         const string Text = """
