@@ -116,12 +116,14 @@ internal sealed class ResearcherCommands(Terminal terminal, Option<bool> json)
         var name = new Argument<string>("NAME") { Description = "The dataset's name." };
         var write = Optional<string?>(
             "--write", "FILE", "Writes the dictionary into this new file, for jobs and 'data mock'.");
-        var command = Begin<OperatorRequest.ShowDataset>(name, write);
+        var hospitals = Optional<string?>(
+            "--hospitals", "A,B,C", "Accepts only a dictionary that one of these hospitals has signed. Default: all.");
+        var command = Begin<OperatorRequest.ShowDataset>(name, hospitals, write);
         var hub = new HubOptions(command);
         command.SetAction(async (parsed, cancel) =>
         {
             using var endpoint = await hub.ConnectAsync(parsed, terminal, cancel);
-            var request = new OperatorRequest.ShowDataset(parsed.GetValue(name)!);
+            var request = new OperatorRequest.ShowDataset(parsed.GetValue(name)!, parsed.GetValue(hospitals));
             if (parsed.GetValue(write) is not { } file)
                 return await OperatorCommands.RunAsync(request, endpoint, terminal, parsed.GetValue(json), cancel);
             OutputFile.RequireNew(file);

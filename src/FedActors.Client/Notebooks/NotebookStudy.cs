@@ -74,11 +74,12 @@ public sealed class NotebookStudy(HubEndpoint hub, ProgressLog progress)
 
     /// <summary>The dictionary that most hospitals have for a dataset, with the keys of its file.</summary>
     public async Task<JsonObject> FetchDictionaryAsync(string name, CancellationToken cancel) =>
-        DictionaryFile.Describe(await FetchColumnsAsync(name, cancel));
+        DictionaryFile.Describe(await FetchColumnsAsync(new OperatorRequest.ShowDataset(name), cancel));
 
-    private async Task<ImmutableArray<DeclaredColumn>> FetchColumnsAsync(string name, CancellationToken cancel)
+    private async Task<ImmutableArray<DeclaredColumn>> FetchColumnsAsync(
+        OperatorRequest.ShowDataset request, CancellationToken cancel)
     {
-        var dataset = await OperatorClient.AskAsync<DatasetDetails>(hub, new OperatorRequest.ShowDataset(name), cancel);
+        var dataset = await OperatorClient.AskAsync<DatasetDetails>(hub, request, cancel);
         foreach (var difference in dataset.Differences)
             progress.Note(difference);
         return dataset.Columns;
@@ -116,7 +117,8 @@ public sealed class NotebookStudy(HubEndpoint hub, ProgressLog progress)
             return job;
         if (_dictionary is null)
         {
-            var columns = hub.Memory!.KeepLabels(study.Name, await FetchColumnsAsync(study.Dataset, cancel));
+            var request = new OperatorRequest.ShowDataset(study.Dataset, string.Join(',', study.Hospitals));
+            var columns = hub.Memory!.KeepLabels(study.Name, await FetchColumnsAsync(request, cancel));
             _dictionary = HoconWriter.WriteValue(DictionaryFile.Describe(columns));
         }
         return job.Set(DictionaryFile.Key, _dictionary);

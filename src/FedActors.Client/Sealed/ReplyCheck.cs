@@ -27,7 +27,7 @@ internal sealed class ReplyCheck(MembersFile members, StudyMemory memory)
         {
             (ShowStudy asked, StudyDetails study) => Show(CheckStudy(asked.Name, study, seen), StudyText.Write),
             (ProposeStudy sent, StudyDetails study) => CheckProposal(ReadSent<SignedStudy>(sent.Signed), study, seen),
-            (ShowDataset asked, DatasetDetails dataset) => CheckDataset(asked.Name, dataset),
+            (ShowDataset asked, DatasetDetails dataset) => CheckDataset(asked, dataset),
             (ListMembers, MemberListing listing) => ShowOwnMembers(listing),
             (SubmitJob sent, JobAccepted job) => CheckSubmission(ReadSent<SignedJob>(sent.Signed), job, reply),
             (PullRequests, RequestListing listing) => CheckRequests(listing, reply),
@@ -124,12 +124,12 @@ internal sealed class ReplyCheck(MembersFile members, StudyMemory memory)
         return Show(study, shown => StudyText.WriteProposal(sent.Plan, shown));
     }
 
-    private CheckedReply CheckDataset(string name, DatasetDetails reply)
+    private CheckedReply CheckDataset(ShowDataset asked, DatasetDetails reply)
     {
-        var signed = SignedDictionary.Check(reply, name, members.Roster);
+        var signed = SignedDictionary.Check(reply, asked, members.Roster);
         var dataset = signed with
         {
-            Name = name,
+            Name = asked.Name,
             Hospitals = [.. signed.Hospitals.Select(PeerText.Safe)],
             Differences = [.. signed.Differences.Select(difference => HubsWord.Lead + PeerText.Safe(difference))],
         };

@@ -118,6 +118,7 @@ internal static class StudyCommands
         OperatorHub hub, ShowDataset request, CancellationToken cancel)
     {
         var catalogue = await hub.AskAsync<SchedulerProtocol.Datasets>(new SchedulerProtocol.DatasetsWanted(), cancel);
+        catalogue = catalogue with { Lists = [.. catalogue.Lists.Where(list => request.Includes(list.Hospital))] };
         if (ListVersions(catalogue, request.Name) is not [var usual, .. var others])
             throw new FaultException(new Fault(JobFaults.DatasetUnavailable,
                 $"No hospital offers a dataset '{request.Name}'.", "", "'datasets list' shows the datasets."));

@@ -31,7 +31,9 @@ public static class OperatorPalette
         Query<ListDatasets>("datasets", "list", "Lists the hospitals' datasets.",
             "datasets list", []).For(JobRoles),
         Query<ShowDataset>("datasets", "show", "Shows the dictionary of a dataset.",
-            "datasets show stroke", [NameArgument("dataset")]).For(JobRoles),
+            "datasets show stroke",
+            [NameArgument("dataset"), new("hospitals", "A,B,C", "Only these hospitals count.", ArgumentKind.Option)])
+            .For(JobRoles),
         Change<ProposeStudy>("study", "propose", "Signs a study, and sends it to the data officers of its hospitals.",
             "study propose study.conf", []).For(Role.Researcher),
         Query<ListStudies>("study", "list", "Lists the studies, with each hospital's answer.",

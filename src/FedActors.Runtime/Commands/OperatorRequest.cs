@@ -1,6 +1,7 @@
 using System.Text;
 using System.Text.Json.Serialization;
 using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
 using FedActors.Runtime.Membership;
 
 namespace FedActors.Runtime.Commands;
@@ -20,7 +21,13 @@ public abstract record OperatorRequest
 
     public sealed record ListDatasets : OperatorRequest;
 
-    public sealed record ShowDataset(string Name) : OperatorRequest;
+    /// <param name="Hospitals">Names, separated by commas. Only their dictionaries count. Null: all hospitals.</param>
+    public sealed record ShowDataset(string Name, string? Hospitals = null) : OperatorRequest
+    {
+        /// <summary>Whether this hospital's dictionary counts.</summary>
+        public bool Includes(HospitalId hospital) =>
+            Hospitals?.Split(',', StringSplitOptions.TrimEntries).Contains($"{hospital}") != false;
+    }
 
     /// <param name="Signed">A <see cref="Protocol.Studies.SignedJob"/> as <see cref="Storage.StudyJson"/>.</param>
     /// <param name="FilePath">The path of the job's file, for error messages.</param>

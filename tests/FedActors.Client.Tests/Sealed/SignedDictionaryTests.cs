@@ -6,6 +6,7 @@ using FedActors.Protocol.Keys;
 using FedActors.Protocol.Numerics;
 using FedActors.Protocol.Studies;
 using FedActors.Runtime.Api;
+using static FedActors.Runtime.Commands.OperatorRequest;
 
 namespace FedActors.Client.Tests.Sealed;
 
@@ -38,7 +39,8 @@ public sealed class SignedDictionaryTests
     {
         var json = (Reply(_berlin) with { Dictionary = "labels = [Male, Female]" }).ToJson();
 
-        var accepted = SignedDictionary.Check(json.Deserialize<DatasetDetails>(ReplyJson.Options)!, "ward", Roster);
+        var reply = json.Deserialize<DatasetDetails>(ReplyJson.Options)!;
+        var accepted = SignedDictionary.Check(reply, new ShowDataset("ward", "paris,berlin"), Roster);
 
         Assert.That(accepted.Dictionary, Does.Match("Female.*Male"));
     }
@@ -62,15 +64,20 @@ public sealed class SignedDictionaryTests
     [Test]
     public void A_dictionary_that_the_hub_has_signed_is_refused() => AssertRefused(Reply(_hub), "ward");
 
+    [Test]
+    public void The_dictionary_of_a_hospital_outside_the_study_is_refused() =>
+        AssertRefused(Reply(_berlin), "ward", hospitals: "lyon,paris");
+
     private static DatasetDetails Reply(SiteKey signer)
     {
         var offered = new OfferedDataset("ward", [Sex, Age]).SignedBy(signer);
         return new DatasetDetails(offered.Name, ["berlin"], "", offered.Columns, offered.Signature, Differences: []);
     }
 
-    private void AssertRefused(DatasetDetails reply, string name)
+    private void AssertRefused(DatasetDetails reply, string name, string? hospitals = null)
     {
-        var refusal = Assert.Throws<FaultException>(() => SignedDictionary.Check(reply, name, Roster))!;
+        var asked = new ShowDataset(name, hospitals);
+        var refusal = Assert.Throws<FaultException>(() => SignedDictionary.Check(reply, asked, Roster))!;
         Assert.That(refusal.Faults[0].Number, Is.EqualTo(StudyFaults.SignatureWrong));
     }
 }
