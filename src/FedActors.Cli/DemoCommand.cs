@@ -1,5 +1,6 @@
 using System.CommandLine;
 using FedActors.Client.Consoles;
+using FedActors.Core.Studies;
 using FedActors.Hospital.Officer;
 using FedActors.Hospital.Setup;
 using FedActors.Protocol.Faults;
@@ -46,7 +47,7 @@ internal static class DemoCommand
             Unpack(Path.Combine(path, RehearsalFolder.Sample)), null, path, [], Fresh: true);
         var job = RehearsedJob.Load(options, RehearsalMemory.MeasureFreeBytes(), cancel);
         const string Purpose = "Can five hospitals together learn to recognise malignant breast tumours?";
-        var study = new RehearsedStudy("biopsies", Purpose, [job]);
+        var study = new RehearsedStudy("biopsies", Purpose, [job]) { MaximumAccess = AccessLevel.Private };
         await using var rehearsal = new Rehearsal(study, path, port: 0, terminal.ToProgress());
         await rehearsal.LeaveApprovalAsync(Visited, cancel);
         var line = new HubLine(await rehearsal.ConnectAsync(cancel), rehearsal.ConnectAsync);

@@ -1,6 +1,7 @@
 using System.CommandLine;
 using FedActors.Client.Connection;
 using FedActors.Client.Office;
+using FedActors.Core.Studies;
 using FedActors.Hospital.Policy;
 using FedActors.Hospital.Records;
 using FedActors.Protocol.Faults;
@@ -23,18 +24,24 @@ internal static class JoinCommand
             $"The folder for the key. Default: DIR/identity, or a person's variable {HubEndpoint.IdentityVariable}.");
         var proxy = Optional<string?>("--proxy", "URL",
             "A hospital's proxy, such as http://proxy.example.org:3128. Default: the variable HTTPS_PROXY.");
+        var access = WithDefault("--maximum-access", "LEVEL",
+            "The highest access level in a hospital's new policy: private, planned or trusted.",
+            EnumText.Of(StudyAccess.UsualMaximum));
+        access.AcceptOnlyFromAmong([.. Enum.GetValues<AccessLevel>().Select(level => EnumText.Of(level))]);
         var wait = Switch("--wait",
             "Waits for the admission. Otherwise the node, or a person's next command, completes it.");
         var command = new CommandWithExample("join",
             "Makes this member's key, and asks the office for admission. A hub or hospital also gets its node file, "
                 + "and a hospital its policy and ledger. The command can be repeated.",
             "fedactors join berlin.invite --dir /var/lib/fedactors")
-        { file, site, identity, proxy, wait };
+        { file, site, identity, proxy, access, wait };
         command.SetAction(async (parsed, cancel) =>
         {
             var invitation = InvitationFile.Read(parsed.GetValue(file)!);
             var proxyPlan = terminal.ToProxy() with { Address = ParseProxy(parsed.GetValue(proxy)) };
-            var files = new SiteFiles(parsed.GetValue(site)!);
+            var files = new SiteFiles(parsed.GetValue(site)!) { MaximumAccess = parsed.GetValue(access)! };
+            if (parsed.GetResult(access) is { Implicit: false })
+                RequireLevel(files, invitation);
             var folder = new IdentityFolder(
                 parsed.GetValue(identity) ?? ChooseFolder(invitation, parsed.GetValue(site)!, terminal));
             var enrolment = new Enrolment(invitation, folder, proxyPlan, terminal.ToProgress());
@@ -67,6 +74,22 @@ internal static class JoinCommand
                 """);
         });
         return command;
+    }
+
+    // No file is overwritten. So the option must not be lost in silence.
+    private static void RequireLevel(SiteFiles files, InvitationFile invitation)
+    {
+        if (invitation.Role != Role.Hospital)
+            throw Refuse("Only a hospital has a policy.", "Leave out the option.");
+        if (!File.Exists(files.NodeFile) && !File.Exists(files.Policy))
+            return;
+        var level = File.Exists(files.Policy) ? EnumText.Of(PolicyFile.Read(files.Policy).Updates!.MaximumAccess) : null;
+        if (level != files.MaximumAccess)
+            throw Refuse("This hospital has its files already, and they are never overwritten.",
+                "Leave out the option, and set maximum-access in the hospital's policy.");
+
+        static FaultException Refuse(string what, string fix) =>
+            new(new Fault(InputFaults.Usage, what, "--maximum-access", fix));
     }
 
     private static string ChooseFolder(InvitationFile invitation, string site, Terminal terminal)

@@ -145,6 +145,7 @@ internal sealed class OfficerCommands(Terminal terminal, Option<bool> json)
             Study = review.Plan.Name,
             review.Asked.Plan.Version,
             Verdict = review.Word,
+            Access = EnumText.Of(review.Level),
             review.Asked.Author,
             review.Plan.Dataset,
             Snapshot = review.SnapshotState,
@@ -153,12 +154,12 @@ internal sealed class OfficerCommands(Terminal terminal, Option<bool> json)
             WaitingResults = review.Held.Select(job => job.Signed.Job.Terms.Name).ToList(),
         }).ToList();
         var rows = documents.Select(one => (string[])
-            [one.Study, one.Verdict, one.Author, Passage.Clean(one.Dataset), one.Snapshot,
+            [one.Study, one.Verdict, one.Access, one.Author, Passage.Clean(one.Dataset), one.Snapshot,
                 $"{one.Ends:yyyy-MM-dd}",
                 string.Join(", ", one.WaitingJobs.Concat(one.WaitingResults.Select(NameResult)))]);
         terminal.Answer(isJson, new { Studies = documents }, studies.IsEmpty
             ? "No study has arrived. Studies arrive while the node runs and reaches the hub."
-            : TextTable.Of(["STUDY", "HERE", "BY", "DATASET", "SNAPSHOT", "ENDS", "WAITS FOR YOU"], rows));
+            : TextTable.Of(["STUDY", "HERE", "ACCESS", "BY", "DATASET", "SNAPSHOT", "ENDS", "WAITS FOR YOU"], rows));
         terminal.Warn([.. Open(config, officer: "").ListIncidents().Open.Select(incident => $"{incident.ToFault()}")]);
 
         static string NameResult(string job) => $"the result of {job}";
@@ -191,7 +192,7 @@ internal sealed class OfficerCommands(Terminal terminal, Option<bool> json)
         };
         terminal.Answer(isJson, document, () =>
         {
-            terminal.OutputText.WriteLine(ApprovalPage.Describe(review, review.Read(job)));
+            terminal.OutputText.WriteLine(string.Join("\n\n", ApprovalPage.Describe(review, review.Read(job))));
             if (review.Book.FindJob($"{study}.{job}") is { } entry && review.Study.IsOutdated(entry))
                 terminal.OutputText.WriteLine(
                     "\nThis job is outdated. It has read patients that you have since replaced.");

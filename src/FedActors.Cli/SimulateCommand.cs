@@ -130,6 +130,8 @@ internal static class SimulateCommand
                 PaperText.Print(terminal.Output, result);
             terminal.Output.WriteLine($"Report: {report}");
         });
+        if (analysis.UsualAccess is { } access)
+            terminal.Notes([access]);
         terminal.Notes(analysis.Notes);
         terminal.Warn(result.Warnings);
     }

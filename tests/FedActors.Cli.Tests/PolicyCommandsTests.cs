@@ -76,10 +76,10 @@ public sealed class PolicyCommandsTests
     public async Task A_job_without_noise_is_refused_where_noise_is_required_and_allowed_where_it_is_not()
     {
         Assert.That(await Test("", "mode = off"), Is.EqualTo((int)ExitCode.Refused));
-        Assert.That(await Test("without-noise = any-hospitals", "mode = off"), Is.Zero, "an exact fit");
+        Assert.That(await Test("maximum-access = planned", "mode = off"), Is.Zero, "an exact fit");
         const string BySteps = "mode = off }, training { algorithm = fedavg";
-        Assert.That(await Test("without-noise = any-hospitals", BySteps), Is.EqualTo((int)ExitCode.Refused));
-        Assert.That(await Test("without-noise = any-hospitals, training-without-noise = allow", BySteps), Is.Zero);
+        Assert.That(await Test("maximum-access = planned", BySteps), Is.EqualTo((int)ExitCode.Refused));
+        Assert.That(await Test("maximum-access = trusted", BySteps), Is.Zero);
     }
 
     [Test]
@@ -131,8 +131,7 @@ public sealed class PolicyCommandsTests
     {
         var (policy, job) = (Path.Combine(_folder, "policy.conf"), Path.Combine(_folder, "job.conf"));
         File.WriteAllText(policy,
-            $"policy {{ scope = ward, nominal-patients = 2000, without-noise = any-hospitals\n"
-            + $"training-without-noise = allow\n{rule} }}");
+            $"policy {{ scope = ward, nominal-patients = 2000, maximum-access = trusted\n{rule} }}");
         File.WriteAllText(job, "job { name = small, target = y, inputs = [age], training.algorithm = fedavg }");
 
         var exit = await Run("policy", "test", "--policy", policy, "--job", job);

@@ -20,7 +20,7 @@ internal static class MadeUpSite
 {
     /// <summary>A policy that allows every job of these tests.</summary>
     public static HospitalPolicy Lenient { get; } = new(
-        "ward", WithoutNoise.AnyHospitals,
+        "ward",
         [PrivacyMode.PatientLocal, PrivacyMode.PatientDistributed, PrivacyMode.Hospital],
         Lifetime: new PrivacyBudget(10, 1e-4), PerJob: new PrivacyBudget(8, 1e-4), new CompositionRule(null, 0),
         NominalPatients: 40, MinimumCohort: 1, MinimumPatients: 0, PrivacyRange.LeastNoiseMultiplier,

@@ -210,7 +210,7 @@ public sealed class BackupTests : StudyFixture
 
     private async Task<string> ProposeOpenlyAsync(string job)
     {
-        await Federation.Study.ProposeAndWaitAsync();
+        await Federation.Study.ProposeAsync();
         var file = Federation.WriteJob(job);
         Federation.Study.ApproveAhead(file);
         return file;
@@ -219,7 +219,7 @@ public sealed class BackupTests : StudyFixture
     private async Task StartWithLedgersAsync()
     {
         foreach (var hospital in SmallFederation.Hospitals)
-            Federation.WritePolicy(hospital, "without-noise = any-hospitals");
+            Federation.WritePolicy(hospital, "maximum-access = trusted");
         await StartAsync(SmallFederation.PrivacySection);
     }
 

@@ -30,7 +30,7 @@ public sealed class DataOfficerTests : IDisposable
             node {
               role = hospital, data = state
               hospital {
-                without-noise = same-hospitals, opted-out = opted-out.txt
+                maximum-access = trusted, opted-out = opted-out.txt
                 datasets.ward { query = "FROM 'ward.csv'", {{SmallFederation.Dictionary}} }
               }
             }

@@ -169,7 +169,7 @@ public sealed class FederatedStatisticsTests : IAsyncDisposable
         WriteJob($"{Open}, {keys}");
         var hub = await _federation.StartHubWith("small");
         foreach (var hospital in SmallFederation.Hospitals)
-            _federation.WritePolicy(hospital, "without-noise = any-hospitals, maximum-cells = 20");
+            _federation.WritePolicy(hospital, "maximum-access = trusted, maximum-cells = 20");
         await StartHospitals(section: SmallFederation.PrivacySection);
 
         await EndOf(hub);
@@ -252,7 +252,7 @@ public sealed class FederatedStatisticsTests : IAsyncDisposable
         var hub = await _federation.StartHubWith("small");
         foreach (var hospital in SmallFederation.Hospitals)
             _federation.WritePolicy(hospital,
-                $"without-noise = any-hospitals, algorithms = [{(hospital == "paris" ? "fedavg" : "fedavg, sum")}]");
+                $"maximum-access = trusted, algorithms = [{(hospital == "paris" ? "fedavg" : "fedavg, sum")}]");
         await StartHospitals(section: SmallFederation.PrivacySection);
 
         var ended = await EndOf(hub);

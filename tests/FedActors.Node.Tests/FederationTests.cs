@@ -73,9 +73,8 @@ public sealed class FederationTests : IAsyncDisposable
     [Test]
     public async Task Under_the_rule_same_hospitals_a_job_waits_for_all_hospitals_of_its_study_and_names_the_absent_one()
     {
-        const string Rule = "without-noise = same-hospitals";
+        const string Rule = "maximum-access = trusted";
         await using var federation = new SmallFederation("berlin", "madrid", "paris", "rome");
-        federation.Study.NeedsAll = true;
         federation.WriteJob();
         var hub = await federation.StartHubWith("small");
         foreach (var hospital in SmallFederation.Hospitals)

@@ -1,5 +1,6 @@
 using System.Runtime.Versioning;
 using Akka.Actor;
+using FedActors.Core.Studies;
 using FedActors.Data;
 using FedActors.Hospital.Policy;
 using FedActors.Hub.Cluster;
@@ -38,7 +39,7 @@ public sealed class MembersChangeTests
         var invitation = office.Federation.Invite("rome", Role.Hospital, office.Folder, TimeSpan.FromDays(1));
         Assert.That(Fedactors.RunHere("join", invitation, "--dir", office.PathOf("rome")).ExitCode, Is.Zero);
         var policy = PolicyFile.Read(office.PathOf("rome", "policy.conf"));
-        Assert.That(policy.Updates!.AllowsTrainingWithoutNoise, Is.False, "a new hospital refuses such training");
+        Assert.That(policy.Updates!.MaximumAccess, Is.EqualTo(AccessLevel.Planned));
         using var stop = new CancellationTokenSource();
         var plan = NodeFile.Read(federation.WriteHospital("rome"));
         var rome = NodeHost.RunAsync(plan, TimeProvider.System, HospitalTrainers.Load, stop.Token);

@@ -92,7 +92,7 @@ public sealed class NewAnalysisTests : IAsyncDisposable
         await Hub.Scheduler.Ask<LeaderProtocol.Leading>(new LeaderProtocol.WhenLeading(), Patience);
         foreach (var hospital in SmallFederation.Hospitals)
         {
-            _federation.WritePolicy(hospital, $"without-noise = same-hospitals, nominal-patients = {Patients}");
+            _federation.WritePolicy(hospital, $"maximum-access = trusted, nominal-patients = {Patients}");
             var file = _federation.WriteHospital(hospital, section: SmallFederation.PrivacySection);
             var rows = Enumerable.Range(0, Patients).Select(nr => $"{nr},{nr % 10},{(nr % 3 == 0 ? "a" : "b")}");
             await File.WriteAllLinesAsync(_federation.Office.PathOf(hospital, "p.csv"), rows.Prepend("nr,x,y"));

@@ -1,5 +1,6 @@
 using FedActors.Client.JobFiles;
 using FedActors.Core.Faults;
+using FedActors.Core.Studies;
 using FedActors.Hospital.Faults;
 using FedActors.Hospital.Records;
 using FedActors.Node.Configuration;
@@ -105,7 +106,7 @@ public sealed class NodeFileTests
         yield return Case(Hub("strategy = static-quorum"), InputFaults.UnknownKey, "node.hub.cluster.strategy");
         yield return Case("node { role = hub, hub { address = \"hub.example.org\" } }", RuntimeFaults.AddressMalformed,
             "node.hub.address");
-        yield return Case(Hospital("", "without-noise = \"\""), InputFaults.UnknownName, "node.hospital.without-noise");
+        yield return Case(Hospital("", "without-noise = refuse"), InputFaults.UnknownKey, "node.hospital.without-noise");
         yield return Case(Hospital("", "hub = [\"a b:1\"]"), RuntimeFaults.AddressMalformed, "node.hospital.hub");
         yield return Case("node { role = hub, hub { listen = \"1.2.3.4:7071\" } }", RuntimeFaults.AddressMalformed,
             "node.hub.listen");
@@ -214,17 +215,17 @@ public sealed class NodeFileTests
         var plan = NodeFile.Read(Federation.NodeFile("berlin", Good));
 
         Assert.That(plan.Identity, Is.EqualTo(Federation.IdentityOf("berlin")));
-        Assert.That(plan.Hospital!.WithoutNoise, Is.EqualTo(WithoutNoise.Refuse), "a hospital without a policy");
+        Assert.That(plan.Hospital!.Limits.MaximumAccess, Is.EqualTo(AccessLevel.Private), "without a policy");
     }
 
     [Test]
     public void A_node_file_may_allow_jobs_without_noise_and_no_other_word_does()
     {
-        WithoutNoise Read(string rule) => NodeFile.Read(
-            Federation.NodeFile("berlin", $"{Good}\nhospital.without-noise = {rule}")).Hospital!.WithoutNoise;
+        AccessLevel Read(string rule) => NodeFile.Read(
+            Federation.NodeFile("berlin", $"{Good}\nhospital.maximum-access = {rule}")).Hospital!.Limits.MaximumAccess;
 
-        Assert.That(Read("same-hospitals"), Is.EqualTo(WithoutNoise.SameHospitals));
-        Assert.That(Read("any-hospitals"), Is.EqualTo(WithoutNoise.AnyHospitals));
+        Assert.That(Read("planned"), Is.EqualTo(AccessLevel.Planned));
+        Assert.That(Read("trusted"), Is.EqualTo(AccessLevel.Trusted));
         Assert.That(() => Read("off"), Throws.TypeOf<FaultException>().With.Message.Contain("FA-1007"));
     }
 

@@ -56,7 +56,7 @@ public sealed class PrivateNodesTests : IAsyncDisposable
     {
         var hub = await HoldJobAsync();
 
-        ChangePolicy("madrid", "modes = [], without-noise = any-hospitals");
+        ChangePolicy("madrid", "modes = [], maximum-access = trusted");
         var charged = _federation.LedgerOf("madrid").Grants.Single().Charged;
         _federation.Brake.Release();
         var ended = await EndOf(hub);
@@ -92,9 +92,9 @@ public sealed class PrivateNodesTests : IAsyncDisposable
     public async Task An_incident_stops_all_jobs_with_noise_and_no_others_until_the_officer_has_acknowledged_it()
     {
         var hub = await StartHub($"privacy.spare = 2\n{Noise}");
-        await StartHospital("berlin", "without-noise = any-hospitals");
-        await StartHospital("madrid", "without-noise = any-hospitals");
-        _federation.WritePolicy("paris", "without-noise = any-hospitals");
+        await StartHospital("berlin", "maximum-access = trusted");
+        await StartHospital("madrid", "maximum-access = trusted");
+        _federation.WritePolicy("paris", "maximum-access = trusted");
         var config = _federation.WriteHospital("paris", section: SmallFederation.PrivacySection);
         await _federation.StartAsync(config, LoadWithoutMemory);
         WaitForIncident(hub, "small");
@@ -209,7 +209,7 @@ public sealed class PrivateNodesTests : IAsyncDisposable
         Assert.That(_federation.ResultOf("given"), Is.Not.Null.And.EqualTo(_federation.ResultOf("small")));
     }
 
-    [TestCase("modes = [], without-noise = any-hospitals", true, "FA-6011")]
+    [TestCase("modes = [], maximum-access = trusted", true, "FA-6011")]
     [TestCase("", false, "FA-6026")]
     public async Task A_refusing_policy_and_a_lost_ledger_are_recorded_as_dropouts_with_their_fault_numbers(
         string rules, bool hasLedger, string code)

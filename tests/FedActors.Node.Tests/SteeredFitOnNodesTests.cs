@@ -54,7 +54,7 @@ public sealed class SteeredFitOnNodesTests
         {
             var config = federation.Office.NodeFile(hospital, $$"""
                 hospital {
-                  without-noise = any-hospitals
+                  maximum-access = trusted
                   datasets.ward { query = "{{query}}", {{SmallFederation.Dictionary}} }
                 }
                 """);

@@ -132,8 +132,8 @@ public sealed class StudyOnNodesTests : StudyFixture
     public async Task A_reviewed_result_leaves_only_when_the_officer_has_released_it()
     {
         foreach (var hospital in SmallFederation.Hospitals)
-            Federation.WritePolicy(hospital, "without-noise = any-hospitals");
-        Federation.WritePolicy("paris", "without-noise = any-hospitals, release = reviewed", hasLedger: false);
+            Federation.WritePolicy(hospital, "maximum-access = trusted");
+        Federation.WritePolicy("paris", "maximum-access = trusted, release = reviewed", hasLedger: false);
         await StartAsync(SmallFederation.PrivacySection);
         Propose("table", "analysis = describe");
         ApproveEverywhere();

@@ -7,6 +7,7 @@ using FedActors.Core.Privacy;
 using FedActors.Core.Results;
 using FedActors.Core.Settings;
 using FedActors.Core.Steps;
+using FedActors.Core.Studies;
 using FedActors.Data;
 using FedActors.Data.Programs;
 using FedActors.Data.Queries;
@@ -57,8 +58,8 @@ internal sealed class AuditedHospitals : IDisposable
     /// <summary>Each patient has this many equal rows.</summary>
     public int Visits { get; set; } = 1;
 
-    /// <summary>Whether the policies say <c>training-without-noise = allow</c>.</summary>
-    public bool AllowsTraining { get; set; } = true;
+    /// <summary>The policies' <c>maximum-access</c>.</summary>
+    public AccessLevel MaximumAccess { get; set; } = AccessLevel.Trusted;
 
     /// <summary>The policies' <c>minimum-cohort</c>.</summary>
     public int MinimumCohort { get; set; } = 1;
@@ -98,7 +99,7 @@ internal sealed class AuditedHospitals : IDisposable
         foreach (var (number, name) in Names.Index())
             hospitals[new HospitalId($"{name}")] = Load($"{name}", number);
         var sizes = hospitals.Keys.Select(hospital => KeyValuePair.Create(hospital, 200L));
-        var limits = PolicyFile.DefaultUpdates with { AllowsTrainingWithoutNoise = AllowsTraining };
+        var limits = PolicyFile.DefaultUpdates with { MaximumAccess = MaximumAccess };
         using var policies = SimulatedPrivacy.Open(null, sizes, TimeProvider.System,
             (_, policy) => policy with { Updates = limits, MinimumCohort = MinimumCohort });
         var setup = new FederationSetup { Privacy = policies };

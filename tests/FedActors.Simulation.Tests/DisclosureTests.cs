@@ -12,6 +12,7 @@ using FedActors.Core.Faults;
 using FedActors.Core.Results;
 using FedActors.Core.Settings;
 using FedActors.Core.Steps;
+using FedActors.Core.Studies;
 using FedActors.Data;
 using FedActors.Hospital.Faults;
 using FedActors.Protocol.Faults;
@@ -56,12 +57,12 @@ public sealed class DisclosureTests : IDisposable
     [TestCase("inputs = [age], training { algorithm = fedadam, rounds = 1 }")]
     public void A_new_policy_refuses_all_training_by_gradient_steps_without_noise_before_any_sum(string keys)
     {
-        _hospitals.AllowsTraining = false;
+        _hospitals.MaximumAccess = AccessLevel.Planned;
 
         var refusal = Fail($"target = died\n{keys}");
 
         Assert.That((refusal.Faults[0].Number, refusal.ExitCode),
-            Is.EqualTo((PrivacyFaults.TrainingNeedsNoise, ExitCode.Refused)));
+            Is.EqualTo((StudyFaults.AccessAbovePolicy, ExitCode.Refused)));
         Assert.That(_hospitals.Answers, Is.Empty);
     }
 
@@ -70,7 +71,7 @@ public sealed class DisclosureTests : IDisposable
     {
         _hospitals.X = "(range < 3)::int";
         var trained = await _hospitals.RunAsync($"{Train}, inputs = [age, x]");
-        _hospitals.AllowsTraining = false;
+        _hospitals.MaximumAccess = AccessLevel.Planned;
         var exact = await _hospitals.RunAsync("target = died, inputs = [age, x]");
 
         Assert.That($"{trained.Warnings[0]}", Does.StartWith("FA-4104: This model can contain your patients' rows."));
@@ -137,10 +138,12 @@ public sealed class DisclosureTests : IDisposable
     [Test]
     public void A_job_cannot_lower_the_minimum_count_of_the_hospitals()
     {
+        _hospitals.MaximumAccess = AccessLevel.Planned;
+
         var refusal = Fail($"{Describe}, minimum-count = 1, where = \"age > 96\"");
 
         Assert.That(
-            (refusal.Faults[0].Number, refusal.ExitCode), Is.EqualTo((HospitalFaults.CountBelowPolicy, ExitCode.Refused)));
+            (refusal.Faults[0].Number, refusal.ExitCode), Is.EqualTo((StudyFaults.AccessAbovePolicy, ExitCode.Refused)));
         Assert.That(_hospitals.Answers, Is.Empty);
     }
 
@@ -432,7 +435,7 @@ public sealed class DisclosureTests : IDisposable
             "counts of patients in each group", "the moments of each column, and its correlation with the outcome",
             "whether a column differs from that of the other hospitals", "sums and sums of squares of each column",
             "changes of the model's weights (at most 5)"]));
-        Assert.That((limits.MostCells, limits.Expressions.Length), Is.EqualTo((0, 0)));
+        Assert.That(limits.MostCells, Is.Zero);
     }
 
     private static string DeclareValues(string prefix, int count) =>

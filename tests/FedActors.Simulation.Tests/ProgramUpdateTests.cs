@@ -22,7 +22,7 @@ public sealed class ProgramUpdateTests
         Install(federation, version: 1);
         foreach (var hospital in SmallFederation.Hospitals)
             await federation.StartHospital(hospital, DescribeTrainer(approved: 1));
-        await federation.Study.ProposeAndWaitAsync();
+        await federation.Study.ProposeAsync();
 
         Install(federation, version: 2);
         await RunAsync(federation, hub.Scheduler);

@@ -46,11 +46,11 @@ public sealed class OpenStudy(
 
     public AnalysisFactory Analyses { get; set; } = AnalysisCatalog.BuiltIn.Create;
 
-    /// <summary>Whether one of the hospitals has the policy <c>without-noise = same-hospitals</c>.</summary>
-    public bool NeedsAll { get; set; }
-
     /// <summary>Whether <see cref="SubmitAsync"/> calls <see cref="ApproveAhead"/>.</summary>
     public bool ApprovesAhead { get; set; } = true;
+
+    /// <summary>Set it before the first hospital starts.</summary>
+    public int MinimumCount { get; set; } = StudyPlan.UsualMinimumCount;
 
     public SignedStudy Signed => field ??= Sign();
 
@@ -81,7 +81,7 @@ public sealed class OpenStudy(
     }
 
     /// <summary>
-    /// The officers approve a job beyond the vocabulary before it arrives, also at hospitals that start later.
+    /// The officers approve a job that exploring does not cover before it arrives, also at hospitals that start later.
     /// Only a test that submits the job by other means must call this.
     /// </summary>
     public void ApproveAhead(string jobFile)
@@ -108,18 +108,6 @@ public sealed class OpenStudy(
     /// <summary>Proposes the study, if the hub does not know it yet. Waits until the hub answers.</summary>
     public Task ProposeAsync() => SendAsync(hub => OperatorClient.AskAsync<StudyDetails>(hub,
         new OperatorRequest.ProposeStudy(JsonSerializer.Serialize(Signed, StudyJson.Options)), CancellationToken.None));
-
-    /// <summary>Proposes the study, and waits for a hospital's answer. Before that, a researcher's client signs a job
-    /// that needs all hospitals, which is not the job that <see cref="ApproveAhead"/> approves.</summary>
-    public async Task ProposeAndWaitAsync()
-    {
-        await ProposeAsync();
-        using var patience = new CancellationTokenSource(Patience);
-        var request = new OperatorRequest.ShowStudy(name);
-        for (var needsAll = true; needsAll;)
-            await SendAsync(async hub =>
-                needsAll = (await OperatorClient.AskAsync<StudyDetails>(hub, request, patience.Token)).NeedsAll);
-    }
 
     /// <summary>Proposes the study, and submits a job as <c>job submit</c> does. Waits until the hub answers.</summary>
     /// <exception cref="FaultException">The hub has refused the job, or the job has failed at once.</exception>
@@ -197,21 +185,19 @@ public sealed class OpenStudy(
     public SignedJob Sign(CompiledJob job)
     {
         using var person = office.Open(LocalFederation.Researcher);
-        var outline = PaperStudy.DrawOutline(job, Analyses);
-        var needsAll = NeedsAll && !outline.HasNoise;
-        return new SignedJob(Signed.Hash, job, outline, needsAll, person.Name).SignedBy(person.SiteKey);
+        return PaperStudy.Wrap(job, Signed, person.Name, Analyses).SignedBy(person.SiteKey);
     }
 
     /// <summary>Reads a job's file for this study, as a researcher's client does.</summary>
     public CompiledJob Compile(string jobFile) => Prepare(jobFile).Job;
 
     private JobSubmission Prepare(string jobFile) =>
-        JobSubmission.Prepare(JobFile.Open(jobFile, []), Signed.Plan, Signed.Federation);
+        JobSubmission.Prepare(JobFile.Open(jobFile, [], study: Signed.Plan), Signed.Plan, Signed.Federation);
 
     private void ApproveIfNeeded(CompiledJob job)
     {
         var run = AnalysisRun.Open(job, AnalysisCatalog.BuiltIn.Create);
-        var waits = !run.Job.HasNoise && new Vocabulary(Signed.Plan, []).FindExcess(new(run, run.Price())) is not null;
+        var waits = !run.Job.HasNoise && (run.Limits.CanHoldRows || !run.NeedsAll(Signed.Plan.Hospitals));
         lock (_gate)
         {
             if (waits && _approved.TryAdd(job.Terms.FullName, Sign(job)))
@@ -247,10 +233,12 @@ public sealed class OpenStudy(
         var members = office.Federation.State.List.Members.Where(member => member.Role == Role.Hospital);
         var ids = (hospitals ?? members.Select(member => member.Name)).Select(hospital => new HospitalId(hospital));
         var plan = new StudyPlan(
-            name, "A test.", "", DateOnly.MaxValue, [person.Name], [.. ids.Order()], dataset, ["*"],
+            name, "A test.", "", DateOnly.MaxValue, [person.Name], [.. ids.Order()], dataset,
+            ["*", StudyPlan.HospitalColumn],
             Jobs: [], new PrivacyBudget(1000, 0.1))
         {
             Explore = PaperStudy.Everything,
+            MinimumCount = MinimumCount,
         };
         return SignedStudy.Sign(person.Roster.Federation, plan, person.Name, person.SiteKey);
     }

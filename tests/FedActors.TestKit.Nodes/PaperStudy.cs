@@ -84,6 +84,20 @@ public sealed class PaperStudy
         return new JobProtocol.StartJob(permit.Job, hospitals, consent) { SubmittedAt = DateTimeOffset.UtcNow };
     }
 
+    /// <summary>A job with the terms that a client derives, but without a signature.</summary>
+    public static SignedJob Wrap(CompiledJob job, SignedStudy study, string author, AnalysisFactory? analyses = null)
+    {
+        try
+        {
+            var run = AnalysisRun.Open(job, analyses ?? AnalysisCatalog.BuiltIn.Create);
+            return new SignedJob(study.Hash, job, run.Outline, run.NeedsAll(study.Plan.Hospitals), author);
+        }
+        catch (FaultException)
+        {
+            return new SignedJob(study.Hash, job, new JobOutline("unknown", "off"), NeedsAll: true, author);
+        }
+    }
+
     /// <summary>The outline that a client signs. A job that no client would send gets any outline.</summary>
     public static JobOutline DrawOutline(CompiledJob job, AnalysisFactory analyses)
     {

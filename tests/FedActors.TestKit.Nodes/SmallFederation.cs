@@ -153,8 +153,7 @@ public sealed class SmallFederation(params string[] hospitals) : IAsyncDisposabl
             [.. Rows(hospital).Select((row, nr) => $"{nr},{row.X},{row.Y}").Prepend("nr,x,y")]);
         return Office.NodeFile(hospital, $$"""
             hospital {
-              without-noise = any-hospitals
-              training-without-noise = allow
+              maximum-access = trusted
               {{section}}
               datasets.ward {
                 query = "SELECT x, y = 'a' AS y, {{heldOut}} AS held_out FROM 'p.csv'"
@@ -175,7 +174,7 @@ public sealed class SmallFederation(params string[] hospitals) : IAsyncDisposabl
         // A running node must never see half a file.
         var file = Office.PathOf(hospital, "policy.conf");
         File.WriteAllText($"{file}.new",
-            $"policy {{ scope = ward, nominal-patients = 8, training-without-noise = allow\n{rules} }}");
+            $"policy {{ scope = ward, nominal-patients = 8\n{rules} }}");
         File.Move($"{file}.new", file, overwrite: true);
         var key = HoldoutKeyFile.BesideLedger(LedgerFile(hospital));
         if (!File.Exists(key))
@@ -225,7 +224,7 @@ public sealed class SmallFederation(params string[] hospitals) : IAsyncDisposabl
     /// its policy allows jobs with <c>minimum-count = 1</c>.</summary>
     public Task<NodeHost> StartHoldingOut(string hospital, string heldOut)
     {
-        WritePolicy(hospital, "without-noise = any-hospitals, minimum-count = 1", !File.Exists(LedgerFile(hospital)));
+        WritePolicy(hospital, "maximum-access = trusted, minimum-count = 1", !File.Exists(LedgerFile(hospital)));
         return StartHospital(hospital, PrivacySection, heldOut);
     }
 

@@ -22,20 +22,6 @@ public static class ExpressionText
     public static IEnumerable<string> ListNames(string text) =>
         Token.Split(text).Where(token => token.Kind == TokenKind.Name).Select(token => token.Text);
 
-    /// <summary>Whether a formula is another one without some of its terms.</summary>
-    /// <param name="dictionary">Declares the columns of the whole formula.</param>
-    public static bool IsPartOf(string formula, string whole, DataDictionary dictionary)
-    {
-        try
-        {
-            return Formula.Parse(formula, "formula", dictionary).IsPartOf(Formula.Parse(whole, "formula", dictionary));
-        }
-        catch (FaultException)
-        {
-            return false;
-        }
-    }
-
     /// <summary>Reads a setting that holds a column's name, or an expression.</summary>
     /// <param name="key">The setting's key below <c>job</c>, for faults.</param>
     /// <exception cref="FaultException">FA-1070, with the place in the text.</exception>

@@ -56,19 +56,6 @@ internal sealed record Formula(Binder Binder, Syntax Response, ImmutableArray<Te
         };
     }
 
-    /// <summary>Whether this is the other formula, without some of its terms, offsets or strata.</summary>
-    public bool IsPartOf(Formula other) => $"{Response}" == $"{other.Response}" && HasIntercept == other.HasIntercept
-        && !ListParts().Except(other.ListParts()).Any();
-
-    private IEnumerable<string> ListParts() =>
-    [
-        .. Terms.Select(term => string.Join(':', term.Variables.Select(one => one.Name).Order(StringComparer.Ordinal))),
-        .. Offsets.Select(offset => $"offset({offset.Name})"),
-        .. Strata.Select(stratum => $"strata({stratum.Name})"),
-        .. HasHospitalStrata ? ["strata(hospital)"] : Array.Empty<string>(),
-        .. HasRandomIntercept ? [RandomIntercept] : Array.Empty<string>(),
-    ];
-
     /// <summary>This formula, for an analysis without random effects.</summary>
     /// <exception cref="FaultException">FA-1070: it has a random intercept.</exception>
     public Formula RequireFixed() => HasRandomIntercept

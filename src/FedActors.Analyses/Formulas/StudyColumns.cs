@@ -52,7 +52,8 @@ public static class StudyColumns
     }
 
     private static bool IsDeclared(StudyPlan single, DataDictionary dictionary) =>
-        dictionary.Find(single.Columns[0]) is not null || dictionary.Entries.Any(entry => single.Covers(entry.Name));
+        single.ListsHospital() || dictionary.Find(single.Columns[0]) is not null
+        || dictionary.Entries.Any(entry => single.Covers(entry.Name));
 
     private static T Place<T>(Func<T> bind, string keyOfJob, string keyOfStudy)
     {

@@ -58,6 +58,9 @@ internal sealed partial record Syntax(Token Token)
 
     private string WriteCall(Func<Token, string?> rename)
     {
+        // The bar of a random effect is no "or".
+        if (Calls("|") && Arguments is [{ Token.Text: "1" }, { IsName: true, Token.Text: "hospital" }])
+            rename = _ => null;
         string[] arguments = [.. Arguments.Select(argument => argument.Write(rename))];
         return (Token.Text, arguments) switch
         {

@@ -31,7 +31,6 @@ internal sealed class CountCohort : IAnalysis
         {
             Columns = [.. _filtered.Union(selection.Columns)],
             Sums = [CountGroups.Sums],
-            Expressions = selection.Expressions,
             IsExact = true,
         };
         selection.Watch(job.Columns, reached ?? Limits.Columns);

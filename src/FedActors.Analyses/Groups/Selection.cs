@@ -67,9 +67,6 @@ internal sealed class Selection
 
     public ImmutableArray<string> Columns => [.. _needed.SelectMany(value => value.Columns).Distinct()];
 
-    /// <inheritdoc cref="Core.Steps.Disclosure.Expressions"/>
-    public ImmutableArray<string> Expressions => [.. _needed.Where(value => value.IsOwn).Select(value => value.Name)];
-
     /// <param name="key">The key of the job that reads these values.</param>
     public void Need(string key, params IEnumerable<Expression> values)
     {

@@ -51,7 +51,6 @@ internal sealed class NoisyCohort : IAnalysis
         Limits = new Disclosure(MostRounds: 0)
         {
             Columns = reached ?? [.. _filtered.Union(selection.Columns)],
-            Expressions = selection.Expressions,
         };
     }
 

@@ -117,7 +117,7 @@ internal sealed class RestrictedMeans(SurvivalJob survival, double end) : IAnaly
         var compared = state.Find<Compared>()!;
         var small = new SmallCounts(survival.Job.MinimumCount);
         var leftOut = survival.CountGroups(state).Sum() - compared.Patients.Sum();
-        if (compared.Incomplete > 0 && compared.Hospitals < survival.Job.Cohort.Minimum)
+        if (compared.Incomplete > 0 && compared.Hospitals < survival.Job.Cohort.CountLeast())
             return "Too few hospitals have patients in every group. Join some groups.";
         return compared.Patients.Concat(compared.Events).Append(leftOut).Any(small.IsSmall)
             ? $"It would tell of fewer than {small.Minimum} patients or events. Join some groups, or raise rmean."

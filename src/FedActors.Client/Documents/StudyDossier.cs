@@ -5,6 +5,7 @@ using FedActors.Client.Results;
 using FedActors.Core.Dictionaries;
 using FedActors.Data.Sections;
 using FedActors.Protocol.Faults;
+using FedActors.Protocol.Studies;
 using FedActors.Reports.Studies;
 using FedActors.Runtime.Hocon;
 
@@ -13,6 +14,9 @@ namespace FedActors.Client.Documents;
 /// <summary>Writes the <see cref="Dossier"/> of a study file. It needs no node and no identity.</summary>
 public static class StudyDossier
 {
+    // The assumed-colluders of a new policy. A job that is not planned may assume as few.
+    private const int UsualColluders = 1;
+
     /// <param name="dictionary">A file; null for those of the planned jobs, or else the one beside the study.</param>
     /// <exception cref="FaultException">A file has faults, or the document cannot be written.</exception>
     public static void Write(string study, string? dictionary, string output)
@@ -26,7 +30,10 @@ public static class StudyDossier
             : DictionaryFile.Read(dictionary ?? beside, DictionarySection.Read);
         StudyColumns.RequireDefinitions(plan, columns);
 
-        var words = new StudyWords(plan, planned, columns, AnalysisCatalog.BuiltIn);
+        var colluders = planned.Where(job => job.Job.Privacy.IsDistributed)
+            .Select(job => job.Job.Privacy.AssumedColluders).Append(UsualColluders).Min();
+        var access = new AccessWords(plan, planned, StudyPlan.UsualMinimumCount, colluders);
+        var words = new StudyWords(plan, planned, columns, AnalysisCatalog.BuiltIn, access);
         var document = new WordFile(Dossier.Name(words));
         foreach (var passage in Dossier.Write(words))
             document.Add(passage);

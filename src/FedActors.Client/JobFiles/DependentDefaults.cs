@@ -50,7 +50,7 @@ internal static class DependentDefaults
             yield return ForPrograms;
         if (analysis.SettingsType != typeof(TrainSettings))
         {
-            if (HasMode(job, PrivacyMode.PatientDistributed) && OfDropouts.All(key => job.Peek(key) == ""))
+            if (HasMode(job, PrivacyMode.PatientDistributed) && OfDropouts.All(key => job.Peek(key) is "" or "auto"))
                 yield return ForPapers;
             yield break;
         }

@@ -14,7 +14,7 @@ namespace FedActors.Client.JobFiles;
 
 /// <summary>Turns the HOCON of a job into its terms and settings, and collects all faults. Use it once.</summary>
 /// <param name="faults">Receives the faults.</param>
-/// <param name="study">Gives the job its variables and populations; null for none.</param>
+/// <param name="study">Gives the job its variables, its populations and its minimum count; null for none.</param>
 internal sealed class JobReader(JobText text, AnalysisCatalog catalog, List<Fault> faults, StudyPlan? study)
 {
     private const string AnalysisKey = "analysis";
@@ -48,6 +48,7 @@ internal sealed class JobReader(JobText text, AnalysisCatalog catalog, List<Faul
         settings = settings with
         {
             Dictionary = ReadDictionary(job),
+            MinimumCount = ChooseMinimumCount(job, settings.MinimumCount),
             Privacy = CompletePrivacy(settings.Privacy, job.Section("privacy"), terms.Cohort),
         };
         var own = Own.Read(analysis, job);
@@ -82,6 +83,18 @@ internal sealed class JobReader(JobText text, AnalysisCatalog catalog, List<Faul
         }
     }
 
+    private int ChooseMinimumCount(HoconReader job, int own)
+    {
+        const string Key = "minimum-count";
+        if (study is null)
+            return own;
+        if (own != study.MinimumCount && text.Given.HasPath($"job.{Key}") && !job.IsFaulty(Key))
+            job.Report(JobFaults.JobBeyondStudy,
+                $"The job has {Key} = {own}, but its study has {study.MinimumCount}. No job can change it.", Key,
+                $"Remove the key from the job. To change the number, set {Key} in the study.");
+        return study.MinimumCount;
+    }
+
     private Definition? ReadPopulation(HoconReader job, string key)
     {
         var known = DefinitionSection.ReadPopulations(job).AddRange(study?.Populations ?? []);
@@ -107,7 +120,7 @@ internal sealed class JobReader(JobText text, AnalysisCatalog catalog, List<Faul
     private static PrivacyPlan CompletePrivacy(PrivacyPlan privacy, HoconReader section, CohortRules cohort)
     {
         if (privacy.IsDistributed && !section.Has("minimum-survivors"))
-            privacy = privacy with { MinimumSurvivors = Math.Max(privacy.MinimumSurvivors, cohort.Minimum) };
+            privacy = privacy with { MinimumSurvivors = Math.Max(privacy.MinimumSurvivors, cohort.CountLeast()) };
         if (!section.IsFaulty("clip") && section.Text("clip", "auto") == "auto")
             privacy = privacy with { Clip = 1, DerivesClip = true };
         CheckProfiles(section.Section("profiles"));

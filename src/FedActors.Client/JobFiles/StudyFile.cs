@@ -53,6 +53,7 @@ public static class StudyFile
             Variables = DefinitionSection.ReadVariables(study),
             Populations = DefinitionSection.ReadPopulations(study),
             Explore = study.Has("explore") ? ReadExploration(study.Section("explore")) : new([], Jobs: 0),
+            MinimumCount = ReadMinimumCount(study),
         };
         ListJobFiles(study);
         study.Done();
@@ -122,6 +123,10 @@ public static class StudyFile
                 InputFaults.WrongType, $"'{text}' is not a date.", key, "Write the last day, as in 2027-12-31.");
         return day;
     }
+
+    private static int ReadMinimumCount(HoconReader study) => study.Has("minimum-count")
+        ? (int)study.Integer("minimum-count", 1, StudyRules.LargestMinimumCount)
+        : StudyPlan.UsualMinimumCount;
 
     private static LegalFacts ReadLegal(HoconReader legal)
     {

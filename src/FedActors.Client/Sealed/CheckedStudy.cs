@@ -35,9 +35,6 @@ public sealed class CheckedStudy
     /// <summary>The jobs that its people have submitted. Each has another name.</summary>
     public ImmutableArray<JobHeader> Jobs { get; }
 
-    /// <inheritdoc cref="StudyStatus.NeedsAll"/>
-    public bool NeedsAll => Shown.NeedsAll;
-
     /// <summary>The present snapshot of each hospital that has approved the study.</summary>
     public IEnumerable<SignedSnapshot> Snapshots => Uses.Select(use => use.Snapshot);
 

@@ -146,7 +146,8 @@ public sealed class Researcher(HubEndpoint hub, ProgressLog progress)
 
     internal OperatorRequest.ProposeStudy Sign(StudyPlan plan)
     {
-        StudyFile.Check(plan, AnalysisCatalog.BuiltIn);
+        var planned = StudyFile.Check(plan, AnalysisCatalog.BuiltIn);
+        progress.Note(StudyAccess.Derive(plan, planned, StudyPlan.UsualMinimumCount).Forecast());
         return Send(plan);
     }
 
@@ -181,9 +182,8 @@ public sealed class Researcher(HubEndpoint hub, ProgressLog progress)
             throw new FaultException(faults);
 
         // A job that is submitted again must stay the same. Each hospital checks these terms against its own records.
-        var earlier = study.FindSubmission(job);
-        var needsAll = !run.Job.HasNoise && (earlier?.NeedsAll ?? study.NeedsAll);
-        var signed = new SignedJob(earlier?.Study ?? study.Signed.Hash, job, run.Outline, needsAll, _person.Name)
+        var version = study.FindSubmission(job) is { } earlier ? study.FindVersion(earlier.Study)! : study.Signed;
+        var signed = new SignedJob(version.Hash, job, run.Outline, run.NeedsAll(version.Plan.Hospitals), _person.Name)
         {
             Snapshots = [.. study.Snapshots.Where(snapshot => snapshot.Name.Number > 1)],
         };

@@ -44,10 +44,8 @@ public static class PrivacyFaults
     /// raise the limit.</remedy>
     public static readonly FaultNumber BudgetExhausted = new(6010, ExitCode.Refused);
 
-    /// <summary>The hospital's policy does not allow the job's privacy mode, or does not allow jobs without
-    /// noise.</summary>
-    /// <remedy>Change <c>job.privacy.mode</c>, or ask the data officer. The key <c>without-noise</c> in the policy
-    /// controls jobs without noise. A hospital without a policy file uses <c>node.hospital.without-noise</c>.</remedy>
+    /// <summary>The hospital's policy does not allow the job's privacy mode.</summary>
+    /// <remedy>Change <c>job.privacy.mode</c>, or ask the data officer to add it to the policy's <c>modes</c>.</remedy>
     public static readonly FaultNumber ModeNotAllowed = new(6011, ExitCode.Refused);
 
     /// <summary>The job can commit a round with fewer hospitals than the policy requires. Or fewer hospitals than that
@@ -124,14 +122,6 @@ public static class PrivacyFaults
     /// such column, so that each row counts as a patient. The hospital declines the job.</summary>
     /// <remedy>Let the query return a column <c>patient</c>, or remove <c>job.privacy.patient-id</c>.</remedy>
     public static readonly FaultNumber UnitMismatch = new(6036, ExitCode.Refused);
-
-    /// <summary>The job trains by gradient steps, or by a program, and adds no noise. Such a model can contain every
-    /// row of the patients. A hospital refuses it unless its policy says <c>training-without-noise =
-    /// allow</c>.</summary>
-    /// <remedy>Add noise with <c>job.privacy.mode</c>. For a regression, remove <c>training.algorithm</c> to get the
-    /// exact fit. Or ask the data officers. A hospital without a policy file uses
-    /// <c>node.hospital.training-without-noise</c>.</remedy>
-    public static readonly FaultNumber TrainingNeedsNoise = new(6044, ExitCode.Refused);
 
     /// <summary>Each hospital's share of the noise is too small. Noise is drawn in whole units of the sum's number
     /// grid, and a share must be at least 8 units. Below this limit, the sum of the shares does not protect as well as

@@ -111,13 +111,6 @@ public abstract record PrivacyRefusal(FaultNumber Number, string What, string Fi
         Page, $"The policy's {Rule} requires {Allowed}. The job has {Asked}.",
         "Change the job, or ask the hospital's data officer to change the policy.");
 
-    /// <summary>The job trains by gradient steps without noise, and the policy does not allow that by name.</summary>
-    public sealed record TrainingNeedsNoise() : PrivacyRefusal(
-        PrivacyFaults.TrainingNeedsNoise,
-        "The policy refuses training by gradient steps without noise, because such a model can contain patients' rows.",
-        "Add noise (job.privacy.mode), or use the exact fit of a regression. Only the hospital's data officer can set "
-            + "training-without-noise = allow.");
-
     /// <summary>The job and the hospital's data define a patient differently.</summary>
     /// <param name="Asked">The job's patient-id.</param>
     /// <param name="Own">The column that identifies a patient in the hospital's data. Null if each row is a
@@ -131,11 +124,6 @@ public abstract record PrivacyRefusal(FaultNumber Number, string What, string Fi
     /// <summary>The offered plan cannot give its privacy guarantee.</summary>
     /// <param name="Fault">The first error in the plan.</param>
     public sealed record PlanFaulty(Fault Fault) : PrivacyRefusal(Fault.Number, Fault.What, Fault.Fix);
-
-    /// <summary>The job adds no noise, and this hospital has no policy that allows it.</summary>
-    public sealed record NoiseMissing() : PrivacyRefusal(
-        PrivacyFaults.ModeNotAllowed, "This hospital does not take part in jobs without noise.",
-        "Use a job with noise (job.privacy.mode), or ask the hospital to change node.hospital.without-noise.");
 
     /// <summary>The job uses differential privacy, but this hospital has no policy or ledger for it.</summary>
     public sealed record PolicyMissing() : PrivacyRefusal(

@@ -38,9 +38,10 @@ public sealed record JobSettings
         + "With noise, a hub adds the nominal-patients of the hospitals' policies.", Maximum = 1L << 40)]
     public long Patients { get; init; }
 
-    [Setting("A result hides counts of patients above 0 and below this number. A hospital refuses a number below the "
-        + "minimum-count of its policy.", Minimum = 1, Maximum = 1_000_000)]
-    public int MinimumCount { get; init; } = 5;
+    [Setting("A result hides counts of patients above 0 and below this number. The number belongs to the study: "
+        + "a job gets it from there, and cannot have another one. Only a job without a study needs this key.",
+        Minimum = 1, Maximum = StudyRules.LargestMinimumCount)]
+    public int MinimumCount { get; init; } = StudyPlan.UsualMinimumCount;
 
     /// <summary>The entries of the job's <see cref="DataDictionary"/>.</summary>
     public ImmutableArray<DeclaredColumn> Dictionary { get; init; } = [];

@@ -91,6 +91,18 @@ public sealed class AnalysisRun
         return Job.Privacy.Epsilon is { } limit ? new PrivacyBudget(limit, Job.Privacy.Delta) : budget.Terms.Cost;
     }
 
+    /// <summary>Whether every sum of the job must hold all hospitals of its study. Without noise, that is the default.
+    /// Only training by gradient steps allows dropouts unasked: it runs for hours, and needs the same trust anyway.
+    /// </summary>
+    /// <param name="hospitals">Those of the study, sorted.</param>
+    public bool NeedsAll(ImmutableArray<HospitalId> hospitals)
+    {
+        if (Job.HasNoise)
+            return false;
+        var asksForFewer = Job.Cohort.Minimum is not null || Job.Cohort.Fraction < 1 || Limits.CanHoldRows;
+        return !asksForFewer || !Job.Cohort.AllowsFewer(hospitals);
+    }
+
     /// <summary>The hash by which hospitals must know the job's start; null if the job names none. A job that only
     /// applies weights names them with their meaning, so that nobody can give known weights another one.</summary>
     public Digest? NameStart()

@@ -114,10 +114,6 @@ public sealed record Disclosure(int MostRounds)
     /// <summary>The share of each hospital's patients that only tests a model.</summary>
     public double HeldOut { get; init; }
 
-    /// <summary>The comparisons, arithmetic and knots that the analysis has written itself, as R writes them. Such an
-    /// expression can single out a patient.</summary>
-    public ImmutableArray<string> Expressions { get; init; } = [];
-
     /// <summary>Whether the result has figures of single hospitals.</summary>
     public bool ShowsHospitals { get; init; }
 

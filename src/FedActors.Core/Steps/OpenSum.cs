@@ -51,7 +51,7 @@ public sealed record RemainingHospitals(int Hospitals, string Causes)
     /// <exception cref="FaultException">FA-6016: the job itself needs more hospitals.</exception>
     public State AddTo(State state, JobContext job) =>
         // A job that allows fewer hospitals than usual leaves the decision to the hospitals' policies.
-        Check(Math.Min(job.Cohort.Minimum, UsualMinimum)) is { } tooFew
+        Check(Math.Min(job.Cohort.CountLeast(), UsualMinimum)) is { } tooFew
             ? throw new FaultException(tooFew)
             : state.With(this);
 

@@ -29,7 +29,6 @@ public sealed class Sequence : IAnalysis
             HeldOut = _parts.Select(part => part.Limits.HeldOut).DefaultIfEmpty().Max(),
             ShowsHospitals = _parts.Any(part => part.Limits.ShowsHospitals),
             PatientsPerCoefficient = _parts.Min(part => part.Limits.PatientsPerCoefficient),
-            Expressions = [.. _parts.SelectMany(part => part.Limits.Expressions).Distinct()],
             MostCells = _parts.Select(part => part.Limits.MostCells).DefaultIfEmpty().Max(),
             IsExact = _parts.Any(part => part.Limits.IsExact),
         };

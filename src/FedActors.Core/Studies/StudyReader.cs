@@ -55,6 +55,11 @@ public sealed class StudyReader(AnalysisFactory analyses)
         if (job.Limits.Columns.RemoveAll(study.Covers) is [_, ..] others)
             return Exceed(
                 $"The job reads columns that its study does not list: {string.Join(", ", others)}.", where, "inputs");
+        if (settings.MinimumCount != study.MinimumCount)
+            return new Fault(JobFaults.JobBeyondStudy,
+                $"The job has minimum-count = {settings.MinimumCount}, but its study has {study.MinimumCount}.",
+                $"{where}: job.minimum-count",
+                "Remove the key from the job. To change the study's number, run 'fedactors study amend'.");
         if (job.HasNoise && study.Budget is null)
             return Exceed("The job has noise, but its study has no privacy budget.", where, "privacy");
         if (settings.Variables.FirstOrDefault(one => one.Contradicts(study.Variables)) is { } variable)
@@ -121,8 +126,10 @@ public sealed class StudyReader(AnalysisFactory analyses)
         if (compiled.Terms.Study != study.Name || compiled.Start != JobStart.None)
             throw new FaultException(Exceed("The job was not made for this study.", where, "name"));
 
-        var run = Open(compiled, where);
-        var job = new StudyJob(run, run.Price());
+        if (study.CheckName(compiled) is { } reserved)
+            throw new FaultException(reserved with { Where = $"{where}: {reserved.Where}" });
+
+        var job = StudyJob.Of(Open(compiled, where), study.Hospitals);
         return FindExcess(study, job, where) is { } excess ? throw new FaultException(excess) : job;
     }
 

@@ -39,8 +39,6 @@ public static class StepRules
         if (PolicyRules.Refuse(round, policy, limits) is { } refusal)
             return refusal;
         var job = round.Run.Job;
-        if (!job.HasNoise && policy is null && site.Security.WithoutNoise == WithoutNoise.Refuse)
-            return new PrivacyRefusal.NoiseMissing();
         var patientId = site.Privacy?.PatientId;
         if (job.HasNoise && job.Privacy.PatientId is { } asked && asked != patientId)
             return new PrivacyRefusal.UnitMismatch(asked, patientId);

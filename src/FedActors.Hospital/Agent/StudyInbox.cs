@@ -141,7 +141,12 @@ public sealed class StudyInbox(HospitalSite site, Action<Effect.Log> log)
         var (at, signed, _) = received;
         var name = signed.Plan.Name;
         var study = _studies.Book.Read().FindStudy(name)!;
-        if (study.FindVerdict(at) == Verdict.Pending || study.Amendment is not null)
+        var limits = site.GatherFacts().Limits;
+        if (!signed.Plan.IsRetracted
+            && limits?.CheckAccess(signed.Plan, study.ListCounted(signed, _studies.Reader)) is { } beyond)
+            log(new Effect.Log(Severity.Warning, "Version {Version} of study {Study} cannot be approved: {Fault}",
+                [signed.Plan.Version, name, beyond.What]));
+        else if (study.FindVerdict(at) == Verdict.Pending || study.Amendment is not null)
             log(new Effect.Log(Severity.Warning, "Study {Study} of {Person} waits for the data officer. Run "
                 + "'fedactors study show {Again} --config NODE.conf'", [name, signed.Author, name]));
         else
@@ -200,6 +205,9 @@ public sealed class StudyInbox(HospitalSite site, Action<Effect.Log> log)
         if (job.Snapshots.Length > version.Plan.Hospitals.Length)
             throw DoubtSignature();
         var name = _studies.Reader.ReadJob(version, job.Job, "job").Job.Name;
+        // A job must not take a reserved name by naming an older version.
+        if (known is null && study.Newest.Plan.CheckName(job.Job) is { } reserved)
+            throw new FaultException(reserved);
         if (known is null && book.FindJob(name) is not null)
             throw Refuse(StudyFaults.JobRunsOnce, "This hospital knows another job with this name.",
                 "Give the job another name.");

@@ -46,10 +46,32 @@ public sealed class JobStanding(StudyReader reader, StudyEntry study, JobEntry e
     public string? FindObjection() =>
         entry is { Begun: null, Decision: null } ? FindObjection(study.Newest) ?? FindObjection(study.Signed) : null;
 
+    /// <summary>
+    /// The first job among the sources of this job's model that the officer has not seen; null if there is none. A job
+    /// with noise runs unseen, and its author can shape its model. An exact job would then answer her unseen question.
+    /// </summary>
+    public string? FindUnseenSource()
+    {
+        if (_job.HasNoise || entry.Begun is not null)
+            return null;
+        var visited = new HashSet<string>();
+        for (var job = entry; job.Signed.Job.Terms.StartFrom is { } name && visited.Add(name);)
+        {
+            if (study.FindEarlier(job) is not { } earlier || !IsSeen(earlier))
+                return name;
+            job = earlier;
+        }
+        return null;
+    }
+
     /// <summary>Whether the study can pay for the job. The planned jobs keep their share, whether they have run or not.
     /// </summary>
     public bool FitsBudget() =>
         entry.Begun is not null || !_job.HasNoise || CanPay(study.Signed) && CanPay(study.Newest);
+
+    // In a study that explores, the officer has accepted questions that she has not seen.
+    private bool IsSeen(JobEntry job) => job.Decision is { IsApproved: true } || job.Begun is { IsPlanned: true }
+        || study.Plan.Explore.Jobs > 0 || new JobStanding(reader, study, job, roster).IsPlanned;
 
     // A job that has begun keeps its hospitals when an amendment adds one.
     private Fault? FindExcess(SignedStudy version, bool isApproved = true)
@@ -73,13 +95,28 @@ public sealed class JobStanding(StudyReader reader, StudyEntry study, JobEntry e
         if (_job.HasNoise || IsPlannedIn(version))
             return null;
         var plan = version.Plan;
-        if (new Vocabulary(plan, ListPlanned(version)).FindExcess(_job) is { } excess)
-            return $"The job needs an amendment for {excess}.";
+        if (ExplainWhyNotExploring(plan) is { } reason)
+            return $"The job has no noise and is not planned, so it needs a decision or an amendment.{reason}";
         if (study.Approval!.StopsExploring && version == study.Signed)
             return "This hospital has renewed its snapshot. Exploring waits until its data officer allows it again.";
         return study.CountExplored() < plan.Explore.Jobs
             ? null
-            : $"The job needs an amendment, because the study has used the {plan.Explore.Jobs} jobs of explore.";
+            : $"The job needs a decision or an amendment. The study has used the {plan.Explore.Jobs} jobs of explore.";
+    }
+
+    // Empty if the study does not explore at all. Null if the job can be an exploring one.
+    private string? ExplainWhyNotExploring(StudyPlan plan)
+    {
+        if (plan.Explore.Jobs == 0)
+            return "";
+        if (_job.Limits.CanHoldRows)
+            return " Exploring does not cover training by gradient steps.";
+        if (!_job.NeedsAll)
+            return " Exploring does not cover sums that may lack a hospital.";
+        if (_job.Limits.ShowsHospitals && !plan.ListsHospital())
+            return " It shows figures of single hospitals, and the study's columns do not list hospital.";
+        var analysis = _job.Job.Settings.Analysis;
+        return plan.Explore.Analyses.Contains(analysis) ? null : $" The study does not explore with {analysis}.";
     }
 
     private IEnumerable<StudyJob> ListPlanned(SignedStudy version) => reader.ReadPlanned(version).Known
@@ -89,7 +126,7 @@ public sealed class JobStanding(StudyReader reader, StudyEntry study, JobEntry e
     private bool IsPlannedIn(SignedStudy version)
     {
         var first = entry.Signed.Job.FirstRun.Hash;
-        if (!ListPlanned(version).Any(planned => planned.Run.Hash == first))
+        if (!ListPlanned(version).Any(planned => planned.Run.Hash == first && (_job.NeedsAll || !planned.NeedsAll)))
             return false;
         var runs = study.Jobs.Where(other => other != entry && other.Begun is { IsPlanned: true })
             .Where(other => other.Signed.Job.FirstRun.Hash == first && HasSameHospitals(other)).ToList();

@@ -8,8 +8,7 @@ namespace FedActors.Hospital.Approvals;
 
 /// <summary>What a hospital knows about itself when it judges a study or a job.</summary>
 /// <param name="Roster">The members at this moment.</param>
-/// <param name="WithoutNoise">The hospital's rule for jobs without noise.</param>
-public sealed record SiteFacts(HospitalId Hospital, Roster Roster, WithoutNoise WithoutNoise, DateTimeOffset Now)
+public sealed record SiteFacts(HospitalId Hospital, Roster Roster, DateTimeOffset Now)
 {
     /// <summary>The <see cref="NominalPatients"/> of a hospital without a policy. Any policy lowers it.</summary>
     public const long NoPolicy = long.MaxValue;

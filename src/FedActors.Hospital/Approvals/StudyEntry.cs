@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using FedActors.Core.Studies;
+using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Keys;
 using FedActors.Protocol.Studies;
@@ -103,7 +104,23 @@ public sealed record StudyEntry(SignedStudy Signed, DateTimeOffset ReceivedAt, H
     /// <summary>Reads a job within the version that it names.</summary>
     /// <inheritdoc cref="StudyReader.ReadJob" path="/exception"/>
     public StudyJob Read(JobEntry job, StudyReader reader) =>
-        reader.ReadJob(FindVersion(job.Signed.Study)!, job.Signed.Job, job.Name);
+        reader.ReadJob(FindVersion(job.Signed.Study)!, job.Signed.Job, job.Name) with
+        {
+            NeedsAll = job.Signed.NeedsAll,
+            HasExplored = job.Begun is { IsAllowance: true },
+        };
+
+    /// <summary>The jobs that count towards the access level of a version: its planned jobs, and the jobs without noise
+    /// that have begun, or that the officer has approved by name.</summary>
+    public IEnumerable<StudyJob> ListCounted(SignedStudy version, StudyReader reader)
+    {
+        var accepted = Jobs.Where(job => job.Begun is not null || job.Decision is { IsApproved: true });
+        var exact = accepted.Where(job => !job.Signed.Outline.HasNoise).Select(job => TryRead(job, reader));
+        return reader.ReadPlanned(version).Known.Concat(exact.OfType<StudyJob>());
+    }
+
+    /// <summary>The job whose model this one takes; null if it takes none, or if that job has not arrived.</summary>
+    public JobEntry? FindEarlier(JobEntry job) => Jobs.Find(other => other.Name == job.Signed.Job.Terms.EarlierJob);
 
     /// <summary>The jobs with noise that have begun.</summary>
     public IEnumerable<StudyJob> ListNoisyJobs(StudyReader reader) =>
@@ -170,18 +187,22 @@ public sealed record StudyEntry(SignedStudy Signed, DateTimeOffset ReceivedAt, H
         return (this with { IsRestored = true, Jobs = jobs, Decisions = decisions }).Advance();
     }
 
+    // A newer version of FedActors may refuse a job that an older one has accepted. Such a job cannot run.
+    private StudyJob? TryRead(JobEntry job, StudyReader reader)
+    {
+        try
+        {
+            return Read(job, reader);
+        }
+        catch (FaultException)
+        {
+            return null;
+        }
+    }
+
     // Puts the newest version in force, unless it needs a decision.
     private StudyEntry Advance() =>
         Approval is null || NeedsNoDecision(Newest.Plan) ? this with { Signed = Newest } : this;
 
-    // The totals with and without a hospital reveal that hospital's own.
-    private bool NeedsNoDecision(StudyPlan next)
-    {
-        if (next.IsRetracted)
-            return true;
-        if (!StudyVersions.IsNarrower(next, Plan) || next.Hospitals.Except(Plan.Hospitals).Any())
-            return false;
-        return next.Hospitals.Length == Plan.Hospitals.Length
-            || !IsRestored && Jobs.TrueForAll(job => job.Begun is null);
-    }
+    private bool NeedsNoDecision(StudyPlan next) => next.IsRetracted || StudyVersions.IsNarrower(next, Plan);
 }

@@ -13,13 +13,12 @@ namespace FedActors.Hospital.Approvals;
 
 /// <summary>
 /// Decides whether a hospital answers a job: invariant 10. A researcher who is a member now has signed the job. The job
-/// lies within a study that the officer has approved. And <see cref="JobStanding"/> finds nothing against it. The judge
-/// sees no patient, so its answers may leave the hospital. The policy and the ledger then check each round as well.
+/// lies within a study that the officer has approved. The policy allows the study's access level, with this job. And
+/// <see cref="JobStanding"/> finds nothing against the job. The judge sees no patient, so its answers may leave the
+/// hospital. The policy and the ledger then check each round as well.
 /// </summary>
 public sealed class StudyJudge(StudyReader reader, StudyBook book, SiteFacts site)
 {
-    private bool DemandsAll => site.WithoutNoise == WithoutNoise.SameHospitals;
-
     /// <summary>The answer about a study or a job, by its hash.</summary>
     public Answer Judge(Digest request)
     {
@@ -94,11 +93,17 @@ public sealed class StudyJudge(StudyReader reader, StudyBook book, SiteFacts sit
     private Answer JudgeVersion(StudyEntry study, SignedStudy version)
     {
         var answer = JudgeStudy(study);
-        var needsAll = DemandsAll && !answer.IsFinal;
-        answer = answer with { Request = version.Hash, Readers = ListReaders(study), NeedsAll = needsAll };
+        answer = answer with { Request = version.Hash, Readers = ListReaders(study) };
         if (answer.Verdict != Verdict.Approved || version.Plan.Version <= study.Plan.Version)
             return answer;
         var stays = $"Version {study.Plan.Version} stays approved.";
+        if (CheckAccess(study, version) is { } beyond)
+            return answer with
+            {
+                Verdict = Verdict.Refused,
+                Reason = $"{beyond.What} {stays} {beyond.Fix}",
+                Number = beyond.Number,
+            };
         return study.RefusedAmendment is { Reason: var reason }
             ? answer with
             {
@@ -114,12 +119,20 @@ public sealed class StudyJudge(StudyReader reader, StudyBook book, SiteFacts sit
             };
     }
 
+    // A faulty policy file stops every job, but it refuses none: the officer may be raising the level just now.
+    private Fault? CheckAccess(StudyEntry study, SignedStudy version, params IEnumerable<StudyJob> more) =>
+        site.PolicyFault is null
+            ? site.Limits?.CheckAccess(version.Plan, study.ListCounted(version, reader).Concat(more))
+            : null;
+
     private static string NameOwners(ImmutableArray<MemberKey> keys) => string.Join(", ", keys.Select(key => key.Name));
 
     private Answer JudgeStudy(StudyEntry study)
     {
         var hash = study.Signed.Hash;
         var verdict = study.FindVerdict(site.Now);
+        if (verdict is Verdict.Approved or Verdict.Pending && CheckAccess(study, study.Signed) is { } beyond)
+            return new Answer(hash, Verdict.Refused, $"{beyond.What} {beyond.Fix}", beyond.Number);
         var reason = (study.Decisions.LastOrDefault() as StudyEvent.StudyRefused)?.Reason;
         return verdict switch
         {
@@ -157,7 +170,7 @@ public sealed class StudyJudge(StudyReader reader, StudyBook book, SiteFacts sit
             return unusable;
         try
         {
-            return JudgeOutline(job) ?? JudgeNoise(job, study) ?? JudgeStanding(job, study)
+            return JudgeOutline(job) ?? JudgeNoise(job, study) ?? JudgeStanding(job, study) ?? JudgeSource(job)
                 ?? new Answer(job.Hash, Verdict.Approved);
         }
         // A newer version may refuse a job that an older one has accepted.
@@ -192,7 +205,7 @@ public sealed class StudyJudge(StudyReader reader, StudyBook book, SiteFacts sit
     private Answer? JudgeNoise(JobEntry job, StudyEntry study)
     {
         if (!Read(job).HasNoise)
-            return JudgeWithoutNoise(job);
+            return JudgeAccess(job, study);
         if (site.Population is not null && site.Population != book.Population?.Population)
             return Wait(job, HospitalFaults.PopulationChanged,
                 "This hospital has a new privacy ledger, and its data officer has not recorded why.");
@@ -206,19 +219,10 @@ public sealed class StudyJudge(StudyReader reader, StudyBook book, SiteFacts sit
         return null;
     }
 
-    private Answer? JudgeWithoutNoise(JobEntry job)
-    {
-        if (site.WithoutNoise == WithoutNoise.Refuse)
-            return Refuse(job, PrivacyFaults.ModeNotAllowed, "This hospital's policy refuses jobs without noise.");
-        if (site.Limits is { } limits && PolicyRules.CheckRows(limits, Read(job).Limits).Refusal is { } refusal)
-            return Refuse(job, refusal.Number, $"{refusal.What} {refusal.Fix}");
-        // The first sum of an exact job may leave out hospitals too.
-        if (DemandsAll && !job.Signed.NeedsAll)
-            return Refuse(job, JobFaults.SameHospitalsOnly, "Without noise, this hospital takes part only with all "
-                + "hospitals of the study, but the job allows fewer. Submit it under another name while this hospital "
-                + "is connected.");
-        return null;
-    }
+    private Answer? JudgeAccess(JobEntry job, StudyEntry study) =>
+        CheckAccess(study, study.Signed, Read(job)) is { } beyond
+            ? Refuse(job, beyond.Number, $"{beyond.What} {beyond.Fix}")
+            : null;
 
     private Answer? JudgeStanding(JobEntry job, StudyEntry study)
     {
@@ -241,6 +245,11 @@ public sealed class StudyJudge(StudyReader reader, StudyBook book, SiteFacts sit
             : "";
         return Wait(job, JobFaults.ApprovalPending, objection + refusal);
     }
+
+    private Answer? JudgeSource(JobEntry job) => FindStanding(job).FindUnseenSource() is { } source
+        ? Wait(job, JobFaults.ApprovalPending,
+            $"The job has no noise, and its model comes from job {source}. The data officer must approve {source} too.")
+        : null;
 
     private static Answer Wait(JobEntry job, FaultNumber number, string reason) =>
         new(job.Hash, Verdict.Pending, reason, number);

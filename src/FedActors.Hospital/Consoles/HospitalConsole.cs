@@ -86,14 +86,16 @@ public sealed class HospitalConsole(IRunningHospital hospital, TimeProvider cloc
     }
 
     // The node file as it was at the start. It cannot have a fault.
-    private DataOfficer UseFirstFile(Visit visit) => new(Started, visit.Person, clock) { Log = LogDeletion };
+    private DataOfficer UseFirstFile(Visit visit) => CreateOfficer(Started, visit);
 
     // Datasets and opt-outs can change while the node runs.
-    private DataOfficer UseCurrentFile(Visit visit) => new(ReadNode(), visit.Person, clock);
+    private DataOfficer UseCurrentFile(Visit visit) => CreateOfficer(ReadNode(), visit);
 
     // An approval counts only for what its page has shown.
-    private DataOfficer UsePage(Visit visit) =>
-        new(ReadNode(), visit.Person, clock) { Seen = visit.Read("seen"), Log = LogDeletion };
+    private DataOfficer UsePage(Visit visit) => CreateOfficer(ReadNode(), visit, visit.Read("seen"));
+
+    private DataOfficer CreateOfficer(HospitalNode node, Visit visit, string? seen = null) =>
+        new(node, visit.Person, clock) { IsInBrowser = true, Seen = seen, Log = LogDeletion };
 
     private void LogDeletion(string text) => log.LogInformation("{Deletion}", text);
 
@@ -213,7 +215,7 @@ public sealed class HospitalConsole(IRunningHospital hospital, TimeProvider cloc
     {
         var node = ReadNode();
         var checks = check ? await hospital.CheckDatasetsAsync(node) : hospital.Datasets;
-        var studies = new DataOfficer(node, visit.Person, clock).ListStudies();
+        var studies = CreateOfficer(node, visit).ListStudies();
         return visit.Show<DatasetsPage>("Datasets", new DatasetsPage.Model(node, checks, check, studies));
     }
 

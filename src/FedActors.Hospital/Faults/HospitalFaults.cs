@@ -18,10 +18,6 @@ public static class HospitalFaults
     /// message.</remedy>
     public static readonly FaultNumber HoldoutKeyMissing = new(2041, ExitCode.BadInput);
 
-    /// <summary>The job would publish smaller counts of patients than a hospital allows.</summary>
-    /// <remedy>Raise <c>job.minimum-count</c> to the number in the message.</remedy>
-    public static readonly FaultNumber CountBelowPolicy = new(4087, ExitCode.Refused);
-
     /// <summary>The job adds less noise than the policy requires. The policy sets this minimum independently of
     /// epsilon.</summary>
     /// <remedy>Choose a smaller epsilon, or set <c>job.privacy.noise-multiplier</c> to at least the policy's
@@ -55,9 +51,8 @@ public static class HospitalFaults
     /// <remedy>Change the rule that the message names.</remedy>
     public static readonly FaultNumber PolicyContradicts = new(6035, ExitCode.BadInput);
 
-    /// <summary>The hospital takes part in no further attempt at this round. The limit is ten times
-    /// <c>job.cohort.attempts</c>, and never more than 1000. Each attempt could release another sum of the same
-    /// updates. A job also ends at 1000 entries in the hospital's release record, plus two for each round.</summary>
+    /// <summary>The hospital takes part in no further attempt at this job. A job ends at 1000 entries in the hospital's
+    /// release record, plus two for each round. So a hub that repeats its offers cannot fill the disk.</summary>
     /// <remedy>Run <c>fedactors rounds explain</c> to find out why the round fails. Then submit the job under another
     /// name with <c>start-from</c>. The new job continues from the last committed model.</remedy>
     public static readonly FaultNumber TooManyAttempts = new(6042, ExitCode.Failed);

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using FedActors.Core.Dictionaries;
+using FedActors.Core.Settings;
 using FedActors.Core.Studies;
 using FedActors.Hospital.Approvals;
 using FedActors.Hospital.Policy;
@@ -16,7 +17,7 @@ namespace FedActors.Hospital.Officer;
 /// <param name="Verdict">Where the study stands at this hospital, as a word.</param>
 public sealed record ApprovalPage(string Study, int Version, string Verdict, ImmutableArray<Passage> Sections)
 {
-    public const string WarningsHeading = "Read this first";
+    public const string WarningsHeading = "Warnings";
     public const string CommandsHeading = "How to decide, and how to stop";
 
     public static ApprovalPage Write(StudyReview review)
@@ -24,6 +25,7 @@ public sealed record ApprovalPage(string Study, int Version, string Verdict, Imm
         var words = CreateWords(review, review.Asked);
         Passage[] sections =
         [
+            words.Access.Describe(review.FindCompared() is { } earlier ? DescribeAccess(review, earlier) : null),
             new(WarningsHeading, review.ListWarnings()),
             DescribeChanges(review, words),
             .. review.Amendment is null ? DescribeStudy(review, words) : [],
@@ -35,18 +37,26 @@ public sealed record ApprovalPage(string Study, int Version, string Verdict, Imm
             [.. sections.Where(section => !section.IsEmpty())]);
     }
 
-    /// <summary>What one job asks, with the sums that it sends.</summary>
-    public static Passage Describe(StudyReview review, StudyJob job)
+    /// <summary>Whether a page should make this section stand out.</summary>
+    public static bool IsUrgent(Passage section) =>
+        section.Heading == WarningsHeading || section.Heading.StartsWith(AccessWords.Heading, StringComparison.Ordinal);
+
+    /// <summary>The page about one job: the study's access level with this job, and what the job asks.</summary>
+    public static ImmutableArray<Passage> Describe(StudyReview review, StudyJob job)
     {
-        var words = CreateWords(review, review.Study.Signed);
-        var noise = job.HasNoise ? $"{job.Cost}." : $"None. The result hides counts below {job.Job.MinimumCount}.";
-        return new Passage("What the job asks", StudyWords.ListSpecialRisks([job]),
+        var version = review.Study.Signed;
+        var words = CreateWords(review, version);
+        var access = DescribeAccess(review, version, job).Describe(before: words.Access);
+        var noise = job.HasNoise ? $"{job.Cost}." : $"None. The study's minimum-count is {job.Job.MinimumCount}.";
+        var asked = new Passage("What the job asks", [],
         [
             words.Describe(job) with { Name = "The job" },
             new("Columns", words.NameColumns(job.Limits.Columns)),
             new("What leaves", $"At most {job.Limits.MostRounds:#,0} sums. {StudyWords.DescribeSums([job])}"),
             new("Noise", noise),
         ]);
+        var refusal = review.CheckAccess(job) is { } beyond ? $"{beyond.Code}: {beyond.What}" : null;
+        return refusal is null ? [access, asked] : [access, new(WarningsHeading, [refusal]), asked];
     }
 
     /// <summary>The used and the remaining allowances of an approved study.</summary>
@@ -75,11 +85,23 @@ public sealed record ApprovalPage(string Study, int Version, string Verdict, Imm
             "\n\n", Sections.Select(section => $"{section}").Prepend($"Study {Study}, version {Version}: {Verdict}"));
 
     private static StudyWords CreateWords(StudyReview review, SignedStudy version) =>
-        new(version.Plan, review.Reader.ReadPlanned(version).Known, FindDictionary(review), review.Node.Analyses)
+        new(version.Plan, review.Reader.ReadPlanned(version).Known, FindDictionary(review), review.Node.Analyses,
+            DescribeAccess(review, version))
         {
             NamePerson = review.NamePerson,
-            AllowsExactJobs = ReadRule(review) != WithoutNoise.Refuse,
         };
+
+    private static AccessWords DescribeAccess(StudyReview review, SignedStudy version, params StudyJob[] more)
+    {
+        var plan = version.Plan;
+        var policy = TryReadPolicy(review);
+        // A hospital that adds all of the noise itself relies on no other one.
+        var sharesNoise = policy?.Modes.Any(mode => mode != PrivacyMode.PatientLocal) != false;
+        var colluders = sharesNoise ? policy?.AssumedColluders ?? 0 : plan.Hospitals.Length - 1;
+        var leastCount = (review.Limits ?? PolicyFile.DefaultUpdates).MinimumCount;
+        return new AccessWords(
+            plan, [.. review.Study.ListCounted(version, review.Reader), .. more], leastCount, colluders);
+    }
 
     private static IEnumerable<Passage> DescribeStudy(StudyReview review, StudyWords words)
     {
@@ -89,8 +111,8 @@ public sealed record ApprovalPage(string Study, int Version, string Verdict, Imm
         var asked = review.Study.Jobs.Where(job => review.IsWaiting(job) || job.Decision is not null);
         yield return new Passage("Other jobs", [words.DescribeExploring()],
             [.. ListAllowances(review), .. asked.Select(job => DescribeAsked(review, words, job))]);
-        yield return StudyWords.DescribeReaders();
-        yield return new Passage("Remaining risks", words.ListRemainingRisks().Concat(DescribePolicy(review)));
+        yield return words.Access.DescribeReaders();
+        yield return new Passage("Remaining risks", words.Access.ListRemainingRisks().Concat(DescribePolicy(review)));
     }
 
     // Without an approval in force, the officer has last seen the version of the last decision.
@@ -154,21 +176,17 @@ public sealed record ApprovalPage(string Study, int Version, string Verdict, Imm
         };
         var read = review.Read(job);
         var (name, text) = words.Describe(read);
-        return new Fact(name, string.Join(' ', [stage, .. StudyWords.ListSpecialRisks([read]), text]));
+        var level = DescribeAccess(review, review.Study.Signed, read).Access.Level;
+        var raise = level > words.Access.Access.Level ? $"It raises the level to {EnumText.Of(level)}." : "";
+        return new Fact(name, $"{stage} {raise} {text}");
     }
 
     private static IEnumerable<string> DescribePolicy(StudyReview review)
     {
-        if (ReadRule(review) == WithoutNoise.AnyHospitals)
-            yield return "Your policy lets a sum open while some hospitals are missing. Another hospital can then "
-                + "subtract two sums, and so learn this hospital's own.";
         if (TryReadPolicy(review) is { ReviewsResults: true })
             yield return "By your policy, you see each result before the researchers do. The other hospitals' nodes "
                 + "see it earlier.";
     }
-
-    private static WithoutNoise ReadRule(StudyReview review) =>
-        TryReadPolicy(review)?.WithoutNoise ?? review.Node.Settings.WithoutNoise;
 
     private static HospitalPolicy? TryReadPolicy(StudyReview review)
     {
@@ -178,7 +196,7 @@ public sealed record ApprovalPage(string Study, int Version, string Verdict, Imm
         }
         catch (FaultException)
         {
-            return null;                                                        // the page's first section says why
+            return null;                                                        // the page's warnings say why
         }
     }
 
@@ -211,20 +229,30 @@ public sealed record ApprovalPage(string Study, int Version, string Verdict, Imm
         if (review.Verdict == Protocol.Studies.Verdict.Ended)
         {
             yield return $"{review.Study.DescribeEnd()} Nothing more leaves for it.";
+            if (review.KeepsSnapshot)
+                yield return $"fedactors study close {target} --today DATE";
             yield break;
         }
         var keys = review.NewKeys.IsEmpty ? "" : $" --new-keys {review.NewKeysCode}";
         if (review.MayApprove)
             yield return $"fedactors study approve {target} --study-version {review.Asked.Plan.Version}{keys}";
-        if (review.NeedsDecision)
+        if (review.IsUndecided)
             yield return $"fedactors study refuse {target} --reason TEXT";
         foreach (var job in review.Waiting)
+        {
+            yield return $"fedactors study show {target} --job {job.Signed.Job.Terms.Name}";
             yield return $"fedactors study approve {target} --job {job.Signed.Job.Terms.Name}";
+        }
         foreach (var job in review.Held)
         {
             yield return $"The result of job {job.Signed.Job.Terms.Name} waits for you. Read it, and then release it:";
             yield return $"fedactors study show {target} --job {job.Signed.Job.Terms.Name}";
             yield return $"fedactors study release {target} --job {job.Signed.Job.Terms.Name}";
+        }
+        if (review.HasApproval)
+        {
+            yield return "To renew the snapshot, with today's patients and opt-outs:";
+            yield return $"fedactors study renew {target}";
         }
         yield return "You can withdraw at any time. The next sum then stays here. What has left cannot be called back.";
         yield return $"fedactors study withdraw {target}";

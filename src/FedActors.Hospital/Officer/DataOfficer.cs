@@ -6,6 +6,7 @@ using FedActors.Core.Studies;
 using FedActors.Data;
 using FedActors.Hospital.Approvals;
 using FedActors.Hospital.Faults;
+using FedActors.Hospital.Policy;
 using FedActors.Hospital.Records;
 using FedActors.Hospital.Sessions;
 using FedActors.Hospital.Setup;
@@ -53,6 +54,9 @@ public sealed class DataOfficer
     /// <summary>The version that the officer has read; null if she has not said it. An approval is refused if another
     /// one waits.</summary>
     public int? SeenVersion { get; init; }
+
+    /// <summary>Whether the officer uses the console. Its advice then names no option of a command.</summary>
+    public bool IsInBrowser { get; init; }
 
     /// <summary>Receives one sentence for each deletion.</summary>
     public Action<string> Log { get; init; } = _ => { };
@@ -105,8 +109,8 @@ public sealed class DataOfficer
     /// patients.</param>
     /// <returns>The study as it is now. It has a candidate if a snapshot was taken.</returns>
     /// <exception cref="FaultException">FA-8108: the study has ended. FA-8112: the snapshot differs too little.
-    /// FA-8121: the officer has not seen a new key. FA-6090: the policy declares far too few patients. FA-20nn: the
-    /// dataset gives no snapshot.</exception>
+    /// FA-8121: the officer has not seen a new key. FA-8132: the policy does not allow the study's access level.
+    /// FA-6090: the policy declares far too few patients. FA-20nn: the dataset gives no snapshot.</exception>
     public StudyReview Approve(string name, bool acceptsDifference = false)
     {
         var review = Glance(name);
@@ -116,6 +120,8 @@ public sealed class DataOfficer
                 $"Nothing was changed. You have named version {seen}, but version {plan.Version} is to be decided.",
                 name,
                 "Run 'study show', and decide again."));
+        if (review.Verdict != Verdict.Ended)
+            RequireAccess(review.Study, review.Asked);
         var keys = AcceptKeys(review);
         if (NeedsSnapshot(review))
             return TakeSnapshot(review, plan, keys, acceptsDifference, isRenewal: false);
@@ -197,7 +203,10 @@ public sealed class DataOfficer
             JobFaults.UnknownJob, $"No job '{job}' of this study has arrived.", name,
             "'study show' lists its jobs."));
         if (isApproved)
+        {
+            RequireAccess(study, study.Signed, study.Read(entry, Reader));
             RequireSeen(Glance(name), entry);
+        }
         _book.Write(_ => new StudyEvent.JobDecided(Now, entry.Name, _officer, isApproved, reason));
         if (!isApproved)
             DeleteJobFiles(Find(_book.ReadOrThrow(), name), confirmed: DateTimeOffset.UnixEpoch);
@@ -337,7 +346,7 @@ public sealed class DataOfficer
             throw new FaultException(new Fault(HospitalFaults.SnapshotsDiffer,
                 $"Nothing was changed. {string.Join(' ', candidate.Objections)}", name,
                 "Check the data, or wait until more patients differ. If you accept the risk, "
-                    + "repeat the command with --accept-difference."));
+                    + (IsInBrowser ? "go back, and tick the box." : "repeat the command with --accept-difference.")));
         var nominal = CheckPatients(plan, candidate.Snapshot.Patients);
         using var draft = Write(candidate.Snapshot);
         var approval = new StudyEvent.StudyApproved(Now, name, _officer, draft.Hash, candidate.Snapshot.Patients)
@@ -385,22 +394,41 @@ public sealed class DataOfficer
     private ImmutableArray<StudyReview> Describe(StudyBook book, IEnumerable<StudyEntry> studies)
     {
         var roster = ReadRoster();
-        var nominal = ReadNominalPatients();
-        return [.. studies.Select(
-            study => new StudyReview(_node, Reader, book, study, Now) { Roster = roster, NominalPatients = nominal })];
+        var (nominal, limits) = ReadPolicy();
+        var reviews = studies.Select(study => new StudyReview(_node, Reader, book, study, Now)
+        {
+            Roster = roster,
+            NominalPatients = nominal,
+            Limits = limits,
+            IsInBrowser = IsInBrowser,
+        });
+        return [.. reviews];
     }
 
     // A faulty policy must not hide the page with the withdrawal. That page names the fault.
-    private long ReadNominalPatients()
+    private (long NominalPatients, UpdateLimits? Limits) ReadPolicy()
     {
         try
         {
-            return _node.ReadPolicy()?.NominalPatients ?? SiteFacts.NoPolicy;
+            return (_node.ReadPolicy()?.NominalPatients ?? SiteFacts.NoPolicy, _node.ReadLimits());
         }
         catch (FaultException)
         {
-            return SiteFacts.NoPolicy;
+            return (SiteFacts.NoPolicy, null);
         }
+    }
+
+    // The judge refuses such a job anyway. But an approval must not lie in wait for the day when the policy is raised.
+    private void RequireAccess(StudyEntry study, SignedStudy version, params StudyJob[] more)
+    {
+        if (_node.ReadLimits().CheckAccess(version.Plan, study.ListCounted(version, Reader).Concat(more)) is { } beyond)
+            throw new FaultException(beyond with
+            {
+                What = $"Nothing was changed. {beyond.What}",
+                Where = _node.Settings.Privacy?.Policy ?? _node.File,
+                Fix = "The researchers read this reason, and can ask for less. Raise maximum-access only if your "
+                    + "hospital accepts the risks on the study's page.",
+            });
     }
 
     // Only an approval compares the true number of patients with the public one. A job's refusal would reveal it.

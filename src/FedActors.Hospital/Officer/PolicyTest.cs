@@ -1,6 +1,7 @@
 using FedActors.Core.Privacy;
 using FedActors.Core.Results;
 using FedActors.Core.Steps;
+using FedActors.Core.Studies;
 using FedActors.Hospital.Policy;
 using FedActors.Hospital.Records;
 using FedActors.Protocol.Faults;
@@ -17,17 +18,51 @@ public sealed class PolicyTest(HospitalPolicy policy, AnalysisRun job)
     /// <summary>The hospitals of a round; null if they are not known.</summary>
     public int? Invited { get; init; }
 
+    /// <summary>The hospitals of the job's study; null if they are not known.</summary>
+    public int? Hospitals { get; init; }
+
     /// <summary>The job's model as its sums will decide it; null if that is not known.</summary>
     public IJobModel? Decided { get; init; }
 
     /// <summary>The path of the hospital's privacy ledger. Null: the budget counts as unspent.</summary>
     public string? Ledger { get; init; }
 
+    /// <summary>The access level of a study that plans only this job. If its hospitals are not known, it has one more
+    /// than the job needs.</summary>
+    public StudyAccess Access
+    {
+        get
+        {
+            var count = Hospitals ?? job.Job.Cohort.CountLeast() + 1;
+            var unnamed = Enumerable.Range(1, count).Select(number => new HospitalId($"hospital-{number}"));
+            var hospitals = job.Job.Cohort.Require.Union(unnamed).Take(count).Order();
+            return StudyAccess.Derive(job, [.. hospitals], Limits.MinimumCount);
+        }
+    }
+
+    private UpdateLimits Limits => policy.Updates ?? PolicyFile.DefaultUpdates;
+
+    /// <summary>Why the hospital would decline a job, although its officer has approved the job's study.</summary>
+    /// <param name="hospitals">Those of the study.</param>
+    public static IEnumerable<PrivacyRefusal> ListObjections(HospitalPolicy policy, StudyJob job, int hospitals)
+    {
+        RuleVerdict[] verdicts =
+        [
+            PolicyRules.CheckSize(policy.Updates ?? PolicyFile.DefaultUpdates, job.Limits),
+            PolicyRules.CheckWeight(policy, job.Limits.NoiseWeightCap),
+            .. PolicyRules.Check(policy, job.Run, hospitals),
+        ];
+        // The job's first sum counts the patients. Only then can these rules be checked.
+        string[] ofCounts = job.Job.Patients == 0 ? ["minimum-patients", RuleOfCountedPatients] : [];
+        return verdicts.Where(one => !ofCounts.Contains(one.Rule)).Select(one => one.Refusal).OfType<PrivacyRefusal>();
+    }
+
     /// <summary>One verdict for each rule. The hospital would take part if there is no refusal.</summary>
     /// <exception cref="FaultException">No noise reaches the job's epsilon.</exception>
     public List<RuleVerdict> Judge(DateTimeOffset now)
     {
         var verdicts = PolicyRules.Check(policy, job, Invited).Select(ApplyKnowledge).ToList();
+        verdicts.Insert(0, JudgeAccess());
         if (CheckCounts() is { Refusal: not null } counts)
             verdicts.Add(counts);
         if (PolicyRules.CheckWeight(policy, FindWeightCap()) is { Refusal: not null } weight)
@@ -37,6 +72,13 @@ public sealed class PolicyTest(HospitalPolicy policy, AnalysisRun job)
         if (job.Job.HasNoise)
             verdicts.Add(CheckBudget(now));
         return verdicts;
+    }
+
+    private RuleVerdict JudgeAccess()
+    {
+        var maximum = Limits.MaximumAccess;
+        var refusal = Access.Check(maximum) is { } fault ? new PrivacyRefusal.PlanFaulty(fault) : null;
+        return new RuleVerdict("maximum-access", EnumText.Of(Access.Level), $"at most {EnumText.Of(maximum)}", refusal);
     }
 
     private RuleVerdict ApplyKnowledge(RuleVerdict verdict)

@@ -16,6 +16,7 @@ using FedActors.Protocol.Identity;
 using FedActors.Protocol.Keys;
 using FedActors.Protocol.SecureSum;
 using FedActors.Protocol.Studies;
+using FedActors.Reports.Consoles;
 using FedActors.Runtime.Storage;
 
 namespace FedActors.Hospital.Officer;
@@ -38,6 +39,12 @@ public sealed record StudyReview(
     /// <inheritdoc cref="SiteFacts.NominalPatients"/>
     public long NominalPatients { get; init; } = SiteFacts.NoPolicy;
 
+    /// <summary>The limits of the policy, or else of the node file. Null if the policy file has a fault.</summary>
+    public UpdateLimits? Limits { get; init; }
+
+    /// <inheritdoc cref="DataOfficer.IsInBrowser"/>
+    public bool IsInBrowser { get; init; }
+
     public StudyPlan Plan => Study.Plan;
 
     /// <summary>The version of an approved study that waits for the officer; null if none does.</summary>
@@ -46,8 +53,21 @@ public sealed record StudyReview(
     /// <summary>The version that an approval would approve.</summary>
     public SignedStudy Asked => Amendment ?? Study.Signed;
 
+    /// <summary>Whether the study or an amendment lacks a decision. The policy may forbid an approval.</summary>
+    public bool IsUndecided => Verdict == Verdict.Pending || Amendment is not null || NeedsCount;
+
     /// <summary>Whether the study or an amendment waits for the officer.</summary>
-    public bool NeedsDecision => Verdict == Verdict.Pending || Amendment is not null || NeedsCount;
+    public bool NeedsDecision => IsUndecided && AccessFault is null;
+
+    /// <summary>The access level of the version that an approval would approve.</summary>
+    public AccessLevel Level => StudyAccess.Derive(
+        Asked.Plan, Study.ListCounted(Asked, Reader), (Limits ?? PolicyFile.DefaultUpdates).MinimumCount).Level;
+
+    /// <summary>Why the policy forbids the version that an approval would approve; null if it does not.</summary>
+    public Fault? AccessFault => Verdict == Verdict.Ended ? null : CheckAccess(Asked);
+
+    /// <summary>Whether the policy stops a study that would otherwise run, or wait for the officer.</summary>
+    public bool IsAbovePolicy => Verdict is Verdict.Approved or Verdict.Pending && CheckAccess(Study.Signed) is not null;
 
     /// <summary>Whether the jobs with noise wait for an approval, because the policy declares fewer patients now.
     /// </summary>
@@ -57,13 +77,18 @@ public sealed record StudyReview(
     public IEnumerable<Incident> Incidents => Book.Incidents.All.Where(incident => incident.Study == Plan.Name);
 
     /// <summary>Whether an approval would change something.</summary>
-    public bool MayApprove =>
-        Verdict != Verdict.Ended && (Verdict != Verdict.Approved || NeedsDecision || HasStoppedExploring);
+    public bool MayApprove => Verdict != Verdict.Ended && AccessFault is null
+        && (Verdict != Verdict.Approved || NeedsDecision || HasStoppedExploring);
 
     public bool HasStoppedExploring => HasApproval && Study.Approval!.StopsExploring && Plan.Explore.Jobs > 0;
 
     /// <summary>Where the study stands, for people.</summary>
-    public string Word => NeedsDecision ? EnumText.Of(Verdict.Pending) : Study.Newest.Plan.NameVerdict(Verdict);
+    public string Word => this switch
+    {
+        { NeedsDecision: true } => EnumText.Of(Verdict.Pending),
+        { IsAbovePolicy: true } => EnumText.Of(Verdict.Refused),
+        _ => Study.Newest.Plan.NameVerdict(Verdict),
+    };
 
     /// <summary>The keys that the members have now, and that the officer has not accepted for this study.</summary>
     public ImmutableArray<MemberKey> NewKeys => Roster is null ? [] : Study.ListNewKeys(Roster);
@@ -117,8 +142,7 @@ public sealed record StudyReview(
         if (ClockWatch.Read(Node.Data).IsWrong)
             return $"{ended} But this clock differs from the hub's. The snapshot stays until both agree.";
         return $"{ended} Its snapshot stays until the hub confirms the date, or for {ClockRecord.Probation.Days} days "
-            + $"of running time. To confirm the date yourself, run 'fedactors study close {Plan.Name} --today DATE "
-            + $"--config {Node.File}'.";
+            + "of running time. You can also confirm the date yourself, and so close the study.";
     }
 
     /// <summary>The person's name and institution, as the federation's office has recorded them.</summary>
@@ -148,10 +172,16 @@ public sealed record StudyReview(
         if (Verdict != Verdict.Approved || job.IsInBackup || Study.IsOutdated(job))
             return null;
         var standing = new JobStanding(Reader, Study, job, Roster);
-        if (standing.FindExcess() is not null || standing.AwaitsAmendment)
+        if (standing.FindExcess() is not null || standing.AwaitsAmendment || CheckAccess(Read(job)) is not null)
             return null;
-        return Study.NeedsNewApproval(job) ? "The node was restored from a backup." : standing.FindObjection();
+        if (Study.NeedsNewApproval(job))
+            return "The node was restored from a backup.";
+        return standing.FindObjection() ?? ExplainHeir(job);
     }
+
+    /// <summary>Why the policy forbids the study with this job; null if it does not.</summary>
+    public Fault? CheckAccess(StudyJob job) =>
+        Limits?.CheckAccess(Plan, Study.ListCounted(Study.Signed, Reader).Append(job));
 
     public bool IsWaiting(JobEntry job) => ExplainWait(job) is not null;
 
@@ -200,10 +230,13 @@ public sealed record StudyReview(
     /// <summary>What the officer should know before deciding, in whole sentences.</summary>
     public IEnumerable<string> ListWarnings()
     {
-        var warnings = WarnOfRows().ToList();
+        var warnings = new List<string>();
+        if (AccessFault is { } beyond)
+            warnings.Add($"{beyond.Code}: Version {Asked.Plan.Version} cannot be approved, and none of its jobs runs. "
+                + $"{beyond.What} The researchers read this reason.");
         warnings.AddRange(Incidents.Select(incident => incident.Summarise()));
         warnings.AddRange(Unknown.Select(DescribeUnknown));
-        warnings.AddRange(Obstacles.Select(fault => $"The study cannot be approved now. {fault}"));
+        warnings.AddRange(Obstacles.Select(fault => $"The study cannot be approved now. {Quote(fault)}"));
         if (Verdict != Verdict.Ended)
             warnings.AddRange(DescribeNewKeys());
         warnings.AddRange(Candidate?.Warnings ?? []);
@@ -227,7 +260,7 @@ public sealed record StudyReview(
         }
         catch (FaultException e)
         {
-            warnings.Add($"Nothing leaves this hospital until its policy file is corrected. {e.Faults[0]}");
+            warnings.Add($"Nothing leaves this hospital until its policy file is corrected. {Quote(e.Faults[0])}");
         }
         return warnings;
     }
@@ -236,26 +269,31 @@ public sealed record StudyReview(
         $"The node will decline the planned job {job.Name}, because it cannot read it. {job.Why.Code}: {job.Why.What} "
         + "An approval covers only the other jobs. If a later version can read the job, it counts as not planned.";
 
+    private string Quote(Fault fault) => $"{(IsInBrowser ? BrowserAdvice.Adapt(fault) : fault)}";
+
+    private Fault? CheckAccess(SignedStudy version) =>
+        Limits?.CheckAccess(version.Plan, Study.ListCounted(version, Reader));
+
+    private string? ExplainHeir(JobEntry job)
+    {
+        var name = job.Signed.Job.Terms.Name;
+        var heirs = Study.Jobs.Where(other => other.Signed.Job.Terms.StartFrom is not null);
+        var heir = heirs.FirstOrDefault(one => new JobStanding(Reader, Study, one, Roster).FindUnseenSource() == name);
+        return heir is null || job.Decision is not null || heir.Decision is { IsApproved: false }
+            ? null
+            : $"Job {heir.Signed.Job.Terms.Name} has no noise, and would use the model of this job.";
+    }
+
+    // The earlier result may be that of another study, so it does not matter whether this one has run a job.
     private IEnumerable<string> WarnOfOtherHospitals()
     {
-        if (Amendment?.Plan.Hospitals is not { } next || !Study.Jobs.Exists(job => job.Begun is not null))
+        if (Amendment?.Plan.Hospitals is not { } next)
             yield break;
         var differing = next.Except(Plan.Hospitals).Concat(Plan.Hospitals.Except(next)).ToList();
         if (differing.Count > 0)
             yield return "The amendment changes the hospitals, and each planned job may then run once more. Two "
-                + $"results without noise can reveal the totals of {string.Join(", ", differing)}.";
-    }
-
-    private IEnumerable<string> WarnOfRows()
-    {
-        var unrefused = Study.Jobs.Where(job => job.Decision is not { IsApproved: false }).Select(Read);
-        var names = Planned.Concat(unrefused).Where(job => job.Limits.CanHoldRows)
-            .Select(job => job.Job.ShortName).Distinct().ToList();
-        if (names.Count > 0)
-            yield return $"{Disclosure.RowsWarning} It is trained by gradient steps without noise, so its readers "
-                + $"may recover every row. This applies to job {string.Join(", job ", names)}. If you ever set "
-                + "training-without-noise = allow, each such job that you have approved can run without a further "
-                + "decision.";
+                + "results without noise, of this study or of another, can reveal the totals of "
+                + $"{string.Join(", ", differing)}.";
     }
 
     /// <summary>Which members have a new key, and what an approval then means. Empty if no member has one.</summary>
@@ -282,16 +320,16 @@ public sealed record StudyReview(
             yield return $"Each job of this study needs your approval, because it may have run {gap}. A job that runs "
                 + "again on other patients reveals the difference. A new study needs only one approval.";
         if (Book.FindUnreconciled(ReadLedger()?.ReconciledAt ?? -1) is { } unreconciled)
-            yield return $"{unreconciled}";
+            yield return Quote(unreconciled);
     }
 
     private IEnumerable<string> CheckSnapshot(StudyEvent.StudyApproved approval)
     {
         if (LacksSnapshot)
             yield return $"{DataFaults.SnapshotLost.Code()}: The study's snapshot is missing, so no job can run. "
-                + $"Restore the folder snapshots, or run 'fedactors study renew {Plan.Name} --config {Node.File}'.";
+                + "Restore the folder snapshots, or renew the snapshot.";
         if (OptOutList.FindChange(Node, approval) is { } change)
-            yield return $"{change}";
+            yield return Quote(change);
         if (Study.Jobs.Exists(Study.IsOutdated))
             yield return "Earlier jobs of this study have read an earlier snapshot. Each planned job may run once "
                 + "more. A similar job without noise reveals the patients by whom the snapshots differ.";
@@ -306,11 +344,11 @@ public sealed record StudyReview(
                 + "jobs with noise wait until you approve it again.";
         if ((Candidate?.Snapshot.Patients ?? Study.Approval?.Patients) is { } patients
             && policy.Misjudges(patients) is { } misjudged)
-            yield return $"{misjudged}";
+            yield return Quote(misjudged);
         if (ReadLedger() is not { } ledger)
             yield break;
         if (Book.Population?.Population.FindChange(ledger) is { } change)
-            yield return $"{change}";
+            yield return Quote(change);
         var isUndecided = Verdict == Verdict.Pending && !HasApproval;
         if (isUndecided && ledger.SpentUnder(policy.Lifetime).Epsilon + budget.Epsilon > policy.Lifetime.Epsilon)
             yield return "The study's budget may be more than your policy has left. The policy's limit counts.";
@@ -323,23 +361,16 @@ public sealed record StudyReview(
     {
         if (FindMisfit(job.Run) is { } misfit)
             yield return $"{misfit}";
-        if (PolicyRules.CheckSize(policy?.Updates ?? Node.Settings.Limits, job.Limits).Refusal is { } tooLarge)
-            yield return $"{tooLarge}";
-        if (policy is null && PolicyRules.CheckRows(Node.Settings.Limits, job.Limits).Refusal is { } needsNoise)
-            yield return $"{needsNoise}";
-        if (policy is null && (job.HasNoise || Node.Settings.WithoutNoise == WithoutNoise.Refuse))
-            yield return "This hospital has no policy file that allows it.";
-        if (policy is null)
-            yield break;
-        if (PolicyRules.CheckWeight(policy, job.Limits.NoiseWeightCap).Refusal is { } capped)
-            yield return $"{capped}";
-        foreach (var rule in PolicyRules.Check(policy, job.Run, Asked.Plan.Hospitals.Length))
+        if (policy is not null)
         {
-            // The job's first sum counts the patients. Only then can these rules be checked.
-            var needsCount = job.Job.Patients == 0 && rule.Rule is "minimum-patients" or "maximum-l2-per-patient";
-            if (rule.Refusal is not null && !needsCount)
-                yield return $"{rule.Refusal}";
+            foreach (var objection in PolicyTest.ListObjections(policy, job, Asked.Plan.Hospitals.Length))
+                yield return $"{objection}";
+            yield break;
         }
+        if (PolicyRules.CheckSize(Node.Settings.Limits, job.Limits).Refusal is { } tooLarge)
+            yield return $"{tooLarge}";
+        if (job.HasNoise)
+            yield return "This hospital has no policy file that allows it.";
     }
 
     private Fault? FindMisfit(AnalysisRun run)

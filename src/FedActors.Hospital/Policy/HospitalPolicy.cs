@@ -3,6 +3,7 @@ using FedActors.Core.Faults;
 using FedActors.Core.Noise;
 using FedActors.Core.Privacy;
 using FedActors.Core.Settings;
+using FedActors.Core.Studies;
 using FedActors.Hospital.Faults;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
@@ -16,7 +17,6 @@ namespace FedActors.Hospital.Policy;
 /// declines a job that breaks a rule.
 /// </summary>
 /// <param name="Scope">The name of the patient group that shares one budget. The ledger has the same scope.</param>
-/// <param name="WithoutNoise">Which sums without noise the hospital takes part in.</param>
 /// <param name="Modes">The modes with noise that a job may have.</param>
 /// <param name="Lifetime">The budget for all jobs together.</param>
 /// <param name="PerJob">The budget for one job.</param>
@@ -34,7 +34,6 @@ namespace FedActors.Hospital.Policy;
 /// must not rely on.</param>
 public sealed record HospitalPolicy(
     string Scope,
-    WithoutNoise WithoutNoise,
     ImmutableArray<PrivacyMode> Modes,
     PrivacyBudget Lifetime,
     PrivacyBudget PerJob,
@@ -113,9 +112,9 @@ public sealed record HospitalPolicy(
             && AssumedColluders >= MinimumSurvivors)
             yield return Contradiction(
                 "assumed-colluders", "So many colluders could remove all noise.", "minimum-survivors - 1");
-        if (WithoutNoise == WithoutNoise.Refuse && Modes.IsEmpty)
+        if (Updates?.MaximumAccess == AccessLevel.Private && Modes.IsEmpty)
             yield return new Fault(HospitalFaults.PolicyContradicts,
-                "Jobs without noise are refused, and no mode with noise is allowed: every job is refused.",
+                "The access level private needs noise, but no mode with noise is allowed. So every job is refused.",
                 "modes", "Allow a mode, for example [patient-local].");
     }
 

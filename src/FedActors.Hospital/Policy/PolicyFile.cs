@@ -4,6 +4,7 @@ using FedActors.Analyses.Training;
 using FedActors.Core.Faults;
 using FedActors.Core.Privacy;
 using FedActors.Core.Settings;
+using FedActors.Core.Studies;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.SecureSum;
@@ -17,6 +18,8 @@ namespace FedActors.Hospital.Policy;
 /// </summary>
 public static class PolicyFile
 {
+    private static readonly string[] KeysBeforeLevels = ["privacy-required", "without-noise", "training-without-noise"];
+
     /// <summary>The limits on updates at a hospital without a policy. They equal the policy's defaults.</summary>
     public static UpdateLimits DefaultUpdates { get; } =
         ReadUpdates(HoconReader.Of(Reference.Policy, "policy", "policy.conf", []));
@@ -34,10 +37,6 @@ public static class PolicyFile
         var config = HoconFile.Parse(text, path).WithFallback(Reference.Policy);
         HoconReader.ReportStrayKeys(config, "policy", path, faults);
         var reader = HoconReader.Of(config, "policy", path, faults);
-        if (reader.Has("privacy-required"))
-            reader.Report(InputFaults.UnknownKey, "The key 'privacy-required' is now 'without-noise'.",
-                "privacy-required",
-                "Instead of on, write without-noise = refuse. Instead of off, write same-hospitals or any-hospitals.");
         var policy = Read(reader);
         reader.Done();
         faults.AddRange(policy.Faults().Where(fault => !reader.IsFaulty(fault.Where)).ToArray()
@@ -45,9 +44,14 @@ public static class PolicyFile
         return faults.Count == 0 ? policy : throw new FaultException(faults);
     }
 
-    /// <summary>Reads the key <c>training-without-noise</c> of a policy or a node file.</summary>
-    internal static bool AllowsTrainingWithoutNoise(HoconReader reader) =>
-        reader.OneOf("training-without-noise", ["refuse", "allow"]) == "allow";
+    /// <summary>Reads the key <c>maximum-access</c> of a policy or a node file.</summary>
+    internal static AccessLevel ReadMaximumAccess(HoconReader reader)
+    {
+        foreach (var key in KeysBeforeLevels.Where(reader.Has))
+            reader.Report(InputFaults.UnknownKey, $"The key '{key}' is replaced by 'maximum-access'.", key,
+                "Remove it, and write maximum-access = private, planned or trusted. hocon/policy.conf explains them.");
+        return Names.Read<AccessLevel>(reader, "maximum-access");
+    }
 
     private static HospitalPolicy Read(HoconReader reader)
     {
@@ -58,7 +62,6 @@ public static class PolicyFile
         var lifetime = Budget(reader, "epsilon-lifetime", "delta-lifetime");
         return new HospitalPolicy(
             scope,
-            Names.Read<WithoutNoise>(reader, "without-noise"),
             Listed<PrivacyMode>(reader, "modes", mode => mode != PrivacyMode.Off),
             lifetime,
             Budget(reader, "epsilon-per-job", "delta-per-job"),
@@ -82,7 +85,7 @@ public static class PolicyFile
 
     private static UpdateLimits ReadUpdates(HoconReader reader) => new(ReadTraining(reader))
     {
-        AllowsTrainingWithoutNoise = AllowsTrainingWithoutNoise(reader),
+        MaximumAccess = ReadMaximumAccess(reader),
         MinimumCount = reader.Integer("minimum-count", 1, 1_000_000),
         MaximumCells = reader.Integer("maximum-cells", 1, 1_000_000_000),
         PatientsPerCoefficient = reader.Integer("patients-per-coefficient", 1, 1_000_000),

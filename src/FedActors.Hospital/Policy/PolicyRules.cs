@@ -24,7 +24,7 @@ public static class PolicyRules
     public static ImmutableArray<RuleVerdict> Check(HospitalPolicy policy, AnalysisRun job, int? invited = null)
     {
         var noise = job.Job.HasNoise ? CheckNoise(policy, job, invited) : CheckWithoutNoise(policy, job);
-        var limits = policy.Updates is { } updates ? Check(updates, job) : [];
+        var limits = policy.Updates is { } updates ? updates.Training.Check(job.Model) : [];
         return
         [
             .. noise,
@@ -32,16 +32,6 @@ public static class PolicyRules
             CheckPatients(policy, job.Job.Patients),
             .. limits,
         ];
-    }
-
-    /// <summary>The rules about what a job computes and publishes. They need no policy file.</summary>
-    public static ImmutableArray<RuleVerdict> Check(UpdateLimits limits, AnalysisRun job)
-    {
-        var count = job.Job.MinimumCount;
-        var hidden = RuleVerdict.Judge("minimum-count", count >= limits.MinimumCount, HospitalFaults.CountBelowPolicy,
-            $"minimum-count {count}", $"at least {limits.MinimumCount}");
-        RuleVerdict[] rows = job.Limits.CanHoldRows ? [CheckRows(limits, job.Limits)] : [];
-        return [.. rows, .. limits.Training.Check(job.Model), hidden];
     }
 
     /// <summary>The first rule that the job or this round of it breaks; null if there is none.</summary>
@@ -68,20 +58,6 @@ public static class PolicyRules
         "nominal-patients", cap is null || policy.NominalPatients <= cap, InputFaults.ValueOutOfRange,
         cap is null ? "no weight-cap" : $"weight-cap {cap}", $"a weight-cap of at least {policy.NominalPatients}");
 
-    /// <summary>The rule about jobs without noise. A hospital without a policy file has the rule too.</summary>
-    public static RuleVerdict Check(WithoutNoise rule)
-    {
-        var allowed = rule switch
-        {
-            WithoutNoise.Refuse => "noise",
-            WithoutNoise.SameHospitals => "all hospitals of the study in every sum",
-            WithoutNoise.AnyHospitals => "nothing",
-            _ => throw new ArgumentOutOfRangeException(nameof(rule), rule, "Unknown rule for jobs without noise."),
-        };
-        var holds = rule != WithoutNoise.Refuse;
-        return RuleVerdict.Judge("without-noise", holds, PrivacyFaults.ModeNotAllowed, "mode off", allowed);
-    }
-
     /// <summary>Whether the hospital allows the size of an analysis: the first rule that it breaks, or else the rule
     /// about its tables.</summary>
     public static RuleVerdict CheckSize(UpdateLimits limits, Disclosure analysis)
@@ -95,15 +71,6 @@ public static class PolicyRules
             $"a table of up to {analysis.MostCells} cells", $"at most {limits.MaximumCells}");
     }
 
-    /// <summary>Whether the hospital allows a result that can contain rows. Any other job passes.</summary>
-    public static RuleVerdict CheckRows(UpdateLimits limits, Disclosure analysis)
-    {
-        var isRefused = analysis.CanHoldRows && !limits.AllowsTrainingWithoutNoise;
-        var allowed = limits.AllowsTrainingWithoutNoise ? "nothing" : "noise, or an exact fit";
-        var refusal = isRefused ? new PrivacyRefusal.TrainingNeedsNoise() : null;
-        return new RuleVerdict("training-without-noise", "gradient steps without noise", allowed, refusal);
-    }
-
     private static PrivacyRefusal? FindRefusal(IEnumerable<RuleVerdict> verdicts) =>
         verdicts.Select(verdict => verdict.Refusal).FirstOrDefault(refusal => refusal is not null);
 
@@ -112,7 +79,7 @@ public static class PolicyRules
     private static IEnumerable<RuleVerdict> CheckLimits(UpdateLimits limits, RoundTask round)
     {
         var decided = limits.Training.Check(round.Step.Model);
-        return [CheckSize(limits, round.Run.Limits), .. Check(limits, round.Run), .. decided];
+        return [CheckSize(limits, round.Run.Limits), .. limits.Training.Check(round.Run.Model), .. decided];
     }
 
     private static Fault? FindNoiseFault(RoundTask round)
@@ -142,7 +109,6 @@ public static class PolicyRules
     private static IEnumerable<RuleVerdict> CheckWithoutNoise(HospitalPolicy policy, AnalysisRun job)
     {
         var rounds = Math.Max(1, job.Model?.Rounds ?? 1);
-        yield return Check(policy.WithoutNoise);
         yield return RuleVerdict.Judge("maximum-rounds", rounds <= policy.MaximumRounds,
             HospitalFaults.RoundsAbovePolicy,
             $"{rounds} rounds", $"at most {policy.MaximumRounds}");

@@ -1,6 +1,8 @@
 using FedActors.Analyses.Training;
-using FedActors.Core.Settings;
 using FedActors.Core.Steps;
+using FedActors.Core.Studies;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Studies;
 
 namespace FedActors.Hospital.Policy;
 
@@ -9,15 +11,19 @@ namespace FedActors.Hospital.Policy;
 /// <param name="Training">The limits on the settings that shape an update.</param>
 public sealed record UpdateLimits(TrainingLimits Training)
 {
-    /// <summary>Whether the hospital takes part in a job that <see cref="Disclosure.CanHoldRows"/>.</summary>
-    public bool AllowsTrainingWithoutNoise { get; init; }
+    /// <summary>The highest level of a study that the officer can approve.</summary>
+    public AccessLevel MaximumAccess { get; init; } = AccessLevel.Private;
 
-    /// <summary>The smallest <see cref="JobSettings.MinimumCount"/>.</summary>
-    public long MinimumCount { get; init; } = 5;
+    /// <summary>A smaller <see cref="StudyPlan.MinimumCount"/> needs <see cref="AccessLevel.Trusted"/>.</summary>
+    public long MinimumCount { get; init; } = StudyPlan.UsualMinimumCount;
 
     /// <summary>The largest <see cref="Disclosure.MostCells"/>.</summary>
     public long MaximumCells { get; init; } = 10_000;
 
     /// <summary>The smallest <see cref="Disclosure.PatientsPerCoefficient"/>.</summary>
     public long PatientsPerCoefficient { get; init; } = 3;
+
+    /// <summary>FA-8132 if a study with these jobs needs more than <see cref="MaximumAccess"/>; else null.</summary>
+    public Fault? CheckAccess(StudyPlan study, IEnumerable<StudyJob> jobs) =>
+        StudyAccess.Derive(study, jobs, MinimumCount).Check(MaximumAccess);
 }

@@ -64,8 +64,7 @@ public sealed record HospitalSite(
     }
 
     /// <summary>This site under changed rules.</summary>
-    public HospitalSite With(SitePrivacy privacy) =>
-        this with { Privacy = privacy, Security = Security with { WithoutNoise = privacy.Policy.WithoutNoise } };
+    public HospitalSite With(SitePrivacy privacy) => this with { Privacy = privacy };
 
     /// <summary>This hospital as a party of the protocol.</summary>
     public Signer ToSigner() => new(Hospital, Security.Key, Security.Roster, Security.Random);
@@ -82,8 +81,7 @@ public sealed record HospitalSite(
     /// <summary>What <see cref="StudyJudge"/> must know, under the rules that this site has.</summary>
     public SiteFacts Describe(DateTimeOffset now)
     {
-        var security = Renewed().Security;
-        var facts = new SiteFacts(Hospital, security.Roster, security.WithoutNoise, now) { Limits = Updates };
+        var facts = new SiteFacts(Hospital, Renewed().Security.Roster, now) { Limits = Updates };
         return Privacy is null ? facts : facts with
         {
             Limits = Privacy.Policy.Updates,
@@ -152,9 +150,7 @@ public sealed record SitePrivacy(
 /// <param name="Key">The hospital's signing key.</param>
 /// <param name="Roster">The members that the hospital trusts.</param>
 /// <param name="Random">The source of keys, seeds and shares.</param>
-/// <param name="WithoutNoise">Which jobs without noise the hospital takes part in.</param>
-public sealed record SiteSecurity(
-    SiteKey Key, Roster Roster, IRandomSource Random, WithoutNoise WithoutNoise = WithoutNoise.AnyHospitals)
+public sealed record SiteSecurity(SiteKey Key, Roster Roster, IRandomSource Random)
 {
     /// <summary>Returns the current roster. Null if the members never change.</summary>
     public Func<Roster>? Newest { get; init; }

@@ -217,9 +217,8 @@ internal sealed class JobReplay(ISumProtection protection)
     private ObjectionException Reject(RoundId id, ImmutableArray<HospitalId> hospitals, SessionCall call)
     {
         var entry = ReleaseEntry.DescribeRejection(call.Permit, id, hospitals);
-        var before = ReadLastRelease(call);
-        _last = before.After(entry);
-        if (_rejections++ < MostRejections || _last.RejectedRound != before.RejectedRound)
+        _last = ReadLastRelease(call).After(entry);
+        if (_rejections++ < MostRejections)
         {
             call.Effects.Error("{Hospital} rejects the sum of {RoundId}. {Note}", call.Hospital, id, entry.Note);
             call.UseDisk(() => call.Site.Releases?.Append(entry));

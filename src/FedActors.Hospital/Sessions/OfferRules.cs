@@ -11,14 +11,10 @@ using FedActors.Protocol.Studies;
 namespace FedActors.Hospital.Sessions;
 
 /// <summary>The hub chooses the hospitals and the kind of an attempt. These rules limit its choice, so that it cannot
-/// get two sums whose difference is a single vector. See BlindSums.md, "Offer".</summary>
+/// get two sums whose difference is a single vector, unless the officer has approved the level trusted. See
+/// BlindSums.md, "Offer".</summary>
 public static class OfferRules
 {
-    // Each attempt can give the hub another sum of the same vectors. A job that is submitted again goes on with the
-    // same round. So the limit allows for several submissions.
-    private const int Submissions = 10;
-    private const int MostAttempts = 1000;
-
     /// <summary>Why the hospital masks no vector for this offer; null if it does.</summary>
     /// <param name="study">The study's hospitals, sorted.</param>
     public static Objection? Check(
@@ -34,7 +30,7 @@ public static class OfferRules
         if (round.Overflows())
             return Objection.Of(DropReason.Refused, SumFaults.SecaggOverflow, "The sum of these vectors could wrap.");
         // With noise, each attempt has a new vector and a new charge.
-        return job.Outline.HasNoise ? null : CheckRepetition(offer, round, last, job);
+        return job.Outline.HasNoise ? null : CheckState(offer, round, last);
     }
 
     /// <summary>The rules that hold for the offer of every sum, also of one that the hospital has missed.</summary>
@@ -53,27 +49,12 @@ public static class OfferRules
         return null;
     }
 
-    private static Objection? CheckRepetition(Offer offer, RoundTask round, LastRelease last, SignedJob job)
+    private static Objection? CheckState(Offer offer, RoundTask round, LastRelease last)
     {
-        var isRepeated = last.Round == offer.Id.Round;
-        if (isRepeated && last.State is { } state && state != $"{round.State.Hash}")
-            return Objection.Of(DropReason.Refused, SumFaults.SecaggPlanMismatch,
-                "The hospital has answered this round for another state.");
-        var attempts = job.Job.Terms.Cohort.Attempts;
-        var most = Math.Min((long)Submissions * attempts, MostAttempts);
-        if (isRepeated && last.Vectors >= most && !job.HasFixedHospitals)
-            return Objection.Of(DropReason.Refused, HospitalFaults.TooManyAttempts,
-                $"With cohort.attempts = {attempts}, this hospital answers a round at most {most} times.");
-
-        // A hospital that has spoilt the tag can read that sum.
-        if (last.RejectedRound == offer.Id.Round)
-            return !offer.IsGuarded && offer.Invited.SequenceEqual(last.RejectedHospitals)
-                ? null
-                : Weak("This round has had a sum. It can only be repeated with the same hospitals.");
-        // A hospital that withholds its upload can read the sum of a failed direct attempt, with the hub's help.
-        if (!offer.IsGuarded && job.ChooseQuorum(offer.Cohort).AllowsDropouts(offer.Cohort))
-            return Weak("Without noise, an attempt that may lose hospitals must be guarded.");
-        return null;
+        if (last.Round != offer.Id.Round || last.State is null || last.State == $"{round.State.Hash}")
+            return null;
+        return Objection.Of(DropReason.Refused, SumFaults.SecaggPlanMismatch,
+            "The hospital has answered this round for another state.");
     }
 
     private static Objection Weak(string what) =>

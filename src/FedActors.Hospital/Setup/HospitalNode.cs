@@ -33,6 +33,10 @@ public sealed record HospitalNode(string File, string Data, string Identity, Hos
     /// <exception cref="FaultException">The policy file has faults.</exception>
     public HospitalPolicy? ReadPolicy() => Settings.Privacy is { } files ? PolicyFile.Read(files.Policy) : null;
 
+    /// <summary>The limits of the policy, or else those of the node file.</summary>
+    /// <inheritdoc cref="ReadPolicy" path="/exception"/>
+    public UpdateLimits ReadLimits() => ReadPolicy()?.Updates ?? Settings.Limits;
+
     /// <summary>The fault for a hub's node file where a hospital's is needed.</summary>
     public static FaultException RefuseHub(string file) => new(new Fault(HospitalFaults.SettingOfAnotherRole,
         "This is the node file of a hub. Only a hospital has patients and approves studies.", file,

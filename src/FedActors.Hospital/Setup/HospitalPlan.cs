@@ -21,13 +21,12 @@ public enum Attachment
 /// <summary>The section <c>node.hospital</c> of a node file.</summary>
 /// <param name="Hubs">The addresses of the hub's nodes, tried in turn. Empty for those in the members file.</param>
 /// <param name="Proxy">The proxy between the hospital and the hub.</param>
-/// <param name="WithoutNoise">The rule for jobs without noise, if the hospital has no policy.</param>
 /// <param name="Datasets">The queries that present the patients, with their dictionaries.</param>
 /// <param name="Privacy">The privacy policy and ledger. Null if the hospital declines all jobs with noise.</param>
 /// <param name="Cluster">The hub's cluster if the hospital is a member of it; else null.</param>
 public sealed record HospitalPlan(
-    ImmutableArray<HostPort> Hubs, ProxyPlan Proxy, WithoutNoise WithoutNoise,
-    ImmutableArray<DatasetPlan> Datasets, PrivacyFiles? Privacy = null, ClusterPlan? Cluster = null)
+    ImmutableArray<HostPort> Hubs, ProxyPlan Proxy, ImmutableArray<DatasetPlan> Datasets,
+    PrivacyFiles? Privacy = null, ClusterPlan? Cluster = null)
 {
     /// <summary>The addresses to try: those in the node file, else those that the office has published.</summary>
     public ImmutableArray<HostPort> ChooseHubs(ImmutableArray<HostPort> published) => Hubs.IsEmpty ? published : Hubs;

@@ -22,15 +22,11 @@ public static class HospitalSection
         var hospital = new HospitalPlan(
             [.. reader.Texts("hub").Select(text => HostPort.Read(reader, "hub", text)).OfType<HostPort>()],
             ProxyPlan.Read(reader.Section("proxy")),
-            Names.Read<WithoutNoise>(reader, "without-noise"),
             ReadDatasets(reader.Section("datasets"), privacy is not null), privacy, cluster)
         {
             Trainers = [.. reader.Section("trainers").Keys.Select(name =>
                 TrainerSection.ReadForNode(reader.Section("trainers").Section(name), name))],
-            Limits = PolicyFile.DefaultUpdates with
-            {
-                AllowsTrainingWithoutNoise = PolicyFile.AllowsTrainingWithoutNoise(reader),
-            },
+            Limits = PolicyFile.DefaultUpdates with { MaximumAccess = PolicyFile.ReadMaximumAccess(reader) },
             OptedOut = reader.FilePath("opted-out", "") is { Length: > 0 } optedOut ? optedOut : null,
             ProgramsAtOnce = (int)reader.Integer("programs-at-once", 1, 1_000),
             Management = ManagementPlan.Read(reader.Section("management"), isHub: false),

@@ -102,7 +102,7 @@ public static class JobCommands
 
     private static string DescribeMethod(SignedJob job) => job.HasFixedHospitals
         ? $"Analysis: {job.Outline.Method}, with all of its hospitals in each round"
-        : $"Analysis: {job.Outline.Method}, with at least {job.Job.Terms.Cohort.Minimum} hospitals in each round";
+        : $"Analysis: {job.Outline.Method}, with at least {job.Job.Terms.Cohort.CountLeast()} hospitals in each round";
 
     internal static async Task<OperatorReply> ShowAsync(OperatorHub hub, ShowJob request, CancellationToken cancel)
     {

@@ -210,13 +210,13 @@ public static class RoundReport
         var away = view.Hospitals.Where(one => !one.IsAttached).Select(one => one.Hospital).ToImmutableArray();
         var attached = view.Hospitals.Length - away.Length;
         var cohort = job.Job.Signed.Job.Terms.Cohort;
-        if (attached >= cohort.Minimum && !cohort.Require.Any(away.Contains))
+        if (attached >= cohort.CountLeast() && !cohort.Require.Any(away.Contains))
             return null;
         var required = cohort.Require.IsEmpty ? "" : $" and {List(cohort.Require)}";
         ImmutableArray<HospitalId> suspended =
             [.. view.Hospitals.Where(one => one.Suspended is not null).Select(one => one.Hospital)];
         return $"Job {job.Job.Name} waits for hospitals: {attached} are attached, but it needs "
-            + $"{cohort.Minimum}{required}."
+            + $"{cohort.CountLeast()}{required}."
             + (suspended.IsEmpty ? "" : $" Suspended until 'hospitals resume': {List(suspended)}.")
             + (away.RemoveRange(suspended) is [_, ..] others ? $" Away: {List(others)}" : "");
     }

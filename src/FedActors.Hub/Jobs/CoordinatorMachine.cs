@@ -271,8 +271,6 @@ public sealed class CoordinatorMachine : StateMachine
     {
         var offer = job.CreateOffer(_state, cohort, _refusals);
         var quorum = job.Signed.ChooseQuorum(cohort);
-        if (!job.Signed.Outline.HasNoise && !_state.Rejected.IsEmpty)
-            quorum = quorum with { Cohort = quorum.Cohort with { Require = _state.Rejected } };
         if (!Shortage.AreEnough(offer.Invited, quorum, cohort.Length))
         {
             OnAttemptFailed(

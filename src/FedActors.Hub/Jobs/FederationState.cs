@@ -41,9 +41,6 @@ public sealed record FederationState
     /// <summary>Committed rounds in order. Round r has index r - 1.</summary>
     public ImmutableList<FederationEvent.RoundCommitted> Rounds { get; private init; } = [];
 
-    /// <summary>The hospitals of a rejected sum of the next round; empty if it has had none.</summary>
-    public ImmutableArray<HospitalId> Rejected { get; private init; } = [];
-
     /// <summary>The first round whose large sum the hub still has.</summary>
     public int KeptFrom { get; private init; } = 1;
 
@@ -146,7 +143,6 @@ public sealed record FederationState
             Link = e.Link,
             Rounds = Rounds.Add(e),
             Open = null,
-            Rejected = [],
             Result = null,
             KeptFrom = e.KeptFrom,
             Stored = AddStored(e.Record, e.Stored),
@@ -157,7 +153,6 @@ public sealed record FederationState
         {
             Link = AuditChain.After(Link, e),
             Rounds = Rounds.RemoveAt(Rounds.Count - 1),
-            Rejected = Rounds[^1].Record.Included,
             Reported = Math.Min(Reported, Rounds.Count - 1),
         },
         FederationEvent.LettersKept e => this with

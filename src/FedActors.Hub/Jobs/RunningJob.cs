@@ -103,12 +103,6 @@ internal sealed class RunningJob(JobProtocol.StartJob start, HubContext hub, Dat
             || hub.Hospitals.IsGone(hospital) || refusals.GetValueOrDefault(hospital)?.IsLasting == true);
         var isGuarded = hub.HospitalsUseMasks && Signed.ChooseQuorum(cohort).AllowsDropouts(cohort)
             && (!Signed.Outline.HasNoise || IsLossLikely(state, invited, refusals));
-        // Without noise, a second sum of this round must hold the same hospitals.
-        if (!Signed.Outline.HasNoise && !state.Rejected.IsEmpty)
-        {
-            invited = invited.RemoveAll(hospital => !HospitalSet.Holds(state.Rejected, hospital));
-            isGuarded = false;
-        }
         return new Offer(
             state.Next, epoch.Id, epoch.KeyId, state.Serial + 1, isGuarded, cohort, invited, ChooseDraw(state));
     }

@@ -100,6 +100,8 @@ internal static class JobAdmission
             return [new Fault(
                 JobFaults.JobBeyondStudy, "The job was not made for this study, or it is too long.", "job",
                 "Submit it with 'fedactors job run'.")];
+        if (state.Find(terms.FullName) is null && state.FindNewest(signed).Plan.CheckName(signed.Job) is { } reserved)
+            return [reserved];
         if (terms.Weights is { } start && (!submit.WithWeights || signed.Outline.ModelBytes == 0))
             return [new Fault(
                 JobFaults.NoModelToStartFrom, $"The job names the weights {start}, but does not bring them.",

@@ -401,7 +401,7 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
         var invited = Hospitals.ListWilling();
         var silent = invited.RemoveAll(scheduler.NominalPatients.ContainsKey);
         var names = string.Join(", ", silent);
-        if (invited.Length - silent.Length < Terms.Cohort.Minimum)
+        if (invited.Length - silent.Length < Terms.Cohort.CountLeast())
         {
             TryAgain($"No answer from {names} about the public number of patients.");
             return;

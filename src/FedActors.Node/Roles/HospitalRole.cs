@@ -139,8 +139,7 @@ internal sealed class HospitalRole : IRole
 
     private IActorRef StartAgent(ActorSystem system)
     {
-        var withoutNoise = _firstPolicy?.WithoutNoise ?? _hospital.WithoutNoise;
-        var security = new SiteSecurity(_identity.SiteKey, _identity.Roster, SecureRandomSource.Instance, withoutNoise)
+        var security = new SiteSecurity(_identity.SiteKey, _identity.Roster, SecureRandomSource.Instance)
         {
             Newest = () => _identity.Roster,
         };

@@ -56,12 +56,11 @@ public static class JobFaults
     /// result folders of both runs in the same parent folder.</remedy>
     public static readonly FaultNumber NoModelToStartFrom = new(4008, ExitCode.BadInput);
 
-    /// <summary>The job has secure sums without noise. A hospital has the policy <c>without-noise = same-hospitals</c>.
-    /// It takes part only with all hospitals of the study, because the difference between two sums could reveal an
-    /// update. One of them is away, or has not approved. The job waits. If that hospital has refused or withdrawn, the
-    /// job fails.</summary>
-    /// <remedy>Wait for the hospital that the message names. To go on without it, propose a changed study under another
-    /// name.</remedy>
+    /// <summary>The job has no noise, so each of its sums must hold all hospitals of the study. Otherwise the
+    /// difference between two sums would be one hospital's own. One of them is away, or has not approved. The job
+    /// waits. If that hospital has refused or withdrawn, the job fails.</summary>
+    /// <remedy>Wait for the hospital that the message names. To go on without it, remove it from the study with
+    /// <c>fedactors study amend</c>. The other hospitals' officers must approve that.</remedy>
     public static readonly FaultNumber SameHospitalsOnly = new(4020, ExitCode.Refused);
 
     /// <summary>A warning in a result. A hospital is missing from some sums. If it missed <c>prepare</c>, the scales
@@ -107,11 +106,12 @@ public static class JobFaults
     public static readonly FaultNumber NotInStudy = new(8104, ExitCode.Refused);
 
     /// <summary>The job reads another dataset or other columns than its study lists, or it has noise and the study has
-    /// no budget, or it gives one of the study's names another meaning. No officer can approve such a job.</summary>
+    /// no budget, or it gives one of the study's names another meaning. Or it has another <c>minimum-count</c> than the
+    /// study, or the name of a planned job. No officer can approve such a job.</summary>
     /// <remedy>Change the job, or widen the study with <c>fedactors study amend</c>.</remedy>
     public static readonly FaultNumber JobBeyondStudy = new(8105, ExitCode.Refused);
 
-    /// <summary>The study, an amendment, or a job beyond the vocabulary waits for a hospital's data officer. An
+    /// <summary>The study, an amendment, or a job that is not planned waits for a hospital's data officer. An
     /// approved study waits again if one of its people or hospitals has a new key. The job begins by itself after the
     /// decision.</summary>
     /// <remedy>Ask the officers that <c>fedactors study show</c> or <c>fedactors job show</c> names. They run

@@ -48,6 +48,16 @@ public static class StudyFaults
     /// name.</remedy>
     public static readonly FaultNumber ResultNotSigned = new(8211, ExitCode.VerificationFailed);
 
+    /// <summary>The study, its amendment or a job needs a higher access level than a hospital's policy allows. Jobs
+    /// with differential privacy need <c>private</c>. A job without noise needs <c>planned</c>. Four features need
+    /// <c>trusted</c>: <c>explore</c>, training by gradient steps without noise, a sum without noise that may lack a
+    /// hospital, and a <c>minimum-count</c> below the policy's. No officer can approve above the policy's level.
+    /// </summary>
+    /// <remedy>Remove what the message names, and run <c>fedactors study amend</c>. Or ask the data officer to raise
+    /// <c>maximum-access</c> in the policy. A hospital without a policy file has <c>node.hospital.maximum-access</c>.
+    /// </remedy>
+    public static readonly FaultNumber AccessAbovePolicy = new(8132, ExitCode.Refused);
+
     /// <summary><c>signatures.json</c> is damaged, or it holds a study, a job or a signature that is forged or belongs
     /// to another result. Or a reply of the hub has failed its check: a study, a job, a hospital's answer, a dictionary
     /// or a result lacks its signature, or the reply is about something else than you have asked for.</summary>

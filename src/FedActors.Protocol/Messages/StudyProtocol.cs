@@ -74,10 +74,6 @@ public static class StudyProtocol
     /// <param name="Reason">Whole sentences for the researcher; empty if the request is approved.</param>
     public sealed record Answer(Digest Request, Verdict Verdict, string Reason = "", FaultNumber? Number = null)
     {
-        /// <summary>For a study: whether the hospital demands <see cref="SignedJob.NeedsAll"/> of jobs without noise.
-        /// </summary>
-        public bool NeedsAll { get; init; }
-
         /// <summary>For a study: the keys of its people in the officer's last approval. Empty if there was none.
         /// </summary>
         public ImmutableArray<Digest> Readers { get; init; } = [];
@@ -117,7 +113,7 @@ public static class StudyProtocol
             using var writer = new CanonicalWriter("FA/study-answer/v1");
             var number = Number.GetValueOrDefault();
             writer.Digest(Request).Int32((int)Verdict).Text(Reason).Int32(number.Value).Int32((int)number.ExitCode);
-            writer.Flag(NeedsAll).Flag(IsUnused).Int32(Readers.Length);
+            writer.Flag(IsUnused).Int32(Readers.Length);
             foreach (var reader in Readers)
                 writer.Digest(reader);
             Use?.WriteTo(writer);

@@ -9,9 +9,11 @@ namespace FedActors.Protocol.Studies;
 /// <summary>Which hospitals a round invites and needs, and how long the hub waits for them.</summary>
 public sealed record CohortRules
 {
-    [Setting("Minimum number of hospitals in a round's sum, at least 3. With fewer, the round is repeated.",
-        Minimum = 1, Maximum = 100_000)]
-    public int Minimum { get; init; } = 3;
+    [Setting("Minimum number of hospitals in a round's sum, at least 3. With fewer, the round is repeated. auto: 3 for "
+        + "a job with noise, and for training by gradient steps. Any other job needs all hospitals of its study. "
+        + "Without noise, a sum that may lack a hospital needs the access level trusted.",
+        Default = "auto", Minimum = 1, Maximum = 100_000, Word = "auto")]
+    public int? Minimum { get; init; }
 
     [Setting("Share of the hospitals that is invited to a round, above 0 to 1.",
         Default = "1.0", Minimum = 1e-6, Maximum = 1)]
@@ -36,10 +38,18 @@ public sealed record CohortRules
         Default = "30m", Minimum = 0.1, Maximum = 30 * SettingAttribute.Day)]
     public TimeSpan Patience { get; init; } = TimeSpan.FromMinutes(30);
 
+    /// <summary>The fewest hospitals in a sum, unless the job needs all.</summary>
+    public int CountLeast() => Minimum ?? Thresholds.LeastHospitals;
+
+    /// <summary>Whether these rules are content with a sum that lacks one of these hospitals.</summary>
+    /// <param name="hospitals">Sorted.</param>
+    public bool AllowsFewer(ImmutableArray<HospitalId> hospitals) =>
+        CountLeast() < hospitals.Length && !HospitalSet.IsSubset(hospitals, Require);
+
     /// <summary>How many of the job's hospitals a round invites.</summary>
     public int CountInvited(int members)
     {
-        var least = Math.Max(Minimum, Require.Length);
+        var least = Math.Max(CountLeast(), Require.Length);
         var share = (int)Math.Ceiling(Fraction * members);
         return Math.Min(members, Math.Max(least, share));
     }
@@ -47,7 +57,7 @@ public sealed record CohortRules
     /// <summary>The rules of a round that needs every one of these hospitals.</summary>
     public CohortRules NeedingAll(ImmutableArray<HospitalId> hospitals) => this with
     {
-        Minimum = Math.Max(Minimum, hospitals.Length),
+        Minimum = Math.Max(CountLeast(), hospitals.Length),
         Fraction = 1,
         Require = [.. Require.Union(hospitals).Order()],
     };
@@ -55,7 +65,7 @@ public sealed record CohortRules
     /// <summary>Why these hospitals are too few for the rules; empty if they are enough.</summary>
     public IEnumerable<Fault> FindFaults(ImmutableArray<HospitalId> hospitals)
     {
-        if (Minimum > hospitals.Length)
+        if (CountLeast() > hospitals.Length)
             yield return LackHospitals(hospitals.Length);
         foreach (var hospital in Require.Except(hospitals))
             yield return new Fault(JobFaults.UnknownHospital,
@@ -64,7 +74,7 @@ public sealed record CohortRules
     }
 
     /// <summary>Why no secure sum can follow these rules; null if one can.</summary>
-    public Fault? CheckMinimum() => Minimum >= Thresholds.LeastHospitals ? null : new Fault(
+    public Fault? CheckMinimum() => CountLeast() >= Thresholds.LeastHospitals ? null : new Fault(
         InputFaults.NotAllowedTogether,
         $"A secure sum of {Minimum} hides nothing: each of two hospitals can subtract its own update and see the "
             + "other's.",
@@ -76,7 +86,7 @@ public sealed record CohortRules
             ? "A secure sum needs 3 hospitals. In a simulation, check the column hospital."
             : $"Set it to {hospitals} or fewer.";
         return new Fault(InputFaults.ValueOutOfRange,
-            $"The job needs {Minimum} hospitals, but there are only {hospitals}. A revoked hospital does not "
+            $"The job needs {CountLeast()} hospitals, but there are only {hospitals}. A revoked hospital does not "
                 + "count. In a simulation, neither does a hospital without training patients.",
             "job.cohort.minimum", fix);
     }

@@ -48,7 +48,7 @@ public sealed record JobTerms(
         using var writer = new CanonicalWriter("FA/terms/v1");
         writer.Text(Study).Text(Name).Digest(Settings).Int64(Seed);
         writer.Text(StartFrom ?? "").Text($"{Weights}");
-        writer.Int32(Cohort.Minimum).Double(Cohort.Fraction).Double(Cohort.MinimumSampleShare);
+        writer.Int32(Cohort.Minimum ?? 0).Double(Cohort.Fraction).Double(Cohort.MinimumSampleShare);
         writer.Hospitals(Cohort.Require);
         return writer.Hash();
     }

@@ -10,7 +10,7 @@ namespace FedActors.Protocol.Studies;
 public sealed record Quorum(CohortRules Cohort, SharedNoise? Noise)
 {
     /// <summary>The job's own floor, for a round with so many hospitals in its cohort.</summary>
-    public int CountLeast(int cohort) => Math.Max(Cohort.Minimum, Noise?.CountSurvivors(cohort) ?? 0);
+    public int CountLeast(int cohort) => Math.Max(Cohort.CountLeast(), Noise?.CountSurvivors(cohort) ?? 0);
 
     /// <summary>The thresholds of the secure sum.</summary>
     public Thresholds ChooseThresholds(int cohort) =>

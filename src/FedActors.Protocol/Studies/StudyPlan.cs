@@ -20,6 +20,12 @@ public sealed record StudyPlan(
     ImmutableArray<HospitalId> Hospitals, string Dataset, ImmutableArray<string> Columns,
     ImmutableArray<CompiledJob> Jobs, PrivacyBudget? Budget = null)
 {
+    /// <summary>The usual <see cref="MinimumCount"/>.</summary>
+    public const int UsualMinimumCount = 5;
+
+    /// <summary>The name under which <see cref="Columns"/> can list the hospital.</summary>
+    public const string HospitalColumn = "hospital";
+
     /// <summary>From 1. Each amendment has a higher number.</summary>
     public int Version { get; init; } = 1;
 
@@ -40,6 +46,27 @@ public sealed record StudyPlan(
     public ImmutableArray<Definition> Populations { get; init; } = [];
 
     public Exploration Explore { get; init; } = new([], Jobs: 0);
+
+    /// <summary>Results without noise hide counts above 0 and below this number. Each job of the study has it.
+    /// </summary>
+    public int MinimumCount { get; init; } = UsualMinimumCount;
+
+    /// <summary>Whether a job that is not planned may show figures of single hospitals. No pattern allows that.
+    /// </summary>
+    public bool ListsHospital() => Columns.Contains(HospitalColumn, StringComparer.OrdinalIgnoreCase);
+
+    /// <summary>FA-8105 if another job takes the name of a planned one, or of its later runs; else null. Other jobs
+    /// refer to a planned job by its name, so the name must mean what the officers have seen.</summary>
+    public Fault? CheckName(CompiledJob job)
+    {
+        var first = job.FirstRun;
+        var namesakes = Jobs.Where(planned => planned.FirstRun.Terms.Name == first.Terms.Name).ToList();
+        if (namesakes.Count == 0 || namesakes.Exists(planned => planned.FirstRun.Hash == first.Hash))
+            return null;
+        return new Fault(JobFaults.JobBeyondStudy,
+            PeerText.Safe($"The name '{first.Terms.Name}' is reserved for a planned job, and this job differs from it."),
+            "job.name", "Give the job another name. To change the planned job, run 'fedactors study amend'.");
+    }
 
     /// <summary>Whether jobs of the study may read this column, or all columns of this pattern.</summary>
     public bool Covers(string column) =>
@@ -69,7 +96,7 @@ public sealed record StudyPlan(
 /// <param name="Permit">The reference of an authority's permit, or of an agreement.</param>
 public sealed record LegalFacts(string Controller, string Basis, string Permit, string Contact);
 
-/// <summary>The jobs without noise that may run without having been planned, if they stay within the study's columns,
-/// variables and populations.</summary>
+/// <summary>The jobs without noise that may run although no officer has seen them. They need the access level
+/// trusted.</summary>
 /// <param name="Jobs">For all versions of the study together.</param>
 public sealed record Exploration(ImmutableArray<string> Analyses, int Jobs);

@@ -15,6 +15,9 @@ public static class StudyRules
     /// <summary>The most jobs of one study, planned or not.</summary>
     public const int MostJobs = 1000;
 
+    /// <summary>The largest <see cref="StudyPlan.MinimumCount"/>.</summary>
+    public const int LargestMinimumCount = 1_000_000;
+
     private const int LongestName = 40;
     private const int MostColumns = 2000;
     private const int MostPlanned = 100;
@@ -34,7 +37,7 @@ public static class StudyRules
             if (string.IsNullOrWhiteSpace(text) || text.Length > PeerText.Longest)
                 yield return OutOfRange(key, $"Write 1 to {PeerText.Longest} characters.");
         }
-        foreach (var fault in CheckWords(plan).Concat(CheckVocabulary(plan)))
+        foreach (var fault in CheckWords(plan).Concat(CheckDefinitions(plan)))
             yield return fault;
         if (!plan.People.All(HospitalId.IsPlain) || !plan.People.Contains(study.Author))
             yield return OutOfRange(
@@ -46,6 +49,11 @@ public static class StudyRules
                 "columns", $"List 1 to {MostColumns:#,0} columns. A name may end with *, as in \"f*\".");
         if (plan.Columns.Any(column => column.Length > LongestColumn))
             yield return OutOfRange("columns", $"A name has at most {LongestColumn} characters.");
+        if (plan.MinimumCount is < 1 or > LargestMinimumCount)
+            yield return OutOfRange("minimum-count", $"Write a whole number from 1 to {LargestMinimumCount:#,0}.");
+        if (plan.Explore is { Jobs: < 0 or > MostJobs } or { Jobs: > 0, Analyses.IsEmpty: true }
+            || !plan.Explore.Analyses.All(HospitalId.IsPlain))
+            yield return OutOfRange("explore", $"Name analyses, and up to {MostJobs} jobs.");
         if (plan.Jobs.Length > MostPlanned)
             yield return OutOfRange("jobs", $"Plan at most {MostPlanned} jobs.");
         if (plan.Length > LongestStudy)
@@ -71,7 +79,7 @@ public static class StudyRules
             yield return OutOfRange("reason", $"Say in 1 to {PeerText.Longest} characters why the study changes.");
     }
 
-    private static IEnumerable<Fault> CheckVocabulary(StudyPlan plan)
+    private static IEnumerable<Fault> CheckDefinitions(StudyPlan plan)
     {
         foreach (var (key, list) in new[] { ("variables", plan.Variables), ("populations", plan.Populations) })
         {
@@ -82,7 +90,5 @@ public static class StudyRules
                 yield return OutOfRange(key, $"Define up to {MostDefinitions}, each with its own name. A name or a "
                     + $"label has at most {LongestColumn} characters.");
         }
-        if (plan.Explore.Jobs is < 0 or > MostJobs || !plan.Explore.Analyses.All(HospitalId.IsPlain))
-            yield return OutOfRange("explore", $"Name analyses, and up to {MostJobs} jobs.");
     }
 }

@@ -36,20 +36,23 @@ public static class StudyVersions
             ?? FindRedefinition(known, plan, "populations", one => one.Populations);
     }
 
-    /// <summary>Whether a version allows nothing that an earlier one does not. Its hospitals are not compared.
-    /// </summary>
+    /// <summary>Whether a version allows nothing that an earlier one does not. Other hospitals are never
+    /// narrower, because the totals with and without a hospital reveal its own. Nor is another minimum count: it joins
+    /// other groups.</summary>
     public static bool IsNarrower(StudyPlan plan, StudyPlan before)
     {
         var hasSameWords = plan.Title == before.Title && plan.Purpose == before.Purpose && plan.Ethics == before.Ethics
             && plan.Legal == before.Legal;
         var hasNoNewData = plan.Dataset == before.Dataset && plan.Columns.All(before.Covers)
+            && (!plan.ListsHospital() || before.ListsHospital())
             && IsSubset(plan.Variables, before.Variables) && IsSubset(plan.Populations, before.Populations);
         var hasNoNewJobs = IsSubset(plan.Jobs.Select(job => job.Hash), before.Jobs.Select(job => job.Hash))
             && IsSubset(plan.Explore.Analyses, before.Explore.Analyses) && plan.Explore.Jobs <= before.Explore.Jobs;
         var hasNoMoreBudget = plan.Budget is not { } budget
             || budget.Epsilon <= before.Budget?.Epsilon && budget.Delta <= before.Budget?.Delta;
-        return hasSameWords && hasNoNewData && hasNoNewJobs && hasNoMoreBudget && plan.Ends <= before.Ends
-            && IsSubset(plan.People, before.People);
+        var hasSameSums = plan.Hospitals.SequenceEqual(before.Hospitals) && plan.MinimumCount == before.MinimumCount;
+        return hasSameWords && hasSameSums && hasNoNewData && hasNoNewJobs && hasNoMoreBudget
+            && plan.Ends <= before.Ends && IsSubset(plan.People, before.People);
     }
 
     private static bool IsSubset<T>(IEnumerable<T> items, IEnumerable<T> others) => !items.Except(others).Any();

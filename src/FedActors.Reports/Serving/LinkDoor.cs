@@ -16,7 +16,7 @@ namespace FedActors.Reports.Serving;
 public sealed class LinkDoor(int port, Func<string, string?> redeem, TimeSpan session) : ConsoleDoor(session)
 {
     private const string NewLink = "Get a new link: press Enter where 'fedactors console' or 'fedactors demo' runs. "
-        + "At a hospital, run 'fedactors console --config NODE.conf' again.";
+        + "At a hospital, run 'fedactors console' again, as you did before.";
 
     // A browser sends a cookie to every port of a host, and so to other users' programs. They cannot guess its path.
     protected internal override PathString Root { get; } =

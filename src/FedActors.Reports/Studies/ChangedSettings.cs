@@ -20,7 +20,7 @@ internal sealed class ChangedSettings(ColumnLabels labels)
     // The page says these in its own words. The hospital compares the dictionary with its own. The key settings
     // is only a hash, and the analysis reads the key own.
     private static readonly string[] KeysInWords =
-        ["name", "study", "settings", "dataset", "analysis", "variables", "dictionary", "own"];
+        ["name", "study", "settings", "dataset", "analysis", "variables", "dictionary", "minimum-count", "own"];
 
     private static readonly JsonSerializerOptions Plain =
         new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };

@@ -11,10 +11,12 @@ public static class Dossier
 
     public static IEnumerable<Passage> Write(StudyWords words) =>
     [
+        words.Access.Describe(),
         new("About this document",
         [
             $"FedActors wrote these facts from the draft of study {words.Plan.Name}. Each hospital's approval page "
-                + "uses the same sentences. The document does not say that the study complies with any law. The "
+                + "uses the same sentences, with the numbers of its own policy. This document assumes a new policy. "
+                + "It does not say that the study complies with any law. The "
                 + "hospital makes that judgement in the last section.",
         ]),
         new("The study", [], words.Summarise($"Each hospital's patients in its dataset {words.Plan.Dataset}.")),
@@ -23,10 +25,10 @@ public static class Dossier
         new("Other jobs", [words.DescribeExploring()]),
         new("The parties", [], ListParties(words)),
         new("The flows of data", [], ListFlows(words)),
-        StudyWords.DescribeReaders(),
+        words.Access.DescribeReaders(),
         new("Storage and deletion", [], ListStorage(words)),
-        new("Safeguards", [], ListSafeguards()),
-        new("Remaining risks", words.ListRemainingRisks()),
+        new("Safeguards", [], ListSafeguards(words)),
+        new("Remaining risks", words.Access.ListRemainingRisks()),
         new("What the firewall must allow", [], ListConnections()),
         new("Legal judgements", [], ListJudgements().Select(question => new Fact(question, Blank))),
     ];
@@ -68,18 +70,18 @@ public static class Dossier
             + "They hold no value of a patient, and FedActors never deletes them."),
     ];
 
-    private static IEnumerable<Fact> ListSafeguards() =>
+    private static IEnumerable<Fact> ListSafeguards(StudyWords words) =>
     [
-        new("Warning", "Do not use this version of FedActors with real patients. Reviews have broken several of these "
-            + "safeguards: see \"Broken promises\" in SECURITY.md."),
-        new("Approval", "Nothing leaves before the data officer has approved. A wider study needs a new decision. The "
-            + "officer can withdraw at any time, and can choose to see each result before the researchers do."),
+        new("Warning", "Do not use this preview of FedActors with real patients. SECURITY.md says why."),
+        new("Approval", "The node answers only after its data officer has approved the study. The officer can withdraw "
+            + $"at any time, and can choose to see each result first. {words.DescribeExploring()}"),
         new("Identity", "Each member has its own key, and all connections use TLS with certificates at both ends. An "
             + "approval holds only for the keys that the officer has seen."),
-        new("No code", "A job carries no program and no SQL. It uses a small language over the declared columns."),
-        new("Secure aggregation", "Masks hide each hospital's sums. The hub can neither read nor forge the total."),
-        new("Small counts", "A result without noise hides counts below the hospital's minimum-count."),
-        new("Noise", "A job with noise is differentially private. Each hospital's ledger enforces its own limit."),
+        new("Code", words.Planned.Any(job => job.Limits.RunsProgram)
+            ? "A job names a program that the hospital has installed. It brings no code of its own."
+            : "No planned job runs a program. Each uses a small language over the declared columns."),
+        new("Secure aggregation", "Each hospital masks its sums. See \"Who can read what\"."),
+        .. words.Access.ListProtections(),
     ];
 
     private static IEnumerable<Fact> ListConnections() =>

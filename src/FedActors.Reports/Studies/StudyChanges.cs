@@ -1,3 +1,4 @@
+using FedActors.Core.Studies;
 using FedActors.Protocol.Studies;
 
 namespace FedActors.Reports.Studies;
@@ -22,7 +23,13 @@ public sealed class StudyChanges(StudyWords before, StudyWords after)
             $"Now {(now.Length == 0 ? "none" : $"\"{now}\"")}. Before: {(old.Length == 0 ? "none" : $"\"{old}\"")}.")];
 
     private static string Describe(Exploration explore) =>
-        $"{explore.Jobs} jobs: {string.Join(", ", explore.Analyses)}";
+        explore.Jobs == 0 ? "" : $"{explore.Jobs} jobs: {string.Join(", ", explore.Analyses)}";
+
+    private static string Lead(string word, string text) => text.Length == 0 ? "" : $"{word} {text}";
+
+    // No pattern covers the hospital.
+    private static IEnumerable<string> ListBeyond(StudyPlan plan, StudyPlan other) => plan.Columns.Where(
+        column => (plan with { Columns = [column] }).ListsHospital() ? !other.ListsHospital() : !other.Covers(column));
 
     private static Fact Mark(string kind, Fact fact) => new(kind, $"{fact.Name}: {fact.Text}");
 
@@ -31,15 +38,30 @@ public sealed class StudyChanges(StudyWords before, StudyWords after)
         var jobs = after.Planned.ExceptBy(before.Planned.Select(job => job.Run.Hash), job => job.Run.Hash).ToList();
         return
         [
-            .. Name("Special risks", string.Join(' ', StudyWords.ListSpecialRisks(jobs))),
             .. Name("New people", Join(New.People.Except(Old.People).Select(after.NamePerson))),
             .. Name("New hospitals", Join(New.Hospitals.Except(Old.Hospitals))),
-            .. Name("New columns", after.NameColumns(New.Columns.Where(column => !Old.Covers(column)))),
+            .. Name("New columns", after.NameColumns(ListBeyond(New, Old))),
             .. New.Variables.Except(Old.Variables).Select(one => Mark("New variable", after.DescribeVariable(one))),
             .. New.Populations.Except(Old.Populations)
                 .Select(one => Mark("New population", after.DescribePopulation(one))),
-            .. jobs.Select(job => Mark("New job", after.Describe(job))),
+            .. jobs.Select(DescribeJob),
         ];
+    }
+
+    private Fact DescribeJob(StudyJob job)
+    {
+        var name = job.Job.ShortName;
+        if (before.Planned.FirstOrDefault(one => one.Job.ShortName == name) is not { } old)
+            return Mark("New job", after.Describe(job));
+        var oldParts = before.ListParts(old);
+        var newParts = after.ListParts(job);
+        var added = string.Join(' ', newParts.Except(oldParts));
+        var removed = string.Join(' ', oldParts.Except(newParts));
+        var kept = string.Join(' ', newParts.Intersect(oldParts));
+        if (added.Length == 0 && removed.Length == 0)
+            return new Fact("Changed job", $"{name}: Only its dictionary or the minimum count differs. {kept}");
+        string[] sentences = [Lead("NOW:", added), Lead("NO LONGER:", removed), Lead("UNCHANGED:", kept)];
+        return new Fact("Changed job", $"{name}: {string.Join(' ', sentences)}");
     }
 
     private IEnumerable<Fact> ListChanged() =>
@@ -52,6 +74,7 @@ public sealed class StudyChanges(StudyWords before, StudyWords after)
         .. Compare("Permit", Old.Legal.Permit, New.Legal.Permit),
         .. Compare("Contact", Old.Legal.Contact, New.Legal.Contact),
         .. Compare("Last day", $"{Old.Ends:yyyy-MM-dd}", $"{New.Ends:yyyy-MM-dd}"),
+        .. Compare("Minimum count", $"{Old.MinimumCount}", $"{New.MinimumCount}"),
         .. Compare("Exploring without noise", Describe(Old.Explore), Describe(New.Explore)),
         .. Compare("Privacy budget", $"{Old.Budget}", $"{New.Budget}"),
     ];
@@ -60,11 +83,11 @@ public sealed class StudyChanges(StudyWords before, StudyWords after)
     [
         .. Name("Removed hospitals", Join(Old.Hospitals.Except(New.Hospitals))),
         .. Name("Removed people", Join(Old.People.Except(New.People).Select(before.NamePerson))),
-        .. Name("Removed columns", before.NameColumns(Old.Columns.Where(column => !New.Covers(column)))),
+        .. Name("Removed columns", before.NameColumns(ListBeyond(Old, New))),
         .. Name("Removed variables",
             Join(Old.Variables.Except(New.Variables).Select(one => before.DescribeVariable(one).Name))),
         .. Name("Removed populations", Join(Old.Populations.Except(New.Populations).Select(one => one.Name))),
         .. Name("Removed jobs",
-            Join(Old.Jobs.ExceptBy(New.Jobs.Select(job => job.Hash), job => job.Hash).Select(job => job.Terms.Name))),
+            Join(Old.Jobs.Select(job => job.Terms.Name).Except(New.Jobs.Select(job => job.Terms.Name)))),
     ];
 }

@@ -11,7 +11,8 @@ namespace FedActors.Reports.Studies;
 /// <param name="planned">The planned jobs.</param>
 /// <param name="dictionary">Gives the labels.</param>
 public sealed class StudyWords(
-    StudyPlan plan, ImmutableArray<StudyJob> planned, DataDictionary dictionary, AnalysisCatalog analyses)
+    StudyPlan plan, ImmutableArray<StudyJob> planned, DataDictionary dictionary, AnalysisCatalog analyses,
+    AccessWords access)
 {
     private const string NotStated = "not stated";
 
@@ -19,14 +20,10 @@ public sealed class StudyWords(
 
     public ImmutableArray<StudyJob> Planned => planned;
 
+    public AccessWords Access => access;
+
     /// <summary>Names a person for people. The default is the name in the federation.</summary>
     public Func<string, string> NamePerson { get; init; } = name => name;
-
-    /// <summary>Whether the hospital's policy allows jobs without noise.</summary>
-    public bool AllowsExactJobs { get; init; } = true;
-
-    /// <summary>Whether the study plans or explores without noise.</summary>
-    public bool HasExactJobs => AllowsExactJobs && (plan.Explore.Jobs > 0 || planned.Any(job => !job.HasNoise));
 
     private ColumnLabels Labels => field ??= new(dictionary.Entries, plan.Variables);
 
@@ -43,11 +40,8 @@ public sealed class StudyWords(
         yield return new("Which data", $"{patients} Jobs read only the columns that are listed below.");
         yield return new("What leaves", $"Masked sums over the patients, for {DescribeJobs()}, until "
             + $"{plan.Ends:yyyy-MM-dd}. They are added up over {string.Join(", ", plan.Hospitals)}.");
-        yield return new("Guarantee", string.Join(' ', ListGuarantees()));
-        var risks = ListSpecialRisks(planned).ToList();
-        if (AllowsExactJobs && plan.Explore.Jobs > 0)
-            risks.Add("EXPLORING: these jobs have no noise, and no officer approves them one by one.");
-        yield return new("Special risks", string.Join(' ', risks.DefaultIfEmpty("None.")));
+        foreach (var protection in access.ListProtections())
+            yield return protection;
     }
 
     public Passage DescribeData()
@@ -70,6 +64,8 @@ public sealed class StudyWords(
                 names.Add(column == "*"
                     ? "each column that the dictionary gains"
                     : $"each column that fits \"{column}\"");
+            else if (single.ListsHospital())
+                names.Add("the hospital's name");
             else if (declared.Count == 0)
                 names.Add(dictionary.Find(column) is null ? $"\"{column}\" (not in the dictionary)" : column);
         }
@@ -85,7 +81,10 @@ public sealed class StudyWords(
 
     /// <summary>All settings of a job that differ from their defaults, except for its name and its dictionary.
     /// </summary>
-    public Fact Describe(StudyJob job)
+    public Fact Describe(StudyJob job) => new(job.Job.ShortName, string.Join(' ', ListParts(job)));
+
+    /// <summary>The sentences of <see cref="Describe"/>.</summary>
+    public List<string> ListParts(StudyJob job)
     {
         var settings = job.Job.Settings;
         var own = settings.Variables.Except(plan.Variables).ToList();
@@ -98,58 +97,15 @@ public sealed class StudyWords(
                 ? $"Patients: {NameDefinition(population)}"
                 : $"Patients: {NameDefinition(population)}, those with {labels.Write(population.Is)}");
         var variables = own.Select(variable => Define(variable, labels)).Select(one => $"{one.Name}: {one.Text}");
-        return new Fact(
-            job.Job.ShortName, string.Join(' ', work.Concat(parts).Select(part => $"{part}.").Concat(variables)));
+        return [.. work.Concat(parts).Select(part => $"{part}."), .. variables];
     }
 
     public string DescribeExploring() => plan.Explore.Jobs == 0
-        ? "Any other job without noise needs an amendment."
-        : $"Up to {plan.Explore.Jobs} further jobs may explore without noise: {NameExplored()}. Such a job only "
-            + "combines the columns, variables and populations above, or it leaves out terms of a planned job. A new "
-            + "filter, cut or calculation needs an amendment. But a curve may count at any step of any number.";
-
-    /// <summary>What an officer must not miss about these jobs, in sentences.</summary>
-    public static IEnumerable<string> ListSpecialRisks(IReadOnlyCollection<StudyJob> jobs)
-    {
-        if (Name(job => job.Limits.CanHoldRows) is { } training)
-            yield return $"TRAINING WITHOUT NOISE ({training}): the model can contain rows.";
-        if (Name(job => job.Limits.ShowsHospitals) is { } single)
-            yield return $"BY HOSPITAL ({single}): the result shows each hospital's own figures, under its name. "
-                + "With a random intercept, readers may be able to compute them.";
-        if (Name(job => job.Limits.RunsProgram) is { } program)
-            yield return $"PROGRAM ({program}): a program of the hospital reads the patients.";
-        if (Name(job => job.HasNoise && job.Job.Terms.StartFrom is not null) is { } heir)
-            yield return $"EARLIER MODEL ({heir}): the job's noise does not protect the model that it starts from.";
-        foreach (var trusted in jobs.SelectMany(job => job.Limits.Trusted).Distinct())
-            yield return trusted;
-
-        string? Name(Func<StudyJob, bool> hasRisk) => jobs.Where(hasRisk).ToList() is [_, ..] found
-            ? $"job {string.Join(", ", found.Select(job => job.Job.ShortName).Distinct())}"
-            : null;
-    }
-
-    public static Passage DescribeReaders() => new("Who can read what", [],
-    [
-        new("Results", "The study's people and hospitals. They may publish them."),
-        new("Totals", "The nodes of the study's hospitals. Totals include the small counts that results hide."),
-        new("The hub", "It reads the jobs, with any weights or score that they bring. It reads no total and no result, "
-            + "unless one of the study's hospitals runs it or helps it."),
-        new("One hospital's sums", "Nobody, unless a job is BY HOSPITAL. But the totals reveal them if most other "
-            + "hospitals help the hub, or if only this hospital has a value."),
-    ]);
-
-    public IEnumerable<string> ListRemainingRisks()
-    {
-        if (AllowsExactJobs)
-            yield return "Without noise, a crafted job or a hospital that steers a sum can reveal a patient. So can "
-                + "the difference between two results: between two populations, or through missing values. Rates and "
-                + "curves can imply hidden counts. No minimum count prevents this, so only people who are trusted "
-                + "should ask.";
-        if (plan.Budget is not null)
-            yield return "An epsilon up to 1 is strong protection, up to 4 moderate, up to 8 weak, and above 8 hardly "
-                + "any. Spent budget never comes back. Shared noise fails if more hospitals help the hub than the "
-                + "policy assumes. Epsilon does not cover jobs without noise.";
-    }
+        ? "Any other job without noise waits for a decision, and counts towards the access level."
+        : $"Up to {plan.Explore.Jobs} further jobs may explore without noise: "
+            + $"{string.Join(", ", plan.Explore.Analyses)}. "
+            + "Such a job may ask anything about the columns above. Training by gradient steps still waits for a "
+            + "decision. So does a job whose sums may lack a hospital.";
 
     /// <summary>The kinds of sum that the planned jobs send, in a sentence.</summary>
     public static string DescribeSums(IEnumerable<StudyJob> jobs) =>
@@ -167,9 +123,6 @@ public sealed class StudyWords(
         return new Fact(NameDefinition(variable), $"Derived as {labels.Write(variable.Is)}.{unit}{step}");
     }
 
-    private string NameExplored() =>
-        string.Join(", ", plan.Explore.Analyses.DefaultIfEmpty("only smaller planned jobs"));
-
     private string DescribeJobs()
     {
         List<string> kinds = [ResultText.Plural(plan.Jobs.Length, "planned job")];
@@ -178,18 +131,5 @@ public sealed class StudyWords(
         if (plan.Budget is not null)
             kinds.Add("any job with noise within the budget");
         return string.Join(" and ", kinds);
-    }
-
-    private IEnumerable<string> ListGuarantees()
-    {
-        if (plan.Budget is { } budget)
-            yield return $"Noise bounds what all jobs with noise reveal about a patient: {budget}.";
-        if (HasExactJobs)
-            yield return "Jobs without noise have no guarantee. Their results hide small counts, and the hospital "
-                + "records each sum that leaves.";
-        else
-            yield return AllowsExactJobs
-                ? "No job without noise runs unasked."
-                : "The policy refuses jobs without noise.";
     }
 }

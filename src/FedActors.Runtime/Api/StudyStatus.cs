@@ -31,10 +31,6 @@ public record StudyStatus : HubReply
 
     public required ImmutableArray<Approval> Hospitals { get; init; }
 
-    /// <summary>Whether a job without noise must hold all hospitals in every sum. False only if no hospital demands it,
-    /// and more hospitals than may collude with the hub have signed that they do not.</summary>
-    public bool NeedsAll { get; init; }
-
     /// <param name="Away">Whether the hospital is away or suspended. Its answer may then be old.</param>
     public sealed record Approval(string Hospital, string Answer, string? Reason, bool Away)
     {
@@ -60,7 +56,6 @@ public record StudyStatus : HubReply
             Version = plan.Version,
             ProposedAt = proposedAt,
             Hospitals = [.. plan.Hospitals.Select(DescribeAnswer)],
-            NeedsAll = MustNeedAll(plan, answers),
         };
 
         Approval DescribeAnswer(HospitalId hospital)
@@ -94,14 +89,4 @@ public record StudyStatus : HubReply
     /// <summary>The hospitals that have given this answer.</summary>
     public string[] List(string answer) =>
         [.. Hospitals.Where(one => one.Answer == answer).Select(one => one.Hospital)];
-
-    // The hub chooses which answers it shows. A hospital that has refused or left the study demands nothing, so its
-    // answer says nothing of its policy.
-    private static bool MustNeedAll(StudyPlan plan, ImmutableArray<StudyEvidence.Entry> answers)
-    {
-        if (answers.Any(entry => entry.Answer.NeedsAll))
-            return true;
-        var allowing = answers.Count(entry => !entry.Answer.IsFinal);
-        return allowing <= Thresholds.DefaultCorrupt(plan.Hospitals.Length);
-    }
 }

@@ -47,6 +47,7 @@ public static class StudyText
         yield return $"Planned:      {plan.Jobs.Length} jobs";
         yield return $"Explore:      {plan.Explore.Jobs} jobs of "
             + $"{string.Join(", ", plan.Explore.Analyses.DefaultIfEmpty("no analysis"))}";
+        yield return $"Small counts: below {plan.MinimumCount}";
         yield return $"Budget:       {plan.Budget?.ToString() ?? "none, so no job has noise"}";
         yield return $"Ends:         {plan.Ends:yyyy-MM-dd}";
         foreach (var version in study.Versions.Skip(1))

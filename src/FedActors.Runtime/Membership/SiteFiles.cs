@@ -9,6 +9,9 @@ public sealed class SiteFiles(string folder)
     private const string PolicyName = "policy.conf";
     private const string LedgerName = "patients.ledger";
 
+    /// <summary>The <c>maximum-access</c> of a new policy, as that file writes it.</summary>
+    public string MaximumAccess { get; init; } = "planned";
+
     /// <summary>The node file.</summary>
     public string NodeFile => Path.Combine(folder, "node.conf");
 
@@ -75,19 +78,19 @@ public sealed class SiteFiles(string folder)
 
         """;
 
-    private static string DescribePolicy(string hospital) => $$"""
+    private string DescribePolicy(string hospital) => $$"""
         # The upper limit for all studies. Nothing leaves this hospital before its data officer has approved a study.
         # hocon/policy.conf explains every key. A missing key has the value that it has there.
         policy {
           # The population that the privacy ledger belongs to. Do not change it.
           scope = "{{hospital}}"
 
-          # CHECK: studies without noise are possible, but only with secure sums over all hospitals of the study.
-          without-noise = same-hospitals
+          # CHECK: the highest access level that your data officer can approve.
+          # private: only jobs with differential privacy.
+          # planned: also jobs without noise that the officer has seen. Their readers can learn about single patients.
+          # trusted: the researchers and the other hospitals can reconstruct your patients' rows.
+          maximum-access = {{MaximumAccess}}
           minimum-count = 5
-
-          # CHECK: a model that is trained by gradient steps without noise can contain your patients' rows.
-          training-without-noise = refuse
 
           # CHECK: studies with noise are possible. Set nominal-patients to a public, rounded number of your patients,
           # and check the budget. Above 10000, also set delta-lifetime to at most 0.1 / nominal-patients.

@@ -65,8 +65,7 @@ public static class ProtocolRecords
         Message<StudyProtocol.JobRelayed>("job-relayed/1", "Job"),
         Message<StudyProtocol.DatasetsWanted>("datasets-wanted/1"),
         Message<StudyProtocol.DatasetsListed>("datasets-listed/1", "Hospital", "Datasets"),
-        Part<StudyProtocol.Answer>(
-            "Request", "Verdict", "Reason", "Number", "NeedsAll", "Readers", "Use", "Signature", "IsUnused"),
+        Part<StudyProtocol.Answer>("Request", "Verdict", "Reason", "Number", "IsUnused", "Readers", "Use", "Signature"),
         Part<StudyProtocol.StudyUse>("Snapshot", "JobsLeft", "Reviews", "Outdated", "Held", "Begun"),
         Part<OfferedDataset>("Name", "Columns", "Signature"),
 
@@ -85,7 +84,8 @@ public static class ProtocolRecords
         Part<SignedStudy>("Federation", "Plan", "Author", "Signature"),
         Part<StudyPlan>(
             "Name", "Purpose", "Ethics", "Ends", "People", "Hospitals", "Dataset", "Columns", "Jobs", "Budget",
-            "Version", "Reason", "IsRetracted", "Title", "Legal", "Variables", "Populations", "Explore"),
+            "Version", "Reason", "IsRetracted", "Title", "Legal", "Variables", "Populations", "Explore",
+            "MinimumCount"),
         Part<LegalFacts>("Controller", "Basis", "Permit", "Contact"),
         Part<Definition>("Name", "Is", "Label", "Unit", "Step"),
         Part<Exploration>("Analyses", "Jobs"),

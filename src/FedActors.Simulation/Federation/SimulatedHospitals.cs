@@ -40,7 +40,7 @@ internal sealed class SimulatedHospitals(
 
     public Digest Append(ReleaseEntry entry) => default;
 
-    public LastRelease FindLast(string job) => new(_committed, State: null, Vectors: 0);
+    public LastRelease FindLast(string job) => new(_committed, State: null);
 
     private static StudyProtocol.Answered Approve(HospitalId hospital, StudyProtocol.AnswersWanted wanted)
     {

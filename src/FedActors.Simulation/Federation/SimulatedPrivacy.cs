@@ -81,7 +81,7 @@ public sealed class SimulatedPrivacy : IDisposable
     /// <summary>A simulated hospital's rules.</summary>
     /// <param name="nominalPatients">At least 1.</param>
     public static HospitalPolicy PolicyOf(HospitalId hospital, long nominalPatients) => new(
-        hospital.ToString(), WithoutNoise.AnyHospitals,
+        hospital.ToString(),
         [PrivacyMode.PatientLocal, PrivacyMode.PatientDistributed, PrivacyMode.Hospital],
         new PrivacyBudget(EpsilonLifetime, DeltaLifetime), new PrivacyBudget(EpsilonPerJob, DeltaPerJob),
         CompositionRule.For(new PrivacyBudget(EpsilonLifetime, DeltaLifetime)), nominalPatients, MinimumCohort: 1,

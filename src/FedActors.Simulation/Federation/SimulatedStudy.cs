@@ -33,7 +33,10 @@ internal sealed class SimulatedStudy
         var compiled = EarlierModel.BringWeights(job).Compile().Within(Name);
         // The purpose names the job. So a journal that holds another job refuses this study.
         var plan = new StudyPlan(Name, $"A simulation of the job {job.Compile().Hash}.", Ethics: "", DateOnly.MaxValue,
-            [Author], hospitals, job.Settings.Dataset, Columns: ["*"], Jobs: [], job.HasNoise ? AnyBudget : null);
+            [Author], hospitals, job.Settings.Dataset, Columns: ["*"], Jobs: [], job.HasNoise ? AnyBudget : null)
+        {
+            MinimumCount = job.MinimumCount,
+        };
 
         // The journal holds the signatures, so the keys must be the same after a restart. They protect nothing.
         using var key = SiteKey.Create(new FixedBytes(), isSimulated: true);
@@ -41,7 +44,7 @@ internal sealed class SimulatedStudy
         Researcher = new Person(Author, Role.Researcher, key.Public) { Reader = ReaderKey.Sign(readerKey.Public, key) };
         Study = SignedStudy.Sign(federation: default, plan, Author, key);
         Run = reader.ReadJob(Study, compiled, "job").Run;
-        Job = new SignedJob(Study.Hash, compiled, Run.Outline, NeedsAll: false, Author).SignedBy(key);
+        Job = new SignedJob(Study.Hash, compiled, Run.Outline, Run.NeedsAll(hospitals), Author).SignedBy(key);
     }
 
     public Person Researcher { get; }

@@ -1,6 +1,5 @@
 using FedActors.Analyses.Faults;
-using FedActors.Core.Steps;
-using FedActors.Hospital.Faults;
+using FedActors.Core.Studies;
 using FedActors.Hospital.Policy;
 using FedActors.Protocol.Faults;
 
@@ -12,16 +11,12 @@ internal static class DefaultLimits
     /// <param name="job">With its columns declared.</param>
     /// <param name="notes">Receives a warning for each rule that the job breaks, and that a policy may relax.</param>
     /// <exception cref="FaultException">FA-4100: the job publishes too large a table.</exception>
-    public static void Check(AnalysisRun job, string file, List<string> notes)
+    public static void Check(OpenedJob job, List<string> notes)
     {
         var limits = PolicyFile.DefaultUpdates;
-        if (job.Job.MinimumCount < limits.MinimumCount)
-            notes.Add($"The job has minimum-count = {job.Job.MinimumCount}. A hospital with the default policy refuses "
-                + $"less than {limits.MinimumCount} ({HospitalFaults.CountBelowPolicy.Code()}).");
-        if (PolicyRules.CheckRows(limits, job.Limits).Refusal is { } refusal)
-            notes.Add("The job trains by gradient steps without noise. A hospital with a new policy would refuse it "
-                + $"({refusal.Number.Code()}).");
-        var analysis = job.Limits;
+        if (job.Access.Level > StudyAccess.UsualMaximum)
+            notes.Add(job.Access.Forecast());
+        var analysis = job.Run.Limits;
         if (analysis.PatientsPerCoefficient < limits.PatientsPerCoefficient)
             notes.Add($"The job has patients-per-coefficient = {analysis.PatientsPerCoefficient}. A hospital with the "
                 + $"default policy refuses less than {limits.PatientsPerCoefficient}.");
@@ -29,6 +24,6 @@ internal static class DefaultLimits
         if (cells.Refusal is not null)
             throw new FaultException(new Fault(AnalysisFaults.TableTooLarge,
                 $"The job publishes {cells.Asked}. A hospital with the default policy allows {cells.Allowed}.",
-                $"{file}: job.inputs", "List fewer inputs or times, or leave out categories with many values."));
+                $"{job.File.Path}: job.inputs", "List fewer inputs or times, or leave out categories with many values."));
     }
 }

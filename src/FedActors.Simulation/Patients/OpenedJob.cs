@@ -3,12 +3,14 @@ using FedActors.Analyses.Tables;
 using FedActors.Client.JobFiles;
 using FedActors.Core.Settings;
 using FedActors.Core.Steps;
+using FedActors.Core.Studies;
 using FedActors.Core.VectorCodes;
 using FedActors.Data.Programs;
 using FedActors.Data.Queries;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.SecureSum;
+using FedActors.Protocol.Studies;
 using FedActors.Simulation.Federation;
 
 namespace FedActors.Simulation.Patients;
@@ -43,6 +45,12 @@ public sealed record OpenedJob(
     public static OpenedJob Open(JobFile file, SimulationOptions options, CancellationToken cancel) =>
         new JobOpener(file, options).Open(cancel);
 
+    /// <summary>The access level of a study that plans only this job, at hospitals with a new policy.</summary>
+    public StudyAccess Access => StudyAccess.Derive(Run, Roster, StudyPlan.UsualMinimumCount);
+
+    /// <summary>Names a level that a new policy allows. Null for a higher one, which is among the notes.</summary>
+    public string? DescribeUsualAccess() => Access.Level <= StudyAccess.UsualMaximum ? $"{Access}" : null;
+
     /// <summary>The job as a simulation runs it. It says so if it leaves out masks and signatures. With fewer hospitals
     /// than a secure sum needs, it also lowers the usual <c>cohort.minimum</c>.</summary>
     public OpenedJob FitMasks()
@@ -53,7 +61,7 @@ public sealed record OpenedJob(
         const string Same = "So this simulation leaves out masks and signatures. Its sums are the same integers.";
         if (hospitals > FederationSetup.MostMasked)
             return this with { Notes = Notes.Add($"Masks for {hospitals:#,0} hospitals take long. {Same}") };
-        if (Job.Cohort.Minimum > Thresholds.LeastHospitals)
+        if (Job.Cohort.CountLeast() > Thresholds.LeastHospitals)
             return this;
         var terms = Job.Terms with { Cohort = Job.Cohort with { Minimum = Math.Max(1, hospitals) } };
         var note = $"Real nodes need {Thresholds.LeastHospitals} hospitals for a secure sum, but the column hospital "

@@ -15,6 +15,9 @@ public sealed record SizedJob(AnalysisRun Run)
     /// <summary>Null if the job trains no model, or if its data are not there.</summary>
     public JobSize? Size { get; init; }
 
+    /// <summary>The number of hospitals in the job's data; null if the data were not read.</summary>
+    public int? Hospitals { get; init; }
+
     /// <summary>The model with the inputs that the data decide; null if <see cref="Size"/> is.</summary>
     public IJobModel? Decided { get; init; }
 
@@ -49,7 +52,7 @@ public sealed record SizedJob(AnalysisRun Run)
     // The fewest hospitals have the most noise.
     private static SizedJob Guess(AnalysisRun run)
     {
-        var hospitals = Math.Max(run.Job.Cohort.Minimum, run.Job.Privacy.MinimumSurvivors);
+        var hospitals = Math.Max(run.Job.Cohort.CountLeast(), run.Job.Privacy.MinimumSurvivors);
         return new SizedJob(run) { Need = run.MeasureNeed(hospitals, []) };
     }
 
@@ -60,7 +63,7 @@ public sealed record SizedJob(AnalysisRun Run)
             .. job.Cohort.Hospitals.Select(own =>
                 new JobPatients(own.Train, own.Test, new TabularTrainer(own.Train, own.Test))),
         ];
-        return new SizedJob(job.Run) { Need = job.Run.MeasureNeed(data.Length, data) };
+        return new SizedJob(job.Run) { Hospitals = data.Length, Need = job.Run.MeasureNeed(data.Length, data) };
     }
 
     private static bool IsAboutMissingData(Fault fault) =>
@@ -74,6 +77,7 @@ public sealed record SizedJob(AnalysisRun Run)
         return new SizedJob(job.Opened.File.Check(counted))
         {
             Size = new JobSize(job.Invited, plan.Patients, plan.Model.Layout.Length),
+            Hospitals = job.Roster.Length,
             Decided = plan,
         };
     }

@@ -31,7 +31,7 @@ internal sealed class TrainingSetup(OpenedJob opened, SimulationOptions options)
             throw new FaultException(new Fault(InputFaults.NotAllowedTogether,
                 $"The analysis {PeerText.Safe(opened.Job.Settings.Analysis)} trains no model.", $"{Path}: job.analysis",
                 $"Run 'fedactors simulate {Path}' without --folds, --repeat and --sweep, or remove the key."));
-        DefaultLimits.Check(opened.Run, Path, _notes);
+        DefaultLimits.Check(opened, _notes);
         var decided = (TrainingJob)opened.Run.Model!;
         if (!decided.HasNoise)
             decided = opened.File.NameInFaults(() => InputDecision.Decide(opened, _notes));

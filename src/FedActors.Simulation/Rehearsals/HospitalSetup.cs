@@ -1,5 +1,6 @@
 using System.Text.Json.Nodes;
 using FedActors.Core.Privacy;
+using FedActors.Core.Studies;
 using FedActors.Data.Programs;
 using FedActors.Data.Queries;
 using FedActors.Hospital.Policy;
@@ -22,8 +23,8 @@ public sealed class HospitalSetup(RehearsedJob job, RehearsedHospital hospital, 
     /// <summary>The address of the proxy between the hospital and the hub; null for none.</summary>
     public string? Proxy { get; init; }
 
-    /// <inheritdoc cref="RehearsedStudy.NeedsNoise"/>
-    public bool NeedsNoise { get; init; }
+    /// <inheritdoc cref="RehearsedStudy.MaximumAccess"/>
+    public AccessLevel MaximumAccess { get; init; } = AccessLevel.Trusted;
 
     /// <summary>Writes the hospital's files, and returns the path of its node file.</summary>
     /// <exception cref="FaultException">FA-8003: a file of the job has the name of one of the node's files.</exception>
@@ -68,12 +69,10 @@ public sealed class HospitalSetup(RehearsedJob job, RehearsedHospital hospital, 
             policy {
               scope = "{{hospital.Site}}"
               nominal-patients = {{hospital.NominalPatients}}
-              without-noise = {{(NeedsNoise ? "refuse" : "any-hospitals")}}
-              training-without-noise = allow
+              maximum-access = {{EnumText.Of(MaximumAccess)}}
               patients-per-coefficient = 1
               modes = [patient-local, patient-distributed, hospital]
               epsilon-lifetime = {{SimulatedPrivacy.EpsilonLifetime}}
-              minimum-count = 1
               epsilon-per-job = {{SimulatedPrivacy.EpsilonPerJob}}
               delta-lifetime = {{delta}}
               delta-per-job = {{Math.Min(delta, SimulatedPrivacy.DeltaPerJob)}}

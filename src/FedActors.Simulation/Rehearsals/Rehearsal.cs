@@ -227,15 +227,15 @@ public sealed class Rehearsal : IAsyncDisposable
 
     private async Task StartNodesAsync(CancellationToken cancel)
     {
-        var policy = _study.NeedsNoise ? "refuse every job without noise" : "allow what a simulation allows";
-        Say($"Starting a hub and {Sites.Count()} hospitals. Their policies {policy}.");
+        var level = _study.MaximumAccess;
+        Say($"Starting a hub and {Sites.Count()} hospitals. Their policies allow the level {EnumText.Of(level)}.");
         _federation.Enrol([Hub, .. Sites]);
         _federation.Enrol(Role.Researcher, LocalFederation.Researcher);
         var hub = Start(Hub, _federation.WriteNodeFile(Hub, $"hub.management.port = {_managementPort}"));
         var files = _study.Setup.Hospitals.ToDictionary(
             hospital => hospital.Site,
             hospital =>
-                new HospitalSetup(_study.Setup, hospital, _federation) { Proxy = Proxy, NeedsNoise = _study.NeedsNoise }
+                new HospitalSetup(_study.Setup, hospital, _federation) { Proxy = Proxy, MaximumAccess = level }
                     .Write(_progress.Clock));
         // Ask no endpoint before our hub owns it. With --port, the hub of another federation could answer there.
         await WaitForAsync(() => Task.FromResult<string[]>(hub.IsListening ? [] : [Hub]), cancel);

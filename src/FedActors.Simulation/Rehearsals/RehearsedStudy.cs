@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.Text.Json.Nodes;
 using FedActors.Analyses;
 using FedActors.Client.JobFiles;
+using FedActors.Core.Studies;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Studies;
 using FedActors.Runtime.Hocon;
@@ -37,9 +38,9 @@ public sealed record RehearsedStudy(string Name, string Purpose, ImmutableArray<
         },
     };
 
-    /// <summary>Whether the hospitals refuse every job without noise. They do for a study file that plans none.
+    /// <summary>The highest level that the hospitals' policies allow. Below trusted, the study does not explore.
     /// </summary>
-    public bool NeedsNoise => IsFromFile && Jobs.All(job => job.Job.HasNoise);
+    public AccessLevel MaximumAccess { get; init; } = AccessLevel.Trusted;
 
     /// <summary>Null unless the user gave a study file.</summary>
     public StudyPlan? Plan { get; private init; }
@@ -83,7 +84,10 @@ public sealed record RehearsedStudy(string Name, string Purpose, ImmutableArray<
     public string Write(DateTimeOffset now)
     {
         var study = Keys.DeepClone().AsObject();
+        if (MaximumAccess < AccessLevel.Trusted)
+            study.Remove("explore");
         study["name"] = Name;
+        study["minimum-count"] = Setup.Job.MinimumCount;
         study["purpose"] = Purpose;
         study["ends"] = $"{now.AddDays(30):yyyy-MM-dd}";
         study["people"] = HoconWriter.List([LocalFederation.Researcher]);

@@ -63,6 +63,8 @@ internal sealed class RoundLog(SimulatedJob job, OutputFolder folder, IRunObserv
 
     private IEnumerable<string> ListRemarks()
     {
+        if (job.Opened.DescribeUsualAccess() is { } access)
+            yield return access;
         // This sentence is not among the notes, because the report has a table of these patients.
         if (job.LeftOut.Length > 0)
             yield return job.LeftOut;

@@ -19,6 +19,9 @@ namespace FedActors.Simulation.Runs;
 /// <param name="Notes">What the simulation found in the tables, one sentence each.</param>
 public sealed record SimulatedAnalysis(JobResult Result, DataStory Story, ImmutableArray<string> Notes)
 {
+    /// <inheritdoc cref="OpenedJob.DescribeUsualAccess"/>
+    public string? UsualAccess { get; private init; }
+
     /// <summary>The result of <c>describe</c> without noise; null for any other.</summary>
     public DescribedPatients? Description =>
         Result.Description is not null ? new(Result, Story, IsSimulation: true) { Notes = [.. Notes] } : null;
@@ -35,7 +38,7 @@ public sealed record SimulatedAnalysis(JobResult Result, DataStory Story, Immuta
         FederationWarmUp.Begin(hasJournal: false);
         var opened = OpenedJob.Open(file, options, cancel).FitMasks();
         var notes = opened.Notes.ToList();
-        DefaultLimits.Check(opened.Run, file.Path, notes);
+        DefaultLimits.Check(opened, notes);
         if (opened.Run.FindFaults(opened.Roster, file.Path) is [_, ..] faults)
             throw new FaultException(faults);
         if (opened.Cohort.OfNoHospital.Count > 0)
@@ -56,7 +59,10 @@ public sealed record SimulatedAnalysis(JobResult Result, DataStory Story, Immuta
             };
             var result = (await InProcessFederation.AnalyseAsync(opened.Run.Compiled, hospitals, setup, cancel)).Result;
             notes.RemoveAll(note => result.Warnings.Any(warning => warning.Text == note));
-            return new SimulatedAnalysis(result, opened.Source.Story, [.. notes, .. findings.List()]);
+            return new SimulatedAnalysis(result, opened.Source.Story, [.. notes, .. findings.List()])
+            {
+                UsualAccess = opened.DescribeUsualAccess(),
+            };
         }
         finally
         {

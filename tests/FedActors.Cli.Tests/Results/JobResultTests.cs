@@ -251,18 +251,6 @@ public sealed class JobResultTests
         Assert.That(Fedactors.RunHere("simulate", job.JobFile, "--out", job.Out).Error, Does.Contain("FA-6020"));
     }
 
-    [TestCase(4, "minimum-count")]
-    [TestCase(5, null)]
-    public void A_hospital_refuses_a_smaller_minimum_count_than_its_own(int minimum, string? rule)
-    {
-        var text = $"job {{ name = t, analysis = describe, dictionary.x.type = number, minimum-count = {minimum} }}";
-
-        var verdicts = PolicyRules.Check(
-            PolicyFile.DefaultUpdates, JobFile.Of(text, "job.conf", []).CheckWithoutTable()!);
-
-        Assert.That(verdicts.SingleOrDefault(verdict => verdict.Refusal is not null)?.Rule, Is.EqualTo(rule));
-    }
-
     [Test]
     public void A_table_of_the_result_does_not_replace_the_users_file_of_patients()
     {

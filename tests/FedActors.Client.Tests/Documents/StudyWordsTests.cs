@@ -64,18 +64,17 @@ public sealed class StudyWordsTests
         Assert.That(accepted, Has.Count.GreaterThan(20));
     }
 
-    [TestCase(0, true, "None.")]
-    [TestCase(5, false, "None.")]
-    [TestCase(5, true, "EXPLORING")]
-    public void Exploring_is_a_special_risk_if_the_policy_lets_it_run(int jobs, bool allowsExactJobs, string risk)
+    [Test]
+    public void A_changed_job_shows_only_what_differs_as_new()
     {
-        var plan = MadeUpStudy.Plan([]) with { Explore = new Exploration(["regression"], jobs) };
-        var words = new StudyWords(plan, [], new DataDictionary(), AnalysisCatalog.BuiltIn)
-        {
-            AllowsExactJobs = allowsExactJobs,
-        };
+        var before = Plan("formula = \"x ~ y\", where = \"x > 1\"");
+        var after = Plan("formula = \"x ~ y + (1 | hospital)\", where = \"x > 1\"");
 
-        Assert.That(words.Summarise("").Single(fact => fact.Name == "Special risks").Text, Does.StartWith(risk));
+        var change = new StudyChanges(before, after).List().Single();
+
+        Assert.That(change.Name, Is.EqualTo("Changed job"));
+        Assert.That(change.Text, Does.Match(@"NOW: .*\+ \(1 \| hospital\)\..* NO LONGER: .* UNCHANGED: .*Where"));
+        Assert.That(after.Access.Describe(before.Access).Facts.Single().Text, Does.StartWith("NEW."));
     }
 
     [Test]
@@ -89,7 +88,7 @@ public sealed class StudyWordsTests
             using var document = WordprocessingDocument.Open(file, isEditable: false);
             Assert.That(new OpenXmlValidator().Validate(document).Select(error => error.Description), Is.Empty);
             Assert.That(document.MainDocumentPart!.Document!.InnerText, Does.Contain("Derived as “Age” >= 80.")
-                .And.Contain("BY HOSPITAL (job adjusted, centres)")
+                .And.Contain("This applies to job adjusted, job centres.")
                 .And.Contain("Legal basis for health data[to be completed]"));
         }
         finally
@@ -98,9 +97,27 @@ public sealed class StudyWordsTests
         }
     }
 
-    private static string Describe(StudyJob job) =>
-        new StudyWords(MadeUpStudy.Plan([]), [job], new DataDictionary(job.Job.Dictionary), AnalysisCatalog.BuiltIn)
-            .Describe(job).Text;
+    // The page names the minimum count once, for the whole study.
+    private static string Describe(StudyJob job) => $"{CreateWords(job).Describe(job).Text} {job.Job.MinimumCount}";
+
+    private static StudyWords CreateWords(StudyJob job)
+    {
+        var plan = MadeUpStudy.Plan([]) with { Jobs = [job.Run.Compiled] };
+        var access = new AccessWords(plan, [job], StudyPlan.UsualMinimumCount, colluders: 1);
+        return new StudyWords(plan, [job], new DataDictionary(job.Job.Dictionary), AnalysisCatalog.BuiltIn, access);
+    }
+
+    private static StudyWords Plan(string keys)
+    {
+        var text = $$"""
+            job {
+              name = fit, analysis = regression, family = gaussian, {{keys}}
+              dictionary { x { type = number, minimum = 0, maximum = 9, step = 1 }, y.type = boolean }
+            }
+            """;
+        var run = JobFile.Of(text, "job.conf", []).CheckWithoutTable()!;
+        return CreateWords(StudyJob.Of(run, MadeUpStudy.NameHospitals(4)));
+    }
 
     private static string ShowDifference(StudyJob one, StudyJob other) =>
         string.Join(',', Split(other).Except(Split(one)).Concat(Split(one).Except(Split(other))));

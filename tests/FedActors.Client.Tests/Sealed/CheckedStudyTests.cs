@@ -107,18 +107,6 @@ public sealed class CheckedStudyTests
         Assert.That(study.FindSubmission(Planned)?.Study, Is.EqualTo(_first.Hash));
     }
 
-    [Test]
-    public void A_job_needs_all_hospitals_unless_more_of_them_allow_fewer_than_may_collude()
-    {
-        var amended = Sign(_first.Plan with { Version = 2, Reason = "Later." }, "ada");
-        var first = Answer(amended, Hospitals[0], hasBegun: false);
-        var left = new StudyProtocol.Answer(amended.Hash, Verdict.Withdrawn).SignedBy(_keys["h2"]);
-
-        Assert.That(Check(amended, [], []).NeedsAll, Is.True);
-        Assert.That(Check(amended, [first, new(Hospitals[1], left)], []).NeedsAll, Is.True);
-        Assert.That(Check(amended, [first, Answer(amended, Hospitals[1], hasBegun: false)], []).NeedsAll, Is.False);
-    }
-
     [TestCase(3, false, "job.run2")]
     [TestCase(3, true, "job")]
     [TestCase(2, false, "job")]

@@ -68,7 +68,7 @@ public sealed class PaperTests
             "--out", job.Out);
 
         Assert.That(File.ReadAllText(job.PathOf("out", "nodes", "italy", "policy.conf")),
-            Does.Contain("without-noise = refuse"));
+            Does.Contain("maximum-access = trusted"));
         Assert.That(ReadJob("noisy-dependent").Effects!.Value[2].Estimate, Is.EqualTo(-0.013).Within(0.012));
         Assert.That(ReadJob("noisy-survival").Curves[1].Points[^1][1], Is.EqualTo(0.787).Within(0.025));
         Assert.That(ReadJob("noisy-table-1").Patients!.Used, Is.EqualTo(19_435).Within(200));

@@ -87,7 +87,7 @@ public sealed class ProcessFederation(
     /// <summary>Writes a policy that allows many jobs, with and without noise.</summary>
     /// <param name="rules">More keys of the policy.</param>
     public void WritePolicy(string hospital, string rules = "") => _files.WritePolicy(
-        hospital, $"without-noise = any-hospitals, epsilon-lifetime = 20\n{rules}", !File.Exists(LedgerFile(hospital)));
+        hospital, $"maximum-access = trusted, epsilon-lifetime = 20\n{rules}", !File.Exists(LedgerFile(hospital)));
 
     /// <summary>Writes a job file and returns its path.</summary>
     public string WriteJob(string name, string keys = "") => _files.WriteJob(name, keys);

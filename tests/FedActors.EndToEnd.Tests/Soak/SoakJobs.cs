@@ -46,7 +46,6 @@ internal sealed class SoakJobs(ProcessFederation federation)
 
     public void WriteFiles()
     {
-        federation.Study.NeedsAll = true;
         federation.Study.ApprovesAhead = false;
         federation.Write("patience = 10s, management.port = off", hasLedgers: true);
         foreach (var (place, hospital) in Hospitals.Index())
@@ -55,8 +54,7 @@ internal sealed class SoakJobs(ProcessFederation federation)
                 .Select(nr => $"{nr},{nr % 11},{((nr * 7 + place) % 17 < nr % 11 + 3 ? "a" : "b")}");
             File.WriteAllLines(federation.Office.PathOf(hospital, "p.csv"), rows.Prepend("nr,x,y"));
             File.WriteAllText(federation.Office.PathOf(hospital, "policy.conf"),
-                "policy { scope = ward, nominal-patients = 100, without-noise = same-hospitals, "
-                + "training-without-noise = allow, "
+                "policy { scope = ward, nominal-patients = 100, maximum-access = trusted, "
                     + "epsilon-lifetime = 50 }");
         }
     }

@@ -1,5 +1,6 @@
 using FedActors.Core.Privacy;
 using FedActors.Core.Settings;
+using FedActors.Core.Studies;
 using FedActors.Hospital.Policy;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.SecureSum;
@@ -23,17 +24,19 @@ public sealed class PolicyFileTests
     {
         var policy = Read(Least);
         Assert.That(policy with { Modes = [], Updates = null, AllowedEncoders = [] }, Is.EqualTo(new HospitalPolicy(
-            "ward", WithoutNoise.Refuse, [], new PrivacyBudget(4, 1e-5), new PrivacyBudget(2, 1e-6),
+            "ward", [], new PrivacyBudget(4, 1e-5), new PrivacyBudget(2, 1e-6),
             new CompositionRule(6, 1e-5), 2000, 3, 0, 0.5, 1,
             2000, 3, 1)));
         Assert.That(policy.Modes, Is.EqualTo(new[] { PrivacyMode.PatientLocal }));
+        Assert.That(policy.Updates!.MaximumAccess, Is.EqualTo(AccessLevel.Private));
     }
 
     [Test]
-    public void An_old_key_is_named_with_the_new_one()
+    public void An_old_key_is_named_with_the_new_one(
+        [Values("privacy-required", "without-noise", "training-without-noise")] string key)
     {
-        var refused = Assert.Throws<FaultException>(() => Read($"{Least}, privacy-required = off"))!;
-        Assert.That(refused.Faults.Single().Fix, Does.Contain("without-noise").And.Contain("any-hospitals"));
+        var refused = Assert.Throws<FaultException>(() => Read($"{Least}, {key} = refuse"))!;
+        Assert.That(refused.Faults.Single().Fix, Does.Contain("maximum-access"));
     }
 
     [Test]
@@ -65,8 +68,8 @@ public sealed class PolicyFileTests
     [TestCase(Least + ", renyi-order = 1", "FA-1005", "policy.renyi-order")]
     [TestCase(Least + ", without-nose = refuse", "FA-1003", "policy.without-nose")]
     [TestCase(Least + ", privacy-required = off", "FA-1003", "policy.privacy-required")]
-    [TestCase(Least + ", without-noise = \"\"", "FA-1007", "policy.without-noise")]
-    [TestCase(Least + ", without-noise = off", "FA-1007", "policy.without-noise")]
+    [TestCase(Least + ", maximum-access = \"\"", "FA-1007", "policy.maximum-access")]
+    [TestCase(Least + ", maximum-access = off", "FA-1007", "policy.maximum-access")]
     [TestCase(Least + ", algorithms = [fedavg; sgd]", "FA-1007", "policy.algorithms")]
     public void A_policy_with_a_fault_is_refused(string body, string code, string path)
     {

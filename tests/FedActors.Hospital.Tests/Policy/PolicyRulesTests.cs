@@ -21,13 +21,10 @@ public sealed class PolicyRulesTests
     internal static readonly UpdateLimits Updates = new(new TrainingLimits(
         [Algorithm.FedAvg, Algorithm.FedProx], MinimumRange: 1, MinimumRangePerPath: 0.5, MaximumLearningRate: 3,
         MaximumLocalSteps: 20, MaximumL2PerPatient: 0.1, MaximumProximalMu: 0.5, MinimumBatchSize: 4,
-        MaximumWeights: 100, MinimumWeightCap: 1000))
-    {
-        AllowsTrainingWithoutNoise = true,
-    };
+        MaximumWeights: 100, MinimumWeightCap: 1000));
 
     private static readonly HospitalPolicy Policy = new(
-        "ward", WithoutNoise.Refuse, [PrivacyMode.PatientLocal, PrivacyMode.PatientDistributed],
+        "ward", [PrivacyMode.PatientLocal, PrivacyMode.PatientDistributed],
         Lifetime: new PrivacyBudget(4, 1e-5), PerJob: new PrivacyBudget(2, 1e-6), new CompositionRule(null, 0),
         NominalPatients: 2000, MinimumCohort: 4, MinimumPatients: 500, MinimumNoiseMultiplier: 0.8,
         MaximumSamplingRate: 0.25, MaximumRounds: 30, MinimumSurvivors: 5, AssumedColluders: 1)
@@ -35,7 +32,6 @@ public sealed class PolicyRulesTests
         Updates = Updates,
     };
 
-    private static readonly HospitalPolicy WithoutNoiseAllowed = Policy with { WithoutNoise = WithoutNoise.AnyHospitals };
     private static readonly PrivacyPlan Local = new(PrivacyMode.PatientLocal, Epsilon: 2, SamplingRate: 0.2);
     private static readonly PrivacyPlan Shared = Local with { Mode = PrivacyMode.PatientDistributed, MinimumSurvivors = 5 };
 
@@ -46,7 +42,6 @@ public sealed class PolicyRulesTests
 
     private static IEnumerable<TestCaseData> Offences() =>
     [
-        Break("without-noise", PrivacyFaults.ModeNotAllowed, PlanWithoutNoise),
         Break("modes", PrivacyFaults.ModeNotAllowed, Plan, Policy with { Modes = [PrivacyMode.PatientDistributed] }),
         Break("epsilon-per-job", HospitalFaults.JobBudgetAbovePolicy, Plan.With(Local with { Epsilon = 2.01 })),
         Break("delta-per-job", HospitalFaults.JobBudgetAbovePolicy, Plan.With(Local with { Delta = 1.1e-6 })),
@@ -75,7 +70,7 @@ public sealed class PolicyRulesTests
     {
         var plan = PlanWithoutNoise.WithTraining(training => training with { BatchSize = size });
 
-        Assert.That(ListRefused(WithoutNoiseAllowed, plan).Select(verdict => verdict.Rule),
+        Assert.That(ListRefused(Policy, plan).Select(verdict => verdict.Rule),
             size < 4 ? Is.EqualTo((string[])["minimum-batch-size"]) : Is.Empty);
     }
 
@@ -85,7 +80,7 @@ public sealed class PolicyRulesTests
     {
         var plan = PlanWithoutNoise.WithSums(sums => sums with { WeightCap = cap });
 
-        Assert.That(ListRefused(WithoutNoiseAllowed, plan).Select(verdict => verdict.Rule),
+        Assert.That(ListRefused(Policy, plan).Select(verdict => verdict.Rule),
             cap < 1000 ? Is.EqualTo((string[])["minimum-weight-cap"]) : Is.Empty);
     }
 
@@ -94,7 +89,7 @@ public sealed class PolicyRulesTests
     {
         Assert.That(ListRefused(Policy, Plan), Is.Empty);
         Assert.That(ListRefused(Policy, Plan.With(Shared)), Is.Empty);
-        Assert.That(ListRefused(WithoutNoiseAllowed, PlanWithoutNoise), Is.Empty);
+        Assert.That(ListRefused(Policy, PlanWithoutNoise), Is.Empty);
         Assert.That(Answer(Plan, Policy), Is.Null);
     }
 
@@ -118,7 +113,7 @@ public sealed class PolicyRulesTests
         var counted = PlanWithoutNoise.Bind() with { DistinctPatients = 499 };
         round = round with { Step = new TrainingStep(counted, 1, round.State.Weights) };
 
-        Assert.That(PolicyRules.Refuse(round, WithoutNoiseAllowed, Updates)?.Number,
+        Assert.That(PolicyRules.Refuse(round, Policy, Updates)?.Number,
             Is.EqualTo(HospitalFaults.PatientsBelowPolicy));
     }
 

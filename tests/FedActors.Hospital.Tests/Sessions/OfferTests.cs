@@ -2,7 +2,6 @@ using FedActors.Analyses.Models;
 using FedActors.Analyses.Tables;
 using FedActors.Analyses.Trainers;
 using FedActors.Core.Settings;
-using FedActors.Hospital.Faults;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Keys;
@@ -136,13 +135,19 @@ public sealed class OfferTests
             Is.EqualTo(SumFaults.SecaggWeakParameters));
     }
 
-    // A colluder that withholds its upload would read this sum, and then the next one without a victim.
+    // With these three cohorts, the audit's hub and the hospital d have read the exact counts of a, b and c.
     [Test]
-    public void Without_noise_an_attempt_that_may_lose_hospitals_must_be_guarded()
+    public void The_hub_and_one_hospital_get_no_sum_of_a_smaller_cohort_unless_the_job_is_signed_for_that(
+        [Values] bool needsAll, [Values(0, 1, 2)] int missing)
     {
-        using var hub = new PlayedHub(Plans.Small());
+        using var hub = new PlayedHub(Plans.Small(), hospitals: 4, needsAll);
+        var cohort = hub.Ids.RemoveAt(missing);
+        var offered = hub.MakeOffer(isGuarded: false, cohort);
+        offered = offered with { Offer = offered.Offer with { Cohort = cohort } };
 
-        Assert.That(hub.Ask<Declined>(hub.Ids[0], hub.MakeOffer(isGuarded: false)).Detail, Does.Contain("guarded"));
+        var answers = cohort.Select(hospital => hub.Ask(hospital, offered)).ToList();
+
+        Assert.That(answers, needsAll ? Is.All.InstanceOf<Declined>() : Is.All.InstanceOf<Upload>());
     }
 
     [Test]
@@ -156,20 +161,6 @@ public sealed class OfferTests
             Is.EqualTo(JobFaults.OfferNotSigned));
         Assert.That(hub.Ask<Declined>(hub.Ids[0], hub.MakeOffer(isGuarded: false, hub.Ids[..3])).Number,
             Is.EqualTo(SumFaults.SecaggWeakParameters));
-    }
-
-    [Test]
-    public void Without_noise_a_round_has_a_limited_number_of_attempts()
-    {
-        using var hub = new PlayedHub(Plans.Small(attempts: 1));
-        for (var attempt = 0; attempt < 10; attempt++)
-            hub.Ask<Deal>(hub.Ids[0], hub.MakeOffer(isGuarded: true));
-
-        hub[0].Restart();
-        hub.BeginEpoch(hub.Ids);
-
-        Assert.That(hub.Ask<Declined>(hub.Ids[0], hub.MakeOffer(isGuarded: true)).Number,
-            Is.EqualTo(HospitalFaults.TooManyAttempts));
     }
 
     [Test]

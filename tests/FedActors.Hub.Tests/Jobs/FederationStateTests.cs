@@ -64,15 +64,13 @@ public sealed class FederationStateTests
     }
 
     [Test]
-    public void A_rejected_sum_opens_its_round_again_for_the_same_hospitals()
+    public void A_rejected_sum_opens_its_round_again()
     {
         var committed = Commit(Started, MadeUpHub.Fill(1));
 
         var rejected = committed.Apply(Fail(committed.Rounds[0].Record.Id));
 
         Assert.That(rejected.Next, Is.EqualTo(new RoundId("job", 1, 2)));
-        Assert.That(rejected.Rejected, Is.EqualTo(Roster));
-        Assert.That(Commit(rejected, MadeUpHub.Fill(1)).Rejected, Is.Empty);
     }
 
     [Test]

@@ -11,9 +11,9 @@ public sealed class SampleLimitsTests
     private const string OnlySimulated = "scale";
 
     [Test]
-    public void Every_sample_keeps_the_limits_of_a_policy_that_only_allows_training_without_noise()
+    public void Every_sample_keeps_the_default_limits_on_training()
     {
-        var limits = PolicyFile.DefaultUpdates with { AllowsTrainingWithoutNoise = true };
+        var limits = PolicyFile.DefaultUpdates;
         var samples = Directory.GetFiles(Path.Combine(Checkout.Root, "samples"), "job.conf",
             SearchOption.AllDirectories)
             .Where(sample => Path.GetFileName(Path.GetDirectoryName(sample)) != OnlySimulated)
@@ -25,7 +25,7 @@ public sealed class SampleLimitsTests
             // A simulation counts the patients. No sample has fewer.
             var job = sample.Read();
             job = job with { Settings = job.Settings with { Patients = 100 } };
-            var verdicts = PolicyRules.Check(limits, AnalysisRun.Open(job.Compile(), TrainKind.Outline));
+            var verdicts = limits.Training.Check(AnalysisRun.Open(job.Compile(), TrainKind.Outline).Model);
 
             Assert.That(verdicts.Where(verdict => verdict.Refusal is not null), Is.Empty, sample.Path);
         }

@@ -170,9 +170,9 @@ internal sealed class FaultSimulator : IDisposable
     public SchedulerProtocol.Submit Sign(string job)
     {
         var compiled = Scenario.Jobs.Single(one => one.Terms.Name == job);
-        var outline = Scenario.Open(compiled.Terms.FullName).Outline;
-        var needsAll = !outline.HasNoise && Scenario.WithoutNoise == WithoutNoise.SameHospitals;
-        var signed = new SignedJob(Studies[compiled.Terms.Study].Hash, compiled, outline, needsAll, Researcher);
+        var run = Scenario.Open(compiled.Terms.FullName);
+        var needsAll = run.NeedsAll(Scenario.Hospitals) || !run.Job.HasNoise && Scenario.NeedsAll;
+        var signed = new SignedJob(Studies[compiled.Terms.Study].Hash, compiled, run.Outline, needsAll, Researcher);
         return new(signed.SignedBy(_researcher), $"{job}.conf");
     }
 

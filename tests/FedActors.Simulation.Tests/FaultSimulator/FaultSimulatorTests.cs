@@ -81,7 +81,7 @@ public sealed class FaultSimulatorTests
     {
         var lines = new List<string>();
         var scenario =
-            Calm with { Jobs = [Scenario.Train("job", rounds: 4)], WithoutNoise = WithoutNoise.SameHospitals };
+            Calm with { Jobs = [Scenario.Train("job", rounds: 4)], NeedsAll = true };
 
         var run = Run(1, scenario, lines.Add);
 
@@ -104,7 +104,7 @@ public sealed class FaultSimulatorTests
     public void A_kill_at_any_write_leaves_the_result_unchanged([Values] bool killsAll)
     {
         var job = Scenario.Train("job", rounds: 2);
-        var scenario = Calm with { Jobs = [job], WithoutNoise = WithoutNoise.SameHospitals, KillsAll = killsAll };
+        var scenario = Calm with { Jobs = [job], NeedsAll = true, KillsAll = killsAll };
         var undisturbed = Run(1, scenario);
 
         for (var write = 1; write <= undisturbed.Writes; write++)
@@ -289,12 +289,11 @@ public sealed class FaultSimulatorTests
     }
 
     [Test]
-    public void No_hospital_computes_or_pays_until_enough_officers_have_approved(
-        [Values(WithoutNoise.SameHospitals, WithoutNoise.AnyHospitals)] WithoutNoise rule)
+    public void No_hospital_computes_or_pays_until_enough_officers_have_approved([Values] bool needsAll)
     {
         CompiledJob[] jobs = [Scenario.Exact("exact"), Scenario.RequireAll(Scenario.Noisy("noisy"), Calm.Hospitals)];
 
-        var run = Run(1, Calm with { Jobs = [.. jobs], LongestDecision = 600, WithoutNoise = rule });
+        var run = Run(1, Calm with { Jobs = [.. jobs], LongestDecision = 600, NeedsAll = needsAll });
 
         var entries = run.Hospitals.Values.SelectMany(hospital => hospital.Officer.Events).ToList();
         foreach (var begun in entries.OfType<StudyEvent.JobBegun>())

@@ -34,7 +34,7 @@ internal sealed class HospitalNode : Node, IFoldCache
         Ledger = new SimulatedLedger(world, $"{id}");
         var random = new SeededSource(world.Time.DrawSeed());
         Roster = world.Identity.Roster;
-        var security = new SiteSecurity(key, Roster, random, scenario.WithoutNoise) { Newest = () => Roster };
+        var security = new SiteSecurity(key, Roster, random) { Newest = () => Roster };
         Store = new SimulatedStore(world);
         Officer = new Officer(world, id);
         _site = new HospitalSite(id, new MadeUpData(id), security, Scenario.Analyse)
@@ -170,7 +170,7 @@ internal sealed class HospitalNode : Node, IFoldCache
     protected override TimeSpan DrawDowntime() => World.Time.UpTo(World.Time.Choose(1, 1, 15));
 
     private HospitalPolicy ChoosePolicy(Scenario scenario) => new(
-        $"{Id}", scenario.WithoutNoise, [PrivacyMode.PatientLocal, PrivacyMode.PatientDistributed], scenario.Budget,
+        $"{Id}", [PrivacyMode.PatientLocal, PrivacyMode.PatientDistributed], scenario.Budget,
         PerJob: scenario.Budget, new CompositionRule(null, 0), MadeUpData.PatientsEach, MinimumCohort: 1,
         MinimumPatients: 0, PrivacyRange.LeastNoiseMultiplier, MaximumSamplingRate: 1,
         MaximumRounds: Id == scenario.Hospitals[0] ? Scenario.MostRounds : 1000, MinimumSurvivors: 3,

@@ -133,7 +133,7 @@ internal sealed class Invariants(FaultSimulator world)
         Require(truth.Round.State.Hash == before.State.Hash, $"Invariant 2: {hospital} folds {id} into another state.");
         Require(sum.Offer.IsGuarded || sum.Contributions.Length == sum.Offer.Invited.Length,
             $"Invariant 2: {hospital} folds a direct sum that lacks a hospital.");
-        var needsAll = !before.Run.Job.HasNoise && world.Scenario.WithoutNoise == WithoutNoise.SameHospitals;
+        var needsAll = !before.Run.Job.HasNoise && world.Scenario.NeedsAll;
         Require(!needsAll || sum.ListHospitals().SequenceEqual(world.Scenario.Hospitals),
             $"{hospital} folds a sum without noise that lacks a hospital of the study.");
 

@@ -54,7 +54,8 @@ internal sealed record Scenario(
 
     private static readonly TimeSpan Deadline = TimeSpan.FromSeconds(10);
 
-    public WithoutNoise WithoutNoise { get; init; } = WithoutNoise.AnyHospitals;
+    /// <summary>Whether each job without noise is signed for all hospitals, even if its terms allow fewer.</summary>
+    public bool NeedsAll { get; init; }
 
     /// <summary>The number of the one write at which a node dies, from 1; 0 for none.</summary>
     public int FatalWrite { get; init; }
@@ -144,7 +145,7 @@ internal sealed record Scenario(
             jobs.Add(RequireAll(Train("all"), hospitals));
         return new Scenario(hospitals, [.. jobs], time.Chance(0.08) ? FaultRates.None : FaultRates.Draw(time))
         {
-            WithoutNoise = time.Choose(WithoutNoise.AnyHospitals, WithoutNoise.SameHospitals),
+            NeedsAll = time.Choose(false, true),
             Budget = new PrivacyBudget(time.Choose(3, 10, 10), 1e-3),
             Unplanned = [.. jobs.Select(job => job.Terms.Name).Where(_ => time.Chance(0.25))],
             Allowance = time.Choose(0, 0, 1),

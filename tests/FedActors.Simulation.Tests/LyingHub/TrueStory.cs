@@ -57,7 +57,7 @@ public sealed class TrueStory : IAsyncDisposable
         foreach (var hospital in SmallFederation.Hospitals)
         {
             var attached = LogLine.Of(hub.System, $"{hospital} is attached");
-            await _federation.StartHospital(hospital, "without-noise = same-hospitals");
+            await _federation.StartHospital(hospital, "maximum-access = trusted");
             await attached;
         }
         await ProposeAsync();

@@ -38,7 +38,7 @@ public sealed class ApprovalTests : IDisposable
     private readonly MemoryBook _book = new();
     private SignedStudy _study;
     private ImmutableArray<Person> _people;
-    private WithoutNoise _rule = WithoutNoise.AnyHospitals;
+    private AccessLevel _maximum = AccessLevel.Trusted;
 
     public ApprovalTests()
     {
@@ -58,10 +58,11 @@ public sealed class ApprovalTests : IDisposable
             var roster = new Roster(
                 _keys["hub"].Public, [new(Hospitals[0], _keys["berlin"].Public)])
             { People = _people };
-            var security = new SiteSecurity(_keys["berlin"], roster, SecureRandomSource.Instance, _rule);
+            var security = new SiteSecurity(_keys["berlin"], roster, SecureRandomSource.Instance);
             return new HospitalSite(Hospitals[0], Data: null!, security, AnalysisCatalog.BuiltIn.Create)
             {
                 Studies = new(_book, _reader, _clock),
+                Updates = PolicyFile.DefaultUpdates with { MaximumAccess = _maximum },
             };
         }
     }
@@ -147,18 +148,159 @@ public sealed class ApprovalTests : IDisposable
     }
 
     [Test]
-    public void Under_the_stricter_rule_a_job_must_be_signed_with_all_hospitals()
+    public void Below_trusted_a_planned_job_that_is_signed_for_fewer_hospitals_is_refused_even_by_name()
+    {
+        _maximum = AccessLevel.Planned;
+        Approve();
+        var lenient = (Sign(Write("planned", Describe)) with { NeedsAll = false }).SignedBy(_keys["rita"]);
+        Relay(new JobRelayed(lenient));
+        Assert.That(Ask(lenient.Hash).Number, Is.EqualTo(StudyFaults.AccessAbovePolicy));
+
+        _maximum = AccessLevel.Trusted;
+        Assert.That(Ask(lenient.Hash).Verdict, Is.EqualTo(Verdict.Pending));
+        ApproveJob("planned");
+        Assert.That(Ask(lenient.Hash).Verdict, Is.EqualTo(Verdict.Approved));
+
+        _maximum = AccessLevel.Planned;
+        Assert.That(Ask(lenient.Hash).Number, Is.EqualTo(StudyFaults.AccessAbovePolicy));
+    }
+
+    // The oracle is the table of the design. It knows each job's level by the job's text.
+    [Test]
+    public void No_job_runs_above_the_policy_and_only_an_exploring_study_runs_an_exact_job_unseen(
+        [Range(1, 40)] int seed)
+    {
+        (string Keys, AccessLevel Level)[] kinds =
+        [
+            ($"{Describe}, privacy {{ mode = patient-local, epsilon = 0.1, delta = 1e-7 }}", AccessLevel.Private),
+            (Describe, AccessLevel.Planned),
+            ("training.algorithm = newton, cohort.minimum = 4", AccessLevel.Planned),
+            ($"{Describe}, cohort.minimum = 3", AccessLevel.Trusted),
+            ("cohort.minimum = 4", AccessLevel.Trusted),
+        ];
+        var random = new Random(seed);
+        var jobs = Enumerable.Range(0, 6).Select(number => (Name: $"job-{number}", Kind: kinds[random.Next(5)])).ToList();
+        var planned = jobs[..random.Next(3)];
+        var explores = random.Next(4) == 0;
+        Draft(plan => plan with { Jobs = [.. planned.Select(job => Write(job.Name, job.Kind.Keys))] });
+        Approve(exploring: explores ? 9 : 0);
+
+        foreach (var (name, (keys, level)) in jobs)
+        {
+            _maximum = (AccessLevel)random.Next(1, 4);
+            var job = Submit(name, keys);
+            var isSeen = planned.Exists(one => one.Name == name);
+            if (random.Next(3) == 0)
+            {
+                ApproveJob(name);
+                isSeen = true;
+            }
+            if (Ask(job).Verdict != Verdict.Approved)
+                continue;
+            Begin(job);
+            var needed = planned.Select(one => one.Kind.Level).Append(explores ? AccessLevel.Trusted : level).Max();
+            Assert.That(_maximum, Is.GreaterThanOrEqualTo(needed).And.GreaterThanOrEqualTo(level));
+            Assert.That(isSeen || level == AccessLevel.Private || explores && level == AccessLevel.Planned);
+        }
+    }
+
+    [Test]
+    public void A_lowered_policy_stops_the_whole_study_and_tells_the_researcher_which_feature_needs_which_level()
     {
         Approve(exploring: 1);
-        var lenient = Submit("planned", Describe);
-        var strict = (Sign(Write("strict", Describe)) with { NeedsAll = true }).SignedBy(_keys["rita"]);
-        Relay(new JobRelayed(strict));
-        Assert.That(Judge.Judge(lenient).Verdict, Is.EqualTo(Verdict.Approved));
+        var noisy = Submit("noisy", "privacy { mode = patient-local, epsilon = 1, delta = 1e-6 }");
+        Assert.That(Ask(noisy).Verdict, Is.EqualTo(Verdict.Approved));
 
-        _rule = WithoutNoise.SameHospitals;
+        _maximum = AccessLevel.Private;
 
-        Assert.That(Judge.Judge(lenient).Number, Is.EqualTo(JobFaults.SameHospitalsOnly));
-        Assert.That(Judge.Judge(strict.Hash).Verdict, Is.EqualTo(Verdict.Approved));
+        Assert.That(Ask(noisy).Number, Is.EqualTo(StudyFaults.AccessAbovePolicy));
+        Assert.That(Judge.JudgeRelease("trial.noisy").Verdict, Is.EqualTo(Verdict.Refused));
+        Assert.That(Ask(_study.Hash).Reason, Does.Contain("planned is needed for answers without noise (job planned)")
+            .And.Contain("trusted is needed for exploring without noise"));
+    }
+
+    [Test]
+    public void An_amendment_above_the_policy_is_refused_and_the_earlier_version_goes_on()
+    {
+        _maximum = AccessLevel.Planned;
+        Approve();
+
+        Amend(plan => plan with { Explore = new(["describe"], 5) });
+
+        Assert.That(Ask(_study.Hash).Number, Is.EqualTo(StudyFaults.AccessAbovePolicy));
+        Assert.That(Ask(Submit("planned", Describe)).Verdict, Is.EqualTo(Verdict.Approved));
+        Assert.That(Ask(Submit("other", Describe)).Verdict, Is.EqualTo(Verdict.Pending));
+    }
+
+    [Test]
+    public void A_study_that_has_explored_stays_trusted_after_an_amendment_removes_exploring()
+    {
+        Approve(exploring: 5);
+        var explored = Submit("explored", Describe);
+        Begin(explored);
+        Amend(plan => plan with { Explore = new([], 0) });
+
+        _maximum = AccessLevel.Planned;
+
+        Assert.That(Ask(explored).Number, Is.EqualTo(StudyFaults.AccessAbovePolicy));
+    }
+
+    // The review has removed a hospital from a second study, before its first job, and subtracted the results.
+    [Test]
+    public void An_amendment_of_the_hospitals_or_of_the_minimum_count_always_needs_a_decision([Values] bool isHospital)
+    {
+        Draft(plan => plan with { Jobs = [] });
+        Approve(exploring: 5);
+
+        Amend(plan => isHospital ? plan with { Hospitals = Hospitals[..3] } : plan with { MinimumCount = 6 });
+
+        Assert.That(Ask(_study.Hash).Verdict, Is.EqualTo(Verdict.Pending));
+        Assert.That(Ask(Submit(Regress("formula = \"x ~ y\""))).Verdict, Is.EqualTo(Verdict.Pending));
+    }
+
+    [Test]
+    public void A_job_gets_the_minimum_count_of_its_study_and_cannot_have_another([Values(1, 5, 9)] int count)
+    {
+        Draft(plan => plan with { Jobs = [], MinimumCount = 3 });
+        Approve(exploring: 5);
+
+        var other = Sign(Write("other", $"{Describe}, minimum-count = {count}"));
+
+        Assert.That(Relay(new JobRelayed(other)), Is.EqualTo(JobFaults.JobBeyondStudy));
+        Assert.That(Ask(Submit(Regress("formula = \"x ~ y\""))).Verdict, Is.EqualTo(Verdict.Approved));
+    }
+
+    [Test]
+    public void No_job_takes_the_name_of_a_planned_one_not_even_through_an_older_version(
+        [Values("later", "later.run2")] string name)
+    {
+        Approve(exploring: 5);
+        var first = _study;
+        Amend(plan => plan with { Jobs = plan.Jobs.Add(Write("later", Describe)) });
+        _study = first;
+
+        var squatter = Sign(Write(name, $"{Describe}, where = \"x > 8\""));
+
+        Assert.That(Relay(new JobRelayed(squatter)), Is.EqualTo(JobFaults.JobBeyondStudy));
+    }
+
+    [Test]
+    public void Below_trusted_an_exact_job_takes_a_model_only_from_jobs_that_the_officer_has_seen()
+    {
+        const string Noise = "privacy { mode = patient-local, epsilon = 0.5, delta = 1e-6 }";
+        const string Exact = "training.algorithm = newton, start-from = second";
+        _maximum = AccessLevel.Planned;
+        Draft(plan => plan with { Jobs = [Write("exact", Exact)] });
+        Approve();
+        Begin(Submit("first", Noise));
+        Begin(Submit("second", $"{Noise}, start-from = first"));
+        var exact = Submit("exact", Exact);
+
+        Assert.That(Ask(exact).Reason, Does.Contain("job second"));
+        ApproveJob("second");
+        Assert.That(Ask(exact).Reason, Does.Contain("job first"));
+        ApproveJob("first");
+        Assert.That(Ask(exact).Verdict, Is.EqualTo(Verdict.Approved));
     }
 
     [Test]
@@ -217,7 +359,7 @@ public sealed class ApprovalTests : IDisposable
         var job = Submit("planned", Describe);
         Begin(job);
         var swapped = Sign(Write("planned", $"{Describe}, where = \"x > 1\""));
-        Assert.That(Relay(new JobRelayed(swapped)), Is.EqualTo(StudyFaults.JobRunsOnce));
+        Assert.That(Relay(new JobRelayed(swapped)), Is.EqualTo(JobFaults.JobBeyondStudy));
 
         Approve(snapshot: Digest.Of("one more patient"u8));
 
@@ -233,7 +375,7 @@ public sealed class ApprovalTests : IDisposable
         var second = Submit("all-but-one", $"{Describe}, where = \"x < 10\"");
         Assert.That(Judge.Judge(second).Number, Is.EqualTo(JobFaults.ApprovalPending));
 
-        _book.Add(new StudyEvent.JobDecided(_clock.GetUtcNow(), "trial.all-but-one", "officer", IsApproved: true, ""));
+        ApproveJob("all-but-one");
         Assert.That(Judge.Judge(second).Verdict, Is.EqualTo(Verdict.Approved));
     }
 
@@ -252,19 +394,12 @@ public sealed class ApprovalTests : IDisposable
         Assert.That(Judge.Judge(planned).Verdict, Is.EqualTo(Verdict.Approved));
     }
 
-    [TestCase("formula = \"x ~ y\"", null)]
     [TestCase("formula = \"x ~ high * y\", population = many", null)]
+    [TestCase("formula = \"x ~ y:I(x > 5)\", where = \"x >= 4\"", null)]
+    [TestCase("formula = \"x ~ own\", variables.own.is = \"x > 7\"", null)]
     [TestCase("formula = \"x ~ 1\", by-hospital = on", "figures of single hospitals")]
-    [TestCase("formula = \"I(x / 10) ~ 1\"", "the expression 'I(x/10)'")]
-    [TestCase("formula = \"x ~ y:I(x > 5)\"", "the expression 'I(x > 5)'")]
-    [TestCase("formula = \"x ~ cut(x, c(0, 3, 10))\"", "the expression 'cut(x, c(0, 3, 10))'")]
-    [TestCase("formula = \"x ~ 1\", weights = \"x + 1\", weights-are = sampling", "the expression 'x + 1'")]
-    [TestCase("family = cox, formula = \"Surv(3.5, x, y) ~ high\"", "the expression '3.5'")]
-    [TestCase("formula = \"x ~ 1\", where = \"x>=4\"", "the filter 'x >= 4'")]
-    [TestCase("formula = \"x ~ 1\", where = \"x>=5\"", "the filter 'x >= 5'")]
-    [TestCase("formula = \"x ~ own\", variables.own.is = \"x > 7\"", "the variable 'x > 7'")]
-    [TestCase("formula = \"x ~ 1\", populations.own.where = \"x > 7\", population = own", "the population 'x > 7'")]
-    public void A_job_within_the_vocabulary_runs_and_any_other_names_what_needs_an_amendment(
+    [TestCase("formula = \"x ~ 1\", cohort.minimum = 3", "may lack a hospital")]
+    public void Exploring_runs_any_question_about_the_columns_at_once_and_says_what_else_needs_a_decision(
         string keys, string? excess)
     {
         Draft(plan => plan with { Variables = [High], Populations = [new("many", "x >= 2")] });
@@ -276,24 +411,27 @@ public sealed class ApprovalTests : IDisposable
         Assert.That(answer.Reason ?? "", Does.Contain(excess ?? ""));
     }
 
-    [TestCase("x ~ ifelse(x > 3, 1, 0)", Verdict.Approved)]
-    [TestCase("x ~ y + ifelse(x > 4, 1, 0)", Verdict.Pending)]
-    [TestCase("x ~ ifelse(x > 3, 1.000000000000002, 0)", Verdict.Pending)]
-    [TestCase("x ~ y:ifelse(x > 3, 1, 0)", Verdict.Pending)]
-    public void A_planned_job_without_some_of_its_terms_is_within_the_vocabulary(string formula, Verdict verdict)
+    [Test]
+    public void Exploring_shows_single_hospitals_only_after_the_officer_has_approved_the_column_hospital()
     {
-        Draft(plan => plan with { Jobs = [Regress("formula = \"x ~ y + ifelse(x > 3, 1, 0)\"", "planned")] });
+        Draft(plan => plan with { Columns = ["*"] });
         Approve(exploring: 1);
+        Amend(plan => plan with { Columns = ["*", "hospital"] });
+        var job = Submit(Regress("formula = \"x ~ 1\", by-hospital = on"));
+        Assert.That(Ask(job).Verdict, Is.EqualTo(Verdict.Pending));
 
-        Assert.That(Ask(Submit(Regress($"formula = \"{formula}\""))).Verdict, Is.EqualTo(verdict));
+        Approve();
+
+        Assert.That(Ask(job).Verdict, Is.EqualTo(Verdict.Approved));
     }
 
     [Test]
     public void A_job_of_an_amendment_waits_for_its_approval_while_the_earlier_version_goes_on()
     {
-        Approve(exploring: 5);
-        Amend(plan => plan with { Variables = [High] });
-        var added = Submit(Regress("formula = \"x ~ high\""));
+        Approve();
+        var job = Regress("formula = \"x ~ y\"");
+        Amend(plan => plan with { Jobs = plan.Jobs.Add(job) });
+        var added = Submit(job);
 
         Assert.That(Judge.Judge(added).Reason, Does.Contain("approved version 2"));
         Assert.That(Ask(Submit("planned", Describe)).Verdict, Is.EqualTo(Verdict.Approved));
@@ -407,7 +545,7 @@ public sealed class ApprovalTests : IDisposable
         Assert.That(Judge.Judge(job).Verdict, Is.EqualTo(verdict));
     }
 
-    [TestCase("", "FA-6044")]
+    [TestCase("", "FA-8132")]
     [TestCase("training.algorithm = newton", null)]
     [TestCase("privacy { mode = patient-local, epsilon = 1, delta = 1e-6 }", null)]
     public void An_officers_approval_does_not_lift_the_policys_refusal_of_training_without_noise(
@@ -415,11 +553,11 @@ public sealed class ApprovalTests : IDisposable
     {
         Approve();
         var job = Submit("other", keys);
-        _book.Add(new StudyEvent.JobDecided(_clock.GetUtcNow(), "trial.other", "officer", IsApproved: true, ""));
+        ApproveJob("other");
 
-        var facts = (Site with { Updates = PolicyFile.DefaultUpdates }).GatherFacts();
+        _maximum = AccessLevel.Planned;
 
-        Assert.That(new StudyJudge(_reader, _book.Read(), facts).Judge(job).Number?.Code(), Is.EqualTo(refusal));
+        Assert.That(Ask(job).Number?.Code(), Is.EqualTo(refusal));
     }
 
     [Test]
@@ -430,7 +568,7 @@ public sealed class ApprovalTests : IDisposable
         var begun = Submit("begun", Describe);
         Begin(done);
         Begin(begun);
-        Decide("begun");
+        ApproveJob("begun");
         _book.Add(new StudyEvent.Restored(_clock.GetUtcNow(), default, LedgerRecord: 7, ["trial.done"]));
         Digest[] jobs = [begun, Submit("planned", Describe), Submit("unplanned", Describe)];
         Assert.That(ListNumbers(reconciledAt: 8), Is.All.EqualTo(JobFaults.ApprovalPending));
@@ -439,13 +577,10 @@ public sealed class ApprovalTests : IDisposable
         Assert.That(ListNumbers(reconciledAt: 8), Is.All.EqualTo(JobFaults.ApprovalPending));
 
         foreach (var job in (string[])["done", "begun", "planned", "unplanned"])
-            Decide(job);
+            ApproveJob(job);
         Assert.That(ListNumbers(reconciledAt: 7), Is.All.EqualTo(HospitalFaults.LedgerNotReconciled));
         Assert.That(ListNumbers(reconciledAt: 8), Is.All.Null);
         Assert.That(Judge.Judge(done).Number, Is.EqualTo(StudyFaults.JobRunsOnce));
-
-        void Decide(string job) =>
-            _book.Add(new StudyEvent.JobDecided(_clock.GetUtcNow(), $"trial.{job}", "officer", IsApproved: true, ""));
 
         IEnumerable<FaultNumber?> ListNumbers(long reconciledAt)
         {
@@ -538,11 +673,11 @@ public sealed class ApprovalTests : IDisposable
         return signed.Hash;
     }
 
-    private SignedJob Sign(CompiledJob job, string author = "rita")
-    {
-        var outline = PaperStudy.DrawOutline(job, AnalysisCatalog.BuiltIn.Create);
-        return new SignedJob(_study.Hash, job, outline, NeedsAll: false, author).SignedBy(_keys[author]);
-    }
+    private SignedJob Sign(CompiledJob job, string author = "rita") =>
+        PaperStudy.Wrap(job, _study, author).SignedBy(_keys[author]);
+
+    private void ApproveJob(string job) =>
+        _book.Add(new StudyEvent.JobDecided(_clock.GetUtcNow(), $"trial.{job}", "officer", IsApproved: true, ""));
 
     private Answer Ask(Digest job) => Judge.Judge(job);
 

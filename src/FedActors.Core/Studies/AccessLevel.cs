@@ -1,0 +1,33 @@
+namespace FedActors.Core.Studies;
+
+/// <summary>Whom a hospital must trust if it approves a study. Each level includes the lower ones.</summary>
+public enum AccessLevel
+{
+    /// <summary>Only jobs with differential privacy.</summary>
+    Private = 1,
+
+    /// <summary>Also jobs without noise that the officers have seen. Each of their sums holds all hospitals.</summary>
+    Planned = 2,
+
+    /// <summary>The study's people and hospitals can reconstruct the patients' rows.</summary>
+    Trusted = 3,
+}
+
+/// <summary>What raises a study above <see cref="AccessLevel.Private"/>.</summary>
+public enum AccessFeature
+{
+    /// <summary>A job without noise. All other features need <see cref="AccessLevel.Trusted"/>.</summary>
+    ExactJob = 1,
+
+    /// <summary>Jobs without noise that no officer has seen.</summary>
+    Exploring = 2,
+
+    /// <summary>Training by gradient steps without noise.</summary>
+    TrainingWithoutNoise = 3,
+
+    /// <summary>Sums without noise that may lack a hospital of the study.</summary>
+    MissingHospitals = 4,
+
+    /// <summary>Results without noise that show smaller counts than the policy's minimum.</summary>
+    LowMinimumCount = 5,
+}

@@ -1,0 +1,93 @@
+using System.Collections.Immutable;
+using FedActors.Core.Steps;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.Studies;
+
+namespace FedActors.Core.Studies;
+
+/// <summary>
+/// The access level of a study, and the features that cause it. No rule makes many exact answers safe. So a study says
+/// whom it trusts, and a hospital's policy names the highest level that it allows. See docs/disclosure.md.
+/// </summary>
+/// <param name="Needs">In the order of <see cref="AccessFeature"/>.</param>
+public sealed record StudyAccess(ImmutableArray<AccessNeed> Needs)
+{
+    /// <summary>The <c>maximum-access</c> of the policy that <c>fedactors join</c> writes.</summary>
+    public const AccessLevel UsualMaximum = AccessLevel.Planned;
+
+    public AccessLevel Level => Needs.Select(need => need.Level).DefaultIfEmpty(AccessLevel.Private).Max();
+
+    /// <summary>Derives the level. Researchers, simulations, approval pages and the hospital's judge all ask here.
+    /// </summary>
+    /// <param name="jobs">The planned jobs, and any others that count: those that have run, or shall run.</param>
+    /// <param name="leastCount">The <c>minimum-count</c> of the hospital's policy.</param>
+    public static StudyAccess Derive(StudyPlan study, IEnumerable<StudyJob> jobs, long leastCount) =>
+        Derive(jobs, explores: study.Explore.Jobs > 0, study.MinimumCount, leastCount);
+
+    /// <summary>The level of a study that plans only this job.</summary>
+    /// <param name="hospitals">Sorted.</param>
+    public static StudyAccess Derive(AnalysisRun job, ImmutableArray<HospitalId> hospitals, long leastCount) =>
+        Derive([StudyJob.Of(job, hospitals)], explores: false, job.Job.MinimumCount, leastCount);
+
+    public bool Has(AccessFeature feature) => Needs.Any(need => need.Feature == feature);
+
+    /// <summary>FA-8132 if the study needs more than this level; else null. It names each feature above the level.
+    /// </summary>
+    public Fault? Check(AccessLevel maximum)
+    {
+        var beyond = Needs.Where(need => need.Level > maximum).ToList();
+        if (beyond.Count == 0)
+            return null;
+        var reasons = beyond.GroupBy(need => need.Level).Select(same => Explain(same.Key, same));
+        return new Fault(StudyFaults.AccessAbovePolicy,
+            $"The policy has maximum-access = {EnumText.Of(maximum)}. {string.Join(' ', reasons)}", "",
+            string.Join(' ', beyond.Select(need => need.Remedy).Append("Or ask the data officer to raise the policy.")));
+    }
+
+    /// <summary>Tells a researcher the level before any hospital does, and whether a new policy allows it.</summary>
+    public string Forecast()
+    {
+        if (Level <= UsualMaximum)
+            return $"{this}";
+        var remedies = Needs.Where(need => need.Level > UsualMaximum).Select(need => need.Remedy);
+        return $"{this} A hospital with a new policy refuses that level ({StudyFaults.AccessAbovePolicy.Code()}). "
+            + string.Join(' ', remedies);
+    }
+
+    /// <summary>The level and its cause, in a sentence.</summary>
+    public override string ToString()
+    {
+        if (Level == AccessLevel.Private)
+            return "The access level is private, because all jobs have differential privacy.";
+        return $"The access level is {EnumText.Of(Level)}, because of {Join(Needs.Where(need => need.Level == Level))}.";
+    }
+
+    private static StudyAccess Derive(IEnumerable<StudyJob> jobs, bool explores, int minimumCount, long leastCount)
+    {
+        var exact = jobs.Where(job => !job.HasNoise).ToList();
+        var hasLowCount = explores && minimumCount < leastCount;
+        AccessNeed?[] needs =
+        [
+            Find(AccessFeature.ExactJob, _ => true),
+            Find(AccessFeature.Exploring, job => job.HasExplored, isInStudy: explores),
+            Find(AccessFeature.TrainingWithoutNoise, job => job.Limits.CanHoldRows),
+            Find(AccessFeature.MissingHospitals, job => !job.NeedsAll),
+            Find(AccessFeature.LowMinimumCount, job => job.Job.MinimumCount < leastCount, isInStudy: hasLowCount),
+        ];
+        return new StudyAccess([.. needs.OfType<AccessNeed>()]);
+
+        AccessNeed? Find(AccessFeature feature, Func<StudyJob, bool> hasIt, bool isInStudy = false)
+        {
+            if (isInStudy)
+                return new AccessNeed(feature, Jobs: []);
+            var names = exact.Where(hasIt).Select(job => job.Job.ShortName).Distinct().ToImmutableArray();
+            return names.IsEmpty ? null : new AccessNeed(feature, names);
+        }
+    }
+
+    private static string Join(IEnumerable<AccessNeed> needs) => string.Join(", and ", needs);
+
+    private static string Explain(AccessLevel level, IEnumerable<AccessNeed> needs) =>
+        $"The level {EnumText.Of(level)} is needed for {Join(needs)}.";
+}

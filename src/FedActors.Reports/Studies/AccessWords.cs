@@ -1,0 +1,148 @@
+using System.Collections.Immutable;
+using FedActors.Core.Steps;
+using FedActors.Core.Studies;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Studies;
+using FedActors.Reports.Wording;
+
+namespace FedActors.Reports.Studies;
+
+/// <summary>Says whom a study trusts, and what it can reveal. Each sentence about privacy on an approval page and in a
+/// dossier is written here, from the study's record. None is a fixed promise.</summary>
+/// <param name="jobs">All jobs that count towards the level.</param>
+/// <param name="leastCount">The <c>minimum-count</c> of the hospital's policy.</param>
+/// <param name="colluders">The most hospitals that may help the hub, in the weakest noise that the policy allows.
+/// </param>
+public sealed class AccessWords(StudyPlan plan, ImmutableArray<StudyJob> jobs, long leastCount, int colluders)
+{
+    /// <summary>The first words of the heading of <see cref="Describe"/>.</summary>
+    public const string Heading = "Access level";
+
+    public StudyAccess Access { get; } = StudyAccess.Derive(plan, jobs, leastCount);
+
+    private bool HasExactSums => Access.Level > AccessLevel.Private;
+
+    private bool ExploresHospitals => plan.Explore.Jobs > 0 && plan.ListsHospital();
+
+    private bool MayShowHospitals => ExploresHospitals || jobs.Any(job => job.Limits.ShowsHospitals);
+
+    private string Colluding => colluders == 1 ? "at most 1 hospital helps" : $"at most {colluders} hospitals help";
+
+    /// <summary>The level, what it means, and each special risk.</summary>
+    /// <param name="before">What the officer has approved so far; null if there is nothing to compare.</param>
+    public Passage Describe(AccessWords? before = null)
+    {
+        var known = before?.ListRisks().ToHashSet();
+        var risks = ListRisks().Select(risk => known?.Contains(risk) == false ? MarkAsNew(risk) : risk);
+        List<string> paragraphs = [StateLevel()];
+        if (before is not null && before.Access.Level != Access.Level)
+            paragraphs.Add($"So far, the level was {EnumText.Of(before.Access.Level)}.");
+        if (Access.Level == AccessLevel.Trusted)
+            paragraphs.Add($"People: {string.Join(", ", plan.People)}. Hospitals: {string.Join(", ", plan.Hospitals)}.");
+        return new Passage($"{Heading}: {EnumText.Of(Access.Level)}", paragraphs,
+            risks.DefaultIfEmpty(new Fact("Special risks", "None beyond those of this level.")));
+    }
+
+    /// <summary>What an officer must not miss about the study.</summary>
+    public IEnumerable<Fact> ListRisks() => [.. Access.Needs.Select(DescribeNeed).OfType<Fact>(), .. ListRisksOfJobs()];
+
+    public Passage DescribeReaders() => new("Who can read what", [],
+    [
+        new("Results", "The study's people and hospitals. They may publish them."),
+        new("Totals", HasExactSums
+            ? "The nodes of the study's hospitals. Totals without noise include the small counts that results hide."
+            : "The nodes of the study's hospitals. Each total has noise."),
+        new("The hub", "It reads the jobs, with any weights or score that they bring. Totals and results are encrypted "
+            + $"against it, unless one of the {plan.Hospitals.Length} hospitals runs it or helps it."),
+        new("One hospital's sums", DescribeOwnSums()),
+    ]);
+
+    public IEnumerable<string> ListRemainingRisks()
+    {
+        if (HasExactSums)
+            yield return "Without noise, a crafted job or a hospital that steers a sum can reveal a patient. So can "
+                + "the difference between two results: between two populations, or through missing values. Rates and "
+                + "curves can imply hidden counts. No minimum count prevents this.";
+        if (plan.Budget is not null)
+            yield return "An epsilon up to 1 is strong protection, up to 4 moderate, up to 8 weak, and above 8 hardly "
+                + "any. Spent budget never comes back. Epsilon does not cover jobs without noise, in any study.";
+    }
+
+    /// <summary>What protects the patients in this study.</summary>
+    public IEnumerable<Fact> ListProtections()
+    {
+        if (plan.Budget is { } budget)
+            yield return new("Differential privacy",
+                $"All jobs with noise together stay within {budget}, if {Colluding} the hub.");
+        if (HasExactSums)
+            yield return new("Small counts", plan.MinimumCount > 1
+                ? $"Results without noise hide counts below {plan.MinimumCount}. That is no guarantee."
+                : "Results without noise hide no count, because minimum-count is 1.");
+    }
+
+    private static Fact MarkAsNew(Fact risk) => risk with { Text = $"NEW. {risk.Text}" };
+
+    private static Fact NameRisk(string risk, IReadOnlyCollection<string> jobs, string text) =>
+        new(risk, jobs.Count == 0 ? text : $"{text} This applies to job {string.Join(", job ", jobs)}.");
+
+    private string StateLevel() => Access.Level switch
+    {
+        AccessLevel.Private => $"Epsilon bounds what this study reveals about a patient, if {Colluding} the hub, and "
+            + "approved scripts are honest.",
+        AccessLevel.Planned => "Results hide small counts, but have no mathematical guarantee. Readers who compare "
+            + "results, and partner hospitals, can learn about single patients, even whole rows.",
+        _ => "These people and hospitals can reconstruct all rows of the listed columns, and nobody sees their "
+            + "questions beforehand. Approve only if you would give them these rows under a pseudonym.",
+    };
+
+    private Fact? DescribeNeed(AccessNeed need) => need.Feature switch
+    {
+        AccessFeature.Exploring => NameRisk("EXPLORING", need.Jobs, DescribeExploring()),
+        AccessFeature.TrainingWithoutNoise => NameRisk("TRAINING WITHOUT NOISE", need.Jobs,
+            $"{Disclosure.RowsWarning} It is trained by gradient steps without noise, so its readers may "
+                + "recover every row."),
+        AccessFeature.MissingHospitals => NameRisk("MISSING HOSPITALS", need.Jobs,
+            "A sum without noise may lack a hospital, also from the start. The hub and one hospital can then subtract "
+                + "two sums, and so read each hospital's own."),
+        AccessFeature.LowMinimumCount => NameRisk("SMALL COUNTS", need.Jobs,
+            $"Results may show groups of fewer than {leastCount} patients, which is the policy's minimum-count. The "
+                + $"study has minimum-count = {plan.MinimumCount}."),
+        _ => null,
+    };
+
+    private string DescribeExploring() => plan.Explore.Jobs > 0
+        ? $"Up to {ResultText.Plural(plan.Explore.Jobs, "job")} without noise may run, and no officer sees them first. "
+            + "A few crafted ones can read whole rows."
+        : "Jobs without noise have run that no officer has seen first. They may have read whole rows.";
+
+    private IEnumerable<Fact> ListRisksOfJobs()
+    {
+        if (MayShowHospitals)
+            yield return NameRisk("BY HOSPITAL", Name(job => job.Limits.ShowsHospitals),
+                "Results show each hospital's own figures, under its name. With a random intercept, readers may be "
+                    + $"able to compute them.{(ExploresHospitals ? " Any exploring job may do so." : "")}");
+        if (Name(job => job.Limits.RunsProgram) is [_, ..] programs)
+            yield return NameRisk("PROGRAM", programs, "A program of the hospital reads the patients.");
+        if (Name(job => job.HasNoise && job.Job.Terms.StartFrom is not null) is [_, ..] heirs)
+            yield return NameRisk(
+                "EARLIER MODEL", heirs, "A job's noise does not protect the model that the job starts from.");
+        foreach (var trusted in jobs.SelectMany(job => job.Limits.Trusted).Distinct())
+            yield return new Fact("ASSUMPTION", trusted);
+    }
+
+    private List<string> Name(Func<StudyJob, bool> hasRisk) =>
+        [.. jobs.Where(hasRisk).Select(job => job.Job.ShortName).Distinct()];
+
+    private string DescribeOwnSums()
+    {
+        if (Access.Has(AccessFeature.MissingHospitals))
+            return "The hub together with any one hospital, because a sum may lack hospitals.";
+        if (MayShowHospitals)
+            return "The readers of each result by hospital.";
+        if (!HasExactSums)
+            return "Masks hide them. Hospitals that help the hub can uncover them only with their noise.";
+        var others = plan.Hospitals.Length - 1;
+        return $"Masks hide them. But the totals reveal them to the other {others} hospitals together, or if only this "
+            + "hospital has a value. So does another study with the same job and one hospital fewer.";
+    }
+}
