@@ -18,8 +18,6 @@ namespace FedActors.Hospital.Policy;
 /// </summary>
 public static class PolicyFile
 {
-    private static readonly string[] KeysBeforeLevels = ["privacy-required", "without-noise", "training-without-noise"];
-
     /// <summary>The limits on updates at a hospital without a policy. They equal the policy's defaults.</summary>
     public static UpdateLimits DefaultUpdates { get; } =
         ReadUpdates(HoconReader.Of(Reference.Policy, "policy", "policy.conf", []));
@@ -42,15 +40,6 @@ public static class PolicyFile
         faults.AddRange(policy.Faults().Where(fault => !reader.IsFaulty(fault.Where)).ToArray()
             .Select(fault => fault with { Where = $"{path}: {reader.PathOf(fault.Where)}" }));
         return faults.Count == 0 ? policy : throw new FaultException(faults);
-    }
-
-    /// <summary>Reads the key <c>maximum-access</c> of a policy or a node file.</summary>
-    internal static AccessLevel ReadMaximumAccess(HoconReader reader)
-    {
-        foreach (var key in KeysBeforeLevels.Where(reader.Has))
-            reader.Report(InputFaults.UnknownKey, $"The key '{key}' is replaced by 'maximum-access'.", key,
-                "Remove it, and write maximum-access = private, planned or trusted. hocon/policy.conf explains them.");
-        return Names.Read<AccessLevel>(reader, "maximum-access");
     }
 
     private static HospitalPolicy Read(HoconReader reader)
@@ -85,7 +74,7 @@ public static class PolicyFile
 
     private static UpdateLimits ReadUpdates(HoconReader reader) => new(ReadTraining(reader))
     {
-        MaximumAccess = ReadMaximumAccess(reader),
+        MaximumAccess = Names.Read<AccessLevel>(reader, "maximum-access"),
         MinimumCount = reader.Integer("minimum-count", 1, 1_000_000),
         MaximumCells = reader.Integer("maximum-cells", 1, 1_000_000_000),
         PatientsPerCoefficient = reader.Integer("patients-per-coefficient", 1, 1_000_000),

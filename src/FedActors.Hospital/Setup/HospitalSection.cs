@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using FedActors.Core.Studies;
 using FedActors.Data;
 using FedActors.Data.Sections;
 using FedActors.Hospital.Faults;
@@ -26,7 +27,10 @@ public static class HospitalSection
         {
             Trainers = [.. reader.Section("trainers").Keys.Select(name =>
                 TrainerSection.ReadForNode(reader.Section("trainers").Section(name), name))],
-            Limits = PolicyFile.DefaultUpdates with { MaximumAccess = PolicyFile.ReadMaximumAccess(reader) },
+            Limits = PolicyFile.DefaultUpdates with
+            {
+                MaximumAccess = Names.Read<AccessLevel>(reader, "maximum-access"),
+            },
             OptedOut = reader.FilePath("opted-out", "") is { Length: > 0 } optedOut ? optedOut : null,
             ProgramsAtOnce = (int)reader.Integer("programs-at-once", 1, 1_000),
             Management = ManagementPlan.Read(reader.Section("management"), isHub: false),

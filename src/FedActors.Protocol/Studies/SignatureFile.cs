@@ -11,7 +11,7 @@ public sealed record SignatureFile(ResultEvidence Evidence)
 {
     public const string Name = "signatures.json";
 
-    private const string CurrentSchema = "fedactors.signatures/4";
+    private const string CurrentSchema = "fedactors.signatures/5";
 
     internal static readonly JsonSerializerOptions Json = new()
     {
@@ -73,5 +73,5 @@ public sealed record SignatureFile(ResultEvidence Evidence)
 
     private static FaultException Damaged() => new(new Fault(
         StudyFaults.SignatureWrong, "The file is damaged, or it is from another version of FedActors.", Name,
-        "Export the job again."));
+        "Export the job again. To verify the result of an older version, use that version."));
 }

@@ -20,6 +20,9 @@ internal static class RemovedSettings
     private const string OwnState =
         "Use fedavg or fedprox. A program can keep layers of its own in task.folder. See docs/trainers.md.";
 
+    private const string AccessLevels =
+        "Remove it, and write maximum-access = private, planned or trusted. hocon/policy.conf explains these levels.";
+
     // A key with its whole path, or "key = value".
     private static readonly Dictionary<string, string> Successors = new(StringComparer.Ordinal)
     {
@@ -41,8 +44,13 @@ internal static class RemovedSettings
         ["job.training.norm-bound"] = RobustRules,
         ["job.training.selected"] = RobustRules,
         ["node.hospital.secure-sums-only"] = AlwaysSecure,
+        ["node.hospital.training-without-noise"] = AccessLevels,
+        ["node.hospital.without-noise"] = AccessLevels,
         ["policy.declared-noise"] = "Remove it. The node never relies on noise that a program adds.",
+        ["policy.privacy-required"] = AccessLevels,
         ["policy.secure-aggregation-required"] = AlwaysSecure,
+        ["policy.training-without-noise"] = AccessLevels,
+        ["policy.without-noise"] = AccessLevels,
     };
 
     /// <summary>The advice for a removed key; null if the key never existed.</summary>

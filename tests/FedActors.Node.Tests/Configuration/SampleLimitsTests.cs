@@ -1,7 +1,10 @@
+using FedActors.Analyses;
 using FedActors.Analyses.Training;
 using FedActors.Client.JobFiles;
 using FedActors.Core.Steps;
+using FedActors.Core.Studies;
 using FedActors.Hospital.Policy;
+using FedActors.Protocol.Faults;
 
 namespace FedActors.Node.Tests.Configuration;
 
@@ -29,5 +32,31 @@ public sealed class SampleLimitsTests
 
             Assert.That(verdicts.Where(verdict => verdict.Refusal is not null), Is.Empty, sample.Path);
         }
+    }
+
+    [Test]
+    public void The_README_of_each_sample_names_its_access_level()
+    {
+        foreach (var folder in Directory.GetDirectories(Path.Combine(Checkout.Root, "samples")))
+        {
+            var readme = File.ReadAllText(Path.Combine(folder, "README.md"));
+
+            Assert.That(readme, Does.Contain($"#three-levels-of-access): `{EnumText.Of(Derive(folder))}`"), folder);
+        }
+    }
+
+    private static AccessLevel Derive(string folder)
+    {
+        if (File.Exists(Path.Combine(folder, "study.conf")))
+        {
+            var plan = StudyFile.Read(Path.Combine(folder, "study.conf"));
+            return StudyAccess.Derive(plan, StudyFile.Check(plan, AnalysisCatalog.BuiltIn), leastCount: 5).Level;
+        }
+        // The notebook writes its study in Python, with the section explore.
+        if (!File.Exists(Path.Combine(folder, "job.conf")))
+            return AccessLevel.Trusted;
+        var job = JobFile.Open(Path.Combine(folder, "job.conf"), []).Read();
+        var run = AnalysisRun.Open(job.Compile(), TrainKind.Outline);
+        return StudyAccess.Derive(run, MadeUpStudy.NameHospitals(6), leastCount: 5).Level;
     }
 }

@@ -37,7 +37,7 @@ public sealed class ResultEvidenceTests : IDisposable
     [TestCase("\"purpose\"", "\"purpose\": \"Another.\", \"purpose\"")]
     [TestCase("\"purpose\"", "\"approvedBy\": \"All.\", \"purpose\"")]
     [TestCase("\"result\": \"", "\"result\": \"x")]
-    [TestCase("signatures/4", "signatures/3")]
+    [TestCase("signatures/5", "signatures/4")]
     public void A_damaged_file_is_refused(string part, string replacement)
     {
         var text = Encoding.UTF8.GetString(new SignatureFile(Sign(ResultVerdict.Computed)).ToBytes());

@@ -285,11 +285,10 @@ public sealed class ApprovalTests : IDisposable
     }
 
     [Test]
-    public void Below_trusted_an_exact_job_takes_a_model_only_from_jobs_that_the_officer_has_seen()
+    public void Unless_its_study_explores_a_job_without_noise_takes_a_model_only_from_jobs_that_the_officer_has_seen()
     {
         const string Noise = "privacy { mode = patient-local, epsilon = 0.5, delta = 1e-6 }";
-        const string Exact = "training.algorithm = newton, start-from = second";
-        _maximum = AccessLevel.Planned;
+        const string Exact = "start-from = second";
         Draft(plan => plan with { Jobs = [Write("exact", Exact)] });
         Approve();
         Begin(Submit("first", Noise));
