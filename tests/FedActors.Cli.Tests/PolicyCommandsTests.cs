@@ -82,6 +82,42 @@ public sealed class PolicyCommandsTests
         Assert.That(await Test("maximum-access = trusted", BySteps), Is.Zero);
     }
 
+    [TestCase("", "privacy { mode = patient-local, epsilon = 1 }", "private")]
+    [TestCase("minimum-count = 1", "privacy { mode = patient-local, epsilon = 1 }", "private")]
+    [TestCase("", "", "planned")]
+    [TestCase("minimum-count = 6", "cohort.minimum = 4", "planned")]
+    [TestCase("", "cohort { minimum = 3, require = [a, b, c, d] }", "planned")]
+    [TestCase("", "cohort.minimum = 3", "trusted")]
+    [TestCase("", "cohort.minimum = 4, training.algorithm = fedavg", "trusted")]
+    [TestCase("minimum-count = 4", "", "trusted")]
+    [TestCase("explore { analyses = [describe], jobs = 1 }", "", "trusted")]
+    public async Task A_study_has_the_level_of_its_features_and_a_new_policy_refuses_the_level_trusted(
+        string study, string job, string level)
+    {
+        File.WriteAllText(In("policy.conf"), "policy { scope = ward, nominal-patients = 900, maximum-access = planned }");
+        File.WriteAllText(In("job.conf"), $$"""
+            job {
+              name = fit, target = y, inputs = [x]
+              dictionary { x { type = number, minimum = 0, maximum = 9 }, y.type = boolean }
+              {{job}}
+            }
+            """);
+        File.WriteAllText(In("study.conf"), $$"""
+            study {
+              name = trial, purpose = Testing, ends = 2099-01-01, people = [ada], hospitals = [a, b, c, d]
+              dataset = ward, columns = [x, y], jobs = [job.conf], privacy { epsilon = 2, delta = 1e-6 }
+              {{study}}
+            }
+            """);
+
+        var exitCode = await Run("policy", "test", "--policy", In("policy.conf"), "--study", In("study.conf"), "--json");
+
+        Assert.That(exitCode, Is.EqualTo(level == "trusted" ? 2 : 0), $"{_progress}");
+        Assert.That((string?)JsonNode.Parse(_output.ToString())!["access"], Is.EqualTo(level));
+
+        string In(string file) => Path.Combine(_folder, file);
+    }
+
     [Test]
     public async Task A_job_beyond_the_lifetime_is_refused_as_the_ledger_would()
     {

@@ -16,6 +16,7 @@ public sealed class BestModelTests
             training { rounds = 12, learning-rate = 10 }, secure-aggregation.range = 16, inputs.x.scale = 1, minimum-count = 1
             evaluation { every = 1, keep = best, metric = log-loss, minimum-patients = 1 }
             """);
+        federation.Study.MinimumCount = 1;
         var hub = await federation.StartHubWith("small");
         federation.Brake.HoldAt(7);
         await StartHospitalsAsync(federation);

@@ -382,21 +382,24 @@ public sealed class DataOfficerTests : IDisposable
 
         Assert.That(lines.Where(line => line is [not ' ', ..]), Is.EqualTo((string[])
         [
-            "Study second, version 1: pending", "The decision", "The data", "The planned jobs", "Other jobs",
-            "Who can read what", "Remaining risks", "How to decide, and how to stop",
+            "Study second, version 1: pending", "Access level: planned", "The decision", "The data", "The planned jobs",
+            "Other jobs", "Who can read what", "Remaining risks", "How to decide, and how to stop",
         ]));
         Assert.That(lines, Has.One.Contains("“x” >= 8").And.One.Contains("Today's 100 patients"));
         Assert.That(string.Concat(lines).Where(letter => letter is '\u001b' or '\u202e'), Is.Empty);
     }
 
     [Test]
-    public void The_page_says_first_that_a_model_from_gradient_steps_can_contain_rows_and_that_the_node_refuses_it()
+    public void The_page_begins_with_the_level_and_nobody_can_approve_above_the_policy()
     {
-        var lines = ShowJob("trained", "").Split('\n');
+        File.AppendAllText(Node.File, "\nnode.hospital.maximum-access = planned");
 
-        Assert.That(lines[2], Is.EqualTo(ApprovalPage.WarningsHeading));
-        Assert.That(lines[3], Does.StartWith("  This model can contain your patients' rows."));
-        Assert.That(lines, Has.One.Contains("will refuse job job. FA-6044").And.None.Contains("No row leaves"));
+        var page = Passage.Clean(ShowJob("trained", ""));
+
+        Assert.That(page, Does.Match("^Study trained, version 1: refused Access level: trusted These people and .* "
+            + "TRAINING WITHOUT NOISE This model can contain your patients' rows.* Warnings FA-8132"));
+        Assert.That(page, Does.Not.Contain("study approve"));
+        Assert.That(() => Officer.Approve("trained"), Throws.TypeOf<FaultException>().With.Message.Contain("FA-8132"));
     }
 
     [Test]

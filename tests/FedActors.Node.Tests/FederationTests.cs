@@ -71,18 +71,17 @@ public sealed class FederationTests : IAsyncDisposable
     }
 
     [Test]
-    public async Task Under_the_rule_same_hospitals_a_job_waits_for_all_hospitals_of_its_study_and_names_the_absent_one()
+    public async Task An_exact_job_waits_for_all_hospitals_of_its_study_and_names_the_absent_one()
     {
-        const string Rule = "maximum-access = trusted";
         await using var federation = new SmallFederation("berlin", "madrid", "paris", "rome");
-        federation.WriteJob();
+        federation.WriteJob(keys: "training.algorithm = newton");
         var hub = await federation.StartHubWith("small");
         foreach (var hospital in SmallFederation.Hospitals)
-            await federation.StartHospital(hospital, Rule);
+            await federation.StartHospital(hospital);
         Assert.That(async () => (await hub.Operators!.JobAsync("small", default)).Job.Reason,
             Does.Contain("Not there: rome (away).").After(60_000, 50));
 
-        await federation.StartHospital("rome", Rule);
+        await federation.StartHospital("rome");
 
         var ended = await hub.Scheduler.Ask<SchedulerProtocol.Ended>(new SchedulerProtocol.WhenEnded(),
             TimeSpan.FromSeconds(60));
@@ -233,6 +232,7 @@ public sealed class FederationTests : IAsyncDisposable
     [Test]
     public async Task Hospitals_evaluate_on_the_patients_they_keep_back_and_the_researcher_sees_the_sum()
     {
+        _federation.Study.MinimumCount = 1;
         _federation.WriteJob(keys: """
             cohort.minimum = 3
             evaluation { every = 1, minimum-patients = 1 }, minimum-count = 1

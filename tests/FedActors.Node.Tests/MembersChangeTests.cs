@@ -67,7 +67,8 @@ public sealed class MembersChangeTests
         await using var federation = new SmallFederation();
         var office = federation.Office;
         var invitation = office.Federation.Invite("rome", Role.Hospital, office.Folder, TimeSpan.FromDays(1));
-        var joined = Fedactors.RunHere("join", invitation, "--dir", office.PathOf("rome"));
+        var joined =
+            Fedactors.RunHere("join", invitation, "--dir", office.PathOf("rome"), "--maximum-access", "trusted");
         Assert.That(joined.Output, Does.Contain("The hub does NOT have the request"));
         var carried = JoinRequest.ReadAll(new IdentityFolder(office.IdentityOf("rome")).RequestFile);
         office.Federation.Admit(carried, TimeSpan.FromDays(90));

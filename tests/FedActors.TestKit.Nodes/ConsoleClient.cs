@@ -1,5 +1,6 @@
 using System.Net;
 using System.Text.RegularExpressions;
+using FedActors.Reports.Consoles;
 
 namespace FedActors.TestKit;
 
@@ -70,7 +71,11 @@ public sealed partial class ConsoleClient : IDisposable
     {
         using var sent = request;
         using var answer = await _http.SendAsync(sent);
-        return new Answer((int)answer.StatusCode, await answer.Content.ReadAsStringAsync(), $"{answer.Headers}");
+        var text = await answer.Content.ReadAsStringAsync();
+        // Each page that any test opens is checked. A style sheet has variables that look like options.
+        if (answer.Content.Headers.ContentType?.MediaType == "text/html")
+            Assert.That(Markup().Replace(text, " ").Split('\n').Where(BrowserAdvice.NamesOption), Is.Empty);
+        return new Answer((int)answer.StatusCode, text, $"{answer.Headers}");
     }
 
     [GeneratedRegex(@"http://127\.0\.0\.1:\d+/\w+/login/\w{32}")]
@@ -81,6 +86,9 @@ public sealed partial class ConsoleClient : IDisposable
 
     [GeneratedRegex("name=\"seen\" value=\"([^\"]+)\"")]
     private static partial Regex Seen();
+
+    [GeneratedRegex("<style.*?</style>|<[^>]*>", RegexOptions.Singleline)]
+    private static partial Regex Markup();
 
     public sealed record Answer(int Status, string Html, string Headers);
 }

@@ -174,7 +174,7 @@ public sealed class SmallFederation(params string[] hospitals) : IAsyncDisposabl
         // A running node must never see half a file.
         var file = Office.PathOf(hospital, "policy.conf");
         File.WriteAllText($"{file}.new",
-            $"policy {{ scope = ward, nominal-patients = 8\n{rules} }}");
+            $"policy {{ scope = ward, nominal-patients = 8, maximum-access = trusted\n{rules} }}");
         File.Move($"{file}.new", file, overwrite: true);
         var key = HoldoutKeyFile.BesideLedger(LedgerFile(hospital));
         if (!File.Exists(key))
@@ -221,10 +221,10 @@ public sealed class SmallFederation(params string[] hospitals) : IAsyncDisposabl
         StartAsync(WriteHospital(hospital, section: section, heldOut: heldOut));
 
     /// <summary>Starts a hospital that holds patients out. Only seven patients of all hospitals have the outcome, so
-    /// its policy allows jobs with <c>minimum-count = 1</c>.</summary>
+    /// the study needs <c>minimum-count = 1</c>.</summary>
     public Task<NodeHost> StartHoldingOut(string hospital, string heldOut)
     {
-        WritePolicy(hospital, "maximum-access = trusted, minimum-count = 1", !File.Exists(LedgerFile(hospital)));
+        WritePolicy(hospital, hasLedger: !File.Exists(LedgerFile(hospital)));
         return StartHospital(hospital, PrivacySection, heldOut);
     }
 

@@ -142,7 +142,7 @@ public sealed record StudyReview(
         if (ClockWatch.Read(Node.Data).IsWrong)
             return $"{ended} But this clock differs from the hub's. The snapshot stays until both agree.";
         return $"{ended} Its snapshot stays until the hub confirms the date, or for {ClockRecord.Probation.Days} days "
-            + "of running time. You can also confirm the date yourself, and so close the study.";
+            + $"of running time. You can confirm the date in the console, or with 'study close {Plan.Name}'.";
     }
 
     /// <summary>The person's name and institution, as the federation's office has recorded them.</summary>
@@ -327,7 +327,7 @@ public sealed record StudyReview(
     {
         if (LacksSnapshot)
             yield return $"{DataFaults.SnapshotLost.Code()}: The study's snapshot is missing, so no job can run. "
-                + "Restore the folder snapshots, or renew the snapshot.";
+                + $"Restore the folder snapshots. Or renew it in the console, or with 'study renew {Plan.Name}'.";
         if (OptOutList.FindChange(Node, approval) is { } change)
             yield return Quote(change);
         if (Study.Jobs.Exists(Study.IsOutdated))

@@ -45,7 +45,7 @@ public sealed record OptOutList(ImmutableArray<string> Lines)
         {
             return Read(node).Hash == approval.OptOuts ? null : new Fault(DataFaults.OptOutsUnusable,
                 "The list of opt-outs has changed since the snapshot. The study's jobs still read the former patients.",
-                "", "To apply the list, renew the study's snapshot.");
+                "", $"To apply the list, renew the snapshot in the console, or with 'study renew {approval.Study}'.");
         }
         catch (FaultException e)
         {
