@@ -69,7 +69,10 @@ public sealed class NotebookStudy(HubEndpoint hub, ProgressLog progress)
         var signed = request.Reason is { } reason
             ? await _researcher.SignAmendmentAsync(plan, HoconReader.Notebook, reason, cancel)
             : _researcher.Sign(plan);
-        return await OperatorClient.AskAsync<StudyDetails>(hub, signed, cancel);
+        var reply = await OperatorClient.AnswerAsync(hub, signed, cancel);
+        if (reply.Mark is { } mark)
+            progress.Note(mark);
+        return (StudyDetails)reply.Document;
     }
 
     /// <summary>The dictionary that most hospitals have for a dataset, with the keys of its file.</summary>

@@ -51,7 +51,7 @@ public sealed class LyingHubTests
         var lies = new Lies(story, seed: 1).List().ToArray();
         new Random(1).Shuffle(lies);
 
-        await TellAsync(story, lies, seed: 1, isEachToldOnce: true);
+        await TellAsync(story, lies, seed: 1, isEachToldOnce: true, mostFindings: 1);
     }
 
     [Test]
@@ -67,13 +67,16 @@ public sealed class LyingHubTests
         do
         {
             var lies = new Lies(story, seed).List().Where(lie => lie.Scene.Command.StartsWith(only));
-            await TellAsync(story, lies, seed++, isEachToldOnce: false);
+            await TellAsync(story, lies, seed++, isEachToldOnce: false, mostFindings: only == "" ? 100 : 1);
         }
         while (watch.Elapsed.TotalMinutes < minutes);
     }
 
-    private static async Task TellAsync(List<Scene> story, IEnumerable<Lie> lies, int seed, bool isEachToldOnce)
+    // A whole run takes long. So it goes on after a finding, and shows each one at once.
+    private static async Task TellAsync(
+        List<Scene> story, IEnumerable<Lie> lies, int seed, bool isEachToldOnce, int mostFindings)
     {
+        var findings = new List<string>();
         await using var fuzzer = new LyingHubFuzzer(story);
         var told = new HashSet<(string Path, Falsehood Way)>();
         foreach (var lie in lies)
@@ -81,9 +84,15 @@ public sealed class LyingHubTests
             if (isEachToldOnce && told.Contains((lie.Path, lie.Way)) || lie.Script() is not { } script)
                 continue;
             told.Add((lie.Path, lie.Way));
-            if (await fuzzer.FindFaultAsync(lie, script) is { } fault)
-                Assert.Fail($"Seed {seed}: {lie}. {fault}");
+            if (await fuzzer.FindFaultAsync(lie, script) is not { } fault)
+                continue;
+            findings.Add($"Seed {seed}: {lie}. {fault}");
+            await TestContext.Progress.WriteLineAsync(findings[^1]);
+            if (findings.Count == mostFindings)
+                break;
         }
+        if (findings.Count > 0)
+            Assert.Fail(string.Join('\n', findings));
         Assert.That(told.Select(one => one.Way).Distinct(), Is.EquivalentTo(Enum.GetValues<Falsehood>()));
         await TestContext.Out.WriteLineAsync($"Seed {seed}: {fuzzer.Told} lies in {story.Count} scenes fooled nobody.");
     }
