@@ -92,9 +92,9 @@ public sealed class PrivateNodesTests : IAsyncDisposable
     public async Task An_incident_stops_all_jobs_with_noise_and_no_others_until_the_officer_has_acknowledged_it()
     {
         var hub = await StartHub($"privacy.spare = 2\n{Noise}");
-        await StartHospital("berlin");
-        await StartHospital("madrid");
-        _federation.WritePolicy("paris");
+        await StartHospital("berlin", "maximum-access = trusted");
+        await StartHospital("madrid", "maximum-access = trusted");
+        _federation.WritePolicy("paris", "maximum-access = trusted");
         var config = _federation.WriteHospital("paris", section: SmallFederation.PrivacySection);
         await _federation.StartAsync(config, LoadWithoutMemory);
         WaitForIncident(hub, "small");
