@@ -27,7 +27,7 @@ internal static class MembersCommands
             DefaultValueFactory = _ => "requests.json",
         };
         var command = new CommandWithExample("pull",
-            "Writes the requests to join or renew into a file for the office.", "fedactors members pull requests.json")
+            "Writes the requests to join into a file for the office.", "fedactors members pull requests.json")
         { file };
         var hub = new HubOptions(command);
         command.SetAction(async (parsed, cancel) =>

@@ -18,6 +18,7 @@ internal static class OfficeCommands
         new("office", "At the federation's office, offline: invites, admits and revokes members.")
         {
             Init(terminal, json), Invite(terminal, json), Admit(terminal, json), Revoke(terminal, json),
+            CatchUp(terminal, json),
         };
 
     private static CommandWithExample Init(Terminal terminal, Option<bool> json)
@@ -96,20 +97,20 @@ internal static class OfficeCommands
         };
         var codes = Optional<string[]>("--code", "CODE",
             "Admits only the request with this code, which the member has read out by telephone. May be repeated.");
-        var days = Count("--certificate-days", "N", "Days until the new certificates expire.",
-            CertificateAuthority.CertificateDays, 1, 3_650);
+        var days = Count("--certificate-days", "N",
+            "The same as --days, because certificates expire with the file. If you give both, the smaller counts.",
+            CertificateAuthority.FileDays, 1, 3_650);
         var hubs = Optional<string[]>("--hub", "HOST:PORT", "Replaces the hub's addresses. May be repeated.");
         var command = new CommandWithExample("admit",
-            "Grants requests to join or renew, and writes the next members file.",
+            "Grants requests to join, and writes the next members file. Each file renews all certificates.",
             "fedactors office admit requests.json")
         { files, codes, days, hubs };
-        var next = new NextFile(command);
+        var next = new NextFile(command, days);
         command.SetAction(parsed =>
         {
             var authority = Open(next.ReadOffice(parsed), terminal);
             var verdicts = authority.Admit(
-                parsed.GetValue(files)!, parsed.GetValue(codes) ?? [], parsed.GetValue(hubs) ?? [],
-                parsed.GetValue(days));
+                parsed.GetValue(files)!, parsed.GetValue(codes) ?? [], parsed.GetValue(hubs) ?? []);
             var refused = verdicts.Where(verdict => verdict.Refusal is not null).ToList();
             foreach (var verdict in refused)
                 terminal.ProgressText.WriteLine($"Refused the request with the code {verdict.Code}. {verdict.Refusal}");
@@ -139,6 +140,53 @@ internal static class OfficeCommands
                 $"'{revoked}' is revoked as soon as the hub has the new file.\n{DescribeFile(path, authority)}");
         });
         return command;
+    }
+
+    private static CommandWithExample CatchUp(Terminal terminal, Option<bool> json)
+    {
+        var files = new Argument<string[]>("FILE")
+        {
+            Description = "The hub's identity/members.json, and that of each member which refuses the office's files.",
+            Arity = ArgumentArity.OneOrMore,
+        };
+        var command = new CommandWithExample("catch-up",
+            "After the office was restored from a copy: takes over the members and revocations that it has missed, "
+                + "and writes a members file that ends the fork.",
+            "fedactors office catch-up hub-members.json")
+        { files };
+        var next = new NextFile(command);
+        command.SetAction(parsed =>
+        {
+            var authority = Open(next.ReadOffice(parsed), terminal);
+            var report = authority.CatchUp(parsed.GetValue(files)!);
+            var path = next.Write(parsed, authority);
+            var document = new
+            {
+                report.HadMissed,
+                report.Joined,
+                report.Revoked,
+                report.Uninvited,
+                File = path,
+                authority.Members.Version,
+            };
+            var lines = DescribeCatchUp(report).Append(DescribeFile(path, authority));
+            terminal.Answer(parsed.GetValue(json), document, string.Join('\n', lines));
+        });
+        return command;
+    }
+
+    private static IEnumerable<string> DescribeCatchUp(CatchUpReport report)
+    {
+        yield return report.HadMissed
+            ? "The office has caught up. Repeat each revocation that it had made after the newest of these files."
+            : "The office knew these files already. If a member refuses the new file, catch up with that member's.";
+        if (!report.Joined.IsEmpty)
+            yield return $"Members that this copy did not know: {string.Join(", ", report.Joined)}.";
+        if (!report.Revoked.IsEmpty)
+            yield return $"Revoked: {string.Join(", ", report.Revoked)}. A return needs a new invitation and key.";
+        if (!report.Uninvited.IsEmpty)
+            yield return $"These invitations no longer count: {string.Join(", ", report.Uninvited)}. Invite again "
+                + "those who should still join.";
     }
 
     private static void Show(
@@ -187,14 +235,18 @@ internal static class OfficeCommands
         private readonly Option<string> _output =
             WithDefault("--out", "FILE", "The new members file.", MembersFile.UsualName);
 
-        private readonly Option<int> _days =
-            Count("--days", "N", "Days until the members file expires.", CertificateAuthority.FileDays, 1, 3_650);
+        private readonly Option<int> _days = Count("--days", "N",
+            "Days until the members file and its certificates expire.", CertificateAuthority.FileDays, 1, 3_650);
 
-        public NextFile(Command command)
+        private readonly Option<int>[] _lifetimes;
+
+        /// <param name="otherDays">The command's own options that mean the same as <c>--days</c>.</param>
+        public NextFile(Command command, params Option<int>[] otherDays)
         {
             command.Add(_office);
             command.Add(_output);
             command.Add(_days);
+            _lifetimes = [_days, .. otherDays];
         }
 
         public string ReadOffice(ParseResult parsed) => parsed.GetValue(_office)!;
@@ -202,7 +254,8 @@ internal static class OfficeCommands
         public string Write(ParseResult parsed, FederationOffice authority)
         {
             var path = parsed.GetValue(_output)!;
-            authority.Issue(path, parsed.GetValue(_days));
+            var given = _lifetimes.Where(option => parsed.GetResult(option) is { Implicit: false });
+            authority.Issue(path, given.DefaultIfEmpty(_days).Min(option => parsed.GetValue(option)));
             return path;
         }
     }

@@ -294,13 +294,13 @@ public sealed class FederationTests : IAsyncDisposable
     }
 
     [Test]
-    public async Task A_node_says_each_day_that_its_certificate_ends()
+    public async Task A_node_says_each_day_that_its_members_file_ends()
     {
-        var clock = new FakeTimeProvider(TimeProvider.System.GetUtcNow().AddDays(70));
+        var clock = new FakeTimeProvider(TimeProvider.System.GetUtcNow().AddDays(100));
         await using var berlin = await SmallFederation.StartNode(NodeFile.Read(_federation.WriteHospital("berlin")),
             clock);
 
-        var told = LogLine.Of(berlin.System, RuntimeFaults.CertificateExpiresSoon.Code());
+        var told = LogLine.Of(berlin.System, RuntimeFaults.MembersFileExpiresSoon.Code());
         clock.Advance(TimeSpan.FromDays(1));
 
         await told;

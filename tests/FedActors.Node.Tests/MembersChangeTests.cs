@@ -15,14 +15,14 @@ using FedActors.Runtime.Monitoring;
 
 namespace FedActors.Node.Tests;
 
-/// <summary>Members join, renew and leave while the nodes run.</summary>
+/// <summary>Members join and leave while the nodes run.</summary>
 [Category("Slow")]
 public sealed class MembersChangeTests
 {
     private static readonly TimeSpan Patience = TimeSpan.FromMinutes(2);
 
     [Test]
-    public async Task No_attempt_fails_while_a_fifth_hospital_joins_another_renews_and_a_person_is_revoked()
+    public async Task No_attempt_fails_while_a_fifth_hospital_joins_all_certificates_are_renewed_and_a_person_is_revoked()
     {
         string[] four = ["berlin", "madrid", "milan", "paris"];
         await using var federation = new SmallFederation(four);
@@ -44,8 +44,7 @@ public sealed class MembersChangeTests
         var plan = NodeFile.Read(federation.WriteHospital("rome"));
         var rome = NodeHost.RunAsync(plan, TimeProvider.System, HospitalTrainers.Load, stop.Token);
         var attached = LogLine.Of(hub.System, "rome is attached");
-        office.Federation.Admit(hub.Operators!.Requests!.List(), TimeSpan.FromDays(90));
-        office.Renew("berlin", TimeSpan.FromDays(200));
+        office.Federation.Admit(hub.Operators!.Requests!.List());
         office.Federation.Revoke("olga");
         hub.Operators.Identity!.Accept(office.Federation.Issue(TimeSpan.FromDays(90)), "office");
         await attached;
@@ -71,7 +70,7 @@ public sealed class MembersChangeTests
             Fedactors.RunHere("join", invitation, "--dir", office.PathOf("rome"), "--maximum-access", "trusted");
         Assert.That(joined.Output, Does.Contain("The hub does NOT have the request"));
         var carried = JoinRequest.ReadAll(new IdentityFolder(office.IdentityOf("rome")).RequestFile);
-        office.Federation.Admit(carried, TimeSpan.FromDays(90));
+        office.Federation.Admit(carried);
         office.Local.Publish("rome");
 
         var file = office.PathOf("rome", "node.conf");
@@ -108,7 +107,7 @@ public sealed class MembersChangeTests
 
         var invitation = office.Federation.Invite("rita", Role.Researcher, office.Folder, TimeSpan.FromDays(1));
         Fedactors.RunHere("join", invitation, "--identity", office.IdentityOf("rita"));
-        office.Federation.Admit(first.Operators!.Requests!.List(), TimeSpan.FromDays(90));
+        office.Federation.Admit(first.Operators!.Requests!.List());
         var everywhere = Task.WhenAll(
             LogLine.Of(first.System, "Joined: rita"), LogLine.Of(third.System, "Joined: rita"));
         second.Operators!.Identity!.Accept(office.Federation.Issue(TimeSpan.FromDays(90)), "office");

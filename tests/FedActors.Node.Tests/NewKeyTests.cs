@@ -125,8 +125,6 @@ public sealed class NewKeyTests : StudyFixture
         Office.Enrol(Role.Researcher, "sam");
         Federation.Study.Approve(Federation.WriteHospital("paris"));
 
-        Office.Renew(Person, TimeSpan.FromDays(200));
-        Office.Renew("berlin", TimeSpan.FromDays(200));
         Office.Federation.Revoke("madrid");
         ReplaceKey("sam", "new-sam");
 

@@ -83,15 +83,15 @@ public sealed partial class NodeHealthTests : IAsyncDisposable
     }
 
     [Test]
-    public async Task A_node_whose_certificate_has_expired_is_not_ready()
+    public async Task A_node_whose_members_file_has_expired_is_not_ready()
     {
         var clock = new Microsoft.Extensions.Time.Testing.FakeTimeProvider(DateTimeOffset.UtcNow);
         await using var node = await SmallFederation.StartNode(NodeFile.Read(_federation.WriteHospital("bonn")), clock);
         Assert.That((await node.Health.CheckAsync(default)).Select(fault => fault.Number),
-            Has.None.EqualTo(RuntimeFaults.CertificateOutOfDate));
+            Has.None.EqualTo(RuntimeFaults.MembersFileExpired));
         clock.AdjustTime(DateTimeOffset.UtcNow.AddYears(11));
         Assert.That((await node.Health.CheckAsync(default)).Select(fault => fault.Number),
-            Has.One.EqualTo(RuntimeFaults.CertificateOutOfDate));
+            Has.One.EqualTo(RuntimeFaults.MembersFileExpired));
     }
 
     [Test]

@@ -178,7 +178,7 @@ public sealed class PeopleTests : IAsyncDisposable
         using var auditor = ConnectAs("anna");
         var file = $"v1/files/{Digest.Of([])}";
 
-        foreach (var other in (string[])["fed/job/list", "models/small", "v1/members?after=0", file])
+        foreach (var other in (string[])["fed/job/list", "models/small", "v1/members", file])
             Assert.That((await invited.GetAsync(other)).StatusCode, Is.EqualTo(HttpStatusCode.Forbidden), other);
         Assert.That((await invited.PostAsync("v1/messages", null)).StatusCode, Is.EqualTo(HttpStatusCode.Forbidden));
         Assert.That((await invited.PostAsync("v1/join", null)).StatusCode, Is.EqualTo(HttpStatusCode.BadRequest));
@@ -218,7 +218,7 @@ public sealed class PeopleTests : IAsyncDisposable
     public async Task An_expired_invitation_opens_nothing_unless_the_office_has_already_granted_its_request()
     {
         Office.Local.Join("late", Role.Hospital);
-        Office.Federation.Admit([Office.Local.Join("slow", Role.Hospital)], TimeSpan.FromDays(90));
+        Office.Federation.Admit([Office.Local.Join("slow", Role.Hospital)]);
         Office.Local.Publish("hub");
         var later = new FakeTimeProvider(DateTimeOffset.UtcNow.AddDays(20));
         await using var hub = await SmallFederation.StartNode(NodeFile.Read(_federation.WriteHub("")), later);
@@ -248,22 +248,6 @@ public sealed class PeopleTests : IAsyncDisposable
             Throws.TypeOf<HttpRequestException>());
         Assert.That(Run(Office.IdentityOf("olga"), "job list"), Is.EqualTo("5 FA-7101"));
         Assert.That(Run(Office.Researcher, "job list"), Is.EqualTo("0"));
-    }
-
-    [Test]
-    public async Task A_hospital_the_hub_and_a_person_ask_for_new_certificates_by_themselves()
-    {
-        string[] expiring = ["berlin", "hub", "researcher-1"];
-        foreach (var member in expiring)
-            Office.Renew(member, TimeSpan.FromDays(10));
-        Office.Local.Publish(expiring);
-        var hub = await _federation.StartHub("");
-
-        await _federation.StartHospital("berlin");
-
-        Assert.That(Run(Office.Researcher, "members list"), Is.EqualTo("0 FA-7030"));
-        Assert.That(() => hub.Operators!.Requests!.List().Select(request => request.Name),
-            Is.EqualTo(expiring).After(60_000, 100));
     }
 
     [Test]

@@ -5,7 +5,6 @@ using System.Security.Cryptography.X509Certificates;
 using FedActors.Protocol.Identity;
 using FedActors.Runtime.Hocon;
 using FedActors.Runtime.Membership;
-using FedActors.Runtime.Storage;
 using FedActors.Simulation.Rehearsals;
 
 namespace FedActors.TestKit;
@@ -57,14 +56,6 @@ public sealed class Office : IDisposable
         Local.Publish(LocalFederation.Hub);
     }
 
-    /// <summary>Gives a member a new certificate for its key. Nobody has the new members file yet.</summary>
-    public void Renew(string member, TimeSpan lifetime)
-    {
-        using var key = PrivateFile.Read(KeyOf(member));
-        var serial = Federation.State.List.Find(member)!.Serial;
-        Federation.Admit([JoinRequest.Create(member, key, serial, Federation.Fingerprint)], lifetime);
-    }
-
     /// <summary>Admits a new key of a member, which revokes its old key. Nobody has the new members file yet.</summary>
     /// <param name="site">The site whose identity folder gets the key. An old key there is renamed to *.old.</param>
     public void ReplaceKey(string member, string site)
@@ -74,7 +65,7 @@ public sealed class Office : IDisposable
         var role = Federation.State.List.Find(member)!.Role;
         var invitation = InvitationFile.Read(Federation.Invite(member, role, Folder, TimeSpan.FromDays(1)));
         var request = new IdentityFolder(IdentityOf(site)).Join(invitation, TimeProvider.System.GetUtcNow());
-        Federation.Admit([request], TimeSpan.FromDays(CertificateAuthority.FileDays));
+        Federation.Admit([request]);
     }
 
     /// <summary>Writes the site's node file.</summary>

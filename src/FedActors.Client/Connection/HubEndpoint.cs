@@ -65,8 +65,8 @@ public sealed class HubEndpoint : IDisposable
     }
 
     /// <summary>
-    /// Connects as a person. This completes a pending admission, fetches a newer members file, asks for a new
-    /// certificate in time, and finds the node that leads the hub.
+    /// Connects as a person. This completes a pending admission, fetches a newer members file, and finds the node
+    /// that leads the hub.
     /// </summary>
     /// <exception cref="FaultException">The person is not admitted, or the hub cannot be reached.</exception>
     public static Task<HubEndpoint> ConnectAsync(
@@ -90,7 +90,7 @@ public sealed class HubEndpoint : IDisposable
                     identityFolder, "Use the identity folder of a researcher, an operator or an auditor."));
             if (person.CheckCertificate(clock.GetUtcNow()) is { } invalid)
                 throw new FaultException(invalid);
-            await UpdateAsync(person, proxy, progress, cancel);
+            await RefreshMembersAsync(person, proxy, clock, cancel);
             foreach (var notice in person.ListNotices(clock.GetUtcNow()))
                 progress.Note($"{notice}");
             return new HubEndpoint(await FindLeaderAsync(person, proxy, clock, cancel), person, clock, proxy)
@@ -123,26 +123,26 @@ public sealed class HubEndpoint : IDisposable
     public void Dispose() => Person?.Dispose();
 
     /// <summary>Fetches the office's members file from the hub, if the hub has a newer one.</summary>
-    internal async Task RefreshMembersAsync(CancellationToken cancel)
+    internal Task RefreshMembersAsync(CancellationToken cancel) =>
+        RefreshMembersAsync(RequirePerson(), _proxy, _clock, cancel);
+
+    /// <summary>Stops a person whose members file has expired, because a hub may be withholding a revocation.</summary>
+    /// <exception cref="FaultException">FA-7200: the hub has no newer file either.</exception>
+    internal async Task RequireValidMembersAsync(CancellationToken cancel)
     {
-        var person = RequirePerson();
-        using var client = new MembershipClient(person, _proxy, _clock);
-        await client.RefreshAsync(person, person.Members.List.Hubs, cancel);
+        if (Person?.Members.CheckExpiry(_clock.GetUtcNow()) is null)
+            return;
+        // A console may have run since before the last file.
+        await RefreshMembersAsync(cancel);
+        if (Person.Members.CheckExpiry(_clock.GetUtcNow()) is { } expired)
+            throw new FaultException(expired);
     }
 
-    private static async Task UpdateAsync(
-        MemberIdentity person, ProxyPlan proxy, ProgressLog progress, CancellationToken cancel)
+    private static async Task RefreshMembersAsync(
+        MemberIdentity person, ProxyPlan proxy, TimeProvider clock, CancellationToken cancel)
     {
-        using var client = new MembershipClient(person, proxy, progress.Clock);
+        using var client = new MembershipClient(person, proxy, clock);
         await client.RefreshAsync(person, person.Members.List.Hubs, cancel);
-        try
-        {
-            await client.RenewAsync(person, person.Members.List.Hubs, cancel);
-        }
-        catch (FaultException failed)
-        {
-            progress.Note($"The request for a new certificate has failed. {failed.Faults[0]}");
-        }
     }
 
     // Without a leader, a node that answers explains this best.

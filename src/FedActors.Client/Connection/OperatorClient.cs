@@ -33,6 +33,9 @@ public static class OperatorClient
         // A console runs for hours, and must not show an old members file.
         if (request is OperatorRequest.ListMembers && node.Person is not null)
             await node.RefreshMembersAsync(cancel);
+        // These commands help to replace an expired file.
+        if (request is not (OperatorRequest.ListMembers or OperatorRequest.PullRequests or OperatorRequest.PushMembers))
+            await node.RequireValidMembersAsync(cancel);
         var seen = ReplyCheck.NameStudy(request) is { } study ? node.Memory?.FindStudy(study) : null;
         await foreach (var reply in HubExchange.AskAsync(request, node, cancel))
         {
@@ -118,6 +121,7 @@ public static class OperatorClient
     private static async Task<TReply> ReceiveAsync<TReply>(
         HubEndpoint node, OperatorRequest request, CancellationToken cancel) where TReply : HubReply
     {
+        await node.RequireValidMembersAsync(cancel);
         await foreach (var reply in HubExchange.AskAsync(request, node, cancel))
             return reply.Document as TReply ?? throw HubsWord.RefuseKind();
         throw HubExchange.DescribeStranger(node);

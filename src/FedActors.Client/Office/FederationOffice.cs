@@ -53,20 +53,38 @@ public sealed class FederationOffice(CertificateAuthority authority)
     /// <summary>Grants the requests in these files.</summary>
     /// <param name="codes">Only the requests with these codes are read; empty for all.</param>
     /// <param name="hubs">The hub's new addresses; empty to keep them.</param>
-    /// <param name="days">The lifetime of the new certificates.</param>
     /// <exception cref="FaultException">A file, a code or an address is wrong. Then nobody is admitted.</exception>
-    public ImmutableArray<RequestOutcome> Admit(string[] files, string[] codes, string[] hubs, int days)
+    public ImmutableArray<RequestOutcome> Admit(string[] files, string[] codes, string[] hubs)
     {
         var requests = files.SelectMany(JoinRequest.ReadAll).ToList();
         if (codes.Length > 0)
             requests = SelectByCode(requests, codes);
         if (hubs.Length > 0)
             authority.MoveHub(ParseHubs(hubs));
-        return authority.Admit(requests, TimeSpan.FromDays(days));
+        return authority.Admit(requests);
     }
 
     /// <summary>Revokes a member's key, or cancels its invitation.</summary>
     public void Revoke(string name) => authority.Revoke(name);
+
+    /// <summary>Takes over what these members files say, and this copy of the office has missed.</summary>
+    /// <exception cref="FaultException">FA-7012, FA-7013: a file is missing or forged. Then nothing changes.
+    /// </exception>
+    public CatchUpReport CatchUp(string[] paths)
+    {
+        var files = paths.Select(path => MembersFile.Open(MembersFile.ReadBytes(path), Fingerprint, path)).ToList();
+        var missed = files.FindAll(file => !authority.State.Knows(file.List));
+        var before = Members.Members.Select(member => member.Name).ToList();
+        // The newest file comes first. The office then knows the earlier files of its branch.
+        foreach (var file in missed.OrderByDescending(file => file.List.Version))
+            authority.CatchUp(file);
+        var after = Members.Members.Select(member => member.Name).ToList();
+        var listed = before.Concat(missed.SelectMany(file => file.List.Members).Select(member => member.Name));
+        var doubtful = authority.State.Invitations.Where(invitation => invitation.IsDoubtful);
+        return new CatchUpReport(
+            HadMissed: missed.Count > 0, Joined: [.. after.Except(before)], Revoked: [.. listed.Except(after)],
+            Uninvited: [.. doubtful.Select(invitation => invitation.Name)]);
+    }
 
     /// <summary>Writes the next members file.</summary>
     /// <exception cref="FaultException">FA-3001: the file cannot be written.</exception>

@@ -10,7 +10,7 @@ namespace FedActors.Client.Office;
 /// <summary>Carries files between the hub and the office, which has no network.</summary>
 public static class MembersCourier
 {
-    /// <summary>Writes the requests to join or renew into a file, and returns the names of their members.</summary>
+    /// <summary>Writes the requests to join into a file, and returns the names of their members.</summary>
     /// <exception cref="FaultException">The hub cannot be reached, or the file cannot be written.</exception>
     public static async Task<List<string>> PullAsync(HubEndpoint hub, string path, CancellationToken cancel)
     {

@@ -236,22 +236,18 @@ public sealed class HubClient : IHubClient
         var root = _admission.Identity.Members.Root;
         var now = _admission.Clock.GetUtcNow();
         // Another federation can have the same name.
-        if (shown?.Issuer == root.Subject && Certificates.FaultOf(shown, root, Certificates.ServerUsage, now, "")
+        if (shown?.Issuer == root.Subject && Certificates.FaultOfMember(shown, root, Certificates.ServerUsage, now, "")
             is var fault && fault?.Number != RuntimeFaults.CertificateUntrusted)
             return new Fault(HospitalFaults.HubNotGenuine,
                 $"The hub's certificate does not fit the members file. {fault?.What ?? "The file has another key."}",
-                $"{_hub}", IsOutOfDate(fault)
-                    ? "Check this machine's clock. If it is right, tell the hub's operator that the certificate "
-                        + "has expired."
+                $"{_hub}", fault?.Number == RuntimeFaults.CertificateNotYetValid
+                    ? fault.Fix
                     : "The hospital fetches a newer file by itself. A hub with a new key must restart.");
         return new Fault(HospitalFaults.HubNotGenuine,
             $"Another server answers in place of the hub: its certificate is from '{shown?.Issuer}'.", $"{_hub}",
             "If a proxy or firewall decrypts TLS, ask its administrator to exempt this address. "
                 + "The connection needs certificates on both sides, so it cannot pass such a device.");
     }
-
-    private static bool IsOutOfDate(Fault? fault) => fault is not null
-        && fault.Number.IsAnyOf(RuntimeFaults.CertificateOutOfDate, RuntimeFaults.CertificateNotYetValid);
 
     // Only host and port, because the system's address can hold a password. Null if there is no proxy.
     private string? ProxyTo(HostPort hub) => AddressOfProxyTo(hub)?.Authority;
@@ -267,6 +263,7 @@ public sealed class HubClient : IHubClient
     {
         var hub = _hub;
         var firewall = $"the firewall allows outgoing connections to {_hub}";
+        const string IfMoved = "If the hub has moved, import the newest members file, and restart this node.";
         return failure switch
         {
             HubException known => known,
@@ -299,7 +296,7 @@ public sealed class HubClient : IHubClient
                     $"Check {_proxy.Setting}, and that the proxy runs."),
             HttpRequestException { HttpRequestError: HttpRequestError.NameResolutionError } =>
                 Trouble(RuntimeFaults.HubUnreachable, $"This machine finds no address for the name {hub.Host}.",
-                    "Check the name. If only a proxy can reach the internet, set node.hospital.proxy."),
+                    "Check the name. If only a proxy can reach the internet, set node.hospital.proxy. " + IfMoved),
             // With TLS 1.3, a client hears of a refused certificate only in this way.
             HttpRequestException { HttpRequestError: HttpRequestError.ResponseEnded } =>
                 Trouble(RuntimeFaults.HubUnreachable, "The hub ended the connection without an answer.",
@@ -307,9 +304,9 @@ public sealed class HubClient : IHubClient
                         + "is revoked. Ask the federation's office."),
             HttpRequestException http => Trouble(RuntimeFaults.HubUnreachable,
                 $"The hub does not answer: {Cause(http)}.",
-                $"Check that the hub runs, and that {firewall}."),
+                $"Check that the hub runs, and that {firewall}. {IfMoved}"),
             OperationCanceledException => Trouble(RuntimeFaults.HubUnreachable, "The hub does not answer in time.",
-                $"Check that the hub runs, and that {firewall}."),
+                $"Check that the hub runs, and that {firewall}. {IfMoved}"),
             IOException or SerializationException => Trouble(RuntimeFaults.HubUnreachable,
                 $"The connection to the hub failed: {Cause(failure)}.", $"Check that {firewall}."),
             _ => null,

@@ -18,8 +18,8 @@ internal static class MemberCommands
     public static async Task<OperatorReply> PullAsync(OperatorHub hub, PullRequests request, CancellationToken cancel)
     {
         var requests = await CommandGuard.UseDatabaseAsync(hub, Require(hub.Requests).List);
-        var rows = requests.Select(one => new[] { one.Name, one.InvitationSignature is null ? "renew" : "join" });
-        var text = requests.IsEmpty ? "No request waits for the office." : TextTable.Of(["NAME", "ASKS TO"], rows);
+        var rows = requests.Select(one => new[] { one.Name });
+        var text = requests.IsEmpty ? "No request waits for the office." : TextTable.Of(["NAME"], rows);
         return new OperatorReply(new RequestListing(requests), text);
     }
 

@@ -14,7 +14,7 @@ public sealed class RequestStore(StateDatabase database)
     private const int MostOfOneSerial = 4;
 
     /// <summary>Keeps a request, unless it is known. False if too many other keys have used this serial.</summary>
-    /// <param name="serial">Of the invitation or certificate that the request relies on.</param>
+    /// <param name="serial">Of the invitation that the request relies on.</param>
     /// <param name="key">The requester's public key.</param>
     /// <param name="text">The request.</param>
     public bool TryAdd(string serial, string key, string text)

@@ -34,8 +34,8 @@ namespace FedActors.Hub.Gateway;
 ///                 GET  /v1/files/SHA256           a large payload of the hub, from the byte that Range names
 ///                 PUT  /v1/files/SHA256?from=N    a payload that the hub has requested, from byte N
 ///   people        all paths outside /v1           commands, see PortServices
-///   all members   GET  /v1/members?after=N        the members file, if its version is above N
-///   also invited  POST /v1/join                   a request for the office
+///   all members   GET  /v1/members?known=ID       the members file, unless it has this id
+///   the invited   POST /v1/join                   a request for the office
 /// </code>
 /// A node that does not lead the hub answers 421, or names the leader in its answer to a question.
 /// Strangers, slow clients and floods cannot disturb the hospitals: each has its own limits.
@@ -277,8 +277,8 @@ public sealed class HospitalPort : IAsyncDisposable
         var isInvited = Certificates.IsInvitation(peer.Certificate) && CheckInvitation(peer.Certificate) is null;
         return (method, path) switch
         {
-            ("POST", ["", "v1", "join"]) when role is not null || isInvited => await TakeRequestAsync(context, peer),
-            ("GET", ["", "v1", "members"]) when role is not null => await SendNewerMembersAsync(context),
+            ("POST", ["", "v1", "join"]) when isInvited => await TakeRequestAsync(context, peer),
+            ("GET", ["", "v1", "members"]) when role is not null => await SendOtherMembersAsync(context),
             _ when role != Role.Hospital => StatusCodes.Status403Forbidden,
             ("POST", ["", "v1", "messages"]) => await ExchangeAsync(context, peer),
             (_, ["", "v1", "files", _]) when !_files.IsOpen => StatusCodes.Status421MisdirectedRequest,
@@ -326,20 +326,14 @@ public sealed class HospitalPort : IAsyncDisposable
         }
     }
 
-    // Null if the peer is no member now. A new members file, and the end of a certificate, also count for connections
-    // that are already open.
-    private Role? FindRole(Peer peer)
-    {
-        if (_admission.Clock.GetUtcNow() > peer.ValidUntil + HubTls.ConnectionLifetime)
-            return null;
-        return _identity.Members.Find(peer.Name, peer.Key)?.Role;
-    }
+    // Null if the peer is no member now. A new members file also counts for connections that are already open.
+    private Role? FindRole(Peer peer) => _identity.Members.Find(peer.Name, peer.Key)?.Role;
 
-    private async Task<int> SendNewerMembersAsync(HttpContext context)
+    private async Task<int> SendOtherMembersAsync(HttpContext context)
     {
-        if (!int.TryParse(context.Request.Query["after"], out var known))
-            return StatusCodes.Status400BadRequest;
-        return _identity.Roster.Version > known ? await SendMembersAsync(context) : StatusCodes.Status204NoContent;
+        if (context.Request.Query["known"] == _identity.Members.Id)
+            return StatusCodes.Status204NoContent;
+        return await SendMembersAsync(context);
     }
 
     private async Task<int> SendMembersAsync(HttpContext context)
@@ -474,8 +468,6 @@ public sealed class HospitalPort : IAsyncDisposable
     private sealed record Peer(string Name, SitePublicKey Key, X509Certificate2 Certificate)
     {
         public HospitalId Hospital { get; } = new(Name);
-
-        public DateTimeOffset ValidUntil { get; } = Certificate.NotAfter;
     }
 
     // Signals belong to the node's host. The port must stay open until the hub has handed over its work.

@@ -79,26 +79,17 @@ public sealed class Doctor(TimeProvider clock, TrainerFactory trainers)
 
     private void CheckExpiry(MemberIdentity identity)
     {
+        const string Name = "members file expiry";
         var now = clock.GetUtcNow();
-        var notices = identity.ListNotices(now).ToList();
-        var until = identity.Certificate.NotAfter.ToUniversalTime();
-        if (until > now)
-            Report("certificate expiry", until,
-                notices.Find(one => one.Number == RuntimeFaults.CertificateExpiresSoon));
-        Report("members file expiry", identity.Members.List.Expires,
-            notices.Find(one => one.Number != RuntimeFaults.CertificateExpiresSoon));
-
-        void Report(string check, DateTimeOffset end, Fault? notice)
-        {
-            var left = string.Create(CultureInfo.InvariantCulture,
-                $"expires on {end:u}, in {Math.Floor((end - now).TotalDays)} days");
-            if (notice is null)
-                Add(check, left);
-            else if (end < now)
-                Fail(check, notice);
-            else
-                Add(check, Health.Warn, left, notice.Number, notice.Fix);
-        }
+        var end = identity.Members.List.Expires;
+        var left = string.Create(CultureInfo.InvariantCulture,
+            $"expires on {end:u}, in {Math.Floor((end - now).TotalDays)} days");
+        if (identity.ListNotices(now).FirstOrDefault() is not { } notice)
+            Add(Name, left);
+        else if (end < now)
+            Fail(Name, notice);
+        else
+            Add(Name, Health.Warn, left, notice.Number, notice.Fix);
     }
 
     // Without another machine, two checks are possible: whether this clock is behind the office's, and whether a
@@ -119,8 +110,7 @@ public sealed class Doctor(TimeProvider clock, TrainerFactory trainers)
                 "Run chrony or systemd-timesyncd. If chrony already runs, you can ignore this warning.");
     }
 
-    // If this clock is behind by more than Certificates.Slack, it rejects new certificates. If it is ahead by as much,
-    // it rejects old certificates that other machines still accept.
+    // If this clock is behind by more than Certificates.Slack, it rejects new certificates.
     private void Compare(string whose, TimeSpan ahead)
     {
         var check = $"clock against {whose}";

@@ -1,12 +1,11 @@
 using Akka.Actor;
 using Akka.Event;
 using FedActors.Runtime.Membership;
-using FedActors.Runtime.Transport;
 using Microsoft.Extensions.Hosting;
 
 namespace FedActors.Node.Monitoring;
 
-/// <summary>Warns once a day before the node's certificate or its members file expires.</summary>
+/// <summary>Warns once a day before the node's members file expires.</summary>
 internal sealed class ExpiryReminder(MemberIdentity identity, ActorSystem system, TimeProvider clock)
     : BackgroundService
 {
@@ -22,8 +21,7 @@ internal sealed class ExpiryReminder(MemberIdentity identity, ActorSystem system
     {
         do
         {
-            var isInCluster = HubCluster.Of(system) is not null;
-            foreach (var notice in identity.ListNotices(clock.GetUtcNow(), isInCluster))
+            foreach (var notice in identity.ListNotices(clock.GetUtcNow()))
                 system.Log.Warning("{Notice}", notice);
         }
         while (await _days.WaitForNextTickAsync(stoppingToken));

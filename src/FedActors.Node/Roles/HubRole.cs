@@ -102,7 +102,7 @@ internal sealed class HubRole : IRole
             Storage = () => StorageTrouble.Of(system).Now,
             Folder = _plan.Data,
             Identity = _identity,
-            Requests = Database is null ? null : new WaitingRequests(_identity, new RequestStore(Database), _clock),
+            Requests = Database is null ? null : new WaitingRequests(_identity, new RequestStore(Database)),
             Trail = Database is null ? null : new AuditTrail(Database),
         };
         if (Address is not null)

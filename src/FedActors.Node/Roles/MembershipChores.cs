@@ -11,38 +11,28 @@ using Microsoft.Extensions.Hosting;
 namespace FedActors.Node.Roles;
 
 /// <summary>
-/// A hospital asks for a new certificate in time. A node of a hub's cluster fetches a newer members file from the other
-/// nodes, because an operator gives the file to only one of them.
+/// A hospital compares its members file with the hub's, because a session shows only versions, and no fork. A node of a
+/// hub's cluster fetches a newer file from the other nodes, because an operator gives the file to only one of them.
 /// </summary>
 internal sealed class MembershipChores(NodePlan plan, MemberIdentity identity, ActorSystem system, TimeProvider clock)
     : BackgroundService
 {
-    private static readonly TimeSpan RenewalInterval = TimeSpan.FromHours(1);
+    private static readonly TimeSpan ComparisonInterval = TimeSpan.FromHours(1);
     private static readonly TimeSpan FetchInterval = TimeSpan.FromSeconds(1);
 
     protected override Task ExecuteAsync(CancellationToken stoppingToken)
     {
         if (plan.Hospital is { } hospital)
-            return RenewAsync(hospital, stoppingToken);
+            return FollowHubAsync(hospital, stoppingToken);
         return HubCluster.Of(system) is { } cluster ? FollowNodesAsync(cluster, stoppingToken) : Task.CompletedTask;
     }
 
-    private async Task RenewAsync(HospitalPlan hospital, CancellationToken stop)
+    private async Task FollowHubAsync(HospitalPlan hospital, CancellationToken stop)
     {
         using var client = new MembershipClient(identity, hospital.Proxy, clock);
-        using var timer = new PeriodicTimer(RenewalInterval, clock);
-        do
-        {
-            try
-            {
-                await client.RenewAsync(identity, hospital.ChooseHubs(identity.Members.List.Hubs), stop);
-            }
-            catch (FaultException failed)
-            {
-                system.Log.Warning("The node cannot ask for a new certificate yet. {Fault}", failed.Faults[0]);
-            }
-        }
-        while (await timer.WaitForNextTickAsync(stop));
+        using var timer = new PeriodicTimer(ComparisonInterval, clock);
+        while (await timer.WaitForNextTickAsync(stop))
+            await FetchAsync(client, hospital.ChooseHubs(identity.Members.List.Hubs), stop);
     }
 
     private async Task FollowNodesAsync(Akka.Cluster.Cluster cluster, CancellationToken stop)
@@ -54,19 +44,19 @@ internal sealed class MembershipChores(NodePlan plan, MemberIdentity identity, A
             var state = cluster.State;
             var others = state.Members.Except(state.Unreachable).Where(node => node.Address != cluster.SelfAddress);
             var ports = others.Select(node => HostPort.TryParse(HubCluster.HospitalsPortOf(node))).OfType<HostPort>();
-            await Task.WhenAll(ports.Select(port => FetchAsync(client, port, stop)));
+            await Task.WhenAll(ports.Select(port => FetchAsync(client, [port], stop)));
         }
     }
 
-    private async Task FetchAsync(MembershipClient client, HostPort node, CancellationToken stop)
+    private async Task FetchAsync(MembershipClient client, IReadOnlyList<HostPort> nodes, CancellationToken stop)
     {
         try
         {
-            await client.RefreshAsync(identity, [node], stop);
+            await client.RefreshAsync(identity, nodes, stop);
         }
         catch (FaultException failed)
         {
-            // The cluster itself reports a node that is away.
+            // The cluster or the session reports a node that is away.
             if (failed.ExitCode != ExitCode.CannotConnect)
                 system.Log.Warning("{Fault}", failed.Faults[0]);
         }

@@ -7,7 +7,7 @@ public sealed record MemberListing(
     string Federation, string Fingerprint, int Version, DateTimeOffset Expires, ImmutableArray<string> Hubs,
     ImmutableArray<MemberListing.Member> Members, ImmutableArray<MemberListing.Revocation> Revoked) : HubReply
 {
-    /// <param name="Until">When the member's certificate expires.</param>
+    /// <param name="Until">When the member's certificate expires: together with the file.</param>
     public sealed record Member(string Name, string Role, DateTimeOffset Until);
 
     public sealed record Revocation(string Name, DateTimeOffset At);

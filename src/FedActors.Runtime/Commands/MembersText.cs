@@ -15,15 +15,15 @@ public static class MembersText
         var document = new MemberListing(
             list.Federation, $"{file.Roster.Federation}", list.Version, list.Expires,
             [.. list.Hubs.Select(address => $"{address}")],
-            [.. list.Members.Select(one => new MemberListing.Member(one.Name, Names.Of(one.Role), one.Until))],
+            [.. list.Members.Select(one => new MemberListing.Member(one.Name, Names.Of(one.Role), list.Expires))],
             [.. list.Revoked.Select(one => new MemberListing.Revocation(one.Name, one.At))]);
         var rows = list.Members.Select(member =>
-            new[] { member.Name, Names.Of(member.Role), Day(member.Until), NameKey(file.Roster, member.Name) });
+            new[] { member.Name, Names.Of(member.Role), NameKey(file.Roster, member.Name) });
         List<string> lines =
         [
             $"{list.Federation}: members file of version {list.Version}, valid until {Day(list.Expires)}",
             $"Fingerprint: {file.Roster.Federation}",
-            TextTable.Of(["MEMBER", "ROLE", "CERTIFICATE UNTIL", "KEY"], rows),
+            TextTable.Of(["MEMBER", "ROLE", "KEY"], rows),
             .. list.Revoked.Select(revocation => $"A key of {revocation.Name} was revoked on {Day(revocation.At)}."),
         ];
         return new OperatorReply(document, string.Join('\n', lines));

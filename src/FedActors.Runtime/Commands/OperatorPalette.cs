@@ -121,7 +121,7 @@ public static class OperatorPalette
             ]).AsExport().For(Role.Auditor),
         Query<ListMembers>("members", "list", "Lists the members in the newest members file, and the fingerprint.",
             "members list", []).For(Everybody),
-        Query<PullRequests>("members", "pull", "Gets the requests to join or renew that wait for the office.",
+        Query<PullRequests>("members", "pull", "Gets the requests to join that wait for the office.",
             "members pull", []).AsExport(),
         Change<PushMembers>("members", "push", "Gives the hub a new members file from the office.",
             "members push members.json",

@@ -59,10 +59,10 @@ public static class RuntimeFaults
     /// <remedy>Join with an invitation from this federation's office.</remedy>
     public static readonly FaultNumber CertificateUntrusted = new(7014, ExitCode.BadInput);
 
-    /// <summary>The certificate has expired, according to this machine's clock.</summary>
-    /// <remedy>First check the clock. If the office has already renewed the certificate, run <c>fedactors members
-    /// import</c> with the newest file. Otherwise ask the office for a new invitation, and run <c>fedactors join</c> in
-    /// the same folder. The key stays the same.</remedy>
+    /// <summary>The certificate of an invitation has expired, according to this machine's clock. A member's certificate
+    /// never gives this fault: it counts while the members file lists its key.</summary>
+    /// <remedy>First check the clock. Then ask the office for a new invitation, and run <c>fedactors join</c> in the
+    /// same folder. The key stays the same.</remedy>
     public static readonly FaultNumber CertificateOutOfDate = new(7015, ExitCode.BadInput);
 
     /// <summary>A server shows a certificate of this federation that is not the hub's.</summary>
@@ -115,18 +115,20 @@ public static class RuntimeFaults
     /// <remedy>Check the name. Admit the hub's request before all others, or together with them.</remedy>
     public static readonly FaultNumber UnknownMember = new(7027, ExitCode.BadInput);
 
-    /// <summary>The certificate expires within 30 days. This is a warning. A running node repeats it every day, and a
-    /// person sees it with each command. The member has asked for a new certificate by itself.</summary>
-    /// <remedy>The hub's operator runs <c>fedactors members pull</c>, the office runs <c>fedactors office admit</c>,
-    /// and the operator runs <c>fedactors members push</c>. A node in the hub's cluster must then restart.</remedy>
-    public static readonly FaultNumber CertificateExpiresSoon = new(7030, ExitCode.Done);
-
     /// <summary>A members file is older than one that this member already knows. The member keeps the newer file. A
-    /// node does not start with an older file than it has used before. It keeps that version in the file
+    /// node does not start with an older file than it has used before. It keeps a copy of that file as
     /// <c>newest-members</c> in its data folder.</summary>
-    /// <remedy>Get the newest file from the office, and run <c>fedactors members import</c>. If the older file came
-    /// from the hub, tell the office.</remedy>
+    /// <remedy>Get the newest file from the office, and run <c>fedactors members import</c>.</remedy>
     public static readonly FaultNumber MembersFileOlder = new(7031, ExitCode.BadInput);
+
+    /// <summary>A members file does not continue the file that this member has: it does not name that file as a
+    /// predecessor, or it lacks a revocation. This is a fork. It begins when the office continues from an old copy of
+    /// its folder, which may admit revoked members. The member keeps its file.</summary>
+    /// <remedy>Carry the file that the message names to the office, and also <c>identity/members.json</c> of the hub.
+    /// There, run <c>fedactors office catch-up</c> with both. Give its new file to the hub with <c>fedactors members
+    /// push</c>. If nobody has restored or copied the office's folder, its key may be stolen: see
+    /// [operator.md](operator.md#the-offices-key-is-lost).</remedy>
+    public static readonly FaultNumber MembersFileForks = new(7032, ExitCode.VerificationFailed);
 
     /// <summary>A hospital has lost its session with the hub five times in quick succession. Usually two nodes run with
     /// the same key, and each takes the session from the other. A round then gets the update of either node. A node
@@ -144,7 +146,8 @@ public static class RuntimeFaults
 
     /// <summary>The certificate is not valid yet, according to this machine's clock. After a boot, the clock can be
     /// wrong for a moment.</summary>
-    /// <remedy>Set the clock, and start the node again. A service manager does that by itself.</remedy>
+    /// <remedy>Set the clock, and start the node again. A service manager does that by itself. If the office's clock
+    /// was wrong, the office sets it, and signs a new members file.</remedy>
     public static readonly FaultNumber CertificateNotYetValid = new(7043, ExitCode.NotReady);
 
     /// <summary><c>fedactors doctor</c> found less than 2 GiB of free disk space for the data folder. Below 200 MiB the
@@ -161,7 +164,8 @@ public static class RuntimeFaults
     /// from the hub for a minute.</summary>
     /// <remedy>Check that the hub is running and that the firewall allows connections from this machine. The hospital
     /// keeps trying. If a certificate was rejected, check that the hub has the newest members file. The hub's log gives
-    /// the reason.</remedy>
+    /// the reason. If the hub has moved, run <c>fedactors members import</c> with the newest file, and restart the
+    /// node.</remedy>
     public static readonly FaultNumber HubUnreachable = new(7101, ExitCode.CannotConnect);
 
     /// <summary>The database server refused the login. The password is wrong or missing, the user does not exist, or
@@ -208,8 +212,8 @@ public static class RuntimeFaults
     public static readonly FaultNumber ProxyLoginNeeded = new(7170, ExitCode.CannotConnect);
 
     /// <summary>The members file has expired. A hospital with such a file takes no message from the hub, so it releases
-    /// nothing. A hub with such a file accepts from people only the <c>members</c> commands. <c>/readyz</c> and
-    /// <c>doctor</c> fail.</summary>
+    /// nothing. If the hub or a person has such a file, she can run only the <c>members</c> commands. Nodes still
+    /// start, but <c>/readyz</c> and <c>doctor</c> fail.</summary>
     /// <remedy>The office runs <c>fedactors office admit</c> without a request, and the hub's operator runs
     /// <c>fedactors members push</c>. Hospitals then continue by themselves. If the hub withholds the file, get it from
     /// the office and run <c>fedactors members import</c>.</remedy>
@@ -228,13 +232,15 @@ public static class RuntimeFaults
     public static readonly FaultNumber NotAdmitted = new(7202, ExitCode.NotReady);
 
     /// <summary>The file is no invitation, or the invitation has expired. Or the office has no such open invitation: a
-    /// newer invitation or a revocation has cancelled it, or it is forged.</summary>
+    /// newer invitation or a revocation has cancelled it, the office was restored from a copy, or it is
+    /// forged.</summary>
     /// <remedy>Ask the office for a new invitation. If the office never invited this name, ask the hub's operator where
     /// the request comes from.</remedy>
     public static readonly FaultNumber InvitationUnusable = new(7203, ExitCode.BadInput);
 
     /// <summary>Two different keys have used one invitation. Either the member joined in two folders, or somebody has
-    /// stolen the invitation. If both requests are still waiting, the office admits neither.</summary>
+    /// stolen the invitation. If both requests are still waiting, the office admits neither. The hub also gives
+    /// this answer to an invitation that the office has cancelled.</summary>
     /// <remedy>Compare the codes by telephone. Admit the member's request with <c>fedactors office admit --code
     /// CODE</c>. If the wrong key is already admitted, revoke it and invite the member again.</remedy>
     public static readonly FaultNumber InvitationUsedTwice = new(7204, ExitCode.Refused);

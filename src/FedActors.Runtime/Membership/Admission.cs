@@ -9,8 +9,8 @@ namespace FedActors.Runtime.Membership;
 public sealed record Admission(MemberIdentity Identity, Func<Member, bool> IsWelcome, TimeProvider Clock)
 {
     /// <summary>
-    /// The reason to refuse a peer, or null if the peer is accepted. The certificate needs the office's signature and
-    /// valid dates. The members file must have its key under its name.
+    /// The reason to refuse a peer, or null if the peer is accepted. The certificate needs the office's signature.
+    /// The members file must have its key under its name.
     /// </summary>
     public string? RefusalOf(X509Certificate2? certificate)
     {
@@ -18,7 +18,7 @@ public sealed record Admission(MemberIdentity Identity, Func<Member, bool> IsWel
             return "it shows no certificate";
         var members = Identity.Members;
         var now = Clock.GetUtcNow();
-        if (Certificates.FaultOf(certificate, members.Root, Certificates.ClientUsage, now, "") is { } fault)
+        if (Certificates.FaultOfMember(certificate, members.Root, Certificates.ClientUsage, now, "") is { } fault)
             return fault.ToString();
         var name = Certificates.NameOf(certificate);
         var key = Certificates.KeyOf(certificate);

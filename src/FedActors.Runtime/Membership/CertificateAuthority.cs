@@ -24,18 +24,19 @@ public sealed class CertificateAuthority
     /// <summary>The file of the root's private key.</summary>
     public const string RootKeyName = "root.key";
 
-    /// <summary>How long a member's certificate is valid by default, in days.</summary>
-    public const int CertificateDays = 365;
-
-    /// <summary>How long a members file is valid by default, in days.</summary>
-    public const int FileDays = 90;
+    /// <summary>
+    /// How long a members file and its certificates are valid by default, in days. The office signs a file every 90
+    /// days. So the warnings of <see cref="Certificates.Notice"/> begin only when it is five days late.
+    /// </summary>
+    public const int FileDays = 125;
 
     /// <summary>How long an invitation is valid by default, in days.</summary>
     public const int InvitationDays = 14;
 
     private const string StateName = "office.json";
 
-    private static readonly TimeSpan RootLifetime = TimeSpan.FromDays(3650);
+    // Members pin the root's key, so nobody could replace it. Its end must not become a second expiry.
+    private static readonly TimeSpan RootLifetime = TimeSpan.FromDays(36_500);
 
     private readonly string _folder;
     private readonly X509Certificate2 _root;
@@ -69,7 +70,7 @@ public sealed class CertificateAuthority
         var now = clock.GetUtcNow();
         using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
         RootKeyFile.Write(Path.Combine(folder, RootKeyName), key, passphrase);
-        var list = new MembersList(federation, Version: 0, now, now, hubs, [], [], []);
+        var list = new MembersList(federation, Version: 0, now, now, hubs, HubsSince: now, [], [], [], [], []);
         var root = Certificates.NewRoot($"{federation} office", key, now, RootLifetime);
         var office = new CertificateAuthority(folder, root, new OfficeState(list, []), clock);
         office.Save(office.State);
@@ -118,8 +119,7 @@ public sealed class CertificateAuthority
     /// Grants the genuine requests, and skips those that it granted earlier. If two keys ask with one invitation, one
     /// of them has stolen it, and both are refused. The members learn of the result through <see cref="Issue"/>.
     /// </summary>
-    /// <param name="lifetime">Of the new certificates.</param>
-    public ImmutableArray<RequestOutcome> Admit(IEnumerable<JoinRequest> requests, TimeSpan lifetime)
+    public ImmutableArray<RequestOutcome> Admit(IEnumerable<JoinRequest> requests)
     {
         var now = _clock.GetUtcNow();
         var fingerprint = Fingerprint;
@@ -132,9 +132,9 @@ public sealed class CertificateAuthority
             if (state.HasGranted(request))
                 continue;
             var refusal = state.CheckRequest(request, fingerprint, now) ?? FindRival(request, genuine);
-            var member = refusal is null ? Certify(request, state.FindRole(request), now, lifetime) : null;
-            if (member is not null)
-                state = state.Admit(request, member, now);
+            if (refusal is null)
+                state = state.Admit(request, now);
+            var member = refusal is null ? state.List.Find(request.Name) : null;
             verdicts.Add(new RequestOutcome(request, request.ComputeCode(fingerprint), member, refusal));
         }
         Save(state);
@@ -152,19 +152,32 @@ public sealed class CertificateAuthority
     }
 
     /// <summary>Changes the hub's addresses in later invitations and members files.</summary>
-    public void MoveHub(ImmutableArray<HostPort> hubs) => Save(State with { List = State.List with { Hubs = hubs } });
+    public void MoveHub(ImmutableArray<HostPort> hubs) =>
+        Save(State with { List = State.List with { Hubs = hubs, HubsSince = _clock.GetUtcNow() } });
 
-    /// <summary>Signs the next version of the members file, and returns its bytes.</summary>
+    /// <summary>Takes over a file that this copy of the office has missed. The next file continues both.</summary>
+    /// <param name="file">Was opened with <see cref="Fingerprint"/>.</param>
+    public void CatchUp(MembersFile file) => Save(State.CatchUp(file.List, _clock.GetUtcNow()));
+
+    /// <summary>Signs the next members file, with a new certificate for each member. Returns its bytes.</summary>
     /// <exception cref="FaultException">FA-7027: the hub is not admitted yet.</exception>
     public byte[] Issue(TimeSpan lifetime)
     {
         if (State.List.Members.All(member => member.Role != Role.Hub))
             throw new FaultException(new Fault(RuntimeFaults.UnknownMember,
-                "No members file was written, because the hub is not a member yet.", _folder,
-                "Run 'fedactors join hub.invite' on the hub's machine, and admit the request that it writes."));
+                "No members file was written, because the hub is not a member.", _folder,
+                "Run 'fedactors join hub.invite' on the hub's machine, and admit the request that it writes. If "
+                    + "its key was revoked, first invite it again, and move its identity folder away."));
         var now = _clock.GetUtcNow();
-        var list = State.List with { Version = State.List.Version + 1, Issued = now, Expires = now + lifetime };
-        Save(State with { List = list });
+        var expires = now + lifetime;
+        var list = State.List with
+        {
+            Version = State.List.Version + 1,
+            Issued = now,
+            Expires = expires,
+            Members = [.. State.List.Members.Select(member => Certify(member, now, expires))],
+        };
+        Save(State.Record(list));
         using var key = _root.GetECDsaPrivateKey()!;
         return MembersFile.Sign(list, _root, key);
     }
@@ -178,15 +191,14 @@ public sealed class CertificateAuthority
             "Ask the member for its code by telephone. Then admit only this request, with --code.");
     }
 
-    private Member Certify(JoinRequest request, Role role, DateTimeOffset now, TimeSpan lifetime)
+    // The certificate begins with the admission. Otherwise an office whose clock is ahead would lock out all members.
+    private Member Certify(Member member, DateTimeOffset now, DateTimeOffset expires)
     {
-        var key = Certificates.ParseKey(request.Key);
-        using var certificate = Certificates.NewLeaf(request.Name, key, role == Role.Hub, _root, now, lifetime);
-        return new Member(request.Name, role, request.Key, certificate.NotAfter.ToUniversalTime(),
-            certificate.SerialNumber, Convert.ToBase64String(certificate.RawData))
-        {
-            Reader = request.InvitationSignature is null ? State.List.Find(request.Name)?.Reader : request.Reader,
-        };
+        var key = Certificates.ParseKey(member.Key);
+        var from = member.Since < now ? member.Since : now;
+        var isHub = member.Role == Role.Hub;
+        using var certificate = Certificates.NewLeaf(member.Name, key, isHub, _root, from, expires - from);
+        return member with { Certificate = Convert.ToBase64String(certificate.RawData) };
     }
 
     private void Save(OfficeState state)

@@ -18,7 +18,7 @@ public static class Certificates
     /// <summary>The key usage for opening TLS connections.</summary>
     public const string ClientUsage = "1.3.6.1.5.5.7.3.2";
 
-    /// <summary>A warning is shown when a certificate or the members file expires within this time.</summary>
+    /// <summary>A warning is shown when the members file expires within this time.</summary>
     public static readonly TimeSpan Notice = TimeSpan.FromDays(30);
 
     /// <summary>
@@ -112,6 +112,17 @@ public static class Certificates
         DisableCertificateDownloads = true,
     };
 
+    /// <summary>
+    /// As <see cref="FaultOf"/>, but an expired certificate passes. Only the members file expires: while it lists a
+    /// key, its owner can always get a new certificate. So an idle member can return, and no node must restart.
+    /// </summary>
+    public static Fault? FaultOfMember(
+        X509Certificate2 certificate, X509Certificate2 root, string usage, DateTimeOffset now, string where)
+    {
+        var lastMoment = new DateTimeOffset(certificate.NotAfter).AddSeconds(-1);
+        return FaultOf(certificate, root, usage, now < lastMoment ? now : lastMoment, where);
+    }
+
     /// <summary>The first problem with a certificate's dates, root or usage; null if there is none.</summary>
     /// <param name="root">The only root that may have signed the certificate.</param>
     /// <param name="usage"><see cref="ServerUsage"/> or <see cref="ClientUsage"/>.</param>
@@ -126,8 +137,8 @@ public static class Certificates
                 $"The certificate of '{name}' is valid from {certificate.NotBefore.ToUniversalTime():u} "
                     + $"to {certificate.NotAfter.ToUniversalTime():u}.",
                 where,
-                "Check this machine's clock. If the clock is right, ask the federation's office for a new invitation, "
-                    + "and run 'fedactors join' again.");
+                "Check this machine's clock. If it is right, ask the federation's office to check its own clock, "
+                    + "and to sign a new members file. Then run 'fedactors members import' with it.");
         using var chain = new X509Chain { ChainPolicy = PolicyOf(root) };
         chain.ChainPolicy.VerificationTime = now.UtcDateTime;
         if (!chain.Build(certificate))

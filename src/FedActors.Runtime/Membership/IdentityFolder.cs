@@ -88,7 +88,7 @@ public sealed class IdentityFolder(string path)
         }
         using var key = PrivateFile.Read(KeyFile);
         var reader = invitation.Role == Role.Researcher ? SignReaderKey() : null;
-        var request = JoinRequest.CreateFirst(invitation, key, reader);
+        var request = JoinRequest.Create(invitation, key, reader);
         PrivateFile.WriteAllBytes(OwnerPath, MembershipJson.Write(owner), isFlushed: true);
         PrivateFile.WriteAllBytes(RequestFile, MembershipJson.Write(new[] { request }), isFlushed: false);
         PrivateFile.WriteAllBytes(InvitationPath, MembershipJson.Write(invitation), isFlushed: false);
@@ -124,16 +124,17 @@ public sealed class IdentityFolder(string path)
         File.Exists(MembersPath) ? Verify(MembersFile.ReadBytes(MembersPath), MembersPath) : null;
 
     /// <summary>
-    /// Stores a members file, if the pinned root has signed it and the folder has no newer one. A running node uses it
-    /// within a second.
+    /// Stores a members file, if the pinned root has signed it and it continues the folder's file. A running node uses
+    /// it within a second.
     /// </summary>
     /// <param name="where">Where the bytes come from, for a fault.</param>
-    /// <exception cref="FaultException">FA-7013: the file is forged. FA-7031: it is older.</exception>
+    /// <exception cref="FaultException">FA-7013: the file is forged. FA-7031: it is older. FA-7032: it is a
+    /// fork.</exception>
     public MembersFile Import(byte[] bytes, string where)
     {
         var file = Verify(bytes, where);
-        if (CheckVersion(file, ReadStoredVersion(), where) is { } older)
-            throw new FaultException(older);
+        if (ReadUndamagedMembers()?.CheckSuccessor(file, where, MembersPath) is { } refusal)
+            throw new FaultException(refusal);
         Store(file);
         FinishJoining(file);
         return file;
@@ -147,16 +148,6 @@ public sealed class IdentityFolder(string path)
         var request = ReadRequest();
         if (file.List.UsedInvitations.Contains(request.Serial) && file.List.Find(request.Name)?.Key == request.Key)
             File.Delete(InvitationPath);
-    }
-
-    /// <summary>FA-7031 if the file is older than a known version; else null.</summary>
-    internal static Fault? CheckVersion(MembersFile file, int known, string where)
-    {
-        if (file.List.Version >= known)
-            return null;
-        return new Fault(RuntimeFaults.MembersFileOlder,
-            $"The members file has version {file.List.Version}, but this member already knows version {known}. The "
-                + "older file may admit revoked members.", where, "Get the newest file from the federation's office.");
     }
 
     internal MembersFile Verify(byte[] bytes, string where) =>
@@ -183,15 +174,15 @@ public sealed class IdentityFolder(string path)
     }
 
     // A genuine file may replace a damaged one.
-    private int ReadStoredVersion()
+    private MembersFile? ReadUndamagedMembers()
     {
         try
         {
-            return ReadMembers()?.List.Version ?? 0;
+            return ReadMembers();
         }
         catch (FaultException e) when (e.Faults[0].Number == RuntimeFaults.MembersFileForged)
         {
-            return 0;
+            return null;
         }
     }
 }

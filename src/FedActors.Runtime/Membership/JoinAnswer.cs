@@ -9,7 +9,7 @@ public enum JoinAnswer
     /// <summary>The hub's members file already grants the request.</summary>
     Admitted = 2,
 
-    /// <summary>Another key has used the invitation.</summary>
+    /// <summary>Another key has used the invitation, or the office has cancelled it.</summary>
     InvitationUsed = 3,
 
     /// <summary>The request is not the sender's own.</summary>

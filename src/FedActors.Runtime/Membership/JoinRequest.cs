@@ -9,41 +9,37 @@ using FedActors.Runtime.Faults;
 namespace FedActors.Runtime.Membership;
 
 /// <summary>
-/// Asks the office for a certificate. The request is public. The hub passes it on, but cannot change its name or key.
+/// Asks the office for admission. The request is public. The hub passes it on, but cannot change its name or key.
 /// </summary>
 /// <param name="Key">The member's public key, 128 hex digits.</param>
-/// <param name="Serial">The serial number of the invitation. In a renewal: that of the member's newest certificate. So
-/// each request counts once.</param>
+/// <param name="Serial">The serial number of the invitation. So each request counts once.</param>
 /// <param name="KeySignature">By <paramref name="Key"/>.</param>
-/// <param name="InvitationSignature">By the invitation's one-time key. Null in a renewal.</param>
+/// <param name="InvitationSignature">By the invitation's one-time key.</param>
 public sealed record JoinRequest(
-    string Name, string Key, string Serial, string KeySignature, string? InvitationSignature)
+    string Name, string Key, string Serial, string KeySignature, string InvitationSignature)
 {
-    /// <summary>A researcher's key for results, as <see cref="ReaderKey.ToText"/> writes it. Null for other members,
-    /// and in a renewal.</summary>
+    /// <summary>A researcher's key for results, as <see cref="ReaderKey.ToText"/> writes it. Null for other members.
+    /// </summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public string? Reader { get; init; }
 
     /// <summary>Makes the request of an invited member.</summary>
-    public static JoinRequest CreateFirst(InvitationFile invitation, ECDsa key, ReaderKey? reader = null)
+    public static JoinRequest Create(InvitationFile invitation, ECDsa key, ReaderKey? reader = null)
     {
         using var root = Certificates.Parse(invitation.Root);
         using var certificate = invitation.LoadCertificate();
         using var oneTimeKey = certificate.GetECDsaPrivateKey()!;
         var fingerprint = Certificates.ComputeFingerprint(root);
-        var request = Create(invitation.Name, key, certificate.SerialNumber, fingerprint, reader);
-        return request with { InvitationSignature = request.Sign(oneTimeKey, fingerprint) };
-    }
-
-    /// <summary>Makes a request that only the member's own key signs, as for a renewal.</summary>
-    public static JoinRequest Create(
-        string name, ECDsa key, string serial, Digest fingerprint, ReaderKey? reader = null)
-    {
-        var request = new JoinRequest(name, Certificates.WriteKey(SitePublicKey.Of(key)), serial, "", null)
+        var publicKey = Certificates.WriteKey(SitePublicKey.Of(key));
+        var request = new JoinRequest(invitation.Name, publicKey, certificate.SerialNumber, "", "")
         {
             Reader = reader?.ToText(),
         };
-        return request with { KeySignature = request.Sign(key, fingerprint) };
+        return request with
+        {
+            KeySignature = request.Sign(key, fingerprint),
+            InvitationSignature = request.Sign(oneTimeKey, fingerprint),
+        };
     }
 
     /// <summary>Reads a file of requests, as <c>join</c> and <c>members pull</c> write it.</summary>
@@ -66,16 +62,10 @@ public sealed record JoinRequest(
         return string.Join('-', $"{hash}"[..20].Chunk(4).Select(digits => new string(digits)));
     }
 
-    /// <summary>Whether the request has the signature of its own key, and of the invitation if there is one.</summary>
-    /// <param name="oneTimeKey">The public key of the invitation; null for a renewal.</param>
-    public bool IsSigned(Digest fingerprint, SitePublicKey? oneTimeKey)
-    {
-        if (!IsSignedByItsKey(fingerprint))
-            return false;
-        if (oneTimeKey is null || InvitationSignature is null)
-            return oneTimeKey is null && InvitationSignature is null;
-        return Verifies(() => oneTimeKey, InvitationSignature, fingerprint);
-    }
+    /// <summary>Whether the request has the signatures of its own key and of the invitation.</summary>
+    /// <param name="oneTimeKey">The public key of the invitation.</param>
+    public bool IsSigned(Digest fingerprint, SitePublicKey oneTimeKey) =>
+        IsSignedByItsKey(fingerprint) && Verifies(() => oneTimeKey, InvitationSignature, fingerprint);
 
     /// <summary>The part of <see cref="IsSigned"/> that needs no invitation.</summary>
     public bool IsSignedByItsKey(Digest fingerprint) =>

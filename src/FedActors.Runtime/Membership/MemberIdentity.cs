@@ -1,4 +1,3 @@
-using System.Globalization;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using FedActors.Protocol.Faults;
@@ -16,7 +15,7 @@ namespace FedActors.Runtime.Membership;
 /// </summary>
 public sealed class MemberIdentity : IDisposable
 {
-    // In a node's data folder: the fingerprint and the version of the newest members file that the node has used.
+    // In a node's data folder: a copy of the newest members file that the node has used.
     private const string NewestName = "newest-members";
 
     private readonly Lock _gate = new();
@@ -33,7 +32,6 @@ public sealed class MemberIdentity : IDisposable
         SiteKey = SiteKey.Own(PrivateFile.Read(folder.KeyFile));
         _members = members;
         _certificate = Certificates.Parse(member.Certificate);
-        FirstCertificate = _certificate;
     }
 
     /// <summary>Is raised after a newer members file was accepted, on the thread that accepted it.</summary>
@@ -62,9 +60,6 @@ public sealed class MemberIdentity : IDisposable
 
     /// <summary>The member's newest certificate. It counts for new connections.</summary>
     public X509Certificate2 Certificate => _certificate;
-
-    /// <summary>The certificate when the identity was opened. A node in a cluster keeps it.</summary>
-    public X509Certificate2 FirstCertificate { get; }
 
     /// <summary>The hub's first address.</summary>
     public HostPort HubAddress => _members.List.Hubs[0];
@@ -96,7 +91,8 @@ public sealed class MemberIdentity : IDisposable
         "Wait until the office has admitted the request, and the hub has the new members file. The hub itself gets "
             + "its first file with 'fedactors members import'.");
 
-    /// <summary>The reasons why a node cannot start with this identity.</summary>
+    /// <summary>The reasons why a node cannot start with this identity. An expired file is none, because the node must
+    /// run to get the next one.</summary>
     /// <param name="file">The node file, which a fault names.</param>
     /// <param name="data">The node's data folder.</param>
     public List<Fault> FindFaults(Role role, string file, string data, DateTimeOffset now)
@@ -109,34 +105,22 @@ public sealed class MemberIdentity : IDisposable
                 $"'{Name}' has joined with the role {Names.Of(Role)}.", $"{file}: node.role",
                 "Set node.role to this role, or set node.identity to this node's own folder."));
         var mark = Path.Combine(data, NewestName);
-        if (IdentityFolder.CheckVersion(Members, ReadNewestVersion(mark), Folder.MembersPath) is { } older)
-            faults.Add(older with { Fix = $"{older.Fix} Then run 'fedactors members import'." });
+        if (ReadNewest(mark)?.CheckSuccessor(Members, Folder.MembersPath, mark) is { } refusal)
+            faults.Add(refusal with { Fix = $"{refusal.Fix} Give it to this node with 'fedactors members import'." });
         return faults;
     }
 
-    /// <summary>Why the member's own certificate is expired or revoked; null if it is valid.</summary>
+    /// <summary>Why the member's own certificate is revoked or not valid yet; else null.</summary>
     public Fault? CheckCertificate(DateTimeOffset now)
     {
         if (Members.Find(Name, SiteKey.Public) is null)
             return ExplainRevocation(Name, Folder.Location);
-        return Certificates.FaultOf(Certificate, Members.Root, Certificates.ClientUsage, now, Folder.Location);
+        return Certificates.FaultOfMember(Certificate, Members.Root, Certificates.ClientUsage, now, Folder.Location);
     }
 
-    /// <summary>Warns of what expires within <see cref="Certificates.Notice"/>, and of an expired file.</summary>
-    /// <param name="isInCluster">A node in a cluster keeps the certificate of its start.</param>
-    public IEnumerable<Fault> ListNotices(DateTimeOffset now, bool isInCluster = false)
+    /// <summary>Warns if the members file has expired, or does so within <see cref="Certificates.Notice"/>.</summary>
+    public IEnumerable<Fault> ListNotices(DateTimeOffset now)
     {
-        var used = isInCluster ? FirstCertificate : Certificate;
-        var until = used.NotAfter.ToUniversalTime();
-        if (until - now < Certificates.Notice)
-        {
-            var fix = used.Equals(Certificate)
-                ? "The member asks for a new one by itself. The hub's operator runs 'fedactors members pull', and the "
-                    + "office admits the request."
-                : "The members file has a newer certificate. Restart this node, so that the cluster uses it too.";
-            yield return new Fault(RuntimeFaults.CertificateExpiresSoon,
-                $"The certificate of '{Name}' expires on {until:u}.", Folder.Location, fix);
-        }
         var members = Members;
         if (members.CheckExpiry(now) is { } expired)
             yield return expired;
@@ -147,30 +131,21 @@ public sealed class MemberIdentity : IDisposable
                 "The office runs 'fedactors office admit', and the hub's operator runs 'fedactors members push'.");
     }
 
-    /// <summary>The request for a new certificate; null if the current one does not expire soon.</summary>
-    public JoinRequest? CreateRenewal(DateTimeOffset now)
-    {
-        var certificate = Certificate;
-        if (certificate.NotAfter.ToUniversalTime() - now >= Certificates.Notice)
-            return null;
-        return JoinRequest.Create(Name, TlsKey, certificate.SerialNumber, Roster.Federation);
-    }
-
-    /// <summary>Uses and stores a members file, if the pinned root has signed it and its version is higher.</summary>
+    /// <summary>Uses and stores a members file, if the pinned root has signed it and it continues this one.</summary>
     /// <param name="where">Where the bytes come from, for a fault.</param>
-    /// <returns>False if the member already uses this version.</returns>
-    /// <exception cref="FaultException">FA-7013: the file is forged. FA-7031: it is older. FA-7207: it is in use, but
-    /// could not be stored.</exception>
+    /// <returns>False if the member already uses this file.</returns>
+    /// <exception cref="FaultException">FA-7013: the file is forged. FA-7031: it is older. FA-7032: it is a
+    /// fork. FA-7207: it is in use, but could not be stored.</exception>
     public bool Accept(byte[] bytes, string where)
     {
         var file = MembersFile.Open(bytes, Roster.Federation, where);
         lock (_gate)
         {
-            if (IdentityFolder.CheckVersion(file, Members.List.Version, where) is { } older)
-                throw new FaultException(older);
-            if (file.List.Version == Members.List.Version)
+            if (Members.CheckSuccessor(file, where, Folder.MembersPath) is { } refusal)
+                throw new FaultException(refusal);
+            if (file.Id == Members.Id)
                 return false;
-            if (file.Find(Name, SiteKey.Public) is { } own && own.Serial != Certificate.SerialNumber)
+            if (file.Find(Name, SiteKey.Public) is { } own)
                 _certificate = Certificates.Parse(own.Certificate);
             _members = file;
         }
@@ -180,7 +155,7 @@ public sealed class MemberIdentity : IDisposable
         return true;
     }
 
-    /// <summary>Records the file's version in a node's data folder, now and for each newer file.</summary>
+    /// <summary>Keeps a copy of the members file in a node's data folder, now and for each newer file.</summary>
     public void RememberIn(string data)
     {
         lock (_gate)
@@ -203,8 +178,8 @@ public sealed class MemberIdentity : IDisposable
         {
             lock (_gate)
             {
-                Folder.Import(Members.Bytes, Folder.MembersPath);
                 Remember();
+                Folder.Import(Members.Bytes, Folder.MembersPath);
             }
         }
         catch (FaultException e) when (e.Faults[0].Number == RuntimeFaults.MembersFileOlder)
@@ -214,7 +189,7 @@ public sealed class MemberIdentity : IDisposable
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
             throw new FaultException(new Fault(RuntimeFaults.MembersFileNotStored,
-                $"The members file of version {Roster.Version} is in use, but cannot be stored. A restart loses it.",
+                $"The members file of version {Roster.Version} is in use, but cannot be stored. A restart needs it.",
                 Folder.MembersPath, "Let this user write the folder, and free some space. Then import the file."));
         }
     }
@@ -224,7 +199,7 @@ public sealed class MemberIdentity : IDisposable
         try
         {
             if (_data is not null)
-                PrivateFile.WriteAllText(Path.Combine(_data, NewestName), $"{Roster.Federation} {Roster.Version}");
+                PrivateFile.WriteAllBytes(Path.Combine(_data, NewestName), Members.Bytes, isFlushed: true);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
@@ -232,18 +207,15 @@ public sealed class MemberIdentity : IDisposable
         }
     }
 
-    private int ReadNewestVersion(string mark)
+    private MembersFile? ReadNewest(string mark)
     {
         try
         {
-            var words = File.ReadAllText(mark).Split(' ');
-            if (words.Length != 2 || words[0] != $"{Roster.Federation}")
-                return 0;
-            return int.TryParse(words[1], CultureInfo.InvariantCulture, out var version) ? version : 0;
+            return Folder.Verify(MembersFile.ReadBytes(mark), mark);
         }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        catch (FaultException)
         {
-            return 0;                                                           // the node's first start
+            return null;                                                        // the first start in this federation
         }
     }
 

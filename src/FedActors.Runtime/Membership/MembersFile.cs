@@ -1,6 +1,7 @@
 using System.Collections.Frozen;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
+using System.Text.Json.Serialization;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Keys;
@@ -17,7 +18,7 @@ public sealed class MembersFile
     /// <summary>The file's name at the office and in an identity folder.</summary>
     public const string UsualName = "members.json";
 
-    private const string Schema = "fedactors.members/2";
+    private const string Schema = "fedactors.members/3";
 
     private readonly FrozenDictionary<string, Member> _members;
 
@@ -26,6 +27,7 @@ public sealed class MembersFile
         Bytes = bytes;
         Root = root;
         List = list;
+        Id = list.ComputeId();
         _members = list.Members.ToFrozenDictionary(member => member.Name);
         Roster = CreateRoster(list, Certificates.ComputeFingerprint(root));
     }
@@ -39,6 +41,9 @@ public sealed class MembersFile
     /// <summary>The signed content.</summary>
     public MembersList List { get; }
 
+    /// <inheritdoc cref="MembersList.ComputeId"/>
+    public string Id { get; }
+
     /// <summary>The keys of the hub, the hospitals and the people.</summary>
     public Roster Roster { get; }
 
@@ -50,15 +55,17 @@ public sealed class MembersFile
     {
         try
         {
-            var signed = MembershipJson.Parse<SignedList>(bytes);
-            if (signed.Schema != Schema)
+            if (MembershipJson.Parse<Header>(bytes).Schema != Schema)
                 throw Forged("Another version of FedActors wrote the members file.", where);
+            var signed = MembershipJson.Parse<SignedList>(bytes);
             var root = Certificates.Parse(signed.Root);
             if (Certificates.ComputeFingerprint(root) != fingerprint)
                 throw Forged("The members file belongs to another federation: the fingerprint differs.", where);
             var signature = new Signature(Convert.FromHexString(signed.Signature));
-            if (HasGaps(signed.List) || !Certificates.KeyOf(root).Verifies(signed.List.Statement(), signature))
+            if (HasGaps(signed.List) || !Certificates.KeyOf(root).Verifies(Statement(signed.List, root), signature))
                 throw Forged("The office's signature does not match the members file.", where);
+            if (signed.List.ListRevokedKeys().Overlaps(signed.List.Members.Select(member => member.Key)))
+                throw Forged("The members file admits a key that it also revokes.", where);
             return new MembersFile(bytes, root, signed.List);
         }
         catch (Exception e) when (MembershipJson.IsMalformed(e))
@@ -85,7 +92,7 @@ public sealed class MembersFile
     /// <summary>Makes the bytes of a members file.</summary>
     public static byte[] Sign(MembersList list, X509Certificate2 root, ECDsa rootKey)
     {
-        var signature = Convert.ToHexStringLower(rootKey.SignHash(list.Statement().ToBytes()));
+        var signature = Convert.ToHexStringLower(rootKey.SignHash(Statement(list, root).ToBytes()));
         return MembershipJson.Write(new SignedList(Schema, list, Convert.ToBase64String(root.RawData), signature));
     }
 
@@ -115,6 +122,26 @@ public sealed class MembersFile
     public bool HasFormerKeySigned(string name, Digest statement, Signature signature) =>
         ListFormerKeys(name).Any(key => key.Verifies(statement, signature));
 
+    /// <summary>Why a member that has this file refuses another one; null if that file is this one, or a later one.
+    /// </summary>
+    /// <param name="where">Where the offered file comes from.</param>
+    /// <param name="keptAt">The path of this file.</param>
+    public Fault? CheckSuccessor(MembersFile offered, string where, string keptAt) =>
+        MembersHistory.Compare(List, offered.List) switch
+        {
+            Kinship.Earlier => new Fault(RuntimeFaults.MembersFileOlder,
+                $"The members file has version {offered.List.Version}, but this member already knows version "
+                    + $"{List.Version}. The older file may admit revoked members.", where,
+                "Get the newest file from the federation's office."),
+            Kinship.Fork => new Fault(RuntimeFaults.MembersFileForks,
+                $"The members file of version {offered.List.Version} does not continue this member's file of version "
+                    + $"{List.Version}. An old copy of the office has signed one of them, and may admit revoked "
+                    + "members.", where,
+                $"Carry {keptAt} to the office. There, run 'fedactors office catch-up' with it. If it is not the "
+                    + "hub's file, name the hub's too. Then give the office's new file to the hub."),
+            _ => null,
+        };
+
     /// <summary>FA-7200 if the file has expired; else null.</summary>
     public Fault? CheckExpiry(DateTimeOffset now)
     {
@@ -127,9 +154,14 @@ public sealed class MembersFile
                 + "hub withholds the file, get it from the office and run 'fedactors members import'.");
     }
 
+    // The fingerprint covers only the root's key. So the hub could otherwise swap the rest of the root's certificate.
+    private static Digest Statement(MembersList list, X509Certificate2 root) =>
+        new CanonicalWriter("FA/members-file/v1").Digest(list.Statement()).Bytes(root.RawData).Seal();
+
     // JSON may hold null in place of an array's element.
     private static bool HasGaps(MembersList list) => list.Hubs.Contains(null!) || list.Members.Contains(null!)
-        || list.Revoked.Contains(null!) || list.UsedInvitations.Contains(null!);
+        || list.Revoked.Contains(null!) || list.UsedInvitations.Contains(null!)
+        || list.CancelledInvitations.Contains(null!) || list.Predecessors.Contains(null!);
 
     private static Roster CreateRoster(MembersList list, Digest fingerprint)
     {
@@ -156,6 +188,9 @@ public sealed class MembersFile
     private static FaultException Forged(string what, string where) => new(new Fault(
         RuntimeFaults.MembersFileForged, what, where,
         "Do not use this file. Get it again from the federation's office, and compare the fingerprint by telephone."));
+
+    [JsonUnmappedMemberHandling(JsonUnmappedMemberHandling.Skip)]
+    private sealed record Header(string Schema);
 
     private sealed record SignedList(string Schema, MembersList List, string Root, string Signature);
 }

@@ -11,10 +11,15 @@ public sealed record OpenInvitation(string Name, Role Role, string Serial, strin
 {
     /// <summary>Null keeps what the office knows of the member.</summary>
     public RealIdentity? Identity { get; init; }
+
+    /// <summary>Whether the office has caught up since. It may have cancelled the invitation, and forgotten that.
+    /// </summary>
+    public bool IsDoubtful { get; init; }
 }
 
 /// <summary>What the office knows, and its rules. The type is pure.</summary>
-/// <param name="List">The content of the next members file.</param>
+/// <param name="List">The content of the next members file. Its version and dates are still those of the last file.
+/// </param>
 /// <param name="Invitations">At most one for each name.</param>
 public sealed record OfficeState(MembersList List, ImmutableArray<OpenInvitation> Invitations)
 {
@@ -32,16 +37,17 @@ public sealed record OfficeState(MembersList List, ImmutableArray<OpenInvitation
     }
 
     /// <summary>Adds an invitation. It cancels an earlier invitation of this name.</summary>
-    public OfficeState Invite(OpenInvitation invitation) =>
-        this with { Invitations = Invitations.RemoveAll(one => one.Name == invitation.Name).Add(invitation) };
+    public OfficeState Invite(OpenInvitation invitation)
+    {
+        var state = CancelInvitation(invitation.Name);
+        return state with { Invitations = state.Invitations.Add(invitation) };
+    }
 
     /// <summary>Whether the office has already granted this request.</summary>
     public bool HasGranted(JoinRequest request)
     {
         if (List.Find(request.Name) is not { } member || member.Key != request.Key)
             return false;
-        if (request.InvitationSignature is null)
-            return member.Serial != request.Serial;
         return List.UsedInvitations.Contains(request.Serial);
     }
 
@@ -52,21 +58,20 @@ public sealed record OfficeState(MembersList List, ImmutableArray<OpenInvitation
         if (List.Revoked.Any(revocation => revocation.Key == request.Key))
             return new Fault(RuntimeFaults.CertificateRevoked, $"The key of '{name}' is revoked.", name,
                 "The member must move its identity folder away, and join with a new invitation.");
-        if (request.InvitationSignature is null)
-        {
-            var isMember = List.Find(request.Name)?.Key == request.Key;
-            return isMember && request.IsSigned(fingerprint, oneTimeKey: null) ? null : Forged(name);
-        }
         if (List.UsedInvitations.Contains(request.Serial))
             return new Fault(RuntimeFaults.InvitationUsedTwice,
                 $"The invitation of '{name}' was already used for another key.", name,
                 "Ask the member for its code. If the admitted key is not the member's, revoke it and invite again.");
         if (FindInvitation(request) is not { } invitation)
             return new Fault(RuntimeFaults.InvitationUnusable, $"The office has no open invitation for '{name}'.", name,
-                "A newer invitation or a revocation may have cancelled it. If the office never invited this name, "
-                    + "somebody has forged the request.");
+                "A newer invitation or a revocation may have cancelled it. If the office was restored from a copy, "
+                    + "invite the member again. If it never invited this name, somebody has forged the request.");
         if (!request.IsSigned(fingerprint, Certificates.ParseKey(invitation.OneTimeKey)))
             return Forged(name);
+        if (invitation.IsDoubtful)
+            return new Fault(RuntimeFaults.InvitationUnusable,
+                $"The invitation of '{name}' is older than the office's catch-up, and may have been cancelled.", name,
+                "Invite it again, if it should still join.");
         if (now > invitation.Until)
             return new Fault(RuntimeFaults.InvitationUnusable,
                 $"The invitation of '{name}' expired on {invitation.Until.UtcDateTime:u}.", name, "Invite it again.");
@@ -76,21 +81,23 @@ public sealed record OfficeState(MembersList List, ImmutableArray<OpenInvitation
         return CheckInvitation(invitation.Name, invitation.Role);
     }
 
-    /// <summary>The role that a request gets. It must have passed <see cref="CheckRequest"/>.</summary>
-    public Role FindRole(JoinRequest request) => FindInvitation(request)?.Role ?? List.Find(request.Name)!.Role;
-
     /// <summary>Grants a request that has passed <see cref="CheckRequest"/>. A former key is revoked.</summary>
-    public OfficeState Admit(JoinRequest request, Member member, DateTimeOffset now)
+    public OfficeState Admit(JoinRequest request, DateTimeOffset now)
     {
-        var state = this;
-        member = member with { Identity = FindInvitation(request)?.Identity ?? List.Find(member.Name)?.Identity };
-        if (List.Find(member.Name) is { } former && former.Key != member.Key)
-            state = Revoke(member.Name, now);
-        var members = state.List.Members.RemoveAll(one => one.Name == member.Name).Add(member);
-        var list = state.List with { Members = [.. members.OrderBy(one => one.Name, StringComparer.Ordinal)] };
-        if (FindInvitation(request) is not { } used)
-            return state with { List = list };
-        list = list with { UsedInvitations = list.UsedInvitations.Add(used.Serial) };
+        var used = FindInvitation(request)!;
+        var former = List.Find(request.Name);
+        var member = new Member(request.Name, used.Role, request.Key, used.Serial, now, Certificate: "")
+        {
+            Reader = request.Reader,
+            Identity = used.Identity ?? former?.Identity,
+        };
+        var list = former is null || former.Key == member.Key ? List : RevokeKey(former, now);
+        var members = list.Members.RemoveAll(one => one.Name == member.Name).Add(member);
+        list = list with
+        {
+            Members = [.. members.OrderBy(one => one.Name, StringComparer.Ordinal)],
+            UsedInvitations = list.UsedInvitations.Add(used.Serial),
+        };
         return new OfficeState(list, Invitations.Remove(used));
     }
 
@@ -109,25 +116,45 @@ public sealed record OfficeState(MembersList List, ImmutableArray<OpenInvitation
     /// <summary>Removes a member, and cancels its open invitation.</summary>
     public OfficeState Revoke(string name, DateTimeOffset now)
     {
-        var invitations = Invitations.RemoveAll(invitation => invitation.Name == name);
-        if (List.Find(name) is not { } member)
-            return this with { Invitations = invitations };
-        var list = List with
-        {
-            Members = List.Members.Remove(member),
-            Revoked = List.Revoked.Add(new Revocation(name, member.Key, now)),
-        };
-        return new OfficeState(list, invitations);
+        var list = List.Find(name) is { } member ? RevokeKey(member, now) : List;
+        return new OfficeState(list, Invitations).CancelInvitation(name);
     }
 
-    private OpenInvitation? FindInvitation(JoinRequest request)
+    /// <summary>Whether the office has signed this file, or has caught up with it.</summary>
+    public bool Knows(MembersList signed) => List.Predecessors.Contains(signed.ComputeId());
+
+    /// <summary>Takes over what a genuine file says, and this copy of the office has missed.</summary>
+    public OfficeState CatchUp(MembersList signed, DateTimeOffset now)
     {
-        if (request.InvitationSignature is null)
-            return null;
-        return Invitations.FirstOrDefault(one => one.Serial == request.Serial && one.Name == request.Name);
+        if (Knows(signed))
+            return this;
+        var open = Invitations.Where(invitation => !signed.HasClosed(invitation.Serial));
+        var doubtful = open.Select(invitation => invitation with { IsDoubtful = true });
+        return new OfficeState(MembersHistory.Merge(List, signed, now), [.. doubtful]);
     }
+
+    /// <summary>Records that the office has signed this file. Each later file names it.</summary>
+    public OfficeState Record(MembersList signed) =>
+        this with { List = signed with { Predecessors = signed.Predecessors.Add(signed.ComputeId()) } };
+
+    private MembersList RevokeKey(Member member, DateTimeOffset now) => List with
+    {
+        Members = List.Members.Remove(member),
+        Revoked = List.Revoked.Add(new Revocation(member.Name, member.Key, now)),
+    };
+
+    private OfficeState CancelInvitation(string name)
+    {
+        if (Invitations.FirstOrDefault(invitation => invitation.Name == name) is not { } open)
+            return this;
+        var list = List with { CancelledInvitations = List.CancelledInvitations.Add(open.Serial) };
+        return new OfficeState(list, Invitations.Remove(open));
+    }
+
+    private OpenInvitation? FindInvitation(JoinRequest request) =>
+        Invitations.FirstOrDefault(one => one.Serial == request.Serial && one.Name == request.Name);
 
     private static Fault Forged(string name) => new(RuntimeFaults.RequestMalformed,
-        $"The request of '{name}' has neither the signature of an invitation nor that of a member.", name,
+        $"The request of '{name}' lacks the signature of its key or of its invitation.", name,
         "Somebody has forged or changed the request. Ask the hub's operator where it comes from.");
 }

@@ -138,8 +138,9 @@ public static class HubCluster
         }
     }
 
+    // Akka keeps the certificate of the node's start. The other nodes accept it while the members file lists its key.
     private static DotNettySslSetup Tls(Admission admission) => new(
-        Certificates.PrepareForTls(admission.Identity.FirstCertificate, admission.Identity.TlsKey),
+        Certificates.PrepareForTls(admission.Identity.Certificate, admission.Identity.TlsKey),
         suppressValidation: false, requireMutualAuthentication: true, validateCertificateHostname: false,
         (certificate, _, peer, _, log) =>
         {

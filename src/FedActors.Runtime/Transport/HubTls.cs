@@ -11,8 +11,7 @@ namespace FedActors.Runtime.Transport;
 /// </summary>
 public static class HubTls
 {
-    /// <summary>A hospital replaces each connection after this time. An open connection outlasts its certificate by at
-    /// most this time.</summary>
+    /// <summary>A hospital replaces each connection after this time.</summary>
     public static readonly TimeSpan ConnectionLifetime = TimeSpan.FromHours(1);
 
     private static readonly TimeSpan ConnectPatience = TimeSpan.FromSeconds(10);

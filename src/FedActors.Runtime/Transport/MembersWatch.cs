@@ -86,6 +86,9 @@ public sealed class MembersWatch : ReceiveActor, IWithTimers
         _log.Info("The node now uses the members file of version {Version}. Joined: {Joined}. Left: {Departed}. "
             + "New keys: {Replaced}",
             now.List.Version, ListMissing(now, before), ListMissing(before, now), ListNewKeys(now, before));
+        if (now.List.Hubs.Except(before.List.Hubs).ToList() is [_, ..] added)
+            _log.Warning("The hub has the new address {Hubs}. Each hospital must restart its node to use it",
+                string.Join(", ", added));
         if (now.Find(_identity.Name, _identity.SiteKey.Public) is null)
             Stop("The office has revoked or replaced this node's key");
         else if (!now.Roster.Coordinator.Equals(before.Roster.Coordinator) && HubCluster.Of(Context.System) is not null)

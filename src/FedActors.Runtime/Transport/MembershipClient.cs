@@ -18,7 +18,6 @@ public sealed class MembershipClient : IDisposable
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(20);
 
     private readonly HttpClient _http;
-    private readonly TimeProvider _clock;
 
     /// <summary>A client for an admitted member.</summary>
     public MembershipClient(MemberIdentity identity, ProxyPlan proxy, TimeProvider clock)
@@ -28,19 +27,18 @@ public sealed class MembershipClient : IDisposable
 
     private MembershipClient(Func<X509Certificate2> own, X509Certificate2 root, ProxyPlan proxy, TimeProvider clock)
     {
-        _clock = clock;
         _http = HubTls.CreateClient(own, root, IsHub, proxy);
         _http.Timeout = Patience;
         _http.MaxResponseContentBufferSize = LongestAnswer;
 
         bool IsHub(X509Certificate2 shown) =>
-            Certificates.FaultOf(shown, root, Certificates.ServerUsage, clock.GetUtcNow(), "") is null;
+            Certificates.FaultOfMember(shown, root, Certificates.ServerUsage, clock.GetUtcNow(), "") is null;
     }
 
     /// <summary>
     /// Sends the request of a member that waits for admission. If the office has granted it, stores the members file.
     /// </summary>
-    /// <param name="hubs">Empty for the addresses in the invitation.</param>
+    /// <param name="hubs">Empty for the addresses in the invitation, and in an imported members file.</param>
     /// <returns>Whether the member is admitted now.</returns>
     /// <exception cref="FaultException">FA-7101, exit code 5: the hub cannot be reached. FA-7204: the invitation is
     /// used. FA-7013: the hub's members file is forged.</exception>
@@ -48,7 +46,8 @@ public sealed class MembershipClient : IDisposable
         IdentityFolder folder, IReadOnlyList<HostPort> hubs, ProxyPlan proxy, TimeProvider clock,
         CancellationToken cancel)
     {
-        if (folder.ReadMembers() is { } imported)
+        var imported = folder.ReadMembers();
+        if (imported is not null)
             folder.FinishJoining(imported);
         if (!folder.IsWaiting)
             return true;
@@ -57,7 +56,9 @@ public sealed class MembershipClient : IDisposable
         using var root = Certificates.Parse(invitation.Root);
         using var client = new MembershipClient(() => certificate, root, proxy, clock);
         var request = MembershipJson.Write(folder.ReadRequest());
-        if (await client.AskAsync(hubs.Count > 0 ? hubs : invitation.Hubs, "join", request, cancel) is { } file)
+        if (hubs.Count == 0)
+            hubs = [.. invitation.Hubs.Union(imported?.List.Hubs ?? [])];
+        if (await client.AskAsync(hubs, "join", request, cancel) is { } file)
             folder.Import(file, "the hub's answer");
         return !folder.IsWaiting;
     }
@@ -66,16 +67,17 @@ public sealed class MembershipClient : IDisposable
     /// <exception cref="FaultException">FA-7101, or as <see cref="MemberIdentity.Accept"/>.</exception>
     public async Task RefreshAsync(MemberIdentity identity, IReadOnlyList<HostPort> hubs, CancellationToken cancel)
     {
-        if (await AskAsync(hubs, $"members?after={identity.Roster.Version}", body: null, cancel) is { } file)
+        // The hub sends any other file than this one. So a fork shows, whatever its version.
+        if (await AskAsync(hubs, $"members?known={identity.Members.Id}", body: null, cancel) is not { } file)
+            return;
+        try
+        {
             identity.Accept(file, "the hub's answer");
-    }
-
-    /// <summary>Asks for a new certificate if the member's certificate expires soon.</summary>
-    /// <exception cref="FaultException">FA-7101.</exception>
-    public async Task RenewAsync(MemberIdentity identity, IReadOnlyList<HostPort> hubs, CancellationToken cancel)
-    {
-        if (identity.CreateRenewal(_clock.GetUtcNow()) is { } request)
-            await AskAsync(hubs, "join", MembershipJson.Write(request), cancel);
+        }
+        catch (FaultException e) when (e.Faults[0].Number == RuntimeFaults.MembersFileOlder)
+        {
+            // The member has got a file from the office before the hub did.
+        }
     }
 
     /// <inheritdoc/>
@@ -125,7 +127,9 @@ public sealed class MembershipClient : IDisposable
             }
         }
         throw new FaultException(new Fault(RuntimeFaults.HubUnreachable, reason,
-            string.Join(", ", hubs), "Check that the hub runs, and that firewall and proxy allow this address."));
+            string.Join(", ", hubs),
+            "Check that the hub runs, and that firewall and proxy allow this address. If the hub has moved, ask its "
+                + "operator for the newest members file, and run 'fedactors members import members.json'."));
     }
 
     // The exception's own message can hold the proxy's password.
@@ -135,10 +139,11 @@ public sealed class MembershipClient : IDisposable
         HttpRequestError.NameResolutionError => "This machine finds no address for the hub or its proxy.",
         HttpRequestError.ConnectionError => "Neither the hub nor a proxy accepts the connection.",
         HttpRequestError.SecureConnectionError => "The server does not show a valid certificate of this hub.",
-        _ => "The hub ended the connection. It does so if a certificate or an invitation is revoked or has expired.",
+        _ => "The hub ended the connection. It does so if a key is revoked, or if an invitation has expired.",
     };
 
     private static FaultException InvitationIsUsed(HostPort hub) => new(new Fault(
-        RuntimeFaults.InvitationUsedTwice, "Another key has already used this invitation.", $"{hub}",
-        "If you did not join with it before, it was stolen: call the federation's office now. Ask for a new one."));
+        RuntimeFaults.InvitationUsedTwice,
+        "Another key has used this invitation, or the office has cancelled it or revoked its member.",
+        $"{hub}", "Call the federation's office now, because the invitation may be stolen. Ask for a new one."));
 }

@@ -122,7 +122,7 @@ public sealed class LocalFederation
     // Running nodes fetch the file from the hub. All others get it by hand, so that they start with the same version.
     private void Admit(IReadOnlyList<JoinRequest> requests)
     {
-        var refusals = Office.Admit(requests, Lifetime).Select(verdict => verdict.Refusal).OfType<Fault>().ToList();
+        var refusals = Office.Admit(requests).Select(verdict => verdict.Refusal).OfType<Fault>().ToList();
         if (refusals.Count > 0)
             throw new FaultException(refusals);
         var members = Office.State.List.Members.Select(member => member.Name);

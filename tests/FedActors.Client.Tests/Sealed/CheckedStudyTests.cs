@@ -155,7 +155,7 @@ public sealed class CheckedStudyTests
     {
         var folder = new IdentityFolder(Path.Combine(_folder, name));
         var invitation = InvitationFile.Read(_office.Invite(name, role, _folder, Day));
-        _office.Admit([folder.Join(invitation, TimeProvider.System.GetUtcNow())], Day);
+        _office.Admit([folder.Join(invitation, TimeProvider.System.GetUtcNow())]);
         _keys[name] = SiteKey.Own(PrivateFile.Read(folder.KeyFile));
     }
 

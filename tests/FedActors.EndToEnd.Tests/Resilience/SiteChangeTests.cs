@@ -50,7 +50,6 @@ public sealed class SiteChangeTests : SharedNodes
         var office = Federation.Office;
         var job = await HoldAsync("rotated", NeedsAll);
 
-        office.Renew("madrid", TimeSpan.FromDays(60));
         office.Local.Publish("hub");
         AwaitMembersFile("madrid");
         await job.AdvanceAsync();

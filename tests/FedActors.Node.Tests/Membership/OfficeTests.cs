@@ -5,6 +5,7 @@ using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Runtime.Faults;
 using FedActors.Runtime.Membership;
+using FedActors.Runtime.Storage;
 using Microsoft.Extensions.Time.Testing;
 
 namespace FedActors.Node.Tests.Membership;
@@ -47,6 +48,8 @@ public sealed class OfficeTests : IDisposable
     [TestCase("version")]
     [TestCase("expiry")]
     [TestCase("address")]
+    [TestCase("predecessor")]
+    [TestCase("root")]
     public void A_members_file_that_the_hub_has_changed_is_refused(string part)
     {
         var text = Encoding.UTF8.GetString(Authority.Issue(Lifetime));
@@ -58,6 +61,8 @@ public sealed class OfficeTests : IDisposable
             "role" => text.Replace("\"researcher\"", "\"operator\""),
             "version" => text.Replace($"\"version\": {list.Version}", "\"version\": 99"),
             "expiry" => text.Replace($"\"expires\": \"{list.Expires.Year}", "\"expires\": \"2999"),
+            "predecessor" => text.Replace(list.Predecessors[0], list.Predecessors[1]),
+            "root" => SwapRoot(text),
             _ => text.Replace("127.0.0.1", "10.0.0.1"),
         };
 
@@ -100,24 +105,79 @@ public sealed class OfficeTests : IDisposable
     }
 
     [Test]
+    public void A_node_does_not_start_with_a_fork_that_somebody_has_copied_into_its_folder()
+    {
+        var plan = NodeFile.Read(_office.NodeFile("hub", ""));
+        var oldCopy = OpenCopy();
+        using var hub = _office.Open("hub");
+        hub.RememberIn(Directory.CreateDirectory(plan.Data).FullName);
+        Authority.Revoke("paris");
+        hub.Accept(Authority.Issue(Lifetime), "office");
+
+        oldCopy.Issue(Lifetime);
+        File.WriteAllBytes(hub.Folder.MembersPath, oldCopy.Issue(Lifetime));
+
+        Assert.That(FindFault(() => plan.OpenIdentity(_clock)), Is.EqualTo(RuntimeFaults.MembersFileForks));
+    }
+
+    [Test]
+    public void A_member_refuses_each_file_of_an_old_copy_whatever_its_version()
+    {
+        var oldCopy = OpenCopy();
+        Authority.Revoke("paris");
+        _office.Local.Publish("berlin");
+        _office.Local.Publish("berlin");
+
+        for (var file = 0; file < 3; file++)
+            AssertRefusedAtBerlin(oldCopy.Issue(Lifetime), RuntimeFaults.MembersFileForks);
+    }
+
+    [Test]
+    public void A_file_that_admits_a_key_which_it_also_revokes_is_refused()
+    {
+        var paris = Authority.State.List.Find("paris")!;
+        Authority.Revoke("paris");
+        var list = Authority.State.List;
+        list = list with { Version = 99, Members = list.Members.Add(paris with { Name = "lyon" }) };
+        using var berlin = _office.Open("berlin");
+        using var rootKey = PrivateFile.Read(_office.PathOf("office", CertificateAuthority.RootKeyName));
+
+        AssertRefusedAtBerlin(MembersFile.Sign(list, berlin.Members.Root, rootKey), RuntimeFaults.MembersFileForged);
+    }
+
+    [Test]
+    public void After_a_catch_up_no_old_invitation_admits_anybody()
+    {
+        var request = Join(Invite("rome"));
+        var oldCopy = OpenCopy();
+        _office.Local.Publish("berlin");
+        using var berlin = _office.Open("berlin");
+
+        // No file has recorded this.
+        Authority.Revoke("rome");
+        oldCopy.CatchUp(berlin.Members);
+
+        Assert.That(oldCopy.Admit([request]).Single().Refusal?.Number, Is.EqualTo(RuntimeFaults.InvitationUnusable));
+    }
+
+    [Test]
     public void The_office_refuses_a_request_whose_key_the_hub_has_swapped()
     {
-        var genuine = _office.Local.Join("rome", Role.Hospital);
-        var swapped = JoinRequest.Create("rome", _thief, genuine.Serial, Authority.Fingerprint);
+        var invitation = Invite("rome");
+        var genuine = Join(invitation);
+        var swapped = JoinRequest.Create(invitation, _thief);
 
         Assert.That(Admit(swapped with { InvitationSignature = genuine.InvitationSignature }), Is.EqualTo("FA-7025"));
-        Assert.That(Admit(swapped), Is.EqualTo("FA-7025"));
+        Assert.That(Admit(swapped with { InvitationSignature = "" }), Is.EqualTo("FA-7025"));
         Assert.That(Admit(genuine), Is.EqualTo("admitted"));
     }
 
     [Test]
-    public void The_office_refuses_a_member_or_a_renewal_that_the_hub_has_invented()
+    public void The_office_refuses_a_member_that_the_hub_has_invented()
     {
         using var own = new Office();
-        var serial = Authority.State.List.Find("paris")!.Serial;
 
         Assert.That(Admit(own.Local.Join("rome", Role.Hospital)), Is.EqualTo("FA-7203"));
-        Assert.That(Admit(JoinRequest.Create("paris", _thief, serial, Authority.Fingerprint)), Is.EqualTo("FA-7025"));
     }
 
     [Test]
@@ -127,7 +187,7 @@ public sealed class OfficeTests : IDisposable
         var request = Join(invitation);
         Assert.That(Admit(request), Is.EqualTo("admitted"));
 
-        Assert.That(Admit(JoinRequest.CreateFirst(invitation, _thief)), Is.EqualTo("FA-7204"));
+        Assert.That(Admit(JoinRequest.Create(invitation, _thief)), Is.EqualTo("FA-7204"));
         Assert.That(Admit(request), Is.Empty);
         Assert.That(Authority.State.List.Find("rome")!.Key, Is.EqualTo(request.Key));
     }
@@ -137,7 +197,7 @@ public sealed class OfficeTests : IDisposable
     {
         var invitation = Invite("rome");
         var genuine = Join(invitation);
-        var stolen = JoinRequest.CreateFirst(invitation, _thief);
+        var stolen = JoinRequest.Create(invitation, _thief);
 
         Assert.That(Admit(stolen, genuine), Is.EqualTo("FA-7204 FA-7204"));
         Assert.That(
@@ -172,22 +232,31 @@ public sealed class OfficeTests : IDisposable
     }
 
     [Test]
-    public void A_member_warns_and_asks_for_a_certificate_30_days_ahead_and_each_request_counts_once()
+    public void Each_file_renews_every_certificate_also_after_twenty_years()
     {
-        using var berlin = _office.Open("berlin");
-        _clock.Advance(TimeSpan.FromDays(59));
-        Assert.That(berlin.ListNotices(_clock.GetUtcNow()), Is.Empty);
-        Assert.That(berlin.CreateRenewal(_clock.GetUtcNow()), Is.Null);
+        _clock.Advance(TimeSpan.FromDays(20 * 365));
 
-        _clock.Advance(TimeSpan.FromDays(2));
-        var codes = berlin.ListNotices(_clock.GetUtcNow()).Select(notice => notice.Code);
-        Assert.That(codes, Is.EqualTo((string[])["FA-7030", "FA-7201"]));
-        var renewal = berlin.CreateRenewal(_clock.GetUtcNow())!;
-        Assert.That(Admit(renewal), Is.EqualTo("admitted"));
+        var file = MembersFile.Open(Authority.Issue(Lifetime), Authority.Fingerprint, "");
+
+        var lastDay = file.List.Expires.AddMinutes(-1);
+        Assert.That(file.List.Members, Has.Length.EqualTo(4));
+        foreach (var member in file.List.Members)
+        {
+            using var certificate = Certificates.Parse(member.Certificate);
+            Assert.That(Certificates.FaultOf(certificate, file.Root, Certificates.ClientUsage, lastDay, ""), Is.Null);
+        }
+    }
+
+    [Test]
+    public void A_file_from_an_office_whose_clock_is_a_day_ahead_locks_nobody_out()
+    {
+        var now = _clock.GetUtcNow();
+        using var berlin = _office.Open("berlin");
+        _clock.Advance(TimeSpan.FromDays(1));
+
         berlin.Accept(Authority.Issue(Lifetime), "office");
 
-        Assert.That(berlin.ListNotices(_clock.GetUtcNow()), Is.Empty);
-        Assert.That(Admit(renewal), Is.Empty);
+        Assert.That(berlin.CheckCertificate(now), Is.Null);
     }
 
     [Test]
@@ -264,12 +333,31 @@ public sealed class OfficeTests : IDisposable
         Assert.That(File.ReadAllBytes(berlin.Folder.MembersPath), Is.EqualTo(before.Bytes));
     }
 
+    // The same key, and so the same fingerprint, in a certificate under which no member's is valid.
+    private string SwapRoot(string file)
+    {
+        using var berlin = _office.Open("berlin");
+        using var thiefs = Certificates.NewRoot("thief", _thief, _clock.GetUtcNow(), Lifetime);
+        var root = berlin.Members.Root;
+        using var other = Certificates.NewLeaf(
+            "other", Certificates.KeyOf(root), isHub: false, thiefs, _clock.GetUtcNow(), Lifetime);
+        return file.Replace(Convert.ToBase64String(root.RawData), Convert.ToBase64String(other.RawData));
+    }
+
     private InvitationFile Invite(string name) =>
         InvitationFile.Read(Authority.Invite(name, Role.Hospital, _office.Folder, TimeSpan.FromDays(14)));
+
+    private CertificateAuthority OpenCopy()
+    {
+        var copy = Directory.CreateDirectory(_office.PathOf("copy")).FullName;
+        foreach (var file in Directory.GetFiles(_office.PathOf("office")))
+            File.Copy(file, Path.Combine(copy, Path.GetFileName(file)));
+        return CertificateAuthority.Open(copy, () => null, _clock);
+    }
 
     private JoinRequest Join(InvitationFile invitation) =>
         new IdentityFolder(_office.IdentityOf(invitation.Name)).Join(invitation, _clock.GetUtcNow());
 
     private string Admit(params JoinRequest[] requests) =>
-        string.Join(' ', Authority.Admit(requests, Lifetime).Select(verdict => verdict.Refusal?.Code ?? "admitted"));
+        string.Join(' ', Authority.Admit(requests).Select(verdict => verdict.Refusal?.Code ?? "admitted"));
 }

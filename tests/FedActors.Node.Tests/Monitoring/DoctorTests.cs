@@ -122,11 +122,11 @@ public sealed class DoctorTests : IAsyncDisposable
 
     [TestCase(-1, "clock", "fail FA-7099")]
     [TestCase(-1, "identity", "fail FA-7043")]
-    [TestCase(70, "certificate expiry", "warn FA-7030")]
-    [TestCase(70, "members file expiry", "warn FA-7201")]
-    [TestCase(91, "members file expiry", "fail FA-7200")]
-    [TestCase(91, "identity", "fail FA-7015")]
-    public async Task The_doctor_reports_a_wrong_clock_and_an_expiring_certificate(
+    [TestCase(90, "members file expiry", "ok")]
+    [TestCase(121, "members file expiry", "warn FA-7201")]
+    [TestCase(126, "members file expiry", "fail FA-7200")]
+    [TestCase(126, "identity", "ok")]
+    public async Task The_doctor_reports_a_wrong_clock_and_an_expiring_members_file(
         int days, string check, string expected)
     {
         var clock = new FakeTimeProvider(TimeProvider.System.GetUtcNow().AddDays(days));

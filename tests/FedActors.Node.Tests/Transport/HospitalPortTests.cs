@@ -168,14 +168,13 @@ public sealed class HospitalPortTests : ActorTest
     }
 
     [Test]
-    public async Task An_open_connection_outlasts_its_certificate_by_an_hour_at_most()
+    public async Task A_listed_key_fetches_the_newest_file_with_an_expired_certificate()
     {
+        _clock.Advance(TimeSpan.FromDays(1000));
+
         await using var berlin = await Connect("berlin");
-        await AssertServed(berlin);
 
-        _clock.SetUtcNow(_office.Open("berlin").Certificate.NotAfter.ToUniversalTime().AddMinutes(61));
-
-        Assert.That(await Ask(berlin, "GET /v1/nothing HTTP/1.1\r\nHost: hub\r\n\r\n"), Does.StartWith("HTTP/1.1 403"));
+        Assert.That(await Ask(berlin, "GET /v1/members HTTP/1.1\r\nHost: hub\r\n\r\n"), Does.StartWith("HTTP/1.1 200"));
     }
 
     [Test]
@@ -183,7 +182,6 @@ public sealed class HospitalPortTests : ActorTest
     {
         await using var before = await Connect("berlin");
         await AssertServed(before);
-        _office.Renew("hub", TimeSpan.FromDays(200));
         AcceptNextFile();
 
         await using var after = await Connect("berlin");

@@ -186,7 +186,6 @@ public sealed class RedTeamTests : IAsyncDisposable
     [TestCase("no certificate")]
     [TestCase("of itself")]
     [TestCase("of another federation")]
-    [TestCase("no more valid")]
     [TestCase("not yet valid")]
     [TestCase("revoked")]
     [TestCase("of a name that is not in the roster")]
@@ -213,7 +212,6 @@ public sealed class RedTeamTests : IAsyncDisposable
             "no certificate" => null,
             "of itself" => Certificates.NewRoot("berlin", key, now, TimeSpan.FromDays(1)),
             "of another federation" => CertificateOf(other),
-            "no more valid" => Own(Leaf("berlin", berlins, now, TimeSpan.FromMinutes(-1)), berlins),
             "not yet valid" => Own(Leaf("berlin", berlins, now.AddDays(9)), berlins),
             "revoked" => Own(old, berlins),
             "of a name that is not in the roster" => Own(Leaf("rome", key, now), key),
@@ -225,8 +223,8 @@ public sealed class RedTeamTests : IAsyncDisposable
         await using var line = await SiteLine.Attach(office, "madrid");
         await line.ProveAlive(kind);
 
-        X509Certificate2 Leaf(string name, ECDsa own, DateTimeOffset at, TimeSpan? lifetime = null) =>
-            Certificates.NewLeaf(name, SitePublicKey.Of(own), false, root, at, lifetime ?? TimeSpan.FromDays(1));
+        X509Certificate2 Leaf(string name, ECDsa own, DateTimeOffset at) =>
+            Certificates.NewLeaf(name, SitePublicKey.Of(own), false, root, at, TimeSpan.FromDays(1));
     }
 
     [Test]
@@ -241,7 +239,7 @@ public sealed class RedTeamTests : IAsyncDisposable
     }
 
     [Test]
-    public async Task Case_29_an_expired_certificate_keeps_its_connection_but_opens_no_new_one()
+    public async Task Case_29_an_expired_certificate_counts_only_while_the_members_file_lists_its_key()
     {
         var clock = new FakeTimeProvider(TimeProvider.System.GetUtcNow());
         _federation.WriteJob();
@@ -253,6 +251,10 @@ public sealed class RedTeamTests : IAsyncDisposable
         clock.SetUtcNow(certificate.NotAfter.AddMinutes(1));
 
         await line.ProveAlive("the end of its certificate");
+        foreach (var port in Ports)
+            Assert.That(await IsLetIn(port, certificate), Is.True);
+        _federation.Office.Federation.Revoke(Certificates.NameOf(certificate));
+        hub.Operators!.Identity!.Accept(_federation.Office.Federation.Issue(TimeSpan.FromDays(365)), "office");
         foreach (var port in Ports)
             Assert.That(await IsLetIn(port, certificate), Is.False);
     }
@@ -302,10 +304,10 @@ public sealed class RedTeamTests : IAsyncDisposable
     // sends nothing stays connected.
     private async Task<bool> IsLetIn(int port, X509Certificate2? certificate)
     {
-        using var hub = Certificates.Parse(_federation.Office.Federation.State.List.Find("hub")!.Certificate);
+        var hub = Certificates.ParseKey(_federation.Office.Federation.State.List.Find("hub")!.Key);
         using var socket = new TcpClient("127.0.0.1", port);
         await using var stream = new SslStream(
-            socket.GetStream(), false, (_, shown, _, _) => shown?.GetCertHashString() == hub.GetCertHashString());
+            socket.GetStream(), false, (_, shown, _, _) => Certificates.KeyOf((X509Certificate2)shown!).Equals(hub));
         try
         {
             await stream.AuthenticateAsClientAsync(new SslClientAuthenticationOptions

@@ -145,7 +145,7 @@ public sealed class TrueStory : IAsyncDisposable
         // Only a new folder draws a new key.
         _scenes.RemoveAt(_scenes.Count - 1);
         await PlayAsync(Operator, "members pull ~/out/requests.json", "GET /members");
-        office.Admit([new IdentityFolder(desk.IdentityFolder).ReadRequest()], TimeSpan.FromDays(1));
+        office.Admit([new IdentityFolder(desk.IdentityFolder).ReadRequest()]);
         _desks[Operator].Write("members.json", office.Issue(TimeSpan.FromDays(CertificateAuthority.FileDays)));
         await PlayAsync(Operator, "members push ~/members.json");
         await PlayAsync(Newcomer, "join ~/new.invite");
