@@ -22,7 +22,7 @@ public sealed class MembersChangeTests
     private static readonly TimeSpan Patience = TimeSpan.FromMinutes(2);
 
     [Test]
-    public async Task No_attempt_fails_while_a_fifth_hospital_joins_all_certificates_are_renewed_and_a_person_is_revoked()
+    public async Task No_attempt_fails_while_a_hospital_joins_certificates_are_renewed_and_a_person_is_revoked()
     {
         string[] four = ["berlin", "madrid", "milan", "paris"];
         await using var federation = new SmallFederation(four);
