@@ -125,7 +125,7 @@ public sealed class TrueStory : IAsyncDisposable
 
     private async Task OperateAsync()
     {
-        Write("waits.conf", SmallFederation.JobText("waits", "analysis = describe, where = \"x >= 5\""));
+        Write("waits.conf", SmallFederation.JobText("waits"));
         await PlayAsync(Ada, "job submit ~/waits.conf --study one");
         await PlayAsync(Operator, "job pause one.waits", "job resume waits", "POST /jobs/one.waits/pause",
             "POST /jobs/one.waits/resume", "hospitals show berlin", "hospitals suspend berlin",
