@@ -83,8 +83,8 @@ internal static class JoinCommand
             throw Refuse("Only a hospital has a policy.", "Leave out the option.");
         if (!File.Exists(files.NodeFile) && !File.Exists(files.Policy))
             return;
-        var level = File.Exists(files.Policy) ? EnumText.Of(PolicyFile.Read(files.Policy).Updates!.MaximumAccess) : null;
-        if (level != files.MaximumAccess)
+        var limits = File.Exists(files.Policy) ? PolicyFile.Read(files.Policy).Updates : null;
+        if (limits is null || EnumText.Of(limits.MaximumAccess) != files.MaximumAccess)
             throw Refuse("This hospital has its files already, and they are never overwritten.",
                 "Leave out the option, and set maximum-access in the hospital's policy.");
 

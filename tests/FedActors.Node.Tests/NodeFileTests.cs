@@ -6,7 +6,6 @@ using FedActors.Hospital.Records;
 using FedActors.Node.Configuration;
 using FedActors.Node.Faults;
 using FedActors.Protocol.Faults;
-using FedActors.Protocol.SecureSum;
 using FedActors.Runtime.Faults;
 
 namespace FedActors.Node.Tests;

@@ -83,7 +83,8 @@ public sealed class CheckedStudy
         throw new FaultException(new Fault(ClientFaults.StudyGoesBack,
             $"This machine has seen the study up to version {seen.Newest}. The hub lacks one of those versions.",
             $"study {Plan.Name}",
-            $"Ask the hub's operator whether the hub was restored from a backup. If it was not, tell the office. {fix}"));
+            "Ask the hub's operator whether the hub was restored from a backup. If it was not, tell the office. "
+                + fix));
     }
 
     /// <summary>What a machine remembers of the study.</summary>

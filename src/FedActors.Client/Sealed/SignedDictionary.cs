@@ -15,7 +15,8 @@ internal static class SignedDictionary
     public static DatasetDetails Check(DatasetDetails reply, OperatorRequest.ShowDataset asked, Roster roster)
     {
         var offered = new OfferedDataset(asked.Name, reply.Columns) { Signature = reply.Signature };
-        var hospitals = roster.Hospitals.Where(asked.Includes).Where(hospital => reply.Hospitals.Contains($"{hospital}"));
+        var hospitals = roster.Hospitals.Where(asked.Includes)
+            .Where(hospital => reply.Hospitals.Contains($"{hospital}"));
         if (!hospitals.Any(hospital => offered.IsSignedBy(hospital, roster)))
             throw new FaultException(new Fault(StudyFaults.SignatureWrong,
                 "The hub has sent a dictionary that none of your hospitals has signed.", $"dataset {asked.Name}",

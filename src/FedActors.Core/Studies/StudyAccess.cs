@@ -40,9 +40,10 @@ public sealed record StudyAccess(ImmutableArray<AccessNeed> Needs)
         if (beyond.Count == 0)
             return null;
         var reasons = beyond.GroupBy(need => need.Level).Select(same => Explain(same.Key, same));
+        var remedies = beyond.Select(need => need.Remedy).Append("Or ask the data officer to raise the policy.");
         return new Fault(StudyFaults.AccessAbovePolicy,
             $"The policy has maximum-access = {EnumText.Of(maximum)}. {string.Join(' ', reasons)}", "",
-            string.Join(' ', beyond.Select(need => need.Remedy).Append("Or ask the data officer to raise the policy.")));
+            string.Join(' ', remedies));
     }
 
     /// <summary>Tells a researcher the level before any hospital does, and whether a new policy allows it.</summary>
@@ -60,7 +61,8 @@ public sealed record StudyAccess(ImmutableArray<AccessNeed> Needs)
     {
         if (Level == AccessLevel.Private)
             return "The access level is private, because all jobs have differential privacy.";
-        return $"The access level is {EnumText.Of(Level)}, because of {Join(Needs.Where(need => need.Level == Level))}.";
+        var causes = Needs.Where(need => need.Level == Level);
+        return $"The access level is {EnumText.Of(Level)}, because of {Join(causes)}.";
     }
 
     private static StudyAccess Derive(IEnumerable<StudyJob> jobs, bool explores, int minimumCount, long leastCount)

@@ -4,7 +4,6 @@ using FedActors.Hospital.Policy;
 using FedActors.Hospital.Sessions;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Messages;
-using FedActors.Protocol.SecureSum;
 
 namespace FedActors.Hospital.Agent;
 

@@ -2,7 +2,6 @@ using FedActors.Hospital.Policy;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Keys;
-using FedActors.Protocol.SecureSum;
 
 namespace FedActors.Hospital.Approvals;
 

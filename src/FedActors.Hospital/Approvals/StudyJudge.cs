@@ -1,11 +1,8 @@
 using System.Collections.Immutable;
-using FedActors.Core.Faults;
 using FedActors.Core.Studies;
 using FedActors.Hospital.Faults;
-using FedActors.Hospital.Policy;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
-using FedActors.Protocol.SecureSum;
 using FedActors.Protocol.Studies;
 using static FedActors.Protocol.Messages.StudyProtocol;
 

@@ -67,7 +67,8 @@ public sealed record StudyReview(
     public Fault? AccessFault => Verdict == Verdict.Ended ? null : CheckAccess(Asked);
 
     /// <summary>Whether the policy stops a study that would otherwise run, or wait for the officer.</summary>
-    public bool IsAbovePolicy => Verdict is Verdict.Approved or Verdict.Pending && CheckAccess(Study.Signed) is not null;
+    public bool IsAbovePolicy =>
+        Verdict is Verdict.Approved or Verdict.Pending && CheckAccess(Study.Signed) is not null;
 
     /// <summary>Whether the jobs with noise wait for an approval, because the policy declares fewer patients now.
     /// </summary>

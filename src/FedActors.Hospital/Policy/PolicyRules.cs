@@ -7,7 +7,6 @@ using FedActors.Core.Steps;
 using FedActors.Hospital.Faults;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Numerics;
-using FedActors.Protocol.SecureSum;
 using FedActors.Protocol.Studies;
 
 namespace FedActors.Hospital.Policy;

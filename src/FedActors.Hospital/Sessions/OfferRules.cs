@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
 using FedActors.Core.Steps;
-using FedActors.Hospital.Faults;
 using FedActors.Hospital.Releases;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;

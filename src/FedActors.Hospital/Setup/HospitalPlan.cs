@@ -2,7 +2,6 @@ using System.Collections.Immutable;
 using FedActors.Data;
 using FedActors.Data.Programs;
 using FedActors.Hospital.Policy;
-using FedActors.Protocol.SecureSum;
 using FedActors.Runtime.Hocon;
 using FedActors.Runtime.Transport;
 

@@ -5,7 +5,6 @@ using FedActors.Data.Sections;
 using FedActors.Hospital.Faults;
 using FedActors.Hospital.Policy;
 using FedActors.Protocol.Faults;
-using FedActors.Protocol.SecureSum;
 using FedActors.Runtime.Hocon;
 using FedActors.Runtime.Transport;
 

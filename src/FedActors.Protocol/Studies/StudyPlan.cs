@@ -64,7 +64,7 @@ public sealed record StudyPlan(
         if (namesakes.Count == 0 || namesakes.Exists(planned => planned.FirstRun.Hash == first.Hash))
             return null;
         return new Fault(JobFaults.JobBeyondStudy,
-            PeerText.Safe($"The name '{first.Terms.Name}' is reserved for a planned job, and this job differs from it."),
+            PeerText.Safe($"The name '{first.Terms.Name}' is reserved for a planned job with other settings."),
             "job.name", "Give the job another name. To change the planned job, run 'fedactors study amend'.");
     }
 

@@ -38,7 +38,8 @@ public sealed class AccessWords(StudyPlan plan, ImmutableArray<StudyJob> jobs, l
         if (before is not null && before.Access.Level != Access.Level)
             paragraphs.Add($"So far, the level was {EnumText.Of(before.Access.Level)}.");
         if (Access.Level == AccessLevel.Trusted)
-            paragraphs.Add($"People: {string.Join(", ", plan.People)}. Hospitals: {string.Join(", ", plan.Hospitals)}.");
+            paragraphs.Add(
+                $"People: {string.Join(", ", plan.People)}. Hospitals: {string.Join(", ", plan.Hospitals)}.");
         return new Passage($"{Heading}: {EnumText.Of(Access.Level)}", paragraphs,
             risks.DefaultIfEmpty(new Fact("Special risks", "None beyond those of this level.")));
     }

@@ -24,6 +24,7 @@ internal static class DefaultLimits
         if (cells.Refusal is not null)
             throw new FaultException(new Fault(AnalysisFaults.TableTooLarge,
                 $"The job publishes {cells.Asked}. A hospital with the default policy allows {cells.Allowed}.",
-                $"{job.File.Path}: job.inputs", "List fewer inputs or times, or leave out categories with many values."));
+                $"{job.File.Path}: job.inputs",
+                "List fewer inputs or times, or leave out categories with many values."));
     }
 }

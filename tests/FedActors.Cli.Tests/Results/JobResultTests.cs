@@ -3,7 +3,6 @@ using FedActors.Analyses.Groups;
 using FedActors.Analyses.Scoring;
 using FedActors.Client.JobFiles;
 using FedActors.Core.Results;
-using FedActors.Hospital.Policy;
 using FedActors.Hospital.Records;
 
 namespace FedActors.Cli.Tests.Results;
