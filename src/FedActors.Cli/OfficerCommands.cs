@@ -88,8 +88,12 @@ internal sealed class OfficerCommands(Terminal terminal, Option<bool> json)
                 + "begun with other patients end, and exploring stops until you approve again. Each planned job may "
                 + "run once more.",
             "fedactors study renew heparin --config node.conf") { _study, _config, _officer, _accept };
-        command.SetAction(
-            parsed => Report(parsed, Open(parsed).Renew(parsed.GetValue(_study)!, parsed.GetValue(_accept))));
+        command.SetAction(parsed =>
+        {
+            var review = Open(parsed).Renew(parsed.GetValue(_study)!, parsed.GetValue(_accept));
+            AwaitWitness(parsed);
+            Report(parsed, review);
+        });
         return command;
     }
 
@@ -161,6 +165,8 @@ internal sealed class OfficerCommands(Terminal terminal, Option<bool> json)
             ? "No study has arrived. Studies arrive while the node runs and reaches the hub."
             : TextTable.Of(["STUDY", "HERE", "ACCESS", "BY", "DATASET", "SNAPSHOT", "ENDS", "WAITS FOR YOU"], rows));
         terminal.Warn([.. Open(config, officer: "").ListIncidents().Open.Select(incident => $"{incident.ToFault()}")]);
+        if (Open(config, officer: "").FindOldCopy() is { } oldCopy)
+            terminal.Warn([oldCopy]);
 
         static string NameResult(string job) => $"the result of {job}";
     }
@@ -235,12 +241,14 @@ internal sealed class OfficerCommands(Terminal terminal, Option<bool> json)
             }
             if (verb == "refuse" && Open(parsed).RefuseAmendment(study, RequireText(parsed, reason)))
             {
+                AwaitWitness(parsed);
                 terminal.Answer(parsed.GetValue(json),
                     new { Study = study, Verdict = EnumText.Of(Verdict.Refused), Amendment = true },
                     $"The amendment is refused. The earlier version stays approved. To leave study {study}, withdraw.");
                 return;
             }
             var verdict = Open(parsed).Refuse(study, RequireText(parsed, reason));
+            AwaitWitness(parsed);
             terminal.Answer(parsed.GetValue(json), new { Study = study, Verdict = EnumText.Of(verdict) },
                 verdict == Verdict.Withdrawn
                     ? $"This hospital has left study {study}. Nothing more leaves for it, and its snapshot is deleted."
@@ -255,9 +263,17 @@ internal sealed class OfficerCommands(Terminal terminal, Option<bool> json)
         Open(parsed).DecideJob(study, job, isApproved, reason);
         if (isApproved)
             Warn(Open(parsed).Review(study));
+        else
+            AwaitWitness(parsed);
         var verdict = EnumText.Of(isApproved ? Verdict.Approved : Verdict.Refused);
         terminal.Answer(parsed.GetValue(json), new { Study = study, Job = job, Verdict = verdict },
             $"Job {job} of study {study} is {verdict}.");
+    }
+
+    private void AwaitWitness(ParseResult parsed)
+    {
+        if (Open(parsed).AwaitWitness() is { } risk)
+            Note(risk);
     }
 
     private void Report(ParseResult parsed, StudyReview review)

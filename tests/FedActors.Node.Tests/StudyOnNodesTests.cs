@@ -131,6 +131,7 @@ public sealed class StudyOnNodesTests : StudyFixture
     [Test]
     public async Task A_reviewed_result_leaves_only_when_the_officer_has_released_it()
     {
+        var olga = Office.Enrol(Role.Operator, "olga");
         foreach (var hospital in SmallFederation.Hospitals)
             Federation.WritePolicy(hospital, "maximum-access = trusted");
         Federation.WritePolicy("paris", "maximum-access = trusted, release = reviewed", hasLedger: false);
@@ -142,9 +143,15 @@ public sealed class StudyOnNodesTests : StudyFixture
         Assert.That(() => $"{Decide("paris", "show trial --job table")["waitsForRelease"]}",
             Is.EqualTo("true").After(60_000, 50));
         Assert.That(Run(Office.Researcher, $"job export trial.table --out {In("table")}"), Does.EndWith("FA-7161"));
+        Assert.That(Research("job show table")["committedRounds"], Is.Null);
+        Assert.That((int)Research("rounds grid")["committed"]!, Is.Zero);
+        foreach (var command in (string[])["rounds list", "rounds show 1", "rounds explain"])
+            Assert.That(Run(Office.Researcher, command), Does.EndWith("FA-8142"));
+        Assert.That(Ask($"rounds list --identity {olga}")["rounds"]!.AsArray(), Is.Not.Empty);
 
         Decide("paris", "release trial --job table");
         Research($"job run {In("table.conf")} --study trial --out {In("table")}");
+        Assert.That((int)Research("job show table")["committedRounds"]!, Is.Positive);
     }
 
     [Test]

@@ -22,6 +22,16 @@ public class MemoryBook : IStoredBook
         }
     }
 
+    /// <summary>Forgets all but the first entries, as an old copy of the disk does.</summary>
+    public virtual void GoBackTo(int entries)
+    {
+        lock (_gate)
+        {
+            Events.RemoveRange(entries, Events.Count - entries);
+            _book = Events.Aggregate(StudyBook.Empty, (book, entry) => book.Apply(entry));
+        }
+    }
+
     /// <summary>Writes an event without a check.</summary>
     public virtual void Add(StudyEvent @event)
     {

@@ -13,7 +13,8 @@ namespace FedActors.Hospital.Agent;
 /// <summary>
 /// One hospital. Each job that the officer has approved has its own <see cref="Participation"/>. This machine owns what
 /// the jobs share: the approvals, the heads of the other hospitals' ledgers, the privacy budget that is kept for jobs
-/// about to begin, and the trainers. After a restart, the hospital needs a new epoch, and then catches up.
+/// about to begin, and the trainers. After a restart, the hospital needs a new epoch, and then catches up. It
+/// answers nothing about a study or a job before its <see cref="RecordKeeper"/> has heard the witnesses.
 /// </summary>
 public sealed class HospitalMachine : StateMachine
 {
@@ -26,6 +27,9 @@ public sealed class HospitalMachine : StateMachine
     /// </summary>
     /// <param name="Next">The message that the machine handles afterwards.</param>
     public sealed record BookChanged(StudyBook Book, object Next);
+
+    /// <summary>Node → machine. The book or the release record has grown, so the witnesses need the new head.</summary>
+    public sealed record RecordsGrown;
 
     /// <summary>Starts the actor that runs a <see cref="JobTrainer"/>.</summary>
     public sealed record StartTrainer(Peer.Child Child) : Effect.StartChild(Child);
@@ -42,10 +46,16 @@ public sealed class HospitalMachine : StateMachine
     /// An honest hub runs half as many.</summary>
     public const int MostJobs = 64;
 
+    // So many messages wait for the witnesses. The hub's deadline or its next question makes up for an older one.
+    private const int MostHeld = 2 * MostJobs;
+
     private static readonly TimeSpan SweepInterval = TimeSpan.FromMinutes(10);
 
     private readonly OrderedDictionary<string, Participation> _jobs = [];
     private readonly HashSet<(string Job, FaultNumber? Number)> _loggedRefusals = [];
+    private readonly Queue<(object Message, Peer Sender)> _held = new();
+    private bool _awaitsWitnesses;
+    private Peer _scheduler = Peer.Nobody;
     private StudyBook _book = StudyBook.Empty;
     private DateTime _judgedDay;
     private Peer.Child? _sessions;
@@ -54,6 +64,7 @@ public sealed class HospitalMachine : StateMachine
     public HospitalMachine(HospitalSite site)
     {
         Site = site;
+        _awaitsWitnesses = site.Keeper is { HasHeard: false };
         Trainers = new Trainers(site.Hospital, site.ProgramsAtOnce, Effects);
     }
 
@@ -80,9 +91,28 @@ public sealed class HospitalMachine : StateMachine
 
     protected override void React(object input, Peer sender)
     {
+        if (input is StudyProtocol.IQuestion or WitnessProtocol.LedgersAsked && sender != _scheduler)
+            AskKeeper(shown: null, sender);
+        Dispatch(input, sender);
+    }
+
+    private void Dispatch(object input, Peer sender)
+    {
         CheckApprovalsIfOutdated();
         switch (input)
         {
+            case IRoundMessage or StudyProtocol.IQuestion when _awaitsWitnesses:
+                Hold(input, sender);
+                break;
+            case WitnessProtocol.HeadsShown shown:
+                AskKeeper(shown, sender);
+                break;
+            case RecordsGrown:
+                AskKeeper(shown: null, _scheduler);
+                break;
+            case RecordKeeper.Exchanged exchanged:
+                OnExchanged(exchanged.Answer);
+                break;
             case IRoundMessage message:
                 OnRoundMessage(message, sender);
                 break;
@@ -128,6 +158,30 @@ public sealed class HospitalMachine : StateMachine
                     Leave(silent);
                 break;
         }
+    }
+
+    private void Hold(object message, Peer sender)
+    {
+        if (_held.Count >= MostHeld)
+            _held.Dequeue();
+        _held.Enqueue((message, sender));
+    }
+
+    // The hospital cannot begin a conversation. So it announces its heads in the scheduler's last one.
+    private void AskKeeper(WitnessProtocol.HeadsShown? shown, Peer scheduler)
+    {
+        _scheduler = scheduler;
+        if (Site.Keeper is not null)
+            AskInbox(new RecordKeeper.Turn(shown), Peer.Self);
+    }
+
+    // If the keeper has marked a restore, the host has already brought the new book.
+    private void OnExchanged(WitnessProtocol.HeadsRemembered answer)
+    {
+        Effects.Send(_scheduler, answer);
+        _awaitsWitnesses &= answer.Waiting != default;
+        while (!_awaitsWitnesses && _held.TryDequeue(out var next))
+            Dispatch(next.Message, next.Sender);
     }
 
     private void OnRoundMessage(IRoundMessage message, Peer sender)
@@ -222,14 +276,14 @@ public sealed class HospitalMachine : StateMachine
         }
     }
 
-    private void AskInbox(StudyProtocol.IQuestion question, Peer hub)
+    private void AskInbox(object question, Peer asker)
     {
         if (_inbox is null)
         {
             _inbox = new Peer.Child("studies");
             Effects.Add(new StartInbox(_inbox));
         }
-        Effects.Forward(_inbox, question, hub);
+        Effects.Forward(_inbox, question, asker);
     }
 
     // This machine ends now. Leave all rounds, or the hub waits for it.

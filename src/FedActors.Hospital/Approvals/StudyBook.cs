@@ -3,6 +3,7 @@ using FedActors.Core.Privacy;
 using FedActors.Hospital.Faults;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
+using FedActors.Protocol.SecureSum;
 using FedActors.Protocol.Studies;
 
 namespace FedActors.Hospital.Approvals;
@@ -19,8 +20,17 @@ public sealed record StudyBook
     /// <summary>Null if the hospital has never had a ledger.</summary>
     public StudyEvent.PopulationRecorded? Population { get; private init; }
 
-    /// <summary>The last restore from a backup; null if there was none.</summary>
+    /// <summary>The last restore, from a backup or from an old copy; null if there was none.</summary>
     public StudyEvent.Restored? Restore { get; private init; }
+
+    /// <summary>The number of the decisions that name an officer.</summary>
+    public long Decisions { get; private init; }
+
+    /// <summary>Each policy and list of opt-outs that the node has noticed, oldest first.</summary>
+    public ImmutableList<StudyEvent.RulesNoted> Rules { get; private init; } = [];
+
+    /// <summary>The hashes of the ledger's reconciliations that the book has noted.</summary>
+    public ImmutableHashSet<Digest> Reconciliations { get; private init; } = [];
 
     /// <summary>The failures of jobs with noise, in all studies.</summary>
     public IncidentLog Incidents { get; private init; } = IncidentLog.Empty;
@@ -33,6 +43,8 @@ public sealed record StudyBook
 
     // The name of each version of a study, and of each job.
     private ImmutableDictionary<Digest, string> Names { get; init; } = [];
+
+    private ImmutableList<StudyEvent.Restored> Restores { get; init; } = [];
 
     public StudyEntry? FindStudy(string name) => ByName.GetValueOrDefault(name);
 
@@ -57,8 +69,60 @@ public sealed record StudyBook
             $"Stop the node, and run 'fedactors privacy reconcile' with --shared-up-to {record}. See docs/backup.md.");
     }
 
+    /// <summary>FA-8140 while a study waits for the officer because of an old copy of the disk; else null.</summary>
+    public Fault? FindOldCopy(DateTimeOffset now)
+    {
+        if (Restore is not { Loss: { } loss })
+            return null;
+        // A study that is newer than the copy arrives again, and looks new.
+        var waiting = Studies.Where(study => study.FindVerdict(now) == Verdict.Pending).Where(study =>
+            Decisions == loss.Decisions || loss.HadLeft(study) && study.Decisions.IsEmpty
+            || study.Decisions.LastOrDefault() is StudyEvent.Restored);
+        return waiting.Any() ? DescribeOldCopy(loss) : null;
+    }
+
+    /// <summary>FA-8140 for this loss.</summary>
+    public Fault DescribeOldCopy(RecordLoss loss)
+    {
+        var left = Studies.Where(study => loss.HadLeft(study) && study.Decisions.LastOrDefault()
+            is not StudyEvent.StudyRefused).Select(study => study.Plan.Name).ToList();
+        var names = left.Count == 0 ? "" : $" The hospital had refused or left: {string.Join(", ", left)}.";
+        return new Fault(HospitalFaults.OldCopy,
+            $"This node has started from an old copy of its disk, so no earlier approval counts. {loss.Describe()}"
+                + names,
+            "node.data",
+            "Put back the current policy and list of opt-outs. The data officer then approves or leaves each study "
+                + "again. See 'A virtual machine is restored' in docs/operator.md.");
+    }
+
+    /// <summary>Whether a restore has already told the officer that this head is lost.</summary>
+    public bool Excuses(RecordHead head) =>
+        Restores.Exists(restore => head.Generation < restore.Generation && restore.Loss?.Covers(head) != false);
+
+    /// <summary>The generation of the next restore. It follows the clock, because a backup does not know the later
+    /// restores. A wrong clock costs at most one further restore.</summary>
+    /// <param name="lost">The highest generation that a witness has shown.</param>
+    public long ChooseGeneration(DateTimeOffset now, long lost = 0) =>
+        Math.Max(now.ToUnixTimeMilliseconds(), Math.Max(lost, Restore?.Generation ?? 0) + 1);
+
+    /// <summary>As <see cref="RecordHead.Left"/>.</summary>
+    public ImmutableArray<Digest> ListLeft() =>
+    [
+        .. Studies.Where(study => study.Decisions.LastOrDefault() is StudyEvent.StudyRefused)
+            .OrderBy(study => study.Decisions[^1].At).TakeLast(RecordHead.MostLeft)
+            .Select(study => study.Versions[0].Study.Hash),
+    ];
+
     /// <exception cref="InvalidOperationException">The book cannot follow this event.</exception>
-    public StudyBook Apply(StudyEvent @event) => @event switch
+    public StudyBook Apply(StudyEvent @event)
+    {
+        var next = Follow(@event);
+        return DecisionNote.Find(@event, this) is { Officer.Length: > 0 }
+            ? next with { Decisions = Decisions + 1 }
+            : next;
+    }
+
+    private StudyBook Follow(StudyEvent @event) => @event switch
     {
         StudyEvent.StudyReceived e when IsNewer(e.Study.Plan) => Add(e),
         StudyEvent.JobReceived e when FindJob(e.Name) is { } job && job.Hash == e.Job.Hash =>
@@ -84,8 +148,10 @@ public sealed record StudyBook
         StudyEvent.PopulationRecorded e when Restore is not null && e.Officer.Length > 0 =>
             this with { Population = e, Restore = Restore with { LedgerRecord = KeepDebt(e) } },
         StudyEvent.PopulationRecorded e => this with { Population = e },
-        StudyEvent.Restored e =>
-            Studies.Aggregate(this with { Restore = e }, (book, study) => book.Put(study.Restore(e))),
+        StudyEvent.RulesNoted e => this with { Rules = Rules.Add(e) },
+        StudyEvent.LedgerReconciled e => this with { Reconciliations = Reconciliations.Add(e.Record) },
+        StudyEvent.Restored e => Studies.Aggregate(
+            this with { Restore = e, Restores = Restores.Add(e) }, (book, study) => book.Put(study.Restore(e))),
         _ => throw new InvalidOperationException($"The book of studies cannot follow a {@event.GetType().Name}."),
     };
 

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Text.Json.Serialization;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Studies;
 
@@ -8,6 +9,14 @@ namespace FedActors.Hospital.Approvals;
 /// officer writes the decisions. No message of the hub can write a decision.</summary>
 public abstract record StudyEvent(DateTimeOffset At)
 {
+    /// <summary>The operating system's account that ran the command; null for the console and for the node.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? Account { get; init; }
+
+    /// <summary>Whether the witnesses may learn that the book has grown. They must not learn at which hospital a
+    /// steered fit has tripped.</summary>
+    public bool IsWitnessed() => this is not ReadingFailed { Kind: ReadingFailure.SteeredFit };
+
     /// <summary>A study or its next version has arrived, and the researcher's signature is checked.</summary>
     /// <param name="Hospital">This hospital.</param>
     public sealed record StudyReceived(DateTimeOffset At, SignedStudy Study, HospitalId Hospital) : StudyEvent(At)
@@ -124,19 +133,47 @@ public abstract record StudyEvent(DateTimeOffset At)
         : StudyEvent(At);
 
     /// <summary>The rows are deleted, and the record of releases says so.</summary>
-    public sealed record SnapshotDeleted(DateTimeOffset At, string Study, Digest Snapshot) : StudyEvent(At);
+    public sealed record SnapshotDeleted(DateTimeOffset At, string Study, Digest Snapshot) : StudyEvent(At)
+    {
+        /// <summary>The officer who has confirmed the study's end; empty for any other deletion.</summary>
+        public string ClosedBy { get; init; } = "";
+    }
+
+    /// <summary>The node has started for the first time, or has noticed another policy or list of opt-outs. So an old
+    /// copy of the disk lacks an entry, even if only these files have changed since.</summary>
+    public sealed record RulesNoted(DateTimeOffset At, Digest Policy, Digest OptOuts) : StudyEvent(At)
+    {
+        public bool IsNewPolicy { get; init; }
+
+        public bool AreNewOptOuts { get; init; }
+    }
+
+    /// <summary>The node has found a reconciliation in its privacy ledger.</summary>
+    /// <param name="Record">The hash of the ledger's record.</param>
+    public sealed record LedgerReconciled(DateTimeOffset At, string Officer, Digest Record) : StudyEvent(At);
 
     /// <summary>From now on, jobs with noise are charged to this ledger.</summary>
     /// <param name="Officer">Empty for the hospital's first ledger, which needs no decision.</param>
     public sealed record PopulationRecorded(DateTimeOffset At, Population Population, string Officer, string Reason)
         : StudyEvent(At);
 
-    /// <summary>The book comes from a backup. Later withdrawals, jobs and charges may be missing. So no earlier
-    /// approval counts any more.</summary>
-    /// <param name="BackupAt">When the backup was taken.</param>
+    /// <summary>The book comes from a backup, or from an old copy of the disk. Later withdrawals, jobs and charges
+    /// may be missing. So no earlier approval counts any more.</summary>
+    /// <param name="BackupAt">When the backup was taken; null for an old copy.</param>
     /// <param name="LedgerRecord">The last record of the ledger at this moment; null if there is no ledger.</param>
     /// <param name="FinishedJobs">The jobs whose result the backup has.</param>
     public sealed record Restored(
-        DateTimeOffset At, DateTimeOffset BackupAt, long? LedgerRecord, ImmutableArray<string> FinishedJobs)
-        : StudyEvent(At);
+        DateTimeOffset At, DateTimeOffset? BackupAt, long? LedgerRecord, ImmutableArray<string> FinishedJobs)
+        : StudyEvent(At)
+    {
+        /// <summary>As <see cref="StudyBook.ChooseGeneration"/> says.</summary>
+        public long Generation { get; init; }
+
+        /// <summary>What a witness has shown; null for a backup.</summary>
+        public RecordLoss? Loss { get; init; }
+
+        /// <summary>What has happened, as the words after "The node" or "This hospital".</summary>
+        public string Describe() =>
+            Loss is null ? "was restored from a backup" : "has started from an old copy of its disk";
+    }
 }

@@ -138,7 +138,7 @@ public sealed class StudyJudge(StudyReader reader, StudyBook book, SiteFacts sit
                 JobFaults.ApprovalPending),
             Verdict.Approved => new Answer(hash, verdict),
             Verdict.Pending when study.Decisions.LastOrDefault() is StudyEvent.Restored => new Answer(hash, verdict,
-                "This hospital was restored from a backup. Its data officer must approve the study again.",
+                $"This hospital {book.Restore!.Describe()}. Its data officer must approve the study again.",
                 JobFaults.ApprovalPending),
             Verdict.Pending =>
                 new Answer(hash, verdict, "The study waits for the data officer.", JobFaults.ApprovalPending),
@@ -195,7 +195,7 @@ public sealed class StudyJudge(StudyReader reader, StudyBook book, SiteFacts sit
             return Wait(job, unreconciled.Number, unreconciled.What);
         if (study.NeedsNewApproval(job))
             return Wait(job, JobFaults.ApprovalPending,
-                "This hospital was restored from a backup, so each job of this study waits for the data officer.");
+                $"This hospital {book.Restore!.Describe()}, so each job of this study waits for the data officer.");
         return null;
     }
 

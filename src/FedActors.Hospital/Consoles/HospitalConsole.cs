@@ -152,7 +152,8 @@ public sealed class HospitalConsole(IRunningHospital hospital, TimeProvider cloc
     {
         var officer = UseFirstFile(visit);
         var model = new InboxPage.Model(
-            officer.ListStudies(), officer.ListIncidents().Open, _results.Holds, HasFindings, HasRejection);
+            officer.ListStudies(), officer.ListIncidents().Open, _results.Holds, HasFindings, HasRejection,
+            officer.FindOldCopy());
         return visit.Show<InboxPage>("Inbox", model);
     }
 

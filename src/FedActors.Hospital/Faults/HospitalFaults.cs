@@ -166,7 +166,7 @@ public static class HospitalFaults
     /// nothing.</summary>
     /// <remedy>Tell the data officer, and compare the record with a backup. To begin a new record, move
     /// <c>releases.jsonl</c> and <c>releases.head</c> from the data folder to an archive. The node needs no
-    /// restart.</remedy>
+    /// restart. It then reports FA-8140, and the officer approves each study again.</remedy>
     public static readonly FaultNumber ReleaseRecordDamaged = new(8201, ExitCode.VerificationFailed);
 
     /// <summary>A hospital cannot read or write the folder <c>jobs</c> in its data folder. It holds each job's keys,
@@ -174,6 +174,19 @@ public static class HospitalFaults
     /// <remedy>Free some disk space, and check that the node's user may use the folder. The node needs no
     /// restart.</remedy>
     public static readonly FaultNumber JobFilesUnusable = new(8202, ExitCode.Failed);
+
+    /// <summary>The hub or another hospital has shown a head that this node has signed, and the node's book of studies
+    /// or its release record lacks it. So the node runs from an [old copy](backup.md#an-old-copy-of-a-disk) of its
+    /// disk. A withdrawal, an opt-out or a stricter policy may be lost. No earlier approval counts.</summary>
+    /// <remedy>Follow [A virtual machine is restored](operator.md#a-virtual-machine-is-restored). The node is ready
+    /// again when the data officer has approved or left each study that waits.</remedy>
+    public static readonly FaultNumber OldCopy = new(8140, ExitCode.Refused);
+
+    /// <summary>After each start, a hospital's node compares its records with the heads that the hub and the other
+    /// hospitals remember. The hub has not sent them yet, so the node answers no job.</summary>
+    /// <remedy>Ask the hub's operator whether this hospital is suspended, and whether the hub can write its database.
+    /// </remedy>
+    public static readonly FaultNumber WitnessesUnheard = new(8141, ExitCode.NotReady);
 
     /// <summary>The hospital was restored from a backup. Its ledger may lack charges, so nothing leaves the
     /// hospital.</summary>

@@ -214,6 +214,7 @@ public sealed record ApprovalPage(string Study, int Version, string Verdict, Imm
             StudyEvent.StudyReceived e => $"Version {e.Study.Plan.Version} arrived from {e.Study.Author}.",
             StudyEvent.AmendmentRefused e => $"{e.Officer} refused version {e.Version}. {e.Reason}",
             StudyEvent.ResultAccepted e => $"{e.Officer} released the result of job {e.Job}.",
+            StudyEvent.Restored { BackupAt: null } e => $"The node {e.Describe()}.",
             StudyEvent.Restored e => $"The node was restored from its backup of {e.BackupAt:u}.",
             StudyEvent.JobDecided e => $"{e.Officer} {(e.IsApproved ? "approved" : "refused")} job {e.Job}. {e.Reason}",
             StudyEvent.StudyRefused e when study.Approvals.Any(approval => approval.At <= e.At) =>

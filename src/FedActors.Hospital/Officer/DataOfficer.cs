@@ -24,6 +24,10 @@ namespace FedActors.Hospital.Officer;
 /// </summary>
 public sealed class DataOfficer
 {
+    private const int LooksForWitness = 100;
+
+    private static readonly TimeSpan LookInterval = TimeSpan.FromMilliseconds(50);
+
     // A console makes a new officer for each request. Each job is still read only once.
     private static readonly ConditionalWeakTable<AnalysisCatalog, StudyReader> Readers = [];
 
@@ -158,7 +162,7 @@ public sealed class DataOfficer
     /// <returns>Whether an amendment has waited, or was refused already.</returns>
     public bool RefuseAmendment(string name, string reason)
     {
-        _book.Write(book => Find(book, name) is { Approval: not null, Amendment.Plan.Version: var version }
+        Record(book => Find(book, name) is { Approval: not null, Amendment.Plan.Version: var version }
             ? new StudyEvent.AmendmentRefused(Now, name, version, _officer, reason)
             : null);
         return Find(_book.Read(), name).RefusedAmendment is not null;
@@ -176,7 +180,7 @@ public sealed class DataOfficer
                 $"No result of job '{job}' waits for you, or this hospital lacks its copy.", name,
                 "'study show' lists the results that wait. If a copy is missing, check the disk and the node's log."));
         RequireSeen(review, entry);
-        _book.Write(_ => new StudyEvent.ResultAccepted(Now, entry.Name, result, _officer));
+        Record(_ => new StudyEvent.ResultAccepted(Now, entry.Name, result, _officer));
     }
 
     /// <summary>
@@ -186,7 +190,7 @@ public sealed class DataOfficer
     /// <returns>Refused or withdrawn.</returns>
     public Verdict Refuse(string name, string reason)
     {
-        _book.Write(book => Find(book, name).Decisions.LastOrDefault() is StudyEvent.StudyRefused
+        Record(book => Find(book, name).Decisions.LastOrDefault() is StudyEvent.StudyRefused
             ? null
             : new StudyEvent.StudyRefused(Now, name, _officer, reason));
         DeleteUnusedSnapshots();
@@ -207,7 +211,7 @@ public sealed class DataOfficer
             RequireAccess(study, study.Signed, study.Read(entry, Reader));
             RequireSeen(Glance(name), entry);
         }
-        _book.Write(_ => new StudyEvent.JobDecided(Now, entry.Name, _officer, isApproved, reason));
+        Record(_ => new StudyEvent.JobDecided(Now, entry.Name, _officer, isApproved, reason));
         if (!isApproved)
             DeleteJobFiles(Find(_book.ReadOrThrow(), name), confirmed: DateTimeOffset.UnixEpoch);
     }
@@ -222,7 +226,7 @@ public sealed class DataOfficer
             var reading = LedgerReading.Of(path);
             population = Population.Identify(reading.Ledger ?? throw new FaultException(reading.Damage!.ToFault(path)));
         }
-        _book.Write(_ => new StudyEvent.PopulationRecorded(Now, population, _officer, reason));
+        Record(_ => new StudyEvent.PopulationRecorded(Now, population, _officer, reason));
         HospitalPatients.ForgetKey(_node);
         return population;
     }
@@ -239,7 +243,7 @@ public sealed class DataOfficer
         if (ListIncidents().Find(number) is null)
             throw new FaultException(new Fault(HospitalFaults.DecisionImpossible,
                 $"This hospital has no incident {number}.", _node.File, "'incidents list' shows the numbers."));
-        _book.Write(book => book.Incidents.Find(number)!.Acknowledgement is null
+        Record(book => book.Incidents.Find(number)!.Acknowledgement is null
             ? new StudyEvent.IncidentAcknowledged(Now, number, _officer, reason)
             : null);
         return ListIncidents();
@@ -273,7 +277,7 @@ public sealed class DataOfficer
             throw new FaultException(new Fault(HospitalFaults.DecisionImpossible,
                 $"The study has not ended. Its last day is {study.Plan.Ends:yyyy-MM-dd}, in UTC.", name,
                 "Wait, or withdraw from the study."));
-        DeleteUnused(study, Now);
+        DeleteUnused(study, Now, closedBy: _officer);
     }
 
     /// <summary>Deletes the snapshots that were replaced, and those of studies that are certainly over. The record of
@@ -288,10 +292,39 @@ public sealed class DataOfficer
             Log($"The file {file} is deleted, because it belongs to no study.");
     }
 
-    private void DeleteUnused(StudyEntry study, DateTimeOffset confirmed)
+    /// <inheritdoc cref="StudyBook.FindOldCopy"/>
+    public Fault? FindOldCopy() => _book.ReadOrThrow().FindOldCopy(Now);
+
+    /// <summary>Waits a few seconds until the hub has stored the book's head. Only then does a decision outlast an old
+    /// copy of this disk.</summary>
+    /// <returns>A sentence for the officer; null if the hub has the head.</returns>
+    public string? AwaitWitness()
+    {
+        const string Risk = "The decision counts at once, but no witness knows of it yet. Until one does, an old copy "
+            + "of this disk would undo it unnoticed.";
+        var entries = _book.ReadLinks().Count;
+        if (!OfficerLink.IsRunning(_node))
+            return $"{Risk} Start the node.";
+        for (var look = 0; look < LooksForWitness; look++)
+        {
+            if (_book.Witnessed.Read() >= entries)
+                return null;
+            Thread.Sleep(LookInterval);
+        }
+        return $"{Risk} The node keeps trying to tell the hub.";
+    }
+
+    // The console has no account of the operating system. Neither has the node, which decides without a name.
+    private void Record(Func<StudyBook, StudyEvent?> decide)
+    {
+        var account = IsInBrowser || _officer.Length == 0 ? null : SystemAccount.Describe();
+        _book.Write(book => decide(book) is { } entry ? entry with { Account = account } : null);
+    }
+
+    private void DeleteUnused(StudyEntry study, DateTimeOffset confirmed, string closedBy = "")
     {
         foreach (var snapshot in study.ListUnusedSnapshots(confirmed))
-            _book.Write(book => Delete(Find(book, study.Plan.Name), snapshot, confirmed));
+            Record(book => Delete(Find(book, study.Plan.Name), snapshot, confirmed, closedBy));
         DeleteJobFiles(study, confirmed);
     }
 
@@ -309,7 +342,8 @@ public sealed class DataOfficer
         }
     }
 
-    private StudyEvent.SnapshotDeleted? Delete(StudyEntry study, Digest snapshot, DateTimeOffset confirmed)
+    private StudyEvent.SnapshotDeleted? Delete(
+        StudyEntry study, Digest snapshot, DateTimeOffset confirmed, string closedBy)
     {
         if (!study.ListUnusedSnapshots(confirmed).Contains(snapshot))
             return null;
@@ -318,13 +352,13 @@ public sealed class DataOfficer
             Verdict.Approved => "The study has a newer snapshot.",
             Verdict.Ended when study.Newest.Plan.IsRetracted || study.IsLeftOut => study.DescribeEnd(),
             Verdict.Ended => "The study has ended.",
-            Verdict.Pending => "The node was restored from a backup, which holds no snapshots.",
+            Verdict.Pending => "The node was restored, so the study needs a new approval and a new snapshot.",
             _ => "The hospital has left the study.",
         };
         new ReleaseFile(_node.Data, _clock).RecordDeletion(study.Plan.Name, snapshot, reason, _officer);
         _snapshots.Delete(snapshot);
         Log($"A snapshot of study {study.Plan.Name} is deleted. {reason}");
-        return new StudyEvent.SnapshotDeleted(Now, study.Plan.Name, snapshot);
+        return new StudyEvent.SnapshotDeleted(Now, study.Plan.Name, snapshot) { ClosedBy = closedBy };
     }
 
     private static bool NeedsSnapshot(StudyReview review) =>
@@ -478,7 +512,7 @@ public sealed class DataOfficer
     }
 
     // A query can take minutes. An approval must not undo a colleague's withdrawal from that time.
-    private void Decide(StudyEntry seen, Func<StudyEvent> decide) => _book.Write(book =>
+    private void Decide(StudyEntry seen, Func<StudyEvent> decide) => Record(book =>
         Find(book, seen.Plan.Name) is var now && now.Decisions.Count == seen.Decisions.Count
             && now.Newest.Hash == seen.Newest.Hash
             ? decide()

@@ -31,7 +31,7 @@ public static class OfficerLink
             new(new Fault(ConsoleFaults.ConsoleUnavailable, what, node.File, fix));
     }
 
-    private static bool IsRunning(HospitalNode node)
+    internal static bool IsRunning(HospitalNode node)
     {
         if (!Directory.Exists(node.Data))
             return false;

@@ -39,10 +39,13 @@ public sealed class ReleaseListing(string? study, string? job)
     /// <summary>One sentence for each deleted snapshot.</summary>
     public IEnumerable<string> Deletions => _deletions.Select(DescribeDeletion);
 
-    /// <summary>A warning for each restore from a backup. A gap concerns every study and job.</summary>
+    /// <summary>A warning for each restore. A gap concerns every study and job.</summary>
     public IEnumerable<string> Gaps => _gaps.Select(line => $"GAP before {WriteTime(line.Time)}. {line.Entry.Note}");
 
     public FileHead Head => _head;
+
+    /// <summary>The words after "The record is".</summary>
+    public string State => _gaps.Count == 0 ? "intact" : "unchanged, but not complete";
 
     /// <exception cref="FaultException">FA-8201: the record was changed, or it lacks the known link.</exception>
     public void Read(ReleaseFile file)
@@ -125,9 +128,8 @@ public sealed class ReleaseListing(string? study, string? job)
         }
         if (_jobs.Count == 0 && _deletions.Count == 0 && (study ?? job) is not null)
             output.WriteLine("No entry has this study and job.");
-        var state = _gaps.Count == 0 ? "intact" : "unchanged, but not complete";
         output.WriteLine(
-            $"The record is {state}. It has {_head.Entries:#,0} entries, the first of {WriteTime(begun)}.");
+            $"The record is {State}. It has {_head.Entries:#,0} entries, the first of {WriteTime(begun)}.");
         if (_knownNumber is { } number)
             output.WriteLine($"The given link matches: the record is unchanged up to entry {number:#,0}.");
         output.WriteLine($"Link {_head.Link}");

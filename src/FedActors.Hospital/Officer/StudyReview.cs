@@ -176,7 +176,7 @@ public sealed record StudyReview(
         if (standing.FindExcess() is not null || standing.AwaitsAmendment || CheckAccess(Read(job)) is not null)
             return null;
         if (Study.NeedsNewApproval(job))
-            return "The node was restored from a backup.";
+            return $"The node {Book.Restore!.Describe()}.";
         return standing.FindObjection() ?? ExplainHeir(job);
     }
 
@@ -311,12 +311,19 @@ public sealed record StudyReview(
 
     private IEnumerable<string> CheckRestore(StudyEvent.Restored restore)
     {
-        var gap = $"between {restore.BackupAt:u} and {restore.At:u}";
+        var start = restore.BackupAt is { } taken ? $"{taken:u}" : "the day of that copy";
+        var gap = $"between {start} and {restore.At:u}";
         // A study from the gap arrives again, and looks new.
-        if (Verdict == Verdict.Pending && !HasApproval)
-            yield return $"This node was restored from a backup, and has forgotten everything {gap}. Check in your own "
+        var isUndecided = Verdict == Verdict.Pending && !HasApproval;
+        if (isUndecided && restore.Loss?.HadLeft(Study) == true)
+            yield return "This hospital had refused or left this study, and the old copy lacks that decision. Do not "
+                + "approve it unless the hospital wants to return.";
+        if (isUndecided)
+            yield return $"This node {restore.Describe()}, and has forgotten everything {gap}. Check in your own "
                 + "files that the hospital has not refused or left this study, or run its jobs, in that time. Check "
                 + "that the policy and the list of opt-outs are current.";
+        if (isUndecided && restore.Loss is { } loss)
+            yield return loss.Describe();
         if (Study.IsRestored)
             yield return $"Each job of this study needs your approval, because it may have run {gap}. A job that runs "
                 + "again on other patients reveals the difference. A new study needs only one approval.";

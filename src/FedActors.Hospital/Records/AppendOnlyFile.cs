@@ -62,6 +62,13 @@ internal sealed class AppendOnlyFile<T>(string folder, string name, JsonSerializ
         return Follow(lines, after, stored, visit);
     }
 
+    /// <summary>Returns when each line that a reader has seen so far is flushed.</summary>
+    public void AwaitWriter()
+    {
+        if (File.Exists(HeadPath))
+            LockHead(FileAccess.Read).Dispose();
+    }
+
     /// <summary>Copies the lines up to a head into a file that has not begun. Writers go on meanwhile.</summary>
     public void CopyTo(AppendOnlyFile<T> copy, FileHead head)
     {

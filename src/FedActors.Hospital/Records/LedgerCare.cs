@@ -1,5 +1,6 @@
 using FedActors.Core.Faults;
 using FedActors.Core.Privacy;
+using FedActors.Hospital.Approvals;
 using FedActors.Hospital.Policy;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.SecureSum;
@@ -10,6 +11,9 @@ namespace FedActors.Hospital.Records;
 /// </summary>
 public sealed class LedgerCare(string path)
 {
+    // The ledger's format is fixed. So the account follows the operator's name in the same field.
+    private const char BeforeAccount = '\n';
+
     private const string GiveNewFile = "Give the path of a new file in a folder that this user may write.";
 
     /// <summary>Writes a new holdout key into this file.</summary>
@@ -64,7 +68,8 @@ public sealed class LedgerCare(string path)
     {
         var reading = LedgerReading.Of(path);
         var ledger = reading.Ledger ?? throw Refuse(reading.Damage!);
-        var (person, reason, witness, shared, charge) = correction;
+        var (name, reason, witness, shared, charge) = correction;
+        var person = $"{PeerText.RemoveControls(name)}{BeforeAccount}{SystemAccount.Describe()}";
         if (reading.Damage is PrivacyRefusal.LedgerDamaged damage)
         {
             RequireAmount(reading, damage, correction);
@@ -77,6 +82,20 @@ public sealed class LedgerCare(string path)
         if (file.Reconcile(person, reason, witness, shared, charge, now) is LedgerDecision.Refused refused)
             throw Refuse(refused.Reason);
         return file.Ledger;
+    }
+
+    /// <summary>An entry for the book of studies for each reconciliation, oldest first.</summary>
+    public List<StudyEvent.LedgerReconciled> ListReconciliations()
+    {
+        var entries = new List<StudyEvent.LedgerReconciled>();
+        LedgerReading.Of(path, record =>
+        {
+            if (record.Event is not LedgerEvent.Reconciled reconciled)
+                return;
+            var names = reconciled.Operator.Split(BeforeAccount, 2);
+            entries.Add(new(reconciled.At, names[0], record.Hash) { Account = names.ElementAtOrDefault(1) });
+        });
+        return entries;
     }
 
     private void RequireNews(PrivacyLedger ledger, LedgerCorrection correction)

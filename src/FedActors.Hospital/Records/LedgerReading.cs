@@ -13,12 +13,13 @@ public sealed record LedgerReading(PrivacyLedger? Ledger, PrivacyRefusal? Damage
     /// <summary>
     /// Reads a ledger, even while another process writes to it. A half-written last record looks like damage.
     /// </summary>
-    public static LedgerReading Of(string path)
+    /// <param name="visit">Gets each valid record.</param>
+    public static LedgerReading Of(string path, Action<LedgerRecord>? visit = null)
     {
         try
         {
             using var file = new FileStream(path, FileMode.Open, FileAccess.Read, FileShare.ReadWrite, bufferSize: 0);
-            return Of(file);
+            return Of(file, visit: visit);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
@@ -48,7 +49,8 @@ public sealed record LedgerReading(PrivacyLedger? Ledger, PrivacyRefusal? Damage
 
     /// <summary>Reads from the beginning and checks the hash and position of every record.</summary>
     /// <param name="until">Stops after this record.</param>
-    public static LedgerReading Of(Stream stream, long until = long.MaxValue)
+    /// <param name="visit">Gets each valid record.</param>
+    public static LedgerReading Of(Stream stream, long until = long.MaxValue, Action<LedgerRecord>? visit = null)
     {
         stream.Position = 0;
         var buffer = new byte[BufferBytes];
@@ -86,6 +88,7 @@ public sealed record LedgerReading(PrivacyLedger? Ledger, PrivacyRefusal? Damage
             {
                 return Damaged(next, e.Message);
             }
+            visit?.Invoke(record!);
             Take(length);
         }
         return new LedgerReading(ledger, null, position);

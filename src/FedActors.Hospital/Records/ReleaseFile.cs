@@ -1,7 +1,9 @@
+using System.Collections.Immutable;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using FedActors.Hospital.Faults;
 using FedActors.Hospital.Releases;
+using FedActors.Hospital.Sessions;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 
@@ -11,7 +13,7 @@ namespace FedActors.Hospital.Records;
 /// The release record in a hospital's data folder: <c>releases.jsonl</c> and <c>releases.head</c>. The node's trainers
 /// and the officer's command line write it. Any number of threads and processes may use it at once.
 /// </summary>
-public sealed class ReleaseFile : IReleaseRecord
+public sealed class ReleaseFile : IReleaseRecord, IChain
 {
     private static readonly JsonSerializerOptions Json = new()
     {
@@ -27,6 +29,7 @@ public sealed class ReleaseFile : IReleaseRecord
     private readonly AppendOnlyFile<ReleaseEntry> _file;
     private readonly Lock _reading = new();
     private readonly Dictionary<string, LastRelease> _lastByJob = [];
+    private ImmutableList<Digest> _links = [];
     private FileHead _read;
 
     /// <param name="folder">The node's data folder.</param>
@@ -67,6 +70,24 @@ public sealed class ReleaseFile : IReleaseRecord
         }
     }
 
+    /// <inheritdoc/>
+    public ImmutableList<Digest> ReadLinks()
+    {
+        lock (_reading)
+        {
+            Use("read", () =>
+            {
+                var head = ReadNewEntries();
+                _file.AwaitWriter();
+                return head;
+            });
+            return _links;
+        }
+    }
+
+    /// <inheritdoc cref="AppendOnlyFile{T}.CountBytes"/>
+    public long CountBytes() => _file.CountBytes();
+
     /// <summary>Records that a snapshot is deleted. Call this before the deletion.</summary>
     /// <param name="officer">Empty if the node deletes the snapshot by itself.</param>
     /// <exception cref="FaultException">FA-8200, FA-8201: the entry was not written.</exception>
@@ -92,10 +113,13 @@ public sealed class ReleaseFile : IReleaseRecord
         var from = _read;
         _read = default;
         if (from == default)
+        {
             _lastByJob.Clear();
+            _links = [];
+        }
         try
         {
-            return _read = _file.Read(from, line => Remember(line.Entry));
+            return _read = _file.Read(from, Remember);
         }
         // The officer may have begun a new record.
         catch (InvalidDataException) when (from != default)
@@ -104,8 +128,10 @@ public sealed class ReleaseFile : IReleaseRecord
         }
     }
 
-    private void Remember(ReleaseEntry entry)
+    private void Remember(LinkedLine<ReleaseEntry> line)
     {
+        _links = _links.Add(line.Link);
+        var entry = line.Entry;
         var job = $"{entry.Study}.{entry.Job}";
         _lastByJob[job] = _lastByJob.GetValueOrDefault(job, LastRelease.None).After(entry);
     }
@@ -132,7 +158,7 @@ public sealed class ReleaseFile : IReleaseRecord
     private FaultException Damaged(string what) => new(new Fault(
         HospitalFaults.ReleaseRecordDamaged, $"The release record is damaged. {what}", LinesPath,
         "Tell the data officer, and compare the record with a backup. To begin a new record, move releases.jsonl and "
-            + "releases.head to an archive. The node needs no restart."));
+            + "releases.head to an archive. The officer must then approve each study again."));
 
     private FaultException Unavailable(string verb, Exception cause) => new(new Fault(
         HospitalFaults.ReleaseNotRecorded, $"The release record cannot be {verb}: {cause.Message.TrimEnd('.')}.",

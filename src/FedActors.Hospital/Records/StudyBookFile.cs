@@ -1,8 +1,11 @@
+using System.Collections.Immutable;
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
 using FedActors.Hospital.Approvals;
 using FedActors.Hospital.Faults;
+using FedActors.Hospital.Sessions;
 using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
 using FedActors.Runtime.Storage;
 
 namespace FedActors.Hospital.Records;
@@ -14,7 +17,7 @@ namespace FedActors.Hospital.Records;
 //            and a decision counts at once, without a restart.
 
 /// <summary>The <see cref="StudyBook"/> in a hospital's data folder.</summary>
-public sealed class StudyBookFile : IStoredBook
+public sealed class StudyBookFile : IStoredBook, IChain
 {
     private static readonly JsonSerializerOptions Json = new(StudyJson.Options)
     {
@@ -28,6 +31,8 @@ public sealed class StudyBookFile : IStoredBook
     private readonly Lock _reading = new();
     private readonly Lock _writing = new();
     private StudyBook _sound = StudyBook.Empty;
+    private ImmutableList<Digest> _links = [];
+    private ImmutableList<NotedDecision> _decisions = [];
     private StudyBook? _damaged;
     private FileHead _head;
     private bool _wasSound;
@@ -39,6 +44,12 @@ public sealed class StudyBookFile : IStoredBook
         _folder = Path.Combine(data, "studies");
         _file = new AppendOnlyFile<StudyEvent>(_folder, "book", Json);
     }
+
+    /// <summary>The last decision that the node's log has.</summary>
+    public Bookmark Logged => new(Path.Combine(_folder, "logged"));
+
+    /// <summary>The number of <see cref="ReadLinks"/> that the hub says it has stored.</summary>
+    public Bookmark Witnessed => new(Path.Combine(_folder, "witnessed"));
 
     public StudyBook Read()
     {
@@ -63,6 +74,26 @@ public sealed class StudyBookFile : IStoredBook
         var book = Read();
         return book.Damage is null ? book : throw new FaultException(book.Damage);
     }
+
+    /// <inheritdoc/>
+    /// <remarks>It leaves out the entries that are not <see cref="StudyEvent.IsWitnessed"/>.</remarks>
+    public ImmutableList<Digest> ReadLinks()
+    {
+        ReadOrThrow();
+        var links = _links;
+        try
+        {
+            _file.AwaitWriter();
+            return links;
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            throw new FaultException(DescribeDamage("The file book.head cannot be opened."));
+        }
+    }
+
+    /// <summary>The decisions that <see cref="Read"/> has found so far, oldest first.</summary>
+    public ImmutableList<NotedDecision> ListDecisions() => _decisions;
 
     public void Write(Func<StudyBook, StudyEvent?> decide)
     {
@@ -104,6 +135,7 @@ public sealed class StudyBookFile : IStoredBook
             ReadOrThrow();
             PrivateFile.MakeFolder(copy._folder);
             _file.CopyTo(copy._file, _head);
+            copy.Logged.TryWrite(Math.Min(Logged.Read(), _head.Entries));
         }
     }
 
@@ -134,7 +166,12 @@ public sealed class StudyBookFile : IStoredBook
 
     private void Apply(LinkedLine<StudyEvent> line)
     {
+        var note = DecisionNote.Find(line.Entry, _sound);
         _sound = _sound.Apply(line.Entry);
+        if (note is not null)
+            _decisions = _decisions.Add(new NotedDecision(line.Number, line.Entry.At, line.Entry.Account, note));
+        if (line.Entry.IsWitnessed())
+            _links = _links.Add(line.Link);
         _head = line.Head;
     }
 
@@ -165,4 +202,8 @@ public sealed class StudyBookFile : IStoredBook
         foreach (var kind in typeof(StudyEvent).GetNestedTypes())
             type.PolymorphismOptions.DerivedTypes.Add(new JsonDerivedType(kind, EnumText.Of(kind.Name)));
     }
+
+    /// <summary>A decision with its place in the book.</summary>
+    /// <param name="Account">As <see cref="StudyEvent.Account"/>.</param>
+    public sealed record NotedDecision(long Entry, DateTimeOffset At, string? Account, DecisionNote Note);
 }

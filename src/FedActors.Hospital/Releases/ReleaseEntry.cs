@@ -21,7 +21,7 @@ public enum ReleaseKind
     /// <summary>The hospital deleted a snapshot.</summary>
     Deletion = 3,
 
-    /// <summary>The record comes from a backup, so entries may be missing before this one.</summary>
+    /// <summary>The record comes from a backup or an old copy, so entries may be missing before this one.</summary>
     Gap = 4,
 
     /// <summary>The hospital has rejected a sum that failed its check.</summary>
@@ -120,6 +120,14 @@ public sealed record ReleaseEntry(ReleaseKind Kind, string Person, string Study,
             Note = string.Create(CultureInfo.InvariantCulture,
                 $"The node was restored from its backup of {backupAt.UtcDateTime:yyyy-MM-dd HH:mm} UTC. ")
                 + "What left the hospital after that backup is missing in this record.",
+        };
+
+    /// <summary>The entry that follows those of an old copy of the disk.</summary>
+    /// <param name="loss">What is missing, in sentences.</param>
+    public static ReleaseEntry DescribeGap(string loss) =>
+        new(ReleaseKind.Gap, Person: "", Study: "", Job: "", Snapshot: "")
+        {
+            Note = $"The node has started from an old copy of its disk. {loss}",
         };
 
     private static ReleaseEntry Begin(ReleaseKind kind, Permit permit) =>

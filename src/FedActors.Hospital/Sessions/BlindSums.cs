@@ -175,6 +175,11 @@ public sealed class BlindSums : ISumProtection
 
     private EpochProtocol.Keys Answer(EpochProtocol.Members members, Greeting greeting, SessionCall call)
     {
+        if (call.Site.Keeper is { } keeper)
+        {
+            var own = call.UseDisk(keeper.Sign);
+            greeting.Exchange.Testify = (receiver, all) => keeper.Testify(own, receiver, all);
+        }
         var keys = greeting.Exchange.Answer(members, call.StudyHospitals, _keys!, call.Site.ToSigner());
         if (!call.Job.Outline.HasNoise)
             return keys;
@@ -206,6 +211,8 @@ public sealed class BlindSums : ISumProtection
         // Without its key file, the hospital must not upload.
         try
         {
+            // If a member remembers a lost head, the machine leaves the job before it hears of this epoch.
+            call.UseDisk(() => call.Site.Keeper?.Hear(all.Parcels));
             SaveKeys(call);
             _epoch = epoch;
         }

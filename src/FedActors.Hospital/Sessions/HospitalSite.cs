@@ -102,6 +102,9 @@ public sealed record HospitalSite(
     /// <summary>Gets an entry before anything leaves the hospital. Null in a simulation.</summary>
     public IReleaseRecord? Releases { get; init; }
 
+    /// <summary>Notices an old copy of the records. Null in a simulation, which has no disk.</summary>
+    public RecordKeeper? Keeper { get; init; }
+
     /// <summary>Records incidents. Null in a simulation, which has no officer.</summary>
     public ReadingWatch? Readings { get; init; }
 

@@ -73,6 +73,8 @@ public sealed class JobSession(ISumProtection protection) : IDisposable
 
     private void Dispatch(object request, SessionCall call)
     {
+        if (request is IRoundMessage and not (RoundProtocol.AttemptClosed or RoundProtocol.JobClosed))
+            call.UseDisk(() => call.Site.Keeper?.RequireCompared());
         switch (request)
         {
             case EpochProtocol.HelloWanted wanted:

@@ -15,4 +15,8 @@ public sealed record HubContext(IHospitalView Hospitals, HubIdentity Identity)
     /// <summary>Without masks, hospitals agree on no keys, a direct attempt may lose some of them, and one signs the
     /// result. The hospitals of nodes always use masks.</summary>
     public bool HospitalsUseMasks { get; init; } = true;
+
+    /// <summary>Whether the hospitals keep their records on disks, so that the hub must witness the heads. The
+    /// hospitals of nodes always do.</summary>
+    public bool HospitalsHaveDisks { get; init; }
 }

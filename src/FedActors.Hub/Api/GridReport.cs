@@ -30,10 +30,11 @@ public static class GridReport
     internal static async Task<OperatorReply> AnswerAsync(
         OperatorHub hub, OperatorRequest.ShowGrid request, CancellationToken cancel)
     {
-        var job = (await hub.JobAsync(request.Job, cancel)).Job;
+        var view = await hub.JobAsync(request.Job, cancel);
+        var job = view.Job;
         var study = (await hub.ViewAsync(cancel)).Studies.First(one => one.Hash == job.Signed.Study);
-        var grid = Describe(job.Name, study.Plan.Hospitals, await hub.RecordsAsync(job.Name, cancel), request.Round);
-        return new OperatorReply(grid, WriteText(grid));
+        var grid = Describe(job.Name, study.Plan.Hospitals, await hub.RecordsAsync(view, cancel), request.Round);
+        return new OperatorReply(grid, view.HidesRounds ? ReviewScreen.Notice : WriteText(grid));
     }
 
     private static Column Describe(CommittedSum record, ImmutableArray<HospitalId> hospitals)

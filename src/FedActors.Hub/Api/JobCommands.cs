@@ -108,12 +108,12 @@ public static class JobCommands
     {
         var job = await hub.JobAsync(request.Name, cancel);
         var signed = job.Job.Signed;
-        var records = await hub.RecordsAsync(job.Job.Name, cancel);
+        var records = await hub.RecordsAsync(job, cancel);
         var view = await hub.ViewAsync(cancel);
         var details = new JobDetails(Describe(job, RoundReport.Reason(view, job, hub.Storage())))
         {
-            CommittedRounds = records.Committed.Length,
-            FailedAttempts = records.Failures.Length,
+            CommittedRounds = job.HidesRounds ? null : records.Committed.Length,
+            FailedAttempts = job.HidesRounds ? null : records.Failures.Length,
             ModelRound = records.Committed.Select(round => round.Iteration).DefaultIfEmpty().Max(),
             Warning = JobResults.FindWarning(view, job),
         };
@@ -126,7 +126,9 @@ public static class JobCommands
             DescribeMethod(signed),
             $"Privacy: {signed.Outline.Privacy}",
             $"Plan hash {details.PlanHash}",
-            $"Committed: {details.CommittedRounds} rounds. Failed attempts: {details.FailedAttempts}",
+            job.HidesRounds
+                ? ReviewScreen.Notice
+                : $"Committed: {details.CommittedRounds} rounds. Failed attempts: {details.FailedAttempts}",
             details.Warning ?? "",
         ];
         return new OperatorReply(details, string.Join('\n', lines.Where(line => line.Length > 0)));

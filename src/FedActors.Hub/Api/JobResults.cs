@@ -28,8 +28,9 @@ public static class JobResults
     internal static async Task<OperatorReply> ListLettersAsync(
         OperatorHub hub, ListLetters request, CancellationToken cancel)
     {
-        var job = (await hub.JobAsync(request.Name, cancel)).Job;
-        var records = await hub.RecordsAsync(job.Name, cancel);
+        var view = await hub.JobAsync(request.Name, cancel);
+        var job = view.Job;
+        var records = await hub.RecordsAsync(view, cancel);
         var letters = records.Letters.Where(letter => letter.Round == 0 || letter.Round > request.After)
             .Select(letter => letter with { Boxes = SelectOwn(letter.Boxes, hub.Caller) });
         var document = new SealedLetters(job.Signed, records.Committed.Length, !job.Signers.IsEmpty, [.. letters]);
@@ -87,11 +88,10 @@ public static class JobResults
         OperatorHub hub, SchedulerProtocol.JobView job, CancellationToken cancel)
     {
         var name = job.Job.Name;
-        var hasTrained = (await hub.RecordsAsync(name, cancel)).Committed.Any(round => round.Iteration > 0);
-        var hasModel = hasTrained && !job.Job.Signed.Outline.IsExact;
+        var hasModel = !job.Job.Signed.Outline.IsExact && await hub.HasTrainedAsync(job, cancel);
         if (!job.Stage.IsOver() && !job.Job.WantsNewestModel)
             throw new FaultException(new Fault(HubFaults.NothingCommitted, $"Job '{name}' has not ended.", name,
-                hasModel
+                hasModel && !job.HidesRounds
                     ? "Wait for its end. To get its newest model now, run 'job abort' first."
                     : "Wait for its end."));
         if (!hasModel)

@@ -40,7 +40,7 @@ internal static class NodeCommands
         if (!view.Jobs.IsEmpty)
         {
             var job = await hub.JobAsync(request.Job, cancel);
-            var records = await hub.RecordsAsync(job.Job.Name, cancel);
+            var records = await hub.RecordsAsync(job, cancel);
             var included = records.Committed.Count(record => record.Included.Contains(one.Hospital));
             var lost = records.Committed.SelectMany(record => record.Dropped)
                 .Concat(records.Failures.SelectMany(failure => failure.Dropped))

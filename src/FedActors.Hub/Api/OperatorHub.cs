@@ -103,14 +103,21 @@ public sealed record OperatorHub(IActorRef Scheduler, Func<ImmutableArray<HubNod
         return job.Job.CheckReader(Caller.Key) is { } closed ? throw new FaultException(closed) : job;
     }
 
-    /// <summary>A job's rounds.</summary>
-    /// <param name="job">The name of a job that <see cref="JobAsync"/> has found.</param>
-    public Task<JobProtocol.JobRecords> RecordsAsync(string job, CancellationToken cancel) =>
-        AskAsync<JobProtocol.JobRecords>(new SchedulerProtocol.Ask(job, new JobProtocol.RecordsWanted()), cancel);
+    /// <summary>A job's rounds, as far as the caller may see them.</summary>
+    /// <param name="job">As <see cref="JobAsync"/> has found it.</param>
+    public async Task<JobProtocol.JobRecords> RecordsAsync(SchedulerProtocol.JobView job, CancellationToken cancel)
+    {
+        var records = await AskRecordsAsync(job, cancel);
+        return job.HidesRounds ? ReviewScreen.Apply(records) : records;
+    }
+
+    /// <summary>Whether the hospitals could release a model of this job.</summary>
+    public async Task<bool> HasTrainedAsync(SchedulerProtocol.JobView job, CancellationToken cancel) =>
+        (await AskRecordsAsync(job, cancel)).Committed.Any(round => round.Iteration > 0);
 
     /// <summary>Null unless the hospitals have released a result since the job was last submitted.</summary>
     public async Task<ReleasedResult?> FindResultAsync(SchedulerProtocol.JobView job, CancellationToken cancel) =>
-        job.Job.Signers.IsEmpty ? null : (await RecordsAsync(job.Job.Name, cancel)).Result;
+        job.Job.Signers.IsEmpty ? null : (await RecordsAsync(job, cancel)).Result;
 
     /// <summary>A payload of the journal with its bytes. The store has checked the hash of a large one.</summary>
     public async Task<Payload> LoadAsync(Payload payload, CancellationToken cancel)
@@ -147,10 +154,10 @@ public sealed record OperatorHub(IActorRef Scheduler, Func<ImmutableArray<HubNod
                 CancellationToken.None);
         }, cancel);
 
-    /// <summary>The state of the job's open round, or null if no round is open.</summary>
+    /// <summary>The state of the job's open round. Null if none is open, or if the job hides it.</summary>
     public async Task<RoundStatus?> RoundAsync(SchedulerProtocol.JobView job, CancellationToken cancel)
     {
-        if (job.Stage != JobStage.Running)
+        if (job.Stage != JobStage.Running || job.HidesRounds)
             return null;
         var question = new SchedulerProtocol.Ask(job.Job.Name, new RoundStatusWanted());
         return await AskAsync<IWireMessage>(question, cancel) as RoundStatus;
@@ -161,6 +168,10 @@ public sealed record OperatorHub(IActorRef Scheduler, Func<ImmutableArray<HubNod
 
     private static FaultException RefuseWeights(string what) => new(new Fault(
         HubFaults.WeightsNotAwaited, what, "", "Send the job again with 'fedactors job run'."));
+
+    private Task<JobProtocol.JobRecords> AskRecordsAsync(SchedulerProtocol.JobView job, CancellationToken cancel) =>
+        AskAsync<JobProtocol.JobRecords>(
+            new SchedulerProtocol.Ask(job.Job.Name, new JobProtocol.RecordsWanted()), cancel);
 
     // A person's uploads run one after the other. So she cannot take much disk.
     private async Task TakeTurnAsync(Func<Task> work, CancellationToken cancel)
@@ -206,6 +217,8 @@ public sealed record OperatorHub(IActorRef Scheduler, Func<ImmutableArray<HubNod
         var studies = view.Studies.RemoveAll(study => !Caller.MaySee(newest[study.Plan.Name]));
         var hidden = view.Studies.Except(studies).Select(study => study.Hash).ToHashSet();
         var jobs = view.Jobs.RemoveAll(job => hidden.Contains(job.Job.Signed.Study));
+        if (Caller.MayReadResults)
+            jobs = [.. jobs.Select(ReviewScreen.Apply)];
         return view with { Studies = studies, Jobs = jobs };
     }
 

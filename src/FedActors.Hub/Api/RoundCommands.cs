@@ -16,8 +16,8 @@ internal static class RoundCommands
 
     public static async Task<OperatorReply> ListAsync(OperatorHub hub, ListRounds request, CancellationToken cancel)
     {
-        var job = await hub.JobAsync(request.Job, cancel);
-        var records = await hub.RecordsAsync(job.Job.Name, cancel);
+        var job = ReviewScreen.RequireRounds(await hub.JobAsync(request.Job, cancel));
+        var records = await hub.RecordsAsync(job, cancel);
         var listing = new RoundListing(job.Job.Name,
             [.. records.Committed.Select(RoundReport.Document)], [.. records.Failures.Select(RoundReport.Document)]);
         var table = RoundText.WriteTable(listing);
@@ -36,8 +36,8 @@ internal static class RoundCommands
 
     public static async Task<OperatorReply> ShowAsync(OperatorHub hub, ShowRound request, CancellationToken cancel)
     {
-        var job = await hub.JobAsync(request.Job, cancel);
-        var committed = (await hub.RecordsAsync(job.Job.Name, cancel)).Committed;
+        var job = ReviewScreen.RequireRounds(await hub.JobAsync(request.Job, cancel));
+        var committed = (await hub.RecordsAsync(job, cancel)).Committed;
         var round = request.Round;
         if (round < 1 || round > committed.Length)
             throw new FaultException(new Fault(HubFaults.RoundUnknown,
@@ -53,12 +53,12 @@ internal static class RoundCommands
         OperatorHub hub, ExplainRound request, CancellationToken cancel)
     {
         var view = await hub.ViewAsync(cancel);
-        var job = await hub.JobAsync(request.Job, cancel);
+        var job = ReviewScreen.RequireRounds(await hub.JobAsync(request.Job, cancel));
         var asked = request.Round;
         // The rounds are in the database that has failed.
         if (asked is null && !job.Stage.IsOver() && hub.Storage() is { } storage)
             return RoundReport.Blocked(view, job, storage);
-        var records = await hub.RecordsAsync(job.Job.Name, cancel);
+        var records = await hub.RecordsAsync(job, cancel);
         var open = await hub.RoundAsync(job, cancel);
         var newest = records.Committed.Length + (job.Stage == JobStage.Done ? 0 : 1);
         var round = asked ?? open?.Id.Round ?? newest;
@@ -103,7 +103,7 @@ internal static class RoundCommands
         while (true)
         {
             job = await hub.JobAsync(job.Job.Name, cancel);
-            var records = await hub.RecordsAsync(job.Job.Name, cancel);
+            var records = await hub.RecordsAsync(job, cancel);
             for (; failures < records.Failures.Length; failures++)
                 yield return RoundReport.Line(records.Failures[failures]);
             heldSince = committed < records.Committed.Length ? heldSince ?? hub.Clock.GetUtcNow() : null;

@@ -197,6 +197,8 @@ public static class RoundReport
             return $"Job {name} is paused. To resume it, run 'job resume {name}'. Reason: {job.Job.Reason}";
         if (storage is not null)
             return $"Job {name} waits: {storage.What} {storage.Fix}";
+        if (job is { Stage: JobStage.Running, HidesRounds: true })
+            return $"Job {name} runs, or waits for its release. {ReviewScreen.Notice}";
         if (job.Stage == JobStage.Running)
             return $"Job {name} is between two rounds, or its result is being signed.";
         var lack = LackOfHospitals(view, job);

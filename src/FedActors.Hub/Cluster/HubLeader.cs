@@ -115,7 +115,11 @@ public sealed class HubLeader(HubLeader.Settings settings)
         hospitals.Open(settings.Gateway);
         settings.Gateway.Tell(new GatewayMachine.Open(hospitals, nonce, epoch));
         var blobs = Host.Start(LeaderMachine.Blobs, BlobStore.Props(_database));
-        var context = new HubContext(hospitals, identity) { KeptSumBytes = settings.KeptSumBytes };
+        var context = new HubContext(hospitals, identity)
+        {
+            KeptSumBytes = settings.KeptSumBytes,
+            HospitalsHaveDisks = true,
+        };
         var services = new HubServices(hospitals, blobs, settings.Clock, context)
         {
             Journal = NameJournal(epoch),

@@ -70,4 +70,10 @@ public static class HubFaults
     /// <remedy>Send the job again with <c>fedactors job run</c>. It submits the job, and then uploads the
     /// weights.</remedy>
     public static readonly FaultNumber WeightsNotAwaited = new(8129, ExitCode.BadInput);
+
+    /// <summary>A data officer [reviews](data-officer.md#check-results-before-they-leave) the job's result. Until the
+    /// release, its researchers see no round, because the number of rounds can reveal a small group.</summary>
+    /// <remedy>Wait for the release. <c>job show</c> says where the job stands. If it seems stuck, ask the hub's
+    /// operator.</remedy>
+    public static readonly FaultNumber RoundsHidden = new(8142, ExitCode.NotReady);
 }

@@ -38,8 +38,10 @@ public sealed class HubJournal(ExtendedActorSystem system) : JournalSerializer(s
         Message<SchedulerEvent.JobEnded>("job-ended/1",
             "At", "Job", "Stage", "Reason", "Fault", "Progress", "Signers"),
         Message<SchedulerEvent.LedgersWitnessed>("ledgers-seen/1", "At", "Ledgers"),
+        Message<SchedulerEvent.RecordsWitnessed>("records-seen/1", "At", "Heads"),
+        Message<SchedulerEvent.ReviewAnnounced>("review-announced/1", "At", "Job"),
         Message<SchedulerEvent.Snapshot>("scheduler-snapshot/1",
-            "At", "Jobs", "Suspended", "Ledgers", "LastEnded", "Studies"),
+            "At", "Jobs", "Suspended", "Ledgers", "LastEnded", "Studies", "Records"),
 
         Message<RoundEvent.DealersFixed>("dealers-fixed/1", "At", "Deals", "Dropped"),
         Message<RoundEvent.SurvivorsFixed>("survivors-fixed/1", "At", "Sum", "Iteration", "Stored", "Dropped"),
@@ -47,7 +49,7 @@ public sealed class HubJournal(ExtendedActorSystem system) : JournalSerializer(s
         Part<EpochName>("Id", "KeyId", "Members", "MemberKeys"),
         Part<ScheduledJob>(
             "Name", "Signed", "SubmittedAt", "Stage", "Reason", "IsToEnd", "IsPaused", "HasWeights", "NominalPatients",
-            "Signers", "WantsNewestModel", "Readers", "Repeats", "Fault", "Progress"),
+            "Signers", "WantsNewestModel", "Readers", "Repeats", "Fault", "Progress", "IsReviewed"),
         Part<JobProgress>("Committed", "Since", "PerRound"),
         .. ProtocolRecords.Parts,
     ]);

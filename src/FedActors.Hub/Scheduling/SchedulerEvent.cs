@@ -67,6 +67,12 @@ public abstract record SchedulerEvent(DateTimeOffset At)
     public sealed record LedgersWitnessed(DateTimeOffset At, ImmutableArray<SignedLedgerHead> Ledgers)
         : SchedulerEvent(At);
 
+    /// <summary>Hospitals have signed newer heads of their books of studies and release records.</summary>
+    public sealed record RecordsWitnessed(DateTimeOffset At, ImmutableArray<RecordHead> Heads) : SchedulerEvent(At);
+
+    /// <summary>A hospital of the job's study has said that its officer sees each result first.</summary>
+    public sealed record ReviewAnnounced(DateTimeOffset At, string Job) : SchedulerEvent(At);
+
     /// <summary>The whole state. A recovery begins with the newest snapshot instead of the first event.</summary>
     /// <param name="LastEnded">The name of the job that ended last; null if none has.</param>
     public sealed record Snapshot(
@@ -74,6 +80,8 @@ public abstract record SchedulerEvent(DateTimeOffset At)
         ImmutableArray<SignedLedgerHead> Ledgers, string? LastEnded) : SchedulerEvent(At)
     {
         public ImmutableArray<StudyProposed> Studies { get; init; } = [];
+
+        public ImmutableArray<RecordHead> Records { get; init; } = [];
     }
 }
 

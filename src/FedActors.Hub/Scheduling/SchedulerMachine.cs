@@ -65,6 +65,8 @@ public sealed class SchedulerMachine(HubContext hub) : StateMachine
 
     private ReleaseRelay Releases => field ??= new(Effects);
 
+    private WitnessRelay Witnesses => field ??= new(this);
+
     public static string NameJournal(string job) => $"coordinator-{job}";
 
     public override void Apply(object @event) => State = State.Apply((SchedulerEvent)@event);
@@ -90,6 +92,12 @@ public sealed class SchedulerMachine(HubContext hub) : StateMachine
             case WitnessProtocol.LedgersRemembered answer:
                 OnLedgersRemembered(answer);
                 LookEarly();
+                break;
+            case WitnessProtocol.HeadsRemembered answer:
+                Witnesses.OnRemembered(answer);
+                break;
+            case WitnessRelay.Look:
+                Witnesses.OnLook();
                 break;
             case StudyRelay.Poll:
                 Relay.OnPoll();
@@ -200,6 +208,8 @@ public sealed class SchedulerMachine(HubContext hub) : StateMachine
     private void OnRecovered()
     {
         Effects.Add(new SetSuspended([.. State.Suspended.Keys]));
+        if (hub.HospitalsHaveDisks)
+            Witnesses.Begin();
         // The hub may have stopped between the end of a job and this deletion.
         DeleteUnneeded(State.Jobs);
         foreach (var job in State.Jobs.Where(job => job.Stage == JobStage.Waiting))

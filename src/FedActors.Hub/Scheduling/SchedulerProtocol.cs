@@ -123,6 +123,9 @@ public static class SchedulerProtocol
     {
         /// <summary>Null if the job has neither ended nor trained since the hub's start.</summary>
         public JobProgress? Progress { get; init; }
+
+        /// <summary>Whether this is a researcher's view of a job whose result is under review.</summary>
+        public bool HidesRounds { get; init; }
     }
 
     /// <summary>

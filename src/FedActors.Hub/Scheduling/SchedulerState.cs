@@ -29,6 +29,9 @@ public sealed record ScheduledJob(
     /// <summary>The hospitals that have signed the job's released result; empty if it has none.</summary>
     public ImmutableArray<HospitalId> Signers { get; init; } = [];
 
+    /// <summary>Whether an officer sees the job's result before its researchers do.</summary>
+    public bool IsReviewed { get; init; }
+
     /// <summary>Whether the job has ended, and waits only for the release of its newest model.</summary>
     public bool WantsNewestModel { get; init; }
 
@@ -82,6 +85,9 @@ public sealed record SchedulerState
 
     /// <summary>The newest heads of the hospitals' privacy ledgers, from all jobs.</summary>
     public LedgerWitness Witness { get; private init; } = LedgerWitness.Empty;
+
+    /// <summary>The heads of the hospitals' books of studies and release records.</summary>
+    public RecordWitness Records { get; private init; } = RecordWitness.Empty;
 
     /// <summary>The job that ended last; null if none has.</summary>
     public ScheduledJob? LastEnded => LastEndedName is null ? null : Find(LastEndedName);
@@ -202,11 +208,18 @@ public sealed record SchedulerState
         return news.IsEmpty ? [] : [new SchedulerEvent.LedgersWitnessed(now, news)];
     }
 
+    /// <summary>The events that put a study's jobs under review, unless their results are released.</summary>
+    public ImmutableArray<SchedulerEvent> DecideReview(string study, DateTimeOffset now) =>
+    [
+        .. Jobs.Where(job => job is { IsReviewed: false, Signers.IsEmpty: true } && job.Signed.Job.Terms.Study == study)
+            .Select(job => new SchedulerEvent.ReviewAnnounced(now, job.Name)),
+    ];
+
     public SchedulerEvent.Snapshot ToSnapshot(DateTimeOffset now)
     {
         var suspended = Suspended.Select(pair => new SchedulerEvent.HospitalSuspended(now, pair.Key, pair.Value));
         var snapshot = new SchedulerEvent.Snapshot(now, [.. Jobs], [.. suspended], Witness.ListAll(), LastEndedName);
-        return snapshot with { Studies = [.. Proposals] };
+        return snapshot with { Studies = [.. Proposals], Records = Records.ListAll() };
     }
 
     /// <exception cref="InvalidOperationException">The journal holds an event this state cannot follow.</exception>
@@ -248,6 +261,8 @@ public sealed record SchedulerState
             && e.Stage is (JobStage.Done or JobStage.Failed or JobStage.Aborted) =>
             End(known, e),
         SchedulerEvent.LedgersWitnessed e => this with { Witness = Witness.Remember(e.Ledgers) },
+        SchedulerEvent.RecordsWitnessed e => this with { Records = Records.Remember(e.Heads) },
+        SchedulerEvent.ReviewAnnounced e when Find(e.Job) is { } known => Change(known with { IsReviewed = true }),
         SchedulerEvent.Snapshot e when Jobs.IsEmpty => Restore(e),
         _ => throw new InvalidOperationException(
             $"The scheduler's journal holds a {@event.GetType().Name} that cannot follow."),
@@ -260,6 +275,7 @@ public sealed record SchedulerState
         Positions = snapshot.Jobs.Index().ToImmutableDictionary(job => job.Item.Name, job => job.Index),
         Suspended = snapshot.Suspended.ToImmutableSortedDictionary(one => one.Hospital, one => one.Reason),
         Witness = LedgerWitness.Empty.Remember(snapshot.Ledgers),
+        Records = RecordWitness.Empty.Remember(snapshot.Records),
         LastEndedName = snapshot.LastEnded,
     };
 

@@ -47,6 +47,13 @@ internal sealed class StudyRelay(SchedulerMachine scheduler)
         KeepPolling();
     }
 
+    /// <summary>Asks a hospital whose answers may have changed.</summary>
+    public void AskAgain(HospitalId hospital)
+    {
+        if (IsAttached(hospital) && ListRequests(hospital).Count > 0)
+            Ask(hospital);
+    }
+
     /// <summary>Each hospital's answer about the job. If it has none, its refusal of the study counts.</summary>
     public Consent GetConsent(ScheduledJob job)
     {
@@ -93,8 +100,11 @@ internal sealed class StudyRelay(SchedulerMachine scheduler)
                 hasRelayed |= Relay(hospital, answer.Request, requests[answer.Request]);
             else if (answered.Number == 0 || answered.Number >= partner.FirstCurrent.GetValueOrDefault(answer.Request))
                 partner.Remember(answer, isKept: answered.Number > 0);
-            if (requests[answer.Request] is StudyRelayed { Study: var study })
-                ApproveReaders(study);
+            if (requests[answer.Request] is not StudyRelayed { Study: var study })
+                continue;
+            ApproveReaders(study);
+            if (answer.Use is { Reviews: true })
+                scheduler.Record(scheduler.State.DecideReview(study.Plan.Name, scheduler.Now));
         }
         if (answered.Number == partner.Asked)
             partner.AwaitedSince = null;

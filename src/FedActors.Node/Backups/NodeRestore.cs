@@ -185,7 +185,11 @@ public sealed class NodeRestore(string nodeFile, string person, TimeProvider clo
         {
             var jobs = book.Studies.SelectMany(study => study.Jobs).Select(job => job.Name);
             var finished = jobs.Where(results.Holds);
-            return new StudyEvent.Restored(clock.GetUtcNow(), manifest.TakenAt, ledgerRecord, [.. finished]);
+            return new StudyEvent.Restored(clock.GetUtcNow(), manifest.TakenAt, ledgerRecord, [.. finished])
+            {
+                Generation = book.ChooseGeneration(clock.GetUtcNow()),
+                Account = SystemAccount.Describe(),
+            };
         });
         new ReleaseFile(backup.Data, clock).Append(ReleaseEntry.DescribeGap(manifest.TakenAt, person));
     }

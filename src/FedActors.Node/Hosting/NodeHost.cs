@@ -147,6 +147,7 @@ public sealed class NodeHost : IAsyncDisposable
         {
             AddRole<HospitalRole, HospitalCheck>(services);
             services.AddSingleton<INeeds, WaitingApprovals>().AddHostedService<SnapshotSweep>();
+            services.AddHostedService<BookWatch>();
             services.AddSingleton<IRunningHospital, RunningHospital>();
             services.AddSingleton<HospitalConsole>().AddHostedService<ConsoleService>();
         }

@@ -302,6 +302,8 @@ public sealed class Doctor(TimeProvider clock, TrainerFactory trainers)
             "studies", new StudyBookFile(plan.Data).ReadOrThrow, read => $"{read.Studies.Count()} have arrived");
         foreach (var study in book?.Studies ?? [])
             CheckStudy(plan.AsHospital(), study);
+        if (book?.FindOldCopy(clock.GetUtcNow()) is { } oldCopy)
+            Fail("old copy", [oldCopy]);
         if (book?.Incidents.Open is [_, ..] incidents)
             Fail("incidents", [.. incidents.Select(incident => incident.ToFault())]);
         foreach (var note in patients?.Notes ?? [])

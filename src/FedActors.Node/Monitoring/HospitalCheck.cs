@@ -1,4 +1,5 @@
 using Akka.Actor;
+using FedActors.Hospital.Faults;
 using FedActors.Hub.Api;
 using FedActors.Node.Configuration;
 using FedActors.Node.Roles;
@@ -14,6 +15,8 @@ internal sealed class HospitalCheck(NodePlan plan, HospitalRole hospital, ActorS
     // As in the doctor's check.
     private static readonly TimeSpan LongestSilence = TimeSpan.FromMinutes(1);
 
+    private long? _unheardSince;
+
     protected override async Task FindFaultsAsync(List<Fault> faults, CancellationToken cancel)
     {
         var now = clock.GetUtcNow();
@@ -21,6 +24,11 @@ internal sealed class HospitalCheck(NodePlan plan, HospitalRole hospital, ActorS
             faults.Add(Unreachable("The node has not reached the hub yet."));
         else if (now - heard > LongestSilence)
             faults.Add(Unreachable($"The last contact with the hub was {RoundReport.Ago(heard, now)}."));
+        else if (WaitsTooLongForWitnesses())
+            faults.Add(new Fault(HospitalFaults.WitnessesUnheard,
+                "The hub has not shown this node the heads of its records, so the node answers no job.", "",
+                "Ask the hub's operator whether this hospital is suspended, and whether the hub can write its "
+                    + "database."));
         // The fault's own text is about a hub.
         if (await DatabaseProbe.FindFaultAsync(hospital.Database, system, cancel) is { } trouble)
             faults.Add(new Fault(
@@ -29,6 +37,10 @@ internal sealed class HospitalCheck(NodePlan plan, HospitalRole hospital, ActorS
         var book = hospital.Book.Read();
         if (book.Damage is { } damage)
             faults.Add(damage);
+        if (hospital.Keeper?.Trouble is { } uncompared && uncompared != book.Damage)
+            faults.Add(uncompared);
+        if (book.FindOldCopy(now) is { } oldCopy)
+            faults.Add(oldCopy);
         faults.AddRange(book.Incidents.Open.Select(incident => incident.ToFault()));
         if (hospital.Privacy?.Ledger is { Ledger: var ledger }
             && book.Population?.Population.FindChange(ledger) is { } change)
@@ -39,6 +51,14 @@ internal sealed class HospitalCheck(NodePlan plan, HospitalRole hospital, ActorS
             faults.Add(faulty);
         if ((hospital.Privacy?.Unavailable ?? hospital.Privacy?.Ledger?.Refusal) is { } refusal)
             faults.Add(refusal.ToFault(plan.Hospital!.Privacy!.Ledger));
+    }
+
+    private bool WaitsTooLongForWitnesses()
+    {
+        if (hospital.Keeper is not { HasHeard: false })
+            return false;
+        _unheardSince ??= clock.GetTimestamp();
+        return clock.GetElapsedTime(_unheardSince.Value) > LongestSilence;
     }
 
     private static Fault Unreachable(string what) => new(

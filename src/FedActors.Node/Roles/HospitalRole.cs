@@ -44,6 +44,7 @@ internal sealed class HospitalRole : IRole
     private ILoggingAdapter _log = NoLogger.Instance;
     private PolicyWatch? _policy;
     private ReadingWatch? _readings;
+    private IActorRef _agent = ActorRefs.Nobody;
     private IHubClient? _hub;
     private MembershipClient? _membership;
 
@@ -67,6 +68,7 @@ internal sealed class HospitalRole : IRole
         folder.Claim();
         Database = StateDatabase.Open(plan.Storage, plan.Data);
         Book = new StudyBookFile(plan.Data);
+        Releases = new ReleaseFile(plan.Data, clock);
         ClockWatch = new ClockWatch(plan.Data, clock);
     }
 
@@ -76,6 +78,11 @@ internal sealed class HospitalRole : IRole
     public StateDatabase Database { get; }
 
     public StudyBookFile Book { get; }
+
+    public ReleaseFile Releases { get; }
+
+    /// <summary>Null before the actors have started.</summary>
+    public RecordKeeper? Keeper { get; private set; }
 
     public ClockWatch ClockWatch { get; }
 
@@ -120,13 +127,19 @@ internal sealed class HospitalRole : IRole
             _policy = new PolicyWatch(files.Policy, OpenLedger(_firstPolicy!, files.Ledger), _log);
         if (Book.Read().FindUnreconciled(Privacy?.Ledger?.Ledger.ReconciledAt ?? -1) is { } unreconciled)
             _log.Error("{Fault}", unreconciled);
-        var connection = Connect(system, StartAgent(system));
+        if (Book.Read().FindOldCopy(_clock.GetUtcNow()) is { } oldCopy)
+            _log.Error("{Fault}", oldCopy);
+        _agent = StartAgent(system);
+        var connection = Connect(system, _agent);
         system.ActorOf(MembersWatch.Props(_identity, connection), "members");
         return Task.CompletedTask;
     }
 
-    /// <summary>A new version has ended a study at this hospital.</summary>
+    /// <summary>A new version or a restore has ended an approval at this hospital.</summary>
     public event Action? StudyEnded;
+
+    /// <summary>Gives the witnesses the newest head of the records.</summary>
+    public void Announce() => _agent.Tell(new HospitalMachine.RecordsGrown());
 
     public async ValueTask DisposeAsync()
     {
@@ -165,11 +178,23 @@ internal sealed class HospitalRole : IRole
             Releases = OpenReleases(),
             KeepResult = KeepResult,
         };
+        Keeper = CreateKeeper(site);
+        site = site with { Keeper = Keeper };
         // The agent stops if its journal is full or unavailable. It is then restarted, and recovers from the journal.
         var restarts = Backoff.OnStop(
             HospitalAgent.Props(site), "agent", TimeSpan.FromSeconds(1), TimeSpan.FromMinutes(1), 0.2,
             maxNrOfRetries: -1);
         return system.ActorOf(BackoffSupervisor.Props(restarts), "hospital");
+    }
+
+    private RecordKeeper CreateKeeper(HospitalSite site)
+    {
+        var others = new WitnessFile(_plan.Data, text => _log.Warning("{Trouble}", text));
+        return new RecordKeeper(site, Book, Releases, others.Read(), line => MachineHost.Write(_log, line))
+        {
+            Save = others.TryWrite,
+            OnWitnessed = entries => Book.Witnessed.TryWrite(entries),
+        };
     }
 
     private IActorRef Connect(ActorSystem system, IActorRef agent)
@@ -220,16 +245,15 @@ internal sealed class HospitalRole : IRole
     // The node starts anyway. It declines each round until the record can be written again.
     private ReleaseFile OpenReleases()
     {
-        var releases = new ReleaseFile(_plan.Data, _clock);
         try
         {
-            releases.Check();
+            Releases.Check();
         }
         catch (FaultException e)
         {
             _log.Error("Nothing can leave this hospital: {Fault}", e.Faults[0]);
         }
-        return releases;
+        return Releases;
     }
 
     // Only one node of the hub may have the new file so far.
@@ -248,14 +272,14 @@ internal sealed class HospitalRole : IRole
             _log.Error("Every job with noise is declined: {Refusal} {Fix} The ledger is {Ledger}",
                 refusal, refusal.Fix, path);
         if (ledger is not null)
-            NotePopulation(ledger.Ledger);
+            NoteLedger(ledger.Ledger, path);
         // Each snapshot says whether its dataset has this column.
         return new SitePrivacy(
             policy, ledger, refusal, SecureRandomSource.Instance, _clock, PatientSource.PatientColumn);
     }
 
     // Only a hospital's first ledger needs no decision.
-    private void NotePopulation(PrivacyLedger ledger)
+    private void NoteLedger(PrivacyLedger ledger, string path)
     {
         var first = new StudyEvent.PopulationRecorded(_clock.GetUtcNow(), Population.Identify(ledger), "", "");
         try
@@ -263,6 +287,9 @@ internal sealed class HospitalRole : IRole
             Book.Write(book => book.Population is null ? first : null);
             if (Book.Read().Population?.Population.FindChange(ledger) is { } change)
                 _log.Error("{Fault}", change);
+            // A reconciliation needs a stopped node, and knows no node file. It reaches the log through the book.
+            foreach (var entry in ledger.ReconciledAt < 0 ? [] : new LedgerCare(path).ListReconciliations())
+                Book.Write(book => book.Reconciliations.Contains(entry.Record) ? null : entry);
         }
         catch (FaultException e)
         {

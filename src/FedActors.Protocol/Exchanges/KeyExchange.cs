@@ -20,6 +20,7 @@ public sealed class KeyExchange : IDisposable
     private readonly HybridKey _key;
     private readonly Dictionary<HospitalId, Pair> _pairs = [];
     private ImmutableArray<Hello> _hellos = [];
+    private ImmutableArray<HospitalId> _members = [];
     private SecretKey? _newKey;
 
     /// <inheritdoc cref="SecureSum.Hello" path="/param"/>
@@ -31,6 +32,10 @@ public sealed class KeyExchange : IDisposable
 
     /// <summary>This hospital's signed public keys.</summary>
     public Hello Hello { get; }
+
+    /// <summary>Gives the <see cref="KeyParcel.Heads"/> for one receiver, among all members.</summary>
+    public Func<HospitalId, ImmutableArray<HospitalId>, ImmutableArray<RecordHead>> Testify { get; set; } =
+        (_, _) => [];
 
     /// <summary>The answer to the members; null before <see cref="Answer"/>.</summary>
     public EpochProtocol.Keys? Sent { get; private set; }
@@ -48,6 +53,7 @@ public sealed class KeyExchange : IDisposable
             throw SumFaults.Refuse(SumFaults.SecaggEquivocation, "The hub has sent two lists of members.");
         Check(members.Hellos, allowed, self.Roster);
         _hellos = members.Hellos;
+        _members = [.. _hellos.Select(hello => hello.Hospital)];
         if (_hellos[0].Hospital == self.Hospital)
             _newKey = SecretKey.Draw(self.Random);
         var keyId = _newKey?.Identify() ?? default;
@@ -112,7 +118,8 @@ public sealed class KeyExchange : IDisposable
             _pairs.Add(other.Hospital, pair);
             using var boxKey = pair.DeriveBoxKey(epoch, pair.Sent, self.Hospital, other.Hospital);
             var box = Cipher.Encrypt(boxKey, keys.Span, self.Random);
-            return new KeyParcel(self.Hospital, other.Hospital, encapsulated.Ciphertext, box, keyId)
+            var heads = Testify(other.Hospital, _members);
+            return new KeyParcel(self.Hospital, other.Hospital, encapsulated.Ciphertext, box, keyId) { Heads = heads }
                 .SignedBy(self.Key, epoch);
         }
         catch (ArgumentException)

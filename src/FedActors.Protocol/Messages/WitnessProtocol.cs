@@ -12,6 +12,11 @@ namespace FedActors.Protocol.Messages;
 ///      │ ── LedgersAsked ────────────────▶ │
 ///      │ ◀───────────── LedgersRemembered ─ │
 /// </code>
+/// The heads of the other records travel all the time, because an officer can decide while no job runs:
+/// <code>
+///      │ ── HeadsShown ──────────────────▶ │   at a start, after news, and every few seconds
+///      │ ◀─────────────── HeadsRemembered ─ │   also unasked, when a record has grown
+/// </code>
 /// </summary>
 public static class WitnessProtocol
 {
@@ -24,4 +29,17 @@ public static class WitnessProtocol
     /// <param name="NominalPatients">The public number in the hospital's policy; 0 without a policy.</param>
     public sealed record LedgersRemembered(
         HospitalId Hospital, ImmutableArray<SignedLedgerHead> Heads, long NominalPatients = 0) : IFromHospital;
+
+    /// <summary>Scheduler → hospital. The heads that the hub has stored of this hospital, and then those of the
+    /// hospitals that it watches.</summary>
+    /// <param name="Complete">Repeats <see cref="HeadsRemembered.Waiting"/> once the other hospitals have been heard;
+    /// else default.</param>
+    public sealed record HeadsShown(Digest Complete, ImmutableArray<RecordHead> Heads) : IWireMessage;
+
+    /// <summary>Hospital → scheduler. Its own newest head, and the heads of others that the hub seems to lack.
+    /// </summary>
+    /// <param name="Waiting">The node's <see cref="RecordHead.Run"/>, while it has not heard its witnesses since its
+    /// start; else default.</param>
+    public sealed record HeadsRemembered(HospitalId Hospital, Digest Waiting, ImmutableArray<RecordHead> Heads)
+        : IFromHospital;
 }

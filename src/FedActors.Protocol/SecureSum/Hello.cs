@@ -47,6 +47,10 @@ public sealed record Hello(
 /// <param name="KeyId">From the first member: the id of the epoch's job key. Else default.</param>
 public sealed record KeyParcel(HospitalId From, HospitalId To, ByteString Ciphertext, ByteString Box, Digest KeyId)
 {
+    /// <summary>The sender's own head, and the heads that it remembers of the receiver. The hub cannot remove them.
+    /// </summary>
+    public ImmutableArray<RecordHead> Heads { get; init; } = [];
+
     /// <summary>The sender's signature of all other fields, and of the epoch's name.</summary>
     public Signature Signature { get; init; }
 
@@ -57,6 +61,12 @@ public sealed record KeyParcel(HospitalId From, HospitalId To, ByteString Cipher
     public bool IsGenuine(Roster roster, Digest epoch) =>
         roster.KeyOf(From)?.Verifies(Describe(epoch), Signature) == true;
 
-    private Digest Describe(Digest epoch) => new CanonicalWriter("FA/parcel/v1")
-        .Digest(epoch).Hospital(From).Hospital(To).Bytes(Ciphertext).Bytes(Box).Digest(KeyId).Seal();
+    private Digest Describe(Digest epoch)
+    {
+        var writer = new CanonicalWriter("FA/parcel/v1").Digest(epoch).Hospital(From).Hospital(To);
+        writer.Bytes(Ciphertext).Bytes(Box).Digest(KeyId).Int32(Heads.Length);
+        foreach (var head in Heads)
+            writer.Digest(head.Describe()).Bytes(head.Signature.Span);
+        return writer.Seal();
+    }
 }

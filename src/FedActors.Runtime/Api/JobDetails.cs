@@ -16,10 +16,11 @@ public sealed record JobDetails : JobStatus
     {
     }
 
-    /// <summary>The committed rounds of all steps.</summary>
-    public int CommittedRounds { get; init; }
+    /// <summary>The committed rounds of all steps. Null for a researcher, while the result is under review.</summary>
+    public int? CommittedRounds { get; init; }
 
-    public int FailedAttempts { get; init; }
+    /// <summary>Null if <see cref="CommittedRounds"/> is.</summary>
+    public int? FailedAttempts { get; init; }
 
     /// <summary>The hash of the newest model. Null before the first round, and for all but researchers.</summary>
     public string? WeightsSha256 { get; init; }

@@ -25,7 +25,7 @@ public static class ProtocolRecords
         Message<EpochProtocol.AllKeys>("all-keys/1", "Id", "Epoch", "Parcels"),
         Part<Hello>("Job", "Hospital", "Key", "LastRound", "Reviews", "Ledger", "Signature"),
         Part<HybridPublicKey>("Curve", "Lattice"),
-        Part<KeyParcel>("From", "To", "Ciphertext", "Box", "KeyId", "Signature"),
+        Part<KeyParcel>("From", "To", "Ciphertext", "Box", "KeyId", "Signature", "Heads"),
 
         Message<Offered>("offered/1", "Offer", "Stage", "Previous", "Reported"),
         Message<Ready>("ready/1", "Id", "Hospital"),
@@ -58,6 +58,12 @@ public static class ProtocolRecords
 
         Message<LedgersAsked>("ledgers-asked/1", "Of"),
         Message<LedgersRemembered>("ledgers-remembered/1", "Hospital", "Heads", "NominalPatients"),
+        Message<HeadsShown>("heads-shown/1", "Complete", "Heads"),
+        Message<HeadsRemembered>("heads-remembered/1", "Hospital", "Waiting", "Heads"),
+        Part<RecordHead>(
+            "Hospital", "Run", "Generation", "At", "Book", "Releases", "Decisions", "RulesAt", "Left", "Key",
+            "Signature"),
+        Part<ChainEnd>("Entries", "Link"),
 
         Message<StudyProtocol.AnswersWanted>("answers-wanted/1", "Number", "Requests"),
         Message<StudyProtocol.Answered>("answered/1", "Hospital", "Number", "Answers"),

@@ -103,7 +103,7 @@ public sealed class KillTests : SharedNodes
         // After these steps, only berlin knows the last position of madrid's ledger.
         Federation.RestoreLedger("madrid");
         Federation.DeleteState("hub");
-        Federation.DeleteState("paris");
+        Federation.DeleteJournal("paris");
 
         await Federation.StartNodesAsync();
         // The job may fail before the hub has answered.

@@ -221,6 +221,14 @@ public sealed class ProcessFederation(
     /// <summary>Deletes what a site keeps of its jobs.</summary>
     public void DeleteState(string site) => Directory.Delete(Office.PathOf(site, "state"), recursive: true);
 
+    /// <summary>Deletes a stopped node's database. A hospital keeps its book of studies and its release record.
+    /// </summary>
+    public void DeleteJournal(string site)
+    {
+        foreach (var file in Directory.GetFiles(Office.PathOf(site, "state"), "state.db*"))
+            File.Delete(file);
+    }
+
     /// <summary>Counts the events with this manifest in the hub's journal of a job.</summary>
     public long Count(string manifest, string job)
     {

@@ -49,6 +49,7 @@ internal sealed class FaultSimulator : IDisposable
         Cluster = new Cluster(this);
         Liar = new Liar(this);
         Accomplice = new Accomplice(this);
+        OldDisk = new OldDisk(this);
         Database = new HubDatabase(Invariants);
         _operator = new Operator(this);
         var hubKey = CreateKey();
@@ -83,6 +84,8 @@ internal sealed class FaultSimulator : IDisposable
     public Liar Liar { get; }
 
     public Accomplice Accomplice { get; }
+
+    public OldDisk OldDisk { get; }
 
     /// <summary>The writes at which a node could have died.</summary>
     public int Writes { get; private set; }
@@ -219,6 +222,8 @@ internal sealed class FaultSimulator : IDisposable
             Time.After(TimeSpan.FromSeconds(second) + Time.UpTo(1), Disturb);
         if (Scenario.Revokes)
             Time.After(delay + Time.UpTo(4), Revoke);
+        if (Scenario.PutsBackDisk)
+            OldDisk.Begin();
     }
 
     private void Revoke()
@@ -229,6 +234,8 @@ internal sealed class FaultSimulator : IDisposable
 
     private void Disturb()
     {
+        foreach (var hospital in Hospitals.Values.Where(_ => Scenario.PutsBackDisk))
+            hospital.AnnounceGrowth();
         if (Strikes(Faults.Kill))
             ChooseVictim().Kill("by chance");
         if (Strikes(Faults.NewLeader))

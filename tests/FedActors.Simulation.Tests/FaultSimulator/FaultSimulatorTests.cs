@@ -15,6 +15,7 @@ public sealed class FaultSimulatorTests
 {
     private const int FixedSeeds = 150;
     private const int RestlessSeeds = 30;
+    private const int OldDiskSeeds = 24;
 
     private static readonly Scenario Calm = new(Scenario.Name(4), [], FaultRates.None);
 
@@ -46,6 +47,15 @@ public sealed class FaultSimulatorTests
     {
         for (var seed = 1UL; seed <= RestlessSeeds; seed++)
             Run(seed, Scenario.Restless());
+    }
+
+    [Test, Category("Slow")]
+    public void An_old_copy_of_a_disk_undoes_nothing_that_a_witness_has_seen()
+    {
+        var noticed = Enumerable.Range(1, OldDiskSeeds).Select(seed => RunWithOldDisk((ulong)seed))
+            .Where(run => run.OldDisk.IsNoticed).Select(run => run.Scenario.HidesHeads).ToList();
+
+        Assert.That(noticed, Does.Contain(true).And.Contain(false), "both the hub and a peer have revealed a copy");
     }
 
     [Test]
@@ -315,6 +325,7 @@ public sealed class FaultSimulatorTests
         {
             Run((ulong)only, trace: TestContext.Out.WriteLine);
             RunWithRevocation((ulong)only, TestContext.Out.WriteLine);
+            RunWithOldDisk((ulong)only, TestContext.Out.WriteLine);
             Run((ulong)only, Scenario.Restless(), TestContext.Out.WriteLine);
             return;
         }
@@ -328,6 +339,7 @@ public sealed class FaultSimulatorTests
             {
                 moves += Run(seed).Time.Moves;
                 moves += Run(seed, Scenario.Restless()).Time.Moves;
+                moves += RunWithOldDisk(seed).Time.Moves;
                 if (seed % 4 == 0)
                     moves += RunWithRevocation(seed).Time.Moves;
             }
@@ -361,6 +373,9 @@ public sealed class FaultSimulatorTests
         CompiledJob[] jobs = [Scenario.Train("first", rounds: 8), Scenario.Noisy("own-noise", rounds: 6)];
         return Run(seed, new Scenario(Scenario.Name(6), [.. jobs], faults) { Revokes = true }, trace);
     }
+
+    private static FaultSimulator RunWithOldDisk(ulong seed, Action<string>? trace = null) =>
+        Run(seed, Scenario.WithOldDisk(new Timeline(seed)), trace);
 
     private static double? ReadSetting(string name) =>
         Environment.GetEnvironmentVariable($"FEDACTORS_FAULTS_{name}") is { Length: > 0 } text

@@ -56,7 +56,7 @@ internal sealed class SimulatedLedger(FaultSimulator world, string scope) : ISto
 /// <summary>A hospital's files of its jobs. Writes can fail.</summary>
 internal sealed class SimulatedStore(FaultSimulator world) : IJobStore
 {
-    private readonly MemoryJobStore _disk = new();
+    private MemoryJobStore _disk = new();
 
     public int Writes { get; private set; }
 
@@ -75,4 +75,20 @@ internal sealed class SimulatedStore(FaultSimulator world) : IJobStore
     }
 
     public void Delete(string job, KeptFile file) => _disk.Delete(job, file);
+
+    public MemoryJobStore Copy()
+    {
+        var copy = new MemoryJobStore();
+        foreach (var job in _disk.ListJobs())
+        {
+            foreach (var file in Enum.GetValues<KeptFile>())
+            {
+                if (_disk.Read(job, file) is { } parts)
+                    copy.Write(job, file, [.. parts.Select(part => (ReadOnlyMemory<byte>)part)]);
+            }
+        }
+        return copy;
+    }
+
+    public void PutBack(MemoryJobStore copy) => _disk = copy;
 }

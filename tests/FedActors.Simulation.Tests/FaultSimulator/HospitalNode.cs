@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using FedActors.Core.Privacy;
 using FedActors.Core.Results;
 using FedActors.Core.Settings;
@@ -7,6 +8,7 @@ using FedActors.Hospital.Agent;
 using FedActors.Hospital.Approvals;
 using FedActors.Hospital.Connection;
 using FedActors.Hospital.Policy;
+using FedActors.Hospital.Releases;
 using FedActors.Hospital.Sessions;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
@@ -20,7 +22,14 @@ namespace FedActors.Simulation.Tests.FaultSimulator;
 /// <summary>A hospital's node. Its journal, job files, ledger and release record survive a kill.</summary>
 internal sealed class HospitalNode : Node, IFoldCache
 {
+    /// <summary>A copy of a disk without a ledger.</summary>
+    /// <param name="Entries">Of the book.</param>
+    public sealed record Disk(int Entries, int Releases, MemoryJobStore Files, ImmutableArray<RecordHead> Remembered);
+
     private readonly SiteKey _key;
+    private readonly SimulatedChain _decided;
+    private readonly SimulatedChain _released;
+    private int _announced;
     private HospitalSite _site;
     private SitePrivacy? _told;
     private StudyBook? _toldBook;
@@ -37,6 +46,8 @@ internal sealed class HospitalNode : Node, IFoldCache
         var security = new SiteSecurity(key, Roster, random) { Newest = () => Roster };
         Store = new SimulatedStore(world);
         Officer = new Officer(world, id);
+        _decided = new SimulatedChain(() => Officer.Events.Count);
+        _released = new SimulatedChain(() => Releases.Entries.Count);
         _site = new HospitalSite(id, new MadeUpData(id), security, Scenario.Analyse)
         {
             Releases = Releases,
@@ -69,6 +80,12 @@ internal sealed class HospitalNode : Node, IFoldCache
 
     public MemoryReleases Releases { get; } = new();
 
+    /// <summary>The entries that an old copy of the disk has taken from the release record.</summary>
+    public List<ReleaseEntry> LostReleases { get; } = [];
+
+    /// <summary>The other hospitals' heads on this disk.</summary>
+    public ImmutableArray<RecordHead> Remembered { get; private set; } = [];
+
     public SimulatedStore Store { get; }
 
     // This hospital shares nothing. The checks only watch it fold.
@@ -94,6 +111,28 @@ internal sealed class HospitalNode : Node, IFoldCache
         var fault = new Fault(InputFaults.UnknownKey, "A test.", "", "");
         World.Time.Note($"{this} has a {(isFaulty ? "faulty" : "sound")} policy");
         _site = _site.With(_site.Privacy! with { PolicyFault = isFaulty ? fault : null });
+    }
+
+    public Disk CopyDisk() => new(Officer.Events.Count, Releases.Entries.Count, Store.Copy(), Remembered);
+
+    public void PutBack(Disk copy)
+    {
+        Officer.GoBackTo(copy.Entries);
+        LostReleases.AddRange(Releases.Entries.Skip(copy.Releases));
+        Releases.Entries.RemoveRange(copy.Releases, Releases.Entries.Count - copy.Releases);
+        _decided.Shorten();
+        _released.Shorten();
+        Store.PutBack(copy.Files);
+        Remembered = copy.Remembered;
+    }
+
+    /// <summary>Stands for the node's watch of its records.</summary>
+    public void AnnounceGrowth()
+    {
+        var entries = Officer.Events.Count + Releases.Entries.Count;
+        if (entries != _announced)
+            Root?.Post(new HospitalMachine.RecordsGrown(), null);
+        _announced = entries;
     }
 
     public override object AddNews(object input)
@@ -153,6 +192,8 @@ internal sealed class HospitalNode : Node, IFoldCache
 
     protected override void StartActors()
     {
+        if (World.Scenario.PutsBackDisk)
+            _site = _site with { Keeper = CreateKeeper() };
         StartRoot();
         var random = new SeededSource(World.Time.DrawSeed());
         Connection = new SimulatedConnection(
@@ -168,6 +209,17 @@ internal sealed class HospitalNode : Node, IFoldCache
     }
 
     protected override TimeSpan DrawDowntime() => World.Time.UpTo(World.Time.Choose(1, 1, 15));
+
+    private RecordKeeper CreateKeeper() => new(_site, _decided, _released, Remembered, log: _ => { })
+    {
+        Save = heads =>
+        {
+            if (World.Strikes(World.Faults.WriteFailure))
+                return false;
+            Remembered = heads;
+            return true;
+        },
+    };
 
     private HospitalPolicy ChoosePolicy(Scenario scenario) => new(
         $"{Id}", [PrivacyMode.PatientLocal, PrivacyMode.PatientDistributed], scenario.Budget,
@@ -229,7 +281,9 @@ internal sealed class HospitalNode : Node, IFoldCache
 
         protected override void Receive(object message, Mailbox? sender) => Later(Time.UpTo(0.03), () =>
         {
-            if (_inbox.Receive((StudyProtocol.IQuestion)message) is { } answer)
+            if (message is RecordKeeper.Turn turn)
+                sender!.Post(hospital._site.Keeper!.Exchange(turn.Shown), this);
+            else if (_inbox.Receive((StudyProtocol.IQuestion)message) is { } answer)
                 sender!.Post(answer, this);
             Finish();
         });

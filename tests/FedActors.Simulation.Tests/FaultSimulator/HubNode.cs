@@ -80,7 +80,7 @@ internal sealed class HubNode(FaultSimulator world, string name) : Node(world)
     {
         Invariants.Require(Root is null, $"{this} runs two schedulers.");
         Lead = lead;
-        _context = new HubContext(lead, World.Identity);
+        _context = new HubContext(lead, World.Identity) { HospitalsHaveDisks = World.Scenario.PutsBackDisk };
         Blobs = new BlobStore(this);
         StartRoot();
     }

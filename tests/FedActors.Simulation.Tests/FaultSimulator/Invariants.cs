@@ -32,7 +32,8 @@ namespace FedActors.Simulation.Tests.FaultSimulator;
 /// <item>No masks cover two vectors. No hospital signs two lists of survivors. The hub never gets enough shares of both
 /// secrets of a hospital.</item>
 /// <item>Invariant 3: a ledger is charged before anything leaves, never decreases, and stays within its limit.</item>
-/// <item>Invariant 7: nothing acknowledged is lost. A sum and its offer are saved before they are sent.</item>
+/// <item>Invariant 7: nothing acknowledged is lost. A sum and its offer are saved before they are sent. A hospital
+/// releases nothing from an <see cref="OldDisk"/> that a witness can reveal, until its officer has decided again.</item>
 /// <item>Invariant 10: a hospital answers only a job that a named person signed, within a study that it
 /// approved. A job of an amendment waits for the approval of that version, and no old version returns.</item>
 /// <item>No hospital lets a researcher read a result or its progress before each reviewing officer with patients in it
@@ -258,6 +259,7 @@ internal sealed class Invariants(FaultSimulator world)
             Require(
                 hospital.Store.Read(id.Job, KeptFile.Keys) is not null, $"{hospital} answers {id} without key file.");
             CheckApproval(hospital, id.Job, hospital.Officer.Events.Take(hospital.KnownEntries).ToList());
+            world.OldDisk.CheckRelease(hospital, _offers.GetValueOrDefault(id)?.Invited ?? []);
         }
         switch (message)
         {
@@ -273,6 +275,7 @@ internal sealed class Invariants(FaultSimulator world)
                 break;
             case ResultProtocol.Released released:
                 CheckReview(hospital, released.Id.Job);
+                world.OldDisk.CheckRelease(hospital, partners: []);
                 break;
             case RoundProtocol.Reported reported:
                 CheckReview(hospital, reported.Id.Job);
@@ -297,7 +300,7 @@ internal sealed class Invariants(FaultSimulator world)
             .Count(entry => entry.Kind == ReleaseKind.Vector && entry.Round == id.Round && entry.Attempt == id.Attempt);
 
     private static IEnumerable<ReleaseEntry> ListRecorded(HospitalNode hospital, string job) =>
-        hospital.Releases.Entries.Where(entry => $"{entry.Study}.{entry.Job}" == job);
+        hospital.Releases.Entries.Concat(hospital.LostReleases).Where(entry => $"{entry.Study}.{entry.Job}" == job);
 
     // A trainer reads patients. The release itself is checked when it leaves.
     private void CheckPermit(HospitalNode hospital, JobTrainer.Train task)
@@ -315,9 +318,9 @@ internal sealed class Invariants(FaultSimulator world)
     private void CheckApproval(HospitalNode hospital, string job, List<StudyEvent> book)
     {
         var plan = FindTerms(job);
-        var decision = book.LastOrDefault(entry =>
-            (entry as StudyEvent.StudyApproved)?.Study == plan.Study
-                || (entry as StudyEvent.StudyRefused)?.Study == plan.Study);
+        var decision = book.LastOrDefault(entry => entry is StudyEvent.Restored
+            || (entry as StudyEvent.StudyApproved)?.Study == plan.Study
+            || (entry as StudyEvent.StudyRefused)?.Study == plan.Study);
         Require(decision is StudyEvent.StudyApproved,
             $"Invariant 10: {hospital} releases for {job} without an approved study.");
         Require(((StudyEvent.StudyApproved)decision).Snapshot == _snapshots[(job, hospital.Id)],
@@ -415,6 +418,9 @@ internal sealed class Invariants(FaultSimulator world)
             return ledgers.Any(ledger => ledger.Spent.Epsilon + job.Privacy.Epsilon > world.Scenario.Budget.Epsilon);
         if (reason == PrivacyFaults.GrantExhausted)
             return ledgers.Any(ledger => ledger.Grants.Any(grant => grant.Job == job.Name && grant.Left == 0));
+        // The disk has lost the withdrawal. Or the hospital had signed the result, and now takes the job for done.
+        if (world.OldDisk.HasLost && reason.IsAnyOf(StudyFaults.ApprovalRefused, StudyFaults.JobRunsOnce))
+            return true;
         if (reason == StudyFaults.ApprovalRefused)
             return books.Any(book => book.OfType<StudyEvent.StudyRefused>().Any(refused => refused.Study == study));
         if (reason == StudyFaults.JobRunsOnce)

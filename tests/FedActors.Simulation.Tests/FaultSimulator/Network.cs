@@ -24,6 +24,7 @@ internal sealed class Network(FaultSimulator world)
         world.Invariants.CheckHubMessage(message);
         var hub = (HubNode)asker.Node;
         var lead = hub.Lead;
+        message = world.OldDisk.Hide(hospital.Id, message);
         var say = new GatewayMachine.Say(hospital.Id, world.Liar.Change(hospital.Id, message));
         Pass(hub, hospital, say.Message, () =>
         {

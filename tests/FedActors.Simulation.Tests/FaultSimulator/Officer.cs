@@ -13,17 +13,20 @@ internal sealed class Officer(FaultSimulator world, HospitalId hospital) : Memor
     private const string Name = "officer";
 
     private int _snapshots;
+    private int _disks;
 
     private DateTimeOffset Now => world.Time.GetUtcNow();
 
     public override void Add(StudyEvent @event)
     {
         var isOfNode = @event is StudyEvent.StudyReceived or StudyEvent.JobReceived or StudyEvent.JobBegun
-            or StudyEvent.ResultHeld;
+            or StudyEvent.ResultHeld or StudyEvent.Restored;
         if (isOfNode && world.Strikes(world.Faults.WriteFailure))
             throw new FaultException(new Fault(HospitalFaults.StudyBookUnusable, "The disk is full.", "", ""));
         world.Time.Note($"the book of {hospital} gets {@event.GetType().Name}");
         base.Add(@event);
+        if (@event is StudyEvent.Restored)
+            world.OldDisk.CheckAlarm(hospital, Events);
         if (@event is StudyEvent.StudyReceived { Study.Plan.Name: var study })
             Later(() => Decide(Read().FindStudy(study)!));
         if (@event is StudyEvent.JobReceived { Name: var job } && world.Scenario.IsUnplanned(job)
@@ -31,6 +34,12 @@ internal sealed class Officer(FaultSimulator world, HospitalId hospital) : Memor
             Later(() => Add(new StudyEvent.JobDecided(Now, job, Name, IsApproved: true, "")));
         if (@event is StudyEvent.ResultHeld held)
             Later(() => Add(new StudyEvent.ResultAccepted(Now, held.Job, held.Result, Name)));
+    }
+
+    public override void GoBackTo(int entries)
+    {
+        _disks++;
+        base.GoBackTo(entries);
     }
 
     /// <summary>
@@ -57,6 +66,8 @@ internal sealed class Officer(FaultSimulator world, HospitalId hospital) : Memor
     {
         foreach (var study in Read().Studies.Where(study => study.FindVerdict(Now) == Verdict.Withdrawn))
             Approve(study.Plan.Name, study.Decisions.OfType<StudyEvent.StudyApproved>().Last().Snapshot);
+        if (_disks > 0)
+            DecideAgain();
     }
 
     /// <summary>Whether the job has begun with another snapshot than its study has now.</summary>
@@ -64,6 +75,15 @@ internal sealed class Officer(FaultSimulator world, HospitalId hospital) : Memor
     {
         var book = Read();
         return book.FindJob(name) is { } job && book.GetStudy(job).IsOutdated(job);
+    }
+
+    // After an old copy of the disk, the officer approves each study again, and then each job.
+    private void DecideAgain()
+    {
+        foreach (var study in Read().Studies.Where(study => study.FindVerdict(Now) == Verdict.Pending))
+            Approve(study.Plan.Name, TakeSnapshot());
+        foreach (var job in Read().Studies.SelectMany(study => study.Jobs.Where(study.NeedsNewApproval)))
+            Add(new StudyEvent.JobDecided(Now, job.Name, Name, IsApproved: true, ""));
     }
 
     private void Decide(StudyEntry study)
@@ -85,13 +105,21 @@ internal sealed class Officer(FaultSimulator world, HospitalId hospital) : Memor
         });
     }
 
-    private Digest TakeSnapshot() => Digest.Of(BitConverter.GetBytes(++_snapshots));
+    // A job whose beginning was lost with a disk could run on other patients. Only the officer can prevent that.
+    private Digest TakeSnapshot() => Digest.Of(BitConverter.GetBytes(world.Scenario.PutsBackDisk ? 1 : ++_snapshots));
 
     private void Later(Action decide)
     {
+        var disk = _disks;
         if (world.Scenario.LongestDecision == 0)
             decide();
         else
-            world.Time.After(world.Time.UpTo(world.Scenario.LongestDecision), decide);
+            world.Time.After(world.Time.UpTo(world.Scenario.LongestDecision), DecideOnSameDisk);
+
+        void DecideOnSameDisk()
+        {
+            if (disk == _disks)
+                decide();
+        }
     }
 }

@@ -70,6 +70,13 @@ internal sealed record Scenario(
     /// </summary>
     public bool Revokes { get; init; }
 
+    /// <summary>Whether the heads of records are witnessed, and one hospital gets an <see cref="OldDisk"/>. No job may
+    /// have noise.</summary>
+    public bool PutsBackDisk { get; init; }
+
+    /// <summary>Whether the hub shows no hospital its own heads. Only the other hospitals then tell it.</summary>
+    public bool HidesHeads { get; init; }
+
     /// <summary>The names of the jobs that their studies have not planned.</summary>
     public ImmutableArray<string> Unplanned { get; init; } = [];
 
@@ -156,6 +163,18 @@ internal sealed record Scenario(
     /// <summary>One short job, while leaders and connections change all the time.</summary>
     public static Scenario Restless() => new(Name(4), [Train("first")],
         new FaultRates(Kill: 0.1, NewLeader: 0.2, Command: 0.2, Cut: 0.05, HandOver: 0.1, BadClaim: 0.4));
+
+    /// <summary>Officers withdraw often, and one hospital starts from an old copy of its disk.</summary>
+    public static Scenario WithOldDisk(Timeline time)
+    {
+        var faults = FaultRates.Draw(time) with { Withdrawal = 0.3, Lie = 0 };
+        return new Scenario(Name(4), [Train("first", rounds: 8), Train("second"), Exact("exact")], faults)
+        {
+            PutsBackDisk = true,
+            HidesHeads = time.Chance(0.5),
+            LongestDecision = time.Choose(0, 2),
+        };
+    }
 
     public static CompiledJob Train(string name, int rounds = 3) => Plan(name, rounds).Compile();
 

@@ -1,0 +1,50 @@
+using System.Collections.Immutable;
+using System.Text.Json;
+using FedActors.Protocol.SecureSum;
+using FedActors.Runtime.Storage;
+
+namespace FedActors.Hospital.Records;
+
+/// <summary>The other hospitals' heads, in a hospital's data folder. They are not in the journal, because a write that
+/// fails there stops the agent, and a partner's news must not stop this hospital.</summary>
+/// <param name="warn">Gets a sentence when the file can no longer be used.</param>
+public sealed class WitnessFile(string data, Action<string> warn)
+{
+    private readonly string _path = Path.Combine(data, "witnessed-heads.json");
+    private bool _hasFailed;
+
+    /// <summary>Empty if the file is missing or damaged. The hub then shows the heads again.</summary>
+    public ImmutableArray<RecordHead> Read()
+    {
+        try
+        {
+            if (!File.Exists(_path))
+                return [];
+            var heads = JsonSerializer.Deserialize<RecordHead?[]>(File.ReadAllBytes(_path), StudyJson.Options);
+            return [.. (heads ?? []).OfType<RecordHead>()];
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException or JsonException)
+        {
+            warn($"The file {_path} cannot be read, so this node has forgotten the other hospitals' heads.");
+            return [];
+        }
+    }
+
+    /// <summary>False if the file cannot be written.</summary>
+    public bool TryWrite(ImmutableArray<RecordHead> heads)
+    {
+        try
+        {
+            var bytes = JsonSerializer.SerializeToUtf8Bytes(heads, StudyJson.Options);
+            PrivateFile.WriteAllBytes(_path, bytes, isFlushed: true);
+            _hasFailed = false;
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            if (!_hasFailed)
+                warn($"The file {_path} cannot be written, so a restart loses the other hospitals' newest heads.");
+            _hasFailed = true;
+        }
+        return !_hasFailed;
+    }
+}

@@ -1,0 +1,154 @@
+using System.Collections.Immutable;
+using FedActors.Hub.Adding;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.SecureSum;
+using static FedActors.Protocol.Messages.WitnessProtocol;
+
+namespace FedActors.Hub.Scheduling;
+
+/// <summary>
+/// The hub's half of the exchange of <see cref="RecordHead"/>s. It journals each new head, and then shows it to its
+/// hospital and to the hospitals that watch that one. It counts time in looks, so a clock that is set changes nothing.
+/// </summary>
+internal sealed class WitnessRelay(SchedulerMachine scheduler)
+{
+    /// <summary>The timer's message.</summary>
+    public sealed record Look;
+
+    // A question or its answer can get lost. And a node that has started waits this long for a silent witness.
+    private const int LooksForAnswer = 8;
+
+    // An announcement can get lost too.
+    private const int LooksBetweenQuestions = 40;
+
+    private static readonly TimeSpan LookInterval = TimeSpan.FromMilliseconds(250);
+
+    private readonly Dictionary<HospitalId, Partner> _partners = [];
+    private long _looks;
+
+    private IHospitalView Hospitals => scheduler.Hub.Hospitals;
+
+    private RecordWitness Witness => scheduler.State.Records;
+
+    /// <summary>A hospital that has not attached yet finds its question waiting.</summary>
+    public void Begin()
+    {
+        scheduler.Effects.Repeat(new Look(), LookInterval);
+        foreach (var hospital in Hospitals.Members)
+            Show(hospital);
+    }
+
+    // Each head costs the check of a signature, and a write. So a hospital gets one turn between two looks.
+    public void OnRemembered(HeadsRemembered answer)
+    {
+        var partner = FindPartner(answer.Hospital);
+        partner.Unread = answer;
+        if (partner.ReadAt == _looks)
+            return;
+        Read(partner, answer);
+        ShowIfDue(answer.Hospital);
+    }
+
+    public void OnLook()
+    {
+        _looks++;
+        foreach (var partner in _partners.Values.ToArray())
+        {
+            if (partner.Unread is { } answer)
+                Read(partner, answer);
+        }
+        foreach (var hospital in Hospitals.Members)
+            ShowIfDue(hospital);
+    }
+
+    private void Read(Partner partner, HeadsRemembered answer)
+    {
+        partner.Unread = null;
+        partner.ReadAt = _looks;
+        partner.IsAsked = false;
+        var hasStarted = answer.Waiting != default && answer.Waiting != partner.Run;
+        if (hasStarted)
+        {
+            partner.Run = answer.Waiting;
+            partner.StartedAt = _looks;
+        }
+        partner.IsWaiting = answer.Waiting != default;
+
+        var rulesAt = Witness.Of(answer.Hospital).FirstOrDefault()?.RulesAt;
+        Remember(Witness.NewsIn(answer.Heads, scheduler.Hub.Identity.Roster));
+        // The hospital may have lost studies, or may review results from now on.
+        if (hasStarted || rulesAt != Witness.Of(answer.Hospital).FirstOrDefault()?.RulesAt)
+            scheduler.Relay.AskAgain(answer.Hospital);
+    }
+
+    private void Remember(ImmutableArray<RecordHead> news)
+    {
+        if (news.IsEmpty)
+            return;
+        scheduler.Record(new SchedulerEvent.RecordsWitnessed(scheduler.Now, news));
+        var owners = news.Select(head => head.Hospital).ToHashSet();
+        foreach (var hospital in Hospitals.Members.Where(hospital => ListShown(hospital).Any(owners.Contains)))
+            FindPartner(hospital).LacksNews = true;
+    }
+
+    private void ShowIfDue(HospitalId hospital)
+    {
+        var partner = FindPartner(hospital);
+        var isOverdue = _looks - partner.ShownAt >= (partner.IsAsked ? LooksForAnswer : LooksBetweenQuestions);
+        if (!IsAttached(hospital))
+            return;
+        if (isOverdue || partner.LacksNews || MayGoOn(partner))
+            Show(hospital);
+    }
+
+    private void Show(HospitalId hospital)
+    {
+        var partner = FindPartner(hospital);
+        var isComplete = MayGoOn(partner);
+        partner.IsWaiting &= !isComplete;
+        partner.IsAsked = true;
+        partner.LacksNews = false;
+        partner.ShownAt = _looks;
+        var heads = ListShown(hospital).SelectMany(Witness.Of);
+        scheduler.Effects.Tell(hospital, new HeadsShown(isComplete ? partner.Run : default, [.. heads]));
+    }
+
+    // A hub with a new database has the heads only from the other hospitals.
+    private bool MayGoOn(Partner partner)
+    {
+        if (!partner.IsWaiting)
+            return false;
+        var haveSpoken = Hospitals.Members.Where(IsAttached).All(other => FindPartner(other).ReadAt is not null);
+        return haveSpoken || _looks - partner.StartedAt >= LooksForAnswer;
+    }
+
+    private IEnumerable<HospitalId> ListShown(HospitalId hospital) =>
+        LedgerWitness.Watched(hospital, Hospitals.Members).Prepend(hospital);
+
+    private bool IsAttached(HospitalId hospital) => Hospitals.ExplainAbsence(hospital) is null;
+
+    private Partner FindPartner(HospitalId hospital) =>
+        _partners.GetValueOrDefault(hospital) ?? (_partners[hospital] = new Partner());
+
+    /// <summary>The exchange with one hospital. Its times are numbers of looks.</summary>
+    private sealed class Partner
+    {
+        public HeadsRemembered? Unread { get; set; }
+
+        /// <summary>Null if the hospital has said nothing to this scheduler.</summary>
+        public long? ReadAt { get; set; }
+
+        public long ShownAt { get; set; } = -LooksBetweenQuestions;
+
+        public bool IsAsked { get; set; }
+
+        public bool LacksNews { get; set; }
+
+        /// <summary>The last run that has waited for its witnesses.</summary>
+        public Digest Run { get; set; }
+
+        public long StartedAt { get; set; }
+
+        public bool IsWaiting { get; set; }
+    }
+}

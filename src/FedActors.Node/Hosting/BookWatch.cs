@@ -1,0 +1,122 @@
+using FedActors.Hospital.Approvals;
+using FedActors.Hospital.Records;
+using FedActors.Node.Roles;
+using FedActors.Protocol.Faults;
+using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
+
+namespace FedActors.Node.Hosting;
+
+/// <summary>
+/// Follows a hospital's records, which the officer's commands write from other processes. It logs each decision, also
+/// those from the time when the node was stopped, and lets the agent announce each new head.
+/// </summary>
+internal sealed class BookWatch(HospitalRole hospital, TimeProvider clock, ILogger<BookWatch> log)
+    : IHostedService, IAsyncDisposable
+{
+    // A job adds releases all the time. They are announced when it rests, and otherwise after so many looks.
+    private const int MostLooksForReleases = 20;
+
+    private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(250);
+
+    private readonly RulesWatch _rules = new(hospital.Started, hospital.Book, clock);
+    private readonly Lock _looking = new();
+    private Timer? _timer;
+    private StudyBook? _book;
+    private long _releasedBytes;
+    private int _unannouncedLooks;
+    private long _logged;
+    private long _saved;
+    private FaultNumber? _trouble;
+
+    public Task StartAsync(CancellationToken cancellationToken)
+    {
+        _logged = _saved = hospital.Book.Logged.Read();
+        Look();
+        // This timer measures no time of the federation, so it does not follow the node's clock.
+        _timer = new Timer(_ => Look(), null, Interval, Interval);
+        return Task.CompletedTask;
+    }
+
+    public Task StopAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+
+    public async ValueTask DisposeAsync()
+    {
+        if (_timer is null)
+            return;
+        await _timer.DisposeAsync();
+        SaveBookmark();
+    }
+
+    // A disk that hangs must not collect threads.
+    private void Look()
+    {
+        if (!_looking.TryEnter())
+            return;
+        try
+        {
+            SaveBookmark();
+            NoteRules();
+            var book = hospital.Book.Read();
+            var isNewBook = !ReferenceEquals(book, _book);
+            _book = book;
+            if (isNewBook)
+                LogDecisions();
+            if (AreReleasesDue() || isNewBook)
+                hospital.Announce();
+        }
+        finally
+        {
+            _looking.Exit();
+        }
+    }
+
+    // The logger writes later, on its own thread. So the bookmark follows one look behind: a crash may repeat a line.
+    private void SaveBookmark()
+    {
+        if (_saved != _logged && hospital.Book.Logged.TryWrite(_logged))
+            _saved = _logged;
+    }
+
+    private void NoteRules()
+    {
+        try
+        {
+            _rules.NoteChange();
+            _trouble = null;
+        }
+        catch (FaultException e)
+        {
+            if (_trouble != e.Faults[0].Number)
+                log.LogWarning("A change of the policy or the opt-outs cannot be noted yet: {Fault}", e.Faults[0]);
+            _trouble = e.Faults[0].Number;
+        }
+    }
+
+    private void LogDecisions()
+    {
+        foreach (var (entry, at, account, note) in hospital.Book.ListDecisions().Where(one => one.Entry > _logged))
+        {
+            log.LogInformation(
+                "Decision {Decision}: {Subject}. Officer: {Officer}. Account: {Account}. Decided at {DecidedAt}, in "
+                    + "entry {Entry} of the book",
+                note.Kind, PeerText.Safe(note.Subject), Name(note.Officer), Name(account), $"{at:u}", entry);
+            _logged = entry;
+        }
+
+        static string Name(string? text) => string.IsNullOrEmpty(text) ? "none" : PeerText.Safe(text);
+    }
+
+    private bool AreReleasesDue()
+    {
+        var bytes = hospital.Releases.CountBytes();
+        var hasGrown = bytes != _releasedBytes;
+        _releasedBytes = bytes;
+        if (!hasGrown && _unannouncedLooks == 0)
+            return false;
+        if (hasGrown && ++_unannouncedLooks < MostLooksForReleases)
+            return false;
+        _unannouncedLooks = 0;
+        return true;
+    }
+}

@@ -1,0 +1,76 @@
+using System.Collections.Immutable;
+using FedActors.Protocol.Identity;
+
+namespace FedActors.Protocol.SecureSum;
+
+/// <summary>Where a hash chain ends. The default value is the end of an empty chain.</summary>
+/// <param name="Link">That of the last entry. Each entry has a salt, so a link confirms no guess.</param>
+public readonly record struct ChainEnd(long Entries, Digest Link)
+{
+    /// <summary>The end of the chain with these links.</summary>
+    public static ChainEnd Of(ImmutableList<Digest> links) => links.IsEmpty ? default : new(links.Count, links[^1]);
+
+    /// <summary>Whether the chain with these links once ended here. A fork of the same length did not.</summary>
+    public bool IsIn(ImmutableList<Digest> links) =>
+        Entries <= 0 || Entries <= links.Count && links[(int)Entries - 1] == Link;
+}
+
+/// <summary>The ends of a hospital's book of studies and release record, signed by the hospital. Witnesses keep it, so
+/// that the hospital can detect an old copy of its disk. See docs/backup.md.</summary>
+/// <param name="Run">Random, and new for each start of the node. Within one run, a later head covers an earlier one.
+/// </param>
+/// <param name="Generation">Grows with each restore. So the heads after a restore rank above the lost ones.</param>
+public sealed record RecordHead(
+    HospitalId Hospital, Digest Run, long Generation, DateTimeOffset At, ChainEnd Book, ChainEnd Releases)
+{
+    /// <summary>The most studies in <see cref="Left"/>.</summary>
+    public const int MostLeft = 16;
+
+    /// <summary>The number of the officers' decisions in the book.</summary>
+    public long Decisions { get; init; }
+
+    /// <summary>When the node last noticed another policy or another list of opt-outs.</summary>
+    public DateTimeOffset RulesAt { get; init; }
+
+    /// <summary>The studies that the hospital has refused or left most recently, by the hash of their first version.
+    /// </summary>
+    public ImmutableArray<Digest> Left { get; init; } = [];
+
+    /// <summary>The hash of the signing key. The heads of a new key replace those of the former one.</summary>
+    public Digest Key { get; init; }
+
+    /// <summary>The hospital's signature of all other fields.</summary>
+    public Signature Signature { get; init; }
+
+    /// <summary>Signs the head with the hospital's key.</summary>
+    public RecordHead SignedBy(SiteKey key)
+    {
+        var named = this with { Key = key.Public.Hash };
+        return named with { Signature = key.Sign(named.Describe()) };
+    }
+
+    /// <summary>Whether this head has a possible size and was signed with <paramref name="key"/>.</summary>
+    public bool IsSignedBy(SitePublicKey key) =>
+        Left.Length <= MostLeft && Key == key.Hash && key.Verifies(Describe(), Signature);
+
+    /// <summary>Orders the heads of one hospital. Only the hospital can tell whether a higher one covers a lower one.
+    /// </summary>
+    public (long Generation, long Book, long Releases) Rank() => (Generation, Book.Entries, Releases.Entries);
+
+    /// <summary>Whether this head ranks above the other one.</summary>
+    public bool IsAfter(RecordHead other) => Rank().CompareTo(other.Rank()) > 0;
+
+    /// <summary>Whether both chains end at the same entries.</summary>
+    public bool HasSameEnds(RecordHead other) => Book == other.Book && Releases == other.Releases;
+
+    internal Digest Describe()
+    {
+        var writer = new CanonicalWriter("FA/record-head/v1").Hospital(Hospital).Digest(Key).Digest(Run);
+        writer.Int64(Generation).Int64(At.UtcTicks).Int64(Book.Entries).Digest(Book.Link);
+        writer.Int64(Releases.Entries).Digest(Releases.Link).Int64(Decisions).Int64(RulesAt.UtcTicks);
+        writer.Int32(Left.Length);
+        foreach (var study in Left)
+            writer.Digest(study);
+        return writer.Seal();
+    }
+}

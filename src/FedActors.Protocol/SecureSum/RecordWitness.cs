@@ -1,0 +1,62 @@
+using System.Collections.Immutable;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.Keys;
+
+namespace FedActors.Protocol.SecureSum;
+
+/// <summary>
+/// Remembers the hospitals' <see cref="RecordHead"/>s. The hub and the hospitals each keep a witness. A node that has
+/// started from an old copy can outgrow the records that it has lost. So a head replaces only a head of its own run,
+/// and the witness keeps the highest few runs. Immutable.
+/// </summary>
+public sealed class RecordWitness
+{
+    /// <summary>A witness remembers this many runs of one hospital.</summary>
+    public const int MostRuns = 4;
+
+    /// <summary>The most heads in one message: those of one hospital, and of all that it watches.</summary>
+    public const int MostHeads = MostRuns * (LedgerWitness.MostWatched + 1);
+
+    private readonly ImmutableSortedDictionary<HospitalId, ImmutableList<RecordHead>> _heads;
+
+    private RecordWitness(ImmutableSortedDictionary<HospitalId, ImmutableList<RecordHead>> heads) => _heads = heads;
+
+    /// <summary>A witness without any heads.</summary>
+    public static RecordWitness Empty { get; } =
+        new(ImmutableSortedDictionary<HospitalId, ImmutableList<RecordHead>>.Empty);
+
+    /// <summary>The heads of one hospital, the highest first.</summary>
+    public ImmutableList<RecordHead> Of(HospitalId hospital) => _heads.GetValueOrDefault(hospital, []);
+
+    /// <summary>All heads, sorted by hospital.</summary>
+    public ImmutableArray<RecordHead> ListAll() => [.. _heads.Values.SelectMany(heads => heads)];
+
+    /// <summary>Selects the heads that this witness lacks, and that their hospitals have signed.</summary>
+    public ImmutableArray<RecordHead> NewsIn(IEnumerable<RecordHead> heads, Roster roster) =>
+    [
+        .. heads.Take(MostHeads).Where(Lacks)
+            .Where(head => roster.KeyOf(head.Hospital) is { } key && head.IsSignedBy(key)),
+    ];
+
+    /// <summary>Adds heads whose signatures were already checked.</summary>
+    public RecordWitness Remember(params IEnumerable<RecordHead> heads) =>
+        heads.Aggregate(this, (known, head) => known.Lacks(head) ? known.With(head) : known);
+
+    /// <summary>Whether <see cref="Remember"/> would keep this head.</summary>
+    public bool Lacks(RecordHead head)
+    {
+        var known = Of(head.Hospital).FindAll(other => other.Key == head.Key);
+        if (known.Exists(head.HasSameEnds))
+            return false;
+        if (known.Find(other => other.Run == head.Run) is { } earlier)
+            return head.IsAfter(earlier);
+        return known.Count < MostRuns || head.IsAfter(known[^1]);
+    }
+
+    private RecordWitness With(RecordHead head)
+    {
+        var others = Of(head.Hospital).Where(other => other.Key == head.Key && other.Run != head.Run);
+        var highest = others.Append(head).OrderByDescending(one => one.Rank()).Take(MostRuns);
+        return new RecordWitness(_heads.SetItem(head.Hospital, [.. highest]));
+    }
+}
