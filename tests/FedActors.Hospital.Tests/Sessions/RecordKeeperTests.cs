@@ -1,0 +1,246 @@
+using FedActors.Core.Studies;
+using FedActors.Hospital.Agent;
+using FedActors.Hospital.Approvals;
+using FedActors.Hospital.Records;
+using FedActors.Hospital.Releases;
+using FedActors.Hospital.Sessions;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Machines;
+using FedActors.Protocol.Messages;
+using FedActors.Protocol.SecureSum;
+using static FedActors.Protocol.Messages.WitnessProtocol;
+
+namespace FedActors.Hospital.Tests.Sessions;
+
+/// <summary>A keeper on real files, which a test replaces by an old copy.</summary>
+[FixtureLifeCycle(LifeCycle.InstancePerTestCase)]
+public sealed class RecordKeeperTests
+{
+    private readonly string _folder = Directory.CreateTempSubdirectory("fedactors-keeper-").FullName;
+    private readonly PlayedHub _hub = new(Plans.Small(rounds: 1), hospitals: 3);
+    private Dictionary<string, byte[]> _copy = [];
+
+    private StudyBookFile Book => new(_folder);
+
+    private ReleaseFile Releases => new(_folder, TimeProvider.System);
+
+    private string Study => _hub.Permit.Study.Plan.Name;
+
+    [SetUp]
+    public void ApproveAndCopy()
+    {
+        Book.Write(_ => new StudyEvent.StudyReceived(default, _hub.Permit.Study, _hub.Ids[0]));
+        Approve();
+        Releases.Check();
+        _copy = Directory.GetFiles(_folder, "*", SearchOption.AllDirectories)
+            .ToDictionary(file => file, File.ReadAllBytes);
+    }
+
+    [TearDown]
+    public void DeleteFiles()
+    {
+        _hub.Dispose();
+        Directory.Delete(_folder, recursive: true);
+    }
+
+    [Test]
+    public void Heads_that_the_records_contain_raise_no_alarm()
+    {
+        var first = Start().Sign();
+        Withdraw();
+        Release();
+
+        Show(Start(), first, Start().Sign());
+
+        Assert.That(Book.Read().Restore, Is.Null);
+    }
+
+    [Test]
+    public void A_book_that_has_grown_as_long_again_still_lacks_the_withdrawal([Values(0, 1, 5)] int newEntries)
+    {
+        Withdraw();
+        var lost = Start().Sign();
+        PutBack();
+        for (var entry = 0; entry < newEntries; entry++)
+            Approve();
+        var keeper = Start();
+        var witness = RecordWitness.Empty.Remember(lost, keeper.Sign());
+
+        Show(keeper, [.. witness.ListAll()]);
+
+        Assert.That(Book.Read().FindStudy(Study)!.Approval, Is.Null);
+        Assert.That(Book.Read().FindOldCopy(default)?.What, Does.Contain($"had refused or left: {Study}"));
+    }
+
+    [Test]
+    public void A_release_record_that_is_replaced_under_a_running_node_needs_no_witness()
+    {
+        var keeper = Start();
+        Release();
+        keeper.Sign();
+        PutBack();
+
+        keeper.Sign();
+
+        Assert.That(Book.Read().Restore!.Loss!.Seen.Releases.Entries, Is.EqualTo(1));
+    }
+
+    [Test]
+    public void A_lost_head_alarms_once_but_a_head_with_a_further_decision_alarms_again()
+    {
+        Release();
+        var early = Start().Sign();
+        Release();
+        var busy = Start().Sign();
+        Withdraw();
+        var withdrawn = Start().Sign();
+        PutBack();
+        Show(Start(), early);
+        Approve();
+
+        Show(Start(), early, busy);
+        Assert.That(Book.Read().FindStudy(Study)!.Approval, Is.Not.Null);
+        Show(Start(), withdrawn);
+        Assert.That(Book.Read().FindStudy(Study)!.Approval, Is.Null);
+        Approve();
+        Show(Start(), early, busy, withdrawn);
+        Assert.That(Book.Read().FindStudy(Study)!.Approval, Is.Not.Null);
+    }
+
+    [Test]
+    public void The_same_copy_alarms_again_although_the_witness_is_full_of_longer_records()
+    {
+        var witness = RecordWitness.Empty;
+        for (var run = 0; run < 2 * RecordWitness.MostRuns; run++)
+        {
+            Approve();
+            witness = witness.Remember(Start().Sign());
+        }
+        PutBack();
+        Show(Start(), [.. witness.ListAll()]);
+        var marked = Start().Sign();
+        PutBack();
+
+        Show(Start(), [.. witness.Remember(marked).ListAll()]);
+
+        Assert.That(Book.Read().Restore!.Loss!.Seen.Generation, Is.EqualTo(marked.Generation).And.Positive);
+    }
+
+    [Test]
+    public void No_head_counts_that_the_present_key_has_not_signed()
+    {
+        var own = Start().Sign();
+        var invented = own with { Book = new ChainEnd(99, default) };
+
+        Show(Start(), invented, invented.SignedBy(_hub.Study.HubKey));
+
+        Assert.That(Book.Read().Restore, Is.Null);
+    }
+
+    [Test]
+    public void The_heads_of_a_new_key_replace_higher_ones_of_the_former_key()
+    {
+        var own = Start().Sign();
+        var former = (own with { Book = new ChainEnd(99, default) }).SignedBy(_hub.Study.HubKey);
+
+        Assert.That(RecordWitness.Empty.Remember(former, own).ListAll(), Is.EqualTo([own]));
+    }
+
+    [Test]
+    public void A_lost_head_is_not_forgotten_while_the_records_cannot_be_read()
+    {
+        Withdraw();
+        var lost = Start().Sign();
+        PutBack();
+        File.WriteAllText(Releases.HeadPath, "damaged");
+        var keeper = Start();
+
+        Show(keeper, lost);
+        Assert.That(keeper.RequireCompared, Throws.InstanceOf<FaultException>());
+        PutBack();
+        keeper.RequireCompared();
+
+        Assert.That(Book.Read().Restore, Is.Not.Null);
+    }
+
+    [Test]
+    public void A_steered_fit_leaves_the_head_as_it_is()
+    {
+        var before = Start().Sign();
+
+        Book.Write(_ => new StudyEvent.ReadingFailed(default, $"{Study}.fit", 2, ReadingFailure.SteeredFit, ""));
+
+        Assert.That(Start().Sign().Book, Is.EqualTo(before.Book));
+    }
+
+    [Test]
+    public void A_node_answers_nothing_until_the_hub_has_repeated_its_run()
+    {
+        var keeper = Start();
+        using var machine = new HospitalMachine(CreateSite() with { Keeper = keeper });
+        var question = new StudyProtocol.AnswersWanted(1, []);
+
+        Assert.That(Handle(question), Has.None.EqualTo(question));
+        var replayed = keeper.Exchange(new HeadsShown(Complete: Start().Sign().Run, []));
+        Assert.That(Handle(replayed), Has.None.EqualTo(question));
+        Assert.That(Handle(keeper.Exchange(new HeadsShown(replayed.Answer.Waiting, []))), Has.One.EqualTo(question));
+
+        List<object> Handle(object input) =>
+            [.. machine.Handle(input, Peer.Parent, default).Effects.OfType<Effect.Send>().Select(send => send.Message)];
+    }
+
+    [Test]
+    public void The_hub_cannot_take_a_head_out_of_a_parcel()
+    {
+        var parcel = new KeyParcel(_hub.Ids[1], _hub.Ids[0], default, default, default) { Heads = [Start().Sign()] }
+            .SignedBy(_hub.Study.Keys[_hub.Ids[1]], epoch: default);
+
+        Assert.That(parcel.IsGenuine(_hub.Study.Roster, epoch: default));
+        Assert.That((parcel with { Heads = [] }).IsGenuine(_hub.Study.Roster, epoch: default), Is.False);
+    }
+
+    [Test]
+    public void Each_entry_that_names_an_officer_is_a_decision_for_the_log()
+    {
+        var kinds = typeof(StudyEvent).GetNestedTypes().Where(kind => kind.GetProperty("Officer") is not null).ToList();
+
+        foreach (var kind in kinds)
+        {
+            var constructor = kind.GetConstructors().Single();
+            var values = constructor.GetParameters().Select(parameter => MakeUp(parameter.ParameterType));
+            var entry = (StudyEvent)constructor.Invoke([.. values]);
+            Assert.That(DecisionNote.Find(entry, StudyBook.Empty)?.Officer, Is.EqualTo("text"), kind.Name);
+        }
+        Assert.That(kinds, Is.Not.Empty);
+
+        static object? MakeUp(Type type)
+        {
+            if (type == typeof(Population))
+                return new Population("ward", default);
+            return type == typeof(string) ? "text" : Activator.CreateInstance(type);
+        }
+    }
+
+    private static void Show(RecordKeeper keeper, params RecordHead[] heads) =>
+        keeper.Exchange(new HeadsShown(default, [.. heads]));
+
+    private HospitalSite CreateSite() => _hub[0].Site with
+    {
+        Studies = new SiteStudies(Book, new StudyReader(Plans.OnlyTraining), TimeProvider.System),
+        Releases = Releases,
+    };
+
+    private RecordKeeper Start() => new(CreateSite(), Book, Releases, remembered: [], log: _ => { });
+
+    private void Approve() => Book.Write(_ => new StudyEvent.StudyApproved(default, Study, "Ode", default, 9));
+
+    private void Withdraw() => Book.Write(_ => new StudyEvent.StudyRefused(default, Study, "Ode", "A test."));
+
+    private void Release() => Releases.Append(ReleaseEntry.DescribeSignature(_hub.Permit, "A test."));
+
+    private void PutBack()
+    {
+        foreach (var (file, bytes) in _copy)
+            File.WriteAllBytes(file, bytes);
+    }
+}
