@@ -43,6 +43,8 @@ public sealed class OldDiskTests : StudyFixture
             Is.Empty.After(60_000, 50));
 
         Decide("paris", "approve trial");
+        Assert.That(await CheckAsync(paris), Does.Contain("FA-8140"), "the fixture's own study still waits");
+        Decide("paris", "withdraw study");
         Assert.That(await CheckAsync(paris), Does.Not.Contain("FA-8140"));
         await Federation.StopAsync("paris");
         await Federation.StartAsync(NodeOf("paris"));

@@ -28,7 +28,7 @@ public sealed class HospitalMachine : StateMachine
     /// <param name="Next">The message that the machine handles afterwards.</param>
     public sealed record BookChanged(StudyBook Book, object Next);
 
-    /// <summary>Node → machine. The book or the release record has grown, so the witnesses need the new head.</summary>
+    /// <summary>Node → machine. A record has grown, so the witnesses need the new head.</summary>
     public sealed record RecordsGrown;
 
     /// <summary>Starts the actor that runs a <see cref="JobTrainer"/>.</summary>

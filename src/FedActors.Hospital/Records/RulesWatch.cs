@@ -26,7 +26,8 @@ public sealed class RulesWatch(HospitalNode started, IStoredBook book, TimeProvi
         if (stamp == _stamp)
             return;
         // A file that cannot be read has a hash of its own, so the other file's change is still noted.
-        var policy = policyFile is null ? Hash(JsonSerializer.Serialize(started.Settings.Limits)) : HashFile(policyFile);
+        var limits = started.Settings.Limits;
+        var policy = policyFile is null ? Hash(JsonSerializer.Serialize(limits)) : HashFile(policyFile);
         var optOuts = _optOutFile is null ? Hash("") : HashFile(_optOutFile);
         if (Describe(book.Read(), policy, optOuts) is not null)
             book.Write(current => Describe(current, policy, optOuts));

@@ -16,6 +16,6 @@ public sealed record SiteStudies(IStoredBook Book, StudyReader Reader, TimeProvi
     /// <summary>Why the hospital's dictionary does not serve a study; null if it does. It may read files.</summary>
     public Func<StudyPlan, Fault?> FindObstacle { get; init; } = _ => null;
 
-    /// <summary>Hears that a new version or a restore has ended an approval here, so that its snapshot can go.</summary>
+    /// <summary>Hears that a new version or a restore has ended an approval, so that its snapshot can go.</summary>
     public Action OnEnded { get; init; } = () => { };
 }

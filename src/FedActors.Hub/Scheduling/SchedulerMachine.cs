@@ -208,8 +208,6 @@ public sealed class SchedulerMachine(HubContext hub) : StateMachine
     private void OnRecovered()
     {
         Effects.Add(new SetSuspended([.. State.Suspended.Keys]));
-        if (hub.HospitalsHaveDisks)
-            Witnesses.Begin();
         // The hub may have stopped between the end of a job and this deletion.
         DeleteUnneeded(State.Jobs);
         foreach (var job in State.Jobs.Where(job => job.Stage == JobStage.Waiting))
@@ -223,6 +221,8 @@ public sealed class SchedulerMachine(HubContext hub) : StateMachine
         foreach (var launcher in Unfinished)
             launcher.AskHospitals();
         Relay.KeepPolling();
+        if (hub.HospitalsHaveDisks)
+            Witnesses.Begin();
     }
 
     private JobLauncher AddLauncher(string job, bool isNew)

@@ -34,6 +34,15 @@ public sealed class JournalSerializerTests : ActorTest
     private static readonly SignedLedgerHead Head =
         new(A, "ward", new LedgerHead(60, Two, new PrivacyBudget(1.5, 1e-6)), Signature);
 
+    private static readonly RecordHead Records = new(A, One, 5, At, new ChainEnd(7, Two), new ChainEnd(9, One))
+    {
+        Decisions = 2,
+        RulesAt = At,
+        Left = [Two],
+        Key = One,
+        Signature = Signature,
+    };
+
     private static readonly SealedSum Sum = new(
         Offer, [new(A, Bytes, Head)], SealedVector.Of(32, tag: 5, [1, 2, 3, 4]));
 
@@ -61,6 +70,13 @@ public sealed class JournalSerializerTests : ActorTest
         Signers = [A],
         WantsNewestModel = true,
         Repeats = 1,
+        IsReviewed = true,
+    };
+
+    private static readonly SchedulerEvent.Snapshot Snapshot = new(At, [Scheduled], [new(At, A, "why")], [Head], "job")
+    {
+        Studies = [new(At, Study)],
+        Records = [Records],
     };
 
     private static readonly (object Event, string Manifest)[] Golden =
@@ -90,9 +106,9 @@ public sealed class JournalSerializerTests : ActorTest
         (new SchedulerEvent.JobEnded(At, "job", JobStage.Failed, "why") { Fault = Failure, Signers = [A] },
             "job-ended/1"),
         (new SchedulerEvent.LedgersWitnessed(At, [Head]), "ledgers-seen/1"),
-        (new SchedulerEvent.Snapshot(At, [Scheduled], [new(At, A, "why")], [Head], "job") { Studies = [new(
-            At, Study)] },
-            "scheduler-snapshot/1"),
+        (new SchedulerEvent.RecordsWitnessed(At, [Records]), "records-seen/1"),
+        (new SchedulerEvent.ReviewAnnounced(At, "job"), "review-announced/1"),
+        (Snapshot, "scheduler-snapshot/1"),
         (new LedgersWitnessed([Head]), "heads-witnessed/1"),
     ];
 

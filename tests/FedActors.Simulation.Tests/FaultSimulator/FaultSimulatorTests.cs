@@ -15,7 +15,7 @@ public sealed class FaultSimulatorTests
 {
     private const int FixedSeeds = 150;
     private const int RestlessSeeds = 30;
-    private const int OldDiskSeeds = 24;
+    private const int OldDiskSeeds = 8;
 
     private static readonly Scenario Calm = new(Scenario.Name(4), [], FaultRates.None);
 

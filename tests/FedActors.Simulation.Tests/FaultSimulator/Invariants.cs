@@ -33,7 +33,8 @@ namespace FedActors.Simulation.Tests.FaultSimulator;
 /// secrets of a hospital.</item>
 /// <item>Invariant 3: a ledger is charged before anything leaves, never decreases, and stays within its limit.</item>
 /// <item>Invariant 7: nothing acknowledged is lost. A sum and its offer are saved before they are sent. A hospital
-/// releases nothing from an <see cref="OldDisk"/> that a witness can reveal, until its officer has decided again.</item>
+/// releases nothing from an <see cref="OldDisk"/> that a witness can reveal, until its officer has decided again.
+/// </item>
 /// <item>Invariant 10: a hospital answers only a job that a named person signed, within a study that it
 /// approved. A job of an amendment waits for the approval of that version, and no old version returns.</item>
 /// <item>No hospital lets a researcher read a result or its progress before each reviewing officer with patients in it

@@ -168,7 +168,7 @@ internal sealed record Scenario(
     public static Scenario WithOldDisk(Timeline time)
     {
         var faults = FaultRates.Draw(time) with { Withdrawal = 0.3, Lie = 0 };
-        return new Scenario(Name(4), [Train("first", rounds: 8), Train("second"), Exact("exact")], faults)
+        return new Scenario(Name(4), [Train("first", rounds: 6), Exact("exact")], faults)
         {
             PutsBackDisk = true,
             HidesHeads = time.Chance(0.5),

@@ -27,6 +27,8 @@ public class SeededFaultsTests
 
     private const string Restless = "Leaders_and_connections_that_keep_changing_break_no_invariant";
 
+    private const string OldDisk = "An_old_copy_of_a_disk_undoes_nothing_that_a_witness_has_seen";
+
     private const string LyingHub = "No_lie_of_the_hub_changes_what_any_command_signs_sends_or_saves";
 
     private static readonly string[] FuzzTests =
@@ -71,7 +73,7 @@ public class SeededFaultsTests
     public void The_unbroken_code_is_green()
     {
         // These tests take long, and their own project runs them on the unbroken code.
-        var red = Faults.Select(fault => fault.Red).Except([Simulator, Restless, .. FuzzTests]).ToArray();
+        var red = Faults.Select(fault => fault.Red).Except([Simulator, Restless, OldDisk, .. FuzzTests]).ToArray();
         Assert.That(red, Has.Length.GreaterThanOrEqualTo(10));
         var results = RunAgainst(fault: 0, red);
         Assert.That(results.Sum(result => result.PassCount), Is.GreaterThanOrEqualTo(red.Length));
