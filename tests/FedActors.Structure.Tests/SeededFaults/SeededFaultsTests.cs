@@ -104,7 +104,7 @@ public class SeededFaultsTests
 
     // Without a seed, the simulator searches until it finds the fault.
     private static IEnumerable<Fault> ListSimulatedFaults() =>
-        Faults.Where(fault => fault is { Red: Simulator, Seed: "" } or { Red: LyingHub });
+        Faults.Where(fault => fault is { Red: Simulator, Seed: "" } or { Red: LyingHub or OldDisk });
 
     private static byte[] Compile(Source source)
     {
