@@ -23,7 +23,8 @@ public sealed record RecordLoss(RecordHead Seen, long Decisions, long Releases, 
     {
         var counts = string.Create(CultureInfo.InvariantCulture,
             $"At {Seen.At:u}, this node's decisions numbered {Seen.Decisions:#,0}, and its release record had "
-            + $"{Seen.Releases.Entries:#,0} entries. The copy has {Decisions:#,0} and {Releases:#,0}.");
+            + $"{Seen.Releases.Entries:#,0} entries. The copy has {Decisions:#,0} and {Releases:#,0}, with those "
+            + $"made since it was put back.");
         var rules = LacksRules ? $" The policy or the list of opt-outs was changed at {Seen.RulesAt:u}." : "";
         return $"{counts}{rules} Anything later may be lost too.";
     }
