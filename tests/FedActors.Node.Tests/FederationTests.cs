@@ -121,8 +121,9 @@ public sealed class FederationTests : IAsyncDisposable
         await EndsWithTheModelOf(job, hub);
 
         // Each hospital has computed the final model, so it evaluates that model without a download. One of them sends
-        // it to the hub, encrypted.
-        Assert.That(link.Carried, Is.InRange(8 * Vector, 9 * Vector));
+        // it to the hub, encrypted. The witnesses' heads add a little for each second.
+        // A download would add two vectors.
+        Assert.That(link.Carried, Is.InRange(8 * Vector, 9 * Vector + Vector / 2));
     }
 
     [Test]
