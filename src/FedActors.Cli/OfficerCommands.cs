@@ -206,6 +206,9 @@ internal sealed class OfficerCommands(Terminal terminal, Option<bool> json)
                 terminal.OutputText.WriteLine($"\nA sum has ended the job. {Passage.Clean(failure)}");
             if (result is not null)
                 PrintResult(result, kept.Locate($"{study}.{job}"));
+            if (review.Book.FindJob($"{study}.{job}") is { } asked && review.ExplainWait(asked) is { } why)
+                terminal.OutputText.WriteLine($"\nJob {job} of {asked.Signed.Author} waits for you. {why}\n"
+                    + $"To approve it: fedactors study approve {study} --config {config} --job {job}");
             if (isHeld)
                 terminal.OutputText.WriteLine(
                     $"\nThis waits for you. To let it go: fedactors study release {study} --config {config} --job "
@@ -284,6 +287,7 @@ internal sealed class OfficerCommands(Terminal terminal, Option<bool> json)
         var waiting = ListWaiting(review);
         terminal.Notes(waiting.Select(job => $"The job {job} still waits. To approve it, add --job {job}."));
         var text = $"Version {review.Plan.Version} of study {name} is approved until {review.Plan.Ends:yyyy-MM-dd}. "
+            + $"Its access level is {EnumText.Of(review.Level)}. "
             + $"Its {review.Study.Snapshot} has {approval.Patients:#,0} patients.";
         if (review.Candidate is { } taken)
             text += $" Opted out: {taken.OptedOut:#,0}.";

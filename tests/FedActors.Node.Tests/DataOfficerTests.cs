@@ -403,6 +403,29 @@ public sealed class DataOfficerTests : IDisposable
     }
 
     [Test]
+    public void The_page_of_a_job_shows_the_planned_job_that_an_amendment_gives_the_same_name()
+    {
+        Officer.Approve("trial");
+        var changed = Compile("trial", "job", "analysis = describe, where = \"x >= 8\"");
+        Receive("trial", plan => plan with { Version = 2, Reason = "Other.", Jobs = [changed] });
+        var review = Officer.Review("trial");
+        var earlier = Compile("trial", "job", "analysis = describe");
+
+        var page = ApprovalPage.Describe(review, review.Reader.ReadJob(review.Study.Signed, earlier, "job"));
+
+        Assert.That(string.Join('\n', page), Does.Contain("plans ANOTHER job").And.Contain("“x” >= 8"));
+    }
+
+    [Test]
+    public void A_hospital_that_an_amendment_adds_is_warned_of_the_difference()
+    {
+        var job = Compile("second", "job", "analysis = describe");
+        Receive("second", plan => plan with { Version = 2, Reason = "One more.", Jobs = [job] });
+
+        Assert.That(Officer.Review("second").ListWarnings(), Has.One.Contains("An amendment has added this hospital"));
+    }
+
+    [Test]
     public void The_page_of_a_job_that_sets_nothing_lists_only_what_a_job_must_say()
     {
         var text = $$"""

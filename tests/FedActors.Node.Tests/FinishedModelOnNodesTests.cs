@@ -34,6 +34,31 @@ public sealed class FinishedModelOnNodesTests : StudyFixture
         Assert.That(CountReleases("paris"), Is.EqualTo(released));
     }
 
+    [Test]
+    public async Task An_exact_test_of_the_model_of_a_job_with_noise_runs_only_after_the_officers_have_seen_that_job()
+    {
+        foreach (var hospital in StudyHospitals)
+            Federation.WritePolicy(hospital, "maximum-access = planned");
+        await StartAsync(SmallFederation.PrivacySection);
+        Propose("table", "analysis = describe");
+        ApproveEverywhere();
+        Federation.WriteJob("fit", "privacy { mode = patient-local, epsilon = 1 }, training.local-steps = 1");
+        Research($"job run {In("fit.conf")} --study trial --out {In("fit")}");
+        var run = $"job run {WriteTest("test")} --study trial --out {In("test")}";
+        Research($"job submit {In("test.conf")} --study trial");
+        foreach (var hospital in StudyHospitals)
+        {
+            Assert.That(() => Run(null, $"study approve trial --job test --config {NodeOf(hospital)}"),
+                Is.EqualTo("0").After(60_000, 50));
+        }
+        Assert.That(() => $"{Research("job show test")["reason"]}", Does.Contain("has not seen").After(60_000, 50));
+
+        foreach (var hospital in StudyHospitals)
+            Decide(hospital, "approve trial --job fit");
+
+        Research(run);
+    }
+
     private JobResult ReadResult(string job) => JobResult.Parse(File.ReadAllBytes(In($"{job}/result.json")));
 
     private string WriteTest(string name)

@@ -3,6 +3,7 @@
 //      column's step. Knots are such multiples too. So a job cannot aim a cut at one measurement.
 //  Missing:  as in R. "false & missing" is false, "true | missing" is true, and a missing value is in no list.
 
+using System.Collections.Concurrent;
 using System.Globalization;
 using FedActors.Analyses.Tables;
 using FedActors.Core.Dictionaries;
@@ -43,6 +44,9 @@ internal sealed class Binder(Source source, DataDictionary dictionary)
         [">="] = "<=",
     };
 
+    // Some calls look at an argument twice. Nested, they would double the work with each level.
+    private readonly ConcurrentDictionary<Syntax, Expression> _bound = new(ReferenceEqualityComparer.Instance);
+
     public Source Source => source;
 
     public DataDictionary Dictionary => dictionary;
@@ -51,12 +55,14 @@ internal sealed class Binder(Source source, DataDictionary dictionary)
 
     public Expression Bind(Syntax syntax)
     {
+        if (_bound.TryGetValue(syntax, out var known))
+            return known;
         var expression = syntax.IsCall ? BindCall(syntax) : BindLeaf(syntax);
         if (expression.Size > LargestSize)
             throw source.Refuse(
                 syntax, $"With its variables, the text has more than {LargestSize} parts.", "Shorten it.");
         var computes = syntax is { IsCall: true, Token.Text: not ("(" or "I" or "factor" or "as.factor") };
-        return expression with { Name = $"{syntax}", IsOwn = expression.IsOwn || computes };
+        return _bound[syntax] = expression with { Name = $"{syntax}", IsOwn = expression.IsOwn || computes };
     }
 
     /// <summary>An expression or a spline.</summary>

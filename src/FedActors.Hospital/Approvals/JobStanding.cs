@@ -18,6 +18,13 @@ public sealed class JobStanding(StudyReader reader, StudyEntry study, JobEntry e
     /// <summary>Whether the job runs as a planned one.</summary>
     public bool IsPlanned => IsPlannedIn(study.Signed) && IsPlannedIn(study.Newest);
 
+    /// <summary>Whether the officer has seen the job: in the study's plan, or on its own.</summary>
+    public bool IsSeen => entry.Decision is { IsApproved: true } || entry.Begun is { IsPlanned: true } || IsPlanned;
+
+    /// <summary>Whether the job may take a model only from jobs that the officer has seen. In a study that explores,
+    /// she has accepted questions that she has not seen.</summary>
+    public bool NeedsSeenModel => !_job.HasNoise && study.Plan.Explore.Jobs == 0;
+
     /// <summary>Whether the job takes one of the study's exploring jobs when it begins.</summary>
     public bool UsesAllowance => entry.Decision is null && !_job.HasNoise && !IsPlanned;
 
@@ -52,12 +59,12 @@ public sealed class JobStanding(StudyReader reader, StudyEntry study, JobEntry e
     /// </summary>
     public string? FindUnseenSource()
     {
-        if (_job.HasNoise || entry.Begun is not null)
+        if (!NeedsSeenModel || entry.Begun is not null)
             return null;
         var visited = new HashSet<string>();
         for (var job = entry; job.Signed.Job.Terms.StartFrom is { } name && visited.Add(name);)
         {
-            if (study.FindEarlier(job) is not { } earlier || !IsSeen(earlier))
+            if (study.FindEarlier(job) is not { } earlier || !new JobStanding(reader, study, earlier, roster).IsSeen)
                 return name;
             job = earlier;
         }
@@ -68,10 +75,6 @@ public sealed class JobStanding(StudyReader reader, StudyEntry study, JobEntry e
     /// </summary>
     public bool FitsBudget() =>
         entry.Begun is not null || !_job.HasNoise || CanPay(study.Signed) && CanPay(study.Newest);
-
-    // In a study that explores, the officer has accepted questions that she has not seen.
-    private bool IsSeen(JobEntry job) => job.Decision is { IsApproved: true } || job.Begun is { IsPlanned: true }
-        || study.Plan.Explore.Jobs > 0 || new JobStanding(reader, study, job, roster).IsPlanned;
 
     // A job that has begun keeps its hospitals when an amendment adds one.
     private Fault? FindExcess(SignedStudy version, bool isApproved = true)

@@ -116,7 +116,7 @@ public sealed record StudyEntry(SignedStudy Signed, DateTimeOffset ReceivedAt, H
     {
         var accepted = Jobs.Where(job => job.Begun is not null || job.Decision is { IsApproved: true });
         var exact = accepted.Where(job => !job.Signed.Outline.HasNoise).Select(job => TryRead(job, reader));
-        return reader.ReadPlanned(version).Known.Concat(exact.OfType<StudyJob>());
+        return ListReadable(version, reader).Concat(exact.OfType<StudyJob>());
     }
 
     /// <summary>The job whose model this one takes; null if it takes none, or if that job has not arrived.</summary>
@@ -187,6 +187,19 @@ public sealed record StudyEntry(SignedStudy Signed, DateTimeOffset ReceivedAt, H
         return (this with { IsRestored = true, Jobs = jobs, Decisions = decisions }).Advance();
     }
 
+    // A newer version of FedActors may refuse a whole study. Its jobs then fail, and all other studies go on.
+    private static ImmutableArray<StudyJob> ListReadable(SignedStudy version, StudyReader reader)
+    {
+        try
+        {
+            return reader.ReadPlanned(version).Known;
+        }
+        catch (FaultException)
+        {
+            return [];
+        }
+    }
+
     // A newer version of FedActors may refuse a job that an older one has accepted. Such a job cannot run.
     private StudyJob? TryRead(JobEntry job, StudyReader reader)
     {
@@ -200,9 +213,12 @@ public sealed record StudyEntry(SignedStudy Signed, DateTimeOffset ReceivedAt, H
         }
     }
 
-    // Puts the newest version in force, unless it needs a decision.
+    // Puts the newest version in force, unless it needs a decision. After a restore or a withdrawal, an approval must
+    // not bring in a version that the officer has refused.
     private StudyEntry Advance() =>
-        Approval is null || NeedsNoDecision(Newest.Plan) ? this with { Signed = Newest } : this;
+        Approval is null && RefusedAmendment is null || NeedsNoDecision(Newest.Plan)
+            ? this with { Signed = Newest }
+            : this;
 
     private bool NeedsNoDecision(StudyPlan next) => next.IsRetracted || StudyVersions.IsNarrower(next, Plan);
 }

@@ -24,7 +24,7 @@ public sealed record ApprovalPage(string Study, int Version, string Verdict, Imm
         var words = CreateWords(review, review.Asked);
         Passage[] sections =
         [
-            words.Access.Describe(review.FindCompared() is { } earlier ? DescribeAccess(review, earlier) : null),
+            words.Access.Describe(review.Amendment is null ? null : DescribeAccess(review, review.Study.Signed)),
             new(WarningsHeading, review.ListWarnings()),
             DescribeChanges(review, words),
             .. review.Amendment is null ? DescribeStudy(review, words) : [],
@@ -40,22 +40,32 @@ public sealed record ApprovalPage(string Study, int Version, string Verdict, Imm
     public static bool IsUrgent(Passage section) =>
         section.Heading == WarningsHeading || section.Heading.StartsWith(AccessWords.Heading, StringComparison.Ordinal);
 
+    /// <summary>The style of a section in a browser; null for an ordinary one.</summary>
+    public static string? ChooseStyle(Passage section)
+    {
+        if (section.Heading == $"{AccessWords.Heading}: {EnumText.Of(AccessLevel.Trusted)}")
+            return "note danger";
+        return IsUrgent(section) ? "note" : null;
+    }
+
     /// <summary>The page about one job: the study's access level with this job, and what the job asks.</summary>
     public static ImmutableArray<Passage> Describe(StudyReview review, StudyJob job)
     {
         var version = review.Study.Signed;
         var words = CreateWords(review, version);
-        var access = DescribeAccess(review, version, job).Describe(before: words.Access);
-        var noise = job.HasNoise ? $"{job.Cost}." : $"None. The study's minimum-count is {job.Job.MinimumCount}.";
-        var asked = new Passage("What the job asks", [],
-        [
-            words.Describe(job) with { Name = "The job" },
-            new("Columns", words.NameColumns(job.Limits.Columns)),
-            new("What leaves", $"At most {job.Limits.MostRounds:#,0} sums. {StudyWords.DescribeSums([job])}"),
-            new("Noise", noise),
-        ]);
+        // A job that has arrived keeps its name. A planned job of that name then runs as its next run.
+        var namesakes = review.Planned
+            .Where(planned => planned.Job.ShortName == job.Job.ShortName && planned.Run.Hash != job.Run.Hash).ToList();
         var refusal = review.CheckAccess(job) is { } beyond ? $"{beyond.Code}: {beyond.What}" : null;
-        return refusal is null ? [access, asked] : [access, new(WarningsHeading, [refusal]), asked];
+        var planning = $"Version {review.Asked.Plan.Version} plans ANOTHER job under this name";
+        Passage[] sections =
+        [
+            DescribeAccess(review, version, [job, .. namesakes]).Describe(before: words.Access),
+            new(WarningsHeading, refusal is null ? [] : [refusal]),
+            .. namesakes.Select(planned => DescribeQuestion(planning, CreateWords(review, review.Asked), planned)),
+            DescribeQuestion(namesakes.Count == 0 ? "What the job asks" : "What the earlier job asks", words, job),
+        ];
+        return [.. sections.Where(section => !section.IsEmpty())];
     }
 
     /// <summary>The used and the remaining allowances of an approved study.</summary>
@@ -100,6 +110,21 @@ public sealed record ApprovalPage(string Study, int Version, string Verdict, Imm
         var leastCount = (review.Limits ?? PolicyFile.DefaultUpdates).MinimumCount;
         return new AccessWords(
             plan, [.. review.Study.ListCounted(version, review.Reader), .. more], leastCount, colluders);
+    }
+
+    private static Passage DescribeQuestion(string heading, StudyWords words, StudyJob job)
+    {
+        var noise = job.HasNoise ? $"{job.Cost}." : $"None. The study's minimum-count is {job.Job.MinimumCount}.";
+        return new Passage(heading, [],
+        [
+            words.Describe(job) with { Name = "The job" },
+            new("Columns", words.NameColumns(job.Limits.Columns)),
+            new("What leaves", $"At most {job.Limits.MostRounds:#,0} rounds of sums. {StudyWords.DescribeSums([job])}"),
+            new("Its result", job.Limits.MostCells > 0
+                ? $"Its largest table has up to {job.Limits.MostCells:#,0} figures."
+                : "A model or a test, with its figures."),
+            new("Noise", noise),
+        ]);
     }
 
     private static IEnumerable<Passage> DescribeStudy(StudyReview review, StudyWords words)

@@ -129,6 +129,11 @@ public sealed record StudyReview(
     /// <summary>The jobs that wait for the officer.</summary>
     public IEnumerable<JobEntry> Waiting => Study.Jobs.Where(IsWaiting);
 
+    // The jobs that wait until the officer has seen another job, by that job's name.
+    private ILookup<string?, JobEntry> HeirsOfUnseen => field ??= Study.Jobs
+        .Where(job => job.Signed.Job.Terms.StartFrom is not null && job.Decision is not { IsApproved: false })
+        .ToLookup(job => new JobStanding(Reader, Study, job, Roster).FindUnseenSource());
+
     private bool HoldsSnapshot => Study.Approval is { } approval
         && new SnapshotStore(HospitalPatients.LocateSnapshots(Node)).Holds(approval.Snapshot);
 
@@ -178,6 +183,18 @@ public sealed record StudyReview(
         if (Study.NeedsNewApproval(job))
             return $"The node {Book.Restore!.Describe()}.";
         return standing.FindObjection() ?? ExplainHeir(job);
+    }
+
+    /// <summary>What the policy's level does to the study, in sentences; null if it allows the study.</summary>
+    public string? ExplainAccess()
+    {
+        if (HasApproval && CheckAccess(Study.Signed) is { } stop)
+            return $"{stop.Code}: Your policy stops this approved study. {stop.What} The study runs again if you raise "
+                + "the policy. To end it, and to delete its snapshot, withdraw.";
+        return AccessFault is { } beyond
+            ? $"{beyond.Code}: Version {Asked.Plan.Version} cannot be approved. {beyond.What} The researchers read "
+                + "this reason."
+            : null;
     }
 
     /// <summary>Why the policy forbids the study with this job; null if it does not.</summary>
@@ -232,9 +249,11 @@ public sealed record StudyReview(
     public IEnumerable<string> ListWarnings()
     {
         var warnings = new List<string>();
-        if (AccessFault is { } beyond)
-            warnings.Add($"{beyond.Code}: Version {Asked.Plan.Version} cannot be approved, and none of its jobs runs. "
-                + $"{beyond.What} The researchers read this reason.");
+        if (ExplainAccess() is { } beyond)
+            warnings.Add(beyond);
+        if (Candidate is { Snapshot.Patients: var few } && few < Asked.Plan.MinimumCount && Level > AccessLevel.Private)
+            warnings.Add("This hospital has fewer patients than the study's minimum-count. "
+                + "Any figure that is its own then describes single patients.");
         warnings.AddRange(Incidents.Select(incident => incident.Summarise()));
         warnings.AddRange(Unknown.Select(DescribeUnknown));
         warnings.AddRange(Obstacles.Select(fault => $"The study cannot be approved now. {Quote(fault)}"));
@@ -275,19 +294,19 @@ public sealed record StudyReview(
     private Fault? CheckAccess(SignedStudy version) =>
         Limits?.CheckAccess(version.Plan, Study.ListCounted(version, Reader));
 
-    private string? ExplainHeir(JobEntry job)
-    {
-        var name = job.Signed.Job.Terms.Name;
-        var heirs = Study.Jobs.Where(other => other.Signed.Job.Terms.StartFrom is not null);
-        var heir = heirs.FirstOrDefault(one => new JobStanding(Reader, Study, one, Roster).FindUnseenSource() == name);
-        return heir is null || job.Decision is not null || heir.Decision is { IsApproved: false }
-            ? null
-            : $"Job {heir.Signed.Job.Terms.Name} has no noise, and would use the model of this job.";
-    }
+    private string? ExplainHeir(JobEntry job) =>
+        job.Decision is null && HeirsOfUnseen[job.Signed.Job.Terms.Name].FirstOrDefault() is { } heir
+            ? $"Job {heir.Signed.Job.Terms.Name} has no noise, and would use the model of this job."
+            : null;
 
     // The earlier result may be that of another study, so it does not matter whether this one has run a job.
     private IEnumerable<string> WarnOfOtherHospitals()
     {
+        var hasMissedVersion = Study.Versions[0].Study.Plan.Version > 1
+            || Study.Versions.Exists(version => !version.Study.Plan.Hospitals.Contains(Study.Hospital));
+        if (hasMissedVersion && Verdict == Verdict.Pending && !HasApproval && Level > AccessLevel.Private)
+            yield return "An amendment has added this hospital. The study's jobs may have run without it. Two results "
+                + "without noise, with and without this hospital, reveal its own totals.";
         if (Amendment?.Plan.Hospitals is not { } next)
             yield break;
         var differing = next.Except(Plan.Hospitals).Concat(Plan.Hospitals.Except(next)).ToList();

@@ -31,6 +31,7 @@ internal sealed class StartWeights(long nominalPatients, SessionCall call)
         {
             var run = Open(new JobStart(NominalPatients: nominalPatients));
             RequireKnown(run);
+            RequireSeen(run.NameStart());
             return Load(run) ?? (Terms.Weights is null ? Begin(run, GlobalModel.None) : null);
         }
 
@@ -68,6 +69,7 @@ internal sealed class StartWeights(long nominalPatients, SessionCall call)
 
     private JobHistory Inherit(EarlierResult earlier)
     {
+        RequireSeen(brought: null);
         var asSigned = Open(JobStart.None, checksHospitals: false);
         if (asSigned.Heir!.Inherit(earlier.Result) is not { } inherited)
             throw Refuse(new Fault(JobFaults.NoModelToStartFrom,
@@ -112,7 +114,7 @@ internal sealed class StartWeights(long nominalPatients, SessionCall call)
 
     private void RequireKnown(AnalysisRun run)
     {
-        if (run.NameStart() is not { } start || call.Site.AllowsStart(start) || HasComputed(start))
+        if (run.NameStart() is not { } start || new ModelSources(call).IsKnown(start))
             return;
         if (run.Model is { Rounds: 0 })
             throw Refuse($"This hospital does not know the model in job.model.from, whose SHA-256 is {start}. The hash "
@@ -123,6 +125,10 @@ internal sealed class StartWeights(long nominalPatients, SessionCall call)
             + "policy's allowed-starts.");
     }
 
-    private bool HasComputed(Digest start) =>
-        call.UseDisk(call.Site.Store.ListJobs).Any(job => EarlierResult.Find(job, call)?.IsNamed(start) == true);
+    private void RequireSeen(Digest? brought)
+    {
+        if (!new ModelSources(call).AreSeenEnough(brought))
+            throw Refuse("The job has no noise, and its model comes from a job that the data officer has not seen. She "
+                + "can approve that job by its name. Then submit this job again.");
+    }
 }

@@ -95,7 +95,14 @@ internal sealed class BookWatch(HospitalRole hospital, TimeProvider clock, ILogg
 
     private void LogDecisions()
     {
-        foreach (var (entry, at, account, note) in hospital.Book.ListDecisions().Where(one => one.Entry > _logged))
+        var decisions = hospital.Book.ListDecisions().ToList();
+        if (_logged != 0 && decisions.Count > 0 && !decisions.Exists(one => one.Entry == _logged))
+        {
+            log.LogWarning("The book has no decision in entry {Entry}, which was logged last. So all decisions are "
+                + "logged again", _logged);
+            _logged = 0;
+        }
+        foreach (var (entry, at, account, note) in decisions.Where(one => one.Entry > _logged))
         {
             log.LogInformation(
                 "Decision {Decision}: {Subject}. Officer: {Officer}. Account: {Account}. Decided at {DecidedAt}, in "

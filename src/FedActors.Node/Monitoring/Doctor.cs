@@ -331,7 +331,7 @@ public sealed class Doctor(TimeProvider clock, TrainerFactory trainers)
         var check = $"study {study.Plan.Name}";
         var verdict = study.FindVerdict(clock.GetUtcNow());
         if (verdict == Protocol.Studies.Verdict.Pending || study.Amendment is not null)
-            Add(check, "waits for the data officer");
+            Add(check, "has a version that the data officer has not approved");
         if (verdict != Protocol.Studies.Verdict.Approved)
             return;
         var approval = study.Approval!;

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using FedActors.Core.Steps;
 using FedActors.Core.Studies;
 using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
 using FedActors.Protocol.Studies;
 using FedActors.Reports.Wording;
 
@@ -18,7 +19,12 @@ public sealed class AccessWords(StudyPlan plan, ImmutableArray<StudyJob> jobs, l
     /// <summary>The first words of the heading of <see cref="Describe"/>.</summary>
     public const string Heading = "Access level";
 
+    // Each exact figure is an equation about the patients. A review has read rows from results of this size.
+    private const int ManyFigures = 1000;
+
     public StudyAccess Access { get; } = StudyAccess.Derive(plan, jobs, leastCount);
+
+    private ImmutableArray<HospitalId> Hospitals => plan.Hospitals;
 
     private bool HasExactSums => Access.Level > AccessLevel.Private;
 
@@ -34,6 +40,9 @@ public sealed class AccessWords(StudyPlan plan, ImmutableArray<StudyJob> jobs, l
     {
         var known = before?.ListRisks().ToHashSet();
         var risks = ListRisks().Select(risk => known?.Contains(risk) == false ? MarkAsNew(risk) : risk);
+        if (before is not null && HasExactSums && !before.Hospitals.SequenceEqual(Hospitals))
+            risks = risks.Append(MarkAsNew(new Fact("OTHER HOSPITALS",
+                "Two results without noise, over other hospitals, reveal the totals of those by which they differ.")));
         List<string> paragraphs = [StateLevel()];
         if (before is not null && before.Access.Level != Access.Level)
             paragraphs.Add($"So far, the level was {EnumText.Of(before.Access.Level)}.");
@@ -120,13 +129,22 @@ public sealed class AccessWords(StudyPlan plan, ImmutableArray<StudyJob> jobs, l
     {
         if (MayShowHospitals)
             yield return NameRisk("BY HOSPITAL", Name(job => job.Limits.ShowsHospitals),
-                "Results show each hospital's own figures, under its name. With a random intercept, readers may be "
-                    + $"able to compute them.{(ExploresHospitals ? " Any exploring job may do so." : "")}");
+                "Results show each hospital's own figures. Or they have a random intercept, from which readers may "
+                    + $"compute such figures.{(ExploresHospitals ? " Any exploring job may do so." : "")}");
+        if (Name(job => !job.HasNoise && job.Limits.MostCells > ManyFigures) is [_, ..] large)
+            yield return NameRisk("MANY FIGURES", large,
+                $"A result can have more than {ManyFigures:#,0} exact figures. Hundreds of coefficients, or a curve "
+                    + "with hundreds of times, can reveal whole rows. Check that the study's purpose needs them.");
         if (Name(job => job.Limits.RunsProgram) is [_, ..] programs)
             yield return NameRisk("PROGRAM", programs, "A program of the hospital reads the patients.");
         if (Name(job => job.HasNoise && job.Job.Terms.StartFrom is not null) is [_, ..] heirs)
             yield return NameRisk(
                 "EARLIER MODEL", heirs, "A job's noise does not protect the model that the job starts from.");
+        if (Name(job => !job.HasNoise && job.Job.Terms is not { StartFrom: null, Weights: null }) is [_, ..] users)
+            yield return NameRisk("GIVEN MODEL", users,
+                "A job without noise uses a model that this page cannot show. A crafted one can single out patients."
+                    + (plan.Explore.Jobs > 0 ? "" : " The node accepts it only from your policy, or from jobs that "
+                        + "you have seen."));
         foreach (var trusted in jobs.SelectMany(job => job.Limits.Trusted).Distinct())
             yield return new Fact("ASSUMPTION", trusted);
     }

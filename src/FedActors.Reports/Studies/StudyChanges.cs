@@ -25,8 +25,6 @@ public sealed class StudyChanges(StudyWords before, StudyWords after)
     private static string Describe(Exploration explore) =>
         explore.Jobs == 0 ? "" : $"{explore.Jobs} jobs: {string.Join(", ", explore.Analyses)}";
 
-    private static string Lead(string word, string text) => text.Length == 0 ? "" : $"{word} {text}";
-
     // No pattern covers the hospital.
     private static IEnumerable<string> ListBeyond(StudyPlan plan, StudyPlan other) => plan.Columns.Where(
         column => (plan with { Columns = [column] }).ListsHospital() ? !other.ListsHospital() : !other.Covers(column));
@@ -44,24 +42,28 @@ public sealed class StudyChanges(StudyWords before, StudyWords after)
             .. New.Variables.Except(Old.Variables).Select(one => Mark("New variable", after.DescribeVariable(one))),
             .. New.Populations.Except(Old.Populations)
                 .Select(one => Mark("New population", after.DescribePopulation(one))),
-            .. jobs.Select(DescribeJob),
+            .. jobs.SelectMany(DescribeJob),
         ];
     }
 
-    private Fact DescribeJob(StudyJob job)
+    private IEnumerable<Fact> DescribeJob(StudyJob job)
     {
         var name = job.Job.ShortName;
         if (before.Planned.FirstOrDefault(one => one.Job.ShortName == name) is not { } old)
-            return Mark("New job", after.Describe(job));
+            return [Mark("New job", after.Describe(job))];
         var oldParts = before.ListParts(old);
         var newParts = after.ListParts(job);
         var added = string.Join(' ', newParts.Except(oldParts));
         var removed = string.Join(' ', oldParts.Except(newParts));
         var kept = string.Join(' ', newParts.Intersect(oldParts));
-        if (added.Length == 0 && removed.Length == 0)
-            return new Fact("Changed job", $"{name}: Only its dictionary or the minimum count differs. {kept}");
-        string[] sentences = [Lead("NOW:", added), Lead("NO LONGER:", removed), Lead("UNCHANGED:", kept)];
-        return new Fact("Changed job", $"{name}: {string.Join(' ', sentences)}");
+        var isAlike = added.Length == 0 && removed.Length == 0;
+        return
+        [
+            new("Changed job", isAlike ? $"{name}. Only its dictionary or the minimum count differs." : name),
+            .. Name("It now has", added),
+            .. Name("It no longer has", removed),
+            .. Name("It still has", kept),
+        ];
     }
 
     private IEnumerable<Fact> ListChanged() =>

@@ -45,8 +45,9 @@ public static class StudyText
         yield return $"Variables:    {ListNames(plan.Variables)}";
         yield return $"Populations:  {ListNames(plan.Populations)}";
         yield return $"Planned:      {plan.Jobs.Length} jobs";
-        yield return $"Explore:      {plan.Explore.Jobs} jobs of "
-            + $"{string.Join(", ", plan.Explore.Analyses.DefaultIfEmpty("no analysis"))}";
+        yield return plan.Explore.Jobs == 0
+            ? "Explore:      none"
+            : $"Explore:      {plan.Explore.Jobs} jobs of {string.Join(", ", plan.Explore.Analyses)}";
         yield return $"Small counts: below {plan.MinimumCount}";
         yield return $"Budget:       {plan.Budget?.ToString() ?? "none, so no job has noise"}";
         yield return $"Ends:         {plan.Ends:yyyy-MM-dd}";

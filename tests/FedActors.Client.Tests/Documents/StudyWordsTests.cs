@@ -70,10 +70,10 @@ public sealed class StudyWordsTests
         var before = Plan("formula = \"x ~ y\", where = \"x > 1\"");
         var after = Plan("formula = \"x ~ y + (1 | hospital)\", where = \"x > 1\"");
 
-        var change = new StudyChanges(before, after).List().Single();
+        var changes = new StudyChanges(before, after).List().ToDictionary(fact => fact.Name, fact => fact.Text);
 
-        Assert.That(change.Name, Is.EqualTo("Changed job"));
-        Assert.That(change.Text, Does.Match(@"NOW: .*\+ \(1 \| hospital\)\..* NO LONGER: .* UNCHANGED: .*Where"));
+        Assert.That(changes["It now has"], Does.Contain("+ (1 | hospital).").And.Not.Contain("Where"));
+        Assert.That(changes["It still has"], Does.Contain("Where"));
         Assert.That(after.Access.Describe(before.Access).Facts.Single().Text, Does.StartWith("NEW."));
     }
 

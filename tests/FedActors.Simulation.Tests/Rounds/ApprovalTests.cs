@@ -589,6 +589,43 @@ public sealed class ApprovalTests : IDisposable
     }
 
     [Test]
+    public void After_a_restore_the_officer_is_asked_for_the_version_that_she_had_approved_and_not_for_a_refused_one()
+    {
+        Approve();
+        Amend(plan => plan with { Explore = new(["describe"], 5) });
+        _book.Add(new StudyEvent.AmendmentRefused(_clock.GetUtcNow(), "trial", 2, "officer", "No."));
+
+        _book.Add(new StudyEvent.Restored(_clock.GetUtcNow(), default, LedgerRecord: null, []));
+
+        Assert.That(_book.Read().FindStudy("trial")!.Plan.Version, Is.EqualTo(1));
+    }
+
+    // Each level of this text once doubled the work of reading it.
+    [Test]
+    public void A_deeply_nested_filter_does_not_block_the_judge()
+    {
+        var filter = Enumerable.Range(0, 30).Aggregate("x > 1", (inner, _) => $"factor(ifelse({inner},1,0))=='1'");
+        Approve();
+
+        var job = Submit("nested", $"{Describe}, where = \"{filter}\"");
+
+        Assert.That(Ask(job).Verdict, Is.EqualTo(Verdict.Pending));
+    }
+
+    [Test]
+    public void A_study_that_this_version_cannot_read_any_more_blocks_no_other_study()
+    {
+        Approve();
+        var plan = _study.Plan with { Name = "broken", Jobs = [Write("planned", Describe)] };
+        var broken = SignedStudy.Sign(default, plan, "rita", _keys["rita"]);
+        _book.Add(new StudyEvent.StudyReceived(_clock.GetUtcNow(), broken, Hospitals[0]));
+
+        var answered = new StudyInbox(Site, _ => { }).Receive(new AnswersWanted(1, [broken.Hash, _study.Hash]));
+
+        Assert.That(((Answered)answered!).Answers[1].Verdict, Is.EqualTo(Verdict.Approved));
+    }
+
+    [Test]
     public void A_withdrawal_survives_a_restore()
     {
         Approve();
