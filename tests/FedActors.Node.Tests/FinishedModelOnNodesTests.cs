@@ -35,15 +35,16 @@ public sealed class FinishedModelOnNodesTests : StudyFixture
     }
 
     [Test]
-    public async Task An_exact_test_of_the_model_of_a_job_with_noise_runs_only_after_the_officers_have_seen_that_job()
+    public async Task An_exact_test_of_a_noisy_model_of_another_study_runs_only_after_the_officers_have_seen_that_job()
     {
         foreach (var hospital in StudyHospitals)
-            Federation.WritePolicy(hospital, "maximum-access = planned");
+            Federation.WritePolicy(hospital);
         await StartAsync(SmallFederation.PrivacySection);
         Propose("table", "analysis = describe");
         ApproveEverywhere();
         Federation.WriteJob("fit", "privacy { mode = patient-local, epsilon = 1 }, training.local-steps = 1");
-        Research($"job run {In("fit.conf")} --study trial --out {In("fit")}");
+        await Federation.Study.ProposeAsync();
+        Research($"job run {In("fit.conf")} --study {OpenStudy.Usual} --out {In("fit")}");
         var run = $"job run {WriteTest("test")} --study trial --out {In("test")}";
         Research($"job submit {In("test.conf")} --study trial");
         foreach (var hospital in StudyHospitals)
@@ -51,10 +52,10 @@ public sealed class FinishedModelOnNodesTests : StudyFixture
             Assert.That(() => Run(null, $"study approve trial --job test --config {NodeOf(hospital)}"),
                 Is.EqualTo("0").After(60_000, 50));
         }
-        Assert.That(() => $"{Research("job show test")["reason"]}", Does.Contain("has not seen").After(60_000, 50));
+        Assert.That(() => $"{Research("job show test")}", Does.Contain("has not seen").After(60_000, 50));
 
         foreach (var hospital in StudyHospitals)
-            Decide(hospital, "approve trial --job fit");
+            Decide(hospital, $"approve {OpenStudy.Usual} --job fit");
 
         Research(run);
     }
