@@ -13,10 +13,11 @@ public sealed class FullDiskTests : SharedNodes
     private readonly Dictionary<string, SmallDisk> _disks = [];
 
     // The hub comes first. After many rounds, SQLite reuses its log, and needs no room for a while.
+    // The job's coordinator may notice it first, or the scheduler, which stores the hospitals' heads.
     [Test]
     [Order(1)]
     public Task A_hubs_full_disk_loses_nothing_and_the_job_goes_on_once_there_is_room() =>
-        FillAndFreeAsync("hub", "Job study.hub pauses for", "database or disk is full");
+        FillAndFreeAsync("hub", "database or disk is full", "journal refused a write");
 
     [Test]
     public Task A_hospitals_full_disk_loses_nothing_and_the_job_goes_on_once_there_is_room() =>
@@ -39,13 +40,16 @@ public sealed class FullDiskTests : SharedNodes
         var noticed = Federation.SaysNextAsync(text, "hub");
         Federation.Brake.Release();
         await noticed;
-        Assert.That(Federation.Heard.Split('\n').Where(line => line.Contains(text, StringComparison.Ordinal)),
-            Has.Some.Contains(reason));
+        Assert.That(() => Federation.Heard.Split('\n').Where(line => line.Contains(text, StringComparison.Ordinal)),
+            Has.Some.Contains(reason).After(60_000, 50));
         if (site == "hub")
         {
             foreach (var command in (string[][])[["job", "list"], ["rounds", "explain"]])
-                Assert.That(Fedactors.RunHere([.. command, "--node", $"127.0.0.1:{_port}"]).Output,
-                    Does.Contain("The disk of the hub's database is full. Free some space on it."), command[0]);
+            {
+                var (_, output, error) = Fedactors.RunHere([.. command, "--node", $"127.0.0.1:{_port}"]);
+                Assert.That(output + error,
+                    Does.Contain("The disk of the hub's database is full.").And.Contain("Free some space on it."));
+            }
         }
         _disks[site].MakeRoom();
 
