@@ -21,13 +21,14 @@ public sealed class DatabaseOutageTests
         await federation.StartNodesAsync();
         var job = await HeldJob.SubmitAsync(federation, "small");
 
+        // The job's coordinator may notice it first, or the scheduler, which stores the hospitals' heads.
+        var noticed = federation.SaysNextAsync("journal", "hub");
         server.Kill();
-        var pauses = federation.SaysNextAsync("Job study.small pauses for", "hub");
         federation.Brake.Release();
-        await pauses;
+        await noticed;
         foreach (var command in (string[][])[["job", "list"], ["rounds", "explain"]])
-            Assert.That(Fedactors.RunHere([.. command, "--node", $"127.0.0.1:{port}"]).Output,
-                Does.Contain("The hub's database does not answer."), command[0]);
+            Assert.That(() => $"{Fedactors.RunHere([.. command, "--node", $"127.0.0.1:{port}"])}",
+                Does.Contain("The hub's database does not answer.").After(60_000, 250), command[0]);
         // This delay is the outage under test, not a wait for some event.
         await Task.Delay(TimeSpan.FromMinutes(1));
         server.Restart();

@@ -45,11 +45,8 @@ public sealed class FullDiskTests : SharedNodes
         if (site == "hub")
         {
             foreach (var command in (string[][])[["job", "list"], ["rounds", "explain"]])
-            {
-                var (_, output, error) = Fedactors.RunHere([.. command, "--node", $"127.0.0.1:{_port}"]);
-                Assert.That(output + error,
-                    Does.Contain("The disk of the hub's database is full.").And.Contain("Free some space on it."));
-            }
+                Assert.That(() => $"{Fedactors.RunHere([.. command, "--node", $"127.0.0.1:{_port}"])}",
+                    Does.Match("(?s)The disk of the hub's database is full.*Free some space on it").After(60_000, 250));
         }
         _disks[site].MakeRoom();
 
