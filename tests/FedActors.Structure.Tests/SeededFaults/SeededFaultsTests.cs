@@ -114,8 +114,12 @@ public class SeededFaultsTests
             .Select(name => $"[assembly: System.Runtime.CompilerServices.InternalsVisibleTo(\"{name}\")]\n");
         var marks = Source.Parse("Seeded.cs", string.Concat(friends) + Version + Switch);
 
+        var sound = Assembly.Load(source.AssemblyName);
+        var resources = sound.GetManifestResourceNames()
+            .Select(name => new ResourceDescription(name, () => sound.GetManifestResourceStream(name)!, true));
+
         using var image = new MemoryStream();
-        var emitted = source.Compile([.. files, marks]).Emit(image);
+        var emitted = source.Compile([.. files, marks]).Emit(image, manifestResources: resources);
         var errors = emitted.Diagnostics.Where(found => found.Severity == DiagnosticSeverity.Error);
         Assert.That(emitted.Success, string.Join('\n', errors));
         return image.ToArray();
