@@ -133,7 +133,7 @@ internal sealed class OfficerCommands(Terminal terminal, Option<bool> json)
         };
         command.SetAction(parsed =>
         {
-            var population = Open(parsed).RecordPopulation(RequireText(parsed, reason));
+            var population = Open(parsed).RecordScope(RequireText(parsed, reason));
             terminal.Answer(parsed.GetValue(json), new { population.Scope },
                 $"It is recorded that '{population.Scope}' is a new population.");
         });
@@ -163,7 +163,8 @@ internal sealed class OfficerCommands(Terminal terminal, Option<bool> json)
                 string.Join(", ", one.WaitingJobs.Concat(one.WaitingResults.Select(NameResult)))]);
         terminal.Answer(isJson, new { Studies = documents }, studies.IsEmpty
             ? "No study has arrived. Studies arrive while the node runs and reaches the hub."
-            : TextTable.Of(["STUDY", "HERE", "ACCESS", "BY", "DATASET", "SNAPSHOT", "ENDS", "WAITS FOR YOU"], rows));
+            : TerminalTable.Of(
+                ["STUDY", "HERE", "ACCESS", "BY", "DATASET", "SNAPSHOT", "ENDS", "WAITS FOR YOU"], rows));
         terminal.Warn([.. Open(config, officer: "").ListIncidents().Open.Select(incident => $"{incident.ToFault()}")]);
         if (Open(config, officer: "").FindOldCopy() is { } oldCopy)
             terminal.Warn([oldCopy]);

@@ -96,7 +96,7 @@ internal sealed class StudyCommands(Terminal terminal, Option<bool> json)
         }).ToList();
         if (!isJson || outcomes.TrueForAll(one => one.Fault is null))
             terminal.Answer(isJson, new { Jobs = jobs },
-                TextTable.Of(["JOB", "STAGE", "RESULT"],
+                TerminalTable.Of(["JOB", "STAGE", "RESULT"],
                     jobs.Select(string[] (job) => [job.Job, job.Stage, job.Folder ?? job.Code!])));
         RequireResults(outcomes);
         return (int)ExitCode.Done;

@@ -110,6 +110,6 @@ internal static class DataBench
             Target = new TargetSettings { Column = "y" },
         };
         var settings = new JobSettings { Dataset = "made-up", Dictionary = dictionary.Entries };
-        return new JobContext(new JobTerms("data", new CohortRules()), settings.WithOwn(train)).Compile();
+        return new JobContext(new JobTerms("data", new ParticipationRules()), settings.WithOwn(train)).Compile();
     }
 }

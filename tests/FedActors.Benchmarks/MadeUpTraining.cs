@@ -64,7 +64,7 @@ internal sealed record MadeUpTraining(int Features, long Patients, TrainingPlan 
             Evaluation = new EvaluationPlan { ByHospitals = false },
         };
         var deadline = TimeSpan.FromHours(1);
-        var cohort = new CohortRules { Minimum = Minimum, Deadline = deadline, Attempts = 1 };
+        var cohort = new ParticipationRules { Minimum = Minimum, Deadline = deadline, Attempts = 1 };
         var terms = new JobTerms("bench", cohort) { PhaseDeadline = deadline };
         return new JobContext(terms, settings.WithOwn(train)).Compile();
     }

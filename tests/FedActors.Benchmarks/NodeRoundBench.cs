@@ -120,7 +120,7 @@ internal sealed class NodeRoundBench(int hospitals, int parameters, int rounds)
               {{model}}
               training { algorithm = fedavg, rounds = {{WarmUp + rounds}}, local-steps = 1, learning-rate = 0.01 }
               evaluation.by-hospitals = off
-              cohort.minimum = {{(IsGuarded ? Thresholds.LeastHospitals : hospitals)}}
+              participation.minimum = {{(IsGuarded ? Thresholds.LeastHospitals : hospitals)}}
             }
             """);
         return file;

@@ -16,11 +16,11 @@ namespace FedActors.Benchmarks;
 /// expensive moment. Without dropouts, the attempt is direct.</param>
 /// <param name="ClientCpuMs">Mean over the hospitals that stay: masking, shares, and opening the sum.</param>
 /// <param name="ServerCpuMs">The hub: adding, and removing the masks.</param>
-/// <param name="EpochCpuMs">Mean over the hospitals: the key agreement, which serves many rounds.</param>
+/// <param name="GenerationCpuMs">Mean over the hospitals: the key agreement, which serves many rounds.</param>
 /// <param name="BytesUpPerHospital">The messages of a hospital that stays, in the wire format.</param>
 /// <param name="SumVerified">Whether the opened sum equals the integer sum over the survivors.</param>
 public sealed record SecureAggregationCost(
-    int Hospitals, int Parameters, double Dropout, double ClientCpuMs, double ServerCpuMs, double EpochCpuMs,
+    int Hospitals, int Parameters, double Dropout, double ClientCpuMs, double ServerCpuMs, double GenerationCpuMs,
     long BytesUpPerHospital, bool SumVerified);
 
 /// <summary>Measures one secure sum, without actors. It keeps one hospital's vector at a time.</summary>
@@ -33,7 +33,7 @@ internal sealed class SecureAggregationBench
     private readonly ImmutableArray<HospitalId> _ids;
     private readonly Dictionary<HospitalId, Signer> _signers;
     private readonly Dictionary<HospitalId, JobKeys> _keys;
-    private readonly Dictionary<HospitalId, Epoch> _epochs = [];
+    private readonly Dictionary<HospitalId, KeyGeneration> _generations = [];
     private readonly SumShape _shape;
     private readonly long _seed;
     private double _clientMs;
@@ -70,10 +70,11 @@ internal sealed class SecureAggregationBench
 
     private SecureAggregationCost Measure(double dropout)
     {
-        var epochMs = 0.0;
-        var epoch = Time(ref epochMs, BeginEpoch);
+        var generationMs = 0.0;
+        var generation = Time(ref generationMs, BeginGeneration);
         var survivors = _ids[(int)(dropout * _ids.Length)..];
-        var offer = new Offer(Id, epoch.Id, epoch.KeyId, Serial: 1, survivors.Length < _ids.Length, _ids, _ids);
+        var offer =
+            new Offer(Id, generation.Id, generation.KeyId, Serial: 1, survivors.Length < _ids.Length, _ids, _ids);
         var sum = offer.IsGuarded ? AddGuarded(offer, survivors) : AddDirectly(offer);
 
         var openMs = 0.0;
@@ -85,19 +86,20 @@ internal sealed class SecureAggregationBench
                 expected[index] += value;
         }
         return new SecureAggregationCost(
-            _ids.Length, _shape.Words, dropout, _clientMs / survivors.Length + openMs, _serverMs, epochMs / _ids.Length,
+            _ids.Length, _shape.Words, dropout, _clientMs / survivors.Length + openMs, _serverMs,
+                generationMs / _ids.Length,
             _bytesUp / survivors.Length, MemoryMarshal.AsBytes(expected.AsSpan()).SequenceEqual(words));
     }
 
-    private Epoch BeginEpoch()
+    private KeyGeneration BeginGeneration()
     {
         var exchanges = _ids.ToDictionary(id => id, id => new KeyExchange(_signers[id], default, 0, false, null));
-        var members = new EpochProtocol.Members(Id, [.. _ids.Select(id => exchanges[id].Hello)]);
+        var members = new KeyProtocol.Members(Id, [.. _ids.Select(id => exchanges[id].Hello)]);
         var parcels = _ids.SelectMany(id => exchanges[id].Answer(members, _ids, _keys[id], _signers[id]).Parcels)
             .ToLookup(parcel => parcel.To);
         foreach (var id in _ids)
-            _epochs[id] = exchanges[id].Complete([.. parcels[id]], _keys[id], _signers[id]);
-        return _epochs[_ids[0]];
+            _generations[id] = exchanges[id].Complete([.. parcels[id]], _keys[id], _signers[id]);
+        return _generations[_ids[0]];
     }
 
     private SealedSum AddDirectly(Offer offer)
@@ -164,7 +166,7 @@ internal sealed class SecureAggregationBench
 
     private Seal CreateSeal(HospitalId id, Offer offer) => new(_keys[id].Find(offer.KeyId)!, offer, _shape);
 
-    private AttemptKeys Use(HospitalId id, Offer offer) => _epochs[id].Use(offer, CreateSeal(id, offer));
+    private AttemptKeys Use(HospitalId id, Offer offer) => _generations[id].Use(offer, CreateSeal(id, offer));
 
     private void Fill(byte[] vector, HospitalId id) => MemoryMarshal.AsBytes(DrawValues(id).AsSpan()).CopyTo(vector);
 

@@ -103,7 +103,7 @@ public class FieldBenchmarks
     public UInt128 Inverse() => BinaryField128.Inverse(_a);
 }
 
-/// <summary>What two hospitals do when an epoch begins, and what a signature costs.</summary>
+/// <summary>What two hospitals do when a key generation begins, and what a signature costs.</summary>
 public class KeyAgreementBenchmarks
 {
     private readonly HybridKey _mine = HybridKey.Draw(SecureRandomSource.Instance);

@@ -178,7 +178,7 @@ public sealed class DataCommandsTests
         Assert.That(Run("data", "describe", In("exports"), "--write", In("job.conf"), "--target", "died"), Does.Contain("60 rows, 2 columns"));
         Run("simulate", In("job.conf"), "--set", "job.analysis=describe", "--out", In("out"));
         Assert.That(File.ReadAllText(In("job.conf")),
-            Does.Contain("true) AS hospital").And.Not.Contain("cohort.minimum"));
+            Does.Contain("true) AS hospital").And.Not.Contain("participation.minimum"));
     }
 
     [Test]

@@ -250,9 +250,9 @@ public sealed class SimulateTests
     [TestCase("FA-1005", "job.training.rounds", "simulate", Job, "--rounds", "0")]
     [TestCase("FA-1040", "job.evaluation.metric", "simulate", Job, "--set", "job.evaluation.metric=f1-score")]
     [TestCase("FA-1003", "local-steps", "simulate", Job, "--set", "job.training.local-step=3")]
-    [TestCase("FA-1008", "job.cohort.minimum", "simulate", Job, "--set", "job.cohort.minimum=2")]
-    [TestCase("FA-1005", "job.cohort.minimum", "simulate", Job, "--set", "job.cohort.minimum=6")]
-    [TestCase("FA-2009", "job.cohort.require", "simulate", Job, "--set", "job.cohort.require=[rome]")]
+    [TestCase("FA-1008", "job.participation.minimum", "simulate", Job, "--set", "job.participation.minimum=2")]
+    [TestCase("FA-1005", "job.participation.minimum", "simulate", Job, "--set", "job.participation.minimum=6")]
+    [TestCase("FA-2009", "job.participation.require", "simulate", Job, "--set", "job.participation.require=[rome]")]
     [TestCase("FA-1005", "job.secure-aggregation.weight-cap", "simulate", Job, "--set",
         "job.secure-aggregation.weight-cap=39")]
     [TestCase("FA-1008", "job.secure-aggregation.ring-bits", "simulate", Job, "--set",

@@ -10,7 +10,7 @@ namespace FedActors.Hospital.Tests;
 internal sealed class InlineHospital(HospitalSite site) : IDisposable
 {
     private HospitalMachine? _machine;
-    private JobTrainer? _trainer;
+    private StepExecutor? _trainer;
     private StudyInbox? _inbox;
 
     /// <summary>A change counts from the next start.</summary>
@@ -73,8 +73,8 @@ internal sealed class InlineHospital(HospitalSite site) : IDisposable
     private object Work(object task) => task switch
     {
         SessionTask session => session.Run(),
-        JobTrainer.Train train => (_trainer ??= new JobTrainer(Site, Log.Add)).RunAsync(train).AsTask().Result,
-        JobTrainer.Close => new Signal.ChildStopped(),
+        StepExecutor.Train train => (_trainer ??= new StepExecutor(Site, Log.Add)).RunAsync(train).AsTask().Result,
+        StepExecutor.Close => new Signal.ChildStopped(),
         _ => task,
     };
 }

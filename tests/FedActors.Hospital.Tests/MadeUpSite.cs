@@ -23,7 +23,7 @@ internal static class MadeUpSite
         "ward",
         [PrivacyMode.PatientLocal, PrivacyMode.PatientDistributed, PrivacyMode.Hospital],
         Lifetime: new PrivacyBudget(10, 1e-4), PerJob: new PrivacyBudget(8, 1e-4), new CompositionRule(null, 0),
-        NominalPatients: 40, MinimumCohort: 1, MinimumPatients: 0, PrivacyRange.LeastNoiseMultiplier,
+        NominalPatients: 40, MinimumHospitals: 1, MinimumPatients: 0, PrivacyRange.LeastNoiseMultiplier,
         MaximumSamplingRate: 1, MaximumRounds: 100, MinimumSurvivors: 1, AssumedColluders: 0);
 
     /// <summary>A hospital that needs no approval, and that only trains.</summary>
@@ -47,21 +47,22 @@ internal static class MadeUpSite
     }
 
     /// <summary>The trainer's task for a round with all hospitals of the study.</summary>
-    public static JobTrainer.Train CreateTask(this MadeUpStudy study, SmallJob job, int round = 1, int attempt = 1)
+    public static StepExecutor.Train CreateTask(this MadeUpStudy study, SmallJob job, int round = 1, int attempt = 1)
     {
-        var cohort = study.Roster.Hospitals;
+        var participants = study.Roster.Hospitals;
         var permit = study.Allow(job);
         var id = new RoundId(permit.Job.Job.Terms.FullName, round, attempt);
-        var offer = new Offer(id, Epoch: default, KeyId: default, Serial: 1, IsGuarded: false, cohort, cohort);
-        return new JobTrainer.Train(offer, Derive(job, cohort, round), permit, default);
+        var offer =
+            new Offer(id, Generation: default, KeyId: default, Serial: 1, IsGuarded: false, participants, participants);
+        return new StepExecutor.Train(offer, Derive(job, participants, round), permit, default);
     }
 
     /// <summary>A round of training that starts from zeros.</summary>
-    public static RoundTask Derive(SmallJob job, ImmutableArray<HospitalId> cohort, int round = 1)
+    public static RoundTask Derive(SmallJob job, ImmutableArray<HospitalId> participants, int round = 1)
     {
         var run = job.Open();
         var training = (TrainingJob)run.Model!;
         var start = run.Start(GlobalModel.Of(new double[training.Model.Layout.Length]));
-        return run.PlanRound(start, cohort) with { Step = new TrainingStep(training, round, start.Weights) };
+        return run.PlanRound(start, participants) with { Step = new TrainingStep(training, round, start.Weights) };
     }
 }

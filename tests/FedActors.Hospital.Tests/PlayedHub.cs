@@ -41,10 +41,10 @@ internal sealed class PlayedHub : IDisposable
     /// <summary>The committed sums. Hospitals get them when they ask.</summary>
     public List<SealedSum> Sums { get; } = [];
 
-    /// <summary>The first member's answer in the newest epoch; null before the first.</summary>
-    public EpochProtocol.Keys? Epoch { get; private set; }
+    /// <summary>The first member's answer in the newest key generation; null before the first.</summary>
+    public KeyProtocol.Keys? Generation { get; private set; }
 
-    /// <summary>The signature that the next epoch names.</summary>
+    /// <summary>The signature that the next key generation names.</summary>
     public Signature Submission { get; set; }
 
     public RoundId Next => new(Permit.Job.Job.Terms.FullName, Sums.Count + 1, _attempt);
@@ -88,7 +88,7 @@ internal sealed class PlayedHub : IDisposable
         book.Add(new StudyEvent.StudyApproved(default, Permit.Study.Plan.Name, "", Permit.Snapshot, 9) { Keys = keys });
         book.Add(new StudyEvent.JobReceived(default, Next.Job, Permit.Job));
         book.Add(new StudyEvent.JobDecided(default, Next.Job, "officer", IsApproved: true, ""));
-        book.Add(new StudyEvent.PopulationRecorded(default, Population.Identify(privacy.Ledger!.Ledger), "", ""));
+        book.Add(new StudyEvent.ScopeRecorded(default, PrivacyScope.Identify(privacy.Ledger!.Ledger), "", ""));
         var site = this[hospital].Site;
         this[hospital].Site = site with
         {
@@ -98,19 +98,19 @@ internal sealed class PlayedHub : IDisposable
         return book;
     }
 
-    public EpochProtocol.HelloWanted WantHello() =>
+    public KeyProtocol.HelloWanted WantHello() =>
         new(Next, ++_tickets, Permit.Job.Hash, NominalPatients: 0, Ledgers: []) { Submission = Submission };
 
-    public void BeginEpoch(params ImmutableArray<HospitalId> members)
+    public void BeginGeneration(params ImmutableArray<HospitalId> members)
     {
         var wanted = WantHello();
-        var list = new EpochProtocol.Members(
-            Next, [.. members.Select(id => Ask<EpochProtocol.HelloSent>(id, wanted).Hello)]);
-        var keys = members.Select(id => Ask<EpochProtocol.Keys>(id, list)).ToList();
+        var list = new KeyProtocol.Members(
+            Next, [.. members.Select(id => Ask<KeyProtocol.HelloSent>(id, wanted).Hello)]);
+        var keys = members.Select(id => Ask<KeyProtocol.Keys>(id, list)).ToList();
         var parcels = keys.SelectMany(sent => sent.Parcels).ToLookup(parcel => parcel.To);
         foreach (var id in members)
-            Ask(id, new EpochProtocol.AllKeys(Next, keys[0].Epoch, [.. parcels[id]]));
-        Epoch = keys[0];
+            Ask(id, new KeyProtocol.AllKeys(Next, keys[0].Generation, [.. parcels[id]]));
+        Generation = keys[0];
         _serial = 0;
     }
 
@@ -118,11 +118,11 @@ internal sealed class PlayedHub : IDisposable
     /// <param name="invited">Empty for all hospitals.</param>
     public Offered MakeOffer(bool isGuarded, params ImmutableArray<HospitalId> invited)
     {
-        if (Epoch is null)
-            BeginEpoch(Ids);
+        if (Generation is null)
+            BeginGeneration(Ids);
         _attempt++;
         var offer = new Offer(
-            Next, Epoch!.Epoch, Epoch.KeyId, ++_serial, isGuarded, Ids, invited.IsEmpty ? Ids : invited);
+            Next, Generation!.Generation, Generation.KeyId, ++_serial, isGuarded, Ids, invited.IsEmpty ? Ids : invited);
         return new Offered(offer, OfferStage.Confirmed) { Previous = Sums.LastOrDefault() };
     }
 

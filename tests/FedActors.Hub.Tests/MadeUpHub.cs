@@ -18,8 +18,8 @@ internal sealed class MadeUpHub(ImmutableArray<HospitalId> hospitals) : IHospita
     public HashSet<HospitalId> Gone { get; } = [];
 
     /// <summary>A job for tests that check no signature.</summary>
-    public static SignedJob SignJob(CohortRules cohort) => MadeUpStudy.Wrap(
-        CompiledJob.Seal(MadeUpStudy.Job.Terms with { Cohort = cohort }, "{}"), author: "rita");
+    public static SignedJob SignJob(ParticipationRules participation) => MadeUpStudy.Wrap(
+        CompiledJob.Seal(MadeUpStudy.Job.Terms with { Participation = participation }, "{}"), author: "rita");
 
     public static HubServices CreateServices(MadeUpStudy study, IActorRef blobs, TimeProvider clock)
     {
@@ -51,10 +51,11 @@ internal sealed class MadeUpHub(ImmutableArray<HospitalId> hospitals) : IHospita
     public static FederationEvent[] Begin(ImmutableArray<HospitalId> hospitals) =>
     [
         new FederationEvent.JobAccepted(DateTimeOffset.UnixEpoch, "job", Signed: default, hospitals),
-        new FederationEvent.EpochBegun(DateTimeOffset.UnixEpoch, new EpochName(default, default, hospitals, default)),
+        new FederationEvent.GenerationBegun(
+            DateTimeOffset.UnixEpoch, new GenerationName(default, default, hospitals, default)),
     ];
 
-    public static FederationState Fold(FederationState state, params IEnumerable<FederationEvent> events) =>
+    public static FederationState Replay(FederationState state, params IEnumerable<FederationEvent> events) =>
         events.Aggregate(state, (before, @event) => before.Apply(@event));
 
     public bool TryTell(HospitalId hospital, IWireMessage message, IActorRef sender) => true;

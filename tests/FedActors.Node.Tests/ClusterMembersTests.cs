@@ -25,7 +25,7 @@ namespace FedActors.Node.Tests;
 [Category("Slow")]
 public sealed class ClusterMembersTests : IAsyncDisposable
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(90);
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(90);
 
     private readonly SmallFederation _federation = new();
     private readonly string _hub = $"127.0.0.1:{FreePorts.Reserve()}";
@@ -91,7 +91,7 @@ public sealed class ClusterMembersTests : IAsyncDisposable
 
         _federation.Office.Revoke("berlin");
 
-        await berlin.System.WhenTerminated.WaitAsync(Patience);
+        await berlin.System.WhenTerminated.WaitAsync(Timeout);
     }
 
     [Test]
@@ -110,7 +110,7 @@ public sealed class ClusterMembersTests : IAsyncDisposable
 
         _federation.Office.Revoke("berlin");
 
-        await members[0].System.WhenTerminated.WaitAsync(Patience);
+        await members[0].System.WhenTerminated.WaitAsync(Timeout);
         Assert.That((await Ask(hub, new OperatorRequest.ShowCluster()))["nodes"]!.AsArray()
             .Count(node => $"{node!["roles"]![0]} {node["status"]}" == "hospital up"), Is.EqualTo(1));
     }
@@ -126,7 +126,7 @@ public sealed class ClusterMembersTests : IAsyncDisposable
         office.ReplaceKey("hub", "new-hub");
         office.Local.Publish("berlin");
 
-        await berlin.System.WhenTerminated.WaitAsync(Patience);
+        await berlin.System.WhenTerminated.WaitAsync(Timeout);
     }
 
     [Test]
@@ -139,7 +139,7 @@ public sealed class ClusterMembersTests : IAsyncDisposable
 
         await hub.DisposeAsync();
 
-        await berlin.System.WhenTerminated.WaitAsync(Patience);
+        await berlin.System.WhenTerminated.WaitAsync(Timeout);
     }
 
     [Test]
@@ -153,7 +153,7 @@ public sealed class ClusterMembersTests : IAsyncDisposable
         var failed = LogLine.Of(hub.System, $"{address}");
 
         HubCluster.GatewayOf(address, hub.System).Tell(new SessionProtocol.Broken(default));
-        using (var call = await stranger.AcceptSocketAsync().WaitAsync(Patience))
+        using (var call = await stranger.AcceptSocketAsync().WaitAsync(Timeout))
             await call.ReceiveAsync(new byte[4096]);
         await failed;
 
@@ -174,7 +174,7 @@ public sealed class ClusterMembersTests : IAsyncDisposable
         _federation.Brake.HoldAt(1);
         await _federation.StartHospitals();
         await _federation.Brake.WhenHeldAsync();
-        var training = hub.Scheduler.Ask<SchedulerProtocol.Ended>(new SchedulerProtocol.WhenEnded(), Patience);
+        var training = hub.Scheduler.Ask<SchedulerProtocol.Ended>(new SchedulerProtocol.WhenEnded(), Timeout);
         var madrid = new HospitalId("madrid");
         var round = "/user/hub/scheduler/scheduler/coordinator-study.small/round-1-1";
         await using (var attacker = new Attacker(
@@ -268,7 +268,7 @@ public sealed class ClusterMembersTests : IAsyncDisposable
         var cluster = Akka.Cluster.Cluster.Get(hub.System);
         var isUp = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         hub.System.ActorOf(Props.Create<Watcher>(isUp));
-        await isUp.Task.WaitAsync(Patience);
+        await isUp.Task.WaitAsync(Timeout);
         Assert.That(cluster.State.Members.Count, Is.EqualTo(2));
         return node;
     }
@@ -278,7 +278,7 @@ public sealed class ClusterMembersTests : IAsyncDisposable
 
     private async Task EndsWithTheModelOf(string job, NodeHost hub)
     {
-        var ended = await hub.Scheduler.Ask<SchedulerProtocol.Ended>(new SchedulerProtocol.WhenEnded(), Patience);
+        var ended = await hub.Scheduler.Ask<SchedulerProtocol.Ended>(new SchedulerProtocol.WhenEnded(), Timeout);
 
         Assert.That(ended.Stage, Is.EqualTo(JobStage.Done), ended.Reason);
         Assert.That(_federation.ResultOf("small"), Is.EqualTo(await SmallFederation.Simulated(job)));

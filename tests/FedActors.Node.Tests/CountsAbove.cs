@@ -37,7 +37,7 @@ public sealed class CountsAbove : AnalysisKind<CountsAboveSettings>
     protected override IAnalysis Create(CountsAboveSettings settings, JobContext job) =>
         new Counting(job, new SumStep("count", job, new Question(settings.Threshold)));
 
-    [Finding("counts-above")]
+    [StatePart("counts-above")]
     private sealed record Counts(double Low, double High);
 
     private sealed class Counting(JobContext job, SumStep step) : IAnalysis
@@ -52,7 +52,7 @@ public sealed class CountsAbove : AnalysisKind<CountsAboveSettings>
 
         public Step? NextStep(State state) => state.Sums == 0 ? step : null;
 
-        public State Fold(State state, OpenSum sum) => state.With(new Counts(sum.Totals[0], sum.Totals[1]));
+        public State Update(State state, OpenSum sum) => state.With(new Counts(sum.Totals[0], sum.Totals[1]));
 
         public JobResult Finish(State state, JobResult result)
         {

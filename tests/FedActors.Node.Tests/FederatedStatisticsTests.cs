@@ -121,7 +121,7 @@ public sealed class FederatedStatisticsTests : IAsyncDisposable
     public async Task A_job_whose_statistics_fail_ends_with_their_cause(
         string hospitals, string said, string other, string number, string told)
     {
-        WriteJob($"{Open}, cohort {{ minimum = 3, attempts = 1 }}");
+        WriteJob($"{Open}, participation {{ minimum = 3, attempts = 1 }}");
         var hub = await _federation.StartHubWith("small");
         await StartHospitals((hospital, text) => hospitals.Contains(hospital, StringComparison.Ordinal)
             ? text.Replace(said, other, StringComparison.Ordinal)

@@ -89,8 +89,8 @@ public sealed class FederationTests : IAsyncDisposable
         Assert.That(federation.ReadResult("small")!.Steps.Select(step => step.Hospitals.Length), Is.All.EqualTo(4));
     }
 
-    [TestCase("cohort.minimum = 4", "FA-1005")]
-    [TestCase("cohort.require = [rome]", "FA-2009")]
+    [TestCase("participation.minimum = 4", "FA-1005")]
+    [TestCase("participation.require = [rome]", "FA-2009")]
     public void A_hub_refuses_a_job_that_its_hospitals_cannot_carry_out(string keys, string code)
     {
         _federation.WriteJob(keys: keys);
@@ -105,7 +105,7 @@ public sealed class FederationTests : IAsyncDisposable
     {
         // 800,000 parameters: a model of 6.4 MB, a vector of half as much.
         var job = _federation.WriteJob("large", """
-            cohort.minimum = 3
+            participation.minimum = 3
             training { rounds = 1, local-steps = 1 }
             model { kind = mlp, hidden = [1000, 800] }
             target { column = y, centre = 0, scale = 1 }
@@ -130,7 +130,7 @@ public sealed class FederationTests : IAsyncDisposable
     public async Task A_job_does_not_overtake_the_job_that_it_starts_from()
     {
         await using var federation = new SmallFederation([.. SmallFederation.Hospitals, "rome"]);
-        federation.WriteJob("small", "cohort.require = [rome]");
+        federation.WriteJob("small", "participation.require = [rome]");
         var further = federation.WriteJob("further", "start-from = small");
         var hub = await federation.StartHubWith("small", "patience = 5s");
         foreach (var hospital in SmallFederation.Hospitals)
@@ -167,7 +167,7 @@ public sealed class FederationTests : IAsyncDisposable
     public async Task A_hub_put_back_from_a_copy_says_that_hospitals_are_ahead_and_goes_on_under_another_name()
     {
         _federation.WriteJob();
-        var lost = _federation.WriteJob("lost", "cohort.minimum = 3");
+        var lost = _federation.WriteJob("lost", "participation.minimum = 3");
         var further = _federation.WriteJob("further", "start-from = small");
         var hub = await _federation.StartHubWith("small");
         foreach (var hospital in SmallFederation.Hospitals)
@@ -235,7 +235,7 @@ public sealed class FederationTests : IAsyncDisposable
     {
         _federation.Study.MinimumCount = 1;
         _federation.WriteJob(keys: """
-            cohort.minimum = 3
+            participation.minimum = 3
             evaluation { every = 1, minimum-patients = 1 }, minimum-count = 1
             """);
         var hub = await _federation.StartHubWith("small");

@@ -66,7 +66,7 @@ public sealed class FinishedModelOnNodesTests : StudyFixture
     {
         File.WriteAllText(In($"{name}.conf"), $$"""
             job {
-              name = {{name}}, analysis = validate, model.from = fit, dataset = ward, cohort.attempts = 1
+              name = {{name}}, analysis = validate, model.from = fit, dataset = ward, participation.attempts = 1
               {{SmallFederation.Dictionary}}
             }
             """);

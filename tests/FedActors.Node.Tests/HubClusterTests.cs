@@ -20,7 +20,7 @@ public sealed class HubClusterTests : IAsyncDisposable
     // Over a slow link, these rounds take longer than the cluster needs to remove an unresponsive node.
     private const int Rounds = 30;
 
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(120);
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(120);
 
     private readonly SmallFederation _federation = new();
     private readonly ConcurrentQueue<string> _said = new();
@@ -53,17 +53,17 @@ public sealed class HubClusterTests : IAsyncDisposable
 
             // Only the leader answers. The other nodes hold the request.
             var leader = await (await Task.WhenAny(nodes.Select(Leading)));
-            var epoch = EpochOf(server);
+            var term = TermOf(server);
             await leader.DisposeAsync();
             nodes.Remove(leader);
             _federation.Brake.Release();
             var ended = await await Task.WhenAny(
                 nodes.Select(
-                    node => node.Scheduler.Ask<SchedulerProtocol.Ended>(new SchedulerProtocol.WhenEnded(), Patience)));
+                    node => node.Scheduler.Ask<SchedulerProtocol.Ended>(new SchedulerProtocol.WhenEnded(), Timeout)));
 
             Assert.That(ended.Stage, Is.EqualTo(JobStage.Done), ended.Reason);
             Assert.That(_federation.ResultOf("small"), Is.EqualTo(await SmallFederation.Simulated(job)));
-            Assert.That(EpochOf(server), Is.GreaterThan(epoch));
+            Assert.That(TermOf(server), Is.GreaterThan(term));
             Assert.That(server.Scalar("hub", "SELECT count(*) FROM journal WHERE manifest = 'round-committed/1'"),
                 Is.EqualTo((long)Rounds + SmallFederation.FirstRounds + SmallFederation.FinalRounds));
             foreach (var node in nodes)
@@ -117,7 +117,7 @@ public sealed class HubClusterTests : IAsyncDisposable
         _federation.Brake.HoldAt(Rounds);
         await goesOn;
         // In production, the process exits when this task completes.
-        await hub.Nodes[0].System.WhenTerminated.WaitAsync(Patience);
+        await hub.Nodes[0].System.WhenTerminated.WaitAsync(Timeout);
         await hub.Nodes[0].DisposeAsync();
         _federation.Brake.Release();
         await committed;
@@ -139,12 +139,12 @@ public sealed class HubClusterTests : IAsyncDisposable
         _federation.Brake.Release();
 
         var ended = await hub.Nodes[0].Scheduler.Ask<SchedulerProtocol.Ended>(new SchedulerProtocol.WhenEnded(),
-            Patience);
+            Timeout);
 
         Assert.That(ended.Stage, Is.EqualTo(JobStage.Done), ended.Reason);
         Assert.That(_federation.ResultOf("small"), Is.EqualTo(await SmallFederation.Simulated(hub.Job)));
         await await Task.WhenAny(opened);
-        Assert.That(EpochOf(server), Is.EqualTo(hub.Epoch), "the leader never changed");
+        Assert.That(TermOf(server), Is.EqualTo(hub.Term), "the leader never changed");
         // What 'cluster show' says, at a node that does not lead.
         Assert.That(
             hub.Nodes[1].Operators!.Nodes()
@@ -180,10 +180,10 @@ public sealed class HubClusterTests : IAsyncDisposable
         foreach (var hospital in SmallFederation.Hospitals)
             await StartHospital(hospital, hubs);
         await _federation.Brake.WhenHeldAsync();
-        return hub with { Epoch = EpochOf(server) };
+        return hub with { Term = TermOf(server) };
     }
 
-    private static long EpochOf(Postgres server) => (long)server.Scalar("hub", "SELECT epoch FROM leader")!;
+    private static long TermOf(Postgres server) => (long)server.Scalar("hub", "SELECT term FROM leader")!;
 
     private async Task<NodeHost> StartNode(string file)
     {
@@ -202,19 +202,19 @@ public sealed class HubClusterTests : IAsyncDisposable
     {
         var ended = await await Task.WhenAny(
             hub.Nodes[1..].Select(
-                node => node.Scheduler.Ask<SchedulerProtocol.Ended>(new SchedulerProtocol.WhenEnded(), Patience)));
+                node => node.Scheduler.Ask<SchedulerProtocol.Ended>(new SchedulerProtocol.WhenEnded(), Timeout)));
 
         Assert.That(ended.Stage, Is.EqualTo(JobStage.Done), ended.Reason);
         Assert.That(_federation.ResultOf("small"), Is.EqualTo(await SmallFederation.Simulated(hub.Job)));
-        Assert.That(EpochOf(server), Is.GreaterThan(hub.Epoch));
+        Assert.That(TermOf(server), Is.GreaterThan(hub.Term));
         Assert.That(server.Scalar("hub", "SELECT count(*) FROM journal WHERE manifest = 'round-committed/1'"),
             Is.EqualTo((long)Rounds + SmallFederation.FirstRounds + SmallFederation.FinalRounds));
     }
 
     private sealed record LinkedHub(string Job, Link[] Links, List<NodeHost> Nodes) : IAsyncDisposable
     {
-        /// <summary>The first leader's epoch.</summary>
-        public long Epoch { get; init; }
+        /// <summary>The first leader's term.</summary>
+        public long Term { get; init; }
 
         public async ValueTask DisposeAsync()
         {
@@ -256,7 +256,7 @@ public sealed class HubClusterTests : IAsyncDisposable
 
     private static async Task<NodeHost> Leading(NodeHost node)
     {
-        await node.Scheduler.Ask<LeaderProtocol.Leading>(new LeaderProtocol.WhenLeading(), Patience);
+        await node.Scheduler.Ask<LeaderProtocol.Leading>(new LeaderProtocol.WhenLeading(), Timeout);
         return node;
     }
 }

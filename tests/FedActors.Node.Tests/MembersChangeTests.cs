@@ -19,7 +19,7 @@ namespace FedActors.Node.Tests;
 [Category("Slow")]
 public sealed class MembersChangeTests
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(2);
+    private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(2);
 
     [Test]
     public async Task No_attempt_fails_while_a_hospital_joins_certificates_are_renewed_and_a_person_is_revoked()
@@ -28,7 +28,7 @@ public sealed class MembersChangeTests
         await using var federation = new SmallFederation(four);
         var office = federation.Office;
         office.Enrol(Role.Operator, "olga");
-        federation.WriteJob(keys: "training.rounds = 10, cohort.minimum = 4");
+        federation.WriteJob(keys: "training.rounds = 10, participation.minimum = 4");
         var hub = await federation.StartHubWith("small");
         federation.Brake.HoldAt(3, hospital: "paris");
         foreach (var hospital in four)
@@ -53,7 +53,7 @@ public sealed class MembersChangeTests
         await federation.Brake.AdvanceToAsync(7);
 
         var question = new SchedulerProtocol.Ask("study.small", new JobProtocol.RecordsWanted());
-        var records = await hub.Scheduler.Ask<JobProtocol.JobRecords>(question, Patience);
+        var records = await hub.Scheduler.Ask<JobProtocol.JobRecords>(question, Timeout);
         await stop.CancelAsync();
         await rome;
         Assert.That(records.Failures, Is.Empty);
@@ -103,7 +103,7 @@ public sealed class MembersChangeTests
         await using var first = await StartWithOwnFolder(files[0]);
         await using var second = await StartWithOwnFolder(files[1]);
         await using var third = await StartWithOwnFolder(files[2]);
-        await first.Scheduler.Ask<LeaderProtocol.Leading>(new LeaderProtocol.WhenLeading(), Patience);
+        await first.Scheduler.Ask<LeaderProtocol.Leading>(new LeaderProtocol.WhenLeading(), Timeout);
 
         var invitation = office.Federation.Invite("rita", Role.Researcher, office.Folder, TimeSpan.FromDays(1));
         Fedactors.RunHere("join", invitation, "--identity", office.IdentityOf("rita"));

@@ -26,7 +26,7 @@ public sealed class NewAnalysisTests : IAsyncDisposable
 {
     private const int Patients = 500;
 
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(2);
+    private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(2);
     private static readonly AnalysisCatalog Extended = AnalysisCatalog.BuiltIn.With(new CountsAbove());
 
     private readonly SmallFederation _federation = new();
@@ -89,7 +89,7 @@ public sealed class NewAnalysisTests : IAsyncDisposable
     {
         _nodes.Add(
             await SmallFederation.StartNode(NodeFile.Read(_federation.WriteHub("")) with { Analyses = Extended }));
-        await Hub.Scheduler.Ask<LeaderProtocol.Leading>(new LeaderProtocol.WhenLeading(), Patience);
+        await Hub.Scheduler.Ask<LeaderProtocol.Leading>(new LeaderProtocol.WhenLeading(), Timeout);
         foreach (var hospital in SmallFederation.Hospitals)
         {
             _federation.WritePolicy(hospital, $"maximum-access = trusted, nominal-patients = {Patients}");
@@ -136,8 +136,8 @@ public sealed class NewAnalysisTests : IAsyncDisposable
         var outline = PaperStudy.DrawOutline(job, Extended.Create);
         var signed = new SignedJob(_study.Hash, job, outline, NeedsAll: !outline.HasNoise, author.Name)
             .SignedBy(author.SiteKey);
-        await Hub.Scheduler.Ask<SchedulerProtocol.Accepted>(new SchedulerProtocol.Submit(signed, name), Patience);
-        await Hub.Scheduler.Ask<SchedulerProtocol.Ended>(new SchedulerProtocol.WhenEnded(), Patience);
+        await Hub.Scheduler.Ask<SchedulerProtocol.Accepted>(new SchedulerProtocol.Submit(signed, name), Timeout);
+        await Hub.Scheduler.Ask<SchedulerProtocol.Ended>(new SchedulerProtocol.WhenEnded(), Timeout);
         return (await Hub.Operators!.JobAsync(name, default)).Job;
     }
 

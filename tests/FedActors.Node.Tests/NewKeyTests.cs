@@ -79,7 +79,7 @@ public sealed class NewKeyTests : StudyFixture
     public async Task A_running_job_waits_after_a_hospitals_new_key_and_goes_on_after_one_approval_at_each_hospital()
     {
         await StartAsync();
-        Propose("long", "cohort { deadline = 5s, attempts = 1000 }");
+        Propose("long", "participation { deadline = 5s, attempts = 1000 }");
         ApproveEverywhere();
         Federation.Brake.HoldAt(3);
         Research($"job submit {In("long.conf")} --study trial");
@@ -102,7 +102,7 @@ public sealed class NewKeyTests : StudyFixture
     {
         Office.Enrol(Role.Researcher, "sam");
         await StartAsync();
-        Propose("model", "cohort.attempts = 1", study: "people = [researcher-1, sam]");
+        Propose("model", "participation.attempts = 1", study: "people = [researcher-1, sam]");
         ApproveEverywhere();
         Federation.Brake.HoldAt(5);
         Research($"job submit {In("model.conf")} --study trial");

@@ -12,7 +12,7 @@ namespace FedActors.Node.Tests;
 [Category("Slow")]
 public sealed class NodeLifetimeTests
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(2);
+    private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(2);
 
     [Test]
     public async Task A_hospital_that_is_stopped_during_its_query_does_not_wait_and_writes_nothing()
@@ -28,7 +28,7 @@ public sealed class NodeLifetimeTests
             return null!;
         };
 
-        await Task.Run(() => NodeHost.RunAsync(plan, TimeProvider.System, trainers, stop.Token)).WaitAsync(Patience);
+        await Task.Run(() => NodeHost.RunAsync(plan, TimeProvider.System, trainers, stop.Token)).WaitAsync(Timeout);
 
         query.SetResult();
         Assert.That(plan.Data, Does.Not.Exist);
@@ -50,7 +50,7 @@ public sealed class NodeLifetimeTests
             node.System.Log.Warning("A message of the hub cannot be read: {Reason}", line);
         node.System.Log.Warning("The flood is over");
 
-        await end.Task.WaitAsync(Patience);
+        await end.Task.WaitAsync(Timeout);
         Assert.That(lines, Is.InRange(50, 53));
         Assert.That(downloads.FullName, Does.Not.Exist);
 
@@ -91,11 +91,11 @@ public sealed class NodeLifetimeTests
         try
         {
             if (waitsForStart)
-                await ReadUntilListening(node).WaitAsync(Patience);
+                await ReadUntilListening(node).WaitAsync(Timeout);
 
             node.StandardInput.Close();
 
-            var log = await node.StandardError.ReadToEndAsync().WaitAsync(Patience);
+            var log = await node.StandardError.ReadToEndAsync().WaitAsync(Timeout);
             await node.WaitForExitAsync();
             Assert.That(node.ExitCode, Is.Zero, log);
         }

@@ -117,12 +117,12 @@ public static class MadeUpRun
     public static RoundLine Round(int round)
     {
         var evaluated = round % 5 == 0 || round == 1;
-        ImmutableArray<DroppedHospital> dropped = round switch
+        ImmutableArray<RoundDropout> dropped = round switch
         {
-            7 or 8 => [new DroppedHospital("berlin", "Training", "no update before the deadline of 60 s")],
+            7 or 8 => [new RoundDropout("berlin", "Training", "no update before the deadline of 60 s")],
             21 => [
-                new DroppedHospital("berlin", "Training", "no update before the deadline of 60 s"),
-                new DroppedHospital("madrid", "Masking", "the hospital was restarted"),
+                new RoundDropout("berlin", "Training", "no update before the deadline of 60 s"),
+                new RoundDropout("madrid", "Masking", "the hospital was restarted"),
             ],
             _ => [],
         };

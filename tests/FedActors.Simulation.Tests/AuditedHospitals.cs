@@ -61,8 +61,8 @@ internal sealed class AuditedHospitals : IDisposable
     /// <summary>The policies' <c>maximum-access</c>.</summary>
     public AccessLevel MaximumAccess { get; set; } = AccessLevel.Trusted;
 
-    /// <summary>The policies' <c>minimum-cohort</c>.</summary>
-    public int MinimumCohort { get; set; } = 1;
+    /// <summary>The policies' <c>minimum-hospitals</c>.</summary>
+    public int MinimumHospitals { get; set; } = 1;
 
     /// <summary>What the hospitals have answered in the last job, before masking. Training is not among it.</summary>
     public IReadOnlyList<Answer> Answers => [.. _answers];
@@ -101,7 +101,7 @@ internal sealed class AuditedHospitals : IDisposable
         var sizes = hospitals.Keys.Select(hospital => KeyValuePair.Create(hospital, 200L));
         var limits = PolicyFile.DefaultUpdates with { MaximumAccess = MaximumAccess };
         using var policies = SimulatedPrivacy.Open(null, sizes, TimeProvider.System,
-            (_, policy) => policy with { Updates = limits, MinimumCohort = MinimumCohort });
+            (_, policy) => policy with { Updates = limits, MinimumHospitals = MinimumHospitals });
         var setup = new FederationSetup { Privacy = policies };
         return (await InProcessFederation.AnalyseAsync(job, hospitals, setup)).Result;
     }

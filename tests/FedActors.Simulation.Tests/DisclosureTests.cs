@@ -226,10 +226,10 @@ public sealed class DisclosureTests : IDisposable
     public void A_job_ends_after_the_count_if_fewer_hospitals_give_patients_than_the_policy_wants(int least, string says)
     {
         SpreadOverFourHospitals();
-        _hospitals.MinimumCohort = 4;
+        _hospitals.MinimumHospitals = 4;
 
         var end = Fail("analysis = regression, family = binomial, formula = \"died ~ age\", where = \"x >= 1\"\n"
-            + $"cohort.minimum = {least}");
+            + $"participation.minimum = {least}");
 
         Assert.That(end.Message, Does.StartWith("FA-6016").And.Contain("but only 3 gave").And.Contain(says));
         Assert.That((end.ExitCode, _hospitals.Answers.Count), Is.EqualTo((ExitCode.Refused, 4)));

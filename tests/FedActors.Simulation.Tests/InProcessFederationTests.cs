@@ -378,7 +378,7 @@ public sealed class InProcessFederationTests
         var fault = Assert.ThrowsAsync<FaultException>(
             () => Run(Plans.Small(minimum: 5), Plans.Sites(hospitals: 4), masks: masks));
 
-        Assert.That(fault!.Message, Does.Contain("job.cohort.minimum"));
+        Assert.That(fault!.Message, Does.Contain("job.participation.minimum"));
     }
 
     private async Task<ImmutableArray<RoundRecord>> Run(

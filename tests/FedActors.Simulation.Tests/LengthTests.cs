@@ -127,7 +127,8 @@ public sealed class LengthTests
             }
             var offer = new Offer(new("job", history.NextRound, 1), default, default, 1, IsGuarded: false, all, all);
             var names = all.Select(name => new Contribution(name, default, Note: null));
-            history = history.Fold(new SealedSum(offer, [.. names], SealedVector.Of(shape.WordBits, 0, words)), words)!;
+            history =
+                history.Update(new SealedSum(offer, [.. names], SealedVector.Of(shape.WordBits, 0, words)), words)!;
         }
 
         var outcome = history.Conclude(all);

@@ -77,7 +77,7 @@ internal class NoisyRun
             var round = Run.PlanRound(state, _roster);
             var sum = await AddAsync(round, random);
             await Observe((SumStep)round.Step, [.. sum.Mean.Select(mean => mean * sum.TotalWeight)]);
-            state = Run.Fold(round, sum);
+            state = Run.Update(round, sum);
             rounds.Add(round.Describe(new RoundId("job", rounds.Count + 1, 1), _roster, sum, state));
         }
         return new Finished(Run.Finish(state, rounds, _roster), state, rounds);

@@ -100,7 +100,7 @@ public sealed class OwnAnalysisTests
         $"job {{ name = ages, analysis = older-than-mean, {Dictionary}\n{keys} }}", "job.conf", [], Catalog).Compile();
 
     private State AfterFirstSum() =>
-        _run.Fold(_run.PlanRound(State.Empty, [.. Five]), new DecodedSum([0], 5, 5, Counts: [10, 890]));
+        _run.Update(_run.PlanRound(State.Empty, [.. Five]), new DecodedSum([0], 5, 5, Counts: [10, 890]));
 
     private static Task<FinishedJob> RunAsync(CompiledJob job, params double[][] ages)
     {

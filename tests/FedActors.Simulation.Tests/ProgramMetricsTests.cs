@@ -196,7 +196,7 @@ public sealed class ProgramMetricsTests
     [TestCase("evaluation.metric = dice", "declare it in evaluation.metrics")]
     [TestCase("evaluation.metric = auroc", "without a target")]
     [TestCase("evaluation.keep = best", "needs a metric")]
-    [TestCase(Dice + "evaluation.keep = best, cohort.fraction = 0.9", "on the same patients")]
+    [TestCase(Dice + "evaluation.keep = best, participation.fraction = 0.9", "on the same patients")]
     [TestCase("evaluation.metrics.dice { minimum = 1, maximum = 1, better = higher }", "below its maximum")]
     [TestCase("evaluation.metrics.dice { minimum = 0, maximum = 1 }", "'better' is missing")]
     [TestCase("target = [tumour, volume]", "other values than true and false")]

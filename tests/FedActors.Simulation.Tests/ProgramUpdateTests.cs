@@ -11,7 +11,7 @@ namespace FedActors.Simulation.Tests;
 [Category(Needs.Programs)]
 public sealed class ProgramUpdateTests
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(120);
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(120);
 
     [Test]
     public async Task A_new_script_with_new_start_weights_needs_consent_but_no_restart()
@@ -71,7 +71,7 @@ public sealed class ProgramUpdateTests
               name = update, target = y, patients = 24
               dataset = ward, {{SmallFederation.Dictionary}}
               model { kind = external, trainer = tiny, start = start.safetensors }
-              training.rounds = 1, cohort.attempts = 1
+              training.rounds = 1, participation.attempts = 1
               data.trainer.command = [{{Needs.Python}}, train.py]
             }
             """);
@@ -80,6 +80,6 @@ public sealed class ProgramUpdateTests
             Fedactors.RunHere("job", "submit", job, "--study", "study", "--identity", federation.Office.Researcher);
         // The hospitals can refuse before the command ends.
         Assert.That(output + error, Does.Contain("is accepted").Or.Contain("refused"));
-        return await scheduler.Ask<SchedulerProtocol.Ended>(new SchedulerProtocol.WhenEnded(), Patience);
+        return await scheduler.Ask<SchedulerProtocol.Ended>(new SchedulerProtocol.WhenEnded(), Timeout);
     }
 }

@@ -40,7 +40,7 @@ public sealed class ShareAboveKind : AnalysisKind<ShareAboveSettings>
         return new Sequence(cohort, new CheckHospitals(job, cohort), new Counting(job, question));
     }
 
-    [Finding("share-above")]
+    [StatePart("share-above")]
     private sealed record Counts(double Above, double All);
 
     private sealed class Counting(JobContext job, IQuestion question) : IAnalysis
@@ -54,7 +54,7 @@ public sealed class ShareAboveKind : AnalysisKind<ShareAboveSettings>
 
         public Step? NextStep(State state) => state.Sums == 0 ? new SumStep("count", job, question) : null;
 
-        public State Fold(State state, OpenSum sum) => state.With(new Counts(sum.Totals[0], sum.Totals[1]));
+        public State Update(State state, OpenSum sum) => state.With(new Counts(sum.Totals[0], sum.Totals[1]));
 
         public JobResult Finish(State state, JobResult result)
         {

@@ -21,7 +21,7 @@ public sealed class ClippedSumTests
     [TestCase("DiscreteGaussian", "DiscreteGaussian.cs NoiseStream.cs NoisyGrid.cs")]
     [TestCase("NoiseStream", "NoiseStream.cs NoisyGrid.cs NoisySum.cs PrivateTraining.cs")]
     [TestCase("EncodeWhole", "FixedPointCode.cs HospitalRound.cs SumStep.cs")]
-    [TestCase("ReadPatients", "IJobData.cs JobPatients.cs JobTrainer.cs")]
+    [TestCase("ReadPatients", "IJobData.cs JobPatients.cs StepExecutor.cs")]
     public void No_other_code_clips_draws_noise_encodes_a_noisy_sum_or_opens_its_patients(string name, string files) =>
         Assert.That(FindUsers(name, "Core", "Analyses", "Data", "Hospital"), Is.EquivalentTo(files.Split(' ')));
 

@@ -55,7 +55,7 @@ public sealed class PartyTests
     public void Each_finding_declares_a_key_of_its_own()
     {
         var types = typeof(State).Assembly.GetTypes().Concat(typeof(AnalysisCatalog).Assembly.GetTypes());
-        var keys = types.Select(type => type.GetCustomAttribute<FindingAttribute>()?.Key).OfType<string>().ToList();
+        var keys = types.Select(type => type.GetCustomAttribute<StatePartAttribute>()?.Key).OfType<string>().ToList();
 
         Assert.That(keys, Has.Count.GreaterThan(10));
         Assert.That(keys.Append("kept-model"), Is.Unique.And.All.Match("^[a-z-]+$"));

@@ -35,10 +35,10 @@ public abstract class VirtualTimeTest(string hocon = "")
     /// <summary>A clock that tells the scheduler's time, from a fixed day on.</summary>
     private sealed class SchedulerClock(TestScheduler scheduler) : TimeProvider
     {
-        private static readonly DateTimeOffset Epoch = new(2026, 1, 1, 0, 0, 0, TimeSpan.Zero);
+        private static readonly DateTimeOffset Generation = new(2026, 1, 1, 0, 0, 0, TimeSpan.Zero);
         private readonly DateTimeOffset _start = scheduler.Now;
 
-        public override DateTimeOffset GetUtcNow() => Epoch + (scheduler.Now - _start);
+        public override DateTimeOffset GetUtcNow() => Generation + (scheduler.Now - _start);
 
         public override long TimestampFrequency => TimeSpan.TicksPerSecond;
 

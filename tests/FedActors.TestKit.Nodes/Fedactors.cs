@@ -10,7 +10,7 @@ namespace FedActors.TestKit;
 public static class Fedactors
 {
     // This finds a hang, and is no limit for speed. A whole study shares two processors with two other tests.
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(10);
+    private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(10);
 
     /// <summary>The folder that holds <c>FedActors.sln</c>.</summary>
     public static string Root { get; } = FindRoot();
@@ -58,7 +58,7 @@ public static class Fedactors
             Environment.GetEnvironmentVariable, clock);
         terminal = terminal with { Intercept = intercept };
         var exit = new AllCommands(terminal, SimulationRun.RunAsync, HostedNode.Start).RunAsync(arguments);
-        return (exit.WaitAsync(Patience).GetAwaiter().GetResult(), output.ToString(), error.ToString());
+        return (exit.WaitAsync(Timeout).GetAwaiter().GetResult(), output.ToString(), error.ToString());
     }
 
     /// <summary>The commands that have this option, such as "study show".</summary>
@@ -134,7 +134,7 @@ public static class Fedactors
             var said = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
             Said += Hear;
             Hear(Heard);
-            if (await Task.WhenAny(said.Task, Ended, Task.Delay(Patience)) == said.Task)
+            if (await Task.WhenAny(said.Task, Ended, Task.Delay(Timeout)) == said.Task)
                 return;
             Dispose();
             Assert.Fail($"The process did not say '{text}'. It said:\n{Heard}");
@@ -149,15 +149,15 @@ public static class Fedactors
         /// <summary>Sends SIGKILL, so the process cannot clean up or flush.</summary>
         public void Kill() => _process.Kill();
 
-        /// <param name="patience">The timeout; null for ten minutes.</param>
-        public (int ExitCode, string Output, string Error) Wait(TimeSpan? patience = null)
+        /// <param name="timeout">The timeout; null for ten minutes.</param>
+        public (int ExitCode, string Output, string Error) Wait(TimeSpan? timeout = null)
         {
-            if (!_process.WaitForExit(patience ?? Patience))
+            if (!_process.WaitForExit(timeout ?? Timeout))
             {
                 var threads = Threads();
                 _process.Kill();
                 Assert.Fail(
-                    $"The process did not end within {patience ?? Patience}. It said:\n{Heard}\nIts threads:\n{threads}");
+                    $"The process did not end within {timeout ?? Timeout}. It said:\n{Heard}\nIts threads:\n{threads}");
             }
             _process.WaitForExit();
             return (_process.ExitCode, _output.ToString(), _error.ToString());
@@ -203,7 +203,7 @@ public static class Fedactors
         }
 
         /// <summary>Returns the exit code, or null if the process did not exit in time.</summary>
-        public int? WaitQuietly(TimeSpan patience) => Ended.Wait(patience) ? Ended.Result : null;
+        public int? WaitQuietly(TimeSpan timeout) => Ended.Wait(timeout) ? Ended.Result : null;
 
         /// <summary>The exit code, once the process has ended.</summary>
         public Task<int> Ended => _ended.Task;
@@ -212,7 +212,7 @@ public static class Fedactors
         {
             if (!_process.HasExited)
                 _process.Kill();
-            _process.WaitForExit(Patience);
+            _process.WaitForExit(Timeout);
             // A disposed process raises no events, so complete Ended here.
             _ended.TrySetResult(_process.ExitCode);
             _process.Dispose();

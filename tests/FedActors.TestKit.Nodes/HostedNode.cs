@@ -25,7 +25,7 @@ public sealed class HostedNode : LocalNode
     public static LocalNode Start(NodeLaunch launch, string folder, Action<LocalNode, string> logged) =>
         new HostedNode(launch, folder, logged);
 
-    public override Task StopAsync(TimeSpan patience)
+    public override Task StopAsync(TimeSpan timeout)
     {
         _stop.TrySetResult();
         // Nothing can kill this node. If it hangs, its test fails.

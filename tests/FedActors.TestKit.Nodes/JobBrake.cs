@@ -32,12 +32,12 @@ public sealed class JobBrake(string folder)
     public void Attach(Digest federation)
     {
         ByFederation[federation] = this;
-        TrainingWorker.BeforeRound = (site, task) =>
+        StepWorker.BeforeRound = (site, task) =>
             ByFederation.GetValueOrDefault(site.Security.Roster.Federation)?.PassAsync(site, task) ?? Task.CompletedTask;
     }
 
     /// <summary>Lets the brake act on all hospitals in this process.</summary>
-    public void AttachToProcess() => TrainingWorker.BeforeRound = PassAsync;
+    public void AttachToProcess() => StepWorker.BeforeRound = PassAsync;
 
     /// <summary>Holds this round and all later ones. It replaces the last hold.</summary>
     /// <param name="round">Counts all sums of a job, from 1.</param>
@@ -74,7 +74,7 @@ public sealed class JobBrake(string folder)
 
     public void Release() => HoldAt(int.MaxValue);
 
-    private async Task PassAsync(HospitalSite site, JobTrainer.Train task)
+    private async Task PassAsync(HospitalSite site, StepExecutor.Train task)
     {
         // The hub offers the round to nobody until all hospitals have said that they are ready.
         if (task.AsksOnly || !Holds(site, task))
@@ -85,7 +85,7 @@ public sealed class JobBrake(string folder)
             await polls.WaitForNextTickAsync();
     }
 
-    private bool Holds(HospitalSite site, JobTrainer.Train task)
+    private bool Holds(HospitalSite site, StepExecutor.Train task)
     {
         if (!File.Exists(RuleFile) || File.ReadAllLines(RuleFile) is not [var round, var job, var hospital])
             return false;

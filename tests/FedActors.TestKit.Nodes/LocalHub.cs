@@ -33,7 +33,7 @@ public sealed class LocalHub(IActorRef gateway, HospitalFiles files, HospitalId 
         return this;
     }
 
-    public async Task<IWireMessage> AskAsync(SessionProtocol.IQuestion question, TimeSpan patience,
+    public async Task<IWireMessage> AskAsync(SessionProtocol.IQuestion question, TimeSpan timeout,
         CancellationToken stop)
     {
         if (question is SessionProtocol.MailWanted)

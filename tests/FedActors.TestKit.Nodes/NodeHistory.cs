@@ -18,9 +18,9 @@ public sealed class NodeHistory
     /// </summary>
     public static async Task WaitFor(NodeHost node, string text)
     {
-        using var patience = new CancellationTokenSource(TimeSpan.FromSeconds(120));
+        using var timeout = new CancellationTokenSource(TimeSpan.FromSeconds(120));
         var lines = Histories.GetValue(node, _ => throw new ArgumentException("Use SmallFederation.StartNode."))._lines;
-        await foreach (var line in lines.Reader.ReadAllAsync(patience.Token))
+        await foreach (var line in lines.Reader.ReadAllAsync(timeout.Token))
         {
             if (line.Contains(text, StringComparison.Ordinal))
                 return;

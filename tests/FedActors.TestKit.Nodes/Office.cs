@@ -89,8 +89,8 @@ public sealed class Office : IDisposable
         {
             await stream.AuthenticateAsClientAsync(
                 new SslClientAuthenticationOptions { TargetHost = site, ClientCertificates = [certificate] });
-            using var patience = new CancellationTokenSource(TimeSpan.FromSeconds(2));
-            return await stream.ReadAsync(new byte[1], patience.Token) > 0;
+            using var timeout = new CancellationTokenSource(TimeSpan.FromSeconds(2));
+            return await stream.ReadAsync(new byte[1], timeout.Token) > 0;
         }
         catch (OperationCanceledException)
         {

@@ -35,7 +35,7 @@ public sealed class OpenStudy(
 {
     public const string Usual = "study";
 
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(3);
+    private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(3);
     public static ProgressLog Silent { get; } = new(_ => { }, TimeProvider.System);
 
     private readonly Lock _gate = new();
@@ -246,7 +246,7 @@ public sealed class OpenStudy(
     // A hub that is starting gives no sign when it is ready. So this asks until it answers.
     private async Task SendAsync(Func<HubEndpoint, Task> send)
     {
-        using var patience = new CancellationTokenSource(Patience);
+        using var timeout = new CancellationTokenSource(Timeout);
         using var tries = new PeriodicTimer(TimeSpan.FromMilliseconds(250));
         while (true)
         {
@@ -257,7 +257,7 @@ public sealed class OpenStudy(
                 return;
             }
             catch (FaultException e)
-                when (e.ExitCode is ExitCode.CannotConnect or ExitCode.NotReady && !patience.IsCancellationRequested)
+                when (e.ExitCode is ExitCode.CannotConnect or ExitCode.NotReady && !timeout.IsCancellationRequested)
             {
                 await tries.WaitForNextTickAsync();
             }

@@ -10,7 +10,7 @@ namespace FedActors.TestKit;
 /// <summary>A hospital's session with its hub, without the hospital.</summary>
 public sealed class SiteLine : IAsyncDisposable
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(20);
 
     private readonly HubClient _hub;
     private readonly ECDsa _tlsKey;
@@ -31,7 +31,7 @@ public sealed class SiteLine : IAsyncDisposable
         var (tlsKey, key) = (PrivateFile.Read(office.KeyOf(site)), SiteKey.Own(PrivateFile.Read(office.KeyOf(site))));
         var hub = new HubClient(identity, [identity.HubAddress], new ProxyPlan(null, "", ""), TimeProvider.System);
         var nonce = Digest.Of(Guid.NewGuid().ToByteArray());
-        var challenge = (SessionProtocol.Challenge)await hub.AskAsync(new SessionProtocol.Hello(me, nonce), Patience,
+        var challenge = (SessionProtocol.Challenge)await hub.AskAsync(new SessionProtocol.Hello(me, nonce), Timeout,
             default);
         var session = SessionProtocol.SessionOf(me, nonce, challenge.HubNonce);
         var end = new SessionEndpoint(session, me, isHospital: true, key, identity.Roster.Coordinator, 1 << 20);
@@ -47,7 +47,7 @@ public sealed class SiteLine : IAsyncDisposable
     {
         var wanted = new SessionProtocol.MailWanted(_hospital, _end.Session, _end.Heard, TimeSpan.Zero);
         var answer = await _hub.AskAsync(
-            wanted with { Signature = _key.Sign(wanted.Statement()) }, Patience, CancellationToken.None);
+            wanted with { Signature = _key.Sign(wanted.Statement()) }, Timeout, CancellationToken.None);
         Assert.That(answer, Is.InstanceOf<SessionProtocol.Mail>(), $"after {afterWhat}");
     }
 
@@ -56,7 +56,7 @@ public sealed class SiteLine : IAsyncDisposable
     {
         var pieces = _end.Seal(0, manifest, bytes);
         Sent.AddRange(pieces);
-        await _hub.AskAsync(new SessionProtocol.Posted(_hospital, [.. pieces]), Patience, CancellationToken.None);
+        await _hub.AskAsync(new SessionProtocol.Posted(_hospital, [.. pieces]), Timeout, CancellationToken.None);
     }
 
     public ValueTask DisposeAsync()

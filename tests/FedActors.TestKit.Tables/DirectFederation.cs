@@ -22,7 +22,7 @@ public static class DirectFederation
             foreach (var (hospital, name) in hospitals.Zip(cohort))
                 await AddAsync(hospital, question.For(name), totals);
             var sum = new DecodedSum([0], cohort.Length, cohort.Length, Counts: [.. totals]);
-            state = run.Fold(run.PlanRound(state, cohort), sum);
+            state = run.Update(run.PlanRound(state, cohort), sum);
         }
         return (state, run.Finish(state, rounds: [], members: []));
     }

@@ -33,7 +33,7 @@ public sealed class OlderThanMean : AnalysisKind<OlderThanMeanSettings>
             _ => null,
         };
 
-        public State Fold(State state, OpenSum sum)
+        public State Update(State state, OpenSum sum)
         {
             var patients = sum.Totals[0];
             if (state.Sums == 0)
@@ -48,10 +48,10 @@ public sealed class OlderThanMean : AnalysisKind<OlderThanMeanSettings>
         }
     }
 
-    [Finding("everybody")]
+    [StatePart("everybody")]
     private sealed record Everybody(double Patients, double MeanAge);
 
-    [Finding("older")]
+    [StatePart("older")]
     private sealed record Older(double Patients);
 
     // The hospital's half: how many patients have at least this age, and the sum of their whole years.

@@ -25,7 +25,7 @@ public static class Plans
         Algorithm algorithm = Algorithm.FedAvg, int weightCap = 4096, int attempts = 1, double share = 0,
         string[]? require = null, double fraction = 1, int? batchSize = null, string name = "small")
     {
-        var cohort = new CohortRules
+        var cohort = new ParticipationRules
         {
             Minimum = minimum,
             Fraction = fraction,

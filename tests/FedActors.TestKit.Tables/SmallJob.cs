@@ -53,8 +53,8 @@ public sealed record SmallJob(JobTerms Terms, JobSettings Settings, TrainSetting
 
     public SmallJob WithPrivacy(Func<PrivacyPlan, PrivacyPlan> change) => With(change(Settings.Privacy));
 
-    public SmallJob WithCohort(Func<CohortRules, CohortRules> change) =>
-        this with { Terms = Terms with { Cohort = change(Terms.Cohort) } };
+    public SmallJob WithParticipants(Func<ParticipationRules, ParticipationRules> change) =>
+        this with { Terms = Terms with { Participation = change(Terms.Participation) } };
 
     public SmallJob WithSums(Func<SecureAggregationPlan, SecureAggregationPlan> change) =>
         this with { Settings = Settings with { SecureAggregation = change(Settings.SecureAggregation) } };

@@ -29,7 +29,7 @@ public sealed class MadeUpStudy : IDisposable
 
     /// <summary>A job that no analysis can read.</summary>
     public static CompiledJob Job { get; } =
-        CompiledJob.Seal(new JobTerms("job", new CohortRules()) { Study = "heparin" }, "{}");
+        CompiledJob.Seal(new JobTerms("job", new ParticipationRules()) { Study = "heparin" }, "{}");
 
     public SiteKey HubKey { get; }
 

@@ -38,12 +38,12 @@ internal sealed class CheckHospitals(JobContext job, CountCohort cohort) : IAnal
         return new SumStep("compare", job, question);
     }
 
-    public State Fold(State state, OpenSum sum)
+    public State Update(State state, OpenSum sum)
     {
         if (state.Sums == 0)
             return WideNumbers.Read(sum.Totals.AsSpan()) is { } totals ? state.With(new PooledMoments(totals)) : state;
         state = state.With(new RaisedFlags([.. sum.Totals]));
-        return state with { Findings = state.Findings.Without<PooledMoments>() };
+        return state with { Parts = state.Parts.Without<PooledMoments>() };
     }
 
     public JobResult Finish(State state, JobResult result)
@@ -64,9 +64,9 @@ internal sealed class CheckHospitals(JobContext job, CountCohort cohort) : IAnal
 
     private DataComparison Plan(State state) => new(cohort.Selection, cohort.Read(state), job.MinimumCount);
 
-    [Finding("pooled-moments")]
+    [StatePart("pooled-moments")]
     private sealed record PooledMoments(double[] Numbers);
 
-    [Finding("raised-flags")]
+    [StatePart("raised-flags")]
     private sealed record RaisedFlags(double[] Hospitals);
 }

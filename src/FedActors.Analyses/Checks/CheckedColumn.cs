@@ -74,7 +74,7 @@ internal sealed class CheckedColumn
         return ofProfile ?? ofDefaults ?? FindOutliers(data.Used, values);
     }
 
-    private static bool IsEmpty(Share own, Share others, Chance chance) => own.Total > 0
+    private static bool IsEmpty(Share own, Share others, SignificanceLevel chance) => own.Total > 0
         && (chance.IsAbsent(own, others) || chance.BoundAbove(own) < NearlyEmpty * chance.BoundBelow(others));
 
     private Expression Indicate(int level) => _expression.Test(value => value == level);
@@ -97,7 +97,7 @@ internal sealed class CheckedColumn
 /// <summary>What a hospital knows when it compares itself with the others.</summary>
 /// <param name="Counts">Its own part of the first sum.</param>
 /// <param name="Totals">The first sum.</param>
-internal sealed record OwnData(Records Used, CohortCounts Counts, CohortCounts Totals, Chance Chance)
+internal sealed record OwnData(Records Used, CohortCounts Counts, CohortCounts Totals, SignificanceLevel Chance)
 {
     public PatientSample Sample { get; } = new(Used);
 }

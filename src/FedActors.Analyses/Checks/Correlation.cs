@@ -54,13 +54,13 @@ internal readonly record struct Correlation(double Patients, double Weighted)
     public double[] ToNumbers() => [Patients, Weighted];
 
     /// <summary>Whether chance cannot explain it.</summary>
-    public bool IsReal(Chance chance) => Math.Abs(Value) > chance.ErrorsOfEach * Error;
+    public bool IsReal(SignificanceLevel chance) => Math.Abs(Value) > chance.ErrorsOfEach * Error;
 
     /// <summary>Whether it is clearly below 0.</summary>
-    public bool IsNegative(Chance chance) => IsReal(chance) && Value < -LeastDifference / 2;
+    public bool IsNegative(SignificanceLevel chance) => IsReal(chance) && Value < -LeastDifference / 2;
 
     /// <summary>Whether the others' relation is reversed here, or has gone.</summary>
-    public bool Contradicts(Correlation others, Chance chance)
+    public bool Contradicts(Correlation others, SignificanceLevel chance)
     {
         if (Patients == 0 || !others.IsReal(chance))
             return false;

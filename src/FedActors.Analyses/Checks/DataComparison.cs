@@ -56,7 +56,7 @@ internal sealed class DataComparison
     public double[] Flag(JobPatients patients, double[] moments)
     {
         var counts = new CohortCounts(_selection, CohortCounts.Count(_selection, patients));
-        var chance = new Chance((double)_totals.Hospitals * _columns.Count);
+        var chance = new SignificanceLevel((double)_totals.Hospitals * _columns.Count);
         var data = new OwnData(_selection.Apply(patients), counts, _totals, chance);
         double[] others = [.. moments.Zip(Sum(data.Sample), (all, own) => all - own)];
         var findings = CompareColumns(data, others);

@@ -35,7 +35,7 @@ internal sealed class LevelShares
     }
 
     /// <summary>How this hospital's shares differ from the others'; null if they do not.</summary>
-    public Finding? Compare(Chance chance)
+    public Finding? Compare(SignificanceLevel chance)
     {
         if (Array.FindAll(_levels, level => level.Own.Count > 0) is [var only]
             && chance.IsAbsent(only.Own.Rest, only.Others.Rest))
@@ -52,7 +52,7 @@ internal sealed class LevelShares
 
     /// <summary>Compares the shares of 0 and of 1 in a column of numbers. These are the usual defaults, and a score or
     /// a heap that all hospitals share can hide them from <see cref="NumberProfile"/>.</summary>
-    public static Finding? CompareDefaults(ColumnSizes own, ColumnSizes all, Chance chance)
+    public static Finding? CompareDefaults(ColumnSizes own, ColumnSizes all, SignificanceLevel chance)
     {
         var levels = (Level[])[CompareValue("0", ColumnSizes.Yes), CompareValue("1", ColumnSizes.No)];
         if (Array.Find(levels, level => IsRare(level.Others, level.Own, chance)) is { } heap)
@@ -68,10 +68,10 @@ internal sealed class LevelShares
         }
     }
 
-    private static bool IsRare(Share rare, Share frequent, Chance chance) =>
+    private static bool IsRare(Share rare, Share frequent, SignificanceLevel chance) =>
         rare.Total > 0 && chance.BoundBelow(frequent) > Math.Max(Frequent, RareFactor * chance.BoundAbove(rare));
 
-    private static bool IsSwapped(Level first, Level second, Chance chance)
+    private static bool IsSwapped(Level first, Level second, SignificanceLevel chance)
     {
         if (Math.Min(first.Own.Value + second.Own.Value, first.Others.Value + second.Others.Value) < Frequent)
             return false;

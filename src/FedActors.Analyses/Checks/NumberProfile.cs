@@ -63,7 +63,7 @@ internal sealed record NumberProfile(PowerSums Values, PowerSums Logarithms, Sha
     public double[] ToNumbers() => [.. Values.ToNumbers(), .. Logarithms.ToNumbers(), Mode.Count, Mode.Total, Excess];
 
     /// <summary>How this hospital's numbers differ from the others'; null if they do not.</summary>
-    public Finding? Compare(NumberProfile others, Chance chance)
+    public Finding? Compare(NumberProfile others, SignificanceLevel chance)
     {
         var isConstant = Mode.Total == 0;
         if (isConstant && chance.IsAbsent(new Share(0, Values.Patients), others.Mode.Rest))
@@ -87,7 +87,7 @@ internal sealed record NumberProfile(PowerSums Values, PowerSums Logarithms, Sha
 
     // The median lies within one deviation of the mean (Cantelli). So a hospital beyond that distance differs from
     // most patients of the others, and a sound hospital is not blamed for a faulty one among them.
-    private static bool IsApart(PowerSums own, PowerSums others, Chance chance)
+    private static bool IsApart(PowerSums own, PowerSums others, SignificanceLevel chance)
     {
         if (!CanCompare(own, others) || IsWithMajority(own, others))
             return false;
@@ -109,14 +109,14 @@ internal sealed record NumberProfile(PowerSums Values, PowerSums Logarithms, Sha
     private static bool IsDistant(PowerSums own, PowerSums others) =>
         Math.Abs(own.Mean - others.Mean) > FarDeviations * Math.Sqrt(own.Deviation * others.Deviation);
 
-    private bool HasHeap(NumberProfile others, Chance chance)
+    private bool HasHeap(NumberProfile others, SignificanceLevel chance)
     {
         var isPeak = Mode.Count >= Peak * (Mode.Count - Excess);
         var isLarge = Heap.Value >= Math.Max(others.Heap.Value + LeastHeap, HeapFactor * others.Heap.Value);
         return isPeak && isLarge && chance.BoundBelow(Heap) > chance.BoundAbove(others.Heap);
     }
 
-    private bool LiesFar(NumberProfile others, Chance chance)
+    private bool LiesFar(NumberProfile others, SignificanceLevel chance)
     {
         if (IsApart(Values, others.Values, chance) && IsDistant(Values, others.Values))
             return true;
@@ -127,7 +127,7 @@ internal sealed record NumberProfile(PowerSums Values, PowerSums Logarithms, Sha
 
     // The others may be a mixture of hospitals with this one's unit and with another. If a share p of them lies a gap
     // g away, their mean is p·g away, and their variance is larger by p(1 - p)g². That gives both p and g.
-    private static bool HasOtherSize(PowerSums own, PowerSums others, Chance chance)
+    private static bool HasOtherSize(PowerSums own, PowerSums others, SignificanceLevel chance)
     {
         var distance = Math.Abs(own.Mean - others.Mean);
         if (!CanCompare(own, others) || distance <= chance.Errors * FindError(own, others))

@@ -14,7 +14,7 @@ internal static class ScoreCheck
 
     /// <summary>Null unless the outcomes contradict the scores.</summary>
     /// <param name="patients">The patients of these rows.</param>
-    public static Finding? Compare(double[] scores, double[] outcomes, int patients, Chance chance)
+    public static Finding? Compare(double[] scores, double[] outcomes, int patients, SignificanceLevel chance)
     {
         var correlation = Correlation.Measure(scores, outcomes, patients);
         return correlation.IsNegative(chance)
@@ -58,6 +58,6 @@ internal static class ScoreCheck
             scores[row] = rows.Answers.Span[row * rows.Outputs + output];
             outcomes[row] = hasClasses ? Convert.ToDouble(rows.Truth.Has(row, output)) : rows.Truth.Labels[row];
         }
-        return Compare(scores, outcomes, rows.PatientsOf(scores.Length), new Chance(ManyComparisons));
+        return Compare(scores, outcomes, rows.PatientsOf(scores.Length), new SignificanceLevel(ManyComparisons));
     }
 }

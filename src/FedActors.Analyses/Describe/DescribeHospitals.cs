@@ -48,7 +48,7 @@ internal sealed class DescribeHospitals(JobInputs inputs, Selection selection) :
         return new SumStep("by-hospital", inputs.Job, question);
     }
 
-    public State Fold(State state, OpenSum sum) => state.Sums == 0
+    public State Update(State state, OpenSum sum) => state.Sums == 0
         ? state.With(new Withheld(sum.Totals))
         : state.With(new Figures(WideNumbers.Read(sum.Totals.AsSpan()) ?? throw Minimiser.RefuseScale("large")));
 
@@ -172,9 +172,9 @@ internal sealed class DescribeHospitals(JobInputs inputs, Selection selection) :
     }
 
     /// <param name="Hospitals">How many withhold their number of patients, and then each column.</param>
-    [Finding("withheld-columns")]
+    [StatePart("withheld-columns")]
     private sealed record Withheld(ImmutableArray<double> Hospitals);
 
-    [Finding("hospital-figures")]
+    [StatePart("hospital-figures")]
     private sealed record Figures(double[] Numbers);
 }

@@ -52,7 +52,7 @@ public sealed class DescribePatients(JobInputs inputs) : IAnalysis
         return PlanCounts(state);
     }
 
-    public State Fold(State state, OpenSum sum)
+    public State Update(State state, OpenSum sum)
     {
         if (state.Sums == 0)
             return state.With(new Moments(sum.Totals));
@@ -134,12 +134,12 @@ public sealed class DescribePatients(JobInputs inputs) : IAnalysis
         return ColumnHistogram.List(questions, totals, PatientStatistics.Of(questions, totals.AsSpan()));
     }
 
-    [Finding("described-quartiles")]
+    [StatePart("described-quartiles")]
     private sealed record Quartiles(ImmutableArray<double> Totals);
 
-    [Finding("described-moments")]
+    [StatePart("described-moments")]
     private sealed record Moments(ImmutableArray<double> Totals);
 
-    [Finding("described-counts")]
+    [StatePart("described-counts")]
     private sealed record Counts(ImmutableArray<double> Totals);
 }

@@ -209,5 +209,5 @@ public static class PreparationStatistics
 /// <param name="Patients">Those who train.</param>
 /// <param name="Rows">The rows of these patients.</param>
 /// <param name="Notes">One sentence for each column that is left out.</param>
-[Finding("prepared-inputs")]
+[StatePart("prepared-inputs")]
 public sealed record PreparedInputs(Preparation Preparation, long Patients, long Rows, ImmutableArray<string> Notes);

@@ -41,7 +41,7 @@ internal sealed class MarginalEffects(FormulaFit main, Treatment treatment) : IA
         return new SumStep("effects", main.Job, question);
     }
 
-    public State Fold(State state, OpenSum sum) =>
+    public State Update(State state, OpenSum sum) =>
         WideNumbers.Read(sum.Totals.AsSpan()) is { } totals ? state.With(new Predicted(totals)) : state;
 
     public JobResult Finish(State state, JobResult result)
@@ -195,6 +195,6 @@ internal sealed class MarginalEffects(FormulaFit main, Treatment treatment) : IA
         }
     }
 
-    [Finding("predicted-means")]
+    [StatePart("predicted-means")]
     private sealed record Predicted(double[] Numbers);
 }

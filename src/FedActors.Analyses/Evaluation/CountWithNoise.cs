@@ -26,7 +26,7 @@ public sealed class CountWithNoise(TrainingJob job) : IAnalysis
         ? new NoisyQuestion(job, state, Length: 4, Split).ToStep("count", Parts)
         : null;
 
-    public State Fold(State state, OpenSum sum)
+    public State Update(State state, OpenSum sum)
     {
         var totals = sum.Totals;
         var noiseOfPart = sum.Noise * Math.Sqrt(Parts);

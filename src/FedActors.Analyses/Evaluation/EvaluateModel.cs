@@ -32,7 +32,7 @@ public sealed class EvaluateModel(TrainingJob asSigned, Func<State, TrainingJob>
         ? jobIn(state).Ask("evaluate", Ask(state))
         : null;
 
-    public State Fold(State state, OpenSum sum) => state.With(Ask(state).Read(sum));
+    public State Update(State state, OpenSum sum) => state.With(Ask(state).Read(sum));
 
     public JobResult Finish(State state, JobResult result)
     {

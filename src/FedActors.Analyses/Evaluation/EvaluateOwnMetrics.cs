@@ -27,7 +27,7 @@ public sealed class EvaluateOwnMetrics(TrainingJob asSigned, Func<State, Trainin
         return job.Ask("evaluate", new OwnMetricsQuestion(job, state.Weights));
     }
 
-    public State Fold(State state, OpenSum sum) =>
+    public State Update(State state, OpenSum sum) =>
         state.With(new OwnMetricTotals(sum.Totals[^1], [.. sum.Totals[..^1].Select(total => (long)total)]));
 
     public JobResult Finish(State state, JobResult result)
@@ -74,7 +74,7 @@ public sealed class EvaluateOwnMetrics(TrainingJob asSigned, Func<State, Trainin
     }
 
     /// <param name="Failures">The hospitals that could not apply the model.</param>
-    [Finding("own-metric-totals")]
+    [StatePart("own-metric-totals")]
     private sealed record OwnMetricTotals(double Failures, long[] Counts);
 
     // The sums of each metric, then 1 if the hospital could not apply the model.

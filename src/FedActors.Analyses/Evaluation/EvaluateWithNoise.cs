@@ -41,7 +41,7 @@ public sealed class EvaluateWithNoise(TrainingJob job) : IAnalysis
         return question.ToStep("evaluate", parts);
     }
 
-    public State Fold(State state, OpenSum sum) => state.With(new TestTotals([.. sum.Totals], sum.Noise));
+    public State Update(State state, OpenSum sum) => state.With(new TestTotals([.. sum.Totals], sum.Noise));
 
     public JobResult Finish(State state, JobResult result)
     {
@@ -114,6 +114,6 @@ public sealed class EvaluateWithNoise(TrainingJob job) : IAnalysis
             + "held-out patients. A hospital was absent, or the model gave no prediction for the others.");
     }
 
-    [Finding("noisy-test")]
+    [StatePart("noisy-test")]
     private sealed record TestTotals(double[] Totals, double Noise);
 }

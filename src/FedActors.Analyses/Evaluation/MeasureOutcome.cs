@@ -13,7 +13,7 @@ namespace FedActors.Analyses.Evaluation;
 
 /// <summary>Where outcomes and predictions lie.</summary>
 /// <param name="Logits">Of the predicted risks. It has a meaning only if the outcome is yes or no.</param>
-[Finding("outcome-ranges")]
+[StatePart("outcome-ranges")]
 internal sealed record OutcomeRanges(Spread Outcome, Spread Logits);
 
 /// <summary>One sum finds the <see cref="OutcomeRanges"/>. They place the bins of a test.</summary>
@@ -36,7 +36,7 @@ internal sealed class MeasureOutcome(JobContext job, Func<State, Predictor> pred
         return new SumStep("outcome", job, question);
     }
 
-    public State Fold(State state, OpenSum sum)
+    public State Update(State state, OpenSum sum)
     {
         var totals = WideNumbers.Read(sum.Totals.AsSpan()) ?? throw Minimiser.RefuseScale("large");
         return state.With(new OutcomeRanges(ReadSpread(at: 1), ReadSpread(at: 3)));

@@ -9,7 +9,7 @@ namespace FedActors.Analyses.Evaluation;
 /// <param name="Noise">The standard deviation of each count.</param>
 /// <param name="NoiseOfPart">The same for a sum that takes one part of the budget.</param>
 /// <param name="Weight">The nominal patients of the hospitals that have counted.</param>
-[Finding("noisy-counts")]
+[StatePart("noisy-counts")]
 internal sealed record NoisyCounts(double Training, double[] HeldOut, double Noise, double NoiseOfPart, long Weight)
 {
     /// <summary>The training patients that lack a number; 0 unless they stand out from the noise.</summary>

@@ -11,7 +11,7 @@ namespace FedActors.Analyses.Evaluation;
 
 /// <summary>The finding that says where a numeric target lies, in the units of the model.</summary>
 /// <param name="Spread">The mean distance from the centre, above 0.</param>
-[Finding("target-scale")]
+[StatePart("target-scale")]
 internal sealed record TargetScale(double Centre, double Spread);
 
 /// <summary>One sum with noise over the held-out patients, and its metrics. Each kind of outcome has its own. A test

@@ -26,7 +26,7 @@ public sealed class TabulatePatients(TrainingJob job, Func<State, TrainingJob> j
 
     public Step? NextStep(State state) => state.Sums > 0 ? null : jobIn(state).Ask("patients", Ask(state));
 
-    public State Fold(State state, OpenSum sum)
+    public State Update(State state, OpenSum sum)
     {
         var decided = jobIn(state);
         var question = Ask(state);
@@ -74,7 +74,7 @@ public sealed class TabulatePatients(TrainingJob job, Func<State, TrainingJob> j
 /// <summary>The finding of <see cref="TabulatePatients"/>.</summary>
 /// <param name="Outcome">Of the labels as the model sees them, or of the times of survival.</param>
 /// <param name="Threshold">The probability from which a case counts as positive.</param>
-[Finding("training-cohort")]
+[StatePart("training-cohort")]
 internal sealed record TrainingCohort(Tally Tally, Spread Outcome, double Threshold)
 {
     public double Used => Tally.Counts[PatientTableQuestion.UsedAt];

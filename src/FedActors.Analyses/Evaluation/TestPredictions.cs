@@ -38,7 +38,7 @@ internal sealed class TestPredictions(JobContext job, Func<State, TestedModel?> 
         return new SumStep("evaluate", job, Ask(state));
     }
 
-    public State Fold(State state, OpenSum sum) => state.With(Ask(state).Read(sum));
+    public State Update(State state, OpenSum sum) => state.With(Ask(state).Read(sum));
 
     public JobResult Finish(State state, JobResult result)
     {

@@ -71,7 +71,7 @@ internal sealed record TestQuestion(Predictor Predict, ModelTest Test, double[]?
 /// <summary>The finding of a <see cref="ModelTest"/>.</summary>
 /// <param name="Failures">The hospitals that could not apply the model.</param>
 /// <param name="OtherOutcomes">The hospitals whose program sent other outcomes than the target's.</param>
-[Finding("test-sums")]
+[StatePart("test-sums")]
 internal sealed record TestSums(double Patients, double Failures, double OtherOutcomes, double[] Histogram)
 {
     /// <summary>Null before the second sum.</summary>

@@ -79,7 +79,7 @@ internal sealed class ErrorsStep(FitMethod method, Fit fit) : IFitStep
         ];
     }
 
-    public Fit Fold(double[]? totals)
+    public Fit Update(double[]? totals)
     {
         var next = fit with { Stage = FitStage.Finished };
         // A training keeps its model, even if nothing can be said about it.

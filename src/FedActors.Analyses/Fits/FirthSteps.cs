@@ -22,7 +22,7 @@ internal sealed class FirthInformationStep(FitMethod method, Fit fit) : IFitStep
         return method.Differentiate(method.Prepare(rows, fit, point), fit, point).ToNumbers();
     }
 
-    public Fit Fold(double[]? totals)
+    public Fit Update(double[]? totals)
     {
         var next = totals is null ? null : fit with { Information = Derivatives.Read(totals, method.Columns) };
         if (next is not null && FirthScoreStep.Factorise(method, next) is not null)
@@ -65,7 +65,7 @@ internal sealed class FirthScoreStep(FitMethod method, Fit fit) : IFitStep
         return new Derivatives(0, 0, gradient, hessian).ToNumbers();
     }
 
-    public Fit Fold(double[]? totals)
+    public Fit Update(double[]? totals)
     {
         if (totals is null)
             return method.Advance(fit, sums: null, FitStage.FirthInformation);

@@ -44,5 +44,5 @@ internal interface IFitStep
     /// <summary>The fit after the sum. Gives the same bits on every platform.</summary>
     /// <param name="totals">Null if a hospital's number was too large or not finite.</param>
     /// <exception cref="FaultException">The sum ends the job.</exception>
-    Fit Fold(double[]? totals);
+    Fit Update(double[]? totals);
 }

@@ -144,7 +144,7 @@ internal sealed record FitMethod(Family? Family, int Columns)
         while (alone.PlanStep(fit) is { } step)
         {
             var numbers = step.Sum(rows);
-            fit = step.Fold(Array.TrueForAll(numbers, double.IsFinite) ? numbers : null);
+            fit = step.Update(Array.TrueForAll(numbers, double.IsFinite) ? numbers : null);
         }
         return fit;
     }

@@ -49,11 +49,11 @@ internal sealed class FitModel(JobContext job, string name, int mostSums, Func<S
     public Step? NextStep(State state) =>
         Ask(state) is { } question ? new SumStep(name.Split(' ')[0], job, question) : null;
 
-    public State Fold(State state, OpenSum sum) =>
-        Keep(state, Ask(state)!.Step.Fold(WideNumbers.Read(sum.Totals.AsSpan())));
+    public State Update(State state, OpenSum sum) =>
+        Keep(state, Ask(state)!.Step.Update(WideNumbers.Read(sum.Totals.AsSpan())));
 
     public JobResult Finish(State state, JobResult result) => result;
 
-    [Finding("fits")]
+    [StatePart("fits")]
     private sealed record Fits(ImmutableSortedDictionary<string, Fit> ByName);
 }

@@ -46,13 +46,13 @@ internal sealed class FitSeveral(JobContext job, string name, int mostSums, Func
     public Step? NextStep(State state) =>
         Ask(state).OfType<FitQuestion>().ToList() is [_, ..] open ? new SumStep(name, job, new Questions(open)) : null;
 
-    public State Fold(State state, OpenSum sum)
+    public State Update(State state, OpenSum sum)
     {
         Fit[] fits = [.. Read(state)];
         var at = 0;
         foreach (var (k, question) in Ask(state).Index().Where(one => one.Item is not null))
         {
-            fits[k] = question!.Step.Fold(WideNumbers.Read(sum.Totals.AsSpan(at, question.Length)));
+            fits[k] = question!.Step.Update(WideNumbers.Read(sum.Totals.AsSpan(at, question.Length)));
             at += question.Length;
         }
         var others = state.Find<SeveralFits>()?.ByName ?? ImmutableSortedDictionary<string, Fit[]>.Empty;
@@ -82,6 +82,6 @@ internal sealed class FitSeveral(JobContext job, string name, int mostSums, Func
         }
     }
 
-    [Finding("several-fits")]
+    [StatePart("several-fits")]
     private sealed record SeveralFits(ImmutableSortedDictionary<string, Fit[]> ByName);
 }

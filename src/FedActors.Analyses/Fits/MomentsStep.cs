@@ -59,7 +59,7 @@ internal sealed class MomentsStep(FitMethod method) : IFitStep
         return sums;
     }
 
-    public Fit Fold(double[]? totals)
+    public Fit Update(double[]? totals)
     {
         if (totals is null)
             throw Minimiser.RefuseScale("large");

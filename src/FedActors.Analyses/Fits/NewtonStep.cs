@@ -17,7 +17,7 @@ internal sealed class NewtonStep(FitMethod method, Fit fit) : IFitStep
         return [.. counts, .. derivatives.ToNumbers()];
     }
 
-    public Fit Fold(double[]? totals)
+    public Fit Update(double[]? totals)
     {
         if (totals is null)
             return method.Advance(fit, sums: null, FitStage.Newton);

@@ -70,7 +70,7 @@ internal sealed class ThetaStep(FitMethod method, Fit fit) : IFitStep
         return [.. new Derivatives(rows.Rows, loss, gradient, hessian).ToNumbers(), squares];
     }
 
-    public Fit Fold(double[]? totals)
+    public Fit Update(double[]? totals)
     {
         if (totals is null)
             return method.Advance(fit, sums: null, FitStage.Theta);

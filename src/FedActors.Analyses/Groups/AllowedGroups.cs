@@ -9,7 +9,7 @@ namespace FedActors.Analyses.Groups;
 /// <param name="Excluded">The patients that the filter excludes.</param>
 /// <param name="Cohort">The patients that a model learns from, or that a table describes.</param>
 /// <param name="Rows">The rows of the cohort.</param>
-[Finding("allowed-groups")]
+[StatePart("allowed-groups")]
 internal sealed record AllowedGroups(Preparation Preparation, long Excluded, long Cohort, long Rows)
 {
     /// <summary>Whether a description must not divide its patients by the target.</summary>

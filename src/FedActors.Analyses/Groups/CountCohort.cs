@@ -61,7 +61,7 @@ internal sealed class CountCohort : IAnalysis
         return new SumStep("groups", _job, question with { Columns = Selection.Columns });
     }
 
-    public State Fold(State state, OpenSum sum)
+    public State Update(State state, OpenSum sum)
     {
         var counts = new CohortCounts(Selection, [.. sum.Totals]);
         SmallGroupRule.CheckSelected(_job, counts.Selected);
@@ -180,6 +180,6 @@ internal sealed class CountCohort : IAnalysis
                 + "the logarithm of 0, or a category that a model does not know. These rows are left out.";
     }
 
-    [Finding("cohort-totals")]
+    [StatePart("cohort-totals")]
     private sealed record CohortTotals(ImmutableArray<double> Numbers);
 }

@@ -36,7 +36,7 @@ public sealed class CountGroups(JobInputs inputs) : IAnalysis
     public Step? NextStep(State state) =>
         state.Sums < Limits.MostRounds ? new SumStep("groups", inputs.Job, Question) : null;
 
-    public State Fold(State state, OpenSum sum)
+    public State Update(State state, OpenSum sum)
     {
         var rule = new SmallGroupRule(inputs, Question.Read(sum.Totals));
         rule.CheckCohort();

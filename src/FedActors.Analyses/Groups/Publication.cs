@@ -10,7 +10,7 @@ internal sealed class Publication(Disclosure limits, Func<State, JobResult, JobR
 
     public Step? NextStep(State state) => null;
 
-    public State Fold(State state, OpenSum sum) => state;
+    public State Update(State state, OpenSum sum) => state;
 
     public JobResult Finish(State state, JobResult result) => publish(state, result);
 }

@@ -81,7 +81,7 @@ internal sealed class ChainedEquations(ImputationPlan plan, FormulaFit main, Gap
         return new SumStep("impute", main.Job, question);
     }
 
-    public State Fold(State state, OpenSum sum)
+    public State Update(State state, OpenSum sum)
     {
         var totals = WideNumbers.Read(sum.Totals.AsSpan());
         if (state.Find<Chains>() is not { } chains)
@@ -189,7 +189,7 @@ internal sealed class ChainedEquations(ImputationPlan plan, FormulaFit main, Gap
     }
 
     /// <param name="Searches">Of the column in turn, if it has classes and has had a sum.</param>
-    [Finding("chained-equations")]
+    [StatePart("chained-equations")]
     private sealed record Chains(double[] Moments, ImmutableArray<Draw> Draws, Search[] Searches, int[] Aliased)
     {
         public Chains Add(Draw draw, bool isAliased) => this with

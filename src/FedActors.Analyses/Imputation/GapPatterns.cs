@@ -49,7 +49,7 @@ internal sealed class GapPatterns(ImputationPlan plan, CountCohort cohort, JobCo
         ? null
         : new SumStep("gaps", job, TableQuestion.AskForCounts(PackedUpper.Length(Patterns), Count));
 
-    public State Fold(State state, OpenSum sum)
+    public State Update(State state, OpenSum sum)
     {
         double[] counts = [.. sum.Totals];
         var isolating = FindIsolating((i, j) => Read(counts, i, j), Patterns, job.MinimumCount).ToList();
@@ -101,6 +101,6 @@ internal sealed class GapPatterns(ImputationPlan plan, CountCohort cohort, JobCo
         }
     }
 
-    [Finding("gap-overlaps")]
+    [StatePart("gap-overlaps")]
     private sealed record Overlaps(double[] Counts);
 }

@@ -79,7 +79,7 @@ internal sealed class RandomIntercept(Family family, int points, bool isRestrict
             ? null
             : new SumStep("withhold", main.Job, TableQuestion.AskForCounts(1, patients => [IsSmall(patients) ? 1 : 0]));
 
-        public State Fold(State state, OpenSum sum) => sum.Totals[0] == 0
+        public State Update(State state, OpenSum sum) => sum.Totals[0] == 0
             ? state
             : throw SmallGroupRule.Refuse(new Fault(AnalysisFaults.GroupTooSmall,
                 $"A hospital has fewer than {main.Job.MinimumCount} usable patients, and a random intercept would "

@@ -48,7 +48,7 @@ internal sealed class VarianceSearch(FormulaFit main, bool isRestricted) : IAnal
         return new SumStep("variance", main.Job, question);
     }
 
-    public State Fold(State state, OpenSum sum)
+    public State Update(State state, OpenSum sum)
     {
         var fit = main.Fitting.Read(state);
         var totals = WideNumbers.Read(sum.Totals.AsSpan()) ?? throw Minimiser.RefuseScale("large");
@@ -86,10 +86,10 @@ internal sealed class VarianceSearch(FormulaFit main, bool isRestricted) : IAnal
         return isLast ? new Bracket(root, root) : new Bracket(low, high);
     }
 
-    [Finding("variance-ratio")]
+    [StatePart("variance-ratio")]
     internal sealed record Found(double Ratio, double LogLikelihood);
 
-    [Finding("variance-bracket")]
+    [StatePart("variance-bracket")]
     private sealed record Bracket(double Low, double High);
 
     /// <summary>The totals at one ratio. Z is the scaled columns, and then the residuals of the plain fit.</summary>

@@ -37,7 +37,7 @@ internal sealed class ChooseLimits(NoisyModel model) : IAnalysis
 
     public Step? NextStep(State state) => state.Sums > 0 ? null : model.Ask("limit", Bins, Parts, () => Bind(state));
 
-    public State Fold(State state, OpenSum sum)
+    public State Update(State state, OpenSum sum)
     {
         var located = state.Find<Located>()!;
         var census = located.Census;

@@ -15,7 +15,7 @@ namespace FedActors.Analyses.NoisyFits;
 /// <param name="Score">The length of its score.</param>
 /// <param name="Information">The trace of its information, if its score is 0.</param>
 /// <param name="Meat">The trace of its meat; 0 if the sum has no meat.</param>
-[Finding("row-limits")]
+[StatePart("row-limits")]
 internal sealed record RowLimits(double Score, double Information, double Meat)
 {
     // The usual limit of the information, as a multiple of a row's mean trace.

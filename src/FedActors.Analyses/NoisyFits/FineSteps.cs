@@ -36,7 +36,7 @@ internal sealed class FineSteps(NoisyModel model) : IAnalysis
         return model.Ask("fit", sum.Length, PartsOfStep, sum.Bind);
     }
 
-    public State Fold(State state, OpenSum sum)
+    public State Update(State state, OpenSum sum)
     {
         var frame = state.Find<Frame>()!;
         var found = Plan(state).Read(sum);
@@ -52,7 +52,7 @@ internal sealed class FineSteps(NoisyModel model) : IAnalysis
 }
 
 /// <summary>The finding of <see cref="FineSteps"/>: the means of its sums so far, and of their points.</summary>
-[Finding("noisy-derivatives")]
+[StatePart("noisy-derivatives")]
 internal sealed record Measured(int Sums, double[] Point, NoisyDerivatives Mean)
 {
     /// <summary>The inverse of the information. An eigenvalue counts as at least the noise.</summary>

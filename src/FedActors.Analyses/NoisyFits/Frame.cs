@@ -8,7 +8,7 @@ namespace FedActors.Analyses.NoisyFits;
 /// their number times the unit matrix. So each direction gets the same noise.</summary>
 /// <param name="Point">The parameters.</param>
 /// <param name="Shape">The assumed information of one patient. Its inverse root gives the coordinates.</param>
-[Finding("noisy-frame")]
+[StatePart("noisy-frame")]
 internal sealed record Frame(double[] Point, SymmetricMatrix Shape)
 {
     // Of the usual linear predictor, and of the slope of an indicator, which is half its coefficient.

@@ -47,7 +47,7 @@ internal sealed class LocateColumns(NoisyModel model) : IAnalysis
         return model.Ask("locate", length, CountSpent(isFirst), () => Bind(windows, isFirst));
     }
 
-    public State Fold(State state, OpenSum sum)
+    public State Update(State state, OpenSum sum)
     {
         var isFirst = state.Sums == 0;
         var counted = isFirst ? ReadCount(sum) : state.Find<Located>()!.Count;
@@ -146,7 +146,7 @@ internal sealed record FirstCount(double[] Cells, double Noise, double NoiseOfPa
 
 /// <summary>The finding of <see cref="LocateColumns"/>.</summary>
 /// <param name="Scales">Of each column, of the offset, and of the outcome.</param>
-[Finding("located-columns")]
+[StatePart("located-columns")]
 internal sealed record Located(FirstCount Count, Census Census, ColumnScale[] Scales)
 {
     /// <summary>The standard deviation of a count that takes so many parts of the budget.</summary>

@@ -55,7 +55,7 @@ internal sealed class RoughSteps(NoisyModel model) : IAnalysis
         return model.Ask("approach", sum.Length, PartsOfStep, sum.Bind);
     }
 
-    public State Fold(State state, OpenSum sum)
+    public State Update(State state, OpenSum sum)
     {
         var located = state.Find<Located>()!;
         var census = located.Census;

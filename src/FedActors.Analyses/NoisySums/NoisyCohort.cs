@@ -119,7 +119,7 @@ internal sealed class NoisyCohort : IAnalysis
 
     public Step? NextStep(State state) => null;
 
-    public State Fold(State state, OpenSum sum) => state;
+    public State Update(State state, OpenSum sum) => state;
 
     public JobResult Finish(State state, JobResult result)
     {

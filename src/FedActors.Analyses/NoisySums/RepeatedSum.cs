@@ -50,7 +50,7 @@ internal sealed class RepeatedSum(NoisyCohort cohort, string name, string phrase
         ? cohort.Ask(name, cells.Length, PartsOfRepeat, cells.Read)
         : null;
 
-    public State Fold(State state, OpenSum sum)
+    public State Update(State state, OpenSum sum)
     {
         var before = state.Find<Added>() ?? new Added(new double[sum.Totals.Length], 0);
         double[] totals = [.. before.Totals.Zip(sum.Totals, (earlier, next) => earlier + next)];
@@ -59,6 +59,6 @@ internal sealed class RepeatedSum(NoisyCohort cohort, string name, string phrase
 
     public JobResult Finish(State state, JobResult result) => result;
 
-    [Finding("repeated-sum")]
+    [StatePart("repeated-sum")]
     private sealed record Added(double[] Totals, double Variance);
 }

@@ -46,7 +46,7 @@ internal sealed class CountGaps(TrainingJob job) : IAnalysis
         return question.ToStep("prepare", Aim.ChooseParts(job, state, Inputs.Length));
     }
 
-    public State Fold(State state, OpenSum sum)
+    public State Update(State state, OpenSum sum)
     {
         var means = state.Find<NoisyCounts>()!.Divide(sum);
         var clear = Inputs.Zip(means.Values).Where(one => one.Second > 2 * means.Noise);
@@ -78,6 +78,6 @@ internal sealed class CountGaps(TrainingJob job) : IAnalysis
 
     private sealed record Gap(string Column, double Share);
 
-    [Finding("gaps")]
+    [StatePart("gaps")]
     private sealed record Gaps(Gap[] Columns);
 }

@@ -75,7 +75,7 @@ internal sealed class Descend(TrainingJob job) : IAnalysis
         return step with { Iteration = state.Sums + 1, FullWeight = job.Patients };
     }
 
-    public State Fold(State state, OpenSum sum)
+    public State Update(State state, OpenSum sum)
     {
         var model = state.Weights.As(job.Model.Layout);
         var weights = model.Parameters.ToArray();
@@ -146,6 +146,6 @@ internal sealed class Descend(TrainingJob job) : IAnalysis
     private sealed record Pace(double Clip, double ScoreNoise, double LongestStep);
 
     /// <param name="Factor">Shortens the steps. It halves whenever a step has overshot.</param>
-    [Finding("brake")]
+    [StatePart("brake")]
     private sealed record Brake(double Factor);
 }

@@ -21,7 +21,7 @@ internal enum ShapeStage { RoughDirection, Direction, Size, Lengths, Done }
 
 /// <summary>The preconditioner of a program, as far as noisy sums have measured it.</summary>
 /// <param name="Direction">Of the length 1. Empty if the noise would drown it.</param>
-[Finding("gradient-shape")]
+[StatePart("gradient-shape")]
 internal sealed record GradientShape(ShapeStage Stage, double[] Direction) : IPreconditioner
 {
     // The first mean finds lengths from 2^-12 to 2^12. The second one cuts at 6 times the first.
@@ -88,7 +88,7 @@ internal sealed record GradientShape(ShapeStage Stage, double[] Direction) : IPr
     }
 
     /// <summary>The shape after its next sum.</summary>
-    public GradientShape Fold(NoisyMeans means)
+    public GradientShape Update(NoisyMeans means)
     {
         var next = this with { Stage = Stage + 1 };
         if (Stage < ShapeStage.Size)

@@ -58,11 +58,11 @@ internal sealed class LocateInputs(TrainingJob job) : IAnalysis
         return question.ToStep("prepare", aim.ChooseParts(job, state, location.Length));
     }
 
-    public State Fold(State state, OpenSum sum)
+    public State Update(State state, OpenSum sum)
     {
         var counts = state.Find<NoisyCounts>()!;
         var found = state.Find<Locations>()!;
-        var next = found.Open!.Fold(counts.Divide(sum), counts.Noise / counts.Patients);
+        var next = found.Open!.Update(counts.Divide(sum), counts.Noise / counts.Patients);
         if (!found.HasInputs)
             return Refill(state, found.Inputs, next).With(found with { Inputs = next });
         var scale = new TargetScale(next.Centre[0], next.Radius / next.Gains[0]);
@@ -119,7 +119,7 @@ internal sealed class LocateInputs(TrainingJob job) : IAnalysis
 
 /// <summary>The finding of <see cref="LocateInputs"/>.</summary>
 /// <param name="Target">Null unless the target is a number.</param>
-[Finding("locations")]
+[StatePart("locations")]
 internal sealed record Locations(Location Inputs, Location? Target)
 {
     public bool HasInputs => Inputs.Stage == LocationStage.Done;

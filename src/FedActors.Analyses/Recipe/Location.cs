@@ -81,7 +81,7 @@ internal sealed record Location(double[] Centre, double[] Gains, bool[] MayWiden
 
     /// <summary>The location after its next sum.</summary>
     /// <param name="countError">The noise of the number of patients, as a share of that number.</param>
-    public Location Fold(NoisyMeans means, double countError) => Stage switch
+    public Location Update(NoisyMeans means, double countError) => Stage switch
     {
         LocationStage.Mean => MoveCentre(means, countError),
         LocationStage.Radius => Resize(means),

@@ -57,8 +57,8 @@ internal sealed class MeasureGradients(TrainingJob job) : IAnalysis
             new((IPatientGradients)patients.Trainer, job.ReadWeights(state.Weights), shape.Describe);
     }
 
-    public State Fold(State state, OpenSum sum) =>
-        state.With(state.Find<GradientShape>()!.Fold(state.Find<NoisyCounts>()!.Divide(sum)));
+    public State Update(State state, OpenSum sum) =>
+        state.With(state.Find<GradientShape>()!.Update(state.Find<NoisyCounts>()!.Divide(sum)));
 
     public JobResult Finish(State state, JobResult result)
     {

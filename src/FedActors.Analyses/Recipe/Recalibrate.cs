@@ -63,7 +63,7 @@ internal sealed class Recalibrate(TrainingJob job) : IAnalysis
         return question.ToStep("calibrate", parts);
     }
 
-    public State Fold(State state, OpenSum sum)
+    public State Update(State state, OpenSum sum)
     {
         var scores = ListScores(state);
         var target = state.Find<TargetScale>() ?? new TargetScale(Centre: 0, Spread: 1);

@@ -47,7 +47,7 @@ internal sealed class ByHospital(RegressionJob regression) : IAnalysis
         return new SumStep("by-hospital", regression.Job, question);
     }
 
-    public State Fold(State state, OpenSum sum)
+    public State Update(State state, OpenSum sum)
     {
         if (state.Sums == 0)
             return state.With(new Withholding(sum.Totals[0]));
@@ -149,9 +149,9 @@ internal sealed class ByHospital(RegressionJob regression) : IAnalysis
         }
     }
 
-    [Finding("withholding")]
+    [StatePart("withholding")]
     private sealed record Withholding(double Hospitals);
 
-    [Finding("hospital-estimates")]
+    [StatePart("hospital-estimates")]
     private sealed record HospitalEstimates(double[] Numbers);
 }

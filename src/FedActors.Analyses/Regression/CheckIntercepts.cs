@@ -43,7 +43,7 @@ internal sealed class CheckIntercepts(RegressionJob regression) : IAnalysis
         return new SumStep("intercepts", regression.Job, question);
     }
 
-    public State Fold(State state, OpenSum sum) =>
+    public State Update(State state, OpenSum sum) =>
         WideNumbers.Read(sum.Totals.AsSpan()) is { } totals ? state.With(new WithinHospitals(totals)) : state;
 
     public JobResult Finish(State state, JobResult result)
@@ -86,6 +86,6 @@ internal sealed class CheckIntercepts(RegressionJob regression) : IAnalysis
         }
     }
 
-    [Finding("within-hospitals")]
+    [StatePart("within-hospitals")]
     private sealed record WithinHospitals(double[] Numbers);
 }

@@ -34,7 +34,7 @@ internal sealed class CountLongSteps(RegressionJob regression) : IAnalysis
         return new SumStep("evaluate", regression.Job, question);
     }
 
-    public State Fold(State state, OpenSum sum)
+    public State Update(State state, OpenSum sum)
     {
         var totals = WideNumbers.Read(sum.Totals.AsSpan())!;
         return state.With(new LongSteps(Share: totals[0] / totals[1]));
@@ -57,6 +57,6 @@ internal sealed class CountLongSteps(RegressionJob regression) : IAnalysis
         return [steps.Count(step => Math.Abs(step) > LongStep), rows.Rows];
     }
 
-    [Finding("long-steps")]
+    [StatePart("long-steps")]
     private sealed record LongSteps(double Share);
 }

@@ -70,7 +70,7 @@ internal sealed class PropensityWeights : IAnalysis
         return new SumStep("balance", _job, TableQuestion.AskForReals(length, patients => SumArms(state, patients)));
     }
 
-    public State Fold(State state, OpenSum sum)
+    public State Update(State state, OpenSum sum)
     {
         var totals = WideNumbers.Read(sum.Totals.AsSpan()) ?? throw Minimiser.RefuseScale("large");
         state = state.With(new BalanceTotals(totals));
@@ -176,7 +176,7 @@ internal sealed class PropensityWeights : IAnalysis
         return isHidden ? Array.ConvertAll(values, _ => double.NaN) : values;
     }
 
-    [Finding("balance-totals")]
+    [StatePart("balance-totals")]
     private sealed record BalanceTotals(double[] Numbers);
 
     // The sums of one arm: rows, weights, squared weights. Then for each column: values, squares, weighted values.

@@ -24,7 +24,7 @@ namespace FedActors.Analyses.Survival;
 /// <param name="Times">Ascending. Between two times, the hazard stays the same.</param>
 /// <param name="CumulativeHazard">The sum of the hazard until each time.</param>
 /// <param name="Horizon">The time for which <c>predict</c> gives the risk.</param>
-[Finding("baseline")]
+[StatePart("baseline")]
 public sealed record Baseline(ImmutableArray<double> Times, ImmutableArray<double> CumulativeHazard, double Horizon)
 {
     /// <summary>The cumulative hazard until a time.</summary>

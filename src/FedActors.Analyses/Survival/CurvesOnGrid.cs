@@ -45,7 +45,7 @@ internal sealed class CurvesOnGrid(SurvivalJob survival) : IAnalysis
         ? null
         : new SumStep("curves", survival.Job, TableQuestion.AskForCounts(survival.Groups * GroupLength, Count));
 
-    public State Fold(State state, OpenSum sum) => state.With(new GridCounts([.. sum.Totals]));
+    public State Update(State state, OpenSum sum) => state.With(new GridCounts([.. sum.Totals]));
 
     public JobResult Finish(State state, JobResult result)
     {
@@ -114,6 +114,6 @@ internal sealed class CurvesOnGrid(SurvivalJob survival) : IAnalysis
         return new ResultCurve(name, ["time", name, .. Further], [.. points]);
     }
 
-    [Finding("grid-counts")]
+    [StatePart("grid-counts")]
     private sealed record GridCounts(double[] Numbers);
 }

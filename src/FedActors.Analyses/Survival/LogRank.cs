@@ -31,7 +31,7 @@ internal sealed class LogRank(SurvivalJob survival) : IAnalysis
         ? null
         : new SumStep("log-rank", survival.Job, TableQuestion.AskForReals(survival.Causes * CauseLength, Sum));
 
-    public State Fold(State state, OpenSum sum) =>
+    public State Update(State state, OpenSum sum) =>
         state.With(new LogRankTotals(WideNumbers.Read(sum.Totals.AsSpan())!));
 
     public JobResult Finish(State state, JobResult result)
@@ -112,6 +112,6 @@ internal sealed class LogRank(SurvivalJob survival) : IAnalysis
         }
     }
 
-    [Finding("log-rank-totals")]
+    [StatePart("log-rank-totals")]
     private sealed record LogRankTotals(double[] Numbers);
 }

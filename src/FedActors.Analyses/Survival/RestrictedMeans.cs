@@ -67,7 +67,7 @@ internal sealed class RestrictedMeans(SurvivalJob survival, double end) : IAnaly
             "means", survival.Job, TableQuestion.AskForReals(2 * Groups, patients => Sum(state, patients)));
     }
 
-    public State Fold(State state, OpenSum sum)
+    public State Update(State state, OpenSum sum)
     {
         double[] totals = [.. sum.Totals];
         return state.Sums == 0
@@ -117,7 +117,7 @@ internal sealed class RestrictedMeans(SurvivalJob survival, double end) : IAnaly
         var compared = state.Find<Compared>()!;
         var small = new SmallCounts(survival.Job.MinimumCount);
         var leftOut = survival.CountGroups(state).Sum() - compared.Patients.Sum();
-        if (compared.Incomplete > 0 && compared.Hospitals < survival.Job.Cohort.CountLeast())
+        if (compared.Incomplete > 0 && compared.Hospitals < survival.Job.Participation.CountLeast())
             return "Too few hospitals have patients in every group. Join some groups.";
         return compared.Patients.Concat(compared.Events).Append(leftOut).Any(small.IsSmall)
             ? $"It would tell of fewer than {small.Minimum} patients or events. Join some groups, or raise rmean."
@@ -168,10 +168,10 @@ internal sealed class RestrictedMeans(SurvivalJob survival, double end) : IAnaly
     /// <param name="Hospitals">Those with patients in every group. Only their patients count.</param>
     /// <param name="Incomplete">The other hospitals with patients.</param>
     /// <param name="Events">Of each group, before the end.</param>
-    [Finding("compared-means")]
+    [StatePart("compared-means")]
     private sealed record Compared(
         double Hospitals, double Incomplete, double EarlyEnds, double ThinCurves, double[] Patients, double[] Events);
 
-    [Finding("areas")]
+    [StatePart("areas")]
     private sealed record Areas(double[] Numbers);
 }

@@ -5,7 +5,7 @@ namespace FedActors.Analyses.Trainers;
 
 /// <summary>The finding of the recipe for noise that says which numbers stand for missing ones.</summary>
 /// <param name="Values">One for each input, after its transform and before its scaling.</param>
-[Finding("fills")]
+[StatePart("fills")]
 internal sealed record Fills(double[] Values)
 {
     // A trainer prepares its table again whenever it gets another object.

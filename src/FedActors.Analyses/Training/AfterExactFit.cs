@@ -22,7 +22,7 @@ internal sealed class AfterExactFit(TrainedRegression regression, Func<State, Tr
         ? jobIn(state).Ask(step.Name, new JudgedQuestion(regression, state, (ITableQuestion)step.Question))
         : null;
 
-    public State Fold(State state, OpenSum sum) => part.Fold(state, sum);
+    public State Update(State state, OpenSum sum) => part.Update(state, sum);
 
     public JobResult Finish(State state, JobResult result) => part.Finish(state, result);
 

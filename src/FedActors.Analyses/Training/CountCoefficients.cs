@@ -21,7 +21,7 @@ internal sealed class CountCoefficients(int patientsPerCoefficient, Func<State, 
 
     public Step? NextStep(State state) => null;
 
-    public State Fold(State state, OpenSum sum) => state;
+    public State Update(State state, OpenSum sum) => state;
 
     public JobResult Finish(State state, JobResult result) => result;
 }

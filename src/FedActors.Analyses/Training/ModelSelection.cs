@@ -12,7 +12,7 @@ namespace FedActors.Analyses.Training;
 /// <param name="Value">The job's metric for this model; NaN if no model was evaluated.</param>
 /// <param name="Worse">How many later evaluations found no better model.</param>
 /// <param name="IsKept">Whether <see cref="State.Kept"/> holds the model's weights during the training.</param>
-[Finding("model-selection")]
+[StatePart("model-selection")]
 public sealed record ModelSelection(int Round, double Value, int Worse, bool IsKept)
 {
     public static ModelSelection None { get; } = new(0, double.NaN, 0, IsKept: false);

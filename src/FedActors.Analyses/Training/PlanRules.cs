@@ -59,8 +59,8 @@ public static class PlanRules
         if (!job.HospitalsEvaluate)
             yield return Conflict(key, $"{Purpose} needs evaluations by the hospitals. They are off in this job.",
                 "Set evaluation.by-hospitals = on and privacy.mode = off, or keep = last and patience = off.");
-        if (job.Job.Cohort.Fraction < 1)
-            yield return Conflict("cohort.fraction",
+        if (job.Job.Participation.Fraction < 1)
+            yield return Conflict("participation.fraction",
                 $"{Purpose} must test each model on the same patients. This job invites other hospitals to each round.",
                 "Set it to 1, or set evaluation.keep = last and patience = off.");
         if (job.ListMetrics().IsEmpty)

@@ -38,7 +38,7 @@ public sealed class PrepareInputs(TrainingJob job) : IAnalysis
         return allowed.Ask("prepare", PreparationStatistics.Before(allowed.Inputs));
     }
 
-    public State Fold(State state, OpenSum sum)
+    public State Update(State state, OpenSum sum)
     {
         var allowed = FindAllowed(state);
         var found = PreparationStatistics.Complete(allowed.Inputs, sum.Totals.AsSpan());

@@ -86,7 +86,8 @@ public sealed record PrivacyForecast(
         if (run.Model is TrainingJob { OnlyTests: false } training)
         {
             var counted = size is { } given ? training with { Patients = given.Patients } : training;
-            var hospitals = size?.Hospitals ?? Math.Max(run.Job.Cohort.CountLeast(), noise.Privacy.MinimumSurvivors);
+            var hospitals =
+                size?.Hospitals ?? Math.Max(run.Job.Participation.CountLeast(), noise.Privacy.MinimumSurvivors);
             forecast = forecast with { Supply = PatientSupply.Measure(counted, hospitals) };
         }
         if (size is not { } known)
@@ -129,7 +130,7 @@ public sealed record PrivacyForecast(
 
         // A secure sum needs its quorum, whatever the noise is.
         var privacy = noise.Privacy;
-        var neededAnyway = Thresholds.Choose(size.Hospitals, quorum.Cohort.CountLeast()).MinSurvivors;
+        var neededAnyway = Thresholds.Choose(size.Hospitals, quorum.Participation.CountLeast()).MinSurvivors;
         var honest = left - privacy.AssumedColluders;
         if (!privacy.IsDistributed || left < neededAnyway || honest <= 0)
             return new DropoutForecast(share, left, SignalToNoise: null, MoreNoise: null);

@@ -93,10 +93,10 @@ public sealed class TrainedRegression : IAnalysis
         return decided.Ask(state.Sums == 0 ? "check" : "errors", question);
     }
 
-    public State Fold(State state, OpenSum sum)
+    public State Update(State state, OpenSum sum)
     {
         var isSearching = _fitting.Read(state).Stage == FitStage.Newton;
-        state = _fitting.Fold(state, sum);
+        state = _fitting.Update(state, sum);
         if (!isSearching)
             return state;
         var fit = _fitting.Read(state);

@@ -131,7 +131,7 @@ public static class TrainingCheck
 
     private static Fault? CheckCap(TrainingJob job, IReadOnlyList<RoundRecord> rounds)
     {
-        if (job.Job.Cohort.Fraction < 1)
+        if (job.Job.Participation.Fraction < 1)
             return null;
         var cap = job.SecureAggregation.WeightCap;
         var counted = rounds.Where(round => round.Dropped.IsEmpty).Max(round => (long?)round.TotalWeight);

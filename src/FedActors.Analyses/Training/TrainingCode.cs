@@ -87,7 +87,7 @@ public static class TrainingCode
     {
         if (!job.Model.IsProgram)
             return null;
-        var average = Math.Ceiling(job.Patients * job.Job.Cohort.Fraction / hospitals);
+        var average = Math.Ceiling(job.Patients * job.Job.Participation.Fraction / hospitals);
         return average > 0 ? (int)Math.Min(average, job.SecureAggregation.WeightCap) : null;
     }
 }

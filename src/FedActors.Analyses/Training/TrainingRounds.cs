@@ -58,7 +58,7 @@ public sealed class TrainingRounds(TrainingJob job, Func<State, TrainingJob> job
     public Step? NextStep(State state) =>
         IsOver(state, state.Sums) ? null : new TrainingStep(jobIn(state), state.Sums + 1, state.Weights);
 
-    public State Fold(State state, OpenSum sum)
+    public State Update(State state, OpenSum sum)
     {
         var decided = jobIn(state);
         var layout = decided.Model.Layout;

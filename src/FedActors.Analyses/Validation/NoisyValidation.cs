@@ -57,7 +57,7 @@ internal sealed class NoisyValidation : IAnalysis
     public Step? NextStep(State state) =>
         state.Sums == 0 ? _cohort.Ask("count", length: 2, CountParts, Read(state, Count)) : null;
 
-    public State Fold(State state, OpenSum sum) => state.With(new Counted([.. sum.Totals], sum.Noise));
+    public State Update(State state, OpenSum sum) => state.With(new Counted([.. sum.Totals], sum.Noise));
 
     public JobResult Finish(State state, JobResult result)
     {
@@ -108,7 +108,7 @@ internal sealed class NoisyValidation : IAnalysis
     }
 
     /// <param name="Outcomes">For yes or no: the patients without the outcome, and with it. Else all, and 0.</param>
-    [Finding("validated-counts")]
+    [StatePart("validated-counts")]
     private sealed record Counted(double[] Outcomes, double Noise)
     {
         public double NoiseOfTest => Noise * Math.Sqrt((double)CountParts / RepeatedSum.Parts);

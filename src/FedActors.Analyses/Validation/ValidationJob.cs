@@ -130,5 +130,5 @@ internal interface IValidated : IAnalysis
 
     Step? IAnalysis.NextStep(State state) => null;
 
-    State IAnalysis.Fold(State state, OpenSum sum) => state;
+    State IAnalysis.Update(State state, OpenSum sum) => state;
 }

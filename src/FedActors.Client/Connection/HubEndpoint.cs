@@ -20,7 +20,7 @@ public sealed class HubEndpoint : IDisposable
     /// <summary>The environment variable that names the loopback port.</summary>
     public const string NodeVariable = "FEDACTORS_NODE";
 
-    private static readonly TimeSpan LeaderPatience = TimeSpan.FromSeconds(15);
+    private static readonly TimeSpan LeaderTimeout = TimeSpan.FromSeconds(15);
 
     private readonly TimeProvider _clock;
     private readonly ProxyPlan _proxy;
@@ -154,7 +154,7 @@ public sealed class HubEndpoint : IDisposable
         if (nodes.Count == 1)
             return chosen;
         using var http = HubTls.CreateClient(person, clock, proxy);
-        http.Timeout = LeaderPatience;
+        http.Timeout = LeaderTimeout;
         foreach (var node in nodes)
         {
             try

@@ -20,7 +20,7 @@ internal static class HubExchange
     private const int PieceBytes = 1 << 18;
     private const string NotAnEndpoint = "the program at this address is not a management endpoint";
 
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(15);
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(15);
 
     /// <summary>Sends a command, and returns the hub's replies one by one.</summary>
     /// <exception cref="FaultException">The node cannot be reached, or it refused the command.</exception>
@@ -122,12 +122,12 @@ internal static class HubExchange
     private static async Task<T> WhileAliveAsync<T>(
         Task<T> answer, HubEndpoint node, bool isChange, CancellationToken cancel)
     {
-        while (await Task.WhenAny(answer, Task.Delay(Patience, cancel)) != answer)
+        while (await Task.WhenAny(answer, Task.Delay(Timeout, cancel)) != answer)
         {
             using var http = node.CreateClient();
             try
             {
-                (await http.GetAsync(new Uri(node.Address, "livez"), cancel).WaitAsync(Patience, cancel)).Dispose();
+                (await http.GetAsync(new Uri(node.Address, "livez"), cancel).WaitAsync(Timeout, cancel)).Dispose();
             }
             catch (TimeoutException) when (answer.IsCompleted)
             {

@@ -12,7 +12,7 @@ namespace FedActors.Client.JobFiles;
 internal static class DependentDefaults
 {
     // A program may train for hours, and so may the test of a finished model.
-    private const string ForPrograms = "job.cohort.deadline = 24h";
+    private const string ForPrograms = "job.participation.deadline = 24h";
 
     // A job that tunes shared noise itself. It takes one step a round, and as many in all as with the usual defaults.
     private const string ForSharedNoise = "job.training { local-steps = 1, rounds = 300 }";
@@ -20,7 +20,7 @@ internal static class DependentDefaults
     // A paper wants all invited hospitals in every sum. Each one then needs the smallest share of the noise.
     private const string ForPapers = "job.privacy.minimum-survivor-share = 1";
 
-    private static readonly string[] OfDropouts = ["cohort.minimum", "privacy.minimum-survivors"];
+    private static readonly string[] OfDropouts = ["participation.minimum", "privacy.minimum-survivors"];
 
     private const string ForNoisyTest = "job.privacy.evaluation-share = 0.1";
 

@@ -38,7 +38,7 @@ internal static class IdleSettings
     private static IEnumerable<Rule> ListWithoutTraining(JobSettings job)
     {
         yield return new Rule(true, $"the analysis {job.Analysis} trains no model", "set analysis = train",
-            "start-from", "cohort.fraction", "cohort.minimum-sample-share", "secure-aggregation.range",
+            "start-from", "participation.fraction", "participation.minimum-sample-share", "secure-aggregation.range",
             "secure-aggregation.ring-bits");
         yield return new Rule(job.Privacy.Mode == PrivacyMode.Off, "exact sums cap no hospital",
             "set analysis = train", "secure-aggregation.weight-cap");
@@ -48,10 +48,11 @@ internal static class IdleSettings
     {
         yield return new Rule(algorithm == Algorithm.Newton,
             "the algorithm newton finds the exact fit of all patients", "set training.algorithm = fedavg",
-            "training.local-steps", "training.learning-rate", "training.batch-size", "start-from", "cohort.fraction",
-            "cohort.minimum-sample-share", "secure-aggregation.range", "secure-aggregation.weight-cap",
+            "training.local-steps", "training.learning-rate", "training.batch-size", "start-from",
+                "participation.fraction",
+            "participation.minimum-sample-share", "secure-aggregation.range", "secure-aggregation.weight-cap",
             "evaluation.keep", "evaluation.patience");
-        yield return Reserve("cohort.patience", Algorithm.Newton);
+        yield return Reserve("participation.timeout", Algorithm.Newton);
         yield return Reserve("patients-per-coefficient", Algorithm.Newton);
         yield return Reserve("training.proximal-mu", Algorithm.FedProx);
         yield return Reserve("training.momentum", Algorithm.FedAvgM);

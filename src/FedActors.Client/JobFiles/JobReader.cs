@@ -20,7 +20,7 @@ internal sealed class JobReader(JobText text, AnalysisCatalog catalog, List<Faul
     private const string AnalysisKey = "analysis";
 
     private static readonly string[] SectionsOfProfiles =
-        ["training", "cohort", "secure-aggregation", "privacy", "evaluation"];
+        ["training", "participation", "secure-aggregation", "privacy", "evaluation"];
 
     private readonly SettingReader _records = new();
 
@@ -49,7 +49,7 @@ internal sealed class JobReader(JobText text, AnalysisCatalog catalog, List<Faul
         {
             Dictionary = ReadDictionary(job),
             MinimumCount = ChooseMinimumCount(job, settings.MinimumCount),
-            Privacy = CompletePrivacy(settings.Privacy, job.Section("privacy"), terms.Cohort),
+            Privacy = CompletePrivacy(settings.Privacy, job.Section("privacy"), terms.Participation),
         };
         var own = Own.Read(analysis, job);
 
@@ -117,10 +117,12 @@ internal sealed class JobReader(JobText text, AnalysisCatalog catalog, List<Faul
                 "name", "Use 1 to 64 letters, digits, '-', '_' or '.'.");
     }
 
-    private static PrivacyPlan CompletePrivacy(PrivacyPlan privacy, HoconReader section, CohortRules cohort)
+    private static PrivacyPlan CompletePrivacy(
+        PrivacyPlan privacy, HoconReader section, ParticipationRules participation)
     {
         if (privacy.IsDistributed && !section.Has("minimum-survivors"))
-            privacy = privacy with { MinimumSurvivors = Math.Max(privacy.MinimumSurvivors, cohort.CountLeast()) };
+            privacy =
+                privacy with { MinimumSurvivors = Math.Max(privacy.MinimumSurvivors, participation.CountLeast()) };
         if (!section.IsFaulty("clip") && section.Text("clip", "auto") == "auto")
             privacy = privacy with { Clip = 1, DerivesClip = true };
         CheckProfiles(section.Section("profiles"));
@@ -175,8 +177,8 @@ internal sealed class JobReader(JobText text, AnalysisCatalog catalog, List<Faul
     {
         var terms = _records.Read<JobTerms>(job);
         CheckName(job, terms);
-        if (!job.IsFaulty("cohort.minimum") && terms.Cohort.CheckMinimum() is { } tooFew)
-            job.Report(tooFew.Number, tooFew.What, "cohort.minimum", tooFew.Fix);
+        if (!job.IsFaulty("participation.minimum") && terms.Participation.CheckMinimum() is { } tooFew)
+            job.Report(tooFew.Number, tooFew.What, "participation.minimum", tooFew.Fix);
         return terms;
     }
 

@@ -51,8 +51,8 @@ public static class PrivacyFaults
     /// <summary>The job can commit a round with fewer hospitals than the policy requires. Or fewer hospitals than that
     /// have a patient whom the job can use, so that they could read each other's share. The fault then names the column
     /// or filter that removed the others.</summary>
-    /// <remedy>Raise <c>job.cohort.minimum</c>. Or leave that column out.</remedy>
-    public static readonly FaultNumber CohortBelowPolicy = new(6016, ExitCode.Refused);
+    /// <remedy>Raise <c>job.participation.minimum</c>. Or leave that column out.</remedy>
+    public static readonly FaultNumber HospitalsBelowPolicy = new(6016, ExitCode.Refused);
 
     /// <summary>The job has used all its releases, including the spare ones, because too many attempts
     /// failed.</summary>

@@ -25,7 +25,7 @@ public sealed class StepNoise(NoiseBudget budget, int dimension, int weightCap)
     // Covers the rounding of a square root, and the small difference between shares of noise and one draw.
     private const double Margin = 1 + 1e-9;
 
-    private readonly ConcurrentDictionary<int, NoisyGrid> _byCohort = [];
+    private readonly ConcurrentDictionary<int, NoisyGrid> _byParticipants = [];
 
     public NoiseBudget Budget => budget;
 
@@ -89,7 +89,7 @@ public sealed class StepNoise(NoiseBudget budget, int dimension, int weightCap)
     /// <exception cref="FaultException">FA-6006: no noise reaches the epsilon. FA-6050: a share of the noise is too
     /// small.</exception>
     /// <exception cref="ArgumentException">The ring has no room.</exception>
-    public NoisyGrid ChooseGrid(int hospitals) => _byCohort.GetOrAdd(hospitals, CreateGrid);
+    public NoisyGrid ChooseGrid(int hospitals) => _byParticipants.GetOrAdd(hospitals, CreateGrid);
 
     /// <summary>The code of a step with <see cref="RingBits"/>. Its sums are in units of the clip.</summary>
     /// <exception cref="ArgumentException">The ring has no room.</exception>

@@ -18,7 +18,7 @@ public sealed record JobContext(JobTerms Terms, JobSettings Settings)
     /// <summary>The name in the job file.</summary>
     public string ShortName => Terms.Name;
 
-    public CohortRules Cohort => Terms.Cohort;
+    public ParticipationRules Participation => Terms.Participation;
 
     public ImmutableArray<DeclaredColumn> Dictionary => Settings.Dictionary;
 

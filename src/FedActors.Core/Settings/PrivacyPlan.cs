@@ -55,7 +55,7 @@ public sealed record PrivacyPlan(
     [Setting("Reserve in the privacy budget for failed attempts, as a share of the planned sums: 0 to 10. Above 0, it "
         + "is at least the dearest sum. The noise is calculated for all of it.", Maximum = 10)]
     double Spare = 0.1,
-    [Setting("Shared noise: minimum number of hospitals in a sum. The default follows cohort.minimum.",
+    [Setting("Shared noise: minimum number of hospitals in a sum. The default follows participation.minimum.",
         Minimum = 1, Maximum = 100_000)]
     int MinimumSurvivors = 3,
     [Setting("Shared noise: hospitals that may reveal their share. The noise of the others must be enough.",
@@ -82,15 +82,15 @@ public sealed record PrivacyPlan(
         Minimum = 1, Maximum = 1_000_000)]
     public int RowsPerPatient { get; init; } = 1;
 
-    /// <summary>Minimum number of hospitals in a sum with shared noise, if <paramref name="cohort"/> hospitals were
-    /// invited.</summary>
-    public int SurvivorsOf(int cohort) => DescribeSharing().CountSurvivors(cohort);
+    /// <summary>Minimum number of hospitals in a sum with shared noise, if <paramref name="participants"/> hospitals
+    /// were invited.</summary>
+    public int SurvivorsOf(int participants) => DescribeSharing().CountSurvivors(participants);
 
     /// <summary>What the noise demands of a sum, if the hospitals share it.</summary>
     public SharedNoise DescribeSharing() => new(MinimumSurvivors, MinimumSurvivorShare, AssumedColluders);
 
     /// <summary>Minimum number of honest hospitals whose noise is in such a sum.</summary>
-    public int HonestSharesOf(int cohort) => SurvivorsOf(cohort) - AssumedColluders;
+    public int HonestSharesOf(int participants) => SurvivorsOf(participants) - AssumedColluders;
 
     /// <summary>Whether the noise is shared among the hospitals of a secure sum.</summary>
     public bool IsDistributed => Mode is PrivacyMode.PatientDistributed or PrivacyMode.Hospital;
@@ -117,18 +117,18 @@ public sealed record PrivacyPlan(
     }
 
     /// <summary>Why so many invited hospitals cannot share the noise; empty if they can.</summary>
-    public IEnumerable<Fault> FindFaults(int cohort)
+    public IEnumerable<Fault> FindFaults(int participants)
     {
         if (!IsDistributed)
             yield break;
-        var survivors = SurvivorsOf(cohort);
-        if (survivors <= cohort && HonestSharesOf(cohort) < 1)
-            yield return LackHonestHospital(cohort, "assumed-colluders", $"Set it to {survivors - 1} or fewer.");
-        if (MinimumSurvivors > cohort)
+        var survivors = SurvivorsOf(participants);
+        if (survivors <= participants && HonestSharesOf(participants) < 1)
+            yield return LackHonestHospital(participants, "assumed-colluders", $"Set it to {survivors - 1} or fewer.");
+        if (MinimumSurvivors > participants)
             yield return new Fault(PrivacyFaults.ModeNeedsOtherSettings,
                 $"The noise is shared by at least {MinimumSurvivors} survivors, "
-                    + $"but a round invites only {cohort} hospitals.",
-                "minimum-survivors", $"Set it to {cohort} or fewer, or job.cohort.fraction higher.");
+                    + $"but a round invites only {participants} hospitals.",
+                "minimum-survivors", $"Set it to {participants} or fewer, or job.participation.fraction higher.");
     }
 
     /// <summary>Why delta is too large for so many patients; null if it is not, or if their number is 0.</summary>
@@ -152,7 +152,8 @@ public sealed record PrivacyPlan(
                 "noise-multiplier", "Give one of them: each follows from the other.");
     }
 
-    private Fault LackHonestHospital(int cohort, string key, string fix) => new(PrivacyFaults.ModeNeedsOtherSettings,
-        $"The job assumes that {AssumedColluders} of {SurvivorsOf(cohort)} survivors collude. "
+    private Fault LackHonestHospital(int participants, string key, string fix) =>
+        new(PrivacyFaults.ModeNeedsOtherSettings,
+        $"The job assumes that {AssumedColluders} of {SurvivorsOf(participants)} survivors collude. "
             + "Then no honest hospital adds noise.", key, fix);
 }

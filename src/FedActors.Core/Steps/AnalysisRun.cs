@@ -56,7 +56,7 @@ public sealed class AnalysisRun
     public IHeir? Heir => _analysis.Heir;
 
     /// <summary>The hospitals that a round needs, before a step or an exact analysis asks for more.</summary>
-    public Quorum Quorum => new(Job.Cohort, Job.Privacy.IsDistributed ? Job.Privacy.DescribeSharing() : null);
+    public Quorum Quorum => new(Job.Participation, Job.Privacy.IsDistributed ? Job.Privacy.DescribeSharing() : null);
 
     /// <summary>What the hub must know of this job. Ask the job as it is signed, without its start.</summary>
     public JobOutline Outline => field ??= DrawOutline();
@@ -99,8 +99,9 @@ public sealed class AnalysisRun
     {
         if (Job.HasNoise)
             return false;
-        var asksForFewer = Job.Cohort.Minimum is not null || Job.Cohort.Fraction < 1 || Limits.CanHoldRows;
-        return !asksForFewer || !Job.Cohort.AllowsFewer(hospitals);
+        var asksForFewer =
+            Job.Participation.Minimum is not null || Job.Participation.Fraction < 1 || Limits.CanHoldRows;
+        return !asksForFewer || !Job.Participation.AllowsFewer(hospitals);
     }
 
     /// <summary>The hash by which hospitals must know the job's start; null if the job names none. A job that only
@@ -137,32 +138,32 @@ public sealed class AnalysisRun
 
     /// <summary>The round in which these hospitals answer the next step.</summary>
     /// <exception cref="FaultException">The job is finished, or an exact job began with other hospitals.</exception>
-    public RoundTask PlanRound(State state, ImmutableArray<HospitalId> cohort)
+    public RoundTask PlanRound(State state, ImmutableArray<HospitalId> participants)
     {
         var step = NextStep(state) ?? throw Mismatch($"This is round {state.Sums + 1}, but the job ends before it.");
-        return PlanRound(state, step, cohort);
+        return PlanRound(state, step, participants);
     }
 
     /// <inheritdoc cref="PlanRound(State, ImmutableArray{HospitalId})"/>
-    internal RoundTask PlanRound(State state, Step step, ImmutableArray<HospitalId> cohort)
+    internal RoundTask PlanRound(State state, Step step, ImmutableArray<HospitalId> participants)
     {
         var quorum = ChooseQuorum(step);
         if (!Limits.IsExact)
-            return new RoundTask(this, state, step, cohort, quorum);
-        if (state.Find<FixedHospitals>() is { } first && !first.ToIds().SequenceEqual(cohort))
+            return new RoundTask(this, state, step, participants, quorum);
+        if (state.Find<FixedHospitals>() is { } first && !first.ToIds().SequenceEqual(participants))
             throw Mismatch($"Every sum of this exact job must hold {string.Join(", ", first.Names)}.");
 
         // The thresholds of the secure sum follow from this quorum. So no hospital signs a smaller survivor set.
-        return new RoundTask(this, state, step, cohort, quorum.NeedingAll(cohort));
+        return new RoundTask(this, state, step, participants, quorum.NeedingAll(participants));
     }
 
     /// <summary>The state after a round.</summary>
     /// <exception cref="FaultException">The sum ends the job.</exception>
-    public State Fold(RoundTask round, DecodedSum sum)
+    public State Update(RoundTask round, DecodedSum sum)
     {
         var state = round.State with { Loss = double.NaN, Figures = [] };
         if (Limits.IsExact && state.Sums == 0)
-            state = state.With(new FixedHospitals([.. round.Cohort.Select(hospital => $"{hospital}")]));
+            state = state.With(new FixedHospitals([.. round.Participants.Select(hospital => $"{hospital}")]));
         var noise = round.Step.Noise;
         if (noise is not null)
             state = state.With(new SpentParts(SpentParts.Read(state) + noise.Parts));
@@ -171,7 +172,7 @@ public sealed class AnalysisRun
         var open = new OpenSum(sum, round.Code) { Noise = deviation };
         if (round.Step is SumStep step)
             open = open with { Totals = step.ReadTotals(sum) };
-        return _analysis.Fold(state, open) with { Sums = state.Sums + 1 };
+        return _analysis.Update(state, open) with { Sums = state.Sums + 1 };
     }
 
     /// <summary>What the finished job publishes.</summary>
@@ -249,10 +250,10 @@ public sealed class AnalysisRun
 
     private IEnumerable<Fault> ListFaults(ImmutableArray<HospitalId> hospitals)
     {
-        foreach (var fault in Job.Cohort.FindFaults(hospitals))
+        foreach (var fault in Job.Participation.FindFaults(hospitals))
             yield return fault;
 
-        var noiseFaults = ListNoiseFaults(Job.Cohort.CountInvited(hospitals.Length)).Distinct().ToList();
+        var noiseFaults = ListNoiseFaults(Job.Participation.CountInvited(hospitals.Length)).Distinct().ToList();
         foreach (var fault in noiseFaults)
             yield return fault with { Where = $"job.privacy.{fault.Where}" };
 

@@ -10,8 +10,9 @@ namespace FedActors.Core.Steps;
 /// Decides which vectors the federation adds. An analysis is a pure function from the sums so far to the next question.
 /// It has no patients, clock or I/O. Every hospital builds it from the same job.
 /// </summary>
-/// <remarks><see cref="Start"/>, <see cref="NextStep"/> and <see cref="Fold"/> must give equal bits on every platform.
-/// So they call no <c>Math.Pow</c>, <c>Exp</c> or <c>Log</c>. P-values belong in <see cref="Finish"/>.</remarks>
+/// <remarks><see cref="Start"/>, <see cref="NextStep"/> and <see cref="Update"/> must give equal bits on every
+/// platform. So they call no <c>Math.Pow</c>, <c>Exp</c> or <c>Log</c>. P-values belong in
+/// <see cref="Finish"/>.</remarks>
 public interface IAnalysis
 {
     /// <summary>The most that this analysis asks, whatever the sums are.</summary>
@@ -43,7 +44,7 @@ public interface IAnalysis
 
     /// <summary>The state after the hospitals have answered <see cref="NextStep"/>.</summary>
     /// <exception cref="FaultException">The sum ends the job.</exception>
-    State Fold(State state, OpenSum sum);
+    State Update(State state, OpenSum sum);
 
     /// <summary>Adds the findings to the job's result, and hides small counts.</summary>
     /// <param name="state">The job's last state.</param>

@@ -10,7 +10,7 @@ namespace FedActors.Core.Steps;
 
 /// <summary>
 /// All that a hospital has computed from the sums of one job. A hospital never takes a state from anybody: each one
-/// follows from <see cref="Fold"/>. So the limits of the analysis hold even if a sum was forged. Immutable.
+/// follows from <see cref="Update"/>. So the limits of the analysis hold even if a sum was forged. Immutable.
 /// </summary>
 public sealed class JobHistory
 {
@@ -75,12 +75,12 @@ public sealed class JobHistory
         if (parts is not [var header, var findings, var weights, var kept]
             || OutcomeJson.Read<Stored>(header) is not { } stored)
             return null;
-        var state = new State(Findings.Parse(findings), ReadModel(weights))
+        var state = new State(StateParts.Parse(findings), ReadModel(weights))
         {
             Kept = ReadModel(kept),
             Sums = stored.Rounds.Length,
         };
-        if (stored.Run != run.Hash || stored.State != state.Hash || state.Findings.KeptModel != state.Kept.Hash)
+        if (stored.Run != run.Hash || stored.State != state.Hash || state.Parts.KeptModel != state.Kept.Hash)
             return null;
         var hasTrained = stored.Rounds.Any(round => round.Iteration > 0);
         return new JobHistory(run, state, [.. stored.Rounds], stored.Link)
@@ -94,18 +94,19 @@ public sealed class JobHistory
     public ImmutableArray<ReadOnlyMemory<byte>> Write() =>
     [
         OutcomeJson.Write(new Stored(Run.Hash, State.Hash, Link, [.. Rounds])),
-        State.Findings.Bytes.AsMemory(),
+        State.Parts.Bytes.AsMemory(),
         State.Weights.ToBytes().AsMemory(),
         State.Kept.ToBytes().AsMemory(),
     ];
 
     /// <summary>The round in which these hospitals answer the next step.</summary>
     /// <inheritdoc cref="AnalysisRun.PlanRound(State, ImmutableArray{HospitalId})" path="/exception"/>
-    public RoundTask Plan(ImmutableArray<HospitalId> cohort)
+    public RoundTask Plan(ImmutableArray<HospitalId> participants)
     {
-        if (_planned is { } known && (known.Cohort == cohort || known.Cohort.SequenceEqual(cohort)))
+        if (_planned is { } known
+            && (known.Participants == participants || known.Participants.SequenceEqual(participants)))
             return known;
-        return _planned = Run.PlanRound(State, NextStep!, cohort).FixCode(Members);
+        return _planned = Run.PlanRound(State, NextStep!, participants).FixCode(Members);
     }
 
     /// <summary>Everything that the hospitals of a round must agree on. Masks cancel only between equal shapes.
@@ -115,7 +116,7 @@ public sealed class JobHistory
     {
         var plan = new CanonicalWriter("FA/plan/v1").Digest(Link).Digest(State.Hash);
         round.Code.WriteTo(plan.Text(round.Step.Name).Int32(round.Step.Iteration));
-        round.Step.Noise?.WriteTo(plan, round.Cohort.Length);
+        round.Step.Noise?.WriteTo(plan, round.Participants.Length);
         return new SumShape(round.Code.RingBits, round.PaddedWords, round.Thresholds, plan.Seal());
     }
 
@@ -131,14 +132,14 @@ public sealed class JobHistory
 
     /// <summary>The history after the next round. Null if no honest hospitals can have sent these words.</summary>
     /// <param name="words">The open sum, after its tag has passed.</param>
-    public JobHistory? Fold(SealedSum sum, ReadOnlyMemory<byte> words)
+    public JobHistory? Update(SealedSum sum, ReadOnlyMemory<byte> words)
     {
-        var round = Plan(sum.Offer.Cohort);
+        var round = Plan(sum.Offer.Participants);
         var hospitals = sum.ListHospitals();
         var withoutPadding = words[..Math.Min(words.Length, round.Code.Bytes)];
         if (round.Code.Decode(withoutPadding, hospitals.Length) is not { } decoded)
             return null;
-        var (next, end) = TryFold(round, decoded);
+        var (next, end) = TryUpdate(round, decoded);
         var record = round.Describe(sum.Offer.Id, hospitals, decoded, next);
         if (end is not null)
             record = record with { Iteration = 0 };
@@ -169,12 +170,12 @@ public sealed class JobHistory
     private static GlobalModel ReadModel(byte[] bytes) =>
         bytes.Length == 0 ? GlobalModel.None : GlobalModel.Unread(bytes, Digest.Of(bytes));
 
-    private (State Next, Fault? End) TryFold(RoundTask round, DecodedSum sum)
+    private (State Next, Fault? End) TryUpdate(RoundTask round, DecodedSum sum)
     {
         var unchanged = State with { Loss = double.NaN, Figures = [] };
         try
         {
-            return round.FindShortage(sum) is { } shortage ? (unchanged, shortage) : (Run.Fold(round, sum), null);
+            return round.FindShortage(sum) is { } shortage ? (unchanged, shortage) : (Run.Update(round, sum), null);
         }
         catch (FaultException e)
         {

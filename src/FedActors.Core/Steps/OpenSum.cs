@@ -23,7 +23,7 @@ public sealed record OpenSum(DecodedSum Decoded, FixedPointCode Code)
 
 /// <summary>The finding that says how much of its <see cref="NoiseBudget"/> a job has used. It includes the sum that is
 /// being folded, and no failed attempt.</summary>
-[Finding("spent-parts")]
+[StatePart("spent-parts")]
 public sealed record SpentParts(int Parts)
 {
     public static int Read(State state) => state.Find<SpentParts>()?.Parts ?? 0;
@@ -31,7 +31,7 @@ public sealed record SpentParts(int Parts)
 
 /// <summary>The finding that names the hospitals of an exact analysis, from its first sum on.</summary>
 /// <param name="Names">Sorted.</param>
-[Finding("fixed-hospitals")]
+[StatePart("fixed-hospitals")]
 public sealed record FixedHospitals(ImmutableArray<string> Names)
 {
     public ImmutableArray<HospitalId> ToIds() => [.. Names.Select(name => new HospitalId(name))];
@@ -41,23 +41,24 @@ public sealed record FixedHospitals(ImmutableArray<string> Names)
 /// could read each other's share. So each hospital compares their number with its policy.</summary>
 /// <param name="Hospitals">Those that gave a used patient.</param>
 /// <param name="Causes">What has removed the other hospitals, in a sentence. It names no hospital.</param>
-[Finding("remaining-hospitals")]
+[StatePart("remaining-hospitals")]
 public sealed record RemainingHospitals(int Hospitals, string Causes)
 {
-    /// <summary>The <c>minimum-cohort</c> of a policy that names none.</summary>
+    /// <summary>The <c>minimum-hospitals</c> of a policy that names none.</summary>
     public const int UsualMinimum = 3;
 
     /// <summary>The state with this finding. Each hospital then compares it with its policy.</summary>
     /// <exception cref="FaultException">FA-6016: the job itself needs more hospitals.</exception>
     public State AddTo(State state, JobContext job) =>
         // A job that allows fewer hospitals than usual leaves the decision to the hospitals' policies.
-        Check(Math.Min(job.Cohort.CountLeast(), UsualMinimum)) is { } tooFew
+        Check(Math.Min(job.Participation.CountLeast(), UsualMinimum)) is { } tooFew
             ? throw new FaultException(tooFew)
             : state.With(this);
 
     /// <summary>FA-6016 if fewer hospitals remain; else null.</summary>
-    public Fault? Check(int minimum) => Hospitals >= minimum ? null : new Fault(PrivacyFaults.CohortBelowPolicy,
-        PeerText.Safe($"The job needs patients of at least {minimum} hospitals (minimum-cohort), but only {Hospitals} "
+    public Fault? Check(int minimum) => Hospitals >= minimum ? null : new Fault(PrivacyFaults.HospitalsBelowPolicy,
+        PeerText.Safe(
+            $"The job needs patients of at least {minimum} hospitals (minimum-hospitals), but only {Hospitals} "
             + $"gave a used patient. Their sums would reveal their own figures. {Causes}"),
         "job", "Leave out the column or the filter that removes hospitals, or let these hospitals correct their data.");
 }

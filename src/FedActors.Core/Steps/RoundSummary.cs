@@ -60,7 +60,7 @@ public sealed class RoundSummary(AnalysisRun run, Quorum quorum, IReadOnlyList<R
         var uninvited = members.Except(dropped).Select(member => $"{member}").Except(result.Hospitals).ToHashSet();
 
         // A job that draws a share of the hospitals does not expect all of them.
-        if (uninvited.Count == 0 || quorum.Cohort.Fraction < 1)
+        if (uninvited.Count == 0 || quorum.Participation.Fraction < 1)
             return result;
         return result.Warn(JobFaults.HospitalsAbsent, "The result has no patient of these hospitals: "
             + $"{NameSome(uninvited)}. When the job chose its hospitals, they were suspended, away or revoked, or had "
@@ -80,7 +80,7 @@ public sealed class RoundSummary(AnalysisRun run, Quorum quorum, IReadOnlyList<R
     {
         var included = CountRounds(step);
         var absent = step.SelectMany(round => round.Dropped).Select(drop => $"{drop.Hospital}").ToHashSet();
-        var invitesAll = step[0].Iteration == 0 || quorum.Cohort.Fraction == 1;
+        var invitesAll = step[0].Iteration == 0 || quorum.Participation.Fraction == 1;
         if (invitesAll)
             absent.UnionWith(result.Hospitals.Where(hospital => included.GetValueOrDefault(hospital) < step.Count));
         if (absent.Count == 0)

@@ -11,12 +11,12 @@ using FedActors.Protocol.Studies;
 namespace FedActors.Core.Steps;
 
 /// <summary>One round as a hospital has derived it from job, state and hospitals. It is never sent.</summary>
-/// <param name="Cohort">As <see cref="Offer.Cohort"/>.</param>
+/// <param name="Participants">As <see cref="Offer.Participants"/>.</param>
 public sealed record RoundTask(
-    AnalysisRun Run, State State, Step Step, ImmutableArray<HospitalId> Cohort, Quorum Quorum)
+    AnalysisRun Run, State State, Step Step, ImmutableArray<HospitalId> Participants, Quorum Quorum)
 {
     /// <summary>The most hospitals in a sum of this code. See <see cref="FixCode"/>.</summary>
-    public int Parties { get; private init; } = Cohort.Length;
+    public int Parties { get; private init; } = Participants.Length;
 
     /// <summary>The code of the hospitals' vectors.</summary>
     /// <exception cref="ArgumentException">The ring has no room for so many hospitals.</exception>
@@ -25,9 +25,10 @@ public sealed record RoundTask(
     /// <summary>The words that leave a hospital: those of the code, and then zeros. Their number follows from the job.
     /// </summary>
     /// <inheritdoc cref="Code" path="/exception"/>
-    public int PaddedWords => checked((int)(Code.Words - Step.Length + Run.Longest.MeasureRoom(Step, Cohort.Length)));
+    public int PaddedWords =>
+        checked((int)(Code.Words - Step.Length + Run.Longest.MeasureRoom(Step, Participants.Length)));
 
-    public Thresholds Thresholds => Quorum.ChooseThresholds(Cohort.Length);
+    public Thresholds Thresholds => Quorum.ChooseThresholds(Participants.Length);
 
     /// <summary>Whether all attempts at this round must have the same code.</summary>
     public bool KeepsCode => Run.Limits.RunsProgram && Step.Noise is null;
@@ -37,20 +38,22 @@ public sealed record RoundTask(
 
     /// <summary>
     /// The same round, with a code that the hub cannot change. Another code needs a new vector, and a program need not
-    /// compute the same one twice. So without noise, a program's code suits the largest cohort that its job invites.
+    /// compute the same one twice. So without noise, a program's code suits the largest set of participants that its
+    /// job invites.
     /// </summary>
     /// <param name="members">The number of the study's hospitals.</param>
     public RoundTask FixCode(int members)
     {
         if (!KeepsCode)
             return this;
-        var parties = Math.Max(Quorum.Cohort.CountInvited(members), Cohort.Length);
-        return new RoundTask(Run, State, Step, Cohort, Quorum) { Parties = parties };
+        var parties = Math.Max(Quorum.Participation.CountInvited(members), Participants.Length);
+        return new RoundTask(Run, State, Step, Participants, Quorum) { Parties = parties };
     }
 
     /// <summary>Whether the sum of these vectors could wrap.</summary>
     /// <inheritdoc cref="Code" path="/exception"/>
-    public bool Overflows() => Code.ToRing(Step.Noise?.MeasureTail(Cohort.Length) ?? 0).Overflows(Cohort.Length);
+    public bool Overflows() =>
+        Code.ToRing(Step.Noise?.MeasureTail(Participants.Length) ?? 0).Overflows(Participants.Length);
 
     /// <summary>What a round with noise asks of the ledger. All rounds of a job share one grant.</summary>
     public ChargeRequest Price(RoundId id)
@@ -65,7 +68,7 @@ public sealed record RoundTask(
     /// <summary>The record of this round, with everything that follows from its sum.</summary>
     public RoundRecord Describe(RoundId id, ImmutableArray<HospitalId> included, DecodedSum sum, State next)
     {
-        var dropped = Cohort.Except(included).Select(Dropout.WithoutReason);
+        var dropped = Participants.Except(included).Select(Dropout.WithoutReason);
         return new RoundRecord(id, included, [.. dropped], next.Weights.Hash)
         {
             Step = Step.Name,
@@ -83,14 +86,14 @@ public sealed record RoundTask(
     /// <summary>Why the sum covers fewer patients than the job requires; null if it covers enough.</summary>
     public Fault? FindShortage(DecodedSum sum)
     {
-        var least = Quorum.Cohort.MinimumSampleShare;
+        var least = Quorum.Participation.MinimumSampleShare;
         if (Step.FullWeight is not { } full || sum.TotalWeight >= least * full)
             return null;
         return new Fault(JobFaults.TooFewHospitals,
             $"The survivors of round {State.Sums + 1} hold {(double)sum.TotalWeight / full:P1} of the patients, the "
                 + $"job asks for {least:P1}.",
-            "job.cohort.minimum-sample-share",
-            "Continue in a new job with start-from. Name the large hospitals in job.cohort.require, so that rounds "
-                + "wait for them.");
+            "job.participation.minimum-sample-share",
+            "Continue in a new job with start-from. Name the large hospitals in job.participation.require, so that "
+                + "rounds wait for them.");
     }
 }

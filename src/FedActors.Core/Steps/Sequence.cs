@@ -57,11 +57,11 @@ public sealed class Sequence : IAnalysis
         return _parts[part].NextStep(state with { Sums = state.Sums - sumsBefore });
     }
 
-    public State Fold(State state, OpenSum sum)
+    public State Update(State state, OpenSum sum)
     {
         var (part, sumsBefore) = state.Find<Position>() ?? new Position(0, 0);
         var ownSums = state.Sums - sumsBefore;
-        var folded = _parts[part].Fold(state with { Sums = ownSums }, sum);
+        var folded = _parts[part].Update(state with { Sums = ownSums }, sum);
         if (_parts[part].NextStep(folded with { Sums = ownSums + 1 }) is not null)
             return folded;
         return Begin(part + 1, folded, state.Sums + 1);
@@ -85,6 +85,6 @@ public sealed class Sequence : IAnalysis
         return part == 0 ? state : state.With(new Position(part, sumsBefore));
     }
 
-    [Finding("position")]
+    [StatePart("position")]
     private sealed record Position(int Part, int SumsBefore);
 }

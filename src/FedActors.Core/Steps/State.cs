@@ -10,10 +10,10 @@ namespace FedActors.Core.Steps;
 /// weights, and most other rounds change only the findings.
 /// </summary>
 /// <param name="Weights">The model. Its bytes say nothing of a layout.</param>
-public sealed record State(Findings Findings, GlobalModel Weights)
+public sealed record State(StateParts Parts, GlobalModel Weights)
 {
     /// <summary>No findings and no model.</summary>
-    public static State Empty { get; } = new(Findings.None, GlobalModel.None);
+    public static State Empty { get; } = new(StateParts.None, GlobalModel.None);
 
     /// <summary>How many sums the analysis has folded. Its caller counts them.</summary>
     public int Sums { get; init; }
@@ -26,11 +26,11 @@ public sealed record State(Findings Findings, GlobalModel Weights)
     public ImmutableArray<RoundFigure> Figures { get; init; } = [];
 
     /// <summary>The weights of an earlier round that the job may return to; else no model. The findings hold only
-    /// their hash: <see cref="Findings.KeptModel"/>.</summary>
+    /// their hash: <see cref="StateParts.KeptModel"/>.</summary>
     public GlobalModel Kept { get; init; } = GlobalModel.None;
 
     /// <summary>Identifies findings and weights.</summary>
-    public Digest Hash => Name(Findings.Hash, Weights.Hash);
+    public Digest Hash => Name(Parts.Hash, Weights.Hash);
 
     /// <summary>The <see cref="Hash"/> of a state with these parts.</summary>
     public static Digest Name(Digest findings, Digest weights)
@@ -39,16 +39,16 @@ public sealed record State(Findings Findings, GlobalModel Weights)
         return writer.Digest(findings).Digest(weights).Hash();
     }
 
-    /// <inheritdoc cref="Findings.Find{T}"/>
-    public T? Find<T>() where T : class => Findings.Find<T>();
+    /// <inheritdoc cref="StateParts.Find{T}"/>
+    public T? Find<T>() where T : class => Parts.Find<T>();
 
     /// <summary>The state with this finding. It replaces an earlier one of its type.</summary>
-    public State With<T>(T finding) where T : class => this with { Findings = Findings.With(finding) };
+    public State With<T>(T finding) where T : class => this with { Parts = Parts.With(finding) };
 
     /// <summary>The state that keeps its present weights for later. Call this before a fold changes them.</summary>
-    public State KeepWeights() => this with { Kept = Weights, Findings = Findings.WithKeptModel(Weights.Hash) };
+    public State KeepWeights() => this with { Kept = Weights, Parts = Parts.WithKeptModel(Weights.Hash) };
 
     /// <summary>The state without <see cref="Kept"/> weights.</summary>
     public State DropKept() =>
-        Kept.IsEmpty ? this : this with { Kept = GlobalModel.None, Findings = Findings.WithKeptModel(default) };
+        Kept.IsEmpty ? this : this with { Kept = GlobalModel.None, Parts = Parts.WithKeptModel(default) };
 }

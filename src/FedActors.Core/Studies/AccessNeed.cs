@@ -16,7 +16,7 @@ public sealed record AccessNeed(AccessFeature Feature, ImmutableArray<string> Jo
         AccessFeature.ExactJob => "Add noise with job.privacy.",
         AccessFeature.Exploring => "Remove explore, and plan the jobs.",
         AccessFeature.TrainingWithoutNoise => "Add noise with job.privacy, or use the exact fit of a regression.",
-        AccessFeature.MissingHospitals => "Without noise, remove cohort.minimum and cohort.fraction.",
+        AccessFeature.MissingHospitals => "Without noise, remove participation.minimum and participation.fraction.",
         _ => "Raise minimum-count.",
     };
 

@@ -44,14 +44,14 @@ internal sealed class PatientPipes : IDisposable
 
     /// <param name="numbers">Receives the body of a reply of the type <see cref="ScriptReply.Numbers"/>.</param>
     /// <exception cref="EndOfStreamException">The script has ended.</exception>
-    /// <exception cref="TimeoutException">It has not answered within <paramref name="patience"/>.</exception>
+    /// <exception cref="TimeoutException">It has not answered within <paramref name="timeout"/>.</exception>
     /// <exception cref="FormatException">Its answer does not fit.</exception>
     public async ValueTask<ScriptReply> AskAsync(
-        object message, ReadOnlyMemory<byte> body, Memory<byte> numbers, TimeSpan patience, CancellationToken stop)
+        object message, ReadOnlyMemory<byte> body, Memory<byte> numbers, TimeSpan timeout, CancellationToken stop)
     {
         // A child of the script can keep the pipes open after the script's end.
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(stop, _exit);
-        limit.CancelAfter(patience);
+        limit.CancelAfter(timeout);
         try
         {
             await _toScript.WriteAsync(BuildFrame(message, body.Span), limit.Token);

@@ -141,10 +141,10 @@ internal sealed class PatientStream(ProgramSession session, ProgramChoice choice
     {
         var process = _process!;
         // At first the script also needs time to start.
-        var patience = choice.Program.Patience * (_asked is null ? 2 : 1);
+        var timeout = choice.Program.Timeout * (_asked is null ? 2 : 1);
         try
         {
-            var reply = await process.Pipes!.AskAsync(message, body, numbers, patience, stop);
+            var reply = await process.Pipes!.AskAsync(message, body, numbers, timeout, stop);
             if (reply.Type == ScriptReply.OutOfMemory)
                 throw new InsufficientMemoryException();
             return reply;

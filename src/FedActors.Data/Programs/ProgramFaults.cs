@@ -89,7 +89,7 @@ internal sealed class ProgramFaults(TrainerProgram program, string folder, bool 
             return new(AnalysisFaults.TrainerMissing, $"{Subject} did not connect.", program.Where,
                 $"Start it with FEDACTORS_TRAINER={folder}, or with the name of this folder on the program's machine.");
         var read = program.IsAttached ? "Read the program's output." : $"Read the program's output: {LogFile}.";
-        return new(DataFaults.TrainerHangs, $"{Subject} made no progress for {program.Patience.TotalSeconds:0} s.",
+        return new(DataFaults.TrainerHangs, $"{Subject} made no progress for {program.Timeout.TotalSeconds:0} s.",
             program.Where, $"{read} If its steps take longer, raise the program's patience.");
     }
 

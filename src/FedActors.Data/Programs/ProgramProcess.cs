@@ -142,11 +142,11 @@ internal sealed class ProgramProcess
     }
 
     /// <summary>Waits for the program to end. Then ends it and all of its children.</summary>
-    /// <param name="patience">How long to wait.</param>
-    public async Task EndAsync(TimeSpan patience)
+    /// <param name="timeout">How long to wait.</param>
+    public async Task EndAsync(TimeSpan timeout)
     {
         Pipes?.EndInput();
-        using var limit = new CancellationTokenSource(patience);
+        using var limit = new CancellationTokenSource(timeout);
         await _process.WaitForExitAsync(limit.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         // One signal ends a whole sandbox. The walk through a tree stops each process first, and would leave it stopped
         // if the node ended in between.

@@ -141,7 +141,7 @@ internal sealed class ProgramSession(ProgramChoice choice, ProgramSite site, Job
         ProgramLine line, ProgramProcess? process, TaskFiles files, IProgress<StepProgress>? observer,
         CancellationToken stop)
     {
-        var watch = new ProgressWatch(Program.Patience);
+        var watch = new ProgressWatch(Program.Timeout);
         while (!files.IsDone)
         {
             var hasExited = process?.HasExited == true;                         // before the next look at the result

@@ -1,7 +1,7 @@
 namespace FedActors.Data.Programs;
 
 /// <summary>Notices when a program makes no progress on its task.</summary>
-internal sealed class ProgressWatch(TimeSpan patience)
+internal sealed class ProgressWatch(TimeSpan timeout)
 {
     private ProgramMessage? _lastMove;
     private long _movedAt = Environment.TickCount64;
@@ -14,7 +14,7 @@ internal sealed class ProgressWatch(TimeSpan patience)
         get
         {
             // At first the program also needs time to start.
-            var allowed = HasBegun ? patience : 2 * patience;
+            var allowed = HasBegun ? timeout : 2 * timeout;
             return Environment.TickCount64 - _movedAt > allowed.TotalMilliseconds;
         }
     }
@@ -34,6 +34,6 @@ internal sealed class ProgressWatch(TimeSpan patience)
         if (progress.Done is not null)
             return false;
         // A program that waits still uses some processor time, for example to say that it is there.
-        return progress.Cpu - _lastMove.Cpu >= patience.TotalSeconds / 100;
+        return progress.Cpu - _lastMove.Cpu >= timeout.TotalSeconds / 100;
     }
 }

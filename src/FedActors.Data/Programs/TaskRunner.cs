@@ -142,7 +142,7 @@ internal sealed class TaskRunner : IAsyncDisposable
         finally
         {
             // The hub may repeat the round, or begin the next one. If no task follows, stop the program.
-            _idle.Change(_choice.Program.Patience, Never);
+            _idle.Change(_choice.Program.Timeout, Never);
             _unused.Change(WorkFolder.PatientsKeptFor, Never);
         }
     }

@@ -56,7 +56,7 @@ public sealed record TrainerProgram(string Name, ImmutableArray<string> Command,
     public int Gpus { get; init; }
 
     /// <summary>The node ends a program that makes no progress for this time.</summary>
-    public TimeSpan Patience { get; init; } = TimeSpan.FromMinutes(10);
+    public TimeSpan Timeout { get; init; } = TimeSpan.FromMinutes(10);
 
     /// <summary>Whether the hospital starts the program itself.</summary>
     public bool IsAttached => Command.IsEmpty;

@@ -19,7 +19,7 @@ internal sealed class MixingSearch
 
     /// <summary>One place where the query reads a table or a file.</summary>
     /// <param name="Ids">The expressions that identify the patient there. Empty for a list of codes.</param>
-    private sealed record Scan(string Schema, string Table, List<Term> Ids);
+    private sealed record Scan(string Schema, string Table, List<QueryTerm> Ids);
 
     /// <summary>A query after FROM or in WITH.</summary>
     /// <param name="Outputs">The names of its columns, after a list such as t(a, b) has renamed them.</param>
@@ -38,12 +38,12 @@ internal sealed class MixingSearch
         var search = new MixingSearch(aggregates);
         var nothing = ImmutableDictionary.Create<string, Subquery>(StringComparer.OrdinalIgnoreCase);
         foreach (var statement in tree.Items("statements"))
-            search.InQuery(statement!["node"]!, [Term.Of(PatientRoles.Patient)], nothing);
+            search.InQuery(statement!["node"]!, [QueryTerm.Of(PatientRoles.Patient)], nothing);
         return search._found;
     }
 
     // ids: the expressions over the query's result that identify the patient.
-    private List<Scan> InQuery(JsonNode query, List<Term> ids, ImmutableDictionary<string, Subquery> with)
+    private List<Scan> InQuery(JsonNode query, List<QueryTerm> ids, ImmutableDictionary<string, Subquery> with)
     {
         if (_searched.TryGetValue((query, string.Concat(ids)), out var known))
             return known;
@@ -55,7 +55,7 @@ internal sealed class MixingSearch
             [.. scans.DistinctBy(scan => (scan.Schema, scan.Table, string.Concat(scan.Ids)))];
     }
 
-    private List<Scan> InUnion(JsonNode union, List<Term> ids, ImmutableDictionary<string, Subquery> with)
+    private List<Scan> InUnion(JsonNode union, List<QueryTerm> ids, ImmutableDictionary<string, Subquery> with)
     {
         Search(union, isGrouped: false);
         var left = union["left"]!;
@@ -72,7 +72,7 @@ internal sealed class MixingSearch
         return [.. InQuery(left, ids, with), .. InQuery(right, idsOfRight, withLeft)];
     }
 
-    private List<Scan> InSelect(JsonNode select, List<Term> ids, ImmutableDictionary<string, Subquery> with)
+    private List<Scan> InSelect(JsonNode select, List<QueryTerm> ids, ImmutableDictionary<string, Subquery> with)
     {
         if ((select["from_table"] ?? select["source"]) is not { } from)
         {
@@ -178,14 +178,14 @@ internal sealed class MixingSearch
     }
 
     // Gives each column the name that its place has in another list. The places after a star are not known.
-    private static List<Term> ByPlace(List<Term> ids, List<string> names, List<string> others) =>
+    private static List<QueryTerm> ByPlace(List<QueryTerm> ids, List<string> names, List<string> others) =>
         ids.ConvertAll(id => id.With(column =>
             names.FindIndex(name => Same(name, column)) is >= 0 and var place && place < others.Count
             && !names[..place].Concat(others[..(place + 1)]).Contains(Star)
-                ? Term.Of(others[place])
-                : Term.Of(column))!);
+                ? QueryTerm.Of(others[place])
+                : QueryTerm.Of(column))!);
 
-    private static bool HoldAnId(List<string> columns, List<Term> ids) =>
+    private static bool HoldAnId(List<string> columns, List<QueryTerm> ids) =>
         ids.Exists(id => !id.Columns.Except(columns, StringComparer.OrdinalIgnoreCase).Any());
 
     private static Subquery SubqueryOf(JsonNode query, ImmutableDictionary<string, Subquery> with) =>

@@ -22,22 +22,22 @@ internal sealed class PatientIds
 
     // Each column that a join or WHERE compares, with all columns that equal it.
     private readonly Dictionary<string, SortedSet<string>> _equal = new(StringComparer.OrdinalIgnoreCase);
-    private readonly HashSet<Term> _ids = [];
+    private readonly HashSet<QueryTerm> _ids = [];
 
     /// <param name="select">A SELECT, or a PIVOT.</param>
     /// <param name="ids">The expressions over its result that identify the patient.</param>
     /// <param name="outputsOf">The columns of a subquery. Empty for a table or a file.</param>
-    public PatientIds(JsonNode select, IReadOnlyList<Term> ids, Func<JsonNode, List<string>> outputsOf)
+    public PatientIds(JsonNode select, IReadOnlyList<QueryTerm> ids, Func<JsonNode, List<string>> outputsOf)
     {
         var from = select["from_table"] ?? select["source"]!;
         (_select, _tables, _joins) = (select, [.. TablesIn(from)], [.. JoinsIn(from)]);
         var paths = select.OwnParts().Select(part => part.Names("column_names")).Where(path => path.Count > 1).ToList();
         _columns = _tables.ConvertAll(table => outputsOf(table) is [_, ..] outputs ? outputs
             : [Star, .. paths.Where(path => IsCalled(table, path[0])).Select(path => path[1])]);
-        var own = ids.Select(id => id.With(SourceOf)).OfType<Term>().ToList();
+        var own = ids.Select(id => id.With(SourceOf)).OfType<QueryTerm>().ToList();
         // If the result has no ids, assume that the first file has a column patient.
         if (own is [] && ids is [{ Column: PatientRoles.Patient }] && outputsOf(_tables[0]) is [])
-            own.Add(Term.Of($"0.{PatientRoles.Patient}"));
+            own.Add(QueryTerm.Of($"0.{PatientRoles.Patient}"));
         var equalities = _joins.Select(join => join["condition"]).Append(select["where_clause"])
             .SelectMany(EqualitiesIn).Concat(_joins.SelectMany(join => EqualitiesOfUsing(join, own))).ToList();
         foreach (var (one, other) in equalities)
@@ -53,25 +53,25 @@ internal sealed class PatientIds
     public bool HaveParts => _ids.Any(id => id.Columns.Distinct().Count() > 1);
 
     /// <summary>The expressions over the columns of a table after FROM that identify the patient.</summary>
-    public List<Term> In(JsonNode table)
+    public List<QueryTerm> In(JsonNode table)
     {
         var prefix = $"{_tables.IndexOf(table)}.";
         return [.. _ids.Where(id => id.Columns.All(column => Own(column).Any())).SelectMany(id =>
             id.Column is { } only ? Own(only) : [id.With(column => Own(column).First())!])];
 
-        IEnumerable<Term> Own(string column) => EqualTo(column)
+        IEnumerable<QueryTerm> Own(string column) => EqualTo(column)
             .Where(other => other.StartsWith(prefix, StringComparison.Ordinal))
-            .Select(other => Term.Of(other[prefix.Length..]));
+            .Select(other => QueryTerm.Of(other[prefix.Length..]));
     }
 
     /// <summary>Whether rows that agree in these expressions belong to one patient.</summary>
     public bool FollowFrom(IEnumerable<JsonNode> expressions)
     {
         var known = expressions.Select(TermOf).Select(Standard).ToHashSet();
-        return _ids.Any(id => known.Contains(id) || id.Columns.All(column => known.Contains(Term.Of(column))));
+        return _ids.Any(id => known.Contains(id) || id.Columns.All(column => known.Contains(QueryTerm.Of(column))));
     }
 
-    private void Add(Term id, List<(Term One, Term Other)> equalities)
+    private void Add(QueryTerm id, List<(QueryTerm One, QueryTerm Other)> equalities)
     {
         if (id.Columns.Count == 0 || !_ids.Add(id = Standard(id)))
             return;
@@ -83,7 +83,7 @@ internal sealed class PatientIds
     }
 
     // Equal columns all get the name of the first one.
-    private Term Standard(Term term) => term.With(column => Term.Of(EqualTo(column).Min!))!;
+    private QueryTerm Standard(QueryTerm term) => term.With(column => QueryTerm.Of(EqualTo(column).Min!))!;
 
     private SortedSet<string> EqualTo(string column) =>
         _equal.GetValueOrDefault(column) ?? new([column], StringComparer.OrdinalIgnoreCase);
@@ -98,7 +98,7 @@ internal sealed class PatientIds
     }
 
     // The expression behind a column of the result; null if the result has no such column.
-    private Term? SourceOf(string column)
+    private QueryTerm? SourceOf(string column)
     {
         var outputs = _select.Outputs();
         var whole = column.Split('.')[0];
@@ -113,10 +113,10 @@ internal sealed class PatientIds
         var field = column[outputs[place].Length..];
         // After a full join, coalesce takes the id from the side that has a row.
         var term = TermOf(item.Text("type") == "OPERATOR_COALESCE" ? item["children"]![0]! : item);
-        return term.Column is { } only ? Term.Of(only + field) : term with { Shape = term.Shape + field };
+        return term.Column is { } only ? QueryTerm.Of(only + field) : term with { Shape = term.Shape + field };
     }
 
-    private Term? SourceIn(JsonNode star, string column)
+    private QueryTerm? SourceIn(JsonNode star, string column)
     {
         if (star.Items("replace_list").FirstOrDefault(one => Same(one.Text("key"), column)) is { } replaced)
             return TermOf(replaced["value"]!);
@@ -131,10 +131,10 @@ internal sealed class PatientIds
         var first = _tables.Find(table => (Lists(table, name) || Lists(table, Star))
             && IsCalled(table, star.Text("relation_name")) && IsCalled(table, renamed.Text("table"))
             && !without.Exists(one => IsCalled(table, one)));
-        return first is null ? null : Term.Of($"{_tables.IndexOf(first)}.{name}");
+        return first is null ? null : QueryTerm.Of($"{_tables.IndexOf(first)}.{name}");
     }
 
-    private Term TermOf(JsonNode expression) => Term.Of(expression, path =>
+    private QueryTerm TermOf(JsonNode expression) => QueryTerm.Of(expression, path =>
     {
         // The name of a schema can stand before that of the table.
         var alias = path[..^1].FindIndex(name => _tables.Exists(table => IsCalled(table, name)));
@@ -157,7 +157,8 @@ internal sealed class PatientIds
         _columns[_tables.IndexOf(table)].Exists(name => Same(name, column) || Same(name, column.Split('.')[0]));
 
     // An equality after OR or NOT need not hold.
-    private IEnumerable<(Term One, Term Other)> EqualitiesIn(JsonNode? condition) => condition.Text("type") switch
+    private IEnumerable<(QueryTerm One, QueryTerm Other)> EqualitiesIn(JsonNode? condition) =>
+        condition.Text("type") switch
     {
         "CONJUNCTION_AND" => condition.Items("children").SelectMany(EqualitiesIn),
         "COMPARE_EQUAL" or "COMPARE_NOT_DISTINCT_FROM" => [(TermOf(condition!["left"]!), TermOf(condition["right"]!))],
@@ -165,14 +166,14 @@ internal sealed class PatientIds
     };
 
     // A natural join compares all columns. An ASOF join compares its last column with >=.
-    private IEnumerable<(Term One, Term Other)> EqualitiesOfUsing(JsonNode join, List<Term> ids)
+    private IEnumerable<(QueryTerm One, QueryTerm Other)> EqualitiesOfUsing(JsonNode join, List<QueryTerm> ids)
     {
         var names = join.Text("ref_type") == "NATURAL"
             ? ids.SelectMany(id => id.Columns).Select(column => column.Split('.', 2)[1])
             : join.Names("using_columns").SkipLast(join.Text("ref_type") == "ASOF" ? 1 : 0);
         return names.Select(name => (In("left", name), In("right", name)));
 
-        Term In(string side, string name) => Term.Of(NameAmong([.. TablesIn(join[side]!)], name));
+        QueryTerm In(string side, string name) => QueryTerm.Of(NameAmong([.. TablesIn(join[side]!)], name));
     }
 
     // An empty name fits every table. DuckDB calls the table of labs.csv "labs".

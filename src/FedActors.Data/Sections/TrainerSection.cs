@@ -60,7 +60,7 @@ public static class TrainerSection
             Meets = meets,
             Reads = [.. reader.Texts("reads").Select(path => Path.Combine(folder, path))],
             Gpus = (int)reader.Integer("gpus", 0, 64, 0),
-            Patience = reader.Duration("patience", TimeSpan.FromSeconds(1), TimeSpan.FromDays(7),
+            Timeout = reader.Duration("patience", TimeSpan.FromSeconds(1), TimeSpan.FromDays(7),
                 TimeSpan.FromMinutes(10)),
         };
         if (files.IsEmpty && program.Approved is [_, ..])

@@ -8,7 +8,7 @@ using FedActors.Runtime.Storage;
 namespace FedActors.Hospital.Agent;
 
 /// <summary>
-/// One hospital: see <see cref="HospitalMachine"/>. Parent: the site. Children: a TrainingWorker for each job, one
+/// One hospital: see <see cref="HospitalMachine"/>. Parent: the site. Children: a StepWorker for each job, one
 /// SessionWorker, and one StudyWorker. Persistence id: <c>hospital-{id}</c>.
 /// </summary>
 public sealed class HospitalAgent : JournalingActor
@@ -58,7 +58,7 @@ public sealed class HospitalAgent : JournalingActor
         switch (effect)
         {
             case HospitalMachine.StartTrainer start:
-                Host.Start(start.Child, TrainingWorker.Props(_site));
+                Host.Start(start.Child, StepWorker.Props(_site));
                 break;
             case HospitalMachine.StartSessions start:
                 _workers.Add(Host.Start(start.Child, SessionWorker.Props()));

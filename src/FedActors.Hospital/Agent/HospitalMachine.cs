@@ -11,10 +11,10 @@ using FedActors.Protocol.Studies;
 namespace FedActors.Hospital.Agent;
 
 /// <summary>
-/// One hospital. Each job that the officer has approved has its own <see cref="Participation"/>. This machine owns what
-/// the jobs share: the approvals, the heads of the other hospitals' ledgers, the privacy budget that is kept for jobs
-/// about to begin, and the trainers. After a restart, the hospital needs a new epoch, and then catches up. It
-/// answers nothing about a study or a job before its <see cref="RecordKeeper"/> has heard the witnesses.
+/// One hospital. Each job that the officer has approved has its own <see cref="RoundParticipation"/>. This machine owns
+/// what the jobs share: the approvals, the heads of the other hospitals' ledgers, the privacy budget that is kept for
+/// jobs about to begin, and the trainers. After a restart, the hospital needs a new key generation, and then catches
+/// up. It answers nothing about a study or a job before its <see cref="RecordKeeper"/> has heard the witnesses.
 /// </summary>
 public sealed class HospitalMachine : StateMachine
 {
@@ -31,7 +31,7 @@ public sealed class HospitalMachine : StateMachine
     /// <summary>Node → machine. A record has grown, so the witnesses need the new head.</summary>
     public sealed record RecordsGrown;
 
-    /// <summary>Starts the actor that runs a <see cref="JobTrainer"/>.</summary>
+    /// <summary>Starts the actor that runs a <see cref="StepExecutor"/>.</summary>
     public sealed record StartTrainer(Peer.Child Child) : Effect.StartChild(Child);
 
     /// <summary>Starts the actor that runs each <see cref="SessionTask"/>.</summary>
@@ -51,7 +51,7 @@ public sealed class HospitalMachine : StateMachine
 
     private static readonly TimeSpan SweepInterval = TimeSpan.FromMinutes(10);
 
-    private readonly OrderedDictionary<string, Participation> _jobs = [];
+    private readonly OrderedDictionary<string, RoundParticipation> _jobs = [];
     private readonly HashSet<(string Job, FaultNumber? Number)> _loggedRefusals = [];
     private readonly Queue<(object Message, Peer Sender)> _held = new();
     private bool _awaitsWitnesses;
@@ -65,7 +65,7 @@ public sealed class HospitalMachine : StateMachine
     {
         Site = site;
         _awaitsWitnesses = site.Keeper is { HasHeard: false };
-        Trainers = new Trainers(site.Hospital, site.ProgramsAtOnce, Effects);
+        Trainers = new StepExecutors(site.Hospital, site.ProgramsAtOnce, Effects);
     }
 
     /// <summary>The site with the rules and the members for which all open jobs are approved.</summary>
@@ -73,7 +73,7 @@ public sealed class HospitalMachine : StateMachine
 
     internal HospitalId Id => Site.Hospital;
 
-    internal Trainers Trainers { get; }
+    internal StepExecutors Trainers { get; }
 
     /// <summary>The state of the journal.</summary>
     internal LedgerWitness Witness { get; private set; } = LedgerWitness.Empty;
@@ -116,14 +116,14 @@ public sealed class HospitalMachine : StateMachine
             case IRoundMessage message:
                 OnRoundMessage(message, sender);
                 break;
-            case JobTrainer.Result result:
+            case StepExecutor.Result result:
                 _jobs.GetValueOrDefault(result.Task.Offer.Id.Job)?.OnTrained(result);
                 Trainers.OnAnswered(result);
                 break;
             case SessionTask.Outcome outcome:
                 _jobs.GetValueOrDefault(outcome.Task.Call.JobName)?.OnSessionDone(outcome);
                 break;
-            case Trainers.ReminderDue due:
+            case StepExecutors.ReminderDue due:
                 Trainers.Remind(due.Job);
                 break;
             case Signal.ChildStopped:
@@ -197,7 +197,7 @@ public sealed class HospitalMachine : StateMachine
     }
 
     // Null if the job is not approved.
-    private Participation? Join(IRoundMessage message, bool isAfterJob, Peer sender)
+    private RoundParticipation? Join(IRoundMessage message, bool isAfterJob, Peer sender)
     {
         var name = message.Id.Job;
         var judge = CreateJudge();
@@ -212,7 +212,7 @@ public sealed class HospitalMachine : StateMachine
         if (_jobs.Count == 0)
             Effects.Repeat(new Sweep(), SweepInterval);
         var permit = judge?.GrantPermit(_book.FindJob(name)!) ?? Site.FixedPermit!;
-        return _jobs[name] = new Participation(this, permit) { IsAfterJob = isAfterJob };
+        return _jobs[name] = new RoundParticipation(this, permit) { IsAfterJob = isAfterJob };
     }
 
     private void Refuse(IRoundMessage message, Objection objection, Peer sender)
@@ -296,7 +296,7 @@ public sealed class HospitalMachine : StateMachine
 
     /// <summary>Frees all memory of a job. Its files stay.</summary>
     /// <param name="objection">What an open attempt hears; null if there is none.</param>
-    internal void Leave(Participation job, Objection? objection = null)
+    internal void Leave(RoundParticipation job, Objection? objection = null)
     {
         if (objection is not null)
             job.Withdraw(objection);

@@ -49,7 +49,7 @@ public static class StepRules
     {
         if (site is { Privacy: null, Updates: null })
             return null;
-        var minimum = site.Privacy?.Policy.MinimumCohort ?? RemainingHospitals.UsualMinimum;
+        var minimum = site.Privacy?.Policy.MinimumHospitals ?? RemainingHospitals.UsualMinimum;
         return round.State.Find<RemainingHospitals>()?.Check(minimum);
     }
 }

@@ -20,7 +20,7 @@ public sealed record DecisionNote(string Kind, string Officer, string Subject)
         StudyEvent.JobDecided e => new(e.IsApproved ? "job-approved" : "job-refused", e.Officer, e.Job),
         StudyEvent.ResultAccepted e => new("result-released", e.Officer, e.Job),
         StudyEvent.IncidentAcknowledged e => new("incident-acknowledged", e.Officer, $"incident {e.Incident}"),
-        StudyEvent.PopulationRecorded { Officer.Length: > 0 } e => new("new-population", e.Officer, e.Population.Scope),
+        StudyEvent.ScopeRecorded { Officer.Length: > 0 } e => new("new-population", e.Officer, e.Scope.Scope),
         StudyEvent.LedgerReconciled e => new("ledger-reconciled", e.Officer, "privacy ledger"),
         StudyEvent.Restored { BackupAt: { } taken } => new("backup-restored", "", $"backup of {taken:u}"),
         StudyEvent.RulesNoted { IsNewPolicy: true, AreNewOptOuts: true } =>

@@ -19,7 +19,7 @@ public sealed record SiteFacts(HospitalId Hospital, Roster Roster, DateTimeOffse
     public UpdateLimits? Limits { get; init; }
 
     /// <summary>That of the open ledger; null if the hospital has none.</summary>
-    public Population? Population { get; init; }
+    public PrivacyScope? Scope { get; init; }
 
     /// <summary>The ledger's last reconciliation; -1 if there is none, or no open ledger.</summary>
     public long LedgerReconciledAt { get; init; } = -1;

@@ -18,7 +18,7 @@ public sealed record StudyBook
     public Fault? Damage { get; init; }
 
     /// <summary>Null if the hospital has never had a ledger.</summary>
-    public StudyEvent.PopulationRecorded? Population { get; private init; }
+    public StudyEvent.ScopeRecorded? Scope { get; private init; }
 
     /// <summary>The last restore, from a backup or from an old copy; null if there was none.</summary>
     public StudyEvent.Restored? Restore { get; private init; }
@@ -145,9 +145,9 @@ public sealed record StudyBook
         StudyEvent.IncidentAcknowledged e when Incidents.Find(e.Incident) is { } incident =>
             this with { Incidents = Incidents.Acknowledge(incident, e) },
         // The ledger of other patients owes nothing to a backup.
-        StudyEvent.PopulationRecorded e when Restore is not null && e.Officer.Length > 0 =>
-            this with { Population = e, Restore = Restore with { LedgerRecord = KeepDebt(e) } },
-        StudyEvent.PopulationRecorded e => this with { Population = e },
+        StudyEvent.ScopeRecorded e when Restore is not null && e.Officer.Length > 0 =>
+            this with { Scope = e, Restore = Restore with { LedgerRecord = KeepDebt(e) } },
+        StudyEvent.ScopeRecorded e => this with { Scope = e },
         StudyEvent.RulesNoted e => this with { Rules = Rules.Add(e) },
         StudyEvent.LedgerReconciled e => this with { Reconciliations = Reconciliations.Add(e.Record) },
         StudyEvent.Restored e => Studies.Aggregate(
@@ -155,8 +155,8 @@ public sealed record StudyBook
         _ => throw new InvalidOperationException($"The book of studies cannot follow a {@event.GetType().Name}."),
     };
 
-    private long? KeepDebt(StudyEvent.PopulationRecorded recorded) =>
-        recorded.Population == Population?.Population ? Restore!.LedgerRecord : null;
+    private long? KeepDebt(StudyEvent.ScopeRecorded recorded) =>
+        recorded.Scope == Scope?.Scope ? Restore!.LedgerRecord : null;
 
     private StudyBook Put(StudyEntry study) => this with { ByName = ByName.SetItem(study.Plan.Name, study) };
 

@@ -154,7 +154,7 @@ public abstract record StudyEvent(DateTimeOffset At)
 
     /// <summary>From now on, jobs with noise are charged to this ledger.</summary>
     /// <param name="Officer">Empty for the hospital's first ledger, which needs no decision.</param>
-    public sealed record PopulationRecorded(DateTimeOffset At, Population Population, string Officer, string Reason)
+    public sealed record ScopeRecorded(DateTimeOffset At, PrivacyScope Scope, string Officer, string Reason)
         : StudyEvent(At);
 
     /// <summary>The book comes from a backup, or from an old copy of the disk. Later withdrawals, jobs and charges

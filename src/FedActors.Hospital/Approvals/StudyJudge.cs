@@ -203,8 +203,8 @@ public sealed class StudyJudge(StudyReader reader, StudyBook book, SiteFacts sit
     {
         if (!Read(job).HasNoise)
             return JudgeAccess(job, study);
-        if (site.Population is not null && site.Population != book.Population?.Population)
-            return Wait(job, HospitalFaults.PopulationChanged,
+        if (site.Scope is not null && site.Scope != book.Scope?.Scope)
+            return Wait(job, HospitalFaults.ScopeChanged,
                 "This hospital has a new privacy ledger, and its data officer has not recorded why.");
         // All jobs get the same words. The cause stays at the hospital.
         if (!book.Incidents.Stopping.IsEmpty)

@@ -17,12 +17,12 @@ public sealed class ClusterHubClient(ImmutableArray<IActorRef> gateways, IHubCli
     private int _asked;
 
     public async Task<IWireMessage> AskAsync(
-        SessionProtocol.IQuestion question, TimeSpan patience, CancellationToken stop)
+        SessionProtocol.IQuestion question, TimeSpan timeout, CancellationToken stop)
     {
         var gateway = gateways[_asked % gateways.Length];
         try
         {
-            if (await gateway.Ask<IWireMessage>(question, patience, stop) is var answer
+            if (await gateway.Ask<IWireMessage>(question, timeout, stop) is var answer
                 and not SessionProtocol.NotLeading)
                 return answer;
         }

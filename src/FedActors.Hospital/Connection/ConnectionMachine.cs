@@ -47,8 +47,8 @@ public sealed class ConnectionMachine(
     public sealed record MembersChanged;
 
     /// <summary>Asks the hub. The machine gets one <see cref="Answered"/>.</summary>
-    /// <param name="Patience">How long the answer may take.</param>
-    public sealed record AskHub(SessionProtocol.IQuestion Question, TimeSpan Patience) : Effect;
+    /// <param name="Timeout">How long the answer may take.</param>
+    public sealed record AskHub(SessionProtocol.IQuestion Question, TimeSpan Timeout) : Effect;
 
     /// <summary>Fetches and accepts the hub's members file. The machine gets <see cref="Fetched"/>.</summary>
     public sealed record FetchMembers(Answered Waiting) : Effect;
@@ -68,7 +68,7 @@ public sealed class ConnectionMachine(
     private sealed record HubTime(DateTimeOffset At, TimeSpan Uptime);
 
     /// <summary>The node to which this hospital has attached last.</summary>
-    private sealed record Leader(SitePublicKey Key, Digest Nonce, long Epoch);
+    private sealed record Leader(SitePublicKey Key, Digest Nonce, long Term);
 
     private sealed record LoggedFault(Fault Fault, DateTimeOffset At);
 
@@ -81,7 +81,7 @@ public sealed class ConnectionMachine(
     // So each cut halves the time, and each answer adds the shortest time.
     private static readonly TimeSpan LongestWait = TimeSpan.FromSeconds(15);
     private static readonly TimeSpan ShortestWait = TimeSpan.FromSeconds(1);
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(100);
     private static readonly TimeSpan LongestPause = TimeSpan.FromSeconds(2);
 
@@ -168,8 +168,8 @@ public sealed class ConnectionMachine(
     {
         if (!IsOpen(question))
             return;
-        var patience = question is SessionProtocol.MailWanted ? LongestWait + Patience : Patience;
-        Effects.Add(new AskHub(question, patience));
+        var timeout = question is SessionProtocol.MailWanted ? LongestWait + Timeout : Timeout;
+        Effects.Add(new AskHub(question, timeout));
     }
 
     // Answers to questions of an earlier session no longer count.
@@ -347,10 +347,10 @@ public sealed class ConnectionMachine(
         // A clock that is far ahead also makes the members file look expired.
         if ((CompareClocks(uptime) ?? checkExpiry()) is { } fault)
             return fault;
-        if (challenge.Epoch < _leader?.Epoch)
+        if (challenge.Term < _leader?.Term)
             return new Fault(JobFaults.HubNotReady,
-                $"The node that answers led the hub before another node did: epoch {challenge.Epoch}, "
-                    + $"now {_leader.Epoch}.",
+                $"The node that answers led the hub before another node did: term {challenge.Term}, "
+                    + $"now {_leader.Term}.",
                 "", "Wait. This node will notice that another one leads.");
         return null;
     }
@@ -374,7 +374,7 @@ public sealed class ConnectionMachine(
         // Another start of the hub: the actors that asked are gone. The new ones ask again.
         if (_leader?.Nonce != challenge.HubNonce)
             Forget();
-        _leader = new Leader(roster().Coordinator, challenge.HubNonce, challenge.Epoch);
+        _leader = new Leader(roster().Coordinator, challenge.HubNonce, challenge.Term);
         var session = SessionProtocol.SessionOf(hospital, challenge.Nonce, challenge.HubNonce);
         var end = new SessionEndpoint(session, hospital, isHospital: true, key, _leader.Key, MessageBytes);
         _hello = null;

@@ -26,7 +26,7 @@ public sealed class HubClient : IHubClient
     private const int LongestAnswer = 1 << 20;
 
     // From one piece of a file to the next.
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(20);
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(200);
     private static readonly TimeSpan LongestPause = TimeSpan.FromSeconds(5);
 
@@ -53,8 +53,8 @@ public sealed class HubClient : IHubClient
             AllowAutoRedirect = false,
             UseCookies = false,
             AutomaticDecompression = DecompressionMethods.None,
-            ConnectTimeout = Patience,
-            Expect100ContinueTimeout = Patience,
+            ConnectTimeout = Timeout,
+            Expect100ContinueTimeout = Timeout,
             // A renewed certificate counts for new connections.
             PooledConnectionLifetime = HubTls.ConnectionLifetime,
             Proxy = _proxy,
@@ -66,7 +66,7 @@ public sealed class HubClient : IHubClient
                 RemoteCertificateValidationCallback = (_, shown, _, _) => IsHub(shown as X509Certificate2),
             },
         })
-        { Timeout = Timeout.InfiniteTimeSpan };
+        { Timeout = System.Threading.Timeout.InfiniteTimeSpan };
         _http = (_open(), identity.Roster.Coordinator);
     }
 
@@ -94,27 +94,27 @@ public sealed class HubClient : IHubClient
     }
 
     public async Task<IWireMessage> AskAsync(
-        SessionProtocol.IQuestion question, TimeSpan patience, CancellationToken stop)
+        SessionProtocol.IQuestion question, TimeSpan timeout, CancellationToken stop)
     {
-        var answer = await ExchangeAsync(question, patience, stop);
+        var answer = await ExchangeAsync(question, timeout, stop);
         if (answer is SessionProtocol.NotLeading other
             && _hubs.FirstOrDefault(hub => $"{hub}" == other.Leader) is { } leader)
         {
             _hub = leader;
-            answer = await ExchangeAsync(question, patience, stop);
+            answer = await ExchangeAsync(question, timeout, stop);
         }
         return answer is SessionProtocol.NotLeading ? throw NotLeading(_hub) : answer;
     }
 
     public Task FetchAsync(Download file, CancellationToken stop) => RepeatAsync(() => file.Received, async () =>
     {
-        using var patience = CancellationTokenSource.CreateLinkedTokenSource(stop);
-        patience.CancelAfter(Patience);
+        using var timeout = CancellationTokenSource.CreateLinkedTokenSource(stop);
+        timeout.CancelAfter(Timeout);
         using var request = RequestTo(HttpMethod.Get, $"files/{file.Name}");
         request.Headers.Range = new RangeHeaderValue(file.Received, null);
-        using var response = await SendAsync(request, patience.Token);
-        await using var body = await response.Content.ReadAsStreamAsync(patience.Token);
-        await file.ReadAsync(body, () => patience.CancelAfter(Patience), patience.Token);
+        using var response = await SendAsync(request, timeout.Token);
+        await using var body = await response.Content.ReadAsStreamAsync(timeout.Token);
+        await file.ReadAsync(body, () => timeout.CancelAfter(Timeout), timeout.Token);
     }, stop);
 
     public Task SendAsync(Digest name, long total, Func<long, ByteString> pieceAt, CancellationToken stop)
@@ -124,13 +124,13 @@ public sealed class HubClient : IHubClient
         {
             while (true)
             {
-                using var patience = CancellationTokenSource.CreateLinkedTokenSource(stop);
-                patience.CancelAfter(Patience);
+                using var timeout = CancellationTokenSource.CreateLinkedTokenSource(stop);
+                timeout.CancelAfter(Timeout);
                 using var request = RequestTo(HttpMethod.Put, $"files/{name}?from={next}");
-                request.Content = new Pieces(next, total, pieceAt, patience);
+                request.Content = new Pieces(next, total, pieceAt, timeout);
                 // After an interruption, only the hub knows where to continue. Ask before sending anything.
                 request.Headers.ExpectContinue = total - next > PieceBytes;
-                using var response = await SendAsync(request, patience.Token);
+                using var response = await SendAsync(request, timeout.Token);
                 if (response.StatusCode != HttpStatusCode.Conflict)
                     return;
                 next = response.Headers.TryGetValues(HubHeaders.NextByte, out var due)
@@ -161,10 +161,10 @@ public sealed class HubClient : IHubClient
     }
 
     private async Task<IWireMessage> ExchangeAsync(
-        SessionProtocol.IQuestion question, TimeSpan patience, CancellationToken stop, bool isRepeated = false)
+        SessionProtocol.IQuestion question, TimeSpan timeout, CancellationToken stop, bool isRepeated = false)
     {
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(stop);
-        limit.CancelAfter(patience);
+        limit.CancelAfter(timeout);
         var hub = _hub;
         try
         {
@@ -179,7 +179,7 @@ public sealed class HubClient : IHubClient
         catch (Exception e) when (!stop.IsCancellationRequested && TroubleOf(e) is { } trouble)
         {
             if (trouble.Fault.Number == RuntimeFaults.ProxyLoginNeeded && _proxy.FallsBack(isRepeated))
-                return await ExchangeAsync(question, patience, stop, isRepeated: true);
+                return await ExchangeAsync(question, timeout, stop, isRepeated: true);
             TryNextHub(hub);
             throw trouble;
         }
@@ -326,19 +326,19 @@ public sealed class HubClient : IHubClient
     private static TimeSpan Min(TimeSpan one, TimeSpan other) => one < other ? one : other;
 
     /// <summary>The rest of a file, read piece by piece while it is sent.</summary>
-    private sealed class Pieces(long from, long total, Func<long, ByteString> pieceAt, CancellationTokenSource patience)
+    private sealed class Pieces(long from, long total, Func<long, ByteString> pieceAt, CancellationTokenSource timeout)
         : HttpContent
     {
         protected override async Task SerializeToStreamAsync(Stream stream, TransportContext? context)
         {
             for (var next = from; next < total;)
             {
-                patience.CancelAfter(Patience);
+                timeout.CancelAfter(Timeout);
                 var piece = pieceAt(next);
-                await stream.WriteAsync(piece.AsMemory(), patience.Token);
+                await stream.WriteAsync(piece.AsMemory(), timeout.Token);
                 next += piece.Length;
             }
-            patience.CancelAfter(Patience);
+            timeout.CancelAfter(Timeout);
         }
 
         protected override bool TryComputeLength(out long length)

@@ -73,7 +73,7 @@ public sealed class HubConnection(HubConnection.Settings settings, IActorRef age
         switch (effect)
         {
             case ConnectionMachine.AskHub ask:
-                settings.Hub.AskAsync(ask.Question, ask.Patience, _stopped.Token).PipeTo(Self,
+                settings.Hub.AskAsync(ask.Question, ask.Timeout, _stopped.Token).PipeTo(Self,
                     success: reply => new ConnectionMachine.Answered(ask.Question, reply, Uptime),
                     failure: e => new ConnectionMachine.Answered(ask.Question, Describe(e), Uptime));
                 break;

@@ -8,8 +8,8 @@ namespace FedActors.Hospital.Connection;
 public interface IHubClient : IDisposable
 {
     /// <summary>Asks the hub a question.</summary>
-    /// <param name="patience">How long the answer may take.</param>
-    Task<IWireMessage> AskAsync(SessionProtocol.IQuestion question, TimeSpan patience, CancellationToken stop);
+    /// <param name="timeout">How long the answer may take.</param>
+    Task<IWireMessage> AskAsync(SessionProtocol.IQuestion question, TimeSpan timeout, CancellationToken stop);
 
     /// <summary>Reads a file of the hub. After an interruption, continues with the first missing byte.</summary>
     Task FetchAsync(Download file, CancellationToken stop);

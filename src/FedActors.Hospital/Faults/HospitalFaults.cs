@@ -148,7 +148,7 @@ public static class HospitalFaults
     /// noise runs.</summary>
     /// <remedy>Put the former ledger back. If these really are other patients, the data officer runs <c>fedactors
     /// privacy new-population --config NODE.conf --reason TEXT</c>.</remedy>
-    public static readonly FaultNumber PopulationChanged = new(8113, ExitCode.Refused);
+    public static readonly FaultNumber ScopeChanged = new(8113, ExitCode.Refused);
 
     /// <summary>The command needs an approved study, or a colleague has just decided about this study. Nothing was
     /// changed.</summary>

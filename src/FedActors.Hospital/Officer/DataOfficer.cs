@@ -218,15 +218,16 @@ public sealed class DataOfficer
 
     /// <summary>Records that the node's ledger and holdout key belong to other patients than the former ones.</summary>
     /// <exception cref="FaultException">The ledger cannot be read.</exception>
-    public Population RecordPopulation(string reason)
+    public PrivacyScope RecordScope(string reason)
     {
-        var population = new Population(Scope: "", Ledger: default);
+        var population = new PrivacyScope(Scope: "", Ledger: default);
         if (_node.Settings.Privacy is { Ledger: var path })
         {
             var reading = LedgerReading.Of(path);
-            population = Population.Identify(reading.Ledger ?? throw new FaultException(reading.Damage!.ToFault(path)));
+            population =
+                PrivacyScope.Identify(reading.Ledger ?? throw new FaultException(reading.Damage!.ToFault(path)));
         }
-        Record(_ => new StudyEvent.PopulationRecorded(Now, population, _officer, reason));
+        Record(_ => new StudyEvent.ScopeRecorded(Now, population, _officer, reason));
         HospitalPatients.ForgetKey(_node);
         return population;
     }

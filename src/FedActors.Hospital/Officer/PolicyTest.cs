@@ -33,9 +33,9 @@ public sealed class PolicyTest(HospitalPolicy policy, AnalysisRun job)
     {
         get
         {
-            var count = Hospitals ?? job.Job.Cohort.CountLeast() + 1;
+            var count = Hospitals ?? job.Job.Participation.CountLeast() + 1;
             var unnamed = Enumerable.Range(1, count).Select(number => new HospitalId($"hospital-{number}"));
-            var hospitals = job.Job.Cohort.Require.Union(unnamed).Take(count).Order();
+            var hospitals = job.Job.Participation.Require.Union(unnamed).Take(count).Order();
             return StudyAccess.Derive(job, [.. hospitals], Limits.MinimumCount);
         }
     }

@@ -109,7 +109,7 @@ public sealed class ReleaseListing(string? study, string? job)
     public void Print(TextWriter output)
     {
         if (_jobs.Count > 0)
-            output.WriteLine(TextTable.Of(
+            output.WriteLine(TerminalTable.Of(
                 [.. JobTotal.Headings.Select(heading => heading.ToUpperInvariant())],
                 Jobs.Select(total => Array.ConvertAll(total.Summarise(), PeerText.Safe))) + "\n");
         foreach (var total in Jobs)

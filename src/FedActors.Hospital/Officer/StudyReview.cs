@@ -374,7 +374,7 @@ public sealed record StudyReview(
             yield return Quote(misjudged);
         if (ReadLedger() is not { } ledger)
             yield break;
-        if (Book.Population?.Population.FindChange(ledger) is { } change)
+        if (Book.Scope?.Scope.FindChange(ledger) is { } change)
             yield return Quote(change);
         var isUndecided = Verdict == Verdict.Pending && !HasApproval;
         if (isUndecided && ledger.SpentUnder(policy.Lifetime).Epsilon + budget.Epsilon > policy.Lifetime.Epsilon)

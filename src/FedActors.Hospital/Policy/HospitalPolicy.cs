@@ -23,7 +23,7 @@ namespace FedActors.Hospital.Policy;
 /// <param name="Rule">How the costs of several jobs add up.</param>
 /// <param name="NominalPatients">A public, rounded number of patients. The true number never leaves the
 /// hospital.</param>
-/// <param name="MinimumCohort">The least number of hospitals in a committed round.</param>
+/// <param name="MinimumHospitals">The least number of hospitals in a committed round.</param>
 /// <param name="MinimumPatients">The least number of training patients over all hospitals.</param>
 /// <param name="MinimumNoiseMultiplier">The least noise, even if epsilon would allow less.</param>
 /// <param name="MaximumSamplingRate">Largest share of the patients in one step.</param>
@@ -39,7 +39,7 @@ public sealed record HospitalPolicy(
     PrivacyBudget PerJob,
     CompositionRule Rule,
     long NominalPatients,
-    int MinimumCohort,
+    int MinimumHospitals,
     long MinimumPatients,
     double MinimumNoiseMultiplier,
     double MaximumSamplingRate,

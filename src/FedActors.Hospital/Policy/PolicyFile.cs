@@ -56,7 +56,7 @@ public static class PolicyFile
             Budget(reader, "epsilon-per-job", "delta-per-job"),
             ReadRule(reader, lifetime),
             reader.Integer("nominal-patients", 1, 1_000_000_000),
-            (int)reader.Integer("minimum-cohort", 1, 100_000),
+            (int)reader.Integer("minimum-hospitals", 1, 100_000),
             reader.Integer("minimum-patients", 0, 1_000_000_000),
             Checked(reader, "minimum-noise-multiplier", PrivacyRange.NoiseMultiplier),
             Checked(reader, "maximum-sampling-rate", PrivacyRange.SamplingRate),

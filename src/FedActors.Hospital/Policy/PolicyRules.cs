@@ -27,7 +27,7 @@ public static class PolicyRules
         return
         [
             .. noise,
-            CheckCohort(policy, job.Quorum, invited),
+            CheckParticipants(policy, job.Quorum, invited),
             CheckPatients(policy, job.Job.Patients),
             .. limits,
         ];
@@ -86,21 +86,21 @@ public static class PolicyRules
         if (round.Step.Noise is not { } own)
             return null;
         var all = round.Run.Limits.Noise.Append(own);
-        return all.SelectMany(noise => noise.FindFaults(round.Cohort.Length)).FirstOrDefault()
+        return all.SelectMany(noise => noise.FindFaults(round.Participants.Length)).FirstOrDefault()
             ?? own.Privacy.CheckDelta(round.Run.Job.Patients);
     }
 
     private static IEnumerable<RuleVerdict> CheckRound(HospitalPolicy policy, RoundTask round)
     {
         var job = round.Run;
-        var invited = round.Cohort.Length;
+        var invited = round.Participants.Length;
         var ofJob = job.Job.HasNoise ? CheckNoise(policy, job, invited) : CheckWithoutNoise(policy, job);
         var ofStep = round.Step.Noise is { } noise ? CheckReleases(policy, job, [noise]) : [];
         return
         [
             .. ofJob,
             .. ofStep,
-            CheckCohort(policy, round.Quorum, invited),
+            CheckParticipants(policy, round.Quorum, invited),
             CheckPatients(policy, round.Step.Patients),
         ];
     }
@@ -162,11 +162,12 @@ public static class PolicyRules
             $"at most {policy.MaximumRounds}");
     }
 
-    private static RuleVerdict CheckCohort(HospitalPolicy policy, Quorum quorum, int? invited)
+    private static RuleVerdict CheckParticipants(HospitalPolicy policy, Quorum quorum, int? invited)
     {
         var hospitals = Math.Min(quorum.CountLeast(invited ?? 0), invited ?? int.MaxValue);
-        return RuleVerdict.Judge("minimum-cohort", hospitals >= policy.MinimumCohort, PrivacyFaults.CohortBelowPolicy,
-            $"rounds with {hospitals} hospitals", $"at least {policy.MinimumCohort}");
+        return RuleVerdict.Judge(
+            "minimum-hospitals", hospitals >= policy.MinimumHospitals, PrivacyFaults.HospitalsBelowPolicy,
+            $"rounds with {hospitals} hospitals", $"at least {policy.MinimumHospitals}");
     }
 
     private static RuleVerdict CheckPatients(HospitalPolicy policy, long patients)

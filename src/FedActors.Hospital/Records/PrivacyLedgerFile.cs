@@ -19,7 +19,7 @@ namespace FedActors.Hospital.Records;
 
 /// <summary>
 /// The privacy ledger of one patient population, on disk. All methods are thread-safe. Each call may wait for the disk.
-/// So an actor that calls these methods needs its own dispatcher, as TrainingWorker has.
+/// So an actor that calls these methods needs its own dispatcher, as StepWorker has.
 /// </summary>
 public sealed class PrivacyLedgerFile : IStoredLedger
 {

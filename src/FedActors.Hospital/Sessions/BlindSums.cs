@@ -14,8 +14,8 @@ using FedActors.Protocol.SecureSum;
 
 namespace FedActors.Hospital.Sessions;
 
-/// <summary>One job's keys at a hospital: the job keys of its key file, the current epoch, and the open attempt. See
-/// BlindSums.md.</summary>
+/// <summary>One job's keys at a hospital: the job keys of its key file, the current key generation, and the open
+/// attempt. See BlindSums.md.</summary>
 public sealed class BlindSums : ISumProtection
 {
     private JobKeys? _keys;
@@ -23,27 +23,27 @@ public sealed class BlindSums : ISumProtection
     // The hospitals whose newest Hello says that they review no result. The key file holds them too.
     private ImmutableSortedSet<HospitalId> _automatic = [];
     private Greeting? _greeting;
-    private Epoch? _epoch;
+    private KeyGeneration? _generation;
     private GuardedAttempt? _guarded;
 
     public void Exchange(IRoundMessage message, int lastRound, SessionCall call)
     {
-        if (message is EpochProtocol.HelloWanted wanted)
+        if (message is KeyProtocol.HelloWanted wanted)
         {
             call.Reply(Greet(wanted, lastRound, call));
             return;
         }
 
         // Connections repeat messages.
-        if (message is EpochProtocol.AllKeys { Epoch: var named } && named != _greeting?.Exchange.Sent?.Epoch)
+        if (message is KeyProtocol.AllKeys { Generation: var named } && named != _greeting?.Exchange.Sent?.Generation)
             return;
         var greeting = _greeting ?? throw LackKeys();
         try
         {
-            if (message is EpochProtocol.Members members)
+            if (message is KeyProtocol.Members members)
                 call.Reply(Answer(members, greeting, call));
             else
-                Complete((EpochProtocol.AllKeys)message, greeting, call);
+                Complete((KeyProtocol.AllKeys)message, greeting, call);
         }
         catch (Exception e) when (e is FaultException or ObjectionException)
         {
@@ -52,12 +52,12 @@ public sealed class BlindSums : ISumProtection
         }
     }
 
-    public SecretKey RequireEpoch(Digest epoch, SessionCall call) =>
-        GetEpoch(call).Id == epoch ? _keys!.Find(_epoch!.KeyId)! : throw LackKeys();
+    public SecretKey RequireGeneration(Digest generation, SessionCall call) =>
+        GetGeneration(call).Id == generation ? _keys!.Find(_generation!.KeyId)! : throw LackKeys();
 
     public void Check(Offer offer, RoundTask round, LastRelease last, SessionCall call)
     {
-        GetEpoch(call).Check(offer);
+        GetGeneration(call).Check(offer);
         if (OfferRules.Check(offer, round, last, call.Job, call.StudyHospitals) is { } objection)
             throw new ObjectionException(objection);
     }
@@ -65,10 +65,10 @@ public sealed class BlindSums : ISumProtection
     public ReadOnlyMemory<byte>? Open(SealedSum sum, SumShape shape, SessionCall call, out bool isWellFormed)
     {
         var offer = sum.Offer;
-        GetEpoch(call);
+        GetGeneration(call);
         if (_keys!.FindValid(offer) is not { } key)
             throw new ObjectionException(DropReason.CannotCatchUp, SumFaults.CannotCatchUp,
-                $"No member of the epoch has given this hospital a key for the sum of round {offer.Id.Round}.");
+                $"No other hospital has given this hospital a key for the sum of round {offer.Id.Round}.");
         var seal = new Seal(key, offer, shape);
         isWellFormed = seal.Fits(sum) && OfferRules.CheckHospitals(offer, call.Job, call.StudyHospitals) is null;
         if (!isWellFormed || seal.Open(sum) is not { } words)
@@ -79,8 +79,8 @@ public sealed class BlindSums : ISumProtection
     public IRoundAnswer Mask(Offer offer, SumShape shape, byte[] vector, SessionCall call)
     {
         EndAttempt();
-        var seal = new Seal(RequireEpoch(offer.Epoch, call), offer, shape);
-        var keys = _epoch!.Use(offer, seal);
+        var seal = new Seal(RequireGeneration(offer.Generation, call), offer, shape);
+        var keys = _generation!.Use(offer, seal);
         var note = call.Job.Outline.HasNoise ? call.Site.SignLedgerHead() : null;
         var padded = Pad(vector, shape);
         if (!offer.IsGuarded)
@@ -91,7 +91,7 @@ public sealed class BlindSums : ISumProtection
 
     public IRoundAnswer Answer(IRoundMessage question, SessionCall call)
     {
-        GetEpoch(call);
+        GetGeneration(call);
         if (_guarded is not { } attempt || attempt.Id != question.Id)
             throw LackKeys();
         try
@@ -128,7 +128,7 @@ public sealed class BlindSums : ISumProtection
     public void Dispose()
     {
         EndGreeting();
-        EndEpoch();
+        EndGeneration();
         _keys?.Dispose();
         _keys = null;
     }
@@ -147,7 +147,7 @@ public sealed class BlindSums : ISumProtection
         return padded;
     }
 
-    private EpochProtocol.HelloSent Greet(EpochProtocol.HelloWanted wanted, int lastRound, SessionCall call)
+    private KeyProtocol.HelloSent Greet(KeyProtocol.HelloWanted wanted, int lastRound, SessionCall call)
     {
         if (_greeting?.Ticket != wanted.Ticket)
         {
@@ -158,11 +158,11 @@ public sealed class BlindSums : ISumProtection
             var exchange = new KeyExchange(call.Site.ToSigner(), call.Job.Hash, lastRound, reviews, head);
             _greeting = new Greeting(wanted.Ticket, exchange, call.Witness);
         }
-        return new EpochProtocol.HelloSent(wanted.Id, wanted.Ticket, _greeting.Exchange.Hello);
+        return new KeyProtocol.HelloSent(wanted.Id, wanted.Ticket, _greeting.Exchange.Hello);
     }
 
     // The ledger must contain every head that this hospital has signed.
-    private static SignedLedgerHead ShowLedger(EpochProtocol.HelloWanted wanted, SessionCall call)
+    private static SignedLedgerHead ShowLedger(KeyProtocol.HelloWanted wanted, SessionCall call)
     {
         var rules = call.Site.Privacy;
         var refusal = rules?.ForRound(call.Site.Security.Key.Public) is { } privacy
@@ -173,7 +173,7 @@ public sealed class BlindSums : ISumProtection
         return call.Site.SignLedgerHead()!;
     }
 
-    private EpochProtocol.Keys Answer(EpochProtocol.Members members, Greeting greeting, SessionCall call)
+    private KeyProtocol.Keys Answer(KeyProtocol.Members members, Greeting greeting, SessionCall call)
     {
         if (call.Site.Keeper is { } keeper)
         {
@@ -200,30 +200,30 @@ public sealed class BlindSums : ISumProtection
         throw new ObjectionException(objection with { Ledger = ahead });
     }
 
-    private void Complete(EpochProtocol.AllKeys all, Greeting greeting, SessionCall call)
+    private void Complete(KeyProtocol.AllKeys all, Greeting greeting, SessionCall call)
     {
-        var epoch = greeting.Exchange.Complete(all.Parcels, _keys!, call.Site.ToSigner());
+        var generation = greeting.Exchange.Complete(all.Parcels, _keys!, call.Site.ToSigner());
         EndGreeting();
-        EndEpoch();
-        call.Tell(new SessionNews.EpochBegun());
-        var reviewing = epoch.Hellos.Where(hello => hello.Reviews).Select(hello => hello.Hospital);
-        _automatic = _automatic.Union(epoch.Members).Except(reviewing);
+        EndGeneration();
+        call.Tell(new SessionNews.GenerationBegun());
+        var reviewing = generation.Hellos.Where(hello => hello.Reviews).Select(hello => hello.Hospital);
+        _automatic = _automatic.Union(generation.Members).Except(reviewing);
         // Without its key file, the hospital must not upload.
         try
         {
-            // If a member remembers a lost head, the machine leaves the job before it hears of this epoch.
+            // If a member remembers a lost head, the machine leaves the job before it hears of this key generation.
             call.UseDisk(() => call.Site.Keeper?.Hear(all.Parcels));
             SaveKeys(call);
-            _epoch = epoch;
+            _generation = generation;
         }
         catch (ObjectionException)
         {
-            epoch.Dispose();
+            generation.Dispose();
             throw;
         }
 
         ImmutableArray<SignedLedgerHead> heads =
-            [.. epoch.Hellos.Select(hello => hello.Ledger).OfType<SignedLedgerHead>()];
+            [.. generation.Hellos.Select(hello => hello.Ledger).OfType<SignedLedgerHead>()];
         if (call.Witness.NewsIn(heads.RemoveAll(head => head.Hospital == call.Hospital), call.Roster) is [_, ..] news)
             call.Effects.Write(new LedgersWitnessed(news));
     }
@@ -253,11 +253,11 @@ public sealed class BlindSums : ISumProtection
         }
     }
 
-    private Epoch GetEpoch(SessionCall call)
+    private KeyGeneration GetGeneration(SessionCall call)
     {
-        if (_epoch?.HasSameMembers(call.Roster) == false)
-            EndEpoch();
-        return _epoch ?? throw LackKeys();
+        if (_generation?.HasSameMembers(call.Roster) == false)
+            EndGeneration();
+        return _generation ?? throw LackKeys();
     }
 
     private void EndGreeting()
@@ -266,11 +266,11 @@ public sealed class BlindSums : ISumProtection
         _greeting = null;
     }
 
-    private void EndEpoch()
+    private void EndGeneration()
     {
         EndAttempt();
-        _epoch?.Dispose();
-        _epoch = null;
+        _generation?.Dispose();
+        _generation = null;
     }
 
     /// <param name="Witness">As it was before this hospital's Hello. A head from another job's later round would make

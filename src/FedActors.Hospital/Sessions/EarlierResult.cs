@@ -44,8 +44,8 @@ internal sealed class EarlierResult
         return JobOutcome.Parse(kept.Outcome) is { Result: not null } outcome ? new EarlierResult(job, outcome) : null;
     }
 
-    /// <summary>The result that the call's job starts from, for another member of the epoch. Empty if this hospital
-    /// lacks it too.</summary>
+    /// <summary>The result that the call's job starts from, for another member of the key generation. Empty if this
+    /// hospital lacks it too.</summary>
     public static Payload Pack(SecretKey jobKey, SessionCall call)
     {
         if (call.Job.Job.Terms.EarlierJob is not { } name || Find(name, call) is not { IsLast: true })

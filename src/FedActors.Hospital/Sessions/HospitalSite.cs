@@ -29,7 +29,7 @@ public sealed record HospitalSite(
     public Func<ISumProtection> Protect { get; init; } = () => new BlindSums();
 
     /// <summary>Lets the hospitals of one process fold each sum once. Only a simulation sets this.</summary>
-    public IFoldCache? Folds { get; init; }
+    public IUpdateCache? Folds { get; init; }
 
     /// <inheritdoc cref="HospitalPolicy.ReviewsResults"/>
     public bool ReviewsResults => Privacy?.Policy.ReviewsResults == true;
@@ -86,7 +86,7 @@ public sealed record HospitalSite(
         {
             Limits = Privacy.Policy.Updates,
             PolicyFault = Privacy.PolicyFault,
-            Population = Privacy.Ledger is { Ledger: var ledger } ? Population.Identify(ledger) : null,
+            Scope = Privacy.Ledger is { Ledger: var ledger } ? PrivacyScope.Identify(ledger) : null,
             LedgerReconciledAt = Privacy.Ledger?.Ledger.ReconciledAt ?? -1,
             NominalPatients = Privacy.Policy.NominalPatients,
         };

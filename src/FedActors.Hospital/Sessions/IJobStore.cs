@@ -7,7 +7,7 @@ namespace FedActors.Hospital.Sessions;
 /// <summary>What a hospital keeps of a job on its disk.</summary>
 public enum KeptFile
 {
-    /// <summary>The job keys of all epochs. Deleted when the job closes. No backup holds them.</summary>
+    /// <summary>The job keys of all key generations. Deleted when the job closes. No backup holds them.</summary>
     Keys = 1,
 
     /// <summary>A recent state, so that the hub can delete large sums. Deleted when the job closes.</summary>

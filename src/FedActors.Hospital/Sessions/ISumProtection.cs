@@ -16,12 +16,12 @@ public interface ISumProtection : IDisposable
     /// <summary>Whether the session keeps its last vector and its last answer, to repeat them.</summary>
     bool RepeatsAnswers => true;
 
-    /// <summary>Answers a message of the <see cref="EpochProtocol"/>.</summary>
+    /// <summary>Answers a message of the <see cref="KeyProtocol"/>.</summary>
     /// <param name="lastRound">As <see cref="Hello.LastRound"/>.</param>
     void Exchange(IRoundMessage message, int lastRound, SessionCall call);
 
-    /// <summary>The job key of the current epoch, which must be this one. Do not dispose it.</summary>
-    SecretKey RequireEpoch(Digest epoch, SessionCall call);
+    /// <summary>The job key of the current key generation, which must be this one. Do not dispose it.</summary>
+    SecretKey RequireGeneration(Digest generation, SessionCall call);
 
     /// <summary>Checks that the hospital may mask a vector for this offer.</summary>
     void Check(Offer offer, RoundTask round, LastRelease last, SessionCall call);

@@ -39,7 +39,7 @@ internal sealed class JobReplay(ISumProtection protection)
 
     /// <summary>Checks that the hub means the job that the hospital has approved, and takes what the hub adds.
     /// </summary>
-    public void Name(EpochProtocol.HelloWanted wanted, SessionCall call)
+    public void Name(KeyProtocol.HelloWanted wanted, SessionCall call)
     {
         if (wanted.Job != call.Job.Hash)
             throw new ObjectionException(DropReason.NotApproved, JobFaults.OfferNotSigned,
@@ -88,7 +88,7 @@ internal sealed class JobReplay(ISumProtection protection)
         RequireNotAhead(id, History!.NextRound);
         if (History.NextRound < id.Round && question is RoundProtocol.Offered { Previous: { } previous }
             && previous.Offer.Id.Round == History.NextRound)
-            Fold(previous, call);
+            Update(previous, call);
         return History.NextRound < id.Round ? new RoundProtocol.SumsWanted(id, call.Hospital, History.NextRound) : null;
     }
 
@@ -102,17 +102,17 @@ internal sealed class JobReplay(ISumProtection protection)
 
     /// <summary>Folds the sums that the hospital has asked for.</summary>
     /// <param name="before">The round of the hub's question.</param>
-    public void Fold(RoundProtocol.Sums sums, int before, SessionCall call)
+    public void Update(RoundProtocol.Sums sums, int before, SessionCall call)
     {
         if (sums.Rounds.IsEmpty)
             throw new ObjectionException(DropReason.CannotCatchUp, SumFaults.CannotCatchUp,
                 $"The hub no longer has the sum of round {sums.Round}, which this hospital lacks.");
         foreach (var sum in sums.Rounds.Take(before - sums.Round).TakeWhile(_ => !TakeShared(call)))
-            Fold(sum, call);
+            Update(sum, call);
     }
 
     /// <summary>Begins with what the hub has sent.</summary>
-    /// <param name="jobKey">Of the current epoch.</param>
+    /// <param name="jobKey">Of the current key generation.</param>
     public void Begin(Payload sent, SecretKey jobKey, SessionCall call)
     {
         var start = new StartWeights(_nominalPatients, call);
@@ -169,7 +169,7 @@ internal sealed class JobReplay(ISumProtection protection)
         return true;
     }
 
-    private void Fold(SealedSum sum, SessionCall call)
+    private void Update(SealedSum sum, SessionCall call)
     {
         var before = History!;
         var id = new RoundId(call.JobName, before.NextRound, sum.Offer.Id.Attempt);
@@ -179,8 +179,8 @@ internal sealed class JobReplay(ISumProtection protection)
             && protection.Open(sum, shape, call, out isWellFormed) is { } words)
         {
             next = call.Site.Folds is { } shared
-                ? shared.Fold(before, sum, () => before.Fold(sum, words))
-                : before.Fold(sum, words);
+                ? shared.Update(before, sum, () => before.Update(sum, words))
+                : before.Update(sum, words);
         }
 
         History = next ?? throw Reject(id, isWellFormed ? sum.ListHospitals() : [], call);
@@ -206,7 +206,7 @@ internal sealed class JobReplay(ISumProtection protection)
     {
         try
         {
-            return History!.NextStep is null ? null : History.Describe(History.Plan(offer.Cohort));
+            return History!.NextStep is null ? null : History.Describe(History.Plan(offer.Participants));
         }
         catch (Exception e) when (e is FaultException or ArgumentException)
         {

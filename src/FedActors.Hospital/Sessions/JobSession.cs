@@ -77,18 +77,18 @@ public sealed class JobSession(ISumProtection protection) : IDisposable
             call.UseDisk(() => call.Site.Keeper?.RequireCompared());
         switch (request)
         {
-            case EpochProtocol.HelloWanted wanted:
+            case KeyProtocol.HelloWanted wanted:
                 _replay.Name(wanted, call);
                 protection.Exchange(wanted, _replay.FindLastRound(call), call);
                 break;
-            case EpochProtocol.Members or EpochProtocol.AllKeys:
+            case KeyProtocol.Members or KeyProtocol.AllKeys:
                 protection.Exchange((IRoundMessage)request, lastRound: 0, call);
                 break;
             case RoundProtocol.Offered or ResultProtocol.ResultWanted or ResultProtocol.ResultOffered:
                 Answer(new Question((IRoundMessage)request, call.Sender), call);
                 break;
             case RoundProtocol.Sums sums when _waiting is { } waiting && _replay.Awaits(sums):
-                Fold(sums, waiting, call);
+                Update(sums, waiting, call);
                 break;
             case RoundProtocol.StartSent start when _waiting is { } waiting && _replay.History is null:
                 Begin(start, waiting, call);
@@ -97,7 +97,7 @@ public sealed class JobSession(ISumProtection protection) : IDisposable
                 Send(protection.Answer((IRoundMessage)request, call), call);
                 break;
             case RoundProtocol.ModelWanted wanted:
-                var model = EarlierResult.Pack(protection.RequireEpoch(wanted.Epoch, call), call);
+                var model = EarlierResult.Pack(protection.RequireGeneration(wanted.Generation, call), call);
                 call.Reply(new RoundProtocol.ModelSent(wanted.Id, call.Hospital, model));
                 break;
             case ResultProtocol.ReleaseWanted wanted:
@@ -144,7 +144,7 @@ public sealed class JobSession(ISumProtection protection) : IDisposable
     }
 
     // A file with another length is not fetched. Its sum then fails the check.
-    private void Fold(RoundProtocol.Sums sums, Question waiting, SessionCall call)
+    private void Update(RoundProtocol.Sums sums, Question waiting, SessionCall call)
     {
         if (sums.GetPayload() is { IsInMemory: false } file && _replay.MeasureSum(sums.Rounds[0]) is { } length
             && length == file.Length)
@@ -153,13 +153,13 @@ public sealed class JobSession(ISumProtection protection) : IDisposable
             return;
         }
 
-        _replay.Fold(sums, waiting.Message.Id.Round, call);
+        _replay.Update(sums, waiting.Message.Id.Round, call);
         Answer(waiting, call);
     }
 
     private void Begin(RoundProtocol.StartSent start, Question waiting, SessionCall call)
     {
-        var key = protection.RequireEpoch(waiting.Epoch, call);
+        var key = protection.RequireGeneration(waiting.Generation, call);
         if (!start.Start.IsInMemory && _replay.ExpectsStart(start.Start, call))
         {
             call.Effects.Send(call.Sender, new ExpectedFile(start, (int)start.Start.Length));
@@ -174,7 +174,7 @@ public sealed class JobSession(ISumProtection protection) : IDisposable
     private void Answer(Question question, SessionCall call)
     {
         var message = question.Message;
-        var key = protection.RequireEpoch(question.Epoch, call);
+        var key = protection.RequireGeneration(question.Generation, call);
         _waiting = null;
         RequireRoomInRecord(call);
         // The last upload can be as large as the sum that comes now.
@@ -233,7 +233,7 @@ public sealed class JobSession(ISumProtection protection) : IDisposable
         if (offer.Draw != draw)
             throw new ObjectionException(
                 new Objection(DropReason.OtherDraw, "The step needs other hospitals.") { Subject = draw });
-        var round = history.Plan(offer.Cohort);
+        var round = history.Plan(offer.Participants);
         var last = _replay.ReadLastRelease(call);
         protection.Check(offer, round, last, call);
         if (last.Round == offer.Id.Round && KeepsVector(call))
@@ -361,11 +361,11 @@ public sealed class JobSession(ISumProtection protection) : IDisposable
     /// <summary>A message of the hub, and who waits for its answer.</summary>
     private sealed record Question(IRoundMessage Message, Peer Sender)
     {
-        public Digest Epoch => Message switch
+        public Digest Generation => Message switch
         {
-            RoundProtocol.Offered offered => offered.Offer.Epoch,
-            ResultProtocol.ResultWanted wanted => wanted.Epoch,
-            ResultProtocol.ResultOffered offered => offered.Epoch,
+            RoundProtocol.Offered offered => offered.Offer.Generation,
+            ResultProtocol.ResultWanted wanted => wanted.Generation,
+            ResultProtocol.ResultOffered offered => offered.Generation,
             _ => default,
         };
     }

@@ -24,8 +24,9 @@ public static class OfferRules
         var least = Math.Max(round.Thresholds.MinSurvivors, Thresholds.LeastHospitals);
         if (offer.Invited.Length < least)
             return Weak($"{offer.Invited.Length} hospitals are invited, and a secure sum of this job needs {least}.");
-        if (round.KeepsCode && !job.NeedsAll && offer.Cohort.Length > round.Quorum.Cohort.CountInvited(study.Length))
-            return Weak("The cohort has more hospitals than the job invites.");
+        if (round.KeepsCode && !job.NeedsAll
+            && offer.Participants.Length > round.Quorum.Participation.CountInvited(study.Length))
+            return Weak("The round has more participants than the job invites.");
         if (round.Overflows())
             return Objection.Of(DropReason.Refused, SumFaults.SecaggOverflow, "The sum of these vectors could wrap.");
         // With noise, each attempt has a new vector and a new charge.
@@ -36,14 +37,14 @@ public static class OfferRules
     /// <inheritdoc cref="Check" path="/param"/>
     public static Objection? CheckHospitals(Offer offer, SignedJob job, ImmutableArray<HospitalId> study)
     {
-        if (!HospitalSet.IsSortedSubset(offer.Cohort, study)
-            || !HospitalSet.IsSortedSubset(offer.Invited, offer.Cohort))
+        if (!HospitalSet.IsSortedSubset(offer.Participants, study)
+            || !HospitalSet.IsSortedSubset(offer.Invited, offer.Participants))
             return Objection.Of(DropReason.NotApproved, JobFaults.OfferNotSigned,
                 "The offer invites hospitals that are not in the study.");
         if (job.NeedsAll && offer.Invited.Length < study.Length)
             return Objection.Of(DropReason.NotApproved, JobFaults.SameHospitalsOnly,
                 "Every sum of this job must hold all hospitals of the study.");
-        if (job.HasFixedHospitals && (offer.IsGuarded || offer.Invited.Length < offer.Cohort.Length))
+        if (job.HasFixedHospitals && (offer.IsGuarded || offer.Invited.Length < offer.Participants.Length))
             return Weak("The job allows no dropouts.");
         return null;
     }

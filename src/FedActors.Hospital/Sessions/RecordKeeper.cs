@@ -72,7 +72,8 @@ public sealed class RecordKeeper(
         return new Exchanged(new HeadsRemembered(site.Hospital, waiting, [.. heads.Take(RecordWitness.MostHeads)]));
     }
 
-    /// <summary>Takes the heads in the parcels of an epoch, before that epoch serves any sum.</summary>
+    /// <summary>Takes the heads in the parcels of a key generation, before that key generation serves any
+    /// sum.</summary>
     /// <inheritdoc cref="RequireCompared" path="/exception"/>
     public RecordHead Hear(ImmutableArray<KeyParcel> parcels)
     {
@@ -82,7 +83,7 @@ public sealed class RecordKeeper(
         return Sign();
     }
 
-    /// <summary>The heads for the parcel to one member of an epoch.</summary>
+    /// <summary>The heads for the parcel to one member of a key generation.</summary>
     /// <param name="own">As <see cref="Sign"/> has returned it.</param>
     /// <param name="members">Sorted.</param>
     public ImmutableArray<RecordHead> Testify(RecordHead own, HospitalId receiver, ImmutableArray<HospitalId> members)

@@ -53,8 +53,8 @@ public abstract record SessionNews
     public sealed record StepDerived(RoundProtocol.Offered Offered, RoundTask Round, bool HasVector, Peer Sender)
         : SessionNews;
 
-    /// <summary>No offer of an earlier epoch can be answered any more.</summary>
-    public sealed record EpochBegun : SessionNews;
+    /// <summary>No offer of an earlier key generation can be answered any more.</summary>
+    public sealed record GenerationBegun : SessionNews;
 
     /// <summary>The session has answered, and wants a <see cref="SessionRequest.Store"/>.</summary>
     public sealed record StorageDue : SessionNews;

@@ -31,5 +31,5 @@ public interface IHospitalView
         new(hospital, ExplainAbsence(hospital) is null, null, null);
 
     /// <summary>How long an open round waits for an absent hospital.</summary>
-    TimeSpan Patience => TimeSpan.Zero;
+    TimeSpan Timeout => TimeSpan.Zero;
 }

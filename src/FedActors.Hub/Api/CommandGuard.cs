@@ -98,7 +98,7 @@ public static class CommandGuard
     {
         try
         {
-            return await Task.Run(call).WaitAsync(OperatorHub.Patience);
+            return await Task.Run(call).WaitAsync(OperatorHub.Timeout);
         }
         catch (Exception e) when (e is DbException or TimeoutException)
         {

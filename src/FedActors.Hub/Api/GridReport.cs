@@ -67,7 +67,7 @@ public static class GridReport
                 ?? "",
         ]);
         return $"Job {grid.Job}. #: in the sum. x: missing. -: the attempt gave no sum.\n"
-            + TextTable.Of(["HOSPITAL", $"ROUNDS {columns[0].Round} TO {columns[^1].Round}", "LAST REASON"], rows);
+            + TerminalTable.Of(["HOSPITAL", $"ROUNDS {columns[0].Round} TO {columns[^1].Round}", "LAST REASON"], rows);
     }
 
     private static char Mark(Column column, string hospital)

@@ -88,7 +88,7 @@ public static class JobCommands
         var jobs = view.Jobs;
         var storage = hub.Storage();
         var now = hub.Clock.GetUtcNow();
-        var table = TextTable.Of(
+        var table = TerminalTable.Of(
             ["JOB", "STAGE", "PROGRESS", "SUBMITTED", "BY", "REASON"], jobs.Select(job => (string[])
         [
             job.Job.Name, Word(job.Stage), RoundReport.Progress(job, now), FormatTime(job.Job.SubmittedAt),
@@ -102,7 +102,8 @@ public static class JobCommands
 
     private static string DescribeMethod(SignedJob job) => job.HasFixedHospitals
         ? $"Analysis: {job.Outline.Method}, with all of its hospitals in each round"
-        : $"Analysis: {job.Outline.Method}, with at least {job.Job.Terms.Cohort.CountLeast()} hospitals in each round";
+        : $"Analysis: {job.Outline.Method}, "
+            + $"with at least {job.Job.Terms.Participation.CountLeast()} hospitals in each round";
 
     internal static async Task<OperatorReply> ShowAsync(OperatorHub hub, ShowJob request, CancellationToken cancel)
     {
@@ -153,7 +154,7 @@ public static class JobCommands
         if (listing.Jobs.IsEmpty)
             return "There is no job.";
         var rows = listing.Jobs.Select(string[] (job) => [job.Job, job.Stage, job.Mode, job.Promise]);
-        return TextTable.Of(["JOB", "STAGE", "MODE", "GUARANTEE OF THE WHOLE JOB"], rows)
+        return TerminalTable.Of(["JOB", "STAGE", "MODE", "GUARANTEE OF THE WHOLE JOB"], rows)
             + "\nA job that never opened a round has cost nothing. Each hospital's ledger says what is spent.";
     }
 
@@ -163,7 +164,7 @@ public static class JobCommands
         if (listing.Ledgers.IsEmpty)
             return "The hub knows no head of a hospital's ledger.";
         var rows = listing.Ledgers.Select(string[] (one) => [one.Hospital, PeerText.Safe(one.Scope), one.Head]);
-        return $"\n{TextTable.Of(["HOSPITAL", "SCOPE", "NEWEST HEAD OF ITS LEDGER"], rows)}";
+        return $"\n{TerminalTable.Of(["HOSPITAL", "SCOPE", "NEWEST HEAD OF ITS LEDGER"], rows)}";
     }
 
     // The cost is rounded up, so the shown guarantee is never too strong.

@@ -19,7 +19,7 @@ internal static class MemberCommands
     {
         var requests = await CommandGuard.UseDatabaseAsync(hub, Require(hub.Requests).List);
         var rows = requests.Select(one => new[] { one.Name });
-        var text = requests.IsEmpty ? "No request waits for the office." : TextTable.Of(["NAME"], rows);
+        var text = requests.IsEmpty ? "No request waits for the office." : TerminalTable.Of(["NAME"], rows);
         return new OperatorReply(new RequestListing(requests), text);
     }
 
@@ -41,7 +41,7 @@ internal static class MemberCommands
         var entries = await CommandGuard.UseDatabaseAsync(hub, () => trail.List(since, request.Person));
         var rows = entries.Select(entry =>
             new[] { $"{entry.At:u}", entry.Person, entry.Role, entry.Command, entry.Outcome, entry.Object });
-        var text = TextTable.Of(["TIME", "PERSON", "ROLE", "COMMAND", "OUTCOME", "OBJECT"], rows);
+        var text = TerminalTable.Of(["TIME", "PERSON", "ROLE", "COMMAND", "OUTCOME", "OBJECT"], rows);
         return new OperatorReply(new TrailListing(entries), text);
     }
 

@@ -18,7 +18,7 @@ internal static class NodeCommands
         var hospitals = (await hub.CurrentViewAsync(cancel)).Hospitals;
         var now = hub.Clock.GetUtcNow();
         return new OperatorReply(new HospitalListing([.. hospitals.Select(Describe)]),
-            TextTable.Of(["HOSPITAL", "STATE", "LAST HEARD", "VERSION"], hospitals.Select(one => (string[])
+            TerminalTable.Of(["HOSPITAL", "STATE", "LAST HEARD", "VERSION"], hospitals.Select(one => (string[])
                 [one.Hospital.ToString(), State(one), RoundReport.Ago(one.LastHeard, now), one.Version])));
     }
 
@@ -81,7 +81,7 @@ internal static class NodeCommands
             [node.Address, string.Join(", ", node.Roles), node.Status, node.Version, node.IsLeader ? "leads" : ""]);
         var text = nodes.IsEmpty
             ? "This node has not joined the hub's other nodes yet. Its log shows why."
-            : TextTable.Of(["NODE", "ROLES", "STATUS", "VERSION", ""], rows);
+            : TerminalTable.Of(["NODE", "ROLES", "STATUS", "VERSION", ""], rows);
         return Task.FromResult(new OperatorReply(new NodeListing([.. documents]), text));
     }
 

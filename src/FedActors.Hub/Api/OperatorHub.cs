@@ -26,13 +26,13 @@ namespace FedActors.Hub.Api;
 public sealed record OperatorHub(IActorRef Scheduler, Func<ImmutableArray<HubNode>> Nodes, TimeProvider Clock)
 {
     /// <summary>How long a command waits for its answer.</summary>
-    internal static readonly TimeSpan Patience = TimeSpan.FromSeconds(10);
+    internal static readonly TimeSpan Timeout = TimeSpan.FromSeconds(10);
 
     // Used if the database has failed or the last request timed out. One command may send several requests.
-    private static readonly TimeSpan ShortPatience = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan ShortTimeout = TimeSpan.FromSeconds(2);
 
     // The database needs much longer for the weights of a large model than for anything else.
-    private static readonly TimeSpan ModelPatience = TimeSpan.FromMinutes(10);
+    private static readonly TimeSpan ModelTimeout = TimeSpan.FromMinutes(10);
 
     // The copies for all callers share these objects.
     private readonly LastContact _last = new();
@@ -125,7 +125,7 @@ public sealed record OperatorHub(IActorRef Scheduler, Func<ImmutableArray<HubNod
         if (payload.IsInMemory)
             return payload;
         var wanted = new SchedulerProtocol.BlobWanted(payload.File!.Value);
-        var found = await AskAsync<BlobProtocol.Found>(wanted, ModelPatience, cancel);
+        var found = await AskAsync<BlobProtocol.Found>(wanted, ModelTimeout, cancel);
         return Payload.Of(ByteString.Own(found.Bytes.AsMemory()));
     }
 
@@ -149,7 +149,7 @@ public sealed record OperatorHub(IActorRef Scheduler, Func<ImmutableArray<HubNod
             file.Position = 0;
             // The store reads the file, so the file must stay open even if the sender leaves.
             var keep = new SchedulerProtocol.KeepStart(job.Name, file);
-            await AskAsync<BlobProtocol.Stored>(keep, ModelPatience, CancellationToken.None);
+            await AskAsync<BlobProtocol.Stored>(keep, ModelTimeout, CancellationToken.None);
             await AskAsync<SchedulerProtocol.Accepted>(new SchedulerProtocol.StartKept(job.Name),
                 CancellationToken.None);
         }, cancel);
@@ -164,7 +164,7 @@ public sealed record OperatorHub(IActorRef Scheduler, Func<ImmutableArray<HubNod
     }
 
     /// <exception cref="FaultException">The job scheduler refused the request or did not answer.</exception>
-    public Task<T> AskAsync<T>(object question, CancellationToken cancel) => AskAsync<T>(question, Patience, cancel);
+    public Task<T> AskAsync<T>(object question, CancellationToken cancel) => AskAsync<T>(question, Timeout, cancel);
 
     private static FaultException RefuseWeights(string what) => new(new Fault(
         HubFaults.WeightsNotAwaited, what, "", "Send the job again with 'fedactors job run'."));
@@ -222,7 +222,7 @@ public sealed record OperatorHub(IActorRef Scheduler, Func<ImmutableArray<HubNod
         return view with { Studies = studies, Jobs = jobs };
     }
 
-    private async Task<T> AskAsync<T>(object question, TimeSpan patience, CancellationToken cancel)
+    private async Task<T> AskAsync<T>(object question, TimeSpan timeout, CancellationToken cancel)
     {
         object answer;
         try
@@ -230,7 +230,7 @@ public sealed record OperatorHub(IActorRef Scheduler, Func<ImmutableArray<HubNod
             answer = Scheduler.IsNobody()
                 ? new SchedulerProtocol.NotLeading(IsBeginning: false)
                 : await Scheduler.Ask<object>(
-                    question, _last.IsSilent || Storage() is not null ? ShortPatience : patience, cancel);
+                    question, _last.IsSilent || Storage() is not null ? ShortTimeout : timeout, cancel);
             _last.IsSilent = false;
         }
         catch (AskTimeoutException)

@@ -30,7 +30,7 @@ public static class RoundReport
         open is not null
             ? new(Document(open),
                 $"Round {open.Id.Round}, attempt {open.Id.Attempt} is {RoundWords.Describe(open.Phase)}"
-                + $": {open.Ready.Length} of {open.Cohort.Length} trained, {open.Dropped.Length} out"
+                + $": {open.Ready.Length} of {open.Participants.Length} trained, {open.Dropped.Length} out"
                 + Tail(". ", NameAbsent(view)))
             : Blocked(view, job, storage);
 
@@ -66,7 +66,8 @@ public static class RoundReport
             lines.Add(
                 $"Opened {Ago(open.OpenedAt, now)}. Updates are accepted until {open.Deadline.ToUniversalTime():u}.");
             lines.Add($"Trained: {List(open.Ready)}");
-            var missing = open.Cohort.Except(open.Ready).Except(open.Dropped.Select(drop => drop.Hospital)).ToArray();
+            var missing =
+                open.Participants.Except(open.Ready).Except(open.Dropped.Select(drop => drop.Hospital)).ToArray();
             if (open.Phase == RoundPhase.Training)
                 lines.AddRange(missing.Select(hospital => $"Waiting for {hospital}, {State(view, hospital, now)}"));
             if (job.Job is { Reason.Length: > 0, IsToEnd: false, IsPaused: false })
@@ -125,7 +126,7 @@ public static class RoundReport
 
     private static OpenRound Document(RoundStatus open) => new(
         open.Id.Round, open.Id.Attempt, open.Phase.ToString(), open.OpenedAt, open.Deadline,
-        Replies.ListNames(open.Cohort), Replies.ListNames(open.Ready), [.. open.Dropped.Select(Document)]);
+        Replies.ListNames(open.Participants), Replies.ListNames(open.Ready), [.. open.Dropped.Select(Document)]);
 
     private static DroppedHospital Document(Dropout drop) =>
         new(drop.Hospital.ToString(), drop.Phase.ToString(), drop.Reason.ToString(), drop.Detail);
@@ -211,14 +212,14 @@ public static class RoundReport
     {
         var away = view.Hospitals.Where(one => !one.IsAttached).Select(one => one.Hospital).ToImmutableArray();
         var attached = view.Hospitals.Length - away.Length;
-        var cohort = job.Job.Signed.Job.Terms.Cohort;
-        if (attached >= cohort.CountLeast() && !cohort.Require.Any(away.Contains))
+        var participation = job.Job.Signed.Job.Terms.Participation;
+        if (attached >= participation.CountLeast() && !participants.Require.Any(away.Contains))
             return null;
-        var required = cohort.Require.IsEmpty ? "" : $" and {List(cohort.Require)}";
+        var required = participation.Require.IsEmpty ? "" : $" and {List(participants.Require)}";
         ImmutableArray<HospitalId> suspended =
             [.. view.Hospitals.Where(one => one.Suspended is not null).Select(one => one.Hospital)];
         return $"Job {job.Job.Name} waits for hospitals: {attached} are attached, but it needs "
-            + $"{cohort.CountLeast()}{required}."
+            + $"{participation.CountLeast()}{required}."
             + (suspended.IsEmpty ? "" : $" Suspended until 'hospitals resume': {List(suspended)}.")
             + (away.RemoveRange(suspended) is [_, ..] others ? $" Away: {List(others)}" : "");
     }
@@ -253,9 +254,9 @@ public static class RoundReport
         if (view.Hospitals.FirstOrDefault(one => one.Hospital == hospital) is { } known)
             return known.IsAttached
                 ? $"which is attached, last heard {Ago(known.LastHeard, now)}"
-                : $"which is away, last heard {Ago(known.LastHeard, now)}. " + (now - known.LastHeard <= view.Patience
+                : $"which is away, last heard {Ago(known.LastHeard, now)}. " + (now - known.LastHeard <= view.Timeout
                     ? "If the other hospitals are enough, the round continues without this one after "
-                        + $"{Seconds(view.Patience)}."
+                        + $"{Seconds(view.Timeout)}."
                     : "The other hospitals are too few, so the round waits until its deadline.");
         return "which is no longer a member";
     }

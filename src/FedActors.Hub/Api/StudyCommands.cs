@@ -68,7 +68,7 @@ internal static class StudyCommands
             new StudyListing([.. studies.Select(Describe)]),
             studies.IsEmpty
                 ? "There is no study. A researcher begins with 'study propose'."
-                : TextTable.Of(["STUDY", "BY", "DATASET", "ENDS", "HOSPITALS"], rows));
+                : TerminalTable.Of(["STUDY", "BY", "DATASET", "ENDS", "HOSPITALS"], rows));
     }
 
     public static async Task<OperatorReply> ShowAsync(OperatorHub hub, ShowStudy request, CancellationToken cancel)
@@ -102,7 +102,7 @@ internal static class StudyCommands
         {
             versions.Count == 0
                 ? "No hospital offers a dataset."
-                : TextTable.Of(["DATASET", "COLUMNS", "HOSPITALS"], rows),
+                : TerminalTable.Of(["DATASET", "COLUMNS", "HOSPITALS"], rows),
         };
         if (versions.DistinctBy(version => version.Name).Count() < versions.Count)
             lines.Add("A dataset on several lines has different dictionaries. 'datasets show' names the columns.");

@@ -25,14 +25,14 @@ public sealed class AggregatorHost : ReceiveActor
     internal static readonly TimeSpan Rhythm = TimeSpan.FromSeconds(1);
 
     /// <summary>The other node counts as gone after this time without a heartbeat.</summary>
-    internal static readonly TimeSpan Patience = TimeSpan.FromSeconds(15);
+    internal static readonly TimeSpan Timeout = TimeSpan.FromSeconds(15);
 
     private bool _isMismatchLogged;
 
     public AggregatorHost(HubIdentity identity)
     {
         var nonce = SessionProtocol.NewNonce(SecureRandomSource.Instance);
-        var acceptor = new SessionAcceptor(identity.Key, nonce, epoch: 0);
+        var acceptor = new SessionAcceptor(identity.Key, nonce, term: 0);
         Receive<SessionProtocol.Hello>(hello =>
         {
             // Without an answer, the leading node adds the vectors itself.
@@ -84,7 +84,7 @@ public sealed class AggregatorHost : ReceiveActor
             Receive<AggregationProtocol.IAggregationMessage>(_line.Say);
             Receive<Tick>(_ =>
             {
-                if (++_silent * Rhythm > Patience)
+                if (++_silent * Rhythm > Timeout)
                     Context.Stop(Self);
                 else
                     _line.Pulse();

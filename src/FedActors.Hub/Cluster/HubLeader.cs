@@ -18,12 +18,12 @@ namespace FedActors.Hub.Cluster;
 /// journal for a moment; blob store and job scheduler, only while this node leads.
 /// </summary>
 public sealed class HubLeader(HubLeader.Settings settings)
-    : MachineActor(new LeaderMachine(OperatorHub.Patience), settings.Clock, new MachineHost(Context))
+    : MachineActor(new LeaderMachine(OperatorHub.Timeout), settings.Clock, new MachineHost(Context))
 {
     /// <summary>The settings of a leader.</summary>
     /// <param name="Gateway">The gateway for hospitals.</param>
     public sealed record Settings(
-        StateDatabase Database, IActorRef Gateway, HubIdentity Identity, TimeSpan Patience, TimeProvider Clock)
+        StateDatabase Database, IActorRef Gateway, HubIdentity Identity, TimeSpan Timeout, TimeProvider Clock)
     {
         /// <inheritdoc cref="HubServices.Aggregator"/>
         public Func<RemoteNode?> Aggregator { get; init; } = () => null;
@@ -32,9 +32,9 @@ public sealed class HubLeader(HubLeader.Settings settings)
         public long KeptSumBytes { get; init; } = HubContext.UsualKeptSumBytes;
     }
 
-    private sealed record Claimed(StateDatabase Database, long Epoch) : INoSerializationVerificationNeeded;
+    private sealed record Claimed(StateDatabase Database, long Term) : INoSerializationVerificationNeeded;
 
-    // The database as the last claim has returned it. Its writes name the epoch.
+    // The database as the last claim has returned it. Its writes name the term.
     private StateDatabase _database = settings.Database;
 
     public static Props Props(Settings settings) => Akka.Actor.Props.Create<HubLeader>(settings);
@@ -48,7 +48,7 @@ public sealed class HubLeader(HubLeader.Settings settings)
         if (message is Claimed claimed)
         {
             _database = claimed.Database;
-            message = new LeaderMachine.Claimed(claimed.Epoch);
+            message = new LeaderMachine.Claimed(claimed.Term);
         }
         base.OnReceive(message);
     }
@@ -60,18 +60,18 @@ public sealed class HubLeader(HubLeader.Settings settings)
             case LeaderMachine.Claim:
                 Claim();
                 break;
-            case LeaderMachine.ReadEpoch:
-                Task.Run(_database.ReadEpoch).PipeTo(Self,
-                    success: epoch => new LeaderMachine.EpochRead(epoch),
-                    failure: _ => new LeaderMachine.EpochRead(null));
+            case LeaderMachine.ReadTerm:
+                Task.Run(_database.ReadTerm).PipeTo(Self,
+                    success: term => new LeaderMachine.TermRead(term),
+                    failure: _ => new LeaderMachine.TermRead(null));
                 break;
             case LeaderMachine.StartReader start:
-                if (start.Epoch > 0)
-                    Context.System.Settings.InjectTopLevelFallback(_database.JournalConfig(NameJournal(start.Epoch)));
-                Host.Start(start.Child, Akka.Actor.Props.Create<JournalReader>(NameJournal(start.Epoch)));
+                if (start.Term > 0)
+                    Context.System.Settings.InjectTopLevelFallback(_database.JournalConfig(NameJournal(start.Term)));
+                Host.Start(start.Child, Akka.Actor.Props.Create<JournalReader>(NameJournal(start.Term)));
                 break;
             case LeaderMachine.Serve serve:
-                Serve(serve.Epoch);
+                Serve(serve.Term);
                 break;
             case LeaderMachine.CloseGateway:
                 settings.Gateway.Tell(new GatewayMachine.Close());
@@ -88,7 +88,7 @@ public sealed class HubLeader(HubLeader.Settings settings)
         }
     }
 
-    private static string NameJournal(long epoch) => epoch == 0 ? "" : $"leader-journal-{epoch}";
+    private static string NameJournal(long term) => term == 0 ? "" : $"leader-journal-{term}";
 
     private void Claim()
     {
@@ -98,7 +98,7 @@ public sealed class HubLeader(HubLeader.Settings settings)
             success: own =>
             {
                 storage.EndWithRead();
-                return new Claimed(own.Database, own.Epoch);
+                return new Claimed(own.Database, own.Term);
             },
             failure: e =>
             {
@@ -107,13 +107,13 @@ public sealed class HubLeader(HubLeader.Settings settings)
             });
     }
 
-    private void Serve(long epoch)
+    private void Serve(long term)
     {
         var identity = settings.Identity;
-        var hospitals = new RemoteHospitals(() => identity.Roster.Hospitals, settings.Patience, settings.Clock);
+        var hospitals = new RemoteHospitals(() => identity.Roster.Hospitals, settings.Timeout, settings.Clock);
         var nonce = SessionProtocol.NewNonce(SecureRandomSource.Instance);
         hospitals.Open(settings.Gateway);
-        settings.Gateway.Tell(new GatewayMachine.Open(hospitals, nonce, epoch));
+        settings.Gateway.Tell(new GatewayMachine.Open(hospitals, nonce, term));
         var blobs = Host.Start(LeaderMachine.Blobs, BlobStore.Props(_database));
         var context = new HubContext(hospitals, identity)
         {
@@ -122,7 +122,7 @@ public sealed class HubLeader(HubLeader.Settings settings)
         };
         var services = new HubServices(hospitals, blobs, settings.Clock, context)
         {
-            Journal = NameJournal(epoch),
+            Journal = NameJournal(term),
             Aggregator = settings.Aggregator,
         };
         // The job scheduler stops while its journal is full or unreachable. The supervisor restarts it, and it recovers

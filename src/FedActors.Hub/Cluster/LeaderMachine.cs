@@ -13,22 +13,22 @@ namespace FedActors.Hub.Cluster;
 /// </code>
 /// A node without the turn goes back to Idle from Claiming and Reading, too. It has resigned only when it is there.
 /// </summary>
-/// <param name="patience">How long an operator waits for an answer.</param>
-public sealed class LeaderMachine(TimeSpan patience) : StateMachine
+/// <param name="timeout">How long an operator waits for an answer.</param>
+public sealed class LeaderMachine(TimeSpan timeout) : StateMachine
 {
     /// <summary>Host → machine. The first input.</summary>
     public sealed record Start;
 
     /// <summary>Host → machine. The database now accepts only this node's writes.</summary>
-    /// <param name="Epoch">0 in a database that only one node can use.</param>
-    public sealed record Claimed(long Epoch);
+    /// <param name="Term">0 in a database that only one node can use.</param>
+    public sealed record Claimed(long Term);
 
     /// <summary>Host → machine. The claim has failed.</summary>
     public sealed record NotClaimed(string Reason);
 
-    /// <summary>Host → machine. The answer to <see cref="ReadEpoch"/>.</summary>
-    /// <param name="Epoch">The epoch of the newest claim of any node; null if the database has not answered.</param>
-    public sealed record EpochRead(long? Epoch);
+    /// <summary>Host → machine. The answer to <see cref="ReadTerm"/>.</summary>
+    /// <param name="Term">The term of the newest claim of any node; null if the database has not answered.</param>
+    public sealed record TermRead(long? Term);
 
     /// <summary>A reader → machine. The journal can be used.</summary>
     public sealed record JournalRead;
@@ -37,16 +37,16 @@ public sealed class LeaderMachine(TimeSpan patience) : StateMachine
     /// </summary>
     public sealed record Claim : Effect;
 
-    /// <summary>Asks the database who leads. The answer is <see cref="EpochRead"/>.</summary>
-    public sealed record ReadEpoch : Effect;
+    /// <summary>Asks the database who leads. The answer is <see cref="TermRead"/>.</summary>
+    public sealed record ReadTerm : Effect;
 
     /// <summary>Starts a child that reads the journal once, and then says <see cref="JournalRead"/>.</summary>
-    /// <param name="Epoch">The epoch of the last claim; 0 before any claim.</param>
-    public sealed record StartReader(Peer.Child Child, long Epoch) : Effect.StartChild(Child);
+    /// <param name="Term">The term of the last claim; 0 before any claim.</param>
+    public sealed record StartReader(Peer.Child Child, long Term) : Effect.StartChild(Child);
 
     /// <summary>Opens the gateway for the last claim, and starts <see cref="Blobs"/> and <see cref="Scheduler"/>.
     /// </summary>
-    public sealed record Serve(long Epoch) : Effect;
+    public sealed record Serve(long Term) : Effect;
 
     /// <summary>Sends <see cref="GatewayMachine.Close"/> to the gateway.</summary>
     public sealed record CloseGateway : Effect;
@@ -85,7 +85,7 @@ public sealed class LeaderMachine(TimeSpan patience) : StateMachine
     private readonly List<Peer> _resigners = [];
     private Phase _phase;
     private Peer.Child? _reader;
-    private long _epoch;
+    private long _term;
     private bool _hasTurn;
     private bool _isLate;
 
@@ -106,7 +106,7 @@ public sealed class LeaderMachine(TimeSpan patience) : StateMachine
             case LeaderProtocol.Lead:
                 _hasTurn = true;
                 _isLate = false;
-                Effects.StartTimer(new Late(), patience);
+                Effects.StartTimer(new Late(), timeout);
                 ClaimIfPossible();
                 break;
             case LeaderProtocol.Resign:
@@ -120,7 +120,7 @@ public sealed class LeaderMachine(TimeSpan patience) : StateMachine
                 ClaimIfPossible();
                 break;
             case Claimed claimed:
-                OnClaimed(claimed.Epoch);
+                OnClaimed(claimed.Term);
                 break;
             case NotClaimed failed:
                 Effects.Warn("This node cannot claim the lead of the hub: {Reason}", failed.Reason);
@@ -128,10 +128,10 @@ public sealed class LeaderMachine(TimeSpan patience) : StateMachine
                 BecomeIdle();
                 break;
             case CheckDue:
-                Effects.Add(new ReadEpoch());
+                Effects.Add(new ReadTerm());
                 break;
-            case EpochRead newest:
-                OnEpochRead(newest.Epoch);
+            case TermRead newest:
+                OnTermRead(newest.Term);
                 break;
             case JournalRead:
                 OnJournalRead(sender);
@@ -157,19 +157,19 @@ public sealed class LeaderMachine(TimeSpan patience) : StateMachine
         Effects.Add(new Claim());
     }
 
-    private void OnClaimed(long epoch)
+    private void OnClaimed(long term)
     {
-        _epoch = epoch;
+        _term = term;
         if (_resigners.Count > 0)
         {
             BecomeIdle();
             ClaimIfPossible();
         }
-        else if (epoch == 0)
+        else if (term == 0)
             BeginServing();
         else
         {
-            // Akka treats the journal of each epoch as a new one. So it is also read once before anything relies on it.
+            // Akka treats the journal of each term as a new one. So it is also read once before anything relies on it.
             _phase = Phase.Reading;
             ReadJournal();
         }
@@ -177,8 +177,8 @@ public sealed class LeaderMachine(TimeSpan patience) : StateMachine
 
     private void ReadJournal()
     {
-        _reader = new Peer.Child($"reader-{_epoch}");
-        Effects.Add(new StartReader(_reader, _epoch));
+        _reader = new Peer.Child($"reader-{_term}");
+        Effects.Add(new StartReader(_reader, _term));
     }
 
     private void OnJournalRead(Peer reader)
@@ -204,24 +204,24 @@ public sealed class LeaderMachine(TimeSpan patience) : StateMachine
 
     private void BeginServing()
     {
-        if (_epoch > 0)
+        if (_term > 0)
         {
-            Effects.Info("This node now leads the hub. Epoch: {Epoch}", _epoch);
+            Effects.Info("This node now leads the hub. Term: {Term}", _term);
             Effects.StartTimer(new CheckDue(), CheckInterval);
         }
         _phase = Phase.Serving;
         _writers.UnionWith([Scheduler, Blobs]);
-        Effects.Add(new Serve(_epoch));
+        Effects.Add(new Serve(_term));
         RouteWaiting();
     }
 
     // The slow claim of a node that the cluster has replaced can end after this node's claim. Hospitals that have seen
-    // that epoch refuse this node. Without hospitals, it may never write, and so never learn of it from a refusal.
-    private void OnEpochRead(long? newest)
+    // that term refuse this node. Without hospitals, it may never write, and so never learn of it from a refusal.
+    private void OnTermRead(long? newest)
     {
         if (_phase != Phase.Serving)
             return;
-        if (newest > _epoch)
+        if (newest > _term)
             Effects.Add(new StopFormerLeader());
         else
             Effects.StartTimer(new CheckDue(), CheckInterval);
@@ -299,7 +299,7 @@ public sealed class LeaderMachine(TimeSpan patience) : StateMachine
         var hasNoDeadline = request.Message is LeaderProtocol.WhenLeading or SchedulerProtocol.WhenEnded;
         var mayWait = hasNoDeadline || _hasTurn && !_isLate;
         if (_phase == Phase.Serving && request.Message is LeaderProtocol.WhenLeading)
-            Effects.Send(request.Sender, new LeaderProtocol.Leading(_epoch));
+            Effects.Send(request.Sender, new LeaderProtocol.Leading(_term));
         else if (_phase == Phase.Serving)
             Effects.Forward(Scheduler, request.Message, request.Sender);
         else if (mayWait)

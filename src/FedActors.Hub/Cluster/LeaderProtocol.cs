@@ -27,5 +27,5 @@ public static class LeaderProtocol
     public sealed record WhenLeading;
 
     /// <summary>Leader → requester.</summary>
-    public sealed record Leading(long Epoch);
+    public sealed record Leading(long Term);
 }

@@ -119,7 +119,7 @@ public sealed class RemoteAggregator : ReceiveActor, IWithTimers, IWithStash
     {
         if (!_node.IsThere())
             Lose("The node is gone.");
-        else if (++_silent * AggregatorHost.Rhythm > AggregatorHost.Patience)
+        else if (++_silent * AggregatorHost.Rhythm > AggregatorHost.Timeout)
             Lose("It does not answer.");
         else
             _line?.Pulse();

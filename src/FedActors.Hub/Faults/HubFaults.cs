@@ -11,7 +11,7 @@ public static class HubFaults
     /// backup.</remedy>
     public static readonly FaultNumber JournalAltered = new(3008, ExitCode.VerificationFailed);
 
-    /// <summary>A hospital in <c>job.cohort.require</c> was missing in every attempt at a round.</summary>
+    /// <summary>A hospital in <c>job.participation.require</c> was missing in every attempt at a round.</summary>
     /// <remedy>Fix the problem at that hospital. If all hospitals agree, you can remove it from the list.</remedy>
     public static readonly FaultNumber HospitalRequired = new(4002, ExitCode.Failed);
 
@@ -24,7 +24,8 @@ public static class HubFaults
     public static readonly FaultNumber HubBehind = new(4009, ExitCode.Failed);
 
     /// <summary>A direct attempt of a job with noise has lost a hospital. Its masks cannot be removed, so there is no
-    /// sum. The attempt has cost a spare release, and does not count towards <c>job.cohort.attempts</c>.</summary>
+    /// sum. The attempt has cost a spare release, and does not count towards
+    /// <c>job.participation.attempts</c>.</summary>
     /// <remedy>Nothing. The next attempt is guarded, and survives dropouts.</remedy>
     public static readonly FaultNumber DirectAttemptLost = new(4022, ExitCode.Failed);
 

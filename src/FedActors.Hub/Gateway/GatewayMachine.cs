@@ -26,8 +26,8 @@ public sealed class GatewayMachine(HubIdentity identity, Func<string> leader) : 
     /// answers every question with <see cref="SessionProtocol.NotLeading"/>.</summary>
     /// <param name="Hospitals">The gateway notes here when it hears a hospital.</param>
     /// <param name="Nonce">Random, new for each lead.</param>
-    /// <param name="Epoch">The number of the lead.</param>
-    public sealed record Open(HospitalPresence Hospitals, Digest Nonce, long Epoch);
+    /// <param name="Term">The number of the lead.</param>
+    public sealed record Open(HospitalPresence Hospitals, Digest Nonce, long Term);
 
     /// <summary>Hub → gateway. This node no longer leads the hub. The answer is <see cref="Closed"/>.</summary>
     public sealed record Close;
@@ -78,7 +78,7 @@ public sealed class GatewayMachine(HubIdentity identity, Func<string> leader) : 
 
     private sealed record Look;
 
-    /// <summary>The size limit of a message from a hospital. Its keys for the largest epoch fit.</summary>
+    /// <summary>The size limit of a message from a hospital. Its keys for the largest study fit.</summary>
     public const int MessageBytes = 2 << 20;
 
     /// <summary>The gateway takes at most this many pieces from one question. The hospital sends the rest again. So a
@@ -172,7 +172,7 @@ public sealed class GatewayMachine(HubIdentity identity, Func<string> leader) : 
     {
         Forget();
         _hospitals = open.Hospitals;
-        _acceptor = new SessionAcceptor(identity.Key, open.Nonce, open.Epoch);
+        _acceptor = new SessionAcceptor(identity.Key, open.Nonce, open.Term);
         Effects.Add(new OpenFiles(open.Hospitals));
         Effects.Repeat(new Look(), Rhythm);
     }
@@ -349,7 +349,7 @@ public sealed class GatewayMachine(HubIdentity identity, Func<string> leader) : 
         box.Outbox.Heard(wanted.Heard);
         // The newest question counts. An older one belongs to a connection that failed.
         Reply(box, new SessionProtocol.Mail([]));
-        var wait = TimeSpan.FromTicks(Math.Clamp(wanted.Wait.Ticks, 0, Hospitals.Patience.Ticks / 2));
+        var wait = TimeSpan.FromTicks(Math.Clamp(wanted.Wait.Ticks, 0, Hospitals.Timeout.Ticks / 2));
         box.Poll = new Poll(sender, wanted, Now + wait);
         box.LastReader = sender;
         SendReady(box);
@@ -423,12 +423,12 @@ public sealed class GatewayMachine(HubIdentity identity, Func<string> leader) : 
             if (box.End is null || box.IsAway)
                 continue;
             var isCut = box.LostAt is { } lost && Now - lost >= Rhythm;
-            if (!isCut && Now - Hospitals.LastHeard(hospital) <= Hospitals.Patience)
+            if (!isCut && Now - Hospitals.LastHeard(hospital) <= Hospitals.Timeout)
                 continue;
             box.IsAway = true;
             Hospitals.Lose(hospital);
             Log(box.Lines, Severity.Warning, "{Hospital} is away: {Reason}", hospital,
-                isCut ? "its connection has ended" : $"the hub has not heard it for {Hospitals.Patience}");
+                isCut ? "its connection has ended" : $"the hub has not heard it for {Hospitals.Timeout}");
         }
     }
 

@@ -54,7 +54,7 @@ public sealed class HospitalPort : IAsyncDisposable
     private const int PieceBytes = 1 << 18;
     private const int BufferBytes = 1 << 20;
 
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(10);
 
     // Longer than any question may wait for its answer.
     private static readonly TimeSpan AnswerLimit = TimeSpan.FromMinutes(2);
@@ -89,9 +89,9 @@ public sealed class HospitalPort : IAsyncDisposable
             kestrel.Limits.MaxRequestBodySize = LongestMessage;
             // Reading, encrypting and sending a file then overlap.
             kestrel.Limits.MaxResponseBufferSize = BufferBytes;
-            kestrel.Limits.RequestHeadersTimeout = Patience;
+            kestrel.Limits.RequestHeadersTimeout = Timeout;
             kestrel.Limits.KeepAliveTimeout = TimeSpan.FromMinutes(2);
-            kestrel.Limits.MinRequestBodyDataRate = new MinDataRate(1000, 2 * Patience);
+            kestrel.Limits.MinRequestBodyDataRate = new MinDataRate(1000, 2 * Timeout);
             // Each piece of a file has its own time limit. See SendFileAsync.
             kestrel.Limits.MinResponseDataRate = null;
             kestrel.Listen(listen, Secure);
@@ -162,7 +162,7 @@ public sealed class HospitalPort : IAsyncDisposable
         listen.Use(next => connection => LimitUnprovenAsync(next, connection));
         listen.UseHttps(new TlsHandshakeCallbackOptions
         {
-            HandshakeTimeout = Patience,
+            HandshakeTimeout = Timeout,
             OnConnection = context => new(new SslServerAuthenticationOptions
             {
                 EnabledSslProtocols = SslProtocols.Tls13,
@@ -413,7 +413,7 @@ public sealed class HospitalPort : IAsyncDisposable
         // A hospital that already has all bytes gets an empty rest, so that it learns the length.
         response.Headers.ContentRange = $"bytes {Math.Min(from, file.Length - 1)}-{file.Length - 1}/{file.Length}";
         response.ContentLength = file.Length - from;
-        using var patience = CancellationTokenSource.CreateLinkedTokenSource(context.RequestAborted);
+        using var timeout = CancellationTokenSource.CreateLinkedTokenSource(context.RequestAborted);
         for (var next = (int)from; next < file.Length;)
         {
             if (FindRole(member) is null)
@@ -421,8 +421,8 @@ public sealed class HospitalPort : IAsyncDisposable
             var length = Math.Min(PieceBytes, file.Length - next);
             file.Span.Slice(next, length).CopyTo(response.BodyWriter.GetSpan(length));
             response.BodyWriter.Advance(length);
-            patience.CancelAfter(2 * Patience);
-            await response.BodyWriter.FlushAsync(patience.Token);
+            timeout.CancelAfter(2 * Timeout);
+            await response.BodyWriter.FlushAsync(timeout.Token);
             next += length;
             _files.NoteSent(member.Hospital, name, next);
         }

@@ -11,15 +11,15 @@ namespace FedActors.Hub.Gateway;
 /// it. A hospital that is away for longer than the hub's patience is gone: no round waits for it. Thread-safe.
 /// </summary>
 /// <param name="members">The hospitals of the federation at this moment, sorted.</param>
-/// <param name="patience">How long a hospital may be away.</param>
-public class HospitalPresence(Func<ImmutableArray<HospitalId>> members, TimeSpan patience, TimeProvider clock)
+/// <param name="timeout">How long a hospital may be away.</param>
+public class HospitalPresence(Func<ImmutableArray<HospitalId>> members, TimeSpan timeout, TimeProvider clock)
     : IHospitalView
 {
     private readonly DateTimeOffset _start = clock.GetUtcNow();
     private readonly ConcurrentDictionary<HospitalId, (DateTimeOffset At, bool IsLost)> _heard = new();
     private readonly ConcurrentDictionary<HospitalId, string> _versions = new();
 
-    public TimeSpan Patience => patience;
+    public TimeSpan Timeout => timeout;
 
     public ImmutableArray<HospitalId> Members => members();
 
@@ -44,13 +44,13 @@ public class HospitalPresence(Func<ImmutableArray<HospitalId>> members, TimeSpan
             return "no member any more";
         if (Suspended.Contains(hospital))
             return "suspended";
-        if (!_heard.TryGetValue(hospital, out var last) || last.IsLost || clock.GetUtcNow() - last.At > patience)
+        if (!_heard.TryGetValue(hospital, out var last) || last.IsLost || clock.GetUtcNow() - last.At > timeout)
             return "away";
         return null;
     }
 
     public bool IsGone(HospitalId hospital) => !HospitalSet.Holds(Members, hospital) || Suspended.Contains(hospital)
-        || clock.GetUtcNow() - (_heard.TryGetValue(hospital, out var last) ? last.At : _start) > patience;
+        || clock.GetUtcNow() - (_heard.TryGetValue(hospital, out var last) ? last.At : _start) > timeout;
 
     public HospitalView Describe(HospitalId hospital) =>
         new(hospital, IsAttached(hospital), LastHeard(hospital), Suspended: null)

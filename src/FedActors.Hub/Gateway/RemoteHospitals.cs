@@ -10,9 +10,9 @@ namespace FedActors.Hub.Gateway;
 /// moment waits for it.
 /// </summary>
 /// <param name="members">The hospitals of the federation at this moment, sorted.</param>
-/// <param name="patience">How long a hospital may be away.</param>
-public sealed class RemoteHospitals(Func<ImmutableArray<HospitalId>> members, TimeSpan patience, TimeProvider clock)
-    : HospitalPresence(members, patience, clock), IHospitalDirectory
+/// <param name="timeout">How long a hospital may be away.</param>
+public sealed class RemoteHospitals(Func<ImmutableArray<HospitalId>> members, TimeSpan timeout, TimeProvider clock)
+    : HospitalPresence(members, timeout, clock), IHospitalDirectory
 {
     private IActorRef _gateway = ActorRefs.Nobody;
 

@@ -8,8 +8,8 @@ namespace FedActors.Hub.Gateway;
 /// </summary>
 /// <param name="key">Signs this node's messages.</param>
 /// <param name="nonce">A random value that is new at each start.</param>
-/// <param name="epoch">The leader's epoch; 0 if there is none.</param>
-internal sealed class SessionAcceptor(SiteKey key, Digest nonce, long epoch)
+/// <param name="term">The leader's term; 0 if there is none.</param>
+internal sealed class SessionAcceptor(SiteKey key, Digest nonce, long term)
 {
     /// <summary>After so many sessions, a caller gets a new challenge. No old session fits the new challenge, so the
     /// caller's used nonces can be forgotten.</summary>
@@ -22,7 +22,7 @@ internal sealed class SessionAcceptor(SiteKey key, Digest nonce, long epoch)
 
     public SessionProtocol.Challenge Answer(SessionProtocol.Hello hello)
     {
-        var challenge = new SessionProtocol.Challenge(hello.Hospital, hello.Nonce, NonceFor(hello.Hospital), epoch);
+        var challenge = new SessionProtocol.Challenge(hello.Hospital, hello.Nonce, NonceFor(hello.Hospital), term);
         return challenge with { Signature = key.Sign(challenge.Statement()) };
     }
 

@@ -13,7 +13,7 @@ internal sealed record Candidates(
     ImmutableArray<HospitalId> Members, Consent Consent, ImmutableHashSet<HospitalId> Suspended,
     Func<HospitalId, string?> Absence)
 {
-    /// <summary>The cohort of a round.</summary>
+    /// <summary>The participants of a round.</summary>
     /// <param name="draw">As <see cref="Offer.Draw"/>.</param>
     /// <param name="first">The hospitals of an exact job's first sum; empty before that sum.</param>
     public Invitation Invite(SignedJob job, int draw, ImmutableArray<HospitalId> first)

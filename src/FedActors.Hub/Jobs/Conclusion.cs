@@ -22,7 +22,7 @@ namespace FedActors.Hub.Jobs;
 /// <param name="convincing">As <see cref="Thresholds.Convincing"/>, for the last round.</param>
 /// <param name="phaseDeadline">As <see cref="JobTerms.PhaseDeadline"/>.</param>
 internal sealed class Conclusion(
-    RoundId id, EpochName epoch, ImmutableArray<HospitalId> signers, int convincing, TimeSpan phaseDeadline,
+    RoundId id, GenerationName generation, ImmutableArray<HospitalId> signers, int convincing, TimeSpan phaseDeadline,
     HubContext hub, ReactionBuilder effects)
 {
     // A hospital may have to catch up before it signs. That takes longer than a phase of a round.
@@ -31,7 +31,7 @@ internal sealed class Conclusion(
     private static readonly TimeSpan OfficerInterval = TimeSpan.FromSeconds(5);
 
     private readonly TimeSpan _wait = phaseDeadline > ShortestWait ? phaseDeadline : ShortestWait;
-    private readonly Queue<HospitalId> _proposers = new(signers.Where(epoch.Members.Contains));
+    private readonly Queue<HospitalId> _proposers = new(signers.Where(generation.Members.Contains));
     private readonly SortedDictionary<HospitalId, SealedVerdict> _verdicts = [];
     private readonly SortedDictionary<HospitalId, ImmutableArray<ReaderBox>> _boxes = [];
     private readonly SortedDictionary<HospitalId, Dropout> _lost = [];
@@ -54,7 +54,7 @@ internal sealed class Conclusion(
     /// <summary>Null unless there will be no result in this attempt.</summary>
     public SupervisionProtocol.RoundFailed? Failure { get; private set; }
 
-    /// <summary>Whether a hospital could sign after a new epoch.</summary>
+    /// <summary>Whether a hospital could sign after a new key generation.</summary>
     public bool WantsKeys { get; private set; }
 
     private IEnumerable<HospitalId> Agreeing => _verdicts.Values.Where(one => one.Agrees).Select(one => one.Hospital);
@@ -134,7 +134,7 @@ internal sealed class Conclusion(
         {
             if (now - askedAt < OfficerInterval || !_held.Remove(hospital) || !_roll.Awaited.Contains(hospital))
                 continue;
-            effects.Tell(hospital, new ResultOffered(id, epoch.Id, _result!));
+            effects.Tell(hospital, new ResultOffered(id, generation.Id, _result!));
         }
     }
 
@@ -170,7 +170,7 @@ internal sealed class Conclusion(
         _verdicts.Clear();
         _held.Clear();
         if (_proposers.TryDequeue(out var next))
-            Ask(Step.Proposing, [next], _ => new ResultWanted(id, epoch.Id), now);
+            Ask(Step.Proposing, [next], _ => new ResultWanted(id, generation.Id), now);
         else if (_wasDisputed)
             Fail(StudyFaults.ResultDisputed, "The hospitals do not agree on any result.");
         else
@@ -179,7 +179,7 @@ internal sealed class Conclusion(
 
     private void OfferResult(SealedResult result, DateTimeOffset now)
     {
-        var offered = new ResultOffered(id, epoch.Id, result);
+        var offered = new ResultOffered(id, generation.Id, result);
         Ask(Step.Signing, hub.HospitalsUseMasks ? signers : [signers[0]], _ => offered, now);
     }
 

@@ -13,8 +13,8 @@ using FedActors.Protocol.Studies;
 namespace FedActors.Hub.Jobs;
 
 /// <summary>
-/// Runs one job: an epoch, round after round, and the result. It does not know the job's analysis. The hospitals say
-/// when the job is done. Its journal holds the offers, the sealed sums and the failed attempts. Messages:
+/// Runs one job: a key generation, round after round, and the result. It does not know the job's analysis. The
+/// hospitals say when the job is done. Its journal holds the offers, the sealed sums and the failed attempts. Messages:
 /// <see cref="JobProtocol"/>.
 /// </summary>
 public sealed class CoordinatorMachine : StateMachine
@@ -25,7 +25,7 @@ public sealed class CoordinatorMachine : StateMachine
     // A file holds a vector or a model. A vector can have 64 bits for each weight, and an optimiser has its state.
     private const long FileBytesForTables = 256 << 20;
     private const int FileBytesPerModelByte = 8;
-    private const int MostSigningEpochs = 2;
+    private const int MostSigningGenerations = 2;
 
     private readonly HubContext _hub;
     private readonly JobArchive _archive;
@@ -39,7 +39,7 @@ public sealed class CoordinatorMachine : StateMachine
     private RunningJob? _job;
 
     // At most one of these three is open. None is while the blob store writes.
-    private EpochOpening? _opening;
+    private GenerationOpening? _opening;
     private Peer.Child? _supervisor;
     private Conclusion? _conclusion;
     private long _supervisors;
@@ -124,11 +124,11 @@ public sealed class CoordinatorMachine : StateMachine
             case RoundProtocol.SumsWanted wanted:
                 _archive.Serve(wanted, _state);
                 break;
-            case RoundProtocol.StartWanted wanted when _state.Epoch is { } epoch:
-                _archive.Serve(wanted, job.Start, epoch, _hub.Hospitals);
+            case RoundProtocol.StartWanted wanted when _state.Generation is { } generation:
+                _archive.Serve(wanted, job.Start, generation, _hub.Hospitals);
                 break;
-            case RoundProtocol.ModelSent sent when _state.Epoch is { } epoch:
-                _archive.Relay(sent, epoch);
+            case RoundProtocol.ModelSent sent when _state.Generation is { } generation:
+                _archive.Relay(sent, generation);
                 break;
             case BlobProtocol.Stored or BlobProtocol.Found or BlobProtocol.Missing or BlobProtocol.Failed:
                 if (_archive.Receive(input) is { } trouble)
@@ -207,34 +207,34 @@ public sealed class CoordinatorMachine : StateMachine
             Fail(HubFaults.JobAborted, reason);
         else if (!job.IsConcluding && !HospitalSet.IsSubset(_state.Roster, _hub.Hospitals.Members))
             Wait(job, "A hospital of the study has left the federation.");
-        else if (!job.IsConcluding && job.Invite(_state, epoch: null) is Invitation.Blocked blocked)
+        else if (!job.IsConcluding && job.Invite(_state, generation: null) is Invitation.Blocked blocked)
             Wait(job, blocked.Reason);
-        else if (NeedsEpoch(job))
-            BeginEpoch(job);
+        else if (NeedsGeneration(job))
+            BeginGeneration(job);
         else
-            UseEpoch(job);
+            UseGeneration(job);
     }
 
     // A hospital that has left the study must not have the next key.
-    private bool NeedsEpoch(RunningJob job)
+    private bool NeedsGeneration(RunningJob job)
     {
-        if (job.WantsKeys || _state.Epoch is not { } epoch)
+        if (job.WantsKeys || _state.Generation is not { } generation)
             return true;
         var hasLeavers = _refusals.Values.Any(refusal =>
-            refusal.LacksApproval && HospitalSet.Holds(epoch.Members, refusal.Hospital));
+            refusal.LacksApproval && HospitalSet.Holds(generation.Members, refusal.Hospital));
         return _hub.HospitalsUseMasks
-            && (hasLeavers || _hub.Identity.Roster.HashKeys(epoch.Members) != epoch.MemberKeys);
+            && (hasLeavers || _hub.Identity.Roster.HashKeys(generation.Members) != generation.MemberKeys);
     }
 
-    private void BeginEpoch(RunningJob job)
+    private void BeginGeneration(RunningJob job)
     {
         job.WantsKeys = false;
-        var opening = _opening = new EpochOpening(_state.Next, job, _hub, Effects);
+        var opening = _opening = new GenerationOpening(_state.Next, job, _hub, Effects);
         opening.Begin(job.ListCandidates(_state, _refusals), Now);
         OnOpeningMoved(job, opening);
     }
 
-    private void OnOpeningMoved(RunningJob job, EpochOpening opening)
+    private void OnOpeningMoved(RunningJob job, GenerationOpening opening)
     {
         if (!opening.IsOver)
             return;
@@ -242,7 +242,7 @@ public sealed class CoordinatorMachine : StateMachine
         job.Outside.Clear();
         foreach (var dropout in opening.Outside)
             NoteOutside(job, dropout);
-        if (opening.Epoch is not { } epoch)
+        if (opening.Generation is not { } generation)
         {
             var quorum = job.Signed.Quorum;
             var dropped = _state.Roster.Select(one => ExplainAbsence(job, one)).Where(drop => drop.Detail.Length > 0);
@@ -251,37 +251,37 @@ public sealed class CoordinatorMachine : StateMachine
         }
 
         // Only a refusal that lasts is still true for a hospital that has said Hello.
-        _refusals = _refusals.RemoveRange(epoch.Members.Where(member =>
+        _refusals = _refusals.RemoveRange(generation.Members.Where(member =>
             _refusals.GetValueOrDefault(member) is { LacksApproval: true }));
-        Record(new FederationEvent.EpochBegun(Now, epoch));
-        UseEpoch(job);
+        Record(new FederationEvent.GenerationBegun(Now, generation));
+        UseGeneration(job);
     }
 
-    private void UseEpoch(RunningJob job)
+    private void UseGeneration(RunningJob job)
     {
         if (job.IsConcluding)
             Conclude(job);
-        else if (job.Invite(_state, _state.Epoch) is var invitation && invitation is Invitation.Ready ready)
-            MakeOffer(job, ready.Cohort);
+        else if (job.Invite(_state, _state.Generation) is var invitation && invitation is Invitation.Ready ready)
+            MakeOffer(job, ready.Participants);
         else
             Wait(job, ((Invitation.Blocked)invitation).Reason);
     }
 
-    private void MakeOffer(RunningJob job, ImmutableArray<HospitalId> cohort)
+    private void MakeOffer(RunningJob job, ImmutableArray<HospitalId> participants)
     {
-        var offer = job.CreateOffer(_state, cohort, _refusals);
-        var quorum = job.Signed.ChooseQuorum(cohort);
-        if (!Shortage.AreEnough(offer.Invited, quorum, cohort.Length))
+        var offer = job.CreateOffer(_state, participants, _refusals);
+        var quorum = job.Signed.ChooseQuorum(participants);
+        if (!Shortage.AreEnough(offer.Invited, quorum, participants.Length))
         {
             OnAttemptFailed(
-                job, Shortage.Explain(offer.Id, offer.Invited, quorum, cohort.Length, ListAbsent(job, offer)));
+                job, Shortage.Explain(offer.Id, offer.Invited, quorum, participants.Length, ListAbsent(job, offer)));
             return;
         }
 
         Record(new FederationEvent.OfferMade(Now, offer));
         Supervise(job, offer);
-        foreach (var outsider in job.ChooseProbed(job.ListCandidates(_state, _refusals), _state.Epoch!, Now))
-            Effects.Tell(outsider, EpochOpening.CreateQuestion(offer.Id, Now.UtcTicks, job, outsider));
+        foreach (var outsider in job.ChooseProbed(job.ListCandidates(_state, _refusals), _state.Generation!, Now))
+            Effects.Tell(outsider, GenerationOpening.CreateQuestion(offer.Id, Now.UtcTicks, job, outsider));
     }
 
     private void Supervise(RunningJob job, Offer offer)
@@ -303,9 +303,9 @@ public sealed class CoordinatorMachine : StateMachine
 
     private ImmutableArray<Dropout> ListAbsent(RunningJob job, Offer offer)
     {
-        if (offer.Invited.Length == offer.Cohort.Length)
+        if (offer.Invited.Length == offer.Participants.Length)
             return [];
-        return [.. offer.Cohort.Except(offer.Invited).Select(hospital => ExplainAbsence(job, hospital))];
+        return [.. offer.Participants.Except(offer.Invited).Select(hospital => ExplainAbsence(job, hospital))];
     }
 
     private Dropout ExplainAbsence(RunningJob job, HospitalId hospital)
@@ -318,13 +318,13 @@ public sealed class CoordinatorMachine : StateMachine
             ?? Dropout.NotAsked(hospital, RoundPhase.Training, "it joins with the next keys");
     }
 
-    // A hospital outside the epoch joins before the next round, if it can.
+    // A hospital outside the key generation joins before the next round, if it can.
     private void OnProbeAnswered(RunningJob job, IRoundAnswer answer)
     {
-        if (_state.Epoch is not { } epoch)
+        if (_state.Generation is not { } generation)
             return;
-        var isMember = HospitalSet.Holds(epoch.Members, answer.Hospital);
-        if (answer is EpochProtocol.HelloSent && !isMember)
+        var isMember = HospitalSet.Holds(generation.Members, answer.Hospital);
+        if (answer is KeyProtocol.HelloSent && !isMember)
             job.WantsKeys = true;
         else if (answer is RoundProtocol.Declined declined && !isMember)
             NoteOutside(job, Dropout.Of(declined, RoundPhase.Keys));
@@ -426,11 +426,11 @@ public sealed class CoordinatorMachine : StateMachine
             return;
         }
 
-        var cohort = _state.Open?.Offer.Cohort ?? ChooseCohort(job);
+        var participants = _state.Open?.Offer.Participants ?? ChooseParticipants(job);
         WriteLetters();
         Record(new FederationEvent.AttemptFailed(Now, failed.Id, failed.Number, failed.Reason, failed.Dropped));
         RememberRefusals(failed.Dropped);
-        var end = JobEnd.After(job.Signed, cohort, failed, [.. _state.ListFailuresSince(job.SubmittedAt)]);
+        var end = JobEnd.After(job.Signed, participants, failed, [.. _state.ListFailuresSince(job.SubmittedAt)]);
         if (job.Start.WantsNewestModel)
             end ??= new Fault(failed.Number, failed.Reason, "", "Export the job again.");
 
@@ -446,31 +446,31 @@ public sealed class CoordinatorMachine : StateMachine
                 + failed.Reason);
     }
 
-    private ImmutableArray<HospitalId> ChooseCohort(RunningJob job) =>
-        (job.Invite(_state, epoch: null) as Invitation.Ready)?.Cohort ?? _state.Roster;
+    private ImmutableArray<HospitalId> ChooseParticipants(RunningJob job) =>
+        (job.Invite(_state, generation: null) as Invitation.Ready)?.Participants ?? _state.Roster;
 
     private void Conclude(RunningJob job)
     {
         var signers = _state.Rounds.SelectMany(round => round.Record.Included).Distinct().Order();
-        var cohort = _state.Rounds[^1].Sum.Offer.Cohort;
-        var convincing = job.Signed.Quorum.ChooseThresholds(cohort.Length).Convincing;
+        var participants = _state.Rounds[^1].Sum.Offer.Participants;
+        var convincing = job.Signed.Quorum.ChooseThresholds(participants.Length).Convincing;
         var conclusion = _conclusion = new Conclusion(
-            _state.Next, _state.Epoch!, [.. signers], convincing, job.Terms.PhaseDeadline, _hub, Effects);
+            _state.Next, _state.Generation!, [.. signers], convincing, job.Terms.PhaseDeadline, _hub, Effects);
         conclusion.Begin(Now);
         OnConclusionMoved(job, conclusion);
     }
 
     private void OnConclusionMoved(RunningJob job, Conclusion conclusion)
     {
-        var needsEpoch = conclusion.WantsKeys && job.SigningEpochs < MostSigningEpochs;
-        if (!needsEpoch && conclusion is { Released: null, Failure: null })
+        var needsGeneration = conclusion.WantsKeys && job.SigningGenerations < MostSigningGenerations;
+        if (!needsGeneration && conclusion is { Released: null, Failure: null })
             return;
         conclusion.Cancel();
         _conclusion = null;
-        if (needsEpoch)
+        if (needsGeneration)
         {
-            job.SigningEpochs++;
-            BeginEpoch(job);
+            job.SigningGenerations++;
+            BeginGeneration(job);
         }
         else if (conclusion.Released is { } released)
             _archive.KeepResult(released, _state, kept => KeepResult(job, kept));

@@ -19,8 +19,8 @@ public abstract record FederationEvent(DateTimeOffset At)
     /// <summary>Hospitals joined or left the federation. The next round invites from this list.</summary>
     public sealed record RosterChanged(DateTimeOffset At, ImmutableArray<HospitalId> Roster) : FederationEvent(At);
 
-    /// <summary>The hospitals have agreed on keys. The next offer is the epoch's first.</summary>
-    public sealed record EpochBegun(DateTimeOffset At, EpochName Epoch) : FederationEvent(At);
+    /// <summary>The hospitals have agreed on keys. The next offer is the key generation's first.</summary>
+    public sealed record GenerationBegun(DateTimeOffset At, GenerationName Generation) : FederationEvent(At);
 
     /// <summary>An attempt begins. A restarted hub repeats this offer. Usually one write holds the last round's
     /// <see cref="RoundCommitted"/> and this event.</summary>
@@ -53,7 +53,8 @@ public abstract record FederationEvent(DateTimeOffset At)
     public sealed record ResultReleased(DateTimeOffset At, ReleasedResult Result, bool IsFinal) : FederationEvent(At);
 }
 
-/// <summary>What the hub knows of an epoch.</summary>
+/// <summary>What the hub knows of a key generation.</summary>
 /// <param name="Members">Sorted.</param>
-/// <param name="MemberKeys">As <see cref="Roster.HashKeys"/> gave it for the members when the epoch began.</param>
-public sealed record EpochName(Digest Id, Digest KeyId, ImmutableArray<HospitalId> Members, Digest MemberKeys);
+/// <param name="MemberKeys">As <see cref="Roster.HashKeys"/> gave it for the members when the key generation
+/// began.</param>
+public sealed record GenerationName(Digest Id, Digest KeyId, ImmutableArray<HospitalId> Members, Digest MemberKeys);

@@ -29,10 +29,10 @@ public sealed record FederationState
 
     public ImmutableArray<HospitalId> Roster { get; private init; } = [];
 
-    /// <summary>The newest epoch; null before the first.</summary>
-    public EpochName? Epoch { get; private init; }
+    /// <summary>The newest key generation; null before the first.</summary>
+    public GenerationName? Generation { get; private init; }
 
-    /// <summary>The serial of that epoch's last offer.</summary>
+    /// <summary>The serial of that key generation's last offer.</summary>
     public long Serial { get; private init; }
 
     /// <summary>The offer whose attempt has not ended; else null.</summary>
@@ -117,7 +117,7 @@ public sealed record FederationState
             Iteration = ended.Iteration,
             IsGuarded = sum.Offer.IsGuarded,
             BytesUp = words.Length * sum.Contributions.Length,
-            BytesDown = words.Length * sum.Offer.Cohort.Length,
+            BytesDown = words.Length * sum.Offer.Participants.Length,
             Duration = now - Open!.At,
         };
         var keptFrom = KeptFrom;
@@ -135,8 +135,9 @@ public sealed record FederationState
             this with { Job = e.Job, Signed = e.Signed, Roster = e.Roster, Link = AuditChain.Begin(e) },
         _ when Job is null => throw CannotFollow(@event),
         FederationEvent.RosterChanged e => this with { Roster = e.Roster, Link = AuditChain.After(Link, e) },
-        FederationEvent.EpochBegun e => this with { Epoch = e.Epoch, Serial = 0, Open = null },
-        FederationEvent.OfferMade e when e.Offer.Id == Next && e.Offer.Epoch == Epoch?.Id && e.Offer.Serial > Serial =>
+        FederationEvent.GenerationBegun e => this with { Generation = e.Generation, Serial = 0, Open = null },
+        FederationEvent.OfferMade e when e.Offer.Id == Next && e.Offer.Generation == Generation?.Id
+            && e.Offer.Serial > Serial =>
             this with { Open = e, Serial = e.Offer.Serial },
         FederationEvent.RoundCommitted e when e.Record.Id == Next && e.Link == AuditChain.After(Link, e) => this with
         {

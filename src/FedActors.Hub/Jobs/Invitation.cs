@@ -11,8 +11,8 @@ namespace FedActors.Hub.Jobs;
 public abstract record Invitation
 {
     /// <summary>The round can begin.</summary>
-    /// <param name="Cohort">The invited hospitals, sorted.</param>
-    public sealed record Ready(ImmutableArray<HospitalId> Cohort) : Invitation;
+    /// <param name="Participants">The invited hospitals, sorted.</param>
+    public sealed record Ready(ImmutableArray<HospitalId> Participants) : Invitation;
 
     /// <summary>The job waits. Nothing has failed.</summary>
     /// <param name="Reason">Whole sentences for an operator, with what to do.</param>
@@ -25,12 +25,13 @@ public abstract record Invitation
         Quorum quorum, Lottery lottery, ImmutableArray<HospitalId> members, Func<HospitalId, string?> absence)
     {
         var present = members.Where(hospital => absence(hospital) is null).ToHashSet();
-        var cohort = Draw(quorum, lottery, members, present);
-        var areEnough = cohort.Count(present.Contains) >= quorum.CountNeeded(cohort.Length);
-        if (areEnough && quorum.Cohort.Require.All(present.Contains))
-            return new Ready(cohort);
+        var participants = Draw(quorum, lottery, members, present);
+        var areEnough = participants.Count(present.Contains) >= quorum.CountNeeded(participants.Length);
+        if (areEnough && quorum.Participation.Require.All(present.Contains))
+            return new Ready(participants);
         return new Blocked(JobFaults.TooFewHospitals,
-            $"The next round needs {Needed(quorum, cohort.Length)}. {present.Count} of {members.Length} can take part "
+            $"The next round needs {Needed(quorum, participants.Length)}. "
+                + $"{present.Count} of {members.Length} can take part "
                 + $"now. Not there: {NameAbsent(members, absence)}.");
     }
 
@@ -66,20 +67,22 @@ public abstract record Invitation
     private static ImmutableArray<HospitalId> Draw(
         Quorum quorum, Lottery lottery, ImmutableArray<HospitalId> members, HashSet<HospitalId> present)
     {
-        var size = quorum.Cohort.CountInvited(members.Length);
+        var size = quorum.Participation.CountInvited(members.Length);
         if (size == members.Length)
             return members;
         var drawn = lottery.Shuffle(members);
         return
         [
-            .. quorum.Cohort.Require.Where(members.Contains).Concat(drawn.Where(present.Contains)).Concat(drawn)
+            .. quorum.Participation.Require.Where(members.Contains).Concat(drawn.Where(present.Contains)).Concat(drawn)
                 .Distinct().Take(size).Order(),
         ];
     }
 
-    private static string Needed(Quorum quorum, int cohort) =>
-        $"{quorum.CountNeeded(cohort)} hospitals"
-            + (quorum.Cohort.Require.IsEmpty ? "" : $", among them {string.Join(", ", quorum.Cohort.Require)}");
+    private static string Needed(Quorum quorum, int participants) =>
+        $"{quorum.CountNeeded(participants)} hospitals"
+            + (quorum.Participation.Require.IsEmpty
+                ? ""
+                : $", among them {string.Join(", ", quorum.Participation.Require)}");
 
     // A reason may have an explanation after a colon. Each explanation stands only once.
     private static string NameAbsent(ImmutableArray<HospitalId> hospitals, Func<HospitalId, string?> absence)

@@ -77,9 +77,9 @@ internal sealed class JobArchive(string journal, ReactionBuilder effects)
             Load(wanted.Hospital, name, words => answer with { Rounds = words.Length == 0 ? [] : [first.With(words)] });
     }
 
-    /// <param name="epoch">Only its members have the key of an earlier result.</param>
+    /// <param name="generation">Only its members have the key of an earlier result.</param>
     public void Serve(
-        RoundProtocol.StartWanted wanted, JobProtocol.StartJob job, EpochName epoch, IHospitalView hospitals)
+        RoundProtocol.StartWanted wanted, JobProtocol.StartJob job, GenerationName generation, IHospitalView hospitals)
     {
         if (job.Job.Job.Terms.Weights is { } name)
         {
@@ -91,11 +91,12 @@ internal sealed class JobArchive(string journal, ReactionBuilder effects)
         _importers[wanted.Hospital] = wanted.Id;
         if (isAsking)
             return;
-        _holders = new(job.Holders.Where(one => epoch.Members.Contains(one) && hospitals.ExplainAbsence(one) is null));
-        AskNextHolder(wanted.Id, epoch);
+        _holders =
+            new(job.Holders.Where(one => generation.Members.Contains(one) && hospitals.ExplainAbsence(one) is null));
+        AskNextHolder(wanted.Id, generation);
     }
 
-    public void Relay(RoundProtocol.ModelSent sent, EpochName epoch)
+    public void Relay(RoundProtocol.ModelSent sent, GenerationName generation)
     {
         if (!_holders.TryPeek(out var asked) || asked != sent.Hospital)
             return;
@@ -103,7 +104,7 @@ internal sealed class JobArchive(string journal, ReactionBuilder effects)
         if (sent.Model.Length > 0 && sent.Model.IsInMemory)
             AnswerImporters(sent.Model);
         else
-            AskNextHolder(sent.Id, epoch);
+            AskNextHolder(sent.Id, generation);
     }
 
     /// <summary>Takes an answer of the blob store. Returns why a payload could not be kept; else null.</summary>
@@ -143,7 +144,7 @@ internal sealed class JobArchive(string journal, ReactionBuilder effects)
             if (sum.Vector.Words.IsLarge)
                 break;
             sums.Add(sum);
-            bytes += sum.Vector.Words.Length + BytesPerHospital * sum.Offer.Cohort.Length;
+            bytes += sum.Vector.Words.Length + BytesPerHospital * sum.Offer.Participants.Length;
         }
         return sums.ToImmutable();
     }
@@ -191,10 +192,10 @@ internal sealed class JobArchive(string journal, ReactionBuilder effects)
         return waiting;
     }
 
-    private void AskNextHolder(RoundId id, EpochName epoch)
+    private void AskNextHolder(RoundId id, GenerationName generation)
     {
         if (_holders.TryPeek(out var holder))
-            effects.Tell(holder, new RoundProtocol.ModelWanted(id, epoch.Id));
+            effects.Tell(holder, new RoundProtocol.ModelWanted(id, generation.Id));
         else
             AnswerImporters(Payload.Empty);
     }

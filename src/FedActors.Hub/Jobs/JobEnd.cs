@@ -22,28 +22,28 @@ public static class JobEnd
     private const int MostMishaps = 10;
 
     /// <summary>The fault that ends the job; null if another attempt may succeed.</summary>
-    /// <param name="cohort">Of the failed attempt.</param>
+    /// <param name="participants">Of the failed attempt.</param>
     /// <param name="failures">All attempts at this round since the job was submitted, with the failed one.</param>
     public static Fault? After(
-        SignedJob job, ImmutableArray<HospitalId> cohort, SupervisionProtocol.RoundFailed failed,
+        SignedJob job, ImmutableArray<HospitalId> participants, SupervisionProtocol.RoundFailed failed,
         ImmutableArray<FederationEvent.AttemptFailed> failures)
     {
-        var quorum = job.ChooseQuorum(cohort);
-        var rules = quorum.Cohort;
+        var quorum = job.ChooseQuorum(participants);
+        var rules = quorum.Participation;
         var place = $"Round {failed.Id.Round}, attempt {failed.Id.Attempt}:";
 
         var refused = failed.Dropped.RemoveAll(drop => !drop.IsRefusal || IsPending(drop));
-        if (AreNeeded(refused, quorum, cohort.Length))
+        if (AreNeeded(refused, quorum, participants.Length))
             return Refuse(rules, refused, failed, place);
 
         ImmutableArray<Dropout> ahead = [.. failed.Dropped.Where(drop => drop.Reason == DropReason.Ahead)];
-        if (AreNeeded(ahead, quorum, cohort.Length))
+        if (AreNeeded(ahead, quorum, participants.Length))
             return new Fault(HubFaults.HubBehind,
                 $"{place} too few hospitals are left, since {Names(ahead)} took part in later rounds already: "
                     + "this hub's journal is older than what they remember.", "", "Submit the job under another name.");
 
         var counted = failures.Where(failure => failure.Number != HubFaults.JobAborted).ToList();
-        var mishaps = counted.Count(one => IsMishap(one, quorum, cohort.Length));
+        var mishaps = counted.Count(one => IsMishap(one, quorum, participants.Length));
         if (counted.Count - mishaps < rules.Attempts && mishaps < MostMishaps)
             return null;
         return new Fault(failed.Number, $"{place} {failed.Reason}", FindKey(failed.Number), Again);
@@ -58,8 +58,8 @@ public static class JobEnd
     private static string FindKey(FaultNumber number)
     {
         if (number == JobFaults.TooFewHospitals)
-            return "job.cohort.minimum";
-        return number == HubFaults.HospitalRequired ? "job.cohort.require" : "";
+            return "job.participation.minimum";
+        return number == HubFaults.HospitalRequired ? "job.participation.require" : "";
     }
 
     // Whether the round can have no sum without these hospitals.
@@ -68,12 +68,12 @@ public static class JobEnd
         if (lost.IsEmpty)
             return false;
         return invited - lost.Length < quorum.CountNeeded(invited)
-            || lost.Any(drop => quorum.Cohort.Require.Contains(drop.Hospital));
+            || lost.Any(drop => quorum.Participation.Require.Contains(drop.Hospital));
     }
 
     // Reports only one hospital's reason. A refusal by policy or ledger comes first, because it needs a person.
     private static Fault Refuse(
-        CohortRules rules, ImmutableArray<Dropout> refused, SupervisionProtocol.RoundFailed failed, string round)
+        ParticipationRules rules, ImmutableArray<Dropout> refused, SupervisionProtocol.RoundFailed failed, string round)
     {
         var first = refused.FirstOrDefault(drop => drop.Reason == DropReason.PrivacyRefused) ?? refused[0];
         var fix = first.Reason switch

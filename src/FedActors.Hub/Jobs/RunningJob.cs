@@ -11,7 +11,7 @@ namespace FedActors.Hub.Jobs;
 /// chooses the hospitals and the kind of each attempt.</summary>
 internal sealed class RunningJob(JobProtocol.StartJob start, HubContext hub, DateTimeOffset now)
 {
-    // A hospital that is outside the epoch is asked this often whether it wants to join.
+    // A hospital that is outside the key generation is asked this often whether it wants to join.
     private static readonly TimeSpan ProbeInterval = TimeSpan.FromSeconds(2);
 
     // Beside a longer round, three more trips cost little.
@@ -32,17 +32,17 @@ internal sealed class RunningJob(JobProtocol.StartJob start, HubContext hub, Dat
     /// <summary>Heads of privacy ledgers that the hub knows from other jobs and from the hospitals.</summary>
     public LedgerWitness Witness { get; set; } = LedgerWitness.Empty.Remember(start.Ledgers);
 
-    /// <summary>Why each hospital is outside the epoch.</summary>
+    /// <summary>Why each hospital is outside the key generation.</summary>
     public Dictionary<HospitalId, Dropout> Outside { get; } = [];
 
-    /// <summary>Whether the next attempt needs a new epoch. So does the first one of each start.</summary>
+    /// <summary>Whether the next attempt needs a new key generation. So does the first one of each start.</summary>
     public bool WantsKeys { get; set; } = true;
 
     /// <summary>Whether the rounds are over, and the hub collects the result.</summary>
     public bool IsConcluding { get; set; } = start.WantsNewestModel;
 
-    /// <summary>The epochs that were begun only for hospitals that shall sign.</summary>
-    public int SigningEpochs { get; set; }
+    /// <summary>The key generations that were begun only for hospitals that shall sign.</summary>
+    public int SigningGenerations { get; set; }
 
     /// <summary>The <see cref="Offer.Draw"/> that the hospitals have asked for; null if they have not.</summary>
     public int? WantedDraw { get; set; }
@@ -54,7 +54,7 @@ internal sealed class RunningJob(JobProtocol.StartJob start, HubContext hub, Dat
     public ImmutableArray<HospitalId> ListFixed(FederationState state) =>
         Signed.Outline.IsExact && !state.Rounds.IsEmpty ? state.Rounds[0].Record.Included : [];
 
-    /// <summary>The hospitals that may be members of an epoch.</summary>
+    /// <summary>The hospitals that may be members of a key generation.</summary>
     public ImmutableArray<HospitalId> ListCandidates(
         FederationState state, IReadOnlyDictionary<HospitalId, Dropout> refusals)
     {
@@ -64,11 +64,12 @@ internal sealed class RunningJob(JobProtocol.StartJob start, HubContext hub, Dat
             && (!IsConcluding || refusal.Reason is DropReason.NotApproved or DropReason.CannotCatchUp));
     }
 
-    /// <summary>The hospitals outside the epoch that shall be asked now whether they want to join.</summary>
-    public List<HospitalId> ChooseProbed(ImmutableArray<HospitalId> candidates, EpochName epoch, DateTimeOffset at)
+    /// <summary>The hospitals outside the key generation that shall be asked now whether they want to join.</summary>
+    public List<HospitalId> ChooseProbed(
+        ImmutableArray<HospitalId> candidates, GenerationName generation, DateTimeOffset at)
     {
         var due = new List<HospitalId>();
-        foreach (var hospital in candidates.Where(hospital => !HospitalSet.Holds(epoch.Members, hospital)))
+        foreach (var hospital in candidates.Where(hospital => !HospitalSet.Holds(generation.Members, hospital)))
         {
             if (hub.Hospitals.ExplainAbsence(hospital) is not null)
                 _probed.Remove(hospital);
@@ -80,31 +81,33 @@ internal sealed class RunningJob(JobProtocol.StartJob start, HubContext hub, Dat
         return due;
     }
 
-    /// <summary>Chooses the cohort of the next round.</summary>
-    /// <param name="epoch">A draw prefers its members. Null before the hospitals have agreed on keys.</param>
-    public Invitation Invite(FederationState state, EpochName? epoch)
+    /// <summary>Chooses the participants of the next round.</summary>
+    /// <param name="generation">A draw prefers its members. Null before the hospitals have agreed on keys.</param>
+    public Invitation Invite(FederationState state, GenerationName? generation)
     {
         var candidates = new Candidates(state.Roster, start.Consent, hub.Hospitals.Suspended, ExplainAbsence);
         var draw = ChooseDraw(state);
         var invitation = candidates.Invite(Signed, draw, ListFixed(state));
-        if (draw == 0 || epoch is null || invitation is Invitation.Blocked)
+        if (draw == 0 || generation is null || invitation is Invitation.Blocked)
             return invitation;
         var members =
-            candidates with { Absence = one => ExplainAbsence(one) ?? (epoch.Members.Contains(one) ? null : "") };
+            candidates with { Absence = one => ExplainAbsence(one) ?? (generation.Members.Contains(one) ? null : "") };
         return members.Invite(Signed, draw, []) as Invitation.Ready ?? invitation;
     }
 
     /// <summary>The next offer. It may invite too few hospitals.</summary>
     public Offer CreateOffer(
-        FederationState state, ImmutableArray<HospitalId> cohort, IReadOnlyDictionary<HospitalId, Dropout> refusals)
+        FederationState state, ImmutableArray<HospitalId> participants,
+        IReadOnlyDictionary<HospitalId, Dropout> refusals)
     {
-        var epoch = state.Epoch!;
-        var invited = cohort.RemoveAll(hospital => !HospitalSet.Holds(epoch.Members, hospital)
+        var generation = state.Generation!;
+        var invited = participants.RemoveAll(hospital => !HospitalSet.Holds(generation.Members, hospital)
             || hub.Hospitals.IsGone(hospital) || refusals.GetValueOrDefault(hospital)?.IsLasting == true);
-        var isGuarded = hub.HospitalsUseMasks && Signed.ChooseQuorum(cohort).AllowsDropouts(cohort)
+        var isGuarded = hub.HospitalsUseMasks && Signed.ChooseQuorum(participants).AllowsDropouts(participants)
             && (!Signed.Outline.HasNoise || IsLossLikely(state, invited, refusals));
         return new Offer(
-            state.Next, epoch.Id, epoch.KeyId, state.Serial + 1, isGuarded, cohort, invited, ChooseDraw(state));
+            state.Next, generation.Id, generation.KeyId, state.Serial + 1, isGuarded, participants, invited,
+            ChooseDraw(state));
     }
 
     /// <summary>The hospitals say that they are ready before the first attempt of each start. So a job that cannot

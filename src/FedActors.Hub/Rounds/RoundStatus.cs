@@ -10,7 +10,7 @@ namespace FedActors.Hub.Rounds;
 /// <param name="Dropped">Hospitals that have dropped out so far.</param>
 public sealed record RoundStatus(
     RoundId Id, RoundPhase Phase, DateTimeOffset OpenedAt, DateTimeOffset Deadline,
-    ImmutableArray<HospitalId> Cohort,
+    ImmutableArray<HospitalId> Participants,
     ImmutableArray<HospitalId> Ready, ImmutableArray<Dropout> Dropped) : IWireMessage;
 
 /// <summary>Anyone → coordinator. Asks for the state of the open round.</summary>

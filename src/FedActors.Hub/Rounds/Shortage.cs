@@ -14,22 +14,23 @@ public static class Shortage
     private const int ReasonsTold = 5;
     private const int HospitalsTold = 10;
 
-    /// <summary>Whether a sum of this cohort may hold only these hospitals.</summary>
-    public static bool AreEnough(IReadOnlyCollection<HospitalId> present, Quorum quorum, int cohort)
+    /// <summary>Whether a sum of these participants may hold only these hospitals.</summary>
+    public static bool AreEnough(IReadOnlyCollection<HospitalId> present, Quorum quorum, int participants)
     {
-        if (present.Count < quorum.CountNeeded(cohort))
+        if (present.Count < quorum.CountNeeded(participants))
             return false;
-        return quorum.Cohort.Require.IsEmpty || present.ToHashSet().IsSupersetOf(quorum.Cohort.Require);
+        return quorum.Participation.Require.IsEmpty || present.ToHashSet().IsSupersetOf(quorum.Participation.Require);
     }
 
     /// <summary>The end of an attempt that has only these hospitals left.</summary>
     public static SupervisionProtocol.RoundFailed Explain(
-        RoundId id, IReadOnlyCollection<HospitalId> present, Quorum quorum, int cohort, ImmutableArray<Dropout> dropped)
+        RoundId id, IReadOnlyCollection<HospitalId> present, Quorum quorum, int participants,
+            ImmutableArray<Dropout> dropped)
     {
-        var (number, reason) = FindLack(present, quorum, cohort);
+        var (number, reason) = FindLack(present, quorum, participants);
         var restarted = dropped.Where(drop => drop.Reason == DropReason.NeedsKeys).Select(drop => drop.Hospital)
             .ToList();
-        if (restarted.Count > 0 && AreEnough([.. present, .. restarted], quorum, cohort))
+        if (restarted.Count > 0 && AreEnough([.. present, .. restarted], quorum, participants))
             (number, reason) = (SumFaults.SecaggSecretsLost, "Hospitals need new keys.");
         return new SupervisionProtocol.RoundFailed(id, number, AddReasons(reason, dropped), dropped);
     }
@@ -48,13 +49,13 @@ public static class Shortage
     }
 
     private static (FaultNumber Number, string Reason) FindLack(
-        IReadOnlyCollection<HospitalId> present, Quorum quorum, int cohort)
+        IReadOnlyCollection<HospitalId> present, Quorum quorum, int participants)
     {
-        var needed = quorum.CountNeeded(cohort);
+        var needed = quorum.CountNeeded(participants);
         if (present.Count < needed)
             return (JobFaults.TooFewHospitals,
                 $"Too few hospitals took part: {present.Count}, where the round needs {needed}.");
-        if (quorum.Cohort.Require.Except(present).ToArray() is [_, ..] missing)
+        if (quorum.Participation.Require.Except(present).ToArray() is [_, ..] missing)
             return (HubFaults.HospitalRequired,
                 $"The round needs {string.Join(", ", missing)}, which did not take part.");
         return (HubFaults.DirectAttemptLost, "A direct attempt needs every invited hospital. The next one is guarded.");

@@ -25,7 +25,7 @@ public static class SupervisionProtocol
     }
 
     /// <summary>Coordinator → supervisor. Make the offer, or continue its attempt after a crash.</summary>
-    /// <param name="Absent">Why the rest of the cohort is not invited.</param>
+    /// <param name="Absent">Why the other participants are not invited.</param>
     public sealed record OpenRound(RoundProtocol.Offered Offered, SignedJob Job, ImmutableArray<Dropout> Absent)
         : ISupervisionMessage
     {

@@ -45,9 +45,9 @@ public sealed class SupervisorMachine(HubContext hub) : StateMachine
 
     private JobTerms Terms => _order.Job.Job.Terms;
 
-    private Quorum Quorum => field ??= _order.Job.ChooseQuorum(Offer.Cohort);
+    private Quorum Quorum => field ??= _order.Job.ChooseQuorum(Offer.Participants);
 
-    private Thresholds Thresholds => field ??= Quorum.ChooseThresholds(Offer.Cohort.Length);
+    private Thresholds Thresholds => field ??= Quorum.ChooseThresholds(Offer.Participants.Length);
 
     private AttemptAggregator Aggregator => field ??= new(Effects);
 
@@ -131,7 +131,7 @@ public sealed class SupervisorMachine(HubContext hub) : StateMachine
                 var trained = _dealers?.Deals.Select(deal => deal.Hospital)
                     ?? _deals.Hospitals.Union(_uploads.Hospitals);
                 Effects.Send(sender, new RoundStatus(
-                    Id, Phase, _openedAt, _roll.Deadline, Offer.Cohort, [.. trained.Order()], _roll.Dropped));
+                    Id, Phase, _openedAt, _roll.Deadline, Offer.Participants, [.. trained.Order()], _roll.Dropped));
                 break;
         }
     }
@@ -159,7 +159,7 @@ public sealed class SupervisorMachine(HubContext hub) : StateMachine
 
     private void MakeOffer()
     {
-        _roll.Begin(RoundPhase.Training, Offer.Invited, Terms.Cohort.Deadline, Now);
+        _roll.Begin(RoundPhase.Training, Offer.Invited, Terms.Participation.Deadline, Now);
         Effects.Info("Round {RoundId} is open for {Hospitals} hospitals until {Deadline}",
             Id, Offer.Invited.Length, $"{_roll.Deadline.ToUniversalTime():u}");
         foreach (var hospital in Offer.Invited)
@@ -205,8 +205,8 @@ public sealed class SupervisorMachine(HubContext hub) : StateMachine
     {
         if (_queued.Add(hospital))
             Effects.Info("Round {RoundId} waits for a program's turn at {Hospital}", Id, hospital);
-        if (Now - _openedAt - Terms.Cohort.Deadline < LongestQueue)
-            _roll.Restart(Terms.Cohort.Deadline, Now);
+        if (Now - _openedAt - Terms.Participation.Deadline < LongestQueue)
+            _roll.Restart(Terms.Participation.Deadline, Now);
     }
 
     private void Take(Deal deal)
@@ -278,7 +278,7 @@ public sealed class SupervisorMachine(HubContext hub) : StateMachine
     private bool IsIn(HospitalId hospital) => !_roll.HasDropped(hospital);
 
     private bool AreEnough(IEnumerable<HospitalId> hospitals) =>
-        Shortage.AreEnough([.. hospitals], Quorum, Offer.Cohort.Length);
+        Shortage.AreEnough([.. hospitals], Quorum, Offer.Participants.Length);
 
     private bool CanMakeSum(IReadOnlyCollection<HospitalId> hospitals)
     {
@@ -341,7 +341,7 @@ public sealed class SupervisorMachine(HubContext hub) : StateMachine
             Log(dropout);
         var done = _deals.Hospitals.Union(_uploads.Hospitals);
         _roll.Begin(
-            RoundPhase.Training, _roll.Awaited.Union(willing).Except(done).ToList(), Terms.Cohort.Deadline, Now);
+            RoundPhase.Training, _roll.Awaited.Union(willing).Except(done).ToList(), Terms.Participation.Deadline, Now);
         var confirmed = _order.Offered with { Stage = OfferStage.Confirmed };
         foreach (var hospital in Offer.Invited.Where(_roll.Awaited.Contains))
             Effects.Tell(hospital, confirmed);
@@ -447,7 +447,7 @@ public sealed class SupervisorMachine(HubContext hub) : StateMachine
         End(ended, isOverFor: Offer.Invited.Where(hospital => ended.Dropped.Any(drop => drop.Hospital == hospital)));
 
     private void FailWith(IReadOnlyCollection<HospitalId> present) =>
-        End(Shortage.Explain(Id, present, Quorum, Offer.Cohort.Length, _roll.Dropped), Offer.Invited);
+        End(Shortage.Explain(Id, present, Quorum, Offer.Participants.Length, _roll.Dropped), Offer.Invited);
 
     private void Fail(FaultNumber number, string reason) =>
         End(new RoundFailed(Id, number, reason, _roll.Dropped), Offer.Invited);

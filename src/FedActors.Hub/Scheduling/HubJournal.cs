@@ -15,7 +15,7 @@ public sealed class HubJournal(ExtendedActorSystem system) : JournalSerializer(s
     [
         Message<FederationEvent.JobAccepted>("job-accepted/1", "At", "Job", "Signed", "Roster"),
         Message<FederationEvent.RosterChanged>("roster-changed/1", "At", "Roster"),
-        Message<FederationEvent.EpochBegun>("epoch-begun/1", "At", "Epoch"),
+        Message<FederationEvent.GenerationBegun>("generation-begun/1", "At", "Generation"),
         Message<FederationEvent.OfferMade>("offer-made/1", "At", "Offer"),
         Message<FederationEvent.RoundCommitted>("round-committed/1",
             "At", "Record", "Sum", "Stored", "KeptFrom", "Ledgers", "Link"),
@@ -46,7 +46,7 @@ public sealed class HubJournal(ExtendedActorSystem system) : JournalSerializer(s
         Message<RoundEvent.DealersFixed>("dealers-fixed/1", "At", "Deals", "Dropped"),
         Message<RoundEvent.SurvivorsFixed>("survivors-fixed/1", "At", "Sum", "Iteration", "Stored", "Dropped"),
 
-        Part<EpochName>("Id", "KeyId", "Members", "MemberKeys"),
+        Part<GenerationName>("Id", "KeyId", "Members", "MemberKeys"),
         Part<ScheduledJob>(
             "Name", "Signed", "SubmittedAt", "Stage", "Reason", "IsToEnd", "IsPaused", "HasWeights", "NominalPatients",
             "Signers", "WantsNewestModel", "Readers", "Repeats", "Fault", "Progress", "IsReviewed"),

@@ -108,7 +108,7 @@ internal static class JobAdmission
                 "job.model", "Name the model's folder or file instead of its SHA-256.")];
         if (terms.EarlierJob is { } name && CheckEarlier(name, state.Find(name)) is { } misfit)
             return [misfit];
-        return terms.Cohort.FindFaults([.. study.Hospitals.Where(roster.Contains)]);
+        return terms.Participation.FindFaults([.. study.Hospitals.Where(roster.Contains)]);
     }
 
     private static FaultException DoubtSignature(string author) => new(new Fault(

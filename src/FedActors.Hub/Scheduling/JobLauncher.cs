@@ -339,7 +339,7 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
     // Why the remaining hospitals can never carry out the job; null if they can.
     private Fault? FindMisfit()
     {
-        if (Terms.Cohort.FindFaults(Hospitals.Members).FirstOrDefault() is not { } fault)
+        if (Terms.Participation.FindFaults(Hospitals.Members).FirstOrDefault() is not { } fault)
             return Terms.EarlierJob is { } earlier ? JobAdmission.CheckEarlier(earlier, Earlier) : null;
         return fault with
         {
@@ -352,8 +352,8 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
     private void WaitFor(Invitation.Blocked obstacle)
     {
         Wait(obstacle.Reason);
-        if (Hospitals.IsExact && Now - _blockedSince > Terms.Cohort.Patience)
-            Fail(new Fault(obstacle.Number, obstacle.Reason, "job.cohort.patience", JobEnd.Again));
+        if (Hospitals.IsExact && Now - _blockedSince > Terms.Participation.Timeout)
+            Fail(new Fault(obstacle.Number, obstacle.Reason, "job.participation.timeout", JobEnd.Again));
     }
 
     // The log reports only the first reason. The list of jobs shows the current reason.
@@ -401,7 +401,7 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
         var invited = Hospitals.ListWilling();
         var silent = invited.RemoveAll(scheduler.NominalPatients.ContainsKey);
         var names = string.Join(", ", silent);
-        if (invited.Length - silent.Length < Terms.Cohort.CountLeast())
+        if (invited.Length - silent.Length < Terms.Participation.CountLeast())
         {
             TryAgain($"No answer from {names} about the public number of patients.");
             return;

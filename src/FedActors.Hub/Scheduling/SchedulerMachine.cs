@@ -403,7 +403,7 @@ public sealed class SchedulerMachine(HubContext hub) : StateMachine
             hub.Hospitals.Describe(hospital) with { Suspended = State.Suspended.GetValueOrDefault(hospital) });
         return new SchedulerProtocol.View([.. State.Jobs.Select(Describe)], [.. hospitals])
         {
-            Patience = hub.Hospitals.Patience,
+            Timeout = hub.Hospitals.Timeout,
             Studies = [.. State.Studies],
             Ledgers = State.Witness,
         };

@@ -108,7 +108,7 @@ public static class SchedulerProtocol
     public sealed record View(ImmutableArray<JobView> Jobs, ImmutableArray<HospitalView> Hospitals)
     {
         /// <summary>How long an open round waits for an absent hospital.</summary>
-        public TimeSpan Patience { get; init; }
+        public TimeSpan Timeout { get; init; }
 
         /// <summary>All versions of all studies, in the order of their proposal.</summary>
         public ImmutableArray<SignedStudy> Studies { get; init; } = [];

@@ -57,13 +57,13 @@ public sealed record NodePlan(
 }
 
 /// <param name="Listen">The address to listen on for hospitals. Empty for the host in the members file.</param>
-/// <param name="Patience">How long a hospital may be away before rounds continue without it.</param>
+/// <param name="Timeout">How long a hospital may be away before rounds continue without it.</param>
 /// <param name="Management">The management endpoint; null if it is off.</param>
 /// <param name="Address">This node's address for hospitals; null for the address in the members file.</param>
 /// <param name="Cluster">The hub's cluster; null for a hub of one node without members.</param>
 /// <param name="PetabridgePort">The port for Petabridge.Cmd, in a node that was built with it.</param>
 public sealed record HubPlan(
-    string Listen, TimeSpan Patience, ManagementPlan? Management, HostPort? Address, ClusterPlan? Cluster,
+    string Listen, TimeSpan Timeout, ManagementPlan? Management, HostPort? Address, ClusterPlan? Cluster,
     int PetabridgePort)
 {
     /// <summary>How long a job may go without a committed round before the webhook hears of it.</summary>

@@ -36,7 +36,7 @@ public sealed class Doctor(TimeProvider clock, TrainerFactory trainers)
     public const long LeastFreeBytes = 200L << 20;
     private const long FewFreeBytes = 2L << 30;
 
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(5);
 
     // Synchronised clocks differ by less than this.
     private static readonly TimeSpan ClocksApart = TimeSpan.FromMinutes(5);
@@ -374,7 +374,7 @@ public sealed class Doctor(TimeProvider clock, TrainerFactory trainers)
             var asked = clock.GetUtcNow();
             var me = new HospitalId(identity.Name);
             var answer = await client.AskAsync(new SessionProtocol.Hello(me, Digest.Of(Guid.NewGuid().ToByteArray())),
-                Patience, CancellationToken.None);
+                Timeout, CancellationToken.None);
             if (ProtocolVersion.CheckAnswer(answer) is { } mismatch)
             {
                 Add("access to the hub", Health.Fail, mismatch.What, mismatch.Number, mismatch.Fix);
@@ -455,7 +455,7 @@ public sealed class Doctor(TimeProvider clock, TrainerFactory trainers)
             var refusal = reading.Damage;
             if (reading.Ledger is { Scope: var scope } && scope != policy.Scope)
                 refusal ??= new PrivacyRefusal.LedgerOfAnotherScope(policy.Scope, scope);
-            if (refusal is null && book?.Population?.Population.FindChange(reading.Ledger!) is { } change)
+            if (refusal is null && book?.Scope?.Scope.FindChange(reading.Ledger!) is { } change)
                 throw new FaultException(change);
             if (refusal is null && book?.FindUnreconciled(reading.Ledger!.ReconciledAt) is { } unreconciled)
                 throw new FaultException(unreconciled);

@@ -43,7 +43,7 @@ internal sealed class HospitalCheck(NodePlan plan, HospitalRole hospital, ActorS
             faults.Add(oldCopy);
         faults.AddRange(book.Incidents.Open.Select(incident => incident.ToFault()));
         if (hospital.Privacy?.Ledger is { Ledger: var ledger }
-            && book.Population?.Population.FindChange(ledger) is { } change)
+            && book.Scope?.Scope.FindChange(ledger) is { } change)
             faults.Add(change);
         if (book.FindUnreconciled(hospital.Privacy?.Ledger?.Ledger.ReconciledAt ?? -1) is { } unreconciled)
             faults.Add(unreconciled);

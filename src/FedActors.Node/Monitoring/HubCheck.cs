@@ -32,7 +32,7 @@ internal sealed class HubCheck(HubRole hub, ActorSystem system, TimeProvider clo
         {
             var view = await hub.Operators.AskAsync<SchedulerProtocol.View>(new SchedulerProtocol.ViewWanted(), cancel);
             Connections =
-                view.Hospitals.ToImmutableDictionary(one => one.Hospital, one => IsConnected(one, view.Patience));
+                view.Hospitals.ToImmutableDictionary(one => one.Hospital, one => IsConnected(one, view.Timeout));
         }
         catch (FaultException e)
         {
@@ -47,6 +47,6 @@ internal sealed class HubCheck(HubRole hub, ActorSystem system, TimeProvider clo
         IPGlobalProperties.GetIPGlobalProperties().GetActiveTcpListeners().Any(listener => listener.Port == port);
 
     // A suspended hospital is not attached to any round, but it can be connected.
-    private bool IsConnected(HospitalView hospital, TimeSpan patience) => hospital.IsAttached
-        || hospital.Suspended is not null && clock.GetUtcNow() - hospital.LastHeard <= patience;
+    private bool IsConnected(HospitalView hospital, TimeSpan timeout) => hospital.IsAttached
+        || hospital.Suspended is not null && clock.GetUtcNow() - hospital.LastHeard <= timeout;
 }

@@ -16,14 +16,14 @@ internal sealed class Webhook(
 {
     private static readonly TimeSpan Pause = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan PauseAfterFailure = TimeSpan.FromMinutes(1);
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(20);
 
     private readonly string _file = Path.Combine(node.Data, "webhook.told");
 
     protected override async Task ExecuteAsync(CancellationToken stoppingToken)
     {
         // A redirection could lead to an address without TLS.
-        using var http = new HttpClient(new SocketsHttpHandler { AllowAutoRedirect = false }) { Timeout = Patience };
+        using var http = new HttpClient(new SocketsHttpHandler { AllowAutoRedirect = false }) { Timeout = Timeout };
         string? lastFailure = null;
         while (true)
         {

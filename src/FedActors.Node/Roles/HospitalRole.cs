@@ -281,11 +281,11 @@ internal sealed class HospitalRole : IRole
     // Only a hospital's first ledger needs no decision.
     private void NoteLedger(PrivacyLedger ledger, string path)
     {
-        var first = new StudyEvent.PopulationRecorded(_clock.GetUtcNow(), Population.Identify(ledger), "", "");
+        var first = new StudyEvent.ScopeRecorded(_clock.GetUtcNow(), PrivacyScope.Identify(ledger), "", "");
         try
         {
-            Book.Write(book => book.Population is null ? first : null);
-            if (Book.Read().Population?.Population.FindChange(ledger) is { } change)
+            Book.Write(book => book.Scope is null ? first : null);
+            if (Book.Read().Scope?.Scope.FindChange(ledger) is { } change)
                 _log.Error("{Fault}", change);
             // A reconciliation needs a stopped node, and knows no node file. It reaches the log through the book.
             foreach (var entry in ledger.ReconciledAt < 0 ? [] : new LedgerCare(path).ListReconciliations())

@@ -23,12 +23,12 @@ public sealed class JoinDeadline : ReceiveActor, IWithTimers
 
     private readonly Cluster _cluster = Cluster.Get(Context.System);
     private readonly ILoggingAdapter _log = Context.GetLogger();
-    private readonly TimeSpan _patience;
+    private readonly TimeSpan _timeout;
     private readonly HashSet<UniqueAddress> _coordinators = [];
 
-    public JoinDeadline(TimeSpan patience)
+    public JoinDeadline(TimeSpan timeout)
     {
-        _patience = patience;
+        _timeout = timeout;
         Receive<OwnTurn>(_ =>
         {
             if (!_cluster.State.Members.IsEmpty)
@@ -39,7 +39,7 @@ public sealed class JoinDeadline : ReceiveActor, IWithTimers
         Receive<Missed>(_ =>
         {
             _log.Error("This node did not join the hub's other nodes within {Seconds} s. They cannot be reached, or "
-                + "too few of them are running. The node stops and must be started again", patience.TotalSeconds);
+                + "too few of them are running. The node stops and must be started again", timeout.TotalSeconds);
             Context.System.Terminate();
         });
         Receive<ClusterEvent.IMemberEvent>(change =>
@@ -63,7 +63,7 @@ public sealed class JoinDeadline : ReceiveActor, IWithTimers
 
     protected override void PreStart()
     {
-        Timers.StartSingleTimer(nameof(Missed), new Missed(), _patience);
+        Timers.StartSingleTimer(nameof(Missed), new Missed(), _timeout);
         // Each majority has a node in the first half of the list.
         var nodes = _cluster.Settings.SeedNodes;
         if (nodes.IndexOf(_cluster.SelfAddress) is > 0 and var place && 2 * place < nodes.Count)

@@ -1,8 +1,8 @@
-//  The beginning of an epoch
+//  The beginning of a key generation
 //      Every pair of hospitals agrees on a link. Every hospital learns all job keys that any member has, and a new one.
 //      The older keys end at the round that their holders have reached.
 //  Cost:     for each other member one ECDH, one encapsulation, one decapsulation, one signature and two verifications.
-//  Proof:    BlindSums.md, "Epoch"
+//  Proof:    BlindSums.md, "Key generation"
 
 using System.Collections.Immutable;
 using FedActors.Protocol.Faults;
@@ -13,7 +13,7 @@ using FedActors.Protocol.SecureSum;
 
 namespace FedActors.Protocol.Exchanges;
 
-/// <summary>One hospital's part of the <see cref="EpochProtocol"/>. An object serves one <see cref="Hello"/>, and at
+/// <summary>One hospital's part of the <see cref="KeyProtocol"/>. An object serves one <see cref="Hello"/>, and at
 /// most one list of members. Not thread-safe.</summary>
 public sealed class KeyExchange : IDisposable
 {
@@ -38,16 +38,16 @@ public sealed class KeyExchange : IDisposable
         (_, _) => [];
 
     /// <summary>The answer to the members; null before <see cref="Answer"/>.</summary>
-    public EpochProtocol.Keys? Sent { get; private set; }
+    public KeyProtocol.Keys? Sent { get; private set; }
 
     /// <summary>Checks the members, and packs a parcel for each. The same members get the same answer again.</summary>
     /// <param name="allowed">The hospitals of the job's study, sorted.</param>
     /// <exception cref="FaultException">The list is refused. Dispose this object then.</exception>
-    public EpochProtocol.Keys Answer(
-        EpochProtocol.Members members, ImmutableArray<HospitalId> allowed, JobKeys known, Signer self)
+    public KeyProtocol.Keys Answer(
+        KeyProtocol.Members members, ImmutableArray<HospitalId> allowed, JobKeys known, Signer self)
     {
-        var epoch = Hello.NameEpoch(members.Hellos);
-        if (Sent?.Epoch == epoch)
+        var generation = Hello.NameGeneration(members.Hellos);
+        if (Sent?.Generation == generation)
             return Sent;
         if (Sent is not null)
             throw SumFaults.Refuse(SumFaults.SecaggEquivocation, "The hub has sent two lists of members.");
@@ -58,28 +58,28 @@ public sealed class KeyExchange : IDisposable
             _newKey = SecretKey.Draw(self.Random);
         var keyId = _newKey?.Identify() ?? default;
         using var keys = known.Export(_newKey);
-        ImmutableArray<KeyParcel> parcels = [.. Others.Select(other => Pack(other, epoch, keyId, keys, self))];
-        return Sent = new EpochProtocol.Keys(members.Id, self.Hospital, epoch, keyId, parcels);
+        ImmutableArray<KeyParcel> parcels = [.. Others.Select(other => Pack(other, generation, keyId, keys, self))];
+        return Sent = new KeyProtocol.Keys(members.Id, self.Hospital, generation, keyId, parcels);
     }
 
     /// <summary>Opens the parcels of all other members. Dispose this object afterwards.</summary>
     /// <param name="known">Gets all keys from the parcels, and the last rounds of all but the new one. Store them
-    /// before the epoch's first upload.</param>
+    /// before the key generation's first upload.</param>
     /// <exception cref="FaultException">A parcel is missing or wrong.</exception>
-    public Epoch Complete(ImmutableArray<KeyParcel> parcels, JobKeys known, Signer self)
+    public KeyGeneration Complete(ImmutableArray<KeyParcel> parcels, JobKeys known, Signer self)
     {
-        var epoch = Sent!.Epoch;
+        var generation = Sent!.Generation;
         if (!parcels.Select(parcel => parcel.From).SequenceEqual(Others.Select(other => other.Hospital)))
             throw SumFaults.Refuse(SumFaults.SecaggViewMismatch, "The keys of a member are missing.");
         foreach (var parcel in parcels)
-            Unpack(parcel, epoch, self);
+            Unpack(parcel, generation, self);
         var keyId = _newKey is null ? CheckNewKey(parcels[0], known) : Sent.KeyId;
         using var older = CollectOlderKeys(known);
         known.Import(older.Span);
         known.Add(_newKey is null ? _pairs[parcels[0].From].Keys![^SecretKey.Size..] : _newKey.Span);
         var links = _pairs.ToDictionary(
-            pair => pair.Key, pair => pair.Value.DeriveLink(epoch, self.Hospital < pair.Key));
-        return new Epoch(epoch, keyId, _hellos, links, self);
+            pair => pair.Key, pair => pair.Value.DeriveLink(generation, self.Hospital < pair.Key));
+        return new KeyGeneration(generation, keyId, _hellos, links, self);
     }
 
     /// <summary>Erases the secrets.</summary>
@@ -109,18 +109,18 @@ public sealed class KeyExchange : IDisposable
                 SumFaults.SecaggBadSignature, $"{forged.Hospital} has not signed its key for this job.");
     }
 
-    private KeyParcel Pack(Hello other, Digest epoch, Digest keyId, SecretBuffer keys, Signer self)
+    private KeyParcel Pack(Hello other, Digest generation, Digest keyId, SecretBuffer keys, Signer self)
     {
         try
         {
             var encapsulated = other.Key.Encapsulate(self.Random);
             var pair = new Pair(_key.Agree(other.Key.Curve), encapsulated.Secret);
             _pairs.Add(other.Hospital, pair);
-            using var boxKey = pair.DeriveBoxKey(epoch, pair.Sent, self.Hospital, other.Hospital);
+            using var boxKey = pair.DeriveBoxKey(generation, pair.Sent, self.Hospital, other.Hospital);
             var box = Cipher.Encrypt(boxKey, keys.Span, self.Random);
             var heads = Testify(other.Hospital, _members);
             return new KeyParcel(self.Hospital, other.Hospital, encapsulated.Ciphertext, box, keyId) { Heads = heads }
-                .SignedBy(self.Key, epoch);
+                .SignedBy(self.Key, generation);
         }
         catch (ArgumentException)
         {
@@ -128,16 +128,16 @@ public sealed class KeyExchange : IDisposable
         }
     }
 
-    private void Unpack(KeyParcel parcel, Digest epoch, Signer self)
+    private void Unpack(KeyParcel parcel, Digest generation, Signer self)
     {
-        if (parcel.To != self.Hospital || !parcel.IsGenuine(self.Roster, epoch))
+        if (parcel.To != self.Hospital || !parcel.IsGenuine(self.Roster, generation))
             throw SumFaults.Refuse(
-                SumFaults.SecaggBadSignature, $"{parcel.From} has not signed its keys for this epoch.");
+                SumFaults.SecaggBadSignature, $"{parcel.From} has not signed its keys for this key generation.");
         if (parcel.Ciphertext.Length != MlKem.CiphertextSize)
             throw SumFaults.Refuse(SumFaults.SecaggBadKey, $"The ciphertext of {parcel.From} has a wrong length.");
         var pair = _pairs[parcel.From];
         pair.Received = _key.Decapsulate(parcel.Ciphertext);
-        using var boxKey = pair.DeriveBoxKey(epoch, pair.Received, parcel.From, self.Hospital);
+        using var boxKey = pair.DeriveBoxKey(generation, pair.Received, parcel.From, self.Hospital);
         pair.Keys = Cipher.Decrypt(boxKey, parcel.Box)
             ?? throw SumFaults.Refuse(SumFaults.SecaggBadKey, $"The job keys of {parcel.From} cannot be opened.");
     }
@@ -182,17 +182,17 @@ public sealed class KeyExchange : IDisposable
         /// <summary>The content of the other member's box.</summary>
         public SecretBuffer? Keys { get; set; }
 
-        public SecretKey DeriveBoxKey(Digest epoch, SecretKey lattice, HospitalId from, HospitalId to)
+        public SecretKey DeriveBoxKey(Digest generation, SecretKey lattice, HospitalId from, HospitalId to)
         {
-            using var root = SecretKey.Extract(epoch, WriteSecrets().Bytes(lattice.Span));
+            using var root = SecretKey.Extract(generation, WriteSecrets().Bytes(lattice.Span));
             return root.Derive(new CanonicalWriter("FA/ring/v1").Hospital(from).Hospital(to));
         }
 
         /// <param name="isFirst">Whether this hospital's name comes before the other one's.</param>
-        public SecretKey DeriveLink(Digest epoch, bool isFirst)
+        public SecretKey DeriveLink(Digest generation, bool isFirst)
         {
             var (first, second) = isFirst ? (sent, Received!) : (Received!, sent);
-            using var root = SecretKey.Extract(epoch, WriteSecrets().Bytes(first.Span).Bytes(second.Span));
+            using var root = SecretKey.Extract(generation, WriteSecrets().Bytes(first.Span).Bytes(second.Span));
             return root.Derive(new CanonicalWriter("FA/chain/v1"));
         }
 

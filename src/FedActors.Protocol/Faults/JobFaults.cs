@@ -153,7 +153,7 @@ public static class JobFaults
     /// names the hospitals that dropped out and the reasons. The hub also shows this number for a job that is waiting
     /// for hospitals. Waiting does not count as an attempt.</summary>
     /// <remedy>Fix the problem at the hospitals in the message. If the job has failed, submit the same job file again.
-    /// Lower <c>job.cohort.minimum</c> or raise <c>job.cohort.deadline</c> only if all hospitals in the job
-    /// agree.</remedy>
+    /// Lower <c>job.participation.minimum</c> or raise <c>job.participation.deadline</c> only if all hospitals in the
+    /// job agree.</remedy>
     public static readonly FaultNumber TooFewHospitals = new(4001, ExitCode.Failed);
 }

@@ -14,8 +14,8 @@ public static class SumFaults
     /// changing messages. Find the cause before you continue.</remedy>
     public static readonly FaultNumber SecaggBadSignature = new(5003, ExitCode.Failed);
 
-    /// <summary>The hub sent a hospital the members of a new epoch, but without the key that this hospital had just
-    /// sent. The hospital refused the epoch.</summary>
+    /// <summary>The hub sent a hospital the members of a new key generation, but without the key that this hospital had
+    /// just sent. The hospital refused the key generation.</summary>
     /// <remedy>Nothing, if the hospital has just restarted. Otherwise treat this as an attack or a serious fault at
     /// the hub.</remedy>
     public static readonly FaultNumber SecaggOwnKeyAltered = new(5005, ExitCode.Failed);
@@ -56,8 +56,8 @@ public static class SumFaults
     /// <remedy>Find out why the hospitals in the message did not sign. The round starts again.</remedy>
     public static readonly FaultNumber SecaggNotEnoughSignatures = new(5013, ExitCode.Failed);
 
-    /// <summary>The hub sent two versions of a message that it may send only once: the members of an epoch, an inbox,
-    /// or the survivors. The hospital left the attempt.</summary>
+    /// <summary>The hub sent two versions of a message that it may send only once: the members of a key generation, an
+    /// inbox, or the survivors. The hospital left the attempt.</summary>
     /// <remedy>Check whether two hubs are running. If not, treat this as an attack.</remedy>
     public static readonly FaultNumber SecaggEquivocation = new(5014, ExitCode.Failed);
 
@@ -82,7 +82,7 @@ public static class SumFaults
     /// <remedy>Check that the party in the message runs the same version.</remedy>
     public static readonly FaultNumber SecaggMalformed = new(5021, ExitCode.Failed);
 
-    /// <summary>The hub named a hospital that is not in the study or not in the epoch.</summary>
+    /// <summary>The hub named a hospital that is not in the study or not in the key generation.</summary>
     /// <remedy>Run the same version at the hub and the hospitals. If the error returns, report it: the hub may be
     /// dishonest.</remedy>
     public static readonly FaultNumber SecaggNotInvited = new(5022, ExitCode.Failed);
@@ -92,9 +92,9 @@ public static class SumFaults
     /// returns.</remedy>
     public static readonly FaultNumber SecaggBadKey = new(5023, ExitCode.Failed);
 
-    /// <summary>A hospital does not have the keys of the job's epoch. They exist only in memory, so a restart loses
-    /// them. A hospital also wipes them when a member is revoked or has a new key.</summary>
-    /// <remedy>Nothing. The hub begins a new epoch, and the hospital takes part again.</remedy>
+    /// <summary>A hospital does not have the keys of the job's key generation. They exist only in memory, so a restart
+    /// loses them. A hospital also wipes them when a member is revoked or has a new key.</summary>
+    /// <remedy>Nothing. The hub begins a new key generation, and the hospital takes part again.</remedy>
     public static readonly FaultNumber SecaggSecretsLost = new(5025, ExitCode.Failed);
 
     /// <summary>The hub offered a round that does not follow from the job and its sums. For example, an exact job
@@ -113,8 +113,8 @@ public static class SumFaults
     public static readonly FaultNumber SecaggLedgerBehind = new(5028, ExitCode.Failed);
 
     /// <summary>A hospital cannot catch up with a job, and is out of it. A hospital computes the job's state from all
-    /// sums, and takes it from nobody. The hub has deleted a sum that this hospital lacks, or no member of the epoch
-    /// has the key of a sum, or that key has ended before the sum's round.</summary>
+    /// sums, and takes it from nobody. The hub has deleted a sum that this hospital lacks, or no member of the key
+    /// generation has the key of a sum, or that key has ended before the sum's round.</summary>
     /// <remedy>If keys are missing, start the nodes of the hospitals that took part last, then submit the job again.
     /// If a sum is deleted, abort and export the job, and submit a new one with <c>start-from</c>. For longer
     /// absences, raise <c>node.hub.kept-sums</c>.</remedy>

@@ -49,11 +49,11 @@ public sealed class Roster
     /// The hash of the coordinator's key and of these hospitals' keys. Other members do not change it, so they can join
     /// or leave during a secure sum. A hospital that is no member counts with an empty key.
     /// </summary>
-    public Digest HashKeys(ImmutableArray<HospitalId> cohort)
+    public Digest HashKeys(ImmutableArray<HospitalId> participants)
     {
         using var writer = new CanonicalWriter("FA/roster/v1");
-        writer.Bytes(Coordinator.Point.Span).Int32(cohort.Length);
-        foreach (var hospital in cohort)
+        writer.Bytes(Coordinator.Point.Span).Int32(participants.Length);
+        foreach (var hospital in participants)
             writer.Hospital(hospital).Bytes(KeyOf(hospital) is { } key ? key.Point.Span : []);
         return writer.Hash();
     }

@@ -6,7 +6,7 @@ namespace FedActors.Protocol.Messages;
 
 /// <summary>All that the hub knows of a committed round. Nothing here follows from the sum's value.</summary>
 /// <param name="Included">The hospitals in the sum, sorted.</param>
-/// <param name="Dropped">The rest of the round's cohort, with the reasons.</param>
+/// <param name="Dropped">The round's other participants, with the reasons.</param>
 public sealed record CommittedSum(RoundId Id, ImmutableArray<HospitalId> Included, ImmutableArray<Dropout> Dropped)
 {
     /// <inheritdoc cref="RoundProtocol.Upload.Iteration"/>
@@ -18,7 +18,7 @@ public sealed record CommittedSum(RoundId Id, ImmutableArray<HospitalId> Include
     /// <summary>The bytes of the words that the hospitals have uploaded.</summary>
     public long BytesUp { get; init; }
 
-    /// <summary>The bytes of the sum, once for each hospital of the cohort.</summary>
+    /// <summary>The bytes of the sum, once for each participant.</summary>
     public long BytesDown { get; init; }
 
     /// <summary>From the offer to the commit.</summary>

@@ -24,7 +24,7 @@ public static class ResultProtocol
 {
     /// <summary>Coordinator → hospital. Give the result after all rounds before <paramref name="Id"/>. If the job needs
     /// further rounds, this is its newest model.</summary>
-    public sealed record ResultWanted(RoundId Id, Digest Epoch) : IRoundMessage;
+    public sealed record ResultWanted(RoundId Id, Digest Generation) : IRoundMessage;
 
     /// <summary>Hospital → coordinator.</summary>
     public sealed record ResultProposed(RoundId Id, HospitalId Hospital, SealedResult Result)
@@ -36,7 +36,7 @@ public static class ResultProtocol
     }
 
     /// <summary>Coordinator → hospital. Say whether this is the result that you compute.</summary>
-    public sealed record ResultOffered(RoundId Id, Digest Epoch, SealedResult Result) : ICarriesPayload
+    public sealed record ResultOffered(RoundId Id, Digest Generation, SealedResult Result) : ICarriesPayload
     {
         public Payload GetPayload() => Result.Content;
 

@@ -5,7 +5,7 @@ public enum RoundPhase
 {
     NotOpened = 0,
 
-    /// <summary>The hospitals agree on the keys of a new epoch. Most attempts skip this.</summary>
+    /// <summary>The hospitals agree on the keys of a new key generation. Most attempts skip this.</summary>
     Keys = 1,
 
     /// <summary>Hospitals fold the last sum, and answer the next step. A direct attempt has no other phase.</summary>

@@ -157,13 +157,14 @@ public static class RoundProtocol
         public ICarriesPayload With(Payload payload) => this with { Start = payload };
     }
 
-    /// <summary>Coordinator → hospital. Another member of this epoch lacks the result that the job starts from.
+    /// <summary>Coordinator → hospital. Another member of this key generation lacks the result that the job starts
+    /// from.
     /// </summary>
-    public sealed record ModelWanted(RoundId Id, Digest Epoch) : IRoundMessage;
+    public sealed record ModelWanted(RoundId Id, Digest Generation) : IRoundMessage;
 
     /// <summary>Hospital → coordinator.</summary>
-    /// <param name="Model">The earlier result with its weights and signatures, under the epoch's job key. Empty if the
-    /// hospital lacks it too.</param>
+    /// <param name="Model">The earlier result with its weights and signatures, under the key generation's job key.
+    /// Empty if the hospital lacks it too.</param>
     public sealed record ModelSent(RoundId Id, HospitalId Hospital, Payload Model) : IRoundAnswer, ICarriesPayload
     {
         public Payload GetPayload() => Model;
@@ -182,7 +183,7 @@ public static class RoundProtocol
     public sealed record AttemptClosed(RoundId Id) : IRoundMessage;
 
     /// <summary>Coordinator → hospital. The job has ended or pauses. The hospital may free its patients, its program
-    /// and the keys of the epoch.</summary>
+    /// and the keys of the key generation.</summary>
     /// <param name="Id">The attempt that would come next. If the hospital knows it, the job has continued since.</param>
     /// <param name="IsFinal">Whether the hub has the job's last result. The hospital then deletes the job's keys and
     /// its state, and never answers a round of the job again.</param>
@@ -243,7 +244,7 @@ public enum DropReason
     /// <summary>The hospital already took part in a later round of the job. The hub's journal is too old.</summary>
     Ahead = 11,
 
-    /// <summary>The hospital is no member of the epoch, or has lost its keys in a restart.</summary>
+    /// <summary>The hospital is no member of the key generation, or has lost its keys in a restart.</summary>
     NeedsKeys = 12,
 
     /// <summary>The hospital keeps the rest of its privacy budget for another job that is about to begin.</summary>

@@ -5,7 +5,7 @@ using FedActors.Protocol.Studies;
 
 namespace FedActors.Protocol.SecureSum;
 
-/// <summary>A hospital's new keys for one epoch, and what the others must know about it.</summary>
+/// <summary>A hospital's new keys for one key generation, and what the others must know about it.</summary>
 /// <param name="Job">As <see cref="SignedJob.Hash"/>.</param>
 /// <param name="LastRound">The last round of the job that the hospital has answered or folded; 0 if there is none.
 /// </param>
@@ -17,8 +17,8 @@ public sealed record Hello(
     /// <summary>The hospital's signature of all other fields.</summary>
     public Signature Signature { get; init; }
 
-    /// <summary>The name of the epoch with these members.</summary>
-    public static Digest NameEpoch(ImmutableArray<Hello> hellos)
+    /// <summary>The name of the key generation with these members.</summary>
+    public static Digest NameGeneration(ImmutableArray<Hello> hellos)
     {
         var writer = new CanonicalWriter("FA/epoch/v1").Int32(hellos.Length);
         foreach (var hello in hellos)
@@ -40,30 +40,31 @@ public sealed record Hello(
     }
 }
 
-/// <summary>What one member of an epoch sends to another. Each parcel has its own signature, so a hospital needs only
-/// the parcels that are meant for it.</summary>
+/// <summary>What one member of a key generation sends to another. Each parcel has its own signature, so a hospital
+/// needs only the parcels that are meant for it.</summary>
 /// <param name="Ciphertext">The ML-KEM ciphertext.</param>
 /// <param name="Box">All job keys that the sender has, encrypted.</param>
-/// <param name="KeyId">From the first member: the id of the epoch's job key. Else default.</param>
+/// <param name="KeyId">From the first member: the id of the key generation's job key. Else default.</param>
 public sealed record KeyParcel(HospitalId From, HospitalId To, ByteString Ciphertext, ByteString Box, Digest KeyId)
 {
     /// <summary>The sender's own head, and the heads that it remembers of the receiver. The hub cannot remove them.
     /// </summary>
     public ImmutableArray<RecordHead> Heads { get; init; } = [];
 
-    /// <summary>The sender's signature of all other fields, and of the epoch's name.</summary>
+    /// <summary>The sender's signature of all other fields, and of the key generation's name.</summary>
     public Signature Signature { get; init; }
 
-    /// <summary>Signs the parcel for one epoch with the sender's key.</summary>
-    public KeyParcel SignedBy(SiteKey key, Digest epoch) => this with { Signature = key.Sign(Describe(epoch)) };
+    /// <summary>Signs the parcel for one key generation with the sender's key.</summary>
+    public KeyParcel SignedBy(SiteKey key, Digest generation) =>
+        this with { Signature = key.Sign(Describe(generation)) };
 
-    /// <summary>Whether the sender has signed the parcel for this epoch.</summary>
-    public bool IsGenuine(Roster roster, Digest epoch) =>
-        roster.KeyOf(From)?.Verifies(Describe(epoch), Signature) == true;
+    /// <summary>Whether the sender has signed the parcel for this key generation.</summary>
+    public bool IsGenuine(Roster roster, Digest generation) =>
+        roster.KeyOf(From)?.Verifies(Describe(generation), Signature) == true;
 
-    private Digest Describe(Digest epoch)
+    private Digest Describe(Digest generation)
     {
-        var writer = new CanonicalWriter("FA/parcel/v1").Digest(epoch).Hospital(From).Hospital(To);
+        var writer = new CanonicalWriter("FA/parcel/v1").Digest(generation).Hospital(From).Hospital(To);
         writer.Bytes(Ciphertext).Bytes(Box).Digest(KeyId).Int32(Heads.Length);
         foreach (var head in Heads)
             writer.Digest(head.Describe()).Bytes(head.Signature.Span);

@@ -5,11 +5,12 @@ using FedActors.Protocol.Keys;
 
 namespace FedActors.Protocol.SecureSum;
 
-/// <summary>The keys of all epochs of one job. A hospital needs the older ones to catch up, but a former member knows
-/// them too. So each key has a last round, which never rises. See BlindSums.md, "Epoch". Not thread-safe.</summary>
+/// <summary>The keys of all key generations of one job. A hospital needs the older ones to catch up, but a former
+/// member knows them too. So each key has a last round, which never rises. See BlindSums.md, "Key generation". Not
+/// thread-safe.</summary>
 public sealed class JobKeys : IDisposable
 {
-    /// <summary>The most keys of a job. A hub must not fill a hospital's disk by beginning epochs.</summary>
+    /// <summary>The most keys of a job. A hub must not fill a hospital's disk by beginning key generations.</summary>
     public const int Most = 4096;
 
     /// <summary>The bytes of one key in <see cref="Export"/>: the key, and its last round as a little-endian integer.
@@ -32,7 +33,7 @@ public sealed class JobKeys : IDisposable
         return entry.Key;
     }
 
-    /// <summary>Adds a copy of a new epoch's key, which has no last round yet.</summary>
+    /// <summary>Adds a copy of a new key generation's key, which has no last round yet.</summary>
     /// <inheritdoc cref="Import" path="/exception"/>
     public void Add(ReadOnlySpan<byte> key) => Merge(key, NoEnd, NoEnd);
 
@@ -84,7 +85,7 @@ public sealed class JobKeys : IDisposable
         else if (_entries.Count < Most)
             _entries.Add(id, new Entry(SecretKey.Copy(bytes), Math.Min(lastRound, latestEnd)));
         else
-            throw SumFaults.Refuse(SumFaults.SecaggMalformed, $"The job has had {Most} epochs.");
+            throw SumFaults.Refuse(SumFaults.SecaggMalformed, $"The job has had {Most} key generations.");
     }
 
     private sealed record Entry(SecretKey Key, int LastRound);

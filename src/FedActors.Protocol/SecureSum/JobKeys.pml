@@ -1,11 +1,11 @@
-/* Which job key may seal the sum of which round? A Spin model of BlindSums.md, "Epoch".
+/* Which job key may seal the sum of which round? A Spin model of BlindSums.md, "Generation".
 
-   The hub begins any number of epochs, and chooses their members. It may make a hospital forget its state or its key
-   file. A dishonest hospital joins some epochs, and is then revoked. The hub can forge sums under those epochs' keys.
+   The hub begins any number of generations, and chooses their members. It may make a hospital forget its state or its key
+   file. A dishonest hospital joins some generations, and is then revoked. The hub can forge sums under those generations' keys.
    Claim: no honest hospital folds a forged sum of a round that began after the revocation.
 
      spin -run -m1000000 JobKeys.pml         the rule of KeyExchange.cs: the claim holds
-     spin -DNEWEST_EPOCH -run JobKeys.pml    only the newest epoch limits old keys, as in version 2.0: it fails
+     spin -DNEWEST_EPOCH -run JobKeys.pml    only the newest generation limits old keys, as in version 2.0: it fails
      spin -DALL_MEMBERS -run JobKeys.pml     members that lack a key also decide its last round: it fails
 
    Only the stolen keys appear, because the others seal only true sums. The model does not check that jobs finish. */
@@ -16,13 +16,13 @@
 #define UNKNOWN 254
 #define NO_END 255
 
-mtype = { outside, clean, tainted };   /* a tainted epoch has the dishonest member */
+mtype = { outside, clean, tainted };   /* a tainted generation has the dishonest member */
 
 byte keys;                             /* stolen so far */
 bool revoked;                          /* every honest hospital has the new members file */
 byte left;                             /* the highest round that any hospital has reached before that */
 
-mtype epoch[HOSPITALS] = outside;
+mtype generation[HOSPITALS] = outside;
 byte answered[HOSPITALS];              /* from the release record */
 byte folded[HOSPITALS];                /* in memory only */
 byte keyFile[HOSPITALS * KEYS] = UNKNOWN;
@@ -56,8 +56,8 @@ inline findEnd(kind) {
 #endif
 }
 
-/* The hub may withhold AllKeys. So only some of the members complete the epoch. */
-inline beginEpoch(kind) {
+/* The hub may withhold AllKeys. So only some of the members complete the generation. */
+inline beginGeneration(kind) {
   select (members : 1 .. (1 << HOSPITALS) - 1);
   select (completing : 1 .. (1 << HOSPITALS) - 1);
   for (k : 0 .. KEYS - 1) {
@@ -65,7 +65,7 @@ inline beginEpoch(kind) {
     end = (kind == tainted && k == keys -> NO_END : end);
     for (h : 0 .. HOSPITALS - 1) {
       if
-      :: HAS(members & completing, h) -> LAST(h, k) = end; epoch[h] = kind
+      :: HAS(members & completing, h) -> LAST(h, k) = end; generation[h] = kind
       :: else
       fi
     }
@@ -75,20 +75,20 @@ inline beginEpoch(kind) {
 
 inline revoke() {
   revoked = true;
-  for (h : 0 .. HOSPITALS - 1) { epoch[h] = (epoch[h] == tainted -> outside : epoch[h]) }
+  for (h : 0 .. HOSPITALS - 1) { generation[h] = (generation[h] == tainted -> outside : generation[h]) }
 }
 
 inline act() {
   select (h : 0 .. HOSPITALS - 1);
   select (k : 0 .. KEYS - 1);
   if
-  :: epoch[h] != outside && folded[h] < ROUNDS -> answered[h] = MAX(answered[h], folded[h] + 1)
-  :: epoch[h] != outside && folded[h] < MAX(answered[0], answered[1]) -> folded[h]++      /* a true sum */
-  :: epoch[h] != outside && folded[h] < ROUNDS && LAST(h, k) != UNKNOWN && folded[h] < LAST(h, k) ->
+  :: generation[h] != outside && folded[h] < ROUNDS -> answered[h] = MAX(answered[h], folded[h] + 1)
+  :: generation[h] != outside && folded[h] < MAX(answered[0], answered[1]) -> folded[h]++      /* a true sum */
+  :: generation[h] != outside && folded[h] < ROUNDS && LAST(h, k) != UNKNOWN && folded[h] < LAST(h, k) ->
      folded[h]++;                                                                         /* a forged sum */
      assert(!revoked || folded[h] <= left)
-  :: epoch[h] = outside; folded[h] = 0                                                    /* a restart */
-  :: epoch[h] = outside; folded[h] = 0; for (k : 0 .. KEYS - 1) { LAST(h, k) = UNKNOWN }  /* a false end of the job */
+  :: generation[h] = outside; folded[h] = 0                                                    /* a restart */
+  :: generation[h] = outside; folded[h] = 0; for (k : 0 .. KEYS - 1) { LAST(h, k) = UNKNOWN }  /* a false end of the job */
   fi;
   left = (revoked -> left : MAX(left, HELLO(h)))
 }
@@ -97,8 +97,8 @@ inline clear() { h = 0; k = 0; members = 0; completing = 0; end = 0; reached = 0
 
 active proctype hub() {
   do
-  :: atomic { beginEpoch(clean); clear() }
-  :: atomic { !revoked && keys < KEYS -> beginEpoch(tainted); clear() }
+  :: atomic { beginGeneration(clean); clear() }
+  :: atomic { !revoked && keys < KEYS -> beginGeneration(tainted); clear() }
   :: atomic { !revoked -> revoke(); clear() }
   :: atomic { act(); clear() }
   od

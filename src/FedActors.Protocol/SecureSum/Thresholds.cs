@@ -28,7 +28,7 @@ public sealed record Thresholds(int Hospitals, int Corrupt, int Quorum, int MinS
     /// <summary>The default for <paramref name="hospitals"/>.</summary>
     public static int DefaultCorrupt(int hospitals) => Math.Max(1, (hospitals + 2) / 3 - 1);
 
-    /// <summary>The thresholds for a cohort.</summary>
+    /// <summary>The thresholds for a set of participants.</summary>
     /// <param name="hospitals">At least 3.</param>
     /// <param name="corrupt">1 to hospitals - 2; null for the default.</param>
     /// <param name="minSurvivors">The policy's floor, at most <paramref name="hospitals"/>.</param>
@@ -45,8 +45,8 @@ public sealed record Thresholds(int Hospitals, int Corrupt, int Quorum, int MinS
             Math.Max(Math.Max(LeastHospitals, c + 2), Math.Max(quorum, minSurvivors)));
     }
 
-    /// <summary>The thresholds of a round whose sum needs at least <paramref name="least"/> hospitals. A cohort that is
-    /// too small gets thresholds that it cannot meet.</summary>
+    /// <summary>The thresholds of a round whose sum needs at least <paramref name="least"/> hospitals. A set of
+    /// participants that is too small gets thresholds that it cannot meet.</summary>
     /// <param name="colluders">The hospitals that the job's shared noise assumes to collude. They count as corrupt.
     /// </param>
     public static Thresholds Choose(int invited, int least, int colluders = 0)

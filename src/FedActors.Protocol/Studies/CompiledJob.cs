@@ -29,7 +29,7 @@ public sealed record CompiledJob(JobTerms Terms, string Settings)
 
     /// <summary>The characters in all texts that have no limit of their own.</summary>
     public int Length => Settings.Length + Terms.Name.Length + (Terms.StartFrom?.Length ?? 0)
-        + Terms.Cohort.Require.Sum(hospital => $"{hospital}".Length);
+        + Terms.Participation.Require.Sum(hospital => $"{hospital}".Length);
 
     /// <summary>The job whose terms name these settings.</summary>
     public static CompiledJob Seal(JobTerms terms, string settings) =>
@@ -49,8 +49,8 @@ public sealed record CompiledJob(JobTerms Terms, string Settings)
         if (Terms.StartFrom is { } earlier && (earlier == Terms.Name || !HospitalId.IsPlain(earlier)))
             throw Refuse("job.start-from", $"'{earlier}' is not the name of another job.",
                 "Give the name of the earlier job whose model is the starting point.");
-        if (!HospitalSet.IsSorted(Terms.Cohort.Require))
-            throw Refuse("job.cohort.require", "The hospitals are not sorted, or one is named twice.",
+        if (!HospitalSet.IsSorted(Terms.Participation.Require))
+            throw Refuse("job.participation.require", "The hospitals are not sorted, or one is named twice.",
                 "Name each hospital once.");
         if (SettingRanges.FindExcess(Terms) is { } key)
             throw Refuse($"job.{key}", $"{key} is out of range.", "See hocon/reference.conf.");

@@ -10,7 +10,7 @@ public sealed record JobTerms(
     [Setting("Name of the job: letters, digits, '-', '_' or '.'. Required. It names the output folder and the entries "
         + "of the journal.", Example = "\"breast-tumour\"")]
     string Name,
-    CohortRules Cohort)
+    ParticipationRules Participation)
 {
     /// <summary>The name of the job's study; empty until the job is put into one.</summary>
     public string Study { get; init; } = "";
@@ -48,16 +48,17 @@ public sealed record JobTerms(
         using var writer = new CanonicalWriter("FA/terms/v1");
         writer.Text(Study).Text(Name).Digest(Settings).Int64(Seed);
         writer.Text(StartFrom ?? "").Text($"{Weights}");
-        writer.Int32(Cohort.Minimum ?? 0).Double(Cohort.Fraction).Double(Cohort.MinimumSampleShare);
-        writer.Hospitals(Cohort.Require);
+        writer.Int32(Participation.Minimum ?? 0).Double(Participation.Fraction)
+            .Double(Participation.MinimumSampleShare);
+        writer.Hospitals(Participation.Require);
         return writer.Hash();
     }
 
     /// <summary>Writes all terms, for a signature.</summary>
     public CanonicalWriter WriteTo(CanonicalWriter writer)
     {
-        writer.Digest(Identify()).Int32(Cohort.Attempts);
-        return writer.Int64(Cohort.Deadline.Ticks).Int64(Cohort.Patience.Ticks).Int64(PhaseDeadline.Ticks);
+        writer.Digest(Identify()).Int32(Participation.Attempts);
+        return writer.Int64(Participation.Deadline.Ticks).Int64(Participation.Timeout.Ticks).Int64(PhaseDeadline.Ticks);
     }
 
     private string Qualify(string job) => Study.Length == 0 ? job : $"{Study}.{job}";

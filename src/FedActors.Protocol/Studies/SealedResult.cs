@@ -7,7 +7,7 @@ namespace FedActors.Protocol.Studies;
 
 /// <summary>A job's outcome under a random key R. Hospitals get R from the job key, and researchers from a
 /// <see cref="ReaderBox"/>.</summary>
-/// <param name="WrappedKey">R, encrypted under a key that follows from the epoch's job key, and from the sums
+/// <param name="WrappedKey">R, encrypted under a key that follows from the key generation's job key, and from the sums
 /// that the result belongs to. So the hub cannot make a hospital dispute the true result of another round.</param>
 /// <param name="HasFailed">Whether a sum has ended the job. The reason is within the content.</param>
 public sealed record SealedResult(ByteString WrappedKey, bool HasFailed, Payload Content)

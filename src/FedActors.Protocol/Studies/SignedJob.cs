@@ -28,14 +28,14 @@ public sealed record SignedJob(Digest Study, CompiledJob Job, JobOutline Outline
     public bool HasFixedHospitals => NeedsAll || Outline.IsExact;
 
     /// <summary>Whether rounds of training invite only a share of the hospitals.</summary>
-    public bool DrawsHospitals => !HasFixedHospitals && Job.Terms.Cohort.Fraction < 1;
+    public bool DrawsHospitals => !HasFixedHospitals && Job.Terms.Participation.Fraction < 1;
 
-    /// <summary>The hospitals that a round needs, before its cohort is known.</summary>
-    public Quorum Quorum => new(Job.Terms.Cohort, Outline.SharedNoise);
+    /// <summary>The hospitals that a round needs, before its participants are known.</summary>
+    public Quorum Quorum => new(Job.Terms.Participation, Outline.SharedNoise);
 
-    /// <summary>The hospitals that a round with this cohort needs.</summary>
-    public Quorum ChooseQuorum(ImmutableArray<HospitalId> cohort) =>
-        HasFixedHospitals ? Quorum.NeedingAll(cohort) : Quorum;
+    /// <summary>The hospitals that a round with these participants needs.</summary>
+    public Quorum ChooseQuorum(ImmutableArray<HospitalId> participants) =>
+        HasFixedHospitals ? Quorum.NeedingAll(participants) : Quorum;
 
     public SignedJob SignedBy(SiteKey key) => this with { Signature = key.Sign(ComputeHash()) };
 
@@ -44,8 +44,8 @@ public sealed record SignedJob(Digest Study, CompiledJob Job, JobOutline Outline
 
     public JobHeader ToHeader() => new(Study, Job.Hash, Job.Terms, Outline, NeedsAll, Author, Signature);
 
-    /// <summary>The signatures that the job's result needs: n_c + 1, for the smallest cohort that the signed terms
-    /// allow. The hub chooses the cohort, so no larger one can be assumed.</summary>
+    /// <summary>The signatures that the job's result needs: n_c + 1, for the smallest set of participants that the
+    /// signed terms allow. The hub chooses the participants, so no larger number can be assumed.</summary>
     /// <param name="study">The version that the job names.</param>
     public int CountSigners(StudyPlan study) => (NeedsAll ? Quorum.NeedingAll(study.Hospitals) : Quorum).CountSigners();
 

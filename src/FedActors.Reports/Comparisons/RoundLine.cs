@@ -21,7 +21,7 @@ public sealed record RoundLine(
     int Round,
     int Attempt,
     ImmutableArray<string> Included,
-    ImmutableArray<DroppedHospital> Dropped,
+    ImmutableArray<RoundDropout> Dropped,
     double Loss,
     double Auroc,
     long BytesUp,
@@ -59,4 +59,4 @@ public sealed record RoundLine(
 /// <summary>A hospital that was invited but is not in the sum.</summary>
 /// <param name="Phase">The phase in which the hospital dropped out.</param>
 /// <param name="Reason">One sentence.</param>
-public sealed record DroppedHospital(string Hospital, string Phase, string Reason);
+public sealed record RoundDropout(string Hospital, string Phase, string Reason);

@@ -23,7 +23,7 @@ public static class MembersText
         [
             $"{list.Federation}: members file of version {list.Version}, valid until {Day(list.Expires)}",
             $"Fingerprint: {file.Roster.Federation}",
-            TextTable.Of(["MEMBER", "ROLE", "KEY"], rows),
+            TerminalTable.Of(["MEMBER", "ROLE", "KEY"], rows),
             .. list.Revoked.Select(revocation => $"A key of {revocation.Name} was revoked on {Day(revocation.At)}."),
         ];
         return new OperatorReply(document, string.Join('\n', lines));

@@ -51,7 +51,7 @@ public static class RoundText
         var failed = listing.FailedAttempts.Select(attempt => (attempt.Round, attempt.Attempt,
             Cells: (string[])["", $"{attempt.Dropped.Length}", "", $"failed, {attempt.Code}"]));
         var rows = committed.Concat(failed).OrderBy(row => row.Round).ThenBy(row => row.Attempt);
-        return TextTable.Of(
+        return TerminalTable.Of(
             ["ROUND", "ATTEMPT", "IN", "OUT", "LOSS", "RESULT"],
             rows.Select(row => (string[])[$"{row.Round}", $"{row.Attempt}", .. row.Cells]));
     }

@@ -56,11 +56,11 @@ public static class StudyText
                 + $"{version.ProposedAt:yyyy-MM-dd})";
         var answers = study.Hospitals.Select(string[] (own) =>
             [own.Hospital, own.Answer, $"{own.Use?.Snapshot.Name}", $"{own.Use?.JobsLeft}", Explain(own)]);
-        yield return $"\n{TextTable.Of(["HOSPITAL", "ANSWER", "DATA", "JOBS LEFT", ""], answers)}";
+        yield return $"\n{TerminalTable.Of(["HOSPITAL", "ANSWER", "DATA", "JOBS LEFT", ""], answers)}";
         var stages =
             study.Jobs.Select(string[] (job) => [job.Name, job.Stage, job.SubmittedBy, study.DescribeResult(job.Name)]);
         if (!study.Jobs.IsEmpty)
-            yield return $"\n{TextTable.Of(["JOB", "STAGE", "BY", ""], stages)}";
+            yield return $"\n{TerminalTable.Of(["JOB", "STAGE", "BY", ""], stages)}";
     }
 
     private static string ListNames(ImmutableArray<Definition> definitions) =>

@@ -18,7 +18,7 @@ public sealed class PostgresDatabase : StateDatabase
     // locks after twice this time.
     private const int Seconds = 5;
 
-    private const string EpochSetting = "fedactors.epoch";
+    private const string TermSetting = "fedactors.term";
 
     private const string ListTables = "SELECT tablename FROM pg_tables WHERE schemaname = current_schema()";
 
@@ -126,55 +126,55 @@ public sealed class PostgresDatabase : StateDatabase
         refusal.GetBaseException() is PostgresException { SqlState: PostgresErrorCodes.RaiseException };
 
     /// <summary>
-    /// Claims the lead of the hub. Starts a new epoch in the database and returns a database with this epoch. Each
-    /// write checks the epoch within its own transaction. So a later write of a former leader is always refused, even
+    /// Claims the lead of the hub. Starts a new term in the database and returns a database with this term. Each
+    /// write checks the term within its own transaction. So a later write of a former leader is always refused, even
     /// if that leader was only paused.
     /// </summary>
     /// <remarks>The database must already have its tables. The journal creates them at its first use.</remarks>
     /// <exception cref="NpgsqlException">The database cannot be reached. Then no node leads.</exception>
-    public override (StateDatabase Database, long Epoch) Claim()
+    public override (StateDatabase Database, long Term) Claim()
     {
         using var connection = Connect();
         using var transaction = connection.BeginTransaction();
-        // Each write holds a shared lock on the epoch's row until it commits. A claim waits for this lock. A write that
-        // waited for a claim then reads the new epoch.
+        // Each write holds a shared lock on the term's row until it commits. A claim waits for this lock. A write that
+        // waited for a claim then reads the new term.
         connection.Execute($$"""
             SELECT pg_advisory_xact_lock(hashtext('fedactors-leader'));
-            CREATE TABLE IF NOT EXISTS leader (id int PRIMARY KEY CHECK (id = 1), epoch bigint NOT NULL);
+            CREATE TABLE IF NOT EXISTS leader (id int PRIMARY KEY CHECK (id = 1), term bigint NOT NULL);
             INSERT INTO leader VALUES (1, 0) ON CONFLICT DO NOTHING;
-            CREATE OR REPLACE FUNCTION refuse_other_epochs() RETURNS trigger LANGUAGE plpgsql AS $$
+            CREATE OR REPLACE FUNCTION refuse_other_terms() RETURNS trigger LANGUAGE plpgsql AS $$
             DECLARE
               held bigint;
-              own bigint := nullif(current_setting('{{EpochSetting}}', true), '')::bigint;
+              own bigint := nullif(current_setting('{{TermSetting}}', true), '')::bigint;
             BEGIN
-              SELECT epoch INTO held FROM leader FOR SHARE;
+              SELECT term INTO held FROM leader FOR SHARE;
               IF own IS DISTINCT FROM held THEN
-                RAISE EXCEPTION 'Another node leads this hub: the epoch is %, this write is of %.', held, own;
+                RAISE EXCEPTION 'Another node leads this hub: the term is %, this write is of %.', held, own;
               END IF;
               RETURN NULL;
             END $$;
-            CREATE OR REPLACE TRIGGER refuse_other_epochs BEFORE INSERT OR UPDATE OR DELETE ON journal
-              FOR EACH STATEMENT EXECUTE FUNCTION refuse_other_epochs();
-            CREATE OR REPLACE TRIGGER refuse_other_epochs BEFORE INSERT OR UPDATE OR DELETE ON blobs
-              FOR EACH STATEMENT EXECUTE FUNCTION refuse_other_epochs();
+            CREATE OR REPLACE TRIGGER refuse_other_terms BEFORE INSERT OR UPDATE OR DELETE ON journal
+              FOR EACH STATEMENT EXECUTE FUNCTION refuse_other_terms();
+            CREATE OR REPLACE TRIGGER refuse_other_terms BEFORE INSERT OR UPDATE OR DELETE ON blobs
+              FOR EACH STATEMENT EXECUTE FUNCTION refuse_other_terms();
             """);
-        // Hospitals ignore a leader whose epoch is lower than the last one they saw. The epoch also follows the clock,
+        // Hospitals ignore a leader whose term is lower than the last one they saw. The term also follows the clock,
         // so it still grows after the database was restored from an old copy.
         using var command = connection.Command("""
-            UPDATE leader SET epoch = greatest(epoch + 1, extract(epoch FROM clock_timestamp())::bigint) RETURNING epoch
+            UPDATE leader SET term = greatest(term + 1, extract(epoch FROM clock_timestamp())::bigint) RETURNING term
             """);
-        var epoch = (long)command.ExecuteScalar()!;
+        var term = (long)command.ExecuteScalar()!;
         transaction.Commit();
         var own = new NpgsqlConnectionStringBuilder(ConnectionString);
-        own.Options += $" -c {EpochSetting}={epoch}";
-        return (new PostgresDatabase(own.ToString()), epoch);
+        own.Options += $" -c {TermSetting}={term}";
+        return (new PostgresDatabase(own.ToString()), term);
     }
 
-    public override long ReadEpoch()
+    public override long ReadTerm()
     {
         using var connection = CreateConnection();
         connection.Open();
-        using var command = connection.Command("SELECT epoch FROM leader");
+        using var command = connection.Command("SELECT term FROM leader");
         return (long)command.ExecuteScalar()!;
     }
 

@@ -17,12 +17,12 @@ public static class ProtocolRecords
 {
     public static ImmutableArray<Line> Lines { get; } =
     [
-        Message<EpochProtocol.HelloWanted>(
+        Message<KeyProtocol.HelloWanted>(
             "hello-wanted/1", "Id", "Ticket", "Job", "NominalPatients", "Ledgers", "Submission"),
-        Message<EpochProtocol.HelloSent>("hello-sent/1", "Id", "Ticket", "Hello"),
-        Message<EpochProtocol.Members>("members/1", "Id", "Hellos"),
-        Message<EpochProtocol.Keys>("keys/1", "Id", "Hospital", "Epoch", "KeyId", "Parcels"),
-        Message<EpochProtocol.AllKeys>("all-keys/1", "Id", "Epoch", "Parcels"),
+        Message<KeyProtocol.HelloSent>("hello-sent/1", "Id", "Ticket", "Hello"),
+        Message<KeyProtocol.Members>("members/1", "Id", "Hellos"),
+        Message<KeyProtocol.Keys>("keys/1", "Id", "Hospital", "Generation", "KeyId", "Parcels"),
+        Message<KeyProtocol.AllKeys>("all-keys/1", "Id", "Generation", "Parcels"),
         Part<Hello>("Job", "Hospital", "Key", "LastRound", "Reviews", "Ledger", "Signature"),
         Part<HybridPublicKey>("Curve", "Lattice"),
         Part<KeyParcel>("From", "To", "Ciphertext", "Box", "KeyId", "Signature", "Heads"),
@@ -42,12 +42,12 @@ public static class ProtocolRecords
         Message<Sums>("sums/1", "Id", "Round", "Rounds"),
         Message<StartWanted>("start-wanted/1", "Id", "Hospital"),
         Message<StartSent>("start-sent/1", "Id", "Start"),
-        Message<ModelWanted>("model-wanted/1", "Id", "Epoch"),
+        Message<ModelWanted>("model-wanted/1", "Id", "Generation"),
         Message<ModelSent>("model-sent/1", "Id", "Hospital", "Model"),
         Message<Reported>("reported/1", "Id", "Letter"),
         Message<AttemptClosed>("attempt-closed/1", "Id"),
         Message<JobClosed>("job-closed/1", "Id", "IsFinal", "IsPause", "Submission"),
-        Part<Offer>("Id", "Epoch", "KeyId", "Serial", "IsGuarded", "Cohort", "Invited", "Draw"),
+        Part<Offer>("Id", "Generation", "KeyId", "Serial", "IsGuarded", "Participants", "Invited", "Draw"),
         Part<SealedSum>("Offer", "Contributions", "Vector"),
         Part<Contribution>("Hospital", "Nonce", "Note"),
         Part<SealedVector>("WordBits", "Tag", "Words"),
@@ -75,9 +75,9 @@ public static class ProtocolRecords
         Part<StudyProtocol.StudyUse>("Snapshot", "JobsLeft", "Reviews", "Outdated", "Held", "Begun"),
         Part<OfferedDataset>("Name", "Columns", "Signature"),
 
-        Message<ResultProtocol.ResultWanted>("result-wanted/1", "Id", "Epoch"),
+        Message<ResultProtocol.ResultWanted>("result-wanted/1", "Id", "Generation"),
         Message<ResultProtocol.ResultProposed>("result-proposed/1", "Id", "Hospital", "Result"),
-        Message<ResultProtocol.ResultOffered>("result-offered/1", "Id", "Epoch", "Result"),
+        Message<ResultProtocol.ResultOffered>("result-offered/1", "Id", "Generation", "Result"),
         Message<ResultProtocol.ResultAnswered>("result-answered/1", "Id", "Verdict"),
         Message<ResultProtocol.ReleaseWanted>("release-wanted/1", "Id", "Result", "Verdicts", "WithModel"),
         Message<ResultProtocol.Released>("released/1", "Id", "Hospital", "Result", "Boxes", "Model"),
@@ -105,8 +105,9 @@ public static class ProtocolRecords
 
         Part<RoundId>("Job", "Round", "Attempt"),
         Part<CompiledJob>("Terms", "Settings", "Start"),
-        Part<JobTerms>("Name", "Cohort", "Study", "Settings", "Seed", "StartFrom", "Weights", "PhaseDeadline"),
-        Part<CohortRules>("Minimum", "Fraction", "Deadline", "Require", "MinimumSampleShare", "Attempts", "Patience"),
+        Part<JobTerms>("Name", "Participation", "Study", "Settings", "Seed", "StartFrom", "Weights", "PhaseDeadline"),
+        Part<ParticipationRules>(
+            "Minimum", "Fraction", "Deadline", "Require", "MinimumSampleShare", "Attempts", "Timeout"),
         Part<JobStart>("Weights", "Inherited", "NominalPatients"),
         Part<DeclaredColumn>("Name", "Type", "Step", "Values", "Unit", "Label", "Minimum", "Maximum", "Missing",
             "Labels"),

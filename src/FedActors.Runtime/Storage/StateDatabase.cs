@@ -127,14 +127,14 @@ public abstract class StateDatabase(string connectionString)
     internal abstract DbConnection CreateConnection();
 
     /// <summary>
-    /// Claims the lead of the hub. Returns the database to write to, and the new epoch. The epoch stays 0 in a database
+    /// Claims the lead of the hub. Returns the database to write to, and the new term. The term stays 0 in a database
     /// that only one node can use.
     /// </summary>
-    public virtual (StateDatabase Database, long Epoch) Claim() => (this, 0);
+    public virtual (StateDatabase Database, long Term) Claim() => (this, 0);
 
-    /// <summary>The epoch of the newest claim of any node. Call it only after a claim.</summary>
+    /// <summary>The term of the newest claim of any node. Call it only after a claim.</summary>
     /// <exception cref="DbException">The database cannot be reached.</exception>
-    public virtual long ReadEpoch() => 0;
+    public virtual long ReadTerm() => 0;
 
     /// <summary>Gives free space back to the file system, unless the database does that by itself.</summary>
     /// <exception cref="DbException">The database cannot be written.</exception>

@@ -14,7 +14,7 @@ public static class HubTls
     /// <summary>A hospital replaces each connection after this time.</summary>
     public static readonly TimeSpan ConnectionLifetime = TimeSpan.FromHours(1);
 
-    private static readonly TimeSpan ConnectPatience = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(10);
 
     /// <summary>A client for a person's commands. It accepts only the hub of the person's members file.</summary>
     public static HttpClient CreateClient(MemberIdentity person, TimeProvider clock, ProxyPlan? proxy = null)
@@ -33,7 +33,7 @@ public static class HubTls
         {
             AllowAutoRedirect = false,
             UseCookies = false,
-            ConnectTimeout = ConnectPatience,
+            ConnectTimeout = ConnectTimeout,
             ConnectCallback = ConnectAsync,
             PooledConnectionLifetime = ConnectionLifetime,
             Proxy = new HubProxy(proxy),

@@ -15,7 +15,7 @@ public sealed class MembershipClient : IDisposable
 {
     private const int LongestAnswer = 16 << 20;
 
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(20);
 
     private readonly HttpClient _http;
 
@@ -28,7 +28,7 @@ public sealed class MembershipClient : IDisposable
     private MembershipClient(Func<X509Certificate2> own, X509Certificate2 root, ProxyPlan proxy, TimeProvider clock)
     {
         _http = HubTls.CreateClient(own, root, IsHub, proxy);
-        _http.Timeout = Patience;
+        _http.Timeout = Timeout;
         _http.MaxResponseContentBufferSize = LongestAnswer;
 
         bool IsHub(X509Certificate2 shown) =>

@@ -89,8 +89,8 @@ public static class SessionProtocol
 
     /// <summary>Hub → hospital. The hub's nonce. Both nonces together identify the session.</summary>
     /// <param name="HubNonce">Random, new for each start of the hub.</param>
-    /// <param name="Epoch">Grows with each change of the hub's leader. A replaced leader has a lower epoch.</param>
-    public sealed record Challenge(HospitalId Hospital, Digest Nonce, Digest HubNonce, long Epoch) : WithMembers
+    /// <param name="Term">Grows with each change of the hub's leader. A replaced leader has a lower term.</param>
+    public sealed record Challenge(HospitalId Hospital, Digest Nonce, Digest HubNonce, long Term) : WithMembers
     {
         /// <summary>The hub's signature of <see cref="Statement"/>.</summary>
         public Signature Signature { get; init; }
@@ -109,7 +109,7 @@ public static class SessionProtocol
 
         public Digest Statement() =>
             new CanonicalWriter("FA/challenge/v2").Hospital(Hospital).Digest(Nonce).Digest(HubNonce).Int64(
-                Epoch).Seal();
+                Term).Seal();
     }
 
     /// <summary>Both ways. One piece of one message.</summary>

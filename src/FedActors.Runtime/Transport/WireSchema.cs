@@ -12,7 +12,7 @@ public static class WireSchema
         Message<Hello>("hello/1", "Hospital", "Nonce", "Version", "Protocol"),
         Message<VersionRefused>("version-refused/1", "Protocol"),
         Message<Challenge>("challenge/1",
-            "Hospital", "Nonce", "HubNonce", "Signature", "Epoch", "At", "Version", "MembersVersion", "Protocol"),
+            "Hospital", "Nonce", "HubNonce", "Signature", "Term", "At", "Version", "MembersVersion", "Protocol"),
         Message<Envelope>("envelope/1",
             "Session", "Hospital", "IsUp", "Number", "Conversation", "Manifest", "Part", "Parts", "Bytes", "Signature"),
         Message<Attach>("attach/1", "Nonce"),

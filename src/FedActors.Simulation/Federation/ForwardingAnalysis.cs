@@ -22,7 +22,7 @@ internal abstract class ForwardingAnalysis(IAnalysis inner) : IAnalysis
 
     public Step? NextStep(State state) => inner.NextStep(state);
 
-    public virtual State Fold(State state, OpenSum sum) => inner.Fold(state, sum);
+    public virtual State Update(State state, OpenSum sum) => inner.Update(state, sum);
 
     public JobResult Finish(State state, JobResult result) => inner.Finish(state, result);
 

@@ -24,9 +24,9 @@ internal sealed class HeldOutEvaluation(IAnalysis inner, Func<Preparation, Patie
         ? JsonSerializer.Deserialize<Metrics>(figure.Details, MetricsJson.Compact)
         : null;
 
-    public override State Fold(State state, OpenSum sum)
+    public override State Update(State state, OpenSum sum)
     {
-        var next = base.Fold(state, sum);
+        var next = base.Update(state, sum);
         if (NextStep(state) is not { Iteration: > 0, Model: TrainingJob training } step)
             return next;
         var isDue = step.Iteration % training.Evaluation.Every == 0 || step.Iteration == training.LastRound;

@@ -37,7 +37,7 @@ public sealed class InProcessFederation : IAsyncDisposable
     private readonly SimulatedStudy _study;
     private readonly ThrowawayConsortium _consortium;
     private readonly bool _usesMasks;
-    private readonly SharedFolds _folds;
+    private readonly SharedUpdates _folds;
     private readonly TaskCompletionSource<SchedulerEvent.JobEnded> _end =
         new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly ActorSystem _system;
@@ -57,7 +57,7 @@ public sealed class InProcessFederation : IAsyncDisposable
         _study = new SimulatedStudy(WithLongDeadlines(context), roster, reader);
         _consortium = ThrowawayConsortium.Of(roster, _study.Researcher);
         _usesMasks = setup.Masks ?? FederationSetup.UsesMasks(roster.Length);
-        _folds = new SharedFolds(_study.JobName, setup.Storage.Hospitals, history => _follower.Tell(history));
+        _folds = new SharedUpdates(_study.JobName, setup.Storage.Hospitals, history => _follower.Tell(history));
         _hospitals = new SimulatedHospitals(_agents, _study, haveBooks: _usesMasks);
         _system = SimulationSystem.Create(setup.Storage.Hub);
         foreach (var hospital in roster)
@@ -129,8 +129,9 @@ public sealed class InProcessFederation : IAsyncDisposable
     private static JobContext WithLongDeadlines(JobContext job)
     {
         var terms = job.Terms;
-        var cohort = terms.Cohort with { Deadline = Lengthen(terms.Cohort.Deadline) };
-        return job with { Terms = terms with { Cohort = cohort, PhaseDeadline = Lengthen(terms.PhaseDeadline) } };
+        var participation = terms.Participation with { Deadline = Lengthen(terms.Participation.Deadline) };
+        terms = terms with { Participation = participation, PhaseDeadline = Lengthen(terms.PhaseDeadline) };
+        return job with { Terms = terms };
 
         static TimeSpan Lengthen(TimeSpan time) => time > TimeSpan.FromDays(1) ? time : TimeSpan.FromDays(1);
     }

@@ -23,14 +23,14 @@ internal sealed class NoProtection : ISumProtection
 
     public void Exchange(IRoundMessage message, int lastRound, SessionCall call)
     {
-        var wanted = (EpochProtocol.HelloWanted)message;
+        var wanted = (KeyProtocol.HelloWanted)message;
         var hello = new Hello(call.Job.Hash, call.Hospital, new(default, default), lastRound, Reviews: false, null);
         _hasGreeted = true;
-        call.Reply(new EpochProtocol.HelloSent(wanted.Id, wanted.Ticket, hello));
+        call.Reply(new KeyProtocol.HelloSent(wanted.Id, wanted.Ticket, hello));
     }
 
-    // The question that begins an epoch also completes the job.
-    public SecretKey RequireEpoch(Digest epoch, SessionCall call) => _hasGreeted
+    // The question that begins a key generation also completes the job.
+    public SecretKey RequireGeneration(Digest generation, SessionCall call) => _hasGreeted
         ? Key
         : throw new ObjectionException(DropReason.NeedsKeys, SumFaults.SecaggSecretsLost, "The run has restarted.");
 

@@ -23,7 +23,7 @@ internal sealed class SimulatedHospitals(
     {
         if (!agents.TryGetValue(hospital, out var agent))
             return false;
-        if (message is EpochProtocol.HelloWanted greeting)
+        if (message is KeyProtocol.HelloWanted greeting)
             _committed = greeting.Id.Round - 1;
 
         // The journal holds another run, and the hub would continue it on these patients.

@@ -84,7 +84,7 @@ public sealed class SimulatedPrivacy : IDisposable
         hospital.ToString(),
         [PrivacyMode.PatientLocal, PrivacyMode.PatientDistributed, PrivacyMode.Hospital],
         new PrivacyBudget(EpsilonLifetime, DeltaLifetime), new PrivacyBudget(EpsilonPerJob, DeltaPerJob),
-        CompositionRule.For(new PrivacyBudget(EpsilonLifetime, DeltaLifetime)), nominalPatients, MinimumCohort: 1,
+        CompositionRule.For(new PrivacyBudget(EpsilonLifetime, DeltaLifetime)), nominalPatients, MinimumHospitals: 1,
         MinimumPatients: 0,
         PrivacyRange.LeastNoiseMultiplier, MaximumSamplingRate: 1, MaximumRounds: 1_000_000, MinimumSurvivors: 3,
         AssumedColluders: 1);

@@ -78,7 +78,7 @@ internal sealed class SimulatedStudy
             new StudyEvent.JobDecided(now, JobName, Officer, IsApproved: true, Reason: ""),
         ];
         if (privacy?.Ledger is { Ledger: var ledger })
-            events.Add(new StudyEvent.PopulationRecorded(now, Population.Identify(ledger), Officer: "", Reason: ""));
+            events.Add(new StudyEvent.ScopeRecorded(now, PrivacyScope.Identify(ledger), Officer: "", Reason: ""));
         return new BookInMemory(events.Aggregate(StudyBook.Empty, (book, @event) => book.Apply(@event)));
     }
 

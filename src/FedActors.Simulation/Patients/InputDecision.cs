@@ -40,7 +40,7 @@ internal static class InputDecision
         while (run.NextStep(state) is not null)
         {
             var round = run.PlanRound(state, job.Roster);
-            state = run.Fold(round, Add(round, patients));
+            state = run.Update(round, Add(round, patients));
         }
         var warnings = run.Finish(state, rounds: [], members: []).Warnings;
         notes.AddRange(warnings.Where(one => one.Code == AnalysisFaults.InputsChanged.Code()).Select(one => one.Text));
@@ -60,7 +60,7 @@ internal static class InputDecision
     {
         var sum = new ModularSum(round.Code.RingBits, round.Code.Bytes);
         var faults = new ConcurrentDictionary<HospitalId, Fault>();
-        Parallel.ForEach(round.Cohort, hospital =>
+        Parallel.ForEach(round.Participants, hospital =>
         {
             var readiness = Wait(round.Step.PrepareAsync(patients[hospital]));
             if (readiness.Fault is { } fault)
@@ -76,7 +76,7 @@ internal static class InputDecision
         });
         if (!faults.IsEmpty)
             throw new FaultException(faults[faults.Keys.Min()]);
-        return round.Code.Decode(sum.Words.ToArray(), round.Cohort.Length)!;
+        return round.Code.Decode(sum.Words.ToArray(), round.Participants.Length)!;
     }
 
     // Tables in memory answer at once.

@@ -52,7 +52,7 @@ public sealed record OpenedJob(
     public string? DescribeUsualAccess() => Access.Level <= StudyAccess.UsualMaximum ? $"{Access}" : null;
 
     /// <summary>The job as a simulation runs it. It says so if it leaves out masks and signatures. With fewer hospitals
-    /// than a secure sum needs, it also lowers the usual <c>cohort.minimum</c>.</summary>
+    /// than a secure sum needs, it also lowers the usual <c>participation.minimum</c>.</summary>
     public OpenedJob FitMasks()
     {
         var hospitals = Cohort.Hospitals.Length;
@@ -61,9 +61,9 @@ public sealed record OpenedJob(
         const string Same = "So this simulation leaves out masks and signatures. Its sums are the same integers.";
         if (hospitals > FederationSetup.MostMasked)
             return this with { Notes = Notes.Add($"Masks for {hospitals:#,0} hospitals take long. {Same}") };
-        if (Job.Cohort.CountLeast() > Thresholds.LeastHospitals)
+        if (Job.Participation.CountLeast() > Thresholds.LeastHospitals)
             return this;
-        var terms = Job.Terms with { Cohort = Job.Cohort with { Minimum = Math.Max(1, hospitals) } };
+        var terms = Job.Terms with { Participation = Job.Participation with { Minimum = Math.Max(1, hospitals) } };
         var note = $"Real nodes need {Thresholds.LeastHospitals} hospitals for a secure sum, but the column hospital "
             + $"names only {hospitals}. {Same}";
         return this with { Run = File.Check(Job with { Terms = terms }), Notes = Notes.Add(note) };

@@ -48,7 +48,7 @@ public sealed record SimulatedJob(OpenedJob Opened, TrainingJob Plan, FederatedD
     public GlobalModel? Start => Opened.Start;
 
     /// <summary>The hospitals that a round of training invites.</summary>
-    public int Invited => Run.Job.Cohort.CountInvited(Roster.Length);
+    public int Invited => Run.Job.Participation.CountInvited(Roster.Length);
 
     /// <summary>The job whose gaps are filled as in this preparation. The recipe for noise finds its fills during the
     /// run. If no input has a gap, they change nothing.</summary>

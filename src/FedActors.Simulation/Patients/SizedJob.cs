@@ -52,7 +52,7 @@ public sealed record SizedJob(AnalysisRun Run)
     // The fewest hospitals have the most noise.
     private static SizedJob Guess(AnalysisRun run)
     {
-        var hospitals = Math.Max(run.Job.Cohort.CountLeast(), run.Job.Privacy.MinimumSurvivors);
+        var hospitals = Math.Max(run.Job.Participation.CountLeast(), run.Job.Privacy.MinimumSurvivors);
         return new SizedJob(run) { Need = run.MeasureNeed(hospitals, []) };
     }
 

@@ -78,7 +78,7 @@ public sealed class HospitalSetup(RehearsedJob job, RehearsedHospital hospital, 
               delta-per-job = {{Math.Min(delta, SimulatedPrivacy.DeltaPerJob)}}
               minimum-noise-multiplier = {{PrivacyRange.LeastNoiseMultiplier}}
               allowed-starts = [{{start}}]
-              minimum-cohort = 1
+              minimum-hospitals = 1
               minimum-range = 1e-6
               minimum-range-per-path = 0
               minimum-batch-size = 1
@@ -132,7 +132,7 @@ public sealed class HospitalSetup(RehearsedJob job, RehearsedHospital hospital, 
             ["reads"] = HoconWriter.List(program.Reads),
             ["made-up"] = Path.GetFullPath(program.MadeUp),
             ["gpus"] = program.Gpus,
-            ["patience"] = $"{program.Patience.TotalSeconds}s",
+            ["patience"] = $"{program.Timeout.TotalSeconds}s",
         };
         if (program.MemoryMegabytes is { } memory)
             settings["memory"] = memory;

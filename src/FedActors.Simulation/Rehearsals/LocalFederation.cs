@@ -116,8 +116,8 @@ public sealed class LocalFederation
     }
 
     /// <summary>Ends all nodes and their training programs.</summary>
-    /// <param name="patience">How long a node may take to stop by itself.</param>
-    public Task StopAsync(TimeSpan patience) => Task.WhenAll(_nodes.Values.Select(node => StopAsync(node, patience)));
+    /// <param name="timeout">How long a node may take to stop by itself.</param>
+    public Task StopAsync(TimeSpan timeout) => Task.WhenAll(_nodes.Values.Select(node => StopAsync(node, timeout)));
 
     // Running nodes fetch the file from the hub. All others get it by hand, so that they start with the same version.
     private void Admit(IReadOnlyList<JoinRequest> requests)
@@ -129,9 +129,9 @@ public sealed class LocalFederation
         Publish(members.Where(name => name == Hub || !_nodes.ContainsKey(name)));
     }
 
-    private async Task StopAsync(LocalNode node, TimeSpan patience)
+    private async Task StopAsync(LocalNode node, TimeSpan timeout)
     {
-        await node.StopAsync(patience);
+        await node.StopAsync(timeout);
         _nodes.TryRemove(node.Name, out _);
         node.Dispose();
         // A training program survives a killed node, so that the node's next start loses no work.

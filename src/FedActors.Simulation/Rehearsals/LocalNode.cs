@@ -42,7 +42,7 @@ public abstract class LocalNode : IDisposable
     public abstract Task<int> Ended { get; }
 
     /// <summary>Asks the node to stop. Kills a process and its children if they take longer than the patience.</summary>
-    public abstract Task StopAsync(TimeSpan patience);
+    public abstract Task StopAsync(TimeSpan timeout);
 
     /// <summary>Ends the node if it still runs, and waits for its end.</summary>
     public abstract void Dispose();

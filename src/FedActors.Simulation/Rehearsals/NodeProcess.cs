@@ -46,10 +46,10 @@ public sealed class NodeProcess : LocalNode
     public static LocalNode Start(NodeLaunch launch, string folder, Action<LocalNode, string> logged) =>
         new NodeProcess(launch, folder, logged);
 
-    public override async Task StopAsync(TimeSpan patience)
+    public override async Task StopAsync(TimeSpan timeout)
     {
         _process.StandardInput.BaseStream.Close();
-        await Task.WhenAny(Ended, Task.Delay(patience));
+        await Task.WhenAny(Ended, Task.Delay(timeout));
         if (!Ended.IsCompleted)
             _process.Kill(entireProcessTree: true);
         await Ended;

@@ -26,10 +26,10 @@ public sealed class Rehearsal : IAsyncDisposable
     private const int MostRestarts = 3;
 
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(200);
-    private static readonly TimeSpan StartPatience = TimeSpan.FromMinutes(2);
+    private static readonly TimeSpan StartTimeout = TimeSpan.FromMinutes(2);
 
     // The program ends five seconds after Ctrl+C. The nodes must be gone by then.
-    private static readonly TimeSpan StopPatience = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan StopTimeout = TimeSpan.FromSeconds(3);
 
     private readonly RehearsedStudy _study;
     private readonly string _folder;
@@ -155,7 +155,7 @@ public sealed class Rehearsal : IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         _federation.Logged -= OnLogged;
-        await _federation.StopAsync(StopPatience);
+        await _federation.StopAsync(StopTimeout);
     }
 
     private async Task<RehearsalResult> ConductAsync(CancellationToken cancel)
@@ -302,7 +302,7 @@ public sealed class Rehearsal : IAsyncDisposable
             {
                 return await commands();
             }
-            catch (FaultException e) when (IsHubAway(e) && pauses * PollInterval < StartPatience)
+            catch (FaultException e) when (IsHubAway(e) && pauses * PollInterval < StartTimeout)
             {
                 await Task.Delay(PollInterval, _progress.Clock, cancel);
             }
@@ -319,9 +319,9 @@ public sealed class Rehearsal : IAsyncDisposable
         var began = _progress.Clock.GetTimestamp();
         while (await listMissing() is [var missing, ..])
         {
-            if (_progress.Clock.GetElapsedTime(began) > StartPatience)
+            if (_progress.Clock.GetElapsedTime(began) > StartTimeout)
                 throw new FaultException(new Fault(SimulationFaults.RehearsalNodeFailed,
-                    $"Node {missing} was not ready after {StartPatience.TotalSeconds} s.",
+                    $"Node {missing} was not ready after {StartTimeout.TotalSeconds} s.",
                     _federation.Nodes[missing].LogFile, "Read the node's log. Check whether the machine is busy."));
             await Task.Delay(PollInterval, _progress.Clock, cancel);
         }

@@ -116,9 +116,9 @@ public sealed class RehearsedJob
         job.Remove(DictionaryFile.Key);
         job["dataset"] = Dataset;
         var sites = Hospitals.ToDictionary(one => one.Records.Hospital, one => one.Site);
-        if (!Job.Cohort.Require.IsEmpty)
+        if (!Job.Participation.Require.IsEmpty)
             job["cohort"]!["require"] =
-                HoconWriter.List(Job.Cohort.Require.Select(one => sites.GetValueOrDefault(one, $"{one}")));
+                HoconWriter.List(Job.Participation.Require.Select(one => sites.GetValueOrDefault(one, $"{one}")));
         if (job["model"] is JsonObject model)
             DescribeFiles(model);
         if (Training is not null)

@@ -84,7 +84,7 @@ internal static class RunMetrics
     {
         var metrics = HeldOutEvaluation.FindMetrics(record);
         var dropped = record.Dropped.Select(drop =>
-            new DroppedHospital($"{drop.Hospital}", Names.Of(drop.Phase), $"{drop.Reason}: {drop.Detail}"));
+            new RoundDropout($"{drop.Hospital}", Names.Of(drop.Phase), $"{drop.Reason}: {drop.Detail}"));
         return new RoundLine(
             record.Id.Round, record.Id.Attempt, [.. record.Included.Select(hospital => $"{hospital}")], [.. dropped],
             record.Loss, metrics?.Auroc ?? double.NaN, record.BytesUp, record.BytesDown,

@@ -256,7 +256,7 @@ public sealed class ExactFitTests
 
         public Step? NextStep(State state) => null;
 
-        public State Fold(State state, OpenSum sum) => state;
+        public State Update(State state, OpenSum sum) => state;
 
         public JobResult Finish(State state, JobResult result) => result;
     }

@@ -38,7 +38,7 @@ public sealed class PrivacyForecastTests
     [Test]
     public void A_secure_sum_needs_its_quorum_even_if_the_job_allows_fewer_hospitals()
     {
-        var plan = Plan.WithCohort(cohort => cohort with { Minimum = 3 });
+        var plan = Plan.WithParticipants(cohort => cohort with { Minimum = 3 });
         Assert.That(PrivacyForecast.Of(plan.Open(), Size with { Hospitals = 5 }).Dropouts
             .Select(dropout => (dropout.Hospitals, dropout.SignalToNoise is null)),
             Is.EqualTo(new[] { (4, false), (4, false), (3, true) }));
@@ -47,7 +47,7 @@ public sealed class PrivacyForecastTests
     [Test]
     public void The_forecast_says_how_much_more_noise_would_allow_more_dropouts()
     {
-        var shared = Shared.WithCohort(cohort => cohort with { Minimum = 3 });
+        var shared = Shared.WithParticipants(cohort => cohort with { Minimum = 3 });
         // Eight honest shares now, seven among eight hospitals, six among seven.
         Assert.That(PrivacyForecast.Of(shared.Open(), Size).Dropouts.Select(dropout => dropout.MoreNoise),
             Is.EqualTo(new double?[] { null, Math.Sqrt(8 / 7.0), Math.Sqrt(8 / 6.0) }));

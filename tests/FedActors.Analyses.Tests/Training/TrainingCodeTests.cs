@@ -75,5 +75,5 @@ public sealed class TrainingCodeTests
     }
 
     private static SumShape Describe(RoundTask round) =>
-        JobHistory.Begin(round.Run, GlobalModel.None, round.Cohort.Length).Describe(round);
+        JobHistory.Begin(round.Run, GlobalModel.None, round.Participants.Length).Describe(round);
 }

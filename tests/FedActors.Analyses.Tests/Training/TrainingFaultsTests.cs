@@ -48,9 +48,9 @@ public class TrainingFaultsTests
     public void Noise_is_shared_by_those_a_round_invites_and_not_by_all_hospitals(
         double fraction, int survivors, bool isFine)
     {
-        var job = Job.WithCohort(cohort => cohort with { Fraction = fraction })
+        var job = Job.WithParticipants(cohort => cohort with { Fraction = fraction })
             .With(new PrivacyPlan(PrivacyMode.PatientDistributed, Epsilon: 2, MinimumSurvivors: survivors));
-        var invited = job.Terms.Cohort.CountInvited(10);
+        var invited = job.Terms.Participation.CountInvited(10);
         var needed = job.Open().Quorum.CountNeeded(invited);
 
         Assert.That(needed, Is.GreaterThanOrEqualTo(survivors));

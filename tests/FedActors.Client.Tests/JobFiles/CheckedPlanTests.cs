@@ -15,8 +15,8 @@ public sealed class CheckedPlanTests
         ["model.kind"] = ["logistic-regression", "mlp"],
         ["training.algorithm"] = ["fedavg", "fedprox", "fedadam"],
         ["training.learning-rate"] = ["1e-12", "0.5", "1e6"],
-        ["cohort.minimum"] = ["3", "4", "7"],
-        ["cohort.fraction"] = ["0.000001", "0.5", "1"],
+        ["participation.minimum"] = ["3", "4", "7"],
+        ["participation.fraction"] = ["0.000001", "0.5", "1"],
         ["secure-aggregation.ring-bits"] = ["auto", "32", "64"],
         ["secure-aggregation.range"] = ["1e-6", "0.001", "1", "8", "1000", "1e6"],
         ["secure-aggregation.weight-cap"] = ["1", "100", "4096", "16777216"],
@@ -82,7 +82,7 @@ public sealed class CheckedPlanTests
     private static void OpenRounds(AnalysisRun run, int hospitals)
     {
         var job = TrainKind.Bind(run.Job);
-        var invited = run.Job.Cohort.CountInvited(hospitals);
+        var invited = run.Job.Participation.CountInvited(hospitals);
         for (var round = 1; round < 3; round++)
         {
             var code = TrainingCode.Choose(job, round, invited);

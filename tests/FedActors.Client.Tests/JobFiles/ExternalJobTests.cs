@@ -94,8 +94,9 @@ public sealed class ExternalJobTests : IDisposable
     [Test]
     public void Training_may_take_a_day_if_the_job_does_not_say_otherwise()
     {
-        Assert.That(Read(JobText()).Job.Cohort.Deadline, Is.EqualTo(TimeSpan.FromDays(1)));
-        Assert.That(Read(JobText("cohort.deadline = 5m")).Job.Cohort.Deadline, Is.EqualTo(TimeSpan.FromMinutes(5)));
+        Assert.That(Read(JobText()).Job.Participation.Deadline, Is.EqualTo(TimeSpan.FromDays(1)));
+        Assert.That(Read(JobText("participation.deadline = 5m")).Job.Participation.Deadline, Is.EqualTo(
+            TimeSpan.FromMinutes(5)));
     }
 
     [Test]

@@ -21,13 +21,13 @@ public sealed class IdleSettingsTests
         Assert.That(new TrainKind().ReadSettings(Open(keys).Read()).Training.Algorithm, Is.EqualTo(expected));
 
     [TestCase("training.learning-rate", "0.1", "", FedAvg)]
-    [TestCase("cohort.fraction", "0.5", "", FedAvg)]
+    [TestCase("participation.fraction", "0.5", "", FedAvg)]
     [TestCase("secure-aggregation.weight-cap", "100", "", FedAvg)]
     [TestCase("training.momentum", "0.9", FedAvg, "training.algorithm = fedavgm")]
     [TestCase("training.beta1", "0.5", "training.algorithm = fedadagrad", "training.algorithm = fedadam")]
     [TestCase("privacy.clip", "2", "", Noise)]
     [TestCase("evaluation.threshold", "0.3", "model.kind = linear-regression", "")]
-    [TestCase("cohort.fraction", "0.5", "analysis = describe", FedAvg)]
+    [TestCase("participation.fraction", "0.5", "analysis = describe", FedAvg)]
     public void A_setting_is_refused_exactly_where_it_has_no_effect(string key, string value, string idle, string used)
     {
         JobFile[] files = [Open($"{idle}\n{key} = {value}"), Open(idle, KeyValuePair.Create($"job.{key}", value))];

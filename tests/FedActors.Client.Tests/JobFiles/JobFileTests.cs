@@ -24,7 +24,7 @@ public sealed class JobFileTests
     {
         var job = Read("name = small, training.algorithm = fedavg");
 
-        Assert.That(job.Terms.Cohort.Deadline, Is.EqualTo(TimeSpan.FromSeconds(60)));
+        Assert.That(job.Terms.Participation.Deadline, Is.EqualTo(TimeSpan.FromSeconds(60)));
         var usual = new JobSettings { Privacy = new PrivacyPlan(PrivacyMode.Off) { DerivesClip = true } };
         var train = new TrainSettings { Target = new TargetSettings { Column = "y" } };
         Assert.That(job.Compile().Settings, Is.EqualTo(SettingsJson.Write(usual.WithOwn(train))));
@@ -83,11 +83,12 @@ public sealed class JobFileTests
     public void A_comma_may_stand_between_sections()
     {
         var job = Read("""
-            name = small, training { rounds = 7 }, cohort { minimum = 4 } , inputs { "a }, b" { missing = drop }, c {} }
+            name = small, training { rounds = 7 }, participation { minimum = 4 }
+            inputs { "a }, b" { missing = drop }, c {} }
             """);
 
         var train = new TrainKind().ReadSettings(job);
-        Assert.That((train.Training.Rounds, job.Cohort.Minimum), Is.EqualTo((7, 4)));
+        Assert.That((train.Training.Rounds, job.Participation.Minimum), Is.EqualTo((7, 4)));
         Assert.That(train.Inputs.Select(input => input.Column), Is.EqualTo(new[] { "a }, b", "c" }));
     }
 
@@ -174,12 +175,12 @@ public sealed class JobFileTests
     [TestCase("model.kind = mlp, training.algorithm = newton", "FA-1008", "job.training.algorithm", "mlp")]
     [TestCase("evaluation.metric = auc", "FA-1040", "job.evaluation.metric", "Choose one of: auroc")]
     [TestCase("evaluation.every = 0", "FA-1005", "job.evaluation.every", "0")]
-    [TestCase("cohort.fraction = 1.5", "FA-1005", "job.cohort.fraction", "1.5")]
-    [TestCase("cohort.deadline = 60", "FA-1004", "job.cohort.deadline", "60")]
-    [TestCase("cohort.minimum-sample-share = 2", "FA-1005", "job.cohort.minimum-sample-share", "2")]
-    [TestCase("cohort.require = [a, a]", "FA-1009", "job.cohort.require", "a")]
-    [TestCase("cohort.require = a", "FA-1004", "job.cohort.require", "a")]
-    [TestCase("cohort.minimum = 2", "FA-1008", "job.cohort.minimum", "3")]
+    [TestCase("participation.fraction = 1.5", "FA-1005", "job.participation.fraction", "1.5")]
+    [TestCase("participation.deadline = 60", "FA-1004", "job.participation.deadline", "60")]
+    [TestCase("participation.minimum-sample-share = 2", "FA-1005", "job.participation.minimum-sample-share", "2")]
+    [TestCase("participation.require = [a, a]", "FA-1009", "job.participation.require", "a")]
+    [TestCase("participation.require = a", "FA-1004", "job.participation.require", "a")]
+    [TestCase("participation.minimum = 2", "FA-1008", "job.participation.minimum", "3")]
     [TestCase("secure-aggregation.ring-bits = 48", "FA-1007", "job.secure-aggregation.ring-bits", "48")]
     [TestCase("secure-aggregation.ring-bits = 32, training.algorithm = newton", "FA-1008",
         "job.secure-aggregation.ring-bits", "32")]

@@ -19,7 +19,7 @@ public sealed class PlanHashTests
         var changes = ChangeEach(job).Where(change => change.Property is not ("Settings" or "Own"));
         var unhashed = changes.Where(change => ((SmallJob)change.Record).Compile().Hash == job.Compile().Hash);
 
-        string[] free = ["Deadline", "Attempts", "Patience", "PhaseDeadline"];
+        string[] free = ["Deadline", "Attempts", "Timeout", "PhaseDeadline"];
         Assert.That(unhashed.Select(change => change.Property), Is.EquivalentTo(free));
     }
 

@@ -61,7 +61,7 @@ public sealed class NoiseBudgetTests
     }
 
     private static JobContext CreateJob(PrivacyPlan privacy) =>
-        new JobContext(new JobTerms("job", new CohortRules()), new JobSettings()).With(privacy);
+        new JobContext(new JobTerms("job", new ParticipationRules()), new JobSettings()).With(privacy);
 
     private static double Measure(DpEvent release, double order) =>
         RdpAccountant.Empty([order]).Compose(release).Spent(1e-9).Epsilon;

@@ -16,7 +16,7 @@ public sealed class AnalysisRunTests
 {
     private static readonly ImmutableArray<HospitalId> Hospitals = MadeUpStudy.NameHospitals(4);
 
-    private static readonly JobContext Plain = new(new JobTerms("job", new CohortRules()), new JobSettings());
+    private static readonly JobContext Plain = new(new JobTerms("job", new ParticipationRules()), new JobSettings());
 
     private static readonly JobContext Noisy = Plain.With(new PrivacyPlan(PrivacyMode.PatientDistributed, Epsilon: 1));
 
@@ -28,7 +28,7 @@ public sealed class AnalysisRunTests
         var run = Open(Noisy, Budget, new Count(Budget, 1), new Count(Budget, 3));
 
         var first = run.PlanRound(State.Empty, Hospitals);
-        var second = run.PlanRound(Fold(first), Hospitals);
+        var second = run.PlanRound(Update(first), Hospitals);
         var charges = new[] { first.Price(new RoundId("job", 1, 1)), second.Price(new RoundId("job", 2, 1)) };
 
         Assert.That(charges[0].PlanHash, Is.EqualTo(charges[1].PlanHash));
@@ -58,7 +58,7 @@ public sealed class AnalysisRunTests
     public void An_analysis_cannot_spend_more_parts_than_its_budget_has()
     {
         var run = Open(Noisy, Budget, new Count(Budget, 3), new Count(Budget, 2));
-        var state = Fold(run.PlanRound(State.Empty, Hospitals));
+        var state = Update(run.PlanRound(State.Empty, Hospitals));
 
         AssertMismatch(() => run.NextStep(state));
     }
@@ -70,7 +70,8 @@ public sealed class AnalysisRunTests
     [Test]
     public void A_sum_with_too_small_a_share_of_the_patients_does_not_count()
     {
-        var job = Plain with { Terms = Plain.Terms with { Cohort = new CohortRules { MinimumSampleShare = 0.5 } } };
+        var job = Plain with { Terms =
+            Plain.Terms with { Participation = new ParticipationRules { MinimumSampleShare = 0.5 } } };
         var round = Open(job, planned: null, new Count(Budget: null) { FullWeight = 100 })
             .PlanRound(State.Empty, Hospitals);
         var sum = AddZeros(round);
@@ -127,7 +128,7 @@ public sealed class AnalysisRunTests
     private static AnalysisRun Open(JobContext job, NoiseBudget? planned, params Count[] steps) =>
         AnalysisRun.Open(job.Compile(), read => new Counts(read, planned, steps));
 
-    private static State Fold(RoundTask round) => round.Run.Fold(round, AddZeros(round));
+    private static State Update(RoundTask round) => round.Run.Update(round, AddZeros(round));
 
     private static DecodedSum AddZeros(RoundTask round)
     {
@@ -135,9 +136,9 @@ public sealed class AnalysisRunTests
         var vector = new byte[code.Bytes];
         code.EncodeWhole([0], weight: 1, vector);
         var sum = new ModularSum(code.RingBits, code.Bytes);
-        foreach (var _ in round.Cohort)
+        foreach (var _ in round.Participants)
             sum.Add(vector);
-        return code.Decode(sum.Words.ToArray(), round.Cohort.Length)!;
+        return code.Decode(sum.Words.ToArray(), round.Participants.Length)!;
     }
 
     private sealed record Count(NoiseBudget? Budget, int Parts = 1) : IQuestion
@@ -160,7 +161,7 @@ public sealed class AnalysisRunTests
             return new SumStep("count", job, count, noise) { FullWeight = count.FullWeight };
         }
 
-        public State Fold(State state, OpenSum sum) => state;
+        public State Update(State state, OpenSum sum) => state;
 
         public JobResult Finish(State state, JobResult result) => result;
     }

@@ -190,7 +190,7 @@ public sealed class OnePatientTests : IDisposable
     public async Task A_script_that_hangs_costs_only_its_patient()
     {
         WriteScript("if row['age'] == '97.5': time.sleep(3600)");
-        _program = _program with { Patience = TimeSpan.FromSeconds(8) };
+        _program = _program with { Timeout = TimeSpan.FromSeconds(8) };
         await using var node = Start();
 
         var trainer = await OpenAsync(node, $"{Twenty} UNION ALL SELECT 97.5, 100, 'F', false");

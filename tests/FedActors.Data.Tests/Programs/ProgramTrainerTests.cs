@@ -148,7 +148,8 @@ public sealed class ProgramTrainerTests
     {
         var shared = Directory.CreateDirectory(Path.Combine(_disk.Folder, "shared")).FullName;
         _disk.Write("kept.json", """{"type":"hello","version":1,"task":null}""");
-        await using var trainer = Trainer([], program => program with { Meets = shared, Patience = TimeSpan.FromSeconds(1) });
+        await using var trainer =
+            Trainer([], program => program with { Meets = shared, Timeout = TimeSpan.FromSeconds(1) });
         await PrepareAsync(trainer);
         var trained = TrainAsync(trainer, 1, stop);
         var link = Path.Combine(shared, "lines", "0123456789abcdef.to-node.1.json");
@@ -195,7 +196,7 @@ public sealed class ProgramTrainerTests
     {
         await using var trainer = await TrainerOf(manner, program => program with
         {
-            Patience = manner == "hangs" ? TimeSpan.FromSeconds(1) : program.Patience,
+            Timeout = manner == "hangs" ? TimeSpan.FromSeconds(1) : program.Timeout,
         });
         var fault = Assert.ThrowsAsync<FaultException>(() => TrainAsync(trainer, 1, stop))!.Faults[0];
         Assert.That(fault.Number.Code(), Is.EqualTo(code), fault.ToString());
@@ -442,7 +443,7 @@ public sealed class ProgramTrainerTests
     {
         Folder = Path.Combine(AppContext.BaseDirectory, "Programs"),
         Files = ["trainer.py"],
-        Patience = TimeSpan.FromSeconds(30),
+        Timeout = TimeSpan.FromSeconds(30),
     };
 
     private static async Task<double[]> TrainAsync(

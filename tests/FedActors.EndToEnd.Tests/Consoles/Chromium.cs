@@ -9,7 +9,7 @@ namespace FedActors.EndToEnd.Tests.Consoles;
 /// </summary>
 internal sealed class Chromium(IPlaywright playwright, IBrowser browser) : IAsyncDisposable
 {
-    private const int PatienceMs = 120_000;
+    private const int TimeoutMs = 120_000;
 
     private static readonly (string Name, int Width, ColorScheme Colours)[] Screens =
         [("narrow-dark", 360, ColorScheme.Dark), ("wide-light", 1100, ColorScheme.Light)];
@@ -27,7 +27,7 @@ internal sealed class Chromium(IPlaywright playwright, IBrowser browser) : IAsyn
     public async Task<IPage> OpenAsync(Uri address)
     {
         var page = await browser.NewPageAsync(new() { IgnoreHTTPSErrors = true });
-        page.SetDefaultTimeout(PatienceMs);
+        page.SetDefaultTimeout(TimeoutMs);
         page.PageError += (_, error) => _complaints.Enqueue(error);
         page.Dialog += (_, dialog) => _complaints.Enqueue($"A script has run: {dialog.Message}");
         page.Console += (_, line) =>

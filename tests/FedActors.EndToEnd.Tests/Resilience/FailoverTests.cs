@@ -21,13 +21,13 @@ public sealed class FailoverTests : SharedNodes
     {
         var job = await HoldAsync("unplugged-leader");
         var leader = await job.FindLeaderAsync();
-        var epoch = ReadEpoch();
+        var term = ReadTerm();
         await job.HoldOnlyAsync("paris");
 
         await UnplugAndRestartAsync(leader, job);
 
         await job.EndsAsUndisturbedAsync();
-        Assert.That(ReadEpoch(), Is.GreaterThan(epoch));
+        Assert.That(ReadTerm(), Is.GreaterThan(term));
     }
 
     [Test]
@@ -35,12 +35,12 @@ public sealed class FailoverTests : SharedNodes
     {
         var job = await HoldAsync("unplugged-standby");
         var leader = await job.FindLeaderAsync();
-        var epoch = ReadEpoch();
+        var term = ReadTerm();
 
         await UnplugAndRestartAsync(Federation.Hubs.Last(hub => hub != leader), job);
 
         await job.EndsAsUndisturbedAsync();
-        Assert.That(ReadEpoch(), Is.EqualTo(epoch));
+        Assert.That(ReadTerm(), Is.EqualTo(term));
     }
 
     [Test]
@@ -79,7 +79,7 @@ public sealed class FailoverTests : SharedNodes
         return federation;
     }
 
-    private long ReadEpoch() => (long)_server.Scalar("hub", "SELECT epoch FROM leader")!;
+    private long ReadTerm() => (long)_server.Scalar("hub", "SELECT term FROM leader")!;
 
     // The job goes on while the node is away.
     private async Task UnplugAndRestartAsync(string node, HeldJob job)

@@ -23,7 +23,7 @@ public sealed class HeldJob
         _name = name;
         _file = federation.WriteJob(name, $$"""
             training.rounds = {{Rounds}}
-            cohort { minimum = 3, attempts = 1000, deadline = 20s }
+            participation { minimum = 3, attempts = 1000, deadline = 20s }
             secure-aggregation.phase-deadline = 5s
             {{keys}}
             """);

@@ -10,7 +10,7 @@ namespace FedActors.EndToEnd.Tests.Resilience;
 public sealed class ManyJobsTests : SharedNodes
 {
     private const string Berlin = "berlin";
-    private const string AllHospitals = "cohort { require = [berlin, madrid, paris], attempts = 9 }";
+    private const string AllHospitals = "participation { require = [berlin, madrid, paris], attempts = 9 }";
     private const string Network = $"{AllHospitals}, model {{ kind = mlp, hidden = [4] }}";
 
     private static readonly Dictionary<string, string> ShortJobs = new()
@@ -27,7 +27,7 @@ public sealed class ManyJobsTests : SharedNodes
     [Test]
     public async Task Short_jobs_finish_beside_a_network_and_equal_their_runs_alone_although_the_hub_is_killed()
     {
-        var network = await HoldAsync("network", $"{Network}, cohort.attempts = 1000");
+        var network = await HoldAsync("network", $"{Network}, participation.attempts = 1000");
         Federation.Brake.HoldAt(1);
         foreach (var (name, keys) in ShortJobs)
         {

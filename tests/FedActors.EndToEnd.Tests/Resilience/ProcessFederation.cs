@@ -30,7 +30,7 @@ public sealed class ProcessFederation(
     private const int Killed = 128 + 9;
 
     // Long enough for a busy machine. A passing test does not wait this long.
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(3);
+    private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(3);
 
     private readonly SmallFederation _files = new(hospitals ?? []);
     private readonly Dictionary<string, string> _nodes = [];
@@ -181,7 +181,7 @@ public sealed class ProcessFederation(
     public async Task<int> EndAsync(string node)
     {
         var ended = Running[node].Ended;
-        await Task.WhenAny(ended, Task.Delay(Patience));
+        await Task.WhenAny(ended, Task.Delay(Timeout));
         Assert.That(ended.IsCompleted, $"{node} did not end. Output:\n{Heard}");
         return await ended;
     }
@@ -245,7 +245,7 @@ public sealed class ProcessFederation(
 
     public async ValueTask DisposeAsync()
     {
-        await Office.Local.StopAsync(patience: TimeSpan.Zero);
+        await Office.Local.StopAsync(timeout: TimeSpan.Zero);
         await _files.DisposeAsync();
     }
 
@@ -260,7 +260,7 @@ public sealed class ProcessFederation(
         try
         {
             // On a busy machine, a job of many rounds takes long. The test waits while rounds are committed.
-            for (var seen = 0; await Task.WhenAny(found.Task, Task.Delay(Patience)) != found.Task; seen = committed)
+            for (var seen = 0; await Task.WhenAny(found.Task, Task.Delay(Timeout)) != found.Task; seen = committed)
                 Assert.That(committed, Is.GreaterThan(seen), $"No node said '{text}'. They said:\n{Heard}");
             return await found.Task;
         }

@@ -7,7 +7,7 @@ namespace FedActors.EndToEnd.Tests.Resilience;
 [SupportedOSPlatform("linux")]
 public sealed class SiteChangeTests : SharedNodes
 {
-    private const string NeedsAll = "cohort.minimum = 5";
+    private const string NeedsAll = "participation.minimum = 5";
 
     private static readonly string[] Five = ["berlin", "madrid", "milan", "paris", "rome"];
 
@@ -26,7 +26,7 @@ public sealed class SiteChangeTests : SharedNodes
     [Order(1)]
     public async Task A_hospital_that_slept_through_its_round_is_left_out_of_it_and_takes_part_in_the_next()
     {
-        var job = await HoldAsync("slept", "cohort { minimum = 4, deadline = 8s }");
+        var job = await HoldAsync("slept", "participation { minimum = 4, deadline = 8s }");
         await Federation.Brake.WhenHeldAsync(job.FullName, "berlin");
 
         Federation.Signal("berlin", "STOP");

@@ -9,7 +9,7 @@ public sealed class BrainTumourTests
 {
     private const string Sample = "samples/brain-tumour";
 
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(15);
+    private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(15);
 
     private string _folder = "";
 
@@ -57,7 +57,7 @@ public sealed class BrainTumourTests
     {
         var path = $"{Path.GetDirectoryName(Needs.MonaiPython)}:{Environment.GetEnvironmentVariable("PATH")}";
         using var run = Fedactors.Start([("PATH", path)], [command, $"{Sample}/job.conf", "--out", _folder, .. options]);
-        var (exitCode, output, error) = run.Wait(Patience);
+        var (exitCode, output, error) = run.Wait(Timeout);
         Assert.That(exitCode, Is.Zero, error);
         return output;
     }

@@ -7,7 +7,7 @@ namespace FedActors.EndToEnd.Tests.Soak;
 [SupportedOSPlatform("linux")]
 internal sealed class SoakFaults(ProcessFederation federation, MachineNetwork network, Postgres server, int seed)
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(5);
+    private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(5);
 
     private readonly Random _random = new(seed);
     private readonly SortedDictionary<string, int> _counts = [];
@@ -25,9 +25,9 @@ internal sealed class SoakFaults(ProcessFederation federation, MachineNetwork ne
         _restarts += federation.RestartEnded();
         if (IsCalm)
             _lastCalm = now;
-        if (now - _lastCalm > Patience)
+        if (now - _lastCalm > Timeout)
             throw new TimeoutException(
-                $"The hub has not recovered within {Patience}. Seed: {seed}\n{federation.Heard}");
+                $"The hub has not recovered within {Timeout}. Seed: {seed}\n{federation.Heard}");
         if (now < _next)
             return;
         if (_repair is not null)

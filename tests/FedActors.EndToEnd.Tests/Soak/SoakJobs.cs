@@ -24,7 +24,7 @@ internal sealed class SoakJobs(ProcessFederation federation)
 
     private const string Model = "target = y, inputs.x { centre = 5, scale = 3 }";
 
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(10);
+    private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(10);
 
     // A formula with arithmetic waits for every officer.
     private static readonly OrderedDictionary<string, string> Kinds = new()
@@ -147,7 +147,7 @@ internal sealed class SoakJobs(ProcessFederation federation)
             job {
               name = {{name}}, dataset = ward, {{Kinds[kind]}}
               {{SmallFederation.Dictionary}}
-              cohort { minimum = 5, attempts = 1000, deadline = 30s }, secure-aggregation.phase-deadline = 10s
+              participation { minimum = 5, attempts = 1000, deadline = 30s }, secure-aggregation.phase-deadline = 10s
             }
             """);
         await federation.Study.SubmitAsync(file);
@@ -160,7 +160,7 @@ internal sealed class SoakJobs(ProcessFederation federation)
             var job = Ask("job", "show", name, "--identity", federation.Office.Researcher);
             if ($"{job?["stage"]}" == "done" && Export(name) is { } result)
                 return new Outcome(kind, name, clock.Elapsed, result, Failure: "");
-            if ($"{job?["stage"]}" is "failed" or "aborted" || clock.Elapsed > Patience)
+            if ($"{job?["stage"]}" is "failed" or "aborted" || clock.Elapsed > Timeout)
                 return new Outcome(kind, name, clock.Elapsed, Result: null, $"{job?["stage"]}: {job?["reason"]}");
         }
         throw new UnreachableException();

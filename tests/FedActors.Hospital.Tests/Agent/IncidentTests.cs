@@ -60,7 +60,7 @@ public sealed class IncidentTests : IDisposable
         Assert.That($"{failed} {stopped}", Does.Not.Contain("Exception").And.Not.Contain(Secret));
 
         _book.Write(_ => new StudyEvent.IncidentAcknowledged(default, incident.Number, "officer", "Explained."));
-        _hub.BeginEpoch(_hub.Ids);
+        _hub.BeginGeneration(_hub.Ids);
         _hub.RunRounds(1);
         Assert.That(Incidents.Open, Is.Empty);
     }
@@ -73,7 +73,7 @@ public sealed class IncidentTests : IDisposable
         _watch.ReportSteering(new RoundId("other.fit", 4, 1));
 
         Assert.That(Incidents.Open.Single().ToFault().Number, Is.EqualTo(HospitalFaults.FitSteered));
-        Assert.That(Train(), Is.InstanceOf<JobTrainer.Trained>());
+        Assert.That(Train(), Is.InstanceOf<StepExecutor.Trained>());
 
         _book.Write(_ => new StudyEvent.IncidentAcknowledged(default, 1, "officer", "Explained."));
         _watch.ReportSteering(new RoundId("other.fit", 5, 1));
@@ -85,7 +85,7 @@ public sealed class IncidentTests : IDisposable
     {
         _data.OnRead = () => throw new OperationCanceledException();
 
-        Assert.That(Train(), Is.InstanceOf<JobTrainer.Failed>());
+        Assert.That(Train(), Is.InstanceOf<StepExecutor.Failed>());
         Assert.That(Incidents.Open, Has.Count.EqualTo(1));
     }
 
@@ -95,22 +95,22 @@ public sealed class IncidentTests : IDisposable
         _book.Write(_ => Failure("other.job", ReadingFailure.Error));
         _data.OnRead = () => Assert.Fail("It has read.");
 
-        Assert.That(Train(), Is.InstanceOf<JobTrainer.NotRecorded>());
+        Assert.That(Train(), Is.InstanceOf<StepExecutor.NotRecorded>());
         Assert.That(Charges, Is.Zero);
     }
 
     [Test]
     public void An_error_that_the_book_cannot_take_stops_all_reading_and_is_written_later()
     {
-        Assert.That(Train(), Is.InstanceOf<JobTrainer.Trained>());
+        Assert.That(Train(), Is.InstanceOf<StepExecutor.Trained>());
         _book.IsFull = true;
         _data.OnRead = () => throw new InvalidOperationException();
-        Assert.That(Train(), Is.InstanceOf<JobTrainer.Failed>());
+        Assert.That(Train(), Is.InstanceOf<StepExecutor.Failed>());
 
         _data.OnRead = () => { };
-        Assert.That(Train(), Is.InstanceOf<JobTrainer.NotRecorded>());
+        Assert.That(Train(), Is.InstanceOf<StepExecutor.NotRecorded>());
         _book.IsFull = false;
-        Assert.That(Train(), Is.InstanceOf<JobTrainer.NotRecorded>());
+        Assert.That(Train(), Is.InstanceOf<StepExecutor.NotRecorded>());
         Assert.That(Incidents.Open, Has.Count.EqualTo(1));
     }
 
@@ -150,7 +150,7 @@ public sealed class IncidentTests : IDisposable
     [Test]
     public void A_finished_round_and_a_planned_stop_are_no_crashes()
     {
-        Assert.That(Train(), Is.InstanceOf<JobTrainer.Trained>());
+        Assert.That(Train(), Is.InstanceOf<StepExecutor.Trained>());
         Restart();
         BeginReading("heparin.one");
         _watch.Close();
@@ -171,7 +171,7 @@ public sealed class IncidentTests : IDisposable
 
         var result = Train(task => task with { Stop = stop.Token, LateFrom = _clock.GetUtcNow().AddMinutes(5) });
 
-        Assert.That(result, Is.InstanceOf<JobTrainer.Cancelled>());
+        Assert.That(result, Is.InstanceOf<StepExecutor.Cancelled>());
         Assert.That(Incidents.Interruptions.Select(failure => failure.Kind),
             isLate ? Is.EqualTo([ReadingFailure.MissedDeadline]) : Is.Empty);
     }
@@ -225,10 +225,10 @@ public sealed class IncidentTests : IDisposable
         Hospital.Site = Hospital.Site with { Data = _data, Readings = _watch };
     }
 
-    private JobTrainer.Result Train(Func<JobTrainer.Train, JobTrainer.Train>? change = null)
+    private StepExecutor.Result Train(Func<StepExecutor.Train, StepExecutor.Train>? change = null)
     {
         var task = _hub.Study.CreateTask(Job);
-        return new JobTrainer(Hospital.Site, _log.Add).RunAsync(change?.Invoke(task) ?? task).AsTask().Result;
+        return new StepExecutor(Hospital.Site, _log.Add).RunAsync(change?.Invoke(task) ?? task).AsTask().Result;
     }
 
     private sealed class FullDisk(IStoredBook book) : IStoredBook

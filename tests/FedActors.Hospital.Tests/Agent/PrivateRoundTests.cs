@@ -33,7 +33,7 @@ public sealed class PrivateRoundTests : IDisposable
         var plan = Plan(mode);
         var ledger = Ledger();
         var random = new Watched(() => ledger.Ledger.Grants.Sum(grant => grant.Charged));
-        Assert.That(Run(plan, Site(ledger, random)), Is.InstanceOf<JobTrainer.Trained>());
+        Assert.That(Run(plan, Site(ledger, random)), Is.InstanceOf<StepExecutor.Trained>());
         Assert.That(random.SeenAtEachDraw, Is.Not.Empty.And.All.EqualTo(1));
     }
 
@@ -47,7 +47,7 @@ public sealed class PrivateRoundTests : IDisposable
         {
             var site = Site(Ledger(), SecureRandomSource.Instance, rows);
             var code = CodeOf(plan);
-            var sum = code.Decode(((JobTrainer.Trained)Run(plan, site)).Update, parties: 1)!;
+            var sum = code.Decode(((StepExecutor.Trained)Run(plan, site)).Update, parties: 1)!;
             Assert.That(sum.TotalWeight, Is.EqualTo(mode == PrivacyMode.Hospital ? 1 : Nominal),
                 "the weight is the public number of patients");
             Assert.That((sum.Shortened, sum.Failed), Is.EqualTo((0, 0)), "no count");
@@ -66,8 +66,8 @@ public sealed class PrivateRoundTests : IDisposable
 
         var answer = Run(plan, site);
 
-        Assert.That(answer, Is.InstanceOf<JobTrainer.Trained>());
-        var sum = CodeOf(plan).Decode(((JobTrainer.Trained)answer).Update, parties: 1)!;
+        Assert.That(answer, Is.InstanceOf<StepExecutor.Trained>());
+        var sum = CodeOf(plan).Decode(((StepExecutor.Trained)answer).Update, parties: 1)!;
         Assert.That(sum.TotalWeight, Is.EqualTo(mode == PrivacyMode.Hospital ? 1 : Nominal));
         Assert.That(sum.Mean, Has.Some.Not.Zero, "noise");
         Assert.That(ledger.Ledger.Grants.Single().Charged, Is.EqualTo(1));
@@ -82,7 +82,7 @@ public sealed class PrivateRoundTests : IDisposable
 
         var answer = Run(Plan(mode), Site(ledger, SecureRandomSource.Instance) with { Data = new TrainerData(broken) });
 
-        Assert.That(answer, Is.InstanceOf<JobTrainer.Failed>());
+        Assert.That(answer, Is.InstanceOf<StepExecutor.Failed>());
         Assert.That(ledger.Ledger.Grants.Single().Charged, Is.EqualTo(1));
     }
 
@@ -91,8 +91,8 @@ public sealed class PrivateRoundTests : IDisposable
     {
         var (plan, ledger) = (Plan(PrivacyMode.PatientLocal), Ledger());
         var site = Site(ledger, SecureRandomSource.Instance);
-        var first = ((JobTrainer.Trained)Run(plan, site)).Update;
-        var second = ((JobTrainer.Trained)Run(plan, site)).Update;
+        var first = ((StepExecutor.Trained)Run(plan, site)).Update;
+        var second = ((StepExecutor.Trained)Run(plan, site)).Update;
         Assert.That(second, Is.Not.EqualTo(first));
         Assert.That(ledger.Ledger.Grants.Single().Charged, Is.EqualTo(2));
     }
@@ -103,11 +103,11 @@ public sealed class PrivateRoundTests : IDisposable
         var (plan, ledger) = (Plan(PrivacyMode.PatientLocal, epsilon: 6), Ledger());
         var random = new Watched(() => 0);
         // Going back to round 1 starts a new run of the job. That run needs a new grant, but the budget is spent.
-        Assert.That(Run(plan, Site(ledger, random), round: 2), Is.InstanceOf<JobTrainer.Trained>());
+        Assert.That(Run(plan, Site(ledger, random), round: 2), Is.InstanceOf<StepExecutor.Trained>());
         random.SeenAtEachDraw.Clear();
         var refused = Run(plan, Site(ledger, random), round: 1);
-        Assert.That(refused, Is.InstanceOf<JobTrainer.Refused>());
-        Assert.That(((JobTrainer.Refused)refused).Reason.Number, Is.EqualTo(PrivacyFaults.BudgetExhausted));
+        Assert.That(refused, Is.InstanceOf<StepExecutor.Refused>());
+        Assert.That(((StepExecutor.Refused)refused).Reason.Number, Is.EqualTo(PrivacyFaults.BudgetExhausted));
         Assert.That(random.SeenAtEachDraw, Is.Empty, "no noise was drawn");
     }
 
@@ -120,9 +120,9 @@ public sealed class PrivateRoundTests : IDisposable
             Privacy = site.Privacy! with { Ledger = null, Unavailable = new PrivacyRefusal.LedgerLocked() },
         };
         Assert.That(Run(Plan(PrivacyMode.PatientLocal), site),
-            Is.InstanceOf<JobTrainer.Refused>().With.Property("Reason").InstanceOf<PrivacyRefusal.LedgerLocked>());
+            Is.InstanceOf<StepExecutor.Refused>().With.Property("Reason").InstanceOf<PrivacyRefusal.LedgerLocked>());
         Assert.That(Run(Plan(PrivacyMode.PatientLocal), site with { Privacy = null }),
-            Is.InstanceOf<JobTrainer.Refused>().With.Property("Reason").InstanceOf<PrivacyRefusal.PolicyMissing>());
+            Is.InstanceOf<StepExecutor.Refused>().With.Property("Reason").InstanceOf<PrivacyRefusal.PolicyMissing>());
     }
 
     [Test]
@@ -132,7 +132,7 @@ public sealed class PrivateRoundTests : IDisposable
         plan = plan.WithPrivacy(privacy => privacy with { SamplingRate = 0.5 });
         var one = Run(plan, Site(Ledger(), new Counted()));
         var other = Run(plan with { Terms = plan.Terms with { Seed = 99 } }, Site(Ledger(), new Counted()));
-        Assert.That(((JobTrainer.Trained)other).Update, Is.EqualTo(((JobTrainer.Trained)one).Update));
+        Assert.That(((StepExecutor.Trained)other).Update, Is.EqualTo(((StepExecutor.Trained)one).Update));
     }
 
     [Test]
@@ -163,8 +163,8 @@ public sealed class PrivateRoundTests : IDisposable
 
     private static FixedPointCode CodeOf(SmallJob plan) => TrainingCode.Choose(plan.Bind(), round: 1, hospitals: 5);
 
-    private JobTrainer.Result Run(SmallJob plan, HospitalSite site, int round = 1) =>
-        new JobTrainer(site, _log.Add).RunAsync(_study.CreateTask(plan, round)).AsTask().Result;
+    private StepExecutor.Result Run(SmallJob plan, HospitalSite site, int round = 1) =>
+        new StepExecutor(site, _log.Add).RunAsync(_study.CreateTask(plan, round)).AsTask().Result;
 
     /// <summary>A trainer that throws when it is asked to process patients.</summary>
     private sealed class Picky : IPatientGradients

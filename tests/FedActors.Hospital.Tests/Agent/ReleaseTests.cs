@@ -19,7 +19,7 @@ public sealed class ReleaseTests : IDisposable
     [Test]
     public async Task An_update_has_its_entry_when_the_trainer_hands_it_over()
     {
-        var trained = (JobTrainer.Trained)await RunAsync(CreateTask(Plans.Small(name: "fit").Within("heparin")));
+        var trained = (StepExecutor.Trained)await RunAsync(CreateTask(Plans.Small(name: "fit").Within("heparin")));
 
         var entry = _releases.Entries.Single();
         Assert.That((entry.Person, entry.Study, entry.Job), Is.EqualTo(("ada", "heparin", "fit")));
@@ -47,16 +47,16 @@ public sealed class ReleaseTests : IDisposable
     {
         var task = CreateTask(Plans.Small());
         task = task with { AsksOnly = true };
-        Assert.That(await RunAsync(task), Is.InstanceOf<JobTrainer.Ready>());
+        Assert.That(await RunAsync(task), Is.InstanceOf<StepExecutor.Ready>());
         Assert.That(_releases.Entries, Is.Empty);
 
         _releases.IsDamaged = true;
 
-        Assert.That(await RunAsync(task), Is.InstanceOf<JobTrainer.NotRecorded>());
+        Assert.That(await RunAsync(task), Is.InstanceOf<StepExecutor.NotRecorded>());
     }
 
-    private async Task<JobTrainer.Result> RunAsync(JobTrainer.Train task) =>
-        await new JobTrainer(_site, _ => { }).RunAsync(task);
+    private async Task<StepExecutor.Result> RunAsync(StepExecutor.Train task) =>
+        await new StepExecutor(_site, _ => { }).RunAsync(task);
 
-    private JobTrainer.Train CreateTask(SmallJob job) => _study.CreateTask(job, attempt: 2);
+    private StepExecutor.Train CreateTask(SmallJob job) => _study.CreateTask(job, attempt: 2);
 }

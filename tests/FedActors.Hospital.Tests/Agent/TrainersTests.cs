@@ -10,15 +10,15 @@ public sealed class TrainersTests : IDisposable
     private readonly MadeUpStudy _study = new(MadeUpStudy.NameHospitals(4));
     private readonly ReactionBuilder _builder = new();
     private readonly List<Effect> _effects = [];
-    private readonly Trainers _trainers;
+    private readonly StepExecutors _trainers;
 
-    public TrainersTests() => _trainers = new Trainers(_study.Roster.Hospitals[0], programsAtOnce: 1, _builder);
+    public TrainersTests() => _trainers = new StepExecutors(_study.Roster.Hospitals[0], programsAtOnce: 1, _builder);
 
     private List<Peer.Child> Children =>
         [.. Collect().OfType<HospitalMachine.StartTrainer>().Select(start => start.Child)];
 
-    private List<JobTrainer.Train> Tasks =>
-        [.. Collect().OfType<Effect.Send>().Select(send => send.Message).OfType<JobTrainer.Train>()];
+    private List<StepExecutor.Train> Tasks =>
+        [.. Collect().OfType<Effect.Send>().Select(send => send.Message).OfType<StepExecutor.Train>()];
 
     public void Dispose() => _study.Dispose();
 
@@ -27,7 +27,7 @@ public sealed class TrainersTests : IDisposable
     {
         for (var time = 0; time < 100; time++)
             _trainers.Close(Add("job"));
-        _trainers.OnAnswered(new JobTrainer.Ready(Tasks[0]));
+        _trainers.OnAnswered(new StepExecutor.Ready(Tasks[0]));
         Assert.That(Children, Has.Count.EqualTo(1));
 
         _trainers.OnStopped(Children[0]);
@@ -49,8 +49,8 @@ public sealed class TrainersTests : IDisposable
     {
         for (var time = 0; time < 100; time++)
             Add("job");
-        _trainers.OnAnswered(new JobTrainer.Ready(Tasks[0]));
-        _trainers.OnAnswered(new JobTrainer.Ready(Tasks[1]));
+        _trainers.OnAnswered(new StepExecutor.Ready(Tasks[0]));
+        _trainers.OnAnswered(new StepExecutor.Ready(Tasks[1]));
 
         Assert.That(Tasks, Has.Count.EqualTo(2));
     }

@@ -36,25 +36,25 @@ public sealed class ConnectionMachineTests : IDisposable
     public void Dispose() => _machine.Dispose();
 
     [Test]
-    public void An_unconfirmed_answer_is_sent_again_only_to_the_leader_that_asked([Values(1, 2)] int nextEpoch)
+    public void An_unconfirmed_answer_is_sent_again_only_to_the_leader_that_asked([Values(1, 2)] int nextTerm)
     {
-        AttachTo(epoch: 1);
+        AttachTo(term: 1);
         Handle(Ready, Inbox);
         Answer<Posted>(new Broken(default));
 
-        Challenge(nextEpoch);
+        Challenge(nextTerm);
 
         // The first piece begins the session.
-        Assert.That(Last<Posted>().Messages, Has.Length.EqualTo(nextEpoch == 1 ? 2 : 1));
+        Assert.That(Last<Posted>().Messages, Has.Length.EqualTo(nextTerm == 1 ? 2 : 1));
     }
 
     [Test]
     public void A_late_answer_of_a_former_leaders_inbox_does_not_reach_the_new_leader()
     {
-        AttachTo(epoch: 1);
+        AttachTo(term: 1);
         var former = Inbox;
         Answer<MailWanted>(new Broken(default));
-        AttachTo(epoch: 2);
+        AttachTo(term: 2);
 
         Assert.That(Handle(Ready, former), Is.Empty);
         Assert.That(Handle(Ready, Inbox), Has.One.InstanceOf<AskHub>());
@@ -63,16 +63,16 @@ public sealed class ConnectionMachineTests : IDisposable
     [Test]
     public void A_former_leader_gets_no_session()
     {
-        AttachTo(epoch: 2);
+        AttachTo(term: 2);
         Answer<MailWanted>(new Broken(default));
 
-        Assert.That(Challenge(epoch: 1), Has.None.InstanceOf<AskHub>().And.One.InstanceOf<Effect.StartTimer>());
+        Assert.That(Challenge(term: 1), Has.None.InstanceOf<AskHub>().And.One.InstanceOf<Effect.StartTimer>());
     }
 
     [Test]
     public void The_end_of_a_question_of_an_earlier_session_changes_nothing()
     {
-        AttachTo(epoch: 1);
+        AttachTo(term: 1);
         Handle(Ready, Inbox);
         var retry = Answer<Posted>(Silence).OfType<Effect.StartTimer>().Single().Message;
         Answer<MailWanted>(new Broken(default));
@@ -96,7 +96,7 @@ public sealed class ConnectionMachineTests : IDisposable
     [Test]
     public void A_new_key_of_the_hub_ends_the_session_and_its_inbox()
     {
-        AttachTo(epoch: 1);
+        AttachTo(term: 1);
         var former = Inbox;
         _roster = new Roster(Members.Researcher.Public, [KeyValuePair.Create(Berlin, Members.Keys[Berlin].Public)]);
 
@@ -106,15 +106,15 @@ public sealed class ConnectionMachineTests : IDisposable
         Assert.That(effects.OfType<AskHub>().Single().Question, Is.InstanceOf<Hello>());
     }
 
-    private void AttachTo(int epoch)
+    private void AttachTo(int term)
     {
-        Challenge(epoch);
+        Challenge(term);
         Answer<Posted>(new Heard(1));
     }
 
-    private Effect[] Challenge(int epoch)
+    private Effect[] Challenge(int term)
     {
-        var challenge = new Challenge(Berlin, Last<Hello>().Nonce, Digest.Of([(byte)epoch]), epoch);
+        var challenge = new Challenge(Berlin, Last<Hello>().Nonce, Digest.Of([(byte)term]), term);
         return Answer<Hello>(challenge with { Signature = Members.HubKey.Sign(challenge.Statement()) });
     }
 

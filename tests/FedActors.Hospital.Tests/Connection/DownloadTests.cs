@@ -38,10 +38,10 @@ public sealed class DownloadTests
         var line = new System.IO.Pipelines.Pipe();
         var reads = 0;
         await line.Writer.WriteAsync(Bytes.AsMemory(0, 20_000));
-        using var patience = new CancellationTokenSource();
+        using var timeout = new CancellationTokenSource();
 
-        var reading = _file.ReadAsync(line.Reader.AsStream(), () => reads++, patience.Token);
-        await patience.CancelAsync();
+        var reading = _file.ReadAsync(line.Reader.AsStream(), () => reads++, timeout.Token);
+        await timeout.CancelAsync();
 
         Assert.CatchAsync<OperationCanceledException>(() => reading);
         Assert.That((reads, _file.Received), Is.EqualTo((2, 20_000)));

@@ -154,7 +154,7 @@ public sealed class HubInboxTests() : VirtualTimeTest("akka.loglevel = ERROR")
         }
 
         public Task<IWireMessage> AskAsync(
-            SessionProtocol.IQuestion question, TimeSpan patience, CancellationToken stop) =>
+            SessionProtocol.IQuestion question, TimeSpan timeout, CancellationToken stop) =>
             throw new NotSupportedException();
 
         public Task SendAsync(Digest name, long total, Func<long, ByteString> pieceAt, CancellationToken stop) =>

@@ -26,7 +26,7 @@ public sealed class PolicyRulesTests
     private static readonly HospitalPolicy Policy = new(
         "ward", [PrivacyMode.PatientLocal, PrivacyMode.PatientDistributed],
         Lifetime: new PrivacyBudget(4, 1e-5), PerJob: new PrivacyBudget(2, 1e-6), new CompositionRule(null, 0),
-        NominalPatients: 2000, MinimumCohort: 4, MinimumPatients: 500, MinimumNoiseMultiplier: 0.8,
+        NominalPatients: 2000, MinimumHospitals: 4, MinimumPatients: 500, MinimumNoiseMultiplier: 0.8,
         MaximumSamplingRate: 0.25, MaximumRounds: 30, MinimumSurvivors: 5, AssumedColluders: 1)
     {
         Updates = Updates,
@@ -51,7 +51,8 @@ public sealed class PolicyRulesTests
         Break("maximum-rounds", HospitalFaults.RoundsAbovePolicy, Plan.With(Local with { Spare = 0.51 })),
         Break("minimum-survivors", HospitalFaults.SurvivorsBelowPolicy, Plan.With(Shared with { MinimumSurvivors = 4 })),
         Break("assumed-colluders", HospitalFaults.SurvivorsBelowPolicy, Plan.With(Shared with { AssumedColluders = 0 })),
-        Break("minimum-cohort", PrivacyFaults.CohortBelowPolicy, Plan.WithCohort(cohort => cohort with { Minimum = 3 })),
+        Break("minimum-hospitals", PrivacyFaults.HospitalsBelowPolicy, Plan.WithParticipants(
+            participants => participants with { Minimum = 3 })),
         Break("minimum-patients", HospitalFaults.PatientsBelowPolicy, Plan.WithPatients(499)),
         Shape("algorithms", training => training with { Algorithm = Algorithm.FedAdam }),
         Shape("maximum-learning-rate", training => training with { LearningRate = 3.1 }),
@@ -131,9 +132,9 @@ public sealed class PolicyRulesTests
             Has.Property("Detail").StartsWith(PrivacyFaults.PolicyMissing.Code()));
 
     [Test]
-    public void A_cohort_smaller_than_the_policy_asks_for_is_refused_whatever_the_job_says() =>
+    public void A_round_smaller_than_the_policy_asks_for_is_refused_whatever_the_job_says() =>
         Assert.That(PolicyRules.Check(Policy, Plan.Open(), invited: 3).Single(verdict => verdict.Refusal is not null).Rule,
-            Is.EqualTo("minimum-cohort"));
+            Is.EqualTo("minimum-hospitals"));
 
     [Test]
     public void Every_rule_gets_a_verdict_even_if_other_rules_refuse()

@@ -113,7 +113,7 @@ public sealed class ClosedJobTests : IDisposable
 
     private IWireMessage? OfferAgain()
     {
-        _hub.BeginEpoch(_hub.Ids);
+        _hub.BeginGeneration(_hub.Ids);
         return _hub.Ask(Victim, _hub.MakeOffer(isGuarded: false));
     }
 }

@@ -56,12 +56,12 @@ public sealed class FloodTests : IDisposable
     public void A_result_is_fetched_only_at_the_length_of_the_hospitals_own(int excess, int downloads)
     {
         _hub.RunRounds(3);
-        var epoch = _hub.Epoch!.Epoch;
-        var result = _hub.Ask<ResultProposed>(_hub.Ids[1], new ResultWanted(_hub.Next, epoch)).Result;
+        var generation = _hub.Generation!.Generation;
+        var result = _hub.Ask<ResultProposed>(_hub.Ids[1], new ResultWanted(_hub.Next, generation)).Result;
         var length = result.Content.Length;
 
         var file = result.Content.WithoutBytes() with { Length = length + excess };
-        _hub.Ask(_hub.Ids[0], new ResultOffered(_hub.Next, epoch, result with { Content = file }));
+        _hub.Ask(_hub.Ids[0], new ResultOffered(_hub.Next, generation, result with { Content = file }));
 
         Assert.That(Victim.Expected.Select(one => one.Length), Is.EqualTo(Enumerable.Repeat(length, downloads)));
     }
@@ -72,7 +72,7 @@ public sealed class FloodTests : IDisposable
         for (var attempt = 0; attempt < LastRelease.SpareEntries + 50; attempt++)
             Victim.Receive(_hub.MakeOffer(isGuarded: false));
         Victim.Restart();
-        _hub.BeginEpoch(_hub.Ids);
+        _hub.BeginGeneration(_hub.Ids);
 
         var answer = _hub.Ask<Declined>(_hub.Ids[0], _hub.MakeOffer(isGuarded: false));
 
@@ -103,7 +103,7 @@ public sealed class FloodTests : IDisposable
         Assert.That(lines, Is.LessThan(400), $"seed {Seed}");
         Assert.That(Victim.Expected, Is.Empty, $"seed {Seed}");
         Assert.That(Victim.Releases.Entries, Has.Count.LessThan(100), $"seed {Seed}");
-        _hub.BeginEpoch(_hub.Ids);
+        _hub.BeginGeneration(_hub.Ids);
     }
 
     private static LogRecord ToRecord(Effect.Log line) =>
@@ -124,8 +124,8 @@ public sealed class FloodTests : IDisposable
         var sum = _hub.Sums[0];
         var id = sum.Offer.Id;
         var all = _hub.Ids;
-        var epoch = _hub.Epoch!.Epoch;
-        var hellos = all.Select((_, index) => _hub[index].Said.OfType<EpochProtocol.HelloSent>().Last().Hello);
+        var generation = _hub.Generation!.Generation;
+        var hellos = all.Select((_, index) => _hub[index].Said.OfType<KeyProtocol.HelloSent>().Last().Hello);
         var result = new SealedResult(new(new byte[60]), HasFailed: false, Payload.Of(new(new byte[64])));
         return
         [
@@ -133,14 +133,14 @@ public sealed class FloodTests : IDisposable
             _hub.MakeOffer(isGuarded: false) with { Stage = OfferStage.Asks },
             new Sums(_hub.Next, 1, [sum]),
             new StartSent(id, Payload.Empty),
-            new ModelWanted(id, epoch),
+            new ModelWanted(id, generation),
             new Inbox(id, all, [new(new byte[92])]),
             new Survivors(id, all),
             new UnmaskRequest(id, [new(id, all[0], default)]),
             _hub.WantHello(),
-            new EpochProtocol.Members(id, [.. hellos]),
-            new EpochProtocol.AllKeys(id, epoch, _hub.Epoch.Parcels),
-            new ResultOffered(id, epoch, result),
+            new KeyProtocol.Members(id, [.. hellos]),
+            new KeyProtocol.AllKeys(id, generation, _hub.Generation.Parcels),
+            new ResultOffered(id, generation, result),
             new ReleaseWanted(id, default, [], WithModel: true),
             new AttemptClosed(id),
             new StudyProtocol.JobRelayed(_hub.Permit.Job),

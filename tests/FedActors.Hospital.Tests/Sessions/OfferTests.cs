@@ -45,7 +45,7 @@ public sealed class OfferTests
     }
 
     [Test]
-    public void A_restarted_hospital_answers_no_offer_of_its_old_epoch()
+    public void A_restarted_hospital_answers_no_offer_of_its_old_generation()
     {
         using var hub = new PlayedHub(Plans.Small(), needsAll: true);
         var offered = hub.MakeOffer(isGuarded: false);
@@ -104,7 +104,7 @@ public sealed class OfferTests
 
         hub[0].Restart();
         hub.Sums[0] = other;
-        hub.BeginEpoch(hub.Ids);
+        hub.BeginGeneration(hub.Ids);
 
         Assert.That(hub.Ask<Declined>(hub.Ids[0], hub.MakeOffer(isGuarded: true)).Number,
             Is.EqualTo(SumFaults.SecaggPlanMismatch));
@@ -119,7 +119,7 @@ public sealed class OfferTests
             hub[0].Restart();
 
         hub.Sums.Clear();
-        hub.BeginEpoch(hub.Ids);
+        hub.BeginGeneration(hub.Ids);
 
         Assert.That(hub.Ask<Declined>(hub.Ids[0], hub.MakeOffer(isGuarded: true)).Reason, Is.EqualTo(DropReason.Ahead));
     }
@@ -135,17 +135,18 @@ public sealed class OfferTests
             Is.EqualTo(SumFaults.SecaggWeakParameters));
     }
 
-    // With these three cohorts, the audit's hub and the hospital d have read the exact counts of a, b and c.
+    // With these three sets of participants, the audit's hub and the hospital d have read the exact counts of a, b and
+    // c.
     [Test]
-    public void The_hub_and_one_hospital_get_no_sum_of_a_smaller_cohort_unless_the_job_is_signed_for_that(
+    public void The_hub_and_one_hospital_get_no_sum_of_a_smaller_round_unless_the_job_is_signed_for_that(
         [Values] bool needsAll, [Values(0, 1, 2)] int missing)
     {
         using var hub = new PlayedHub(Plans.Small(), hospitals: 4, needsAll);
-        var cohort = hub.Ids.RemoveAt(missing);
-        var offered = hub.MakeOffer(isGuarded: false, cohort);
-        offered = offered with { Offer = offered.Offer with { Cohort = cohort } };
+        var participants = hub.Ids.RemoveAt(missing);
+        var offered = hub.MakeOffer(isGuarded: false, participants);
+        offered = offered with { Offer = offered.Offer with { Participants = participants } };
 
-        var answers = cohort.Select(hospital => hub.Ask(hospital, offered)).ToList();
+        var answers = participants.Select(hospital => hub.Ask(hospital, offered)).ToList();
 
         Assert.That(answers, needsAll ? Is.All.InstanceOf<Declined>() : Is.All.InstanceOf<Upload>());
     }
@@ -155,7 +156,7 @@ public sealed class OfferTests
     {
         using var hub = new PlayedHub(Noisy);
         var offered = hub.MakeOffer(isGuarded: false);
-        var larger = offered.Offer with { Cohort = hub.Ids.Add(new HospitalId("zurich")) };
+        var larger = offered.Offer with { Participants = hub.Ids.Add(new HospitalId("zurich")) };
 
         Assert.That(hub.Ask<Declined>(hub.Ids[0], offered with { Offer = larger }).Number,
             Is.EqualTo(JobFaults.OfferNotSigned));

@@ -193,10 +193,10 @@ public sealed class RecordKeeperTests
     public void The_hub_cannot_take_a_head_out_of_a_parcel()
     {
         var parcel = new KeyParcel(_hub.Ids[1], _hub.Ids[0], default, default, default) { Heads = [Start().Sign()] }
-            .SignedBy(_hub.Study.Keys[_hub.Ids[1]], epoch: default);
+            .SignedBy(_hub.Study.Keys[_hub.Ids[1]], generation: default);
 
-        Assert.That(parcel.IsGenuine(_hub.Study.Roster, epoch: default));
-        Assert.That((parcel with { Heads = [] }).IsGenuine(_hub.Study.Roster, epoch: default), Is.False);
+        Assert.That(parcel.IsGenuine(_hub.Study.Roster, generation: default));
+        Assert.That((parcel with { Heads = [] }).IsGenuine(_hub.Study.Roster, generation: default), Is.False);
     }
 
     [Test]
@@ -215,8 +215,8 @@ public sealed class RecordKeeperTests
 
         static object? MakeUp(Type type)
         {
-            if (type == typeof(Population))
-                return new Population("ward", default);
+            if (type == typeof(PrivacyScope))
+                return new PrivacyScope("ward", default);
             return type == typeof(string) ? "text" : Activator.CreateInstance(type);
         }
     }

@@ -49,7 +49,7 @@ public sealed class ResultTests : IDisposable
     public void A_result_that_a_colluder_has_changed_is_disputed([Values] bool changesModel)
     {
         _hub.RunRounds(Rounds);
-        var jobKey = _hub.StealKey(4, _hub.Epoch!.KeyId);
+        var jobKey = _hub.StealKey(4, _hub.Generation!.KeyId);
         var honest = Propose();
         var history = _hub.Sums.Aggregate(_hub.Permit.Job.Job.Hash, JobHistory.Extend);
         using var key = honest.Unwrap(jobKey, history)!;
@@ -74,7 +74,7 @@ public sealed class ResultTests : IDisposable
         _hub.RunRounds(Rounds);
         var early = _hub.Next with { Round = Rounds };
 
-        _hub.Ask<Declined>(Ids[1], new ResultOffered(early, _hub.Epoch!.Epoch, Propose()));
+        _hub.Ask<Declined>(Ids[1], new ResultOffered(early, _hub.Generation!.Generation, Propose()));
 
         Assert.That(_hub[1].Releases.Entries.Select(entry => entry.Kind), Has.None.EqualTo(ReleaseKind.Signature));
         Assert.That(_hub[1].Log.Select(line => line.Severity), Has.None.EqualTo(Severity.Error));
@@ -89,7 +89,7 @@ public sealed class ResultTests : IDisposable
         var result = Propose();
         _hub.Sums[0] = other;
 
-        _hub.Ask<Declined>(Ids[1], new ResultOffered(_hub.Next, _hub.Epoch!.Epoch, result));
+        _hub.Ask<Declined>(Ids[1], new ResultOffered(_hub.Next, _hub.Generation!.Generation, result));
 
         Assert.That(_hub[1].Releases.Entries.Select(entry => entry.Kind), Has.None.EqualTo(ReleaseKind.Signature));
     }
@@ -100,7 +100,7 @@ public sealed class ResultTests : IDisposable
         _hub.RunRounds(Rounds);
 
         _hub.Ask<Declined>(
-            Ids[1], new ResultOffered(_hub.Next, _hub.Epoch!.Epoch, Propose() with { HasFailed = true }));
+            Ids[1], new ResultOffered(_hub.Next, _hub.Generation!.Generation, Propose() with { HasFailed = true }));
     }
 
     [Test]
@@ -110,7 +110,7 @@ public sealed class ResultTests : IDisposable
         _hub[4].Restart();
         _hub.RunRounds(1, Ids[..4]);
 
-        _hub.BeginEpoch(Ids);
+        _hub.BeginGeneration(Ids);
 
         Assert.That(Sign(Propose(), Ids[4..]).Single().Agrees, Is.True);
     }
@@ -123,7 +123,7 @@ public sealed class ResultTests : IDisposable
         Sign(Propose(), Ids);
 
         _hub[0].Restart();
-        _hub.BeginEpoch(Ids);
+        _hub.BeginGeneration(Ids);
 
         Assert.That(_hub.Ask<Declined>(Ids[0], _hub.MakeOffer(isGuarded: true)).Number,
             Is.EqualTo(StudyFaults.JobRunsOnce));
@@ -139,7 +139,8 @@ public sealed class ResultTests : IDisposable
         _hub.RunRounds(Rounds - 1, Ids[..4]);
 
         Assert.That(_hub.Ask<Declined>(Ids[4], WantRelease(early, alone)).Reason, Is.EqualTo(DropReason.Held));
-        Assert.That(_hub.Ask<Declined>(Ids[4], new ResultOffered(_hub.Next, _hub.Epoch!.Epoch, Propose())).Number,
+        Assert.That(
+            _hub.Ask<Declined>(Ids[4], new ResultOffered(_hub.Next, _hub.Generation!.Generation, Propose())).Number,
             Is.EqualTo(StudyFaults.JobRunsOnce));
     }
 
@@ -162,7 +163,7 @@ public sealed class ResultTests : IDisposable
         var book = _hub.Review(4);
         _hub.RunRounds(Rounds);
         var result = Propose();
-        var held = _hub.Ask<Declined>(Ids[4], new ResultOffered(_hub.Next, _hub.Epoch!.Epoch, result));
+        var held = _hub.Ask<Declined>(Ids[4], new ResultOffered(_hub.Next, _hub.Generation!.Generation, result));
         var others = Sign(result, Ids[..4]);
 
         Assert.That(held.Reason, Is.EqualTo(DropReason.Held));
@@ -172,7 +173,7 @@ public sealed class ResultTests : IDisposable
 
         var (_, job, seen) = book.Events.OfType<StudyEvent.ResultHeld>().Single();
         book.Add(new StudyEvent.ResultAccepted(default, job, Digest.Of("another result"u8), "officer"));
-        _hub.Ask<Declined>(Ids[4], new ResultOffered(_hub.Next, _hub.Epoch!.Epoch, result));
+        _hub.Ask<Declined>(Ids[4], new ResultOffered(_hub.Next, _hub.Generation!.Generation, result));
         book.Add(new StudyEvent.ResultAccepted(default, job, seen, "officer"));
         _hub.Ask<Released>(Ids[0], WantRelease(result, [.. others, .. Sign(result, Ids[4..])]));
     }
@@ -180,9 +181,9 @@ public sealed class ResultTests : IDisposable
     [Test]
     public void A_hospital_whose_hello_the_hub_has_hidden_counts_as_reviewing()
     {
-        _hub.BeginEpoch(Ids[1..]);
+        _hub.BeginGeneration(Ids[1..]);
         _hub.RunRounds(Rounds, Ids[1..]);
-        _hub.BeginEpoch(Ids[..4]);
+        _hub.BeginGeneration(Ids[..4]);
         var result = Propose();
 
         var verdicts = Sign(result, Ids[..4]);
@@ -210,7 +211,7 @@ public sealed class ResultTests : IDisposable
         _hub.RunRounds(Rounds);
         _hub[1].Releases.IsFull = true;
 
-        var answer = _hub.Ask<Declined>(Ids[1], new ResultOffered(_hub.Next, _hub.Epoch!.Epoch, Propose()));
+        var answer = _hub.Ask<Declined>(Ids[1], new ResultOffered(_hub.Next, _hub.Generation!.Generation, Propose()));
 
         Assert.That(answer.Reason, Is.EqualTo(DropReason.StateNotKept));
     }
@@ -240,11 +241,12 @@ public sealed class ResultTests : IDisposable
     }
 
     private SealedResult Propose(HospitalId? by = null) =>
-        _hub.Ask<ResultProposed>(by ?? Ids[0], new ResultWanted(_hub.Next, _hub.Epoch!.Epoch)).Result;
+        _hub.Ask<ResultProposed>(by ?? Ids[0], new ResultWanted(_hub.Next, _hub.Generation!.Generation)).Result;
 
     private ImmutableArray<SealedVerdict> Sign(SealedResult result, ImmutableArray<HospitalId> signers) =>
         [.. signers.Select(
-            id => _hub.Ask<ResultAnswered>(id, new ResultOffered(_hub.Next, _hub.Epoch!.Epoch, result)).Verdict)];
+            id => _hub.Ask<ResultAnswered>(
+                id, new ResultOffered(_hub.Next, _hub.Generation!.Generation, result)).Verdict)];
 
     private ReleaseWanted WantRelease(SealedResult result, ImmutableArray<SealedVerdict> verdicts) =>
         new(_hub.Next, result.Name(), verdicts, WithModel: true);

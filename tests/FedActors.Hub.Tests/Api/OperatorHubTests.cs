@@ -17,7 +17,7 @@ namespace FedActors.Hub.Tests.Api;
 /// <summary>Commands at a hub whose scheduler answers as the test says.</summary>
 public sealed class OperatorHubTests : ActorTest
 {
-    private static readonly SignedJob Signed = MadeUpHub.SignJob(new CohortRules());
+    private static readonly SignedJob Signed = MadeUpHub.SignJob(new ParticipationRules());
     private static readonly Fault Full = new(RuntimeFaults.DiskLow, "The disk is full.", "", "Free some space.");
 
     [Test]

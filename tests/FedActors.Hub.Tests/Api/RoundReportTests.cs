@@ -90,7 +90,7 @@ public sealed class RoundReportTests
         var job = Job("first", JobStage.Running, "The job trains without rome.");
         var open = new RoundStatus(
             new RoundId("first", 1, 1), RoundPhase.Training, Now, Now.AddHours(1), [Berlin, Paris], [], []);
-        var view = View([job], attached: false) with { Patience = TimeSpan.FromSeconds(30) };
+        var view = View([job], attached: false) with { Timeout = TimeSpan.FromSeconds(30) };
 
         string Text(int seconds) => RoundReport.Explain(
             view, job, 1, new JobProtocol.JobRecords([], []), open, Now.AddSeconds(seconds), false).Text;
@@ -115,7 +115,7 @@ public sealed class RoundReportTests
 
     private static SchedulerProtocol.JobView Job(string name, JobStage stage, string reason = "")
     {
-        var signed = MadeUpHub.SignJob(new CohortRules { Minimum = 2 });
+        var signed = MadeUpHub.SignJob(new ParticipationRules { Minimum = 2 });
         signed = signed with { Outline = signed.Outline with { Rounds = 60 } };
         var journaled = stage == JobStage.Running ? JobStage.Waiting : stage;
         var job = new ScheduledJob(name, signed, Now, journaled, reason, IsToEnd: false);

@@ -10,11 +10,11 @@ namespace FedActors.Hub.Tests.Cluster;
 [FixtureLifeCycle(LifeCycle.InstancePerTestCase)]
 public sealed class LeaderMachineTests : IDisposable
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(10);
     private static readonly Peer Singleton = new Peer.Child("singleton"), Operator = new Peer.Child("operator");
     private static readonly SchedulerProtocol.ViewWanted Request = new();
 
-    private readonly LeaderMachine _machine = new(Patience);
+    private readonly LeaderMachine _machine = new(Timeout);
 
     public void Dispose() => _machine.Dispose();
 
@@ -28,7 +28,7 @@ public sealed class LeaderMachineTests : IDisposable
     }
 
     [Test]
-    public void A_request_waits_until_the_journal_of_the_new_epoch_is_read()
+    public void A_request_waits_until_the_journal_of_the_new_term_is_read()
     {
         BeginClaim();
         Assert.That(Handle(Request, Operator), Is.Empty);
@@ -42,7 +42,7 @@ public sealed class LeaderMachineTests : IDisposable
     [Test]
     public void A_request_is_refused_when_its_operator_gives_up_and_never_runs()
     {
-        var late = BeginClaim().OfType<Effect.StartTimer>().Single(timer => timer.After == Patience).Message;
+        var late = BeginClaim().OfType<Effect.StartTimer>().Single(timer => timer.After == Timeout).Message;
         Handle(Request, Operator);
 
         Assert.That(ListSent(Handle(late)), Is.EqualTo((object[])[new SchedulerProtocol.NotLeading(true)]));
@@ -97,9 +97,9 @@ public sealed class LeaderMachineTests : IDisposable
         BeginClaim();
         var reader = Handle(new Claimed(7)).OfType<StartReader>().Single().Child;
         var check = Handle(new JournalRead(), reader).OfType<Effect.StartTimer>().Single();
-        Assert.That(Handle(check.Message), Is.EqualTo((Effect[])[new ReadEpoch()]));
+        Assert.That(Handle(check.Message), Is.EqualTo((Effect[])[new ReadTerm()]));
 
-        var effects = Handle(new EpochRead(newest));
+        var effects = Handle(new TermRead(newest));
 
         Assert.That(effects.Single(), Is.EqualTo(stops ? new StopFormerLeader() : (Effect)check));
     }
@@ -112,7 +112,7 @@ public sealed class LeaderMachineTests : IDisposable
         Handle(new JournalRead(), reader);
         Handle(new Resign(), Singleton);
 
-        Assert.That(Handle(new EpochRead(8)), Is.Empty);
+        Assert.That(Handle(new TermRead(8)), Is.Empty);
     }
 
     [Test]

@@ -7,7 +7,7 @@ namespace FedActors.Hub.Tests.Gateway;
 
 public sealed class RemoteHospitalsTests
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(30);
     private static readonly ImmutableArray<HospitalId> Members = [new("berlin"), new("madrid"), new("paris")];
     private static readonly HospitalId Berlin = Members[0];
 
@@ -16,14 +16,14 @@ public sealed class RemoteHospitalsTests
     [Test]
     public void A_disconnected_hospital_is_away_at_once_and_gone_after_the_timeout()
     {
-        var hospitals = new RemoteHospitals(() => Members, Patience, _clock);
+        var hospitals = new RemoteHospitals(() => Members, Timeout, _clock);
         hospitals.Hear(Berlin);
         Assert.That(hospitals.ExplainAbsence(Berlin), Is.Null);
 
         hospitals.Lose(Berlin);
         Assert.That((hospitals.ExplainAbsence(Berlin), hospitals.IsGone(Berlin)), Is.EqualTo(("away", false)));
 
-        _clock.Advance(Patience + TimeSpan.FromSeconds(1));
+        _clock.Advance(Timeout + TimeSpan.FromSeconds(1));
         Assert.That(hospitals.IsGone(Berlin), Is.True);
         hospitals.Hear(Berlin);
         Assert.That((hospitals.ExplainAbsence(Berlin), hospitals.IsGone(Berlin)), Is.EqualTo(((string?)null, false)));
@@ -33,7 +33,7 @@ public sealed class RemoteHospitalsTests
     public void A_hospital_that_is_revoked_is_gone_at_once()
     {
         var members = Members;
-        var hospitals = new RemoteHospitals(() => members, Patience, _clock);
+        var hospitals = new RemoteHospitals(() => members, Timeout, _clock);
         hospitals.Hear(Berlin);
 
         members = Members.Remove(Berlin);
@@ -45,7 +45,7 @@ public sealed class RemoteHospitalsTests
     [Test]
     public void A_hospital_with_a_new_key_is_gone_until_it_connects_with_this_key()
     {
-        var hospitals = new RemoteHospitals(() => Members, Patience, _clock);
+        var hospitals = new RemoteHospitals(() => Members, Timeout, _clock);
         hospitals.Hear(Berlin);
 
         hospitals.Forget(Berlin);

@@ -32,15 +32,15 @@ public sealed class AuditChainTests
     {
         var changed = Journal.SetItem(SecondCommit, change((FederationEvent.RoundCommitted)Journal[SecondCommit]));
 
-        Assert.That(Fold(Journal).Rounds, Has.Count.EqualTo(3));
-        Assert.Throws<InvalidOperationException>(() => Fold(changed));
+        Assert.That(Replay(Journal).Rounds, Has.Count.EqualTo(3));
+        Assert.Throws<InvalidOperationException>(() => Replay(changed));
     }
 
     [Test]
     public void A_rewritten_journal_has_different_links_from_the_first_change_on()
     {
-        var links = Fold(Journal).Rounds.Select(round => round.Link);
-        var others = Fold(Write(second: 9)).Rounds.Select(round => round.Link);
+        var links = Replay(Journal).Rounds.Select(round => round.Link);
+        var others = Replay(Write(second: 9)).Rounds.Select(round => round.Link);
 
         Assert.That(links.Zip(others, (one, other) => one == other), Is.EqualTo((bool[])[true, false, false]));
     }
@@ -49,10 +49,10 @@ public sealed class AuditChainTests
     {
         ImmutableArray<FederationEvent> journal = [.. MadeUpHub.Begin(Hospitals)];
         foreach (var value in (byte[])[1, second, 3])
-            journal = journal.AddRange(MadeUpHub.RunRound(Fold(journal), MadeUpHub.Fill(value)));
+            journal = journal.AddRange(MadeUpHub.RunRound(Replay(journal), MadeUpHub.Fill(value)));
         return journal;
     }
 
-    private static FederationState Fold(ImmutableArray<FederationEvent> journal) =>
-        MadeUpHub.Fold(FederationState.Empty, journal);
+    private static FederationState Replay(ImmutableArray<FederationEvent> journal) =>
+        MadeUpHub.Replay(FederationState.Empty, journal);
 }

@@ -13,7 +13,7 @@ public sealed class FederationStateTests
 
     private static readonly DateTimeOffset Now = DateTimeOffset.UnixEpoch;
     private static readonly ImmutableArray<HospitalId> Roster = MadeUpStudy.NameHospitals(3);
-    private static readonly FederationState Started = MadeUpHub.Fold(FederationState.Empty, MadeUpHub.Begin(Roster));
+    private static readonly FederationState Started = MadeUpHub.Replay(FederationState.Empty, MadeUpHub.Begin(Roster));
 
     [Test]
     public void The_same_job_again_writes_nothing_and_another_is_refused()
@@ -29,7 +29,7 @@ public sealed class FederationStateTests
     public void A_round_is_committed_once_and_a_serial_is_offered_once()
     {
         var events = MadeUpHub.RunRound(Started, MadeUpHub.Fill(1));
-        var committed = MadeUpHub.Fold(Started, events);
+        var committed = MadeUpHub.Replay(Started, events);
         var again = (FederationEvent.OfferMade)events[0];
 
         Assert.That(committed.Next, Is.EqualTo(new RoundId("job", 2, 1)));
@@ -56,7 +56,7 @@ public sealed class FederationStateTests
         var open = Started.Apply(MadeUpHub.RunRound(Started, MadeUpHub.Fill(1))[0]);
         var later = open.Open!.At.AddMinutes(1);
 
-        var submittedAgain = MadeUpHub.Fold(open, open.CloseAttemptBefore(submitted: later, later));
+        var submittedAgain = MadeUpHub.Replay(open, open.CloseAttemptBefore(submitted: later, later));
 
         Assert.That(open.CloseAttemptBefore(submitted: open.Open.At, later), Is.Empty);
         Assert.That(submittedAgain.Open, Is.Null);
@@ -76,7 +76,7 @@ public sealed class FederationStateTests
     [Test]
     public void A_job_goes_on_with_the_hospitals_that_are_members_now()
     {
-        var next = MadeUpHub.Fold(Started, Events(Started.DecideJob("job", default, Roster[1..], Now)));
+        var next = MadeUpHub.Replay(Started, Events(Started.DecideJob("job", default, Roster[1..], Now)));
 
         Assert.That(next.Roster, Is.EqualTo(Roster[1..]));
         Assert.That(next.Link, Is.Not.EqualTo(Started.Link), "the audit chain covers the change");
@@ -97,14 +97,14 @@ public sealed class FederationStateTests
                 100 * Megabyte, default, Digest.Of([(byte)round]))
             };
             int[] stored = [round - 1, round - 2, Math.Min(round - 1, lastStored)];
-            state = MadeUpHub.Fold(state, MadeUpHub.RunRound(state, vector, stored, mostBytes: 1000 * Megabyte));
+            state = MadeUpHub.Replay(state, MadeUpHub.RunRound(state, vector, stored, mostBytes: 1000 * Megabyte));
         }
 
         Assert.That(state.ListKeptSums(), Has.Length.EqualTo(kept));
     }
 
     private static FederationState Commit(FederationState state, SealedVector vector) =>
-        MadeUpHub.Fold(state, MadeUpHub.RunRound(state, vector));
+        MadeUpHub.Replay(state, MadeUpHub.RunRound(state, vector));
 
     private static FederationEvent.AttemptFailed Fail(RoundId id) => new(Now, id, JobFaults.TooFewHospitals, "few", []);
 

@@ -12,14 +12,14 @@ public sealed class InvitationTests
     private static readonly ImmutableArray<HospitalId> Members =
         [new("a"), new("b"), new("c"), new("d"), new("e"), new("f")];
 
-    private static readonly CohortRules Plan = new();
+    private static readonly ParticipationRules Plan = new();
 
     [Test]
     public void All_hospitals_are_asked_because_those_that_are_away_may_come_back()
     {
         var ready = Ready(Ask(Plan, away: "b"));
 
-        Assert.That(ready.Cohort, Is.EqualTo(Members));
+        Assert.That(ready.Participants, Is.EqualTo(Members));
     }
 
     [Test]
@@ -28,7 +28,7 @@ public sealed class InvitationTests
         var ready = Ready(Invitation.InviteStudy(Members, _ => null));
         var blocked = Blocked(Invitation.InviteStudy(Members, hospital => hospital == Members[5] ? "away" : null));
 
-        Assert.That(ready.Cohort, Is.EqualTo(Members));
+        Assert.That(ready.Participants, Is.EqualTo(Members));
         Assert.That(blocked.Number, Is.EqualTo(JobFaults.SameHospitalsOnly));
         Assert.That(blocked.Reason, Does.Contain("Not there: f (away)"));
     }
@@ -52,30 +52,30 @@ public sealed class InvitationTests
     }
 
     [Test]
-    public void Without_absences_a_cohort_depends_only_on_seed_and_round_and_includes_required_hospitals()
+    public void Without_absences_a_round_depends_only_on_seed_and_round_and_includes_required_hospitals()
     {
         var plan = Plan with { Fraction = 0.5, Require = [new HospitalId("e")] };
 
-        var drawn = Enumerable.Range(1, 50).Select(round => Ready(Ask(plan, "", round)).Cohort).ToArray();
+        var drawn = Enumerable.Range(1, 50).Select(round => Ready(Ask(plan, "", round)).Participants).ToArray();
 
-        Assert.That(drawn.Select(cohort => cohort.Length), Is.All.EqualTo(3));
-        Assert.That(drawn.All(cohort => cohort.Contains(new HospitalId("e"))), Is.True);
-        Assert.That(drawn.All(cohort => cohort.SequenceEqual(cohort.Order())), Is.True);
-        Assert.That(drawn.Select(cohort => string.Concat(cohort)).Distinct().Count(), Is.GreaterThan(3));
-        Assert.That(Ready(Ask(plan, "", 9)).Cohort, Is.EqualTo(drawn[8]));
+        Assert.That(drawn.Select(participants => participants.Length), Is.All.EqualTo(3));
+        Assert.That(drawn.All(participants => participants.Contains(new HospitalId("e"))), Is.True);
+        Assert.That(drawn.All(participants => participants.SequenceEqual(participants.Order())), Is.True);
+        Assert.That(drawn.Select(participants => string.Concat(participants)).Distinct().Count(), Is.GreaterThan(3));
+        Assert.That(Ready(Ask(plan, "", 9)).Participants, Is.EqualTo(drawn[8]));
     }
 
     [Test]
-    public void A_hospital_that_is_away_gives_its_place_in_a_drawn_cohort_to_one_that_is_there()
+    public void A_hospital_that_is_away_gives_its_place_in_a_drawn_round_to_one_that_is_there()
     {
         var plan = Plan with { Fraction = 0.5 };
 
         foreach (var round in Enumerable.Range(1, 20))
-            Assert.That(string.Concat(Ready(Ask(plan, "ad", round)).Cohort),
+            Assert.That(string.Concat(Ready(Ask(plan, "ad", round)).Participants),
                 Does.Not.Contain("a").And.Not.Contain("d"));
     }
 
-    private static Invitation Ask(CohortRules rules, string away, int round = 1) => Invitation.Invite(
+    private static Invitation Ask(ParticipationRules rules, string away, int round = 1) => Invitation.Invite(
         new Quorum(rules, Noise: null), new Lottery(Seed: 7, round), Members,
         hospital => away.Contains($"{hospital}", StringComparison.Ordinal) ? "away" : null);
 

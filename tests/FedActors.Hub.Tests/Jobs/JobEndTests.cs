@@ -14,10 +14,10 @@ public sealed class JobEndTests
 {
     private const int Hospitals = 10;
 
-    private static readonly ImmutableArray<HospitalId> Cohort =
+    private static readonly ImmutableArray<HospitalId> Participants =
         [.. Enumerable.Range(0, Hospitals).Select(number => new HospitalId($"h{number}"))];
 
-    private static readonly SignedJob Job = MadeUpHub.SignJob(new CohortRules());
+    private static readonly SignedJob Job = MadeUpHub.SignJob(new ParticipationRules());
     private static readonly int Needed = Job.Quorum.CountNeeded(Hospitals);
 
     [Test]
@@ -61,14 +61,14 @@ public sealed class JobEndTests
 
         Assert.That(After(Job, silent, attempts: 2), Is.Null);
         var fault = After(Job, silent, attempts: 3)!;
-        Assert.That((fault.Number, fault.Where), Is.EqualTo((JobFaults.TooFewHospitals, "job.cohort.minimum")));
+        Assert.That((fault.Number, fault.Where), Is.EqualTo((JobFaults.TooFewHospitals, "job.participation.minimum")));
     }
 
     [Test]
     public void A_required_hospital_that_is_ahead_ends_the_job_alone()
     {
         var one = Failed(1, DropReason.Ahead);
-        var job = MadeUpHub.SignJob(new CohortRules { Require = [Cohort[0]] });
+        var job = MadeUpHub.SignJob(new ParticipationRules { Require = [Participants[0]] });
 
         Assert.That(After(job, one, attempts: 1)!.Number, Is.EqualTo(HubFaults.HubBehind));
     }
@@ -104,7 +104,7 @@ public sealed class JobEndTests
     {
         var failure = new FederationEvent.AttemptFailed(
             default, failed.Id, failed.Number, failed.Reason, failed.Dropped);
-        return JobEnd.After(job, Cohort, failed, [.. Enumerable.Repeat(failure, attempts)]);
+        return JobEnd.After(job, Participants, failed, [.. Enumerable.Repeat(failure, attempts)]);
     }
 
     private static SupervisionProtocol.RoundFailed Failed(int dropped, DropReason reason) => new(

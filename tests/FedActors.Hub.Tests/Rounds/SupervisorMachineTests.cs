@@ -180,7 +180,7 @@ public sealed class SupervisorMachineTests : IDisposable
 
     private void Open(bool isGuarded, ImmutableArray<HospitalId>? previous = null)
     {
-        var offer = new Offer(Id, Epoch: default, KeyId: default, Serial: 2, isGuarded, Ids, Ids);
+        var offer = new Offer(Id, Generation: default, KeyId: default, Serial: 2, isGuarded, Ids, Ids);
         var order = new SupervisionProtocol.OpenRound(
             new Offered(offer, OfferStage.Usual), _study.Permit.Job, Absent: []);
         Handle(order with { Previous = previous ?? Ids });

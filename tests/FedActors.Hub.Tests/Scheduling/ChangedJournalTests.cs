@@ -14,7 +14,7 @@ namespace FedActors.Hub.Tests.Scheduling;
 
 public sealed class ChangedJournalTests
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(60);
 
     [Test]
     public async Task An_event_that_was_changed_in_the_database_is_refused_by_its_number_and_nothing_is_lost()
@@ -89,19 +89,19 @@ public sealed class ChangedJournalTests
             var failure = Inbox.Create(system);
             system.EventStream.Subscribe(failure.Receiver, typeof(Error));
             ImmutableArray<HospitalId> members = [.. Many.Select((_, number) => new HospitalId($"h{number:000}"))];
-            var hospitals = new RemoteHospitals(() => members, Patience, TimeProvider.System);
+            var hospitals = new RemoteHospitals(() => members, Timeout, TimeProvider.System);
             using var study = new MadeUpStudy(MadeUpStudy.NameHospitals(3));
             var context = new HubContext(hospitals, new HubIdentity(study.HubKey, study.Roster));
             var hub = new HubServices(hospitals, Nobody.Instance, TimeProvider.System, context);
             var scheduler = system.ActorOf(JobScheduler.Props(hub));
             foreach (var (number, reason) in more.Index())
                 await scheduler.Ask<SchedulerProtocol.Accepted>(
-                    new SchedulerProtocol.Suspend($"{members[number]}", reason), Patience);
+                    new SchedulerProtocol.Suspend($"{members[number]}", reason), Timeout);
             // The store answers in order. So this answer shows that the scheduler's snapshot is saved.
             await Persistence.Instance.Apply(system).SnapshotStoreFor(DatabaseSnapshots.PluginId)
-                .Ask(new LoadSnapshot("scheduler", SnapshotSelectionCriteria.Latest, long.MaxValue), Patience);
+                .Ask(new LoadSnapshot("scheduler", SnapshotSelectionCriteria.Latest, long.MaxValue), Timeout);
             failure.Send(scheduler, new SchedulerProtocol.ViewWanted());
-            var answer = failure.ReceiveWhere(said => said is SchedulerProtocol.View || IsFault(said), Patience);
+            var answer = failure.ReceiveWhere(said => said is SchedulerProtocol.View || IsFault(said), Timeout);
             return answer is SchedulerProtocol.View view
                 ? string.Join(", ", view.Hospitals.Select(hospital => hospital.Suspended).OfType<string>())
                 : $"{((Error)answer).Message}";

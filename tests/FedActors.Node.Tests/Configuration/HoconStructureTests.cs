@@ -79,7 +79,7 @@ public sealed class HoconStructureTests
             job {
               name = x, target = y
               inputs { age { values = [{{Listed('v')}}], {{Listed('u')[..length]}} = 1 } }
-              cohort { require = [{{Listed('h')}}], {{Listed('k')[..length]}} = 1 }
+              participation { require = [{{Listed('h')}}], {{Listed('k')[..length]}} = 1 }
             }
             """;
 

@@ -10,7 +10,7 @@ namespace FedActors.Node.Tests.Consoles;
 [Category("Slow")]
 public sealed class WebhookTests : StudyFixture
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(3);
+    private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(3);
 
     [Test]
     public async Task Each_officer_hears_of_a_new_study_and_the_operator_of_the_job_that_waits_for_them()
@@ -56,7 +56,7 @@ public sealed class WebhookTests : StudyFixture
 
     private static async Task<JsonNode> ReceiveAsync(HttpListener receiver)
     {
-        var post = await receiver.GetContextAsync().WaitAsync(Patience);
+        var post = await receiver.GetContextAsync().WaitAsync(Timeout);
         var message = await JsonNode.ParseAsync(post.Request.InputStream);
         post.Response.Close();
         return message!;

@@ -27,7 +27,7 @@ public sealed class JournalSerializerTests : ActorTest
     private static readonly SignedStudy Study = new(Two, MadeUpStudy.Plan([A, B]), "rita", Signature);
     private static readonly ByteString Bytes = new([1, 2, 3, 4]);
     private static readonly Dropout Gone = new(B, RoundPhase.Training, DropReason.Failed, "It failed.");
-    private static readonly Fault Failure = new(JobFaults.TooFewHospitals, "Too few.", "job.cohort", "Wait.");
+    private static readonly Fault Failure = new(JobFaults.TooFewHospitals, "Too few.", "job.participation", "Wait.");
     private static readonly Offer Offer = new(Id, One, Two, Serial: 7, IsGuarded: true, [A, B], [A], Draw: 3);
     private static readonly ReaderBox Box = new(One, Bytes, Bytes, Bytes);
 
@@ -83,7 +83,7 @@ public sealed class JournalSerializerTests : ActorTest
     [
         (new FederationEvent.JobAccepted(At, "job", One, [A, B]), "job-accepted/1"),
         (new FederationEvent.RosterChanged(At, [A, B]), "roster-changed/1"),
-        (new FederationEvent.EpochBegun(At, new EpochName(One, Two, [A, B], One)), "epoch-begun/1"),
+        (new FederationEvent.GenerationBegun(At, new GenerationName(One, Two, [A, B], One)), "generation-begun/1"),
         (new FederationEvent.OfferMade(At, Offer), "offer-made/1"),
         (new FederationEvent.RoundCommitted(At, Record, Sum, [2], 3, [Head]) { Link = One }, "round-committed/1"),
         (new FederationEvent.AttemptFailed(At, Id, JobFaults.TooFewHospitals, "few", [Gone]), "attempt-failed/1"),

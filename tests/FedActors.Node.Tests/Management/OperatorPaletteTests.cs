@@ -26,12 +26,12 @@ namespace FedActors.Node.Tests.Management;
 public sealed class OperatorPaletteTests : IAsyncDisposable
 {
     private SmallFederation _federation = new();
-    private readonly CancellationTokenSource _patience = new(TimeSpan.FromSeconds(90));
+    private readonly CancellationTokenSource _timeout = new(TimeSpan.FromSeconds(90));
 
     public async ValueTask DisposeAsync()
     {
         await _federation.DisposeAsync();
-        _patience.Dispose();
+        _timeout.Dispose();
     }
 
     [Test]
@@ -94,7 +94,7 @@ public sealed class OperatorPaletteTests : IAsyncDisposable
         await _federation.DisposeAsync();
         _federation = new SmallFederation([.. SmallFederation.Hospitals, "rome"]);
         var file = _federation.WriteJob(
-            keys: "inputs.x.scale = auto, training.rounds = 10, cohort { deadline = 3s, attempts = 1000 }");
+            keys: "inputs.x.scale = auto, training.rounds = 10, participation { deadline = 3s, attempts = 1000 }");
         _federation.Brake.HoldAt(5);
         var hub = await StartHub("patience = 5s");
         foreach (var hospital in SmallFederation.Hospitals)
@@ -109,7 +109,7 @@ public sealed class OperatorPaletteTests : IAsyncDisposable
         await WatchUntil("4 hospitals in");
 
         await One(hub, "job abort", "small");
-        await hub.Scheduler.Ask<SchedulerProtocol.Ended>(new SchedulerProtocol.WhenEnded(), _patience.Token);
+        await hub.Scheduler.Ask<SchedulerProtocol.Ended>(new SchedulerProtocol.WhenEnded(), _timeout.Token);
         Assert.That(string.Join(' ', await ExportWarnings(hub)),
             Does.Contain("missed the step 'prepare': rome.").And.Contain("The job is not done.")
                 .And.StartWith(Disclosure.RowsWarning));
@@ -127,7 +127,7 @@ public sealed class OperatorPaletteTests : IAsyncDisposable
     public async Task A_round_without_a_hospital_names_it_its_phase_the_reason_and_what_to_do()
     {
         var file = _federation.WriteJob(
-            "short", "cohort { deadline = 1s, attempts = 1 }, secure-aggregation.phase-deadline = 15s");
+            "short", "participation { deadline = 1s, attempts = 1 }, secure-aggregation.phase-deadline = 15s");
         var hub = await StartHub("patience = 300s");
         await Submit(hub, file);
         // paris approves the job, and then falls silent.
@@ -299,12 +299,12 @@ public sealed class OperatorPaletteTests : IAsyncDisposable
         Assert.That(listed["document"]!["jobs"]![0]!["job"]!.GetValue<string>(), Is.EqualTo("study.small"));
 
         using var stream = await http.GetAsync(new Uri("fed/rounds/watch", UriKind.Relative),
-            HttpCompletionOption.ResponseHeadersRead, _patience.Token);
+            HttpCompletionOption.ResponseHeadersRead, _timeout.Token);
         Assert.That(stream.Content.Headers.ContentType!.MediaType, Is.EqualTo("text/event-stream"));
         using var aborted = await http.PostAsJsonAsync("fed/job/abort", new Dictionary<string,
             string>
         { ["name"] = "small" });
-        Assert.That(await stream.Content.ReadAsStringAsync(_patience.Token), Does.Contain("waits for hospitals")
+        Assert.That(await stream.Content.ReadAsStringAsync(_timeout.Token), Does.Contain("waits for hospitals")
             .And.EndsWith("event: end\ndata: {}\n\n"));
 
         Assert.That(await Status(HttpMethod.Get, "fed/job/abort?name=small"), Is.EqualTo(HttpStatusCode.BadRequest),
@@ -323,7 +323,7 @@ public sealed class OperatorPaletteTests : IAsyncDisposable
             using var request = new HttpRequestMessage(method, path);
             foreach (var (name, value) in headers)
                 request.Headers.TryAddWithoutValidation(name, value);
-            using var response = await http.SendAsync(request, _patience.Token);
+            using var response = await http.SendAsync(request, _timeout.Token);
             return response.StatusCode;
         }
     }
@@ -383,7 +383,7 @@ public sealed class OperatorPaletteTests : IAsyncDisposable
         await _federation.Study.ProposeAsync();
         var signed = JsonSerializer.Serialize(_federation.Study.SignJob(file).Job, StudyJson.Options);
         var request = new OperatorRequest.SubmitJob(signed, file);
-        await foreach (var reply in HubCommands.RunAsync(AsResearcher(hub), request, _patience.Token))
+        await foreach (var reply in HubCommands.RunAsync(AsResearcher(hub), request, _timeout.Token))
             return reply;
         throw new InvalidOperationException("The hub did not answer.");
     }
@@ -418,15 +418,15 @@ public sealed class OperatorPaletteTests : IAsyncDisposable
         var request = command.Parse(argument => values.GetValueOrDefault(argument.Name));
         return command.Roles.Contains(Role.Researcher)
             ? RunAsResearcher(request)
-            : HubCommands.RunAsync(hub, request, _patience.Token);
+            : HubCommands.RunAsync(hub, request, _timeout.Token);
     }
 
     // Only the researcher's client can decrypt what the hospitals have written to her.
     private async IAsyncEnumerable<OperatorReply> RunAsResearcher(OperatorRequest request)
     {
         using var hub = await HubEndpoint.ConnectAsync(
-            _federation.Office.Researcher, OpenStudy.Silent, _patience.Token);
-        await foreach (var reply in OperatorClient.RunAsync(request, hub, _patience.Token))
+            _federation.Office.Researcher, OpenStudy.Silent, _timeout.Token);
+        await foreach (var reply in OperatorClient.RunAsync(request, hub, _timeout.Token))
             yield return new OperatorReply(reply.Document, reply.Text);
     }
 

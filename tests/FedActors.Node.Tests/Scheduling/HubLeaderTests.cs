@@ -53,7 +53,7 @@ public sealed class HubLeaderTests : VirtualTimeTest
         _leader.Tell(new SchedulerProtocol.Suspend("a", "new scanner"), TestActor);
         await Received(_leader);
 
-        Advance(OperatorHub.Patience);
+        Advance(OperatorHub.Timeout);
         Assert.That(ExpectMsg<SchedulerProtocol.NotLeading>().IsBeginning, Is.True);
         away.Set();
         await _leader.Ask<LeaderProtocol.Leading>(new LeaderProtocol.WhenLeading(), TimeSpan.FromSeconds(30));
@@ -136,7 +136,7 @@ public sealed class HubLeaderTests : VirtualTimeTest
 
     private sealed class WatchedDatabase(Action claiming) : MemoryDatabase
     {
-        public override (StateDatabase Database, long Epoch) Claim()
+        public override (StateDatabase Database, long Term) Claim()
         {
             claiming();
             return base.Claim();

@@ -104,7 +104,7 @@ public sealed class JobSchedulerTests : ActorTest
     private void Submit(string job) => Accepted(_study.Sign(SmallFederation.JobText(job)));
 
     private void ExpectBeginning(string job) => _gateway.FishForMessage<GatewayMachine.Say>(
-        say => (say.Message as EpochProtocol.HelloWanted)?.Id.Job == $"study.{job}");
+        say => (say.Message as KeyProtocol.HelloWanted)?.Id.Job == $"study.{job}");
 
     private void Accepted(object command) => Assert.That(Ask<SchedulerProtocol.Accepted>(command).WasNew, Is.True);
 

@@ -87,8 +87,8 @@ public sealed class LedgerQuestionTests : VirtualTimeTest
     private void Answer(HospitalId hospital, params SignedLedgerHead[] heads) =>
         _scheduler.Tell(new WitnessProtocol.LedgersRemembered(hospital, [.. heads]), TestActor);
 
-    private EpochProtocol.HelloWanted OfferedTo(HospitalId hospital) =>
-        Hospitals.ToDictionary(each => each, Told<EpochProtocol.HelloWanted>)[hospital];
+    private KeyProtocol.HelloWanted OfferedTo(HospitalId hospital) =>
+        Hospitals.ToDictionary(each => each, Told<KeyProtocol.HelloWanted>)[hospital];
 
     private TMessage Told<TMessage>(HospitalId hospital) =>
         (TMessage)_gateway.ExpectMsg<GatewayMachine.Say>(say => say.Hospital == hospital).Message;

@@ -13,7 +13,7 @@ namespace FedActors.Node.Tests.Scheduling;
 /// <summary>Six hospitals belong to the federation, and rome is away.</summary>
 public sealed class WaitingJobTests : VirtualTimeTest
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(10);
+    private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(10);
     private static readonly HospitalId Rome = new("rome");
 
     private ImmutableArray<HospitalId> _members =
@@ -30,7 +30,7 @@ public sealed class WaitingJobTests : VirtualTimeTest
         _gateway = Sys.ActorOf(
             ApprovingGateway.Props(ActorRefs.Nobody, (say, approval) => _answer(say.Hospital, approval)));
         _study = new PaperStudy(ThrowawayConsortium.Of(_members).Hub);
-        _hospitals = new RemoteHospitals(() => _members, Patience, Clock);
+        _hospitals = new RemoteHospitals(() => _members, Timeout, Clock);
         _hospitals.Open(_gateway);
         Hear();
         var hub = new HubServices(_hospitals, ActorRefs.Nobody, Clock, new HubContext(_hospitals, _study.Hub));
@@ -53,7 +53,7 @@ public sealed class WaitingJobTests : VirtualTimeTest
         await LookAsync();
 
         Assert.That(Jobs()[0].Stage, Is.EqualTo(JobStage.Failed));
-        Assert.That(Jobs()[0].Job.Reason, Does.Contain("rome (away)").And.Contain("job.cohort.patience"));
+        Assert.That(Jobs()[0].Job.Reason, Does.Contain("rome (away)").And.Contain("job.participation.timeout"));
     }
 
     [Test]
@@ -99,7 +99,7 @@ public sealed class WaitingJobTests : VirtualTimeTest
     [Test]
     public async Task A_job_whose_hospital_is_away_keeps_no_other_job_waiting()
     {
-        var first = await SubmitAsync("first", "cohort.require = [rome]");
+        var first = await SubmitAsync("first", "participation.require = [rome]");
         Assert.That(first.Notice, Does.Contain("among them rome").And.Contain("rome (away)"));
         await SubmitAsync("second");
 
@@ -110,7 +110,7 @@ public sealed class WaitingJobTests : VirtualTimeTest
     [Test]
     public async Task A_job_that_needs_a_revoked_hospital_fails_and_says_how_to_continue()
     {
-        await SubmitAsync("small", "cohort.require = [rome]");
+        await SubmitAsync("small", "participation.require = [rome]");
 
         _members = _members.Remove(Rome);
         await LookAsync();

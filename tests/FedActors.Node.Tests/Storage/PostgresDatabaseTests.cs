@@ -245,7 +245,7 @@ public sealed class PostgresDatabaseTests : ActorTest
         var (next, second) = database.Claim();
 
         Assert.That(second, Is.GreaterThan(first));
-        Assert.That(old.ReadEpoch(), Is.EqualTo(second));
+        Assert.That(old.ReadTerm(), Is.EqualTo(second));
         Write(next);
         foreach (var stale in (StateDatabase[])[old, database])
             Assert.That(() => Write(stale),
@@ -256,12 +256,12 @@ public sealed class PostgresDatabaseTests : ActorTest
     }
 
     [Test]
-    public void The_leaders_epoch_does_not_go_back_after_the_database_is_restored()
+    public void The_leaders_term_does_not_go_back_after_the_database_is_restored()
     {
         var database = PostgresDatabase.Open(Plan);
         _server.Execute(_database, "CREATE TABLE journal (n int)");
         var (_, heard) = database.Claim();
-        _server.Execute(_database, "UPDATE leader SET epoch = 1");
+        _server.Execute(_database, "UPDATE leader SET term = 1");
 
         var (_, next) = database.Claim();
 

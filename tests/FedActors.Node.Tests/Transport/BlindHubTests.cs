@@ -165,10 +165,10 @@ public sealed class BlindHubTests : IAsyncDisposable
         {
             var id = sum.Offer.Id;
             var key = keys.Find(sum.Offer.KeyId)!;
-            var round = history.Plan(sum.Offer.Cohort);
+            var round = history.Plan(sum.Offer.Participants);
             var shape = history.Describe(round);
             var words = new Seal(key, sum.Offer, shape).Open(sum)!;
-            history = history.Fold(sum, words.ToArray())!;
+            history = history.Update(sum, words.ToArray())!;
             secrets[$"the sum of {id}"] = words[..round.Code.Bytes];
             secrets[$"the plan of {id}"] = shape.Plan.ToBytes();
             secrets[$"the state after {id}"] = history.State.Hash.ToBytes();

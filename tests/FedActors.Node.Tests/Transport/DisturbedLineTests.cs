@@ -25,7 +25,7 @@ public sealed class DisturbedLineTests() : VirtualTimeTest("fedactors.tests.faul
     private static readonly TimeSpan Rhythm = TimeSpan.FromMilliseconds(300);
 
     // Time also passes while other threads train and mask. On a busy machine, a job took half an hour of it.
-    private static readonly TimeSpan Patience = TimeSpan.FromDays(1);
+    private static readonly TimeSpan Timeout = TimeSpan.FromDays(1);
 
     // Each vector, each sum and the model travel as a file.
     private static readonly ModelSettings Large = new() { Kind = ModelKind.Mlp, Hidden = [130, 130] };
@@ -35,16 +35,16 @@ public sealed class DisturbedLineTests() : VirtualTimeTest("fedactors.tests.faul
     [Test]
     public async Task A_job_ends_with_the_undisturbed_model_and_one_commit_a_round([Values(1, 2, 3)] int seed)
     {
-        var plan = Plans.Small(patients: 39, deadline: Patience);
+        var plan = Plans.Small(patients: 39, deadline: Timeout);
         plan = plan with { Train = plan.Train with { Model = Large } };
         var sites = Plans.Sites(3);
         ImmutableArray<HospitalId> cohort = [.. sites.Select(site => site.Hospital)];
         var consortium = ThrowawayConsortium.Of(cohort);
-        var hospitals = new RemoteHospitals(() => cohort, Patience, Clock);
+        var hospitals = new RemoteHospitals(() => cohort, Timeout, Clock);
         var files = new HospitalFiles(Path.GetTempPath());
         var gateway = Sys.ActorOf(HospitalGateway.Props(consortium.Hub, Clock, files), "hospitals");
         hospitals.Open(gateway);
-        gateway.Tell(new GatewayMachine.Open(hospitals, Digest.Of("hub"u8), Epoch: 0));
+        gateway.Tell(new GatewayMachine.Open(hospitals, Digest.Of("hub"u8), Term: 0));
         var blobs = Sys.ActorOf(Props.Create<MemoryBlobs>(_blobs));
         var hub = new HubServices(hospitals, blobs, Clock, new HubContext(hospitals, consortium.Hub));
         var permit = new PaperStudy(consortium.Hub).Allow(plan);
@@ -85,7 +85,7 @@ public sealed class DisturbedLineTests() : VirtualTimeTest("fedactors.tests.faul
     {
         actors[0].Tell(start, TestActor);
         var told = new List<object>();
-        for (var passed = TimeSpan.Zero; passed < Patience; passed += Rhythm)
+        for (var passed = TimeSpan.Zero; passed < Timeout; passed += Rhythm)
         {
             do
             {
@@ -105,7 +105,7 @@ public sealed class DisturbedLineTests() : VirtualTimeTest("fedactors.tests.faul
             }
             Advance(Rhythm);
         }
-        Assert.Fail($"The job did not end in {Patience}. It said: {string.Join("; ", told)}");
+        Assert.Fail($"The job did not end in {Timeout}. It said: {string.Join("; ", told)}");
         return told;
     }
 

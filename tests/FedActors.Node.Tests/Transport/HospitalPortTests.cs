@@ -266,18 +266,18 @@ public sealed class HospitalPortTests : ActorTest
 
     private static async Task<string> ReadSome(Stream stream)
     {
-        using var patience = new CancellationTokenSource(TimeSpan.FromSeconds(30));
+        using var timeout = new CancellationTokenSource(TimeSpan.FromSeconds(30));
         var bytes = new byte[1000];
-        return Encoding.Latin1.GetString(bytes, 0, await stream.ReadAsync(bytes, patience.Token));
+        return Encoding.Latin1.GetString(bytes, 0, await stream.ReadAsync(bytes, timeout.Token));
     }
 
     private static async Task<byte[]> ReadAll(Stream stream)
     {
-        using var patience = new CancellationTokenSource(TimeSpan.FromSeconds(60));
+        using var timeout = new CancellationTokenSource(TimeSpan.FromSeconds(60));
         using var all = new MemoryStream();
         try
         {
-            await stream.CopyToAsync(all, patience.Token);
+            await stream.CopyToAsync(all, timeout.Token);
         }
         catch (IOException)
         {

@@ -17,7 +17,7 @@ namespace FedActors.Node.Tests.Transport;
 public sealed class HubConnectionTests : VirtualTimeTest
 {
     private static readonly HospitalId Berlin = new("berlin");
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(1);
 
     private readonly ThrowawayConsortium _consortium = ThrowawayConsortium.Of([Berlin]);
     private readonly PlayedHub _hub = new();
@@ -27,13 +27,13 @@ public sealed class HubConnectionTests : VirtualTimeTest
     public async Task A_hospital_rejects_a_node_that_led_the_hub_before_another_node_did()
     {
         Connect();
-        var second = LedBy("second", epoch: 2);
+        var second = LedBy("second", term: 2);
         await _hub.Answer<Hello>(hello => second.Answer(hello));
         await _hub.Answer<Posted, Heard>(posted => new Heard(posted.Messages[^1].Number));
         await _hub.Answer<MailWanted, Broken>(wanted => new Broken(wanted.Session));
 
         // The first leader was cut off. It answers before the second one does.
-        await IsRefused(hello => LedBy("first", epoch: 1).Answer(hello), "led the hub before");
+        await IsRefused(hello => LedBy("first", term: 1).Answer(hello), "led the hub before");
         var challenge = await _hub.Answer<Hello>(hello => second.Answer(hello));
 
         var posted = await _hub.Next<Posted>();
@@ -45,7 +45,7 @@ public sealed class HubConnectionTests : VirtualTimeTest
     {
         Connect();
 
-        await IsRefused(hello => LedBy("first", epoch: 1).Answer(hello) with { Protocol = null }, "FA-7042");
+        await IsRefused(hello => LedBy("first", term: 1).Answer(hello) with { Protocol = null }, "FA-7042");
 
         await _hub.Next<Hello>();
     }
@@ -59,7 +59,7 @@ public sealed class HubConnectionTests : VirtualTimeTest
 
         await _hub.Answer<Hello, VersionRefused>(_ => new VersionRefused(99));
 
-        var warning = await warnings.ExpectMsgAsync<Warning>(Patience);
+        var warning = await warnings.ExpectMsgAsync<Warning>(Timeout);
         Assert.That($"{warning.Message}", Does.Contain("FA-7042").And.Contain("protocol 99"));
     }
 
@@ -69,12 +69,12 @@ public sealed class HubConnectionTests : VirtualTimeTest
         Connect();
         var warnings = CreateTestProbe();
         Sys.EventStream.Subscribe(warnings, typeof(Warning));
-        await _hub.Answer<Hello>(LedBy("first", epoch: 1).Answer);
+        await _hub.Answer<Hello>(LedBy("first", term: 1).Answer);
 
         await _hub.Answer<Posted>(posted => new Broken(posted.Messages[0].Session));
 
         await warnings.FishForMessageAsync<Warning>(warning => $"{warning.Message}".Contains("does not accept"),
-            Patience);
+            Timeout);
         await Received(_connection);
         var next = _hub.Next<Hello>();
         Assert.That(next.IsCompleted, Is.False);
@@ -91,12 +91,12 @@ public sealed class HubConnectionTests : VirtualTimeTest
 
         for (var lost = 0; lost < 5; lost++)
         {
-            await _hub.Answer<Hello>(LedBy("first", epoch: 1).Answer);
+            await _hub.Answer<Hello>(LedBy("first", term: 1).Answer);
             await _hub.Answer<Posted, Heard>(posted => new Heard(posted.Messages[^1].Number));
             await _hub.Answer<MailWanted, Broken>(wanted => new Broken(wanted.Session));
         }
 
-        await warnings.FishForMessageAsync<Warning>(warning => $"{warning.Message}".Contains("FA-7041"), Patience);
+        await warnings.FishForMessageAsync<Warning>(warning => $"{warning.Message}".Contains("FA-7041"), Timeout);
         await Received(_connection);
         var next = _hub.Next<Hello>();
         Assert.That(next.IsCompleted, Is.False);
@@ -114,7 +114,7 @@ public sealed class HubConnectionTests : VirtualTimeTest
         (await _hub.Asked()).Reply.SetException(
             new HubException(new Fault(RuntimeFaults.ProxyLoginNeeded, "Refused.", "", "")));
 
-        await warnings.FishForMessageAsync<Warning>(warning => $"{warning.Message}".Contains("Refused."), Patience);
+        await warnings.FishForMessageAsync<Warning>(warning => $"{warning.Message}".Contains("Refused."), Timeout);
         await Received(_connection);
         Advance(TimeSpan.FromSeconds(4));
         await Received(_connection);
@@ -137,8 +137,8 @@ public sealed class HubConnectionTests : VirtualTimeTest
             },
         });
 
-        await _hub.Answer<Hello>(hello => LedBy("first", epoch: 1).Answer(hello) with { MembersVersion = 2 });
-        await ExpectMsgAsync("fetching", Patience);
+        await _hub.Answer<Hello>(hello => LedBy("first", term: 1).Answer(hello) with { MembersVersion = 2 });
+        await ExpectMsgAsync("fetching", Timeout);
         await Received(_connection);
         var attach = _hub.Next<Posted>();
         Assert.That(attach.IsCompleted, Is.False);
@@ -152,7 +152,7 @@ public sealed class HubConnectionTests : VirtualTimeTest
     {
         Fault? expired = null;
         Connect(settings => settings with { CheckExpiry = () => expired });
-        var hub = LedBy("first", epoch: 1);
+        var hub = LedBy("first", term: 1);
         await _hub.Answer<Hello>(hub.Answer);
         await _hub.Answer<Posted, Heard>(posted => new Heard(posted.Messages[^1].Number));
         var (_, reply) = await _hub.Asked();
@@ -172,7 +172,7 @@ public sealed class HubConnectionTests : VirtualTimeTest
     public async Task A_hospital_attaches_only_when_its_clock_and_the_hubs_agree(int hours)
     {
         Connect();
-        var hub = LedBy("first", epoch: 1);
+        var hub = LedBy("first", term: 1);
         await IsRefused(hello => hub.Answer(hello) with { At = Clock.GetUtcNow().AddHours(hours) }, "clock");
 
         // The hospital did not attach. Otherwise it would post a message instead of asking again.
@@ -185,7 +185,7 @@ public sealed class HubConnectionTests : VirtualTimeTest
     {
         var own = new ShiftedClock(Clock);
         Connect(settings => settings with { Clock = own });
-        var hub = LedBy("first", epoch: 1);
+        var hub = LedBy("first", term: 1);
         await _hub.Answer<Hello>(hello => hub.Answer(hello) with { At = Clock.GetUtcNow() });
         await _hub.Answer<Posted, Heard>(posted => new Heard(posted.Messages[^1].Number));
 
@@ -199,7 +199,7 @@ public sealed class HubConnectionTests : VirtualTimeTest
     public async Task A_hospital_asks_for_shorter_waits_after_a_proxy_cuts_them_and_for_longer_ones_after_an_answer()
     {
         Connect();
-        await _hub.Answer<Hello>(LedBy("first", epoch: 1).Answer);
+        await _hub.Answer<Hello>(LedBy("first", term: 1).Answer);
         await _hub.Answer<Posted, Heard>(posted => new Heard(posted.Messages[^1].Number));
         var waits = new List<double>();
 
@@ -220,7 +220,7 @@ public sealed class HubConnectionTests : VirtualTimeTest
     [Test]
     public void A_session_cannot_be_replayed_after_thousands_of_others()
     {
-        var (hub, roster) = (LedBy("first", epoch: 1), _consortium.Hub.Roster);
+        var (hub, roster) = (LedBy("first", term: 1), _consortium.Hub.Roster);
         var key = _consortium.SecurityOf(Berlin).Key;
         SessionProtocol.Envelope? first = null;
         for (var i = 0; i <= SessionAcceptor.NonceLimit; i++)
@@ -241,7 +241,7 @@ public sealed class HubConnectionTests : VirtualTimeTest
         var warnings = CreateTestProbe();
         Sys.EventStream.Subscribe(warnings, typeof(Warning));
         await _hub.Answer<Hello>(answer);
-        await warnings.FishForMessageAsync<Warning>(warning => $"{warning.Message}".Contains(reason), Patience);
+        await warnings.FishForMessageAsync<Warning>(warning => $"{warning.Message}".Contains(reason), Timeout);
         await Received(_connection);
         Advance(TimeSpan.FromSeconds(3));
     }
@@ -255,8 +255,8 @@ public sealed class HubConnectionTests : VirtualTimeTest
         _connection = Sys.ActorOf(HubConnection.Props(settings, TestActor));
     }
 
-    private SessionAcceptor LedBy(string node, long epoch) =>
-        new(_consortium.Hub.Key, Digest.Of(System.Text.Encoding.UTF8.GetBytes(node)), epoch);
+    private SessionAcceptor LedBy(string node, long term) =>
+        new(_consortium.Hub.Key, Digest.Of(System.Text.Encoding.UTF8.GetBytes(node)), term);
 
     /// <summary>Lets the test answer each question.</summary>
     private sealed class PlayedHub : IHubClient
@@ -265,7 +265,7 @@ public sealed class HubConnectionTests : VirtualTimeTest
             TaskCompletionSource<IWireMessage> Reply)> _asked =
             Channel.CreateUnbounded<(SessionProtocol.IQuestion, TaskCompletionSource<IWireMessage>)>();
 
-        public Task<IWireMessage> AskAsync(SessionProtocol.IQuestion question, TimeSpan patience,
+        public Task<IWireMessage> AskAsync(SessionProtocol.IQuestion question, TimeSpan timeout,
             CancellationToken stop)
         {
             var reply = new TaskCompletionSource<IWireMessage>(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -274,7 +274,7 @@ public sealed class HubConnectionTests : VirtualTimeTest
         }
 
         public Task<(SessionProtocol.IQuestion Question, TaskCompletionSource<IWireMessage> Reply)> Asked() =>
-            _asked.Reader.ReadAsync().AsTask().WaitAsync(Patience);
+            _asked.Reader.ReadAsync().AsTask().WaitAsync(Timeout);
 
         public async Task<TAnswer> Answer<TQuestion, TAnswer>(Func<TQuestion, TAnswer> answer)
             where TAnswer : IWireMessage
@@ -301,7 +301,8 @@ public sealed class HubConnectionTests : VirtualTimeTest
             return asked!;
         }
 
-        public Task FetchAsync(Download file, CancellationToken stop) => Task.Delay(Timeout.Infinite, stop);
+        public Task FetchAsync(Download file, CancellationToken stop) =>
+            Task.Delay(System.Threading.Timeout.Infinite, stop);
 
         public Task SendAsync(Digest name, long total, Func<long, ByteString> pieceAt, CancellationToken stop) =>
             Task.CompletedTask;

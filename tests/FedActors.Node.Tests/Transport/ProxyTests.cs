@@ -142,7 +142,7 @@ public sealed class ProxyTests : IAsyncDisposable
         await StartProxy("");
         // A model of 6.4 MB, and updates of half as much.
         var job = _federation.WriteJob("large", """
-            cohort.minimum = 3
+            participation.minimum = 3
             training { rounds = 2, local-steps = 1 }
             model { kind = mlp, hidden = [1000, 800] }
             target { column = y, centre = 0, scale = 1 }

@@ -316,8 +316,8 @@ public sealed class RedTeamTests : IAsyncDisposable
                 ClientCertificates = certificate is null ? [] : [certificate],
                 LocalCertificateSelectionCallback = (_, _, _, _, _) => certificate!,
             });
-            using var patience = new CancellationTokenSource(TimeSpan.FromSeconds(2));
-            return await stream.ReadAsync(new byte[1], patience.Token) > 0;
+            using var timeout = new CancellationTokenSource(TimeSpan.FromSeconds(2));
+            return await stream.ReadAsync(new byte[1], timeout.Token) > 0;
         }
         catch (OperationCanceledException)
         {
@@ -331,11 +331,11 @@ public sealed class RedTeamTests : IAsyncDisposable
 
     private static async Task<string> Answer(NetworkStream stream)
     {
-        using var patience = new CancellationTokenSource(TimeSpan.FromSeconds(20));
+        using var timeout = new CancellationTokenSource(TimeSpan.FromSeconds(20));
         var bytes = new byte[100];
         try
         {
-            return System.Text.Encoding.Latin1.GetString(bytes, 0, await stream.ReadAsync(bytes, patience.Token));
+            return System.Text.Encoding.Latin1.GetString(bytes, 0, await stream.ReadAsync(bytes, timeout.Token));
         }
         catch (IOException)
         {

@@ -11,7 +11,7 @@ public class RosterTests
             _ => { using var key = SiteKey.Create(SecureRandomSource.Instance); return key.Public; })];
 
     [Test]
-    public void The_hash_depends_on_the_keys_of_hub_and_cohort_and_not_on_other_members()
+    public void The_hash_depends_on_the_keys_of_hub_and_round_and_not_on_other_members()
     {
         static Digest Hash(Roster roster) => roster.HashKeys([new("a"), new("b")]);
         var hash = Hash(Roster(Keys[0], ("a", Keys[1]), ("b", Keys[2])));

@@ -28,7 +28,7 @@ internal sealed class Consortium : IDisposable
             Keys[id] = new JobKeys();
         }
         Shape = new SumShape(WordBits: 32, Words: 4, Thresholds.For(hospitals), Digest.Of("plan"u8));
-        BeginEpoch(Ids);
+        BeginGeneration(Ids);
     }
 
     public ImmutableArray<HospitalId> Ids { get; }
@@ -39,7 +39,7 @@ internal sealed class Consortium : IDisposable
 
     public Dictionary<HospitalId, JobKeys> Keys { get; } = [];
 
-    public Dictionary<HospitalId, Epoch> Epochs { get; } = [];
+    public Dictionary<HospitalId, KeyGeneration> Generations { get; } = [];
 
     /// <summary>What each hospital derives from its state. A test may change it between two hospitals.</summary>
     public SumShape Shape { get; set; }
@@ -58,38 +58,38 @@ internal sealed class Consortium : IDisposable
     public KeyExchange Greet(HospitalId id, int lastRound = 0) =>
         new(Signers[id], Job, lastRound, reviews: false, ledger: null);
 
-    public EpochProtocol.Keys Answer(KeyExchange exchange, IEnumerable<Hello> hellos)
+    public KeyProtocol.Keys Answer(KeyExchange exchange, IEnumerable<Hello> hellos)
     {
         var id = exchange.Hello.Hospital;
-        return exchange.Answer(new EpochProtocol.Members(FirstRound, [.. hellos]), Ids, Keys[id], Signers[id]);
+        return exchange.Answer(new KeyProtocol.Members(FirstRound, [.. hellos]), Ids, Keys[id], Signers[id]);
     }
 
-    public void BeginEpoch(ImmutableArray<HospitalId> members, int lastRound = 0) =>
-        BeginEpoch(members, _ => lastRound);
+    public void BeginGeneration(ImmutableArray<HospitalId> members, int lastRound = 0) =>
+        BeginGeneration(members, _ => lastRound);
 
-    public void BeginEpoch(ImmutableArray<HospitalId> members, Func<HospitalId, int> lastRound)
+    public void BeginGeneration(ImmutableArray<HospitalId> members, Func<HospitalId, int> lastRound)
     {
         var exchanges = members.Select(id => Greet(id, lastRound(id))).ToList();
         var parcels = exchanges.SelectMany(own => Answer(own, exchanges.Select(one => one.Hello)).Parcels)
             .ToLookup(parcel => parcel.To);
         foreach (var (id, exchange) in members.Zip(exchanges))
         {
-            Epochs[id] = exchange.Complete([.. parcels[id]], Keys[id], Signers[id]);
+            Generations[id] = exchange.Complete([.. parcels[id]], Keys[id], Signers[id]);
             exchange.Dispose();
         }
         _serial = 0;
     }
 
-    /// <summary>The next offer to all members of the first hospital's epoch.</summary>
+    /// <summary>The next offer to all members of the first hospital's key generation.</summary>
     public Offer MakeOffer(bool isGuarded = false)
     {
-        var epoch = Epochs[Ids[0]];
-        return new Offer(FirstRound, epoch.Id, epoch.KeyId, ++_serial, isGuarded, Ids, epoch.Members);
+        var generation = Generations[Ids[0]];
+        return new Offer(FirstRound, generation.Id, generation.KeyId, ++_serial, isGuarded, Ids, generation.Members);
     }
 
     public Seal CreateSeal(HospitalId id, Offer offer) => new(Keys[id].Find(offer.KeyId)!, offer, Shape);
 
-    public AttemptKeys Use(HospitalId id, Offer offer) => Epochs[id].Use(offer, CreateSeal(id, offer));
+    public AttemptKeys Use(HospitalId id, Offer offer) => Generations[id].Use(offer, CreateSeal(id, offer));
 
     public Upload Mask(HospitalId id, Offer offer, long[]? values = null, SignedLedgerHead? note = null) =>
         Use(id, offer).MaskDirectly(Encode(values ?? ValuesOf(id)), note);

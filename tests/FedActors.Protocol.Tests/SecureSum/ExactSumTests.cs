@@ -84,14 +84,14 @@ public sealed class ExactSumTests
     }
 
     [Test]
-    public void A_hospital_that_was_away_gets_the_older_key_with_the_next_epoch()
+    public void A_hospital_that_was_away_gets_the_older_key_with_the_next_generation()
     {
         using var consortium = new Consortium(5);
-        consortium.BeginEpoch(consortium.Ids[..4]);
+        consortium.BeginGeneration(consortium.Ids[..4]);
         var missed = consortium.AddDirectly(consortium.MakeOffer());
         Assert.That(consortium.Keys[consortium.Ids[4]].Find(missed.Offer.KeyId), Is.Null);
 
-        consortium.BeginEpoch(consortium.Ids, lastRound: 1);
+        consortium.BeginGeneration(consortium.Ids, lastRound: 1);
 
         var words = consortium.CreateSeal(consortium.Ids[4], missed.Offer).Open(missed);
         Assert.That(consortium.Decode(words), Is.EqualTo(consortium.AddValues(consortium.Ids[..4])));

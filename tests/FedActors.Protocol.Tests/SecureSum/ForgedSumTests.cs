@@ -111,19 +111,19 @@ public sealed class ForgedSumTests : IDisposable
     {
         var old = _consortium.MakeOffer();
 
-        _consortium.BeginEpoch(Ids[..4], lastRound: 1);
+        _consortium.BeginGeneration(Ids[..4], lastRound: 1);
 
-        Assert.That(_consortium.Keys[Ids[4]].Find(_consortium.Epochs[Ids[0]].KeyId), Is.Null);
+        Assert.That(_consortium.Keys[Ids[4]].Find(_consortium.Generations[Ids[0]].KeyId), Is.Null);
         Assert.That(FindLastRound(Ids[0], old), Is.EqualTo(1));
     }
 
     [Test]
-    public void A_later_epoch_does_not_extend_a_key_and_passes_its_end_to_a_hospital_that_was_absent()
+    public void A_later_generation_does_not_extend_a_key_and_passes_its_end_to_a_hospital_that_was_absent()
     {
         var old = _consortium.MakeOffer();
 
-        _consortium.BeginEpoch(Ids[..3], lastRound: 1);
-        _consortium.BeginEpoch(Ids[..4], lastRound: 5);
+        _consortium.BeginGeneration(Ids[..3], lastRound: 1);
+        _consortium.BeginGeneration(Ids[..4], lastRound: 5);
 
         Assert.That(Ids[..4].Select(id => FindLastRound(id, old)), Is.All.EqualTo(1));
     }
@@ -131,10 +131,10 @@ public sealed class ForgedSumTests : IDisposable
     [Test]
     public void A_key_that_only_an_absent_hospital_shares_with_a_former_member_ends_at_that_hospitals_round()
     {
-        _consortium.BeginEpoch(Ids[3..]);
-        var aside = _consortium.MakeOffer() with { KeyId = _consortium.Epochs[Ids[3]].KeyId };
+        _consortium.BeginGeneration(Ids[3..]);
+        var aside = _consortium.MakeOffer() with { KeyId = _consortium.Generations[Ids[3]].KeyId };
 
-        _consortium.BeginEpoch(Ids[..4], id => id == Ids[3] ? 1 : 5);
+        _consortium.BeginGeneration(Ids[..4], id => id == Ids[3] ? 1 : 5);
 
         Assert.That(Ids[..4].Select(id => FindLastRound(id, aside)), Is.All.EqualTo(1));
     }

@@ -9,7 +9,7 @@ public sealed class JobKeysModelTests
     private const string Spin = "/usr/bin/spin";
 
     [Test]
-    public async Task No_order_of_epochs_lets_a_revoked_hospitals_key_seal_a_later_round() =>
+    public async Task No_order_of_generations_lets_a_revoked_hospitals_key_seal_a_later_round() =>
         Assert.That(await CheckAsync("PRODUCT"), Does.Contain("errors: 0").And.Not.Contain("too small"));
 
     [TestCase("NEWEST_EPOCH")]

@@ -9,7 +9,7 @@ using FedActors.Protocol.SecureSum;
 
 namespace FedActors.Protocol.Tests.SecureSum;
 
-/// <summary>What a hospital refuses when an epoch begins.</summary>
+/// <summary>What a hospital refuses when a key generation begins.</summary>
 [FixtureLifeCycle(LifeCycle.InstancePerTestCase)]
 public sealed class KeyExchangeTests : IDisposable
 {
@@ -55,7 +55,7 @@ public sealed class KeyExchangeTests : IDisposable
     [Test]
     public void A_member_outside_the_study_or_a_doubled_member_is_refused()
     {
-        var members = new EpochProtocol.Members(Consortium.FirstRound, Hellos);
+        var members = new KeyProtocol.Members(Consortium.FirstRound, Hellos);
 
         Assert.That(() => _exchanges[1].Answer(members, Ids[..3], new JobKeys(), _consortium.Signers[Ids[1]]),
             Refusal.Of(SumFaults.SecaggNotInvited));
@@ -65,12 +65,13 @@ public sealed class KeyExchangeTests : IDisposable
     [Test]
     public void An_old_hello_of_the_hospital_itself_is_refused() => Assert.That(
         () =>
-            Answer(Hellos.SetItem(1, _consortium.Epochs[Ids[1]].Hellos[1])), Refusal.Of(SumFaults.SecaggOwnKeyAltered));
+            Answer(Hellos.SetItem(1, _consortium.Generations[Ids[1]].Hellos[1])), Refusal.Of(
+                SumFaults.SecaggOwnKeyAltered));
 
     [Test]
-    public void An_old_hello_of_another_hospital_gives_no_epoch()
+    public void An_old_hello_of_another_hospital_gives_no_generation()
     {
-        Answer(Hellos.SetItem(0, _consortium.Epochs[Ids[0]].Hellos[0]));
+        Answer(Hellos.SetItem(0, _consortium.Generations[Ids[0]].Hellos[0]));
 
         Assert.That(() => Complete(CollectParcels()), Refusal.Of(SumFaults.SecaggBadSignature));
     }
@@ -85,7 +86,7 @@ public sealed class KeyExchangeTests : IDisposable
     }
 
     [Test]
-    public void An_epoch_needs_the_keys_of_every_member()
+    public void An_generation_needs_the_keys_of_every_member()
     {
         Answer(Hellos);
 
@@ -95,10 +96,10 @@ public sealed class KeyExchangeTests : IDisposable
     [Test]
     public void A_first_member_that_names_another_key_than_it_sends_is_refused([Values] bool isOldKey)
     {
-        var epoch = Answer(Hellos).Epoch;
+        var generation = Answer(Hellos).Generation;
         var parcels = CollectParcels();
-        var id = isOldKey ? _consortium.Epochs[Ids[0]].KeyId : Digest.Of("no key"u8);
-        var lie = (parcels[0] with { KeyId = id }).SignedBy(_consortium.Signers[Ids[0]].Key, epoch);
+        var id = isOldKey ? _consortium.Generations[Ids[0]].KeyId : Digest.Of("no key"u8);
+        var lie = (parcels[0] with { KeyId = id }).SignedBy(_consortium.Signers[Ids[0]].Key, generation);
 
         Assert.That(() => Complete(parcels.SetItem(0, lie)), Refusal.Of(SumFaults.SecaggBadKey));
     }
@@ -139,7 +140,7 @@ public sealed class KeyExchangeTests : IDisposable
     }
 
     // The second hospital is the victim.
-    private EpochProtocol.Keys Answer(ImmutableArray<Hello> hellos) => _consortium.Answer(_exchanges[1], hellos);
+    private KeyProtocol.Keys Answer(ImmutableArray<Hello> hellos) => _consortium.Answer(_exchanges[1], hellos);
 
     private ImmutableArray<KeyParcel> CollectParcels() =>
     [
@@ -147,6 +148,6 @@ public sealed class KeyExchangeTests : IDisposable
             .Where(parcel => parcel.To == Ids[1]),
     ];
 
-    private Epoch Complete(ImmutableArray<KeyParcel> parcels) =>
+    private KeyGeneration Complete(ImmutableArray<KeyParcel> parcels) =>
         _exchanges[1].Complete(parcels, _consortium.Keys[Ids[1]], _consortium.Signers[Ids[1]]);
 }

@@ -31,7 +31,7 @@ public sealed class ReuseTests : IDisposable
 
     [Test]
     public void A_serial_that_is_far_ahead_costs_no_work() => Assert.That(
-        () => _consortium.Use(Victim, _consortium.MakeOffer() with { Serial = Epoch.MostSkipped + 1 }),
+        () => _consortium.Use(Victim, _consortium.MakeOffer() with { Serial = KeyGeneration.MostSkipped + 1 }),
         Refusal.Of(SumFaults.SecaggStaleRound));
 
     [Test]
@@ -44,11 +44,11 @@ public sealed class ReuseTests : IDisposable
     }
 
     [Test]
-    public void A_restored_hospital_has_the_job_key_but_answers_no_offer_of_an_old_epoch()
+    public void A_restored_hospital_has_the_job_key_but_answers_no_offer_of_an_old_generation()
     {
         var old = _consortium.MakeOffer();
 
-        _consortium.BeginEpoch(_consortium.Ids);
+        _consortium.BeginGeneration(_consortium.Ids);
 
         Assert.That(() => _consortium.Use(Victim, old), Refusal.Of(SumFaults.SecaggSecretsLost));
     }

@@ -14,7 +14,7 @@ public sealed class SecretsTests
     private static readonly Type[] SecretTypes =
     [
         typeof(SecretBuffer), typeof(SecretKey), typeof(HybridKey), typeof(SiteKey), typeof(JobKeys),
-        typeof(KeyExchange), typeof(Epoch), typeof(AttemptKeys), typeof(GuardedAttempt),
+        typeof(KeyExchange), typeof(KeyGeneration), typeof(AttemptKeys), typeof(GuardedAttempt),
     ];
 
     [Test]
@@ -53,7 +53,7 @@ public sealed class SecretsTests
     {
         using var consortium = new Consortium(3);
         var id = consortium.Ids[0];
-        var links = ReadField<Dictionary<HospitalId, SecretKey>>(consortium.Epochs[id], "_links").Values.ToList();
+        var links = ReadField<Dictionary<HospitalId, SecretKey>>(consortium.Generations[id], "_links").Values.ToList();
 
         var play = new GuardedPlay(consortium);
         var keys = ReadField<AttemptKeys>(play.Attempts[id], "_keys");

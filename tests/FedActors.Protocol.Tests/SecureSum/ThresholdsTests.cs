@@ -14,7 +14,7 @@ public class ThresholdsTests
     [TestCase(100, 33, 67, 67, 33)]
     [TestCase(256, 85, 171, 171, 85)]
     [TestCase(1000, 333, 667, 667, 333)]
-    public void The_thresholds_match_the_expected_values_for_each_cohort_size(
+    public void The_thresholds_match_the_expected_values_for_each_round_size(
         int n, int corrupt, int quorum, int survivors, int dropouts)
     {
         var thresholds = Thresholds.For(n);

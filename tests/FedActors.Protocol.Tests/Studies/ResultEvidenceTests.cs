@@ -124,8 +124,8 @@ public sealed class ResultEvidenceTests : IDisposable
         int hospitals, bool needsAll, int minimum, int required, int signers)
     {
         var plan = _claim.Study.Plan with { Hospitals = [.. MadeUpStudy.NameHospitals(hospitals).Order()] };
-        var cohort = new CohortRules { Minimum = minimum, Require = plan.Hospitals[..required] };
-        var compiled = _claim.Job.Job with { Terms = _claim.Job.Job.Terms with { Cohort = cohort } };
+        var participants = new ParticipationRules { Minimum = minimum, Require = plan.Hospitals[..required] };
+        var compiled = _claim.Job.Job with { Terms = _claim.Job.Job.Terms with { Participation = participants } };
         var job = _claim.Job with { Job = compiled, NeedsAll = needsAll };
         var claim = _claim with { Study = _claim.Study with { Plan = plan }, Job = job };
 

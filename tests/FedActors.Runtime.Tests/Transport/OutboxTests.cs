@@ -66,7 +66,8 @@ public sealed class OutboxTests
     [Test]
     public void Closing_a_round_drops_its_offer_and_keeps_its_other_messages()
     {
-        var offer = new Offer(new("small", 1, 1), Epoch: default, KeyId: default, Serial: 1, IsGuarded: false, [], []);
+        var offer =
+            new Offer(new("small", 1, 1), Generation: default, KeyId: default, Serial: 1, IsGuarded: false, [], []);
         _hub.Add(1, new RoundProtocol.Offered(offer, OfferStage.Usual));
         _hub.Add(1, Say(2));
         _hub.Close(1);

@@ -75,7 +75,7 @@ public sealed class DealtPatients(CompiledJob job, Table table)
 
         public Step? NextStep(State state) => state.Sums < sums ? analysis.NextStep(state) : null;
 
-        public State Fold(State state, OpenSum sum) => analysis.Fold(state, sum);
+        public State Update(State state, OpenSum sum) => analysis.Update(state, sum);
 
         public JobResult Finish(State state, JobResult result) => result;
     }

@@ -8,15 +8,15 @@ using static FedActors.Protocol.Messages.RoundProtocol;
 
 namespace FedActors.Simulation.Tests.FaultSimulator;
 
-/// <summary>A revoked hospital that gives the hub its job keys. The hub then begins a new epoch after each round, and
-/// replaces that round's sum with one under a stolen key. Only sums from before the revocation may be forged, so it
-/// leaves those alone.</summary>
+/// <summary>A revoked hospital that gives the hub its job keys. The hub then begins a new key generation after each
+/// round, and replaces that round's sum with one under a stolen key. Only sums from before the revocation may be
+/// forged, so it leaves those alone.</summary>
 internal sealed class Accomplice(FaultSimulator world)
 {
     private readonly Dictionary<string, Loot> _loot = [];
     private readonly Dictionary<string, int> _offered = [];                     // each job's highest round
     private readonly Dictionary<(string Job, int Round), JobHistory> _histories = [];
-    private readonly Dictionary<(string Job, int Round), Digest> _firstEpochs = [];
+    private readonly Dictionary<(string Job, int Round), Digest> _firstGenerations = [];
 
     /// <summary>Null before the revocation.</summary>
     public HospitalId? Revoked { get; private set; }
@@ -56,14 +56,14 @@ internal sealed class Accomplice(FaultSimulator world)
             || offer.Id.Round <= loot.HighestRound)
             return null;
 
-        // An unknown epoch makes the hospitals ask for a new one. Their Hellos then name the round to forge.
-        _firstEpochs.TryAdd((job, offered.Id.Round), offered.Offer.Epoch);
-        if (_firstEpochs[(job, offered.Id.Round)] == offered.Offer.Epoch)
-            return offered with { Offer = offered.Offer with { Epoch = default } };
+        // An unknown key generation makes the hospitals ask for a new one. Their Hellos then name the round to forge.
+        _firstGenerations.TryAdd((job, offered.Id.Round), offered.Offer.Generation);
+        if (_firstGenerations[(job, offered.Id.Round)] == offered.Offer.Generation)
+            return offered with { Offer = offered.Offer with { Generation = default } };
 
         Forgeries++;
         var history = _histories[(job, offer.Id.Round)];
-        var round = history.Plan(offer.Cohort);
+        var round = history.Plan(offer.Participants);
         var vector = new byte[round.Code.Bytes];
         round.Code.Encode(new double[round.Code.Values], weight: MadeUpData.PatientsEach, vector);
         using var key = SecretKey.Copy(loot.Key);

@@ -79,7 +79,7 @@ public sealed class FaultSimulatorTests
     }
 
     [Test, Category("Slow")]
-    public void A_revoked_hospital_and_the_hub_forge_no_later_sum_through_many_epochs()
+    public void A_revoked_hospital_and_the_hub_forge_no_later_sum_through_many_generations()
     {
         var forgeries = Enumerable.Range(1, 5).Sum(seed => RunWithRevocation((ulong)seed).Accomplice.Forgeries);
 

@@ -20,7 +20,7 @@ using FedActors.Protocol.SecureSum;
 namespace FedActors.Simulation.Tests.FaultSimulator;
 
 /// <summary>A hospital's node. Its journal, job files, ledger and release record survive a kill.</summary>
-internal sealed class HospitalNode : Node, IFoldCache
+internal sealed class HospitalNode : Node, IUpdateCache
 {
     /// <summary>A copy of a disk without a ledger.</summary>
     /// <param name="Entries">Of the book.</param>
@@ -58,7 +58,7 @@ internal sealed class HospitalNode : Node, IFoldCache
             ReadPrivacy = () => _site!.Privacy!,
             Privacy = new SitePrivacy(ChoosePolicy(scenario), Ledger, null, random, world.Time),
         };
-        Officer.Add(new StudyEvent.PopulationRecorded(default, Population.Identify(Ledger.Ledger), "", ""));
+        Officer.Add(new StudyEvent.ScopeRecorded(default, PrivacyScope.Identify(Ledger.Ledger), "", ""));
     }
 
     /// <summary>Whether the agent has heard that its policy is faulty.</summary>
@@ -89,7 +89,7 @@ internal sealed class HospitalNode : Node, IFoldCache
     public SimulatedStore Store { get; }
 
     // This hospital shares nothing. The checks only watch it fold.
-    JobHistory? IFoldCache.Newest => null;
+    JobHistory? IUpdateCache.Newest => null;
 
     public SimulatedConnection Connection { get; private set; } = null!;
 
@@ -147,21 +147,21 @@ internal sealed class HospitalNode : Node, IFoldCache
         return new HospitalMachine.PolicyChanged(_told, input);
     }
 
-    JobHistory IFoldCache.Begin(Func<JobHistory> begin)
+    JobHistory IUpdateCache.Begin(Func<JobHistory> begin)
     {
         var first = begin();
         World.Accomplice.Follow(first);
         return first;
     }
 
-    JobHistory? IFoldCache.Fold(JobHistory before, SealedSum sum, Func<JobHistory?> fold)
+    JobHistory? IUpdateCache.Update(JobHistory before, SealedSum sum, Func<JobHistory?> update)
     {
-        var next = fold();
+        var next = update();
         if (next is not null)
             World.Accomplice.Follow(next);
 
         // The session catches every exception, so the check is a move of its own.
-        World.Time.After(TimeSpan.Zero, () => World.Invariants.CheckFold(this, before, sum, next));
+        World.Time.After(TimeSpan.Zero, () => World.Invariants.CheckUpdate(this, before, sum, next));
         return next;
     }
 
@@ -223,7 +223,7 @@ internal sealed class HospitalNode : Node, IFoldCache
 
     private HospitalPolicy ChoosePolicy(Scenario scenario) => new(
         $"{Id}", [PrivacyMode.PatientLocal, PrivacyMode.PatientDistributed], scenario.Budget,
-        PerJob: scenario.Budget, new CompositionRule(null, 0), MadeUpData.PatientsEach, MinimumCohort: 1,
+        PerJob: scenario.Budget, new CompositionRule(null, 0), MadeUpData.PatientsEach, MinimumHospitals: 1,
         MinimumPatients: 0, PrivacyRange.LeastNoiseMultiplier, MaximumSamplingRate: 1,
         MaximumRounds: Id == scenario.Hospitals[0] ? Scenario.MostRounds : 1000, MinimumSurvivors: 3,
         AssumedColluders: 1)
@@ -234,16 +234,16 @@ internal sealed class HospitalNode : Node, IFoldCache
     // The ledger is charged when the work begins. The answer comes later, if the node still lives.
     private sealed class Trainer(HospitalNode hospital, string name, SimulatedActor agent) : Mailbox(hospital, name, agent)
     {
-        private readonly JobTrainer _trainer = new(hospital._site, _ => { });
-        private JobTrainer.Train? _task;
+        private readonly StepExecutor _trainer = new(hospital._site, _ => { });
+        private StepExecutor.Train? _task;
 
         public bool RunsProgram => _task is { AsksOnly: false, HasVector: false, Round.Run.Limits.RunsProgram: true };
 
         protected override void Receive(object message, Mailbox? sender)
         {
-            if (message is JobTrainer.Close)
+            if (message is StepExecutor.Close)
                 Stop();
-            if (message is not JobTrainer.Train task)
+            if (message is not StepExecutor.Train task)
             {
                 Finish();
                 return;
@@ -253,15 +253,15 @@ internal sealed class HospitalNode : Node, IFoldCache
             var result = _trainer.RunAsync(task).AsTask().Result;
             charges = hospital.Ledger.Charges - charges;
             Invariants.Require(charges == 0 || !task.AsksOnly, $"{hospital} paid for a question.");
-            if (result is JobTrainer.Trained trained)
+            if (result is StepExecutor.Trained trained)
                 hospital.World.Invariants.CheckUpdate(hospital, task, trained.Update, charges);
-            if (result is JobTrainer.Trained && hospital.World.DiesAtWrite())
+            if (result is StepExecutor.Trained && hospital.World.DiesAtWrite())
             {
                 hospital.World.Kill(hospital, "after a write of its release record");
                 return;
             }
 
-            var longest = result is JobTrainer.Trained { Update: not null }
+            var longest = result is StepExecutor.Trained { Update: not null }
                 ? hospital.World.Scenario.LongestWork(task.Round.Run)
                 : 0.1;
             Later(TimeSpan.FromSeconds(longest / 2) + Time.UpTo(longest / 2), () =>
@@ -269,7 +269,7 @@ internal sealed class HospitalNode : Node, IFoldCache
                 _task = null;
                 // A trainer may notice too late that its round is over.
                 var isCancelled = task.Stop.IsCancellationRequested && Time.Chance(0.5);
-                Parent!.Post(isCancelled ? new JobTrainer.Cancelled(task) : result, this);
+                Parent!.Post(isCancelled ? new StepExecutor.Cancelled(task) : result, this);
                 Finish();
             });
         }

@@ -16,7 +16,7 @@ internal sealed class HubDatabase(Invariants invariants)
     private readonly Dictionary<Digest, ImmutableArray<byte>> _blobs = [];
     private readonly HashSet<(string Owner, Digest Name)> _owned = [];
 
-    public long Epoch { get; set; }
+    public long Term { get; set; }
 
     public int CountBlobs() => _blobs.Count;
 
@@ -71,7 +71,7 @@ internal sealed class HubNode(FaultSimulator world, string name) : Node(world)
     /// <summary>The blob store of the last lead.</summary>
     public Mailbox? Blobs { get; private set; }
 
-    public override bool MayWrite => Lead?.Epoch == World.Database.Epoch;
+    public override bool MayWrite => Lead?.Term == World.Database.Term;
 
     public override string ToString() => name;
 

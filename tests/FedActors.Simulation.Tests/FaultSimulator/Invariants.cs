@@ -100,7 +100,7 @@ internal sealed class Invariants(FaultSimulator world)
     /// <summary>A trainer has answered.</summary>
     /// <param name="update">Null if the hospital has kept its vector from an earlier attempt.</param>
     /// <param name="charges">How many charges the ledger has stored for it.</param>
-    public void CheckUpdate(HospitalNode hospital, JobTrainer.Train task, byte[]? update, int charges)
+    public void CheckUpdate(HospitalNode hospital, StepExecutor.Train task, byte[]? update, int charges)
     {
         var id = task.Offer.Id;
         var job = task.Round.Run.Job;
@@ -125,11 +125,11 @@ internal sealed class Invariants(FaultSimulator world)
     }
 
     /// <summary>A sum has passed a hospital's check.</summary>
-    public void CheckFold(HospitalNode hospital, JobHistory before, SealedSum sum, JobHistory? next)
+    public void CheckUpdate(HospitalNode hospital, JobHistory before, SealedSum sum, JobHistory? next)
     {
         var id = sum.Offer.Id;
         var made = sum.ListHospitals().Select(one => ListUpdates(id, one)).ToList();
-        var truth = ListSums(made).Find(total => before.Fold(sum, total.Bytes)?.State.Hash == next?.State.Hash);
+        var truth = ListSums(made).Find(total => before.Update(sum, total.Bytes)?.State.Hash == next?.State.Hash);
         Require(truth is not null && next is not null,
             $"Invariant 2: {hospital} folds something else than the sum of {id} over its hospitals.");
         Require(truth.Round.State.Hash == before.State.Hash, $"Invariant 2: {hospital} folds {id} into another state.");
@@ -304,7 +304,7 @@ internal sealed class Invariants(FaultSimulator world)
         hospital.Releases.Entries.Concat(hospital.LostReleases).Where(entry => $"{entry.Study}.{entry.Job}" == job);
 
     // A trainer reads patients. The release itself is checked when it leaves.
-    private void CheckPermit(HospitalNode hospital, JobTrainer.Train task)
+    private void CheckPermit(HospitalNode hospital, StepExecutor.Train task)
     {
         var job = task.Offer.Id.Job;
         Require(task.Permit.Job.IsGenuine(world.Identity.Roster)
@@ -355,7 +355,7 @@ internal sealed class Invariants(FaultSimulator world)
         rounds.Add(committed);
 
         var named = record.Included.Concat(record.Dropped.Select(dropout => dropout.Hospital)).Order();
-        Require(named.SequenceEqual(committed.Sum.Offer.Cohort),
+        Require(named.SequenceEqual(committed.Sum.Offer.Participants),
             $"Invariant 2: {record.Id} does not name each hospital once.");
     }
 

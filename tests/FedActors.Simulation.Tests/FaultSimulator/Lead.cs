@@ -6,10 +6,10 @@ namespace FedActors.Simulation.Tests.FaultSimulator;
 
 /// <summary>One node's time as the hub's leader, from its claim until it resigns or dies. It has the files that
 /// travel, and the checks of its sessions.</summary>
-internal sealed class Lead(HubNode hub, long epoch)
+internal sealed class Lead(HubNode hub, long term)
     : HospitalPresence(() => hub.World.Scenario.Hospitals, TimeSpan.FromSeconds(5), hub.World.Time)
 {
-    public long Epoch => epoch;
+    public long Term => term;
 
     /// <summary>Whether the gateway still serves this lead.</summary>
     public bool IsOpen => hub.IsUp && hub.Gateway.Lead == this;

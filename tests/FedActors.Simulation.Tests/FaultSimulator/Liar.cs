@@ -25,7 +25,7 @@ internal sealed class Liar(FaultSimulator world)
         if (message is Offered honest && world.Accomplice.Change(honest) is { } forged)
             return forged;
         var canLie = message is Offered or Sums { Rounds.IsEmpty: false } or Inbox or Survivors or UnmaskRequest
-            or EpochProtocol.Members or ResultProtocol.ResultOffered or ResultProtocol.ReleaseWanted
+            or KeyProtocol.Members or ResultProtocol.ResultOffered or ResultProtocol.ReleaseWanted
             or StudyProtocol.StudyRelayed { Study.Plan.Version: > 1 };
         if (!canLie || !world.Strikes(world.Faults.Lie))
             return message;
@@ -40,7 +40,7 @@ internal sealed class Liar(FaultSimulator world)
             Inbox inbox => LeaveOut(inbox, receiver),
             Survivors survivors => survivors with { Hospitals = LeaveOut(survivors.Hospitals) },
             UnmaskRequest request => request with { Signatures = request.Signatures.SetItem(0, request.Signatures[1]) },
-            EpochProtocol.Members members => members with { Hellos = LeaveOut(members.Hellos) },
+            KeyProtocol.Members members => members with { Hellos = LeaveOut(members.Hellos) },
             ResultProtocol.ResultOffered offered =>
                 offered with { Result = offered.Result with { Content = Flip(offered.Result.Content) } },
             StudyProtocol.StudyRelayed relayed => new StudyProtocol.StudyRelayed(Replace(relayed.Study)),

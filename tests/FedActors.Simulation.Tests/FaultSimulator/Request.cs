@@ -34,7 +34,7 @@ internal sealed class Request(SimulatedConnection connection, ConnectionMachine.
 
     public void Begin()
     {
-        Time.After(ask.Patience, () => Fail("The hub does not answer in time.", wasCut: false));
+        Time.After(ask.Timeout, () => Fail("The hub does not answer in time.", wasCut: false));
         if (ask.Question is SessionProtocol.Posted posted)
             Show(posted.Messages);
         Travel(ask.Question, Arrive);

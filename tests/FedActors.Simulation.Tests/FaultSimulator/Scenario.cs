@@ -23,7 +23,7 @@ namespace FedActors.Simulation.Tests.FaultSimulator;
 /// <param name="Cut">For each question and each answer of a <see cref="Request"/>.</param>
 /// <param name="HandOver">For each second: the leader must resign. For each command: it goes to the wrong node.</param>
 /// <param name="BadClaim">For each claim of the lead: it is slow. For each claim and each read of the
-/// epoch: it fails.</param>
+/// key generation: it fails.</param>
 internal sealed record FaultRates(
     double Loss = 0, double Repeat = 0, double Delay = 0, double WriteFailure = 0, double KillAtWrite = 0,
     double Kill = 0, double NewLeader = 0, double Command = 0, double FaultyPolicy = 0, double Withdrawal = 0,
@@ -197,7 +197,7 @@ internal sealed record Scenario(
           name = {{name}}, analysis = regression, family = binomial, formula = "y ~ x"
           dataset = {{Dataset}}, dictionary { x { type = number, minimum = 0, maximum = 9 }, y.type = boolean }
           privacy { mode = patient-distributed, epsilon = 2 }
-          cohort.deadline = 10s, secure-aggregation.phase-deadline = 10s
+          participation.deadline = 10s, secure-aggregation.phase-deadline = 10s
         }
         """, "job.conf", []).Compile().Within(ChooseStudy(name));
 
@@ -210,10 +210,10 @@ internal sealed record Scenario(
         .WithModel(model => model with { Sha256 = $"{Digest.Of("program"u8)}" }).Compile();
 
     public static CompiledJob RequireAll(CompiledJob job, ImmutableArray<HospitalId> hospitals) =>
-        job with { Terms = job.Terms with { Cohort = job.Terms.Cohort.NeedingAll(hospitals) } };
+        job with { Terms = job.Terms with { Participation = job.Terms.Participation.NeedingAll(hospitals) } };
 
     public static CompiledJob WithDeadline(CompiledJob job, TimeSpan deadline) =>
-        job with { Terms = job.Terms with { Cohort = job.Terms.Cohort with { Deadline = deadline } } };
+        job with { Terms = job.Terms with { Participation = job.Terms.Participation with { Deadline = deadline } } };
 
     public static IAnalysis Analyse(JobContext job)
     {

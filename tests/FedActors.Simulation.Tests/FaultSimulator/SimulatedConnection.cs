@@ -20,7 +20,7 @@ internal sealed class SimulatedConnection(HospitalNode hospital, Func<StateMachi
 
     // The reply that the machine handles now.
     private Reply? _reply;
-    private long _newestEpoch;
+    private long _newestTerm;
 
     public HospitalNode Hospital => hospital;
 
@@ -64,8 +64,8 @@ internal sealed class SimulatedConnection(HospitalNode hospital, Func<StateMachi
 
     private void CheckAttachment(Lead lead)
     {
-        Invariants.Require(lead.Epoch >= _newestEpoch, $"{hospital} returns to a former leader.");
-        _newestEpoch = lead.Epoch;
+        Invariants.Require(lead.Term >= _newestTerm, $"{hospital} returns to a former leader.");
+        _newestTerm = lead.Term;
     }
 
     // Stands for the HubInbox. A file arrives whole after a moment, unless its lead has ended.

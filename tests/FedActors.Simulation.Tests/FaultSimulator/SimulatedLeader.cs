@@ -8,11 +8,11 @@ namespace FedActors.Simulation.Tests.FaultSimulator;
 
 /// <summary>Hosts a <see cref="LeaderMachine"/>. Its claims can be slow, and can fail.</summary>
 internal sealed class SimulatedLeader(HubNode hub)
-    : SimulatedActor(hub, "leader", parent: null, () => new LeaderMachine(OperatorHub.Patience), journal: null)
+    : SimulatedActor(hub, "leader", parent: null, () => new LeaderMachine(OperatorHub.Timeout), journal: null)
 {
     private FaultSimulator World => hub.World;
 
-    protected override bool IsRoutine(object message) => message.GetType().Name is "CheckDue" or "EpochRead";
+    protected override bool IsRoutine(object message) => message.GetType().Name is "CheckDue" or "TermRead";
 
     protected override void CarryOut(Effect effect)
     {
@@ -22,15 +22,15 @@ internal sealed class SimulatedLeader(HubNode hub)
                 var longest = World.Strikes(World.Faults.BadClaim) ? Time.Choose(2, 15) : 0.05;
                 Later(Time.UpTo(longest), EndClaim);
                 break;
-            case LeaderMachine.ReadEpoch:
-                long? epoch = World.Strikes(World.Faults.BadClaim) ? null : World.Database.Epoch;
-                Later(Time.UpTo(0.05), () => Post(new LeaderMachine.EpochRead(epoch), null));
+            case LeaderMachine.ReadTerm:
+                long? term = World.Strikes(World.Faults.BadClaim) ? null : World.Database.Term;
+                Later(Time.UpTo(0.05), () => Post(new LeaderMachine.TermRead(term), null));
                 break;
             case LeaderMachine.StartReader start:
                 Adopt(start.Child, new Reader(this, start.Child.Name));
                 break;
             case LeaderMachine.Serve serve:
-                Serve(serve.Epoch);
+                Serve(serve.Term);
                 break;
             case LeaderMachine.CloseGateway:
                 hub.Gateway.Post(new GatewayMachine.Close(), this);
@@ -50,19 +50,19 @@ internal sealed class SimulatedLeader(HubNode hub)
         Invariants.Require(hub.HasTurn, $"{hub} claims the lead after it has resigned.");
         var hasFailed = World.Strikes(World.Faults.BadClaim);
         if (!hasFailed || Time.Chance(0.5))
-            World.Database.Epoch++;
+            World.Database.Term++;
         if (hasFailed)
             Post(new LeaderMachine.NotClaimed("The database is away."), null);
         else
-            Post(new LeaderMachine.Claimed(World.Database.Epoch), null);
+            Post(new LeaderMachine.Claimed(World.Database.Term), null);
     }
 
-    private void Serve(long epoch)
+    private void Serve(long term)
     {
         Invariants.Require(hub.HasTurn, $"{hub} begins to lead after it has resigned.");
         var nonce = SessionProtocol.NewNonce(new SeededSource(Time.DrawSeed()));
-        var lead = new Lead(hub, epoch);
-        hub.Gateway.Post(new GatewayMachine.Open(lead, nonce, epoch), this);
+        var lead = new Lead(hub, term);
+        hub.Gateway.Post(new GatewayMachine.Open(lead, nonce, term), this);
         hub.Begin(lead);
         Adopt(LeaderMachine.Blobs, hub.Blobs!);
         Adopt(LeaderMachine.Scheduler, new Supervisor(this));
@@ -95,7 +95,7 @@ internal sealed class SimulatedLeader(HubNode hub)
         protected override void Receive(object message, Mailbox? sender)
         {
             var waited = Time.Elapsed - ((Callback)sender!).Created;
-            Invariants.Require(waited < OperatorHub.Patience + TimeSpan.FromSeconds(1),
+            Invariants.Require(waited < OperatorHub.Timeout + TimeSpan.FromSeconds(1),
                 $"{Node} carries out {message.GetType().Name} after its operator has given up.");
             if (Parent!.IsAlive)
                 Node.Root!.Post(message, sender);

@@ -86,14 +86,14 @@ internal sealed class NeighbourJob
             if (!with.Allows(round))
                 return;
             var id = new RoundId(_run.Job.Name, _rounds.Count + 1, Attempt: 1);
-            var offer = new Offer(id, Epoch: default, KeyId: default, Serial: 1, IsGuarded: false, Cohort, Cohort);
-            var comparison = new NeighbourRound(new JobTrainer.Train(offer, round, permit, default), with, without);
+            var offer = new Offer(id, Generation: default, KeyId: default, Serial: 1, IsGuarded: false, Cohort, Cohort);
+            var comparison = new NeighbourRound(new StepExecutor.Train(offer, round, permit, default), with, without);
             if (await comparison.CompareAsync() is not { } update)
                 return;
             Steps.Add(step.Name);
             if (comparison.IsMoved)
                 MovedBy = tables.Traits;
-            if (!TryFold(id, round, update))
+            if (!TryUpdate(id, round, update))
                 return;
         }
         IsFinished = true;
@@ -110,7 +110,7 @@ internal sealed class NeighbourJob
     }
 
     // All three hospitals send this update. A noisy sum may end the job, and that costs no privacy.
-    private bool TryFold(RoundId id, RoundTask round, byte[] update)
+    private bool TryUpdate(RoundId id, RoundTask round, byte[] update)
     {
         var words = new ModularSum(round.Code.RingBits, round.Code.Bytes);
         foreach (var _ in Cohort)
@@ -118,7 +118,7 @@ internal sealed class NeighbourJob
         var sum = round.Code.Decode(words.Words.ToArray(), Cohort.Length)!;
         try
         {
-            _state = _run.Fold(round, sum);
+            _state = _run.Update(round, sum);
         }
         catch (FaultException)
         {

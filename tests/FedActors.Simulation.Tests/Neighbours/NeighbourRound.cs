@@ -10,7 +10,7 @@ namespace FedActors.Simulation.Tests.Neighbours;
 
 /// <summary>Asks two hospitals that differ in one patient for the same round, and checks the postcondition of
 /// ClippedSum.md. A breach throws, because a failed assertion would be recorded without its seed.</summary>
-internal sealed class NeighbourRound(JobTrainer.Train task, WatchedHospital with, WatchedHospital without)
+internal sealed class NeighbourRound(StepExecutor.Train task, WatchedHospital with, WatchedHospital without)
 {
     // Covers the rounding errors of doubles.
     private const double Margin = 1e-6;
@@ -28,7 +28,7 @@ internal sealed class NeighbourRound(JobTrainer.Train task, WatchedHospital with
     public async Task<byte[]?> CompareAsync()
     {
         await CompareAnswersAsync(task with { AsksOnly = true });
-        if (await CompareAnswersAsync(task) is not [JobTrainer.Trained first, JobTrainer.Trained second])
+        if (await CompareAnswersAsync(task) is not [StepExecutor.Trained first, StepExecutor.Trained second])
             return null;
 
         // The mode hospital clips a whole update, and no single patient.
@@ -48,12 +48,12 @@ internal sealed class NeighbourRound(JobTrainer.Train task, WatchedHospital with
     }
 
     // Any other answer, such as a failure or an incident, is a breach even if both hospitals give it.
-    private static string Describe(JobTrainer.Result result) => result switch
+    private static string Describe(StepExecutor.Result result) => result switch
     {
-        JobTrainer.Trained trained => $"{trained.Update!.Length} bytes",
-        JobTrainer.Ready => "ready",
-        JobTrainer.Unfit unfit => $"{unfit.Fault}",
-        JobTrainer.Refused refused => $"{refused.Reason}",
+        StepExecutor.Trained trained => $"{trained.Update!.Length} bytes",
+        StepExecutor.Ready => "ready",
+        StepExecutor.Unfit unfit => $"{unfit.Fault}",
+        StepExecutor.Refused refused => $"{refused.Reason}",
         _ => throw new InvalidOperationException($"A whole hospital failed: {result with { Task = null! }}"),
     };
 
@@ -64,7 +64,7 @@ internal sealed class NeighbourRound(JobTrainer.Train task, WatchedHospital with
     private static bool AreEqual(double[] one, double[] other) =>
         MemoryMarshal.AsBytes(one.AsSpan()).SequenceEqual(MemoryMarshal.AsBytes(other.AsSpan()));
 
-    private async Task<JobTrainer.Result[]> CompareAnswersAsync(JobTrainer.Train question)
+    private async Task<StepExecutor.Result[]> CompareAnswersAsync(StepExecutor.Train question)
     {
         var first = await with.AnswerAsync(question);
         var second = await without.AnswerAsync(question);
@@ -97,7 +97,7 @@ internal sealed class NeighbourRound(JobTrainer.Train task, WatchedHospital with
     private void CompareUpdates(DecodedSum first, DecodedSum second, double her)
     {
         Require(DescribeCounts(first) == DescribeCounts(second), $"A count differs in '{Step.Name}'.");
-        var grid = Noise.ChooseGrid(task.Round.Cohort.Length);
+        var grid = Noise.ChooseGrid(task.Round.Participants.Length);
         var allowed = her / grid.Clip + Math.ScaleB(Math.Sqrt(grid.Dimension), -grid.Bits) + Margin;
         var distance = TensorPrimitives.Distance<double>([.. first.Mean], [.. second.Mean]);
         var clips = Noise.RingBits is null ? MeasureLocalStep(first, second, distance) : first.TotalWeight * distance;

@@ -28,7 +28,7 @@ internal sealed class WatchedHospital : IHospitalData
     private readonly IHospitalData _data;
     private readonly Digest _snapshot;
     private readonly HospitalSite _site;
-    private readonly JobTrainer _trainer;
+    private readonly StepExecutor _trainer;
     private JobPatients? _patients;
 
     public WatchedHospital(HospitalId id, SiteSecurity security, Snapshot snapshot, int seed, TrainerProgram? program)
@@ -52,7 +52,7 @@ internal sealed class WatchedHospital : IHospitalData
             Privacy = privacy with { PatientId = "patient" },
             Releases = _releases,
         };
-        _trainer = new JobTrainer(_site, _ => { });
+        _trainer = new StepExecutor(_site, _ => { });
     }
 
     /// <summary>The head of the ledger, which covers every charge, and the record of releases.</summary>
@@ -64,7 +64,7 @@ internal sealed class WatchedHospital : IHospitalData
     /// <summary>Whether the policy allows a round. It gets no patient.</summary>
     public bool Allows(RoundTask round) => StepRules.Check(round, _site) is null;
 
-    public ValueTask<JobTrainer.Result> AnswerAsync(JobTrainer.Train task) => _trainer.RunAsync(task);
+    public ValueTask<StepExecutor.Result> AnswerAsync(StepExecutor.Train task) => _trainer.RunAsync(task);
 
     /// <summary>What each patient adds to the step that was just answered, if the sampling draws her.</summary>
     public async Task<List<double[]>> ListContributionsAsync(Step step)

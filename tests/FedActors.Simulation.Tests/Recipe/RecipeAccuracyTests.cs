@@ -87,7 +87,7 @@ public sealed class RecipeAccuracyTests
         new(Locate(sample), data,
         [
             "privacy.mode=patient-distributed", $"privacy.epsilon={epsilon}", "privacy.evaluation-share=0",
-            "cohort.minimum=5", .. settings,
+            "participation.minimum=5", .. settings,
         ]);
 
     private static async Task<List<NoisyFederation.Outcome>> TrainAsync(NoisyFederation federation, int runs = Runs)

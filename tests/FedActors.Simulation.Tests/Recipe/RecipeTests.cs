@@ -15,7 +15,7 @@ public sealed class RecipeTests
     // The range of crp is twenty times too wide, and that of weight ten times.
     private const string Job = """
         job {
-          name = recipe, cohort.minimum = 5
+          name = recipe, participation.minimum = 5
           privacy { mode = patient-distributed, epsilon = 3 }
           inputs = [age, crp, sex]
           dictionary {

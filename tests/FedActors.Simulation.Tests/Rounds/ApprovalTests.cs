@@ -174,9 +174,9 @@ public sealed class ApprovalTests : IDisposable
         [
             ($"{Describe}, privacy {{ mode = patient-local, epsilon = 0.1, delta = 1e-7 }}", AccessLevel.Private),
             (Describe, AccessLevel.Planned),
-            ("training.algorithm = newton, cohort.minimum = 4", AccessLevel.Planned),
-            ($"{Describe}, cohort.minimum = 3", AccessLevel.Trusted),
-            ("cohort.minimum = 4", AccessLevel.Trusted),
+            ("training.algorithm = newton, participation.minimum = 4", AccessLevel.Planned),
+            ($"{Describe}, participation.minimum = 3", AccessLevel.Trusted),
+            ("participation.minimum = 4", AccessLevel.Trusted),
         ];
         var random = new Random(seed);
         var jobs = Enumerable.Range(0, 6).Select(number => (Name: $"job-{number}", Kind: kinds[random.Next(5)])).ToList();
@@ -397,7 +397,7 @@ public sealed class ApprovalTests : IDisposable
     [TestCase("formula = \"x ~ y:I(x > 5)\", where = \"x >= 4\"", null)]
     [TestCase("formula = \"x ~ own\", variables.own.is = \"x > 7\"", null)]
     [TestCase("formula = \"x ~ 1\", by-hospital = on", "figures of single hospitals")]
-    [TestCase("formula = \"x ~ 1\", cohort.minimum = 3", "may lack a hospital")]
+    [TestCase("formula = \"x ~ 1\", participation.minimum = 3", "may lack a hospital")]
     public void Exploring_runs_any_question_about_the_columns_at_once_and_says_what_else_needs_a_decision(
         string keys, string? excess)
     {

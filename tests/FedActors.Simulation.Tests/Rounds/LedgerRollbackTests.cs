@@ -13,26 +13,26 @@ namespace FedActors.Simulation.Tests.Rounds;
 /// </summary>
 public sealed class LedgerRollbackTests : PrivateConsortiumTest
 {
-    private static readonly HospitalId Restored = Cohort[2];
+    private static readonly HospitalId Restored = Participants[2];
 
     [TestCase("restored")]
     [TestCase("lost")]
     public void Peers_report_a_lost_or_restored_ledger_to_a_new_hub_and_accept_it_once_reconciled(string how)
     {
         File.Copy(PathOf(Restored), PathOf(Restored) + ".backup");
-        Assert.That(Committed("first").Included, Is.EqualTo(Cohort));
+        Assert.That(Committed("first").Included, Is.EqualTo(Participants));
         LoseLedger(how);
 
-        // The peers' evidence reaches the hospital while the epoch begins, so its own ledger refuses.
+        // The peers' evidence reaches the hospital while the key generation begins, so its own ledger refuses.
         AssertRefused(Committed("second"));
         AssertRefused(Committed("third"));
 
         Assert.That(Ledgers[Restored].Ledger.Grants, Is.Empty, "the refusals cost nothing");
-        var cost = Ledgers[Cohort[0]].Ledger.Grants.First().Terms.Cost.Epsilon;
+        var cost = Ledgers[Participants[0]].Ledger.Grants.First().Terms.Cost.Epsilon;
         var reconciled = Ledgers[Restored]
             .Reconcile("Dr. Ode", "restored after a fire", null, 0, default, DateTimeOffset.UnixEpoch);
         Assert.That(reconciled, Is.InstanceOf<LedgerDecision.Accepted>());
-        Assert.That(Committed("fourth").Included, Is.EqualTo(Cohort));
+        Assert.That(Committed("fourth").Included, Is.EqualTo(Participants));
         Assert.That(Ledgers[Restored].Ledger.Spent.Epsilon, Is.EqualTo(2 * cost).Within(1e-9),
             "the lost spending is charged");
     }
@@ -67,7 +67,7 @@ public sealed class LedgerRollbackTests : PrivateConsortiumTest
         };
         var rounds = Run(Plan("own-noise", sharesNoise: false, rounds: 3));
 
-        Assert.That(rounds[0].Included, Is.EqualTo(Cohort));
+        Assert.That(rounds[0].Included, Is.EqualTo(Participants));
         Assert.That(rounds[1].Included, Has.No.Member(Restored));
         AssertRefused(rounds[2]);
     }
@@ -76,9 +76,9 @@ public sealed class LedgerRollbackTests : PrivateConsortiumTest
     public void Hospitals_remember_the_others_ledgers_over_a_restart_and_tell_a_hub_that_asks()
     {
         Run(Plan("own-noise", sharesNoise: false, rounds: 2));
-        foreach (var hospital in Cohort)
+        foreach (var hospital in Participants)
         {
-            var heads = Cohort.Remove(hospital).Select(other => (other, Ledgers[other].Ledger.Head)).ToList();
+            var heads = Participants.Remove(hospital).Select(other => (other, Ledgers[other].Ledger.Head)).ToList();
             Assert.That(AskForOthers(hospital), Is.EquivalentTo(heads));
             StopHospital(hospital);
             StartHospital(hospital);
@@ -88,13 +88,13 @@ public sealed class LedgerRollbackTests : PrivateConsortiumTest
 
     private List<(HospitalId, LedgerHead)> AskForOthers(HospitalId hospital)
     {
-        Agents[hospital].Tell(new WitnessProtocol.LedgersAsked(Cohort.Remove(hospital)), TestActor);
+        Agents[hospital].Tell(new WitnessProtocol.LedgersAsked(Participants.Remove(hospital)), TestActor);
         return [.. ExpectMsg<WitnessProtocol.LedgersRemembered>().Heads.Select(head => (head.Hospital, head.Head))];
     }
 
     private static void AssertRefused(CommittedSum record)
     {
-        Assert.That(record.Included, Is.EqualTo(Cohort.Remove(Restored)));
+        Assert.That(record.Included, Is.EqualTo(Participants.Remove(Restored)));
         var dropped = record.Dropped.Single();
         Assert.That((dropped.Hospital, dropped.Reason), Is.EqualTo((Restored, DropReason.PrivacyRefused)));
         Assert.That(dropped.Detail, Does.StartWith("FA-6025"));

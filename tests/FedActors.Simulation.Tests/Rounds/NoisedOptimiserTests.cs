@@ -29,7 +29,7 @@ public sealed class NoisedOptimiserTests : PrivateConsortiumTest
     {
         var plan = Plan("noised", isShared, Rounds, algorithm);
 
-        Assert.That(Run(plan).Select(round => round.Included), Has.Exactly(Rounds).EqualTo(Cohort));
+        Assert.That(Run(plan).Select(round => round.Included), Has.Exactly(Rounds).EqualTo(Participants));
         var model = ReadModel();
 
         Assert.That(model, Is.EqualTo(Followed(plan, seed: 1)));
@@ -39,21 +39,21 @@ public sealed class NoisedOptimiserTests : PrivateConsortiumTest
     // Repeats the rounds in a plain loop: computes each release from this seed, sums them, and applies the strategy.
     private Digest Followed(SmallJob plan, ulong seed)
     {
-        using var study = new MadeUpStudy(Cohort);
+        using var study = new MadeUpStudy(Participants);
         var run = plan.Open();
         var job = plan.Bind();
         var server = NextGlobalModel.For(job);
         var global = server.Start(GlobalModel.Of(new double[job.Model.Layout.Length]));
-        var sites = Cohort.Select(hospital => CreateSite(hospital,
+        var sites = Participants.Select(hospital => CreateSite(hospital,
             PrivacyLedgerFile.InMemory("ward", new CompositionRule(null, 0), DateTimeOffset.UnixEpoch),
             new Counted(seed, hospital)));
-        var trainers = sites.Select(site => new JobTrainer(site, _ => { })).ToList();
+        var trainers = sites.Select(site => new StepExecutor(site, _ => { })).ToList();
 
         for (var round = 1; round <= Rounds; round++)
         {
             var offer = new Offer(
-                new RoundId(plan.Terms.Name, round, 1), default, default, round, false, Cohort, Cohort);
-            var task = run.PlanRound(run.Start(GlobalModel.None), Cohort) with
+                new RoundId(plan.Terms.Name, round, 1), default, default, round, false, Participants, Participants);
+            var task = run.PlanRound(run.Start(GlobalModel.None), Participants) with
             {
                 Step = new TrainingStep(
                 job, round, global)
@@ -61,11 +61,11 @@ public sealed class NoisedOptimiserTests : PrivateConsortiumTest
             var sum = new byte[task.Code.Bytes];
             foreach (var trainer in trainers)
             {
-                var trained = trainer.RunAsync(new JobTrainer.Train(offer, task, study.Permit, default)).AsTask()
+                var trained = trainer.RunAsync(new StepExecutor.Train(offer, task, study.Permit, default)).AsTask()
                     .Result;
-                MaskStream.Add(sum, ((JobTrainer.Trained)trained).Update, task.Code.RingBits);
+                MaskStream.Add(sum, ((StepExecutor.Trained)trained).Update, task.Code.RingBits);
             }
-            global = server.Advance(global, task.Code.Decode(sum, Cohort.Length)!);
+            global = server.Advance(global, task.Code.Decode(sum, Participants.Length)!);
         }
         return global.Hash;
     }
@@ -73,7 +73,7 @@ public sealed class NoisedOptimiserTests : PrivateConsortiumTest
     /// <summary>The same bits for the same seed and hospital.</summary>
     private sealed class Counted(ulong seed, HospitalId hospital) : IRandomSource
     {
-        private readonly SplitMix64 _stream = new(1000 * seed + (ulong)Cohort.IndexOf(hospital));
+        private readonly SplitMix64 _stream = new(1000 * seed + (ulong)Participants.IndexOf(hospital));
 
         public void Fill(Span<byte> bytes)
         {

@@ -22,12 +22,13 @@ namespace FedActors.Simulation.Tests.Rounds;
 public abstract class PrivateConsortiumTest(string hocon = "") : ActorTest(hocon)
 {
     private readonly string _folder = Directory.CreateTempSubdirectory("fedactors-test-").FullName;
-    private readonly ThrowawayConsortium _consortium = ThrowawayConsortium.Of(Cohort);
-    private readonly Dictionary<HospitalId, MemoryJobStore> _stores = Cohort.ToDictionary(
+    private readonly ThrowawayConsortium _consortium = ThrowawayConsortium.Of(Participants);
+    private readonly Dictionary<HospitalId, MemoryJobStore> _stores = Participants.ToDictionary(
         one => one, _ => new MemoryJobStore());
     private Permit? _permit;
 
-    protected static ImmutableArray<HospitalId> Cohort { get; } = [.. Plans.Sites().Select(site => site.Hospital)];
+    protected static ImmutableArray<HospitalId> Participants { get; } =
+        [.. Plans.Sites().Select(site => site.Hospital)];
 
     protected HospitalLines Lines { get; } = new();
 
@@ -44,7 +45,7 @@ public abstract class PrivateConsortiumTest(string hocon = "") : ActorTest(hocon
     [SetUp]
     public void StartHospitals()
     {
-        foreach (var hospital in Cohort)
+        foreach (var hospital in Participants)
         {
             Ledgers[hospital] = Create(hospital);
             StartHospital(hospital);
@@ -64,7 +65,7 @@ public abstract class PrivateConsortiumTest(string hocon = "") : ActorTest(hocon
     {
         var study = new PaperStudy(_consortium.Hub);
         _permit = study.Allow(plan);
-        foreach (var hospital in Cohort)
+        foreach (var hospital in Participants)
         {
             StopHospital(hospital);
             StartHospital(hospital);
@@ -86,7 +87,7 @@ public abstract class PrivateConsortiumTest(string hocon = "") : ActorTest(hocon
 
     /// <summary>The weights that the first hospital has signed for the last job.</summary>
     protected Digest ReadModel() =>
-        Digest.Of(_stores[Cohort[0]].Read(_permit!.Job.Job.Terms.FullName, KeptFile.Model)![0]);
+        Digest.Of(_stores[Participants[0]].Read(_permit!.Job.Job.Terms.FullName, KeptFile.Model)![0]);
 
     protected void StopHospital(HospitalId hospital) => Agents[hospital].GracefulStop(TimeSpan.FromMinutes(1)).Wait();
 

@@ -25,7 +25,7 @@ public sealed class PrivateLogTests() : PrivateConsortiumTest("akka.loglevel = D
             Run(Plan(job, rounds: 2));
 
             // The hospitals hear of the end after the submitter.
-            while (ListLines(job).Count(line => line.Contains("has ended")) < Cohort.Length)
+            while (ListLines(job).Count(line => line.Contains("has ended")) < Participants.Length)
                 Told.Add(ExpectMsg<object>(TimeSpan.FromMinutes(1)));
             return [.. ListLines(job)];
         }

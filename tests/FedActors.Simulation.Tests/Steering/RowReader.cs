@@ -64,7 +64,7 @@ internal sealed class RowReader(Func<RowReader, double[]> aim) : Partner
             NewtonStep when Probe <= Probes => Steer(others),
             _ => others,
         };
-        _fit = question.Step.Fold(Read(totals));
+        _fit = question.Step.Update(Read(totals));
         return totals;
     }
 

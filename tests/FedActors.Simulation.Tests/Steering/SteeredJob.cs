@@ -40,7 +40,7 @@ internal sealed class SteeredJob
             {
                 var round = Run.PlanRound(state, _roster);
                 var sum = await AddAsync(partner.Ask(step, Run), round.Code, random);
-                state = Run.Fold(round, sum with { Counts = [.. partner.Change(step, [.. sum.Counts])] });
+                state = Run.Update(round, sum with { Counts = [.. partner.Change(step, [.. sum.Counts])] });
             }
             return Run.Finish(state, rounds: [], members: []);
         }

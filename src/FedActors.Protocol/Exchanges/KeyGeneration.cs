@@ -1,7 +1,7 @@
-//  The links of an epoch
+//  The links of a key generation
 //      Each pair of members has a hash chain. The link of a serial gives the pair's seed for one attempt, and is then
 //      wiped. So no mask covers two vectors, and no write to a disk is needed to ensure that.
-//  Secrets:  only in memory. A restarted hospital needs a new epoch.
+//  Secrets:  only in memory. A restarted hospital needs a new key generation.
 //  Proof:    BlindSums.md, "Single vectors"
 
 using System.Collections.Immutable;
@@ -12,8 +12,8 @@ using FedActors.Protocol.SecureSum;
 
 namespace FedActors.Protocol.Exchanges;
 
-/// <summary>What a hospital has agreed with the other members of an epoch. Not thread-safe.</summary>
-public sealed class Epoch : IDisposable
+/// <summary>What a hospital has agreed with the other members of a key generation. Not thread-safe.</summary>
+public sealed class KeyGeneration : IDisposable
 {
     /// <summary>An offer may skip this many serials. Each costs a hash for each member.</summary>
     public const int MostSkipped = 1 << 16;
@@ -23,7 +23,7 @@ public sealed class Epoch : IDisposable
     private readonly SecretKey _nonceKey;
     private readonly Digest _memberKeys;
 
-    internal Epoch(
+    internal KeyGeneration(
         Digest id, Digest keyId, ImmutableArray<Hello> hellos, Dictionary<HospitalId, SecretKey> links, Signer self)
     {
         Id = id;
@@ -39,7 +39,7 @@ public sealed class Epoch : IDisposable
     /// <summary>The hash of all hellos. Hospitals that saw different hellos get different names.</summary>
     public Digest Id { get; }
 
-    /// <summary>The id of the job key that this epoch has added.</summary>
+    /// <summary>The id of the job key that this key generation has added.</summary>
     public Digest KeyId { get; }
 
     /// <summary>Sorted by hospital.</summary>
@@ -51,19 +51,20 @@ public sealed class Epoch : IDisposable
     /// <summary>The serial of the last attempt; 0 before the first.</summary>
     public long LastSerial { get; private set; }
 
-    /// <summary>Whether no member is revoked or has a new key. Otherwise the epoch must be disposed.</summary>
+    /// <summary>Whether no member is revoked or has a new key. Otherwise the key generation must be disposed.</summary>
     public bool HasSameMembers(Roster roster) => roster.HashKeys(Members) == _memberKeys;
 
-    /// <summary>Checks that this epoch has unused links for an offer.</summary>
+    /// <summary>Checks that this key generation has unused links for an offer.</summary>
     /// <exception cref="FaultException">It has none.</exception>
     public void Check(Offer offer)
     {
-        if (offer.Epoch != Id || offer.KeyId != KeyId)
-            throw SumFaults.Refuse(SumFaults.SecaggSecretsLost, "The offer belongs to another epoch.");
+        if (offer.Generation != Id || offer.KeyId != KeyId)
+            throw SumFaults.Refuse(SumFaults.SecaggSecretsLost, "The offer belongs to another key generation.");
         if (offer.Serial <= LastSerial || offer.Serial - LastSerial > MostSkipped)
             throw SumFaults.Refuse(SumFaults.SecaggStaleRound, "The offer's serial is used, or too far ahead.");
         if (!HospitalSet.IsSortedSubset(offer.Invited, Members) || !HospitalSet.Holds(offer.Invited, _self))
-            throw SumFaults.Refuse(SumFaults.SecaggNotInvited, "The offer invites other hospitals than the epoch has.");
+            throw SumFaults.Refuse(
+                SumFaults.SecaggNotInvited, "The offer invites other hospitals than the key generation has.");
     }
 
     /// <summary>Derives the keys of an attempt, and wipes its links and all before them.</summary>
@@ -89,7 +90,7 @@ public sealed class Epoch : IDisposable
     }
 
     /// <summary>A name without any secret.</summary>
-    public override string ToString() => $"epoch {Id}";
+    public override string ToString() => $"key generation {Id}";
 
     private void Advance()
     {

@@ -7,7 +7,7 @@ namespace FedActors.Simulation.Federation;
 /// <summary>The one history of all simulated hospitals. The first hospital that gets a sum folds it for all.</summary>
 /// <param name="job">The job's full name.</param>
 /// <param name="tell">Receives each longer history, in their order.</param>
-internal sealed class SharedFolds(string job, IJobStore store, Action<JobHistory> tell) : IFoldCache
+internal sealed class SharedUpdates(string job, IJobStore store, Action<JobHistory> tell) : IUpdateCache
 {
     private readonly Lock _gate = new();
     private volatile JobHistory? _newest;
@@ -21,13 +21,13 @@ internal sealed class SharedFolds(string job, IJobStore store, Action<JobHistory
             return _newest ?? Keep(begin());
     }
 
-    public JobHistory? Fold(JobHistory before, SealedSum sum, Func<JobHistory?> fold)
+    public JobHistory? Update(JobHistory before, SealedSum sum, Func<JobHistory?> update)
     {
         lock (_gate)
         {
             if (_newest!.NextRound > before.NextRound)
-                return _newest.NextRound == before.NextRound + 1 ? _newest : fold();
-            if (fold() is not { } next)
+                return _newest.NextRound == before.NextRound + 1 ? _newest : update();
+            if (update() is not { } next)
                 return null;
             if (sum.Vector.Words.IsLarge)
                 Store(next, sum.Vector.Words.Length);

@@ -12,7 +12,7 @@ namespace FedActors.Hospital.Agent;
 /// <item>Only so many programs run at once. They take turns, round by round, in the order of their offers.</item>
 /// </list>
 /// </summary>
-internal sealed class Trainers(HospitalId hospital, int programsAtOnce, ReactionBuilder effects)
+internal sealed class StepExecutors(HospitalId hospital, int programsAtOnce, ReactionBuilder effects)
 {
     /// <summary>The timer's message: tell the hub that the job's program still waits.</summary>
     public sealed record ReminderDue(string Job);
@@ -25,7 +25,7 @@ internal sealed class Trainers(HospitalId hospital, int programsAtOnce, Reaction
 
     /// <summary>Sends the task to its job's trainer, now or when it has its turn.</summary>
     /// <param name="hub">Hears that a program waits.</param>
-    public void Add(JobTrainer.Train task, Peer hub)
+    public void Add(StepExecutor.Train task, Peer hub)
     {
         var turn = new Turn(task, hub);
         Remove(turn.Job);
@@ -37,7 +37,7 @@ internal sealed class Trainers(HospitalId hospital, int programsAtOnce, Reaction
             effects.Info("{Hospital} trains {RoundId} after {Other}. node.hospital.programs-at-once is {Limit}",
                 hospital, task.Offer.Id, running.Task.Offer.Id, programsAtOnce);
         turn.IsAnnounced = true;
-        effects.Repeat(new ReminderDue(turn.Job), task.Round.Run.Job.Cohort.Deadline / RemindersPerDeadline);
+        effects.Repeat(new ReminderDue(turn.Job), task.Round.Run.Job.Participation.Deadline / RemindersPerDeadline);
         Remind(turn.Job);
     }
 
@@ -64,10 +64,10 @@ internal sealed class Trainers(HospitalId hospital, int programsAtOnce, Reaction
         if (_trainers.GetValueOrDefault(job) is not { IsClosing: false } trainer)
             return;
         trainer.IsClosing = true;
-        effects.Send(trainer.Child, new JobTrainer.Close());
+        effects.Send(trainer.Child, new StepExecutor.Close());
     }
 
-    public void OnAnswered(JobTrainer.Result result)
+    public void OnAnswered(StepExecutor.Result result)
     {
         if (_trainers.TryGetValue(result.Task.Offer.Id.Job, out var trainer))
             trainer.Running = null;
@@ -131,9 +131,9 @@ internal sealed class Trainers(HospitalId hospital, int programsAtOnce, Reaction
         public bool IsClosing { get; set; }
     }
 
-    private sealed class Turn(JobTrainer.Train task, Peer hub)
+    private sealed class Turn(StepExecutor.Train task, Peer hub)
     {
-        public JobTrainer.Train Task => task;
+        public StepExecutor.Train Task => task;
 
         public Peer Hub { get; set; } = hub;
 

@@ -6,7 +6,7 @@ namespace FedActors.Data.Queries;
 /// <param name="Shape">The expression with a gap for each column.</param>
 /// <param name="Columns">The name for each gap. A field of a structure has its path as its name:
 /// subject.reference.</param>
-internal sealed record Term(string Shape, IReadOnlyList<string> Columns)
+internal sealed record QueryTerm(string Shape, IReadOnlyList<string> Columns)
 {
     private const char Gap = '\0';
 
@@ -17,15 +17,15 @@ internal sealed record Term(string Shape, IReadOnlyList<string> Columns)
     /// <summary>The column, if the expression is only this column; else null.</summary>
     public string? Column => Shape is [Gap] ? Columns[0] : null;
 
-    public static Term Of(string column) => new($"{Gap}", [column]);
+    public static QueryTerm Of(string column) => new($"{Gap}", [column]);
 
     /// <summary>The term of an expression. Another spelling of a value counts as the value: md5(id::text) is
     /// id.</summary>
     /// <param name="nameOf">Names a column, from its path in the query.</param>
-    public static Term Of(JsonNode expression, Func<List<string>, string> nameOf)
+    public static QueryTerm Of(JsonNode expression, Func<List<string>, string> nameOf)
     {
         var columns = new List<string>();
-        return new Term(ShapeOf(expression), columns);
+        return new QueryTerm(ShapeOf(expression), columns);
 
         string ShapeOf(JsonNode? node)
         {
@@ -46,15 +46,15 @@ internal sealed record Term(string Shape, IReadOnlyList<string> Columns)
     }
 
     /// <summary>The expression with a term in place of each column; null if a column has none.</summary>
-    public Term? With(Func<string, Term?> termOf)
+    public QueryTerm? With(Func<string, QueryTerm?> termOf)
     {
-        var terms = Columns.Select(termOf).OfType<Term>().ToList();
-        return terms.Count < Columns.Count ? null : new Term(
+        var terms = Columns.Select(termOf).OfType<QueryTerm>().ToList();
+        return terms.Count < Columns.Count ? null : new QueryTerm(
             string.Concat(Shape.Split(Gap).Select((text, k) => k == 0 ? text : terms[k - 1].Shape + text)),
             [.. terms.SelectMany(term => term.Columns)]);
     }
 
-    public bool Equals(Term? other) => SyntaxTree.Same(ToString(), $"{other}");
+    public bool Equals(QueryTerm? other) => SyntaxTree.Same(ToString(), $"{other}");
 
     public override int GetHashCode() => ToString().GetHashCode(StringComparison.OrdinalIgnoreCase);
 

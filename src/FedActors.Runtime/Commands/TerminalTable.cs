@@ -1,7 +1,7 @@
 namespace FedActors.Runtime.Commands;
 
 /// <summary>Formats columns of text, two spaces apart. The last column has no trailing spaces.</summary>
-public static class TextTable
+public static class TerminalTable
 {
     public static string Of(string[] head, IEnumerable<string[]> rows)
     {

@@ -28,7 +28,7 @@ internal readonly record struct Share(double Count, double Total)
 /// <summary>Decides whether chance can explain a difference. A job with more comparisons needs more evidence, so that
 /// chance makes fewer than one finding in a hundred jobs. Only hospitals use this class.</summary>
 /// <param name="comparisons">Hospitals times columns.</param>
-internal sealed class Chance(double comparisons)
+internal sealed class SignificanceLevel(double comparisons)
 {
     // Minus the logarithm of the largest chance that counts as no chance.
     private readonly double _surprise = Math.Max(9, Math.Log(200 * comparisons));

@@ -4,7 +4,7 @@ namespace FedActors.Core.Steps;
 /// record's type can be renamed freely.</summary>
 /// <param name="key">Lower-case letters and '-'. No two records have the same key.</param>
 [AttributeUsage(AttributeTargets.Class, Inherited = false)]
-public sealed class FindingAttribute(string key) : Attribute
+public sealed class StatePartAttribute(string key) : Attribute
 {
     public string Key { get; } = key;
 }

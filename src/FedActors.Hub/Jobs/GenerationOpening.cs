@@ -6,15 +6,15 @@ using FedActors.Protocol.Identity;
 using FedActors.Protocol.Machines;
 using FedActors.Protocol.Messages;
 using FedActors.Protocol.SecureSum;
-using static FedActors.Protocol.Messages.EpochProtocol;
+using static FedActors.Protocol.Messages.KeyProtocol;
 
 namespace FedActors.Hub.Jobs;
 
 /// <summary>
-/// The hub's half of the <see cref="EpochProtocol"/>. It only sorts and relays. An epoch needs the keys of all its
-/// members. So if one fails after its Hello, the others begin again without it.
+/// The hub's half of the <see cref="KeyProtocol"/>. It only sorts and relays. A key generation needs the keys of all
+/// its members. So if one fails after its Hello, the others begin again without it.
 /// </summary>
-internal sealed class EpochOpening(RoundId id, RunningJob job, HubContext hub, ReactionBuilder effects)
+internal sealed class GenerationOpening(RoundId id, RunningJob job, HubContext hub, ReactionBuilder effects)
 {
     private const int MostTries = 4;
 
@@ -22,23 +22,23 @@ internal sealed class EpochOpening(RoundId id, RunningJob job, HubContext hub, R
     private readonly SortedDictionary<HospitalId, Keys> _keys = [];
     private readonly SortedDictionary<HospitalId, Dropout> _outside = [];
     private RollCall _roll = null!;
-    private Digest? _epoch;                                                     // once the members are sent
+    private Digest? _generation;                                                     // once the members are sent
     private long _ticket;
     private int _tries;
     private bool _hasNewHeads;
 
     public DateTimeOffset OpenedAt { get; private set; }
 
-    /// <summary>Whether the epoch has begun, or cannot begin.</summary>
+    /// <summary>Whether the key generation has begun, or cannot begin.</summary>
     public bool IsOver { get; private set; }
 
-    /// <summary>Null unless the epoch has begun.</summary>
-    public EpochName? Epoch { get; private set; }
+    /// <summary>Null unless the key generation has begun.</summary>
+    public GenerationName? Generation { get; private set; }
 
     /// <summary>The hospitals that are no members, with the reasons.</summary>
     public ImmutableArray<Dropout> Outside => [.. _outside.Values];
 
-    /// <summary>The question that begins an epoch for one hospital.</summary>
+    /// <summary>The question that begins a key generation for one hospital.</summary>
     public static HelloWanted CreateQuestion(RoundId id, long ticket, RunningJob job, HospitalId hospital)
     {
         var signed = job.Signed;
@@ -60,14 +60,14 @@ internal sealed class EpochOpening(RoundId id, RunningJob job, HubContext hub, R
     {
         switch (input)
         {
-            case HelloSent sent when _epoch is null && sent.Ticket == _ticket && _roll.Take(sent.Hospital):
+            case HelloSent sent when _generation is null && sent.Ticket == _ticket && _roll.Take(sent.Hospital):
                 Take(sent.Hello);
                 break;
-            case Keys keys when keys.Epoch == _epoch && _roll.Take(keys.Hospital):
+            case Keys keys when keys.Generation == _generation && _roll.Take(keys.Hospital):
                 Take(keys);
                 break;
             // Without a question about keys, this is a late answer to an earlier question.
-            case RoundProtocol.Declined { Reason: DropReason.NeedsKeys } when _epoch is null:
+            case RoundProtocol.Declined { Reason: DropReason.NeedsKeys } when _generation is null:
                 return;
             case RoundProtocol.Declined declined when declined.Id == id && _roll.Awaited.Contains(declined.Hospital):
                 _hasNewHeads |= Witness(declined.Ledger);
@@ -92,7 +92,7 @@ internal sealed class EpochOpening(RoundId id, RunningJob job, HubContext hub, R
         var asked = candidates.ToList();
         _tries++;
         _ticket = now.UtcTicks + _tries;
-        _epoch = null;
+        _generation = null;
         _hasNewHeads = false;
         _hellos.Clear();
         _keys.Clear();
@@ -132,7 +132,7 @@ internal sealed class EpochOpening(RoundId id, RunningJob job, HubContext hub, R
     {
         if (IsOver || _roll.Awaited.Count > 0)
             return;
-        if (_epoch is null)
+        if (_generation is null)
             SendMembers(now);
         else if (_keys.Count == _hellos.Count)
             SendKeys();
@@ -146,14 +146,14 @@ internal sealed class EpochOpening(RoundId id, RunningJob job, HubContext hub, R
             _outside[dropout.Hospital] = dropout;
         ImmutableArray<Hello> hellos = [.. _hellos.Values];
         if (hellos.IsEmpty)
-            End(epoch: null);
+            End(generation: null);
         else if (!hub.HospitalsUseMasks)
             End(Name(id: default, keyId: default));
         else if (hellos.All(hello => hello.LastRound < id.Round - 1))
             LeaveOutAll(hellos);
         else
         {
-            _epoch = Hello.NameEpoch(hellos);
+            _generation = Hello.NameGeneration(hellos);
             _roll.Begin(RoundPhase.Keys, _hellos.Keys, job.Terms.PhaseDeadline, now);
             var members = new Members(id, hellos);
             foreach (var member in _hellos.Keys)
@@ -161,20 +161,20 @@ internal sealed class EpochOpening(RoundId id, RunningJob job, HubContext hub, R
         }
     }
 
-    // Their epoch would end the job's keys before its last sum, for good. Nobody could catch up afterwards.
+    // Their key generation would end the job's keys before its last sum, for good. Nobody could catch up afterwards.
     private void LeaveOutAll(ImmutableArray<Hello> hellos)
     {
         foreach (var hospital in hellos.Select(hello => hello.Hospital))
             _outside[hospital] = Dropout.NotAsked(hospital, RoundPhase.Keys, "it needs a hospital of the last sum");
-        End(epoch: null);
+        End(generation: null);
     }
 
     private void SendKeys()
     {
         var parcels = _keys.Values.SelectMany(keys => keys.Parcels).ToLookup(parcel => parcel.To);
         foreach (var member in _hellos.Keys)
-            effects.Tell(member, new AllKeys(id, _epoch!.Value, [.. parcels[member]]));
-        End(Name(_epoch!.Value, _keys.Values.First().KeyId));
+            effects.Tell(member, new AllKeys(id, _generation!.Value, [.. parcels[member]]));
+        End(Name(_generation!.Value, _keys.Values.First().KeyId));
     }
 
     // A hospital that has restarted gets another question. So do all, if one has shown that a ledger is behind.
@@ -185,7 +185,7 @@ internal sealed class EpochOpening(RoundId id, RunningJob job, HubContext hub, R
         foreach (var dropout in failed.Where(dropout => isLast || !MayTryAgain(dropout)))
             _outside[dropout.Hospital] = dropout;
         if (isLast)
-            End(epoch: null);
+            End(generation: null);
         else
             AskForHellos(_hellos.Keys.Except(_outside.Keys), now);
     }
@@ -194,15 +194,15 @@ internal sealed class EpochOpening(RoundId id, RunningJob job, HubContext hub, R
         || dropout.Number == SumFaults.SecaggOwnKeyAltered || _hasNewHeads
         && dropout.Number == SumFaults.SecaggLedgerBehind;
 
-    private EpochName Name(Digest id, Digest keyId)
+    private GenerationName Name(Digest id, Digest keyId)
     {
         ImmutableArray<HospitalId> members = [.. _hellos.Keys];
-        return new EpochName(id, keyId, members, hub.Identity.Roster.HashKeys(members));
+        return new GenerationName(id, keyId, members, hub.Identity.Roster.HashKeys(members));
     }
 
-    private void End(EpochName? epoch)
+    private void End(GenerationName? generation)
     {
-        Epoch = epoch;
+        Generation = generation;
         IsOver = true;
         _roll.End();
     }

@@ -8,13 +8,13 @@ namespace FedActors.Hospital.Approvals;
 /// <summary>The patients who share one privacy budget. Another ledger begins with nothing spent. So it must never
 /// replace the old one unnoticed.</summary>
 /// <param name="Ledger">As <see cref="PrivacyLedger.Origin"/>.</param>
-public sealed record Population(string Scope, Digest Ledger)
+public sealed record PrivacyScope(string Scope, Digest Ledger)
 {
-    public static Population Identify(PrivacyLedger ledger) => new(ledger.Scope, ledger.Origin);
+    public static PrivacyScope Identify(PrivacyLedger ledger) => new(ledger.Scope, ledger.Origin);
 
     /// <summary>FA-8113 if this ledger belongs to another population; else null.</summary>
     public Fault? FindChange(PrivacyLedger ledger) => Identify(ledger) == this ? null : new Fault(
-        HospitalFaults.PopulationChanged,
+        HospitalFaults.ScopeChanged,
         $"The ledger of '{ledger.Scope}' is not the one that this node has used for '{Scope}'. "
             + "So no job with noise runs.",
         "node.hospital.privacy.ledger",

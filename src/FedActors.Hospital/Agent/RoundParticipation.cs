@@ -14,14 +14,14 @@ namespace FedActors.Hospital.Agent;
 /// <summary>
 /// A hospital's part in one approved job. An offer takes this way:
 /// <code>
-///   JobSession            Participation          JobTrainer              JobSession
+///   JobSession            Participation          StepExecutor              JobSession
 ///   folds the last sum,   checks the policy,     charges the ledger,     seals and masks
 ///   derives the step  ──▶ reserves budget    ──▶ answers, records    ──▶ the vector      ──▶ hub
 /// </code>
 /// The session and the trainer work on other threads. Each of their answers passes here, after the machine has looked
 /// for new decisions of the officer. The session has one task at a time, and further messages wait for it.
 /// </summary>
-internal sealed class Participation(HospitalMachine hospital, Permit permit) : IDisposable
+internal sealed class RoundParticipation(HospitalMachine hospital, Permit permit) : IDisposable
 {
     private const string UnexpectedDetail = "An unexpected error occurred at the hospital. See the hospital's log.";
 
@@ -64,7 +64,7 @@ internal sealed class Participation(HospitalMachine hospital, Permit permit) : I
             if (_turn is null or { Phase: Phase.Declined })
                 return silence > TimeSpan.Zero;
             // The hub may begin the deadline anew until it has passed once, and for the longest queue after that.
-            return (silence - RoundProtocol.LongestQueue) / 2 > permit.Job.Job.Terms.Cohort.Deadline;
+            return (silence - RoundProtocol.LongestQueue) / 2 > permit.Job.Job.Terms.Participation.Deadline;
         }
     }
 
@@ -99,39 +99,39 @@ internal sealed class Participation(HospitalMachine hospital, Permit permit) : I
         Continue();
     }
 
-    public void OnTrained(JobTrainer.Result result)
+    public void OnTrained(StepExecutor.Result result)
     {
         if (_turn is not { } turn || !ReferenceEquals(result.Task, turn.Task))
             return;
         turn.Task = null;
         switch (result)
         {
-            case JobTrainer.Ready:
+            case StepExecutor.Ready:
                 turn.Phase = Phase.Ready;
                 AnswerAgain(turn);
                 break;
-            case JobTrainer.Trained trained:
+            case StepExecutor.Trained trained:
                 Effects.Info("{Hospital} trained {RoundId}", hospital.Id, turn.Offer.Id);
                 turn.Phase = Phase.Answered;
                 _lastUpdate = turn.Offer.Id;
                 Reservation = null;
                 Enqueue(new SessionRequest.Mask(turn.Offer, turn.Round, trained.Update), turn.Sender);
                 break;
-            case JobTrainer.Refused { Reason: var refusal }:
+            case StepExecutor.Refused { Reason: var refusal }:
                 Decline(turn, Objection.Of(refusal));
                 break;
-            case JobTrainer.Unapproved unapproved:
+            case StepExecutor.Unapproved unapproved:
                 Decline(turn, Objection.Unapproved(unapproved.Answer));
                 break;
-            case JobTrainer.Unfit { Fault: var fault }:
+            case StepExecutor.Unfit { Fault: var fault }:
                 DeclineStep(turn, Objection.Of(fault));
                 break;
             // The fault names a path. It stays in the hospital's log.
-            case JobTrainer.NotRecorded { Fault: var fault }:
+            case StepExecutor.NotRecorded { Fault: var fault }:
                 Effects.Error("{Hospital} releases nothing for {RoundId}: {Fault}", hospital.Id, turn.Offer.Id, fault);
                 Decline(turn, SessionCall.DescribeStorage(fault.Number));
                 break;
-            case JobTrainer.Failed failed:
+            case StepExecutor.Failed failed:
                 hospital.LogUnexpected(failed.Reason);
                 Decline(turn, new Objection(DropReason.Failed, UnexpectedDetail));
                 break;
@@ -199,7 +199,7 @@ internal sealed class Participation(HospitalMachine hospital, Permit permit) : I
                 _turn.Stage = offered.Stage;
                 AnswerAgain(_turn);
                 break;
-            case RoundProtocol.Offered { Offer: var late } when late.Epoch == _turn?.Offer.Epoch
+            case RoundProtocol.Offered { Offer: var late } when late.Generation == _turn?.Offer.Generation
                 && late.Serial < _turn.Offer.Serial:
                 break;
             case SessionRequest.Mask mask when _turn is not { Phase: Phase.Answered } || _turn.Offer != mask.Offer:
@@ -234,7 +234,7 @@ internal sealed class Participation(HospitalMachine hospital, Permit permit) : I
 
     private void Ask(object request, Peer sender)
     {
-        if (request is RoundProtocol.Offered or EpochProtocol.HelloWanted)
+        if (request is RoundProtocol.Offered or KeyProtocol.HelloWanted)
             _newest = ((IRoundMessage)request).Id;
         _task = CreateTask(request, sender);
         hospital.Compute(_task);
@@ -260,7 +260,7 @@ internal sealed class Participation(HospitalMachine hospital, Permit permit) : I
             case SessionNews.StepDerived derived:
                 Begin(derived);
                 break;
-            case SessionNews.EpochBegun:
+            case SessionNews.GenerationBegun:
                 EndTurn();
                 break;
             case SessionNews.StorageDue:
@@ -288,12 +288,12 @@ internal sealed class Participation(HospitalMachine hospital, Permit permit) : I
         turn.Phase = turn.MustAsk ? Phase.Checking : Phase.Training;
         if (!turn.MustAsk && _logged.Add("accepted"))
             Effects.Info("{Hospital} takes part in job {Job}", hospital.Id, Name);
-        turn.Task = new JobTrainer.Train(turn.Offer, turn.Round, permit, turn.Stop)
+        turn.Task = new StepExecutor.Train(turn.Offer, turn.Round, permit, turn.Stop)
         {
             AsksOnly = turn.MustAsk,
             HasVector = turn.HasVector,
             // The hub's deadline began before the offer arrived. The margin is wide, because a job chooses it.
-            LateFrom = _offeredAt + turn.Round.Run.Job.Cohort.Deadline / 2,
+            LateFrom = _offeredAt + turn.Round.Run.Job.Participation.Deadline / 2,
         };
         hospital.Trainers.Add(turn.Task, turn.Sender);
     }
@@ -388,7 +388,7 @@ internal sealed class Participation(HospitalMachine hospital, Permit permit) : I
         public Phase Phase { get; set; }
 
         /// <summary>What the trainer works on; null if it has answered.</summary>
-        public JobTrainer.Train? Task { get; set; }
+        public StepExecutor.Train? Task { get; set; }
 
         public SessionRequest.Decline? Refusal { get; set; }
 

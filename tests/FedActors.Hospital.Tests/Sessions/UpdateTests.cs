@@ -12,7 +12,7 @@ namespace FedActors.Hospital.Tests.Sessions;
 
 /// <summary>Which sums a hospital folds.</summary>
 [FixtureLifeCycle(LifeCycle.InstancePerTestCase)]
-public sealed class FoldTests : IDisposable
+public sealed class UpdateTests : IDisposable
 {
     private readonly PlayedHub _hub = new(Plans.Small(attempts: 3));
 
@@ -57,7 +57,7 @@ public sealed class FoldTests : IDisposable
         _hub.Sums.Clear();
         if (restarts)
             _hub[0].Restart();
-        _hub.BeginEpoch(Ids);
+        _hub.BeginGeneration(Ids);
 
         _hub.Sums.Add(_hub.Collect(_hub.MakeOffer(isGuarded: false)));
         _hub.RunRounds(1);
@@ -66,10 +66,10 @@ public sealed class FoldTests : IDisposable
     [Test]
     public void A_hospital_that_was_away_catches_up_and_has_the_state_of_the_others()
     {
-        _hub.BeginEpoch(Ids[..4]);
+        _hub.BeginGeneration(Ids[..4]);
         _hub.RunRounds(2, Ids[..4]);
 
-        _hub.BeginEpoch(Ids);
+        _hub.BeginGeneration(Ids);
         _hub.RunRounds(1);
 
         Assert.That(_hub[4].Releases.Entries.Single().State, Is.EqualTo(_hub[0].Releases.Entries[^1].State));
@@ -99,7 +99,7 @@ public sealed class FoldTests : IDisposable
         var offer = _hub.MakeOffer(isGuarded: true, Ids[..4]).Offer;
         var forged = Forge(offer, _hub.StealKey(4, offer.KeyId));
         if (hasLeft)
-            _hub.BeginEpoch(Ids[..4]);
+            _hub.BeginGeneration(Ids[..4]);
         _hub.Sums.Add(forged);
 
         var answer = _hub.Ask(Ids[0], _hub.MakeOffer(isGuarded: true, Ids[..4]));
@@ -108,16 +108,16 @@ public sealed class FoldTests : IDisposable
     }
 
     [Test]
-    public void A_former_members_key_stays_ended_after_a_further_answer_a_restart_and_a_further_epoch()
+    public void A_former_members_key_stays_ended_after_a_further_answer_a_restart_and_a_further_generation()
     {
         _hub.RunRounds(1);
-        var stolen = _hub.StealKey(4, _hub.Epoch!.KeyId);
-        _hub.BeginEpoch(Ids[..4]);
+        var stolen = _hub.StealKey(4, _hub.Generation!.KeyId);
+        _hub.BeginGeneration(Ids[..4]);
         var offered = _hub.MakeOffer(isGuarded: true, Ids[..4]);
         _hub.Collect(offered);
         for (var hospital = 0; hospital < 4; hospital++)
             _hub[hospital].Restart();
-        _hub.BeginEpoch(Ids[..4]);
+        _hub.BeginGeneration(Ids[..4]);
         _hub.Sums.Add(Forge(offered.Offer with { KeyId = stolen.Identify() }, stolen));
 
         var answer = _hub.Ask<Declined>(Ids[0], _hub.MakeOffer(isGuarded: true, Ids[..4]));
@@ -126,7 +126,7 @@ public sealed class FoldTests : IDisposable
     }
 
     [Test]
-    public void A_hospital_folds_nothing_outside_an_epoch()
+    public void A_hospital_folds_nothing_outside_a_generation()
     {
         _hub.RunRounds(1);
 
@@ -142,7 +142,7 @@ public sealed class FoldTests : IDisposable
         var opened = AnalysisRun.Open(_hub.Permit.Job.Job, Plans.OnlyTraining);
         var history = JobHistory.Begin(opened, GlobalModel.None, _hub.Ids.Length);
         var first = _hub.Sums[0];
-        history = history.Fold(first, new Seal(key, first.Offer, history.Describe(history.Plan(Ids))).Open(first))!;
+        history = history.Update(first, new Seal(key, first.Offer, history.Describe(history.Plan(Ids))).Open(first))!;
         var round = history.Plan(Ids);
         var vector = new byte[round.Code.Bytes];
         round.Code.Encode(new double[round.Code.Values], weight: 12, vector);

@@ -10,38 +10,38 @@ using FedActors.Runtime.Actors;
 namespace FedActors.Hospital.Agent;
 
 /// <summary>
-/// Runs the <see cref="JobTrainer"/> of one job on a thread of its own. So a long round delays no other job. Parent:
+/// Runs the <see cref="StepExecutor"/> of one job on a thread of its own. So a long round delays no other job. Parent:
 /// HospitalAgent. Children: none.
 /// </summary>
-public sealed class TrainingWorker : ReceiveActor
+public sealed class StepWorker : ReceiveActor
 {
     private static readonly TimeSpan ProgressEvery = TimeSpan.FromSeconds(30);
 
     private readonly ILoggingAdapter _log = Context.GetLogger();
-    private readonly JobTrainer _trainer;
+    private readonly StepExecutor _trainer;
 
-    public TrainingWorker(HospitalSite site)
+    public StepWorker(HospitalSite site)
     {
-        _trainer = new JobTrainer(site, line => MachineHost.Write(_log, line))
+        _trainer = new StepExecutor(site, line => MachineHost.Write(_log, line))
         {
             IsVerbose = _log.IsInfoEnabled,
             Watch = id => _log.IsInfoEnabled ? new ProgressLog(_log, site.Hospital, id) : null,
         };
-        Receive<JobTrainer.Train>(task => Answer(RunAsync(site, task)));
-        Receive<JobTrainer.Close>(_ => Context.Stop(Self));
+        Receive<StepExecutor.Train>(task => Answer(RunAsync(site, task)));
+        Receive<StepExecutor.Close>(_ => Context.Stop(Self));
     }
 
     /// <summary>A failpoint: tests set it to hold a job before a round. No file or message can set it.</summary>
-    internal static Func<HospitalSite, JobTrainer.Train, Task>? BeforeRound { get; set; }
+    internal static Func<HospitalSite, StepExecutor.Train, Task>? BeforeRound { get; set; }
 
     public static Props Props(HospitalSite site) =>
-        Akka.Actor.Props.Create<TrainingWorker>(site).WithDispatcher("fedactors.training-dispatcher");
+        Akka.Actor.Props.Create<StepWorker>(site).WithDispatcher("fedactors.training-dispatcher");
 
     // Reply, or the agent waits forever.
     protected override void PreRestart(Exception reason, object message)
     {
-        if (message is JobTrainer.Train task)
-            Sender.Tell(new JobTrainer.Failed(task, UnexpectedError.Locate(reason)));
+        if (message is StepExecutor.Train task)
+            Sender.Tell(new StepExecutor.Failed(task, UnexpectedError.Locate(reason)));
         base.PreRestart(reason, message);
     }
 
@@ -52,7 +52,7 @@ public sealed class TrainingWorker : ReceiveActor
             _ = CloseAsync();
     }
 
-    private async ValueTask<JobTrainer.Result> RunAsync(HospitalSite site, JobTrainer.Train task)
+    private async ValueTask<StepExecutor.Result> RunAsync(HospitalSite site, StepExecutor.Train task)
     {
         if (BeforeRound is { } hold)
             await hold(site, task);
@@ -73,7 +73,7 @@ public sealed class TrainingWorker : ReceiveActor
 
     // A trainer in this process has finished when the call returns, so reply at once. A trainer in another process is
     // still working. Await its result without blocking a thread.
-    private void Answer(ValueTask<JobTrainer.Result> work)
+    private void Answer(ValueTask<StepExecutor.Result> work)
     {
         if (work.IsCompletedSuccessfully)
             Sender.Tell(work.Result);

@@ -12,9 +12,9 @@ namespace FedActors.Core.Steps;
 /// What the analyses of a job have found: at most one record of each type. A later analysis reads the records of
 /// earlier ones. Immutable.
 /// </summary>
-/// <remarks>The bytes hold one line for each record: its <see cref="FindingAttribute"/> key, a space, and JSON.
+/// <remarks>The bytes hold one line for each record: its <see cref="StatePartAttribute"/> key, a space, and JSON.
 /// JSON keeps every bit of a double. A record must not contain a collection without a fixed order.</remarks>
-public sealed class Findings
+public sealed class StateParts
 {
     // No record has this key.
     private const string KeptModelName = "kept-model";
@@ -28,14 +28,15 @@ public sealed class Findings
     private readonly ImmutableSortedDictionary<string, Entry> _entries;
     private readonly Lazy<(ImmutableArray<byte> Bytes, Digest Hash)> _encoded;
 
-    private Findings(ImmutableSortedDictionary<string, Entry> entries)
+    private StateParts(ImmutableSortedDictionary<string, Entry> entries)
     {
         _entries = entries;
         _encoded = new(Encode);
     }
 
     /// <summary>Nothing was found yet. Its hash is the default digest, and nobody stores or sends its bytes.</summary>
-    public static Findings None { get; } = new(ImmutableSortedDictionary.Create<string, Entry>(StringComparer.Ordinal));
+    public static StateParts None { get; } =
+        new(ImmutableSortedDictionary.Create<string, Entry>(StringComparer.Ordinal));
 
     /// <summary>SHA-256 of <see cref="Bytes"/>.</summary>
     public Digest Hash => _entries.IsEmpty ? default : _encoded.Value.Hash;
@@ -49,7 +50,7 @@ public sealed class Findings
             : default;
 
     /// <summary>Reads <see cref="Bytes"/>. Other bytes give findings with another hash than their own.</summary>
-    public static Findings Parse(ReadOnlySpan<byte> bytes)
+    public static StateParts Parse(ReadOnlySpan<byte> bytes)
     {
         var entries = None._entries.ToBuilder();
         foreach (var line in Encoding.UTF8.GetString(bytes).Split('\n'))
@@ -57,7 +58,7 @@ public sealed class Findings
             if (line.Split(' ', 2) is [var name, var json])
                 entries[name] = new Entry(json);
         }
-        return new Findings(entries.ToImmutable());
+        return new StateParts(entries.ToImmutable());
     }
 
     /// <summary>The record of this type; null if there is none. Repeated calls return the same object.</summary>
@@ -65,14 +66,14 @@ public sealed class Findings
     public T? Find<T>() where T : class => _entries.GetValueOrDefault(Declared<T>.Key)?.Read<T>();
 
     /// <summary>The findings with this record. It replaces an earlier one of its type.</summary>
-    public Findings With<T>(T finding) where T : class =>
+    public StateParts With<T>(T finding) where T : class =>
         new(_entries.SetItem(Declared<T>.Key, new Entry(JsonSerializer.Serialize(finding, Json))));
 
     /// <summary>The findings without the record of this type.</summary>
-    public Findings Without<T>() where T : class => new(_entries.Remove(Declared<T>.Key));
+    public StateParts Without<T>() where T : class => new(_entries.Remove(Declared<T>.Key));
 
     /// <summary>The findings with another <see cref="KeptModel"/>.</summary>
-    internal Findings WithKeptModel(Digest hash) => hash == default
+    internal StateParts WithKeptModel(Digest hash) => hash == default
         ? new(_entries.Remove(KeptModelName))
         : new(_entries.SetItem(KeptModelName, new Entry($"\"{hash}\"")));
 
@@ -85,10 +86,10 @@ public sealed class Findings
 
     private static class Declared<T>
     {
-        private static readonly string? DeclaredKey = typeof(T).GetCustomAttribute<FindingAttribute>()?.Key;
+        private static readonly string? DeclaredKey = typeof(T).GetCustomAttribute<StatePartAttribute>()?.Key;
 
         public static string Key => DeclaredKey
-            ?? throw new InvalidOperationException($"Declare a key for {typeof(T).Name} with [Finding].");
+            ?? throw new InvalidOperationException($"Declare a key for {typeof(T).Name} with [StatePart].");
     }
 
     // Every reader gets the record from its text. So a node that has restarted sees exactly what the others see.

@@ -7,7 +7,7 @@ using FedActors.Protocol.Settings;
 namespace FedActors.Protocol.Studies;
 
 /// <summary>Which hospitals a round invites and needs, and how long the hub waits for them.</summary>
-public sealed record CohortRules
+public sealed record ParticipationRules
 {
     [Setting("Minimum number of hospitals in a round's sum, at least 3. With fewer, the round is repeated. auto: 3 for "
         + "a job with noise, and for training by gradient steps. Any other job needs all hospitals of its study. "
@@ -36,7 +36,7 @@ public sealed record CohortRules
 
     [Setting("How long an exact job waits for an absent hospital. Then it fails and names the hospital.",
         Default = "30m", Minimum = 0.1, Maximum = 30 * SettingAttribute.Day)]
-    public TimeSpan Patience { get; init; } = TimeSpan.FromMinutes(30);
+    public TimeSpan Timeout { get; init; } = TimeSpan.FromMinutes(30);
 
     /// <summary>The fewest hospitals in a sum, unless the job needs all.</summary>
     public int CountLeast() => Minimum ?? Thresholds.LeastHospitals;
@@ -55,7 +55,7 @@ public sealed record CohortRules
     }
 
     /// <summary>The rules of a round that needs every one of these hospitals.</summary>
-    public CohortRules NeedingAll(ImmutableArray<HospitalId> hospitals) => this with
+    public ParticipationRules NeedingAll(ImmutableArray<HospitalId> hospitals) => this with
     {
         Minimum = Math.Max(CountLeast(), hospitals.Length),
         Fraction = 1,
@@ -70,7 +70,7 @@ public sealed record CohortRules
         foreach (var hospital in Require.Except(hospitals))
             yield return new Fault(JobFaults.UnknownHospital,
                 $"The job requires '{hospital}', which is not among the hospitals.",
-                "job.cohort.require", $"Known: {string.Join(", ", hospitals.Order())}.");
+                "job.participation.require", $"Known: {string.Join(", ", hospitals.Order())}.");
     }
 
     /// <summary>Why no secure sum can follow these rules; null if one can.</summary>
@@ -78,7 +78,7 @@ public sealed record CohortRules
         InputFaults.NotAllowedTogether,
         $"A secure sum of {Minimum} hides nothing: each of two hospitals can subtract its own update and see the "
             + "other's.",
-        "job.cohort.minimum", "Set it to 3 or more.");
+        "job.participation.minimum", "Set it to 3 or more.");
 
     private Fault LackHospitals(int hospitals)
     {
@@ -88,6 +88,6 @@ public sealed record CohortRules
         return new Fault(InputFaults.ValueOutOfRange,
             $"The job needs {CountLeast()} hospitals, but there are only {hospitals}. A revoked hospital does not "
                 + "count. In a simulation, neither does a hospital without training patients.",
-            "job.cohort.minimum", fix);
+            "job.participation.minimum", fix);
     }
 }

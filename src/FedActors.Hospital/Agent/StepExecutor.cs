@@ -23,7 +23,7 @@ namespace FedActors.Hospital.Agent;
 /// charges the ledger, so its host gives it a thread of its own, and one task at a time.
 /// </summary>
 /// <param name="log">Writes a line to the hospital's own log.</param>
-public sealed class JobTrainer(HospitalSite site, Action<Effect.Log> log)
+public sealed class StepExecutor(HospitalSite site, Action<Effect.Log> log)
 {
     /// <summary>Machine → trainer. Answered by a <see cref="Result"/>.</summary>
     /// <param name="Stop">Cancelled once nobody needs the update any more.</param>

@@ -5,7 +5,7 @@ namespace FedActors.Hospital.Sessions;
 
 /// <summary>Lets the hospitals of one process share a job's history. It also stores that history. Thread-safe.
 /// </summary>
-public interface IFoldCache
+public interface IUpdateCache
 {
     /// <summary>The longest history that a hospital has; null before the first has begun.</summary>
     JobHistory? Newest { get; }
@@ -14,5 +14,5 @@ public interface IFoldCache
     JobHistory Begin(Func<JobHistory> begin);
 
     /// <summary>Folds a sum, unless another hospital has folded it.</summary>
-    JobHistory? Fold(JobHistory before, SealedSum sum, Func<JobHistory?> fold);
+    JobHistory? Update(JobHistory before, SealedSum sum, Func<JobHistory?> update);
 }

@@ -16,7 +16,7 @@ namespace FedActors.Protocol.Messages;
 ///      │ ── AllKeys ─────────────────────▶ │   the first offer follows at once
 /// </code>
 /// </summary>
-public static class EpochProtocol
+public static class KeyProtocol
 {
     /// <summary>Coordinator → hospital.</summary>
     /// <param name="Ticket">A repeated question has the same ticket, and gets the same answer.</param>
@@ -44,11 +44,12 @@ public static class EpochProtocol
 
     /// <summary>Hospital → coordinator.</summary>
     /// <param name="Parcels">One for each other member, sorted.</param>
-    /// <param name="KeyId">From the first member: the id of the epoch's job key. Else default.</param>
+    /// <param name="KeyId">From the first member: the id of the key generation's job key. Else default.</param>
     public sealed record Keys(
-        RoundId Id, HospitalId Hospital, Digest Epoch, Digest KeyId, ImmutableArray<KeyParcel> Parcels) : IRoundAnswer;
+        RoundId Id, HospitalId Hospital, Digest Generation, Digest KeyId,
+            ImmutableArray<KeyParcel> Parcels) : IRoundAnswer;
 
     /// <summary>Coordinator → hospital.</summary>
     /// <param name="Parcels">What each other member has sent to this hospital, sorted.</param>
-    public sealed record AllKeys(RoundId Id, Digest Epoch, ImmutableArray<KeyParcel> Parcels) : IRoundMessage;
+    public sealed record AllKeys(RoundId Id, Digest Generation, ImmutableArray<KeyParcel> Parcels) : IRoundMessage;
 }
