@@ -1,5 +1,4 @@
 using System.Buffers;
-using System.Collections.Immutable;
 using System.Globalization;
 using System.Text.RegularExpressions;
 using FedActors.Core.Results;
@@ -11,20 +10,23 @@ namespace FedActors.Reports;
 public static partial class CsvTables
 {
     private static readonly SearchValues<char> Separators = SearchValues.Create(",;\"\t\r\n");
+    private static readonly TableSchema<TermRow> Terms = new("terms"), Effects = new("effects");
+    private static readonly TableSchema<RatioRow> Ratios = new("terms");
+    private static readonly TableSchema<TestRow> Tests = new("tests");
 
     public static IEnumerable<ResultTable> List(JobResult result)
     {
         if (!result.Terms.IsEmpty)
             yield return TabulateTerms(result);
         if (result.Effects is { } effects)
-            yield return TabulateTerms("effects", effects, hasRatios: false);
+            yield return Effects.Write(effects.Select(ToRow));
         foreach (var table in result.Tables)
             yield return table;
         if (result.Tests is { } tests)
-            yield return new ResultTable(
-                "tests", ["name", "statistic", "df", "residualDf", "p"], [.. tests.Select(ToRow)]);
+            yield return Tests.Write(tests.Select(ToRow));
         foreach (var curves in result.Curves.GroupBy(curve => curve.Name))
-            yield return TabulateCurves([.. curves]);
+            yield return ResultTable.FromCurves([.. curves]);
+
         // A manuscript needs these two as they are printed. The other printed tables only round those above.
         foreach (var table in PaperTables.List(result).Where(table => table.Name is "table-1" or "estimates"))
             yield return table.ToResultTable();
@@ -40,46 +42,28 @@ public static partial class CsvTables
 
     public static string Write(ResultTable table)
     {
-        var lines = table.Rows.Select(row => row.Labels.Select(Quote).Concat(row.Values.Select(Format)))
-            .Prepend(table.Columns.Select(Quote));
+        var lines = table.ConvertCells(Quote, Format).Prepend([.. table.Columns.Select(Quote)]);
         return string.Concat(lines.Select(cells => string.Join(',', cells) + "\n"));
     }
 
-    private static ResultRow ToRow(ResultTest test) =>
-        new([test.Name], Fill(test.Statistic, test.Df, test.ResidualDf, test.P));
+    private static TestRow ToRow(ResultTest test) =>
+        new(test.Name, test.Statistic, test.Df, test.ResidualDf ?? double.NaN, test.P);
 
-    private static ResultTable TabulateCurves(ResultCurve[] curves)
-    {
-        var (name, columns, _) = curves[0];
-        var rows = curves.SelectMany(
-            curve => curve.Points.Select(point => new ResultRow(curve.Group is null ? [] : [curve.Group], point)));
-        return new ResultTable(name, curves[0].Group is null ? columns : ["group", .. columns], [.. rows]);
-    }
+    private static TermRow ToRow(JobResult.Term term) => new(
+        term.Name, term.Estimate ?? double.NaN, term.StandardError ?? double.NaN, term.Low ?? double.NaN,
+        term.High ?? double.NaN, term.P ?? double.NaN);
 
     private static ResultTable TabulateTerms(JobResult result)
     {
         var hasRatios = result.Ratio is not null
             || (string?)result.Model?["kind"] is "logistic-regression" or "softmax" or "cox";
-        return TabulateTerms("terms", result.Terms, hasRatios);
+        var rows = result.Terms.Select(ToRow);
+        if (!hasRatios)
+            return Terms.Write(rows);
+        return Ratios.Write(rows.Select(row => new RatioRow(
+            row.Name, row.Estimate, row.StandardError, row.Low, row.High, row.P,
+            Math.Exp(row.Estimate), Math.Exp(row.Low), Math.Exp(row.High))));
     }
-
-    private static ResultTable TabulateTerms(string name, ImmutableArray<JobResult.Term> terms, bool hasRatios)
-    {
-        ImmutableArray<string> columns = ["name", "estimate", "standardError", "low", "high", "p"];
-        if (hasRatios)
-            columns = [.. columns, "ratio", "ratioLow", "ratioHigh"];
-        return new ResultTable(name, columns, [.. terms.Select(ToRow)]);
-
-        ResultRow ToRow(JobResult.Term term)
-        {
-            var values = Fill(term.Estimate, term.StandardError, term.Low, term.High, term.P);
-            if (hasRatios)
-                values = [.. values, .. Fill(term.Estimate, term.Low, term.High).Select(Math.Exp)];
-            return new ResultRow([term.Name], values);
-        }
-    }
-
-    private static double[] Fill(params double?[] values) => Array.ConvertAll(values, value => value ?? double.NaN);
 
     private static string Format(double value) =>
         double.IsFinite(value) ? value.ToString("R", CultureInfo.InvariantCulture) : "";
@@ -100,4 +84,13 @@ public static partial class CsvTables
 
     [GeneratedRegex(@"[^;\t\r\n]+")]
     private static partial Regex Part();
+
+    private sealed record TestRow(string Name, double Statistic, double Df, double ResidualDf, double P);
+
+    private sealed record TermRow(
+        string Name, double Estimate, double StandardError, double Low, double High, double P);
+
+    private sealed record RatioRow(
+        string Name, double Estimate, double StandardError, double Low, double High, double P,
+        double Ratio, double RatioLow, double RatioHigh);
 }

@@ -25,6 +25,6 @@ public sealed record DescribedPatients(JobResult Result, DataStory Story, bool I
 
     /// <summary>A few round times within the survival curve; empty if there is no curve.</summary>
     public IReadOnlyList<(double At, string Text)> SurvivalTimes => Shown.Survival is { } curve
-        ? [.. Axis.Between("", 0, curve.Times[^1]).Ticks.Where(tick => tick.At > 0)]
+        ? [.. Axis.Between("", 0, curve.Times.Max()).Ticks.Where(tick => tick.At > 0)]
         : [];
 }

@@ -5,6 +5,7 @@ using System.Xml.Linq;
 using FedActors.Analyses.Numerics;
 using FedActors.Analyses.Scoring;
 using FedActors.Analyses.Tables;
+using FedActors.Analyses.Training;
 using FedActors.Core.Results;
 using FedActors.Reports.Comparisons;
 using FedActors.Reports.Sections;
@@ -79,7 +80,7 @@ public sealed class ReportTests
     [Test]
     public void The_page_names_the_hospitals_that_missed_rounds()
     {
-        var rounds = new ResultTable("participation", [], [new(["berlin"], [57]), new(["milan"], [60])]);
+        var rounds = ParticipationRow.Table.Write(new("berlin", 57), new("milan", 60));
 
         Assert.That(PageText.Read(Render(MadeUpRun.Result.Add(rounds))), Does.Contain("fewer than 60 rounds: berlin (57)."));
         Assert.That(PageText.Read(Page), Does.Contain("All 5 hospitals took part in every round"));

@@ -43,8 +43,12 @@ public sealed class ShareAboveKind : AnalysisKind<ShareAboveSettings>
     [StatePart("share-above")]
     private sealed record Counts(double Above, double All);
 
+    private sealed record ShareRow(string Group, double Patients, double Share);        // each parameter is a column
+
     private sealed class Counting(JobContext job, IQuestion question) : IAnalysis
     {
+        private static readonly TableSchema<ShareRow> Shares = new("share");
+
         public Disclosure Limits { get; } = new(MostRounds: 1)
         {
             Work = ["counts the patients who reach a threshold"],
@@ -60,8 +64,7 @@ public sealed class ShareAboveKind : AnalysisKind<ShareAboveSettings>
         {
             var (above, all) = state.Find<Counts>()!;
             var shown = new SmallCounts(job.MinimumCount).HidePart(above, all);
-            var row = new ResultRow(["above"], [shown, shown / all]);
-            return result.Add(new ResultTable("share", ["group", "patients", "share"], [row]));
+            return result.Add(Shares.Write(new ShareRow("above", shown, shown / all)));
         }
     }
 }

@@ -58,12 +58,12 @@ internal sealed class DescribeHospitals(JobInputs inputs, Selection selection) :
         if (ReadHospitals(state) is not { } hospitals)
             return result.Warn(AnalysisFaults.EstimateMissing, "The result has no figures of single hospitals, because "
                 + $"at least one hospital must withhold its own. Such a hospital uses or excludes {few}.");
-        var table = result.FindTable("patients")!;
-        var rows = table.Rows.Select(
-            row => row with { Values = [.. row.Values, .. hospitals.Select(own => own.Read(row.Labels))] });
         var names = state.Find<FixedHospitals>()!.Names.Select(name => $"hospital={name}");
-        var wider = new ResultTable(table.Name, [.. table.Columns, .. names], [.. rows]);
-        result = (result with { Tables = result.Tables.Replace(table, wider) })
+        var rows = PatientsRow.Table.Read(result).Select(row => row with
+        {
+            Groups = [.. row.Groups, .. names.Zip(hospitals, (name, own) => new NamedValue(name, own.Read(row)))],
+        });
+        result = PatientsRow.Table.Replace(result, rows)
             .Explain("Each hospital published its own counts, means and standard deviations, and no quartiles.");
         var hidden = _columns.Except(ListShown(state)!).Select(column => $"'{column.Column!.Name}'").ToList();
         return hidden.Count == 0 ? result : result.Warn(AnalysisFaults.EstimateMissing,
@@ -145,18 +145,18 @@ internal sealed class DescribeHospitals(JobInputs inputs, Selection selection) :
     {
         /// <param name="row">Column, value and statistic.</param>
         /// <returns>NaN for a figure that hospitals do not publish.</returns>
-        public double Read(ImmutableArray<string> row)
+        public double Read(PatientsRow row)
         {
-            if (row[0].Length == 0)
+            if (row.Column.Length == 0)
                 return numbers[0];
-            var place = shown.FindIndex(column => column.Column!.Name == row[0]);
+            var place = shown.FindIndex(column => column.Column!.Name == row.Column);
             if (place < 0)
                 return double.NaN;
             var column = shown[place];
             var figures = numbers[CountFigures(shown[..place])..];
             var known = numbers[0] - figures[0];
-            var level = column.Kind == ValueKind.Category ? column.Levels.IndexOf(row[1]) : 1;
-            return (row[2], column.Kind) switch
+            var level = column.Kind == ValueKind.Category ? column.Levels.IndexOf(row.Value) : 1;
+            return (row.Statistic, column.Kind) switch
             {
                 ("missing", _) => figures[0],
                 ("mean", ValueKind.Number) when known > 0 => figures[2],

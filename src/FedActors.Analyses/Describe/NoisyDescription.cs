@@ -112,13 +112,12 @@ internal sealed class NoisyDescription
     {
         var groups = ReadGroups(RepeatedSum.Read(state)!);
         var table = new Table(_cohort, groups);
-        table.AddRow(["", "", "patients"], group => _cohort.Show(group.Patients, group.NoiseOfPatients));
+        table.AddRow("", "", "patients", group => _cohort.Show(group.Patients, group.NoiseOfPatients));
         foreach (var (k, column) in _columns.Index())
             table.AddColumn(column, k);
 
         result = _cohort.AddPatients(result, groups[0].Patients, events: null, groups[0].NoiseOfPatients)
-            .Add(new ResultTable(
-                "patients", ["column", "value", "statistic", .. groups.Select(group => group.Name)], [.. table.Rows]))
+            .Add(PatientsRow.Table.Write(table.Rows))
             .Explain("Means, standard deviations and shares come from noisy sums, without rounding any value. Shares "
                 + "are of the patients with a value. Their 95 % intervals (delta method) include the noise. With "
                 + "noise, there are no quartiles, and the groups were not tested.")
@@ -163,14 +162,17 @@ internal sealed class NoisyDescription
     // Collects the rows of the table "patients".
     private sealed class Table(NoisyCohort cohort, List<Group> groups)
     {
-        public List<ResultRow> Rows { get; } = [];
+        public List<PatientsRow> Rows { get; } = [];
 
         public List<NamedEstimate> Shown { get; } = [];
 
         public List<string> Hidden { get; } = [];
 
-        public void AddRow(ImmutableArray<string> labels, Func<Group, double> read) =>
-            Rows.Add(new ResultRow(labels, [.. groups.Select(read)]));
+        public void AddRow(string column, string value, string statistic, Func<Group, double> read)
+        {
+            var byGroup = groups.Skip(1).Select(group => new NamedValue(group.Name, read(group)));
+            Rows.Add(new PatientsRow(column, value, statistic, read(groups[0]), [.. byGroup]));
+        }
 
         public void AddColumn(NoisyColumn column, int place)
         {
@@ -178,14 +180,14 @@ internal sealed class NoisyDescription
             if (column.Range is { } range)
             {
                 AddEstimate(column.Name, "", "mean", range, group => Measure(group, column.MeasureMean));
-                AddRow([column.Name, "", "deviation"], group => Measure(group, column.MeasureDeviation) ?? double.NaN);
+                AddRow(column.Name, "", "deviation", group => Measure(group, column.MeasureDeviation) ?? double.NaN);
             }
             foreach (var (cell, level) in column.Levels.Index().Skip(column.Value.Kind == ValueKind.Boolean ? 1 : 0))
                 AddEstimate(column.Name, level, "share", ValueRange.YesOrNo,
                     group => Measure(group, (known, noise) => NoisyEstimate.MeasureShare(known, cell, noise)));
-            if (Rows.Skip(before).Any(row => row.Values.Contains(double.NaN)))
+            if (Rows.Skip(before).Any(row => row.Figures.Contains(double.NaN)))
                 Hidden.Add($"'{column.Name}'");
-            AddRow([column.Name, "", "missing"], group => cohort.Show(group.Columns[place][^1], group.Noise));
+            AddRow(column.Name, "", "missing", group => cohort.Show(group.Columns[place][^1], group.Noise));
 
             T? Measure<T>(Group group, Func<double[], double, T> measure) where T : struct
             {
@@ -198,9 +200,9 @@ internal sealed class NoisyDescription
         private void AddEstimate(
             string column, string value, string statistic, ValueRange range, Func<Group, NoisyEstimate?> measure)
         {
-            AddRow([column, value, statistic], group => Limit(group).Value);
-            AddRow([column, value, $"{statistic} low"], group => Limit(group).Low);
-            AddRow([column, value, $"{statistic} high"], group => Limit(group).High);
+            AddRow(column, value, statistic, group => Limit(group).Value);
+            AddRow(column, value, $"{statistic} low", group => Limit(group).Low);
+            AddRow(column, value, $"{statistic} high", group => Limit(group).High);
             var name = value.Length > 0 ? $"{column} = {value}" : column;
             foreach (var group in groups)
             {

@@ -33,8 +33,8 @@ public static class PublishedStatistics
         result = new TableOne(statistics, shown, refined, result.MinimumCount).AddTo(result);
         if (shown.Survival is { } curve)
         {
-            var points = curve.Times.Select(double[] (time, k) => [time, curve.Survival[k], curve.AtRisk[k]]);
-            result = result.Add(new ResultCurve("survival", ["time", "survival", "atRisk"], [.. points]));
+            var points = curve.Times.Select((time, k) => new Point(time, curve.Survival[k], curve.AtRisk[k]));
+            result = result.Add(new CurveSchema<Point>("survival").Write(points));
             if (target.Start is { } start)
                 result = result.Warn(AnalysisFaults.EntryTimesMissing, "The survival curve ignores the entry times in "
                     + $"'{start}'. If patients enter late, it is too high. A Cox regression uses the entry times.");
@@ -79,4 +79,6 @@ public static class PublishedStatistics
                 writer.WriteNumberValue(value);
         }
     }
+
+    private sealed record Point(double Time, double Survival, double AtRisk);
 }

@@ -19,8 +19,8 @@ internal sealed class TableOne(
     private const double LeastExpected = 5;
 
     private readonly SmallCounts _small = new(minimum);
-    private readonly List<ResultRow> _rows = [];
-    private readonly List<ResultRow> _differences = [];
+    private readonly List<PatientsRow> _rows = [];
+    private readonly List<DifferenceRow> _differences = [];
     private readonly List<ResultTest> _tests = [];
     private readonly List<string> _sparse = [];
 
@@ -57,9 +57,7 @@ internal sealed class TableOne(
         AddRow("", "", "patients", Show(shown.Patients), shown.Groups.Select(group => Show(group.Patients)));
         foreach (var column in shown.Columns)
             AddColumn(column, all.Columns.FirstOrDefault(one => one.Column == column.Column));
-        var groups = shown.Groups.Select(group => $"{shown.Target}={group.Name}");
-        result = result.Add(
-            new ResultTable("patients", ["column", "value", "statistic", "all", .. groups], [.. _rows]));
+        result = result.Add(PatientsRow.Table.Write(_rows));
         result = result.Explain("Counts, means and standard deviations are exact. Shares are of the patients with a "
             + $"value. {DescribeQuartiles()}");
         if (shown.Records != shown.Patients)
@@ -72,7 +70,7 @@ internal sealed class TableOne(
             result = result.Warn(AnalysisFaults.AssumptionDoubtful, "The chi-square test is only approximate for "
                 + $"'{string.Join("', '", _sparse)}': a cell expects fewer than {LeastExpected} patients.");
         return _tests.Aggregate(result, (soFar, test) => soFar.Add(test))
-            .Add(new ResultTable("differences", ["column", "smd"], [.. _differences]))
+            .Add(DifferenceRow.Table.Write(_differences))
             .Explain("Means were compared by Welch's test, and ranks by the Kruskal-Wallis test, in which values "
                 + "within a narrow range (a tenth of a standard deviation near the mean) count as tied. Shares were "
                 + "compared by the chi-square test; two by two with Yates's correction, and also by Fisher's exact "
@@ -86,9 +84,9 @@ internal sealed class TableOne(
 
     private string DescribeQuartiles()
     {
-        var errors = _rows.Where(row => row.Labels[2] == "quartile error").ToList();
-        var inexact = errors.Where(row => !row.Values.All(error => error is 0 or double.NaN))
-            .Select(row => row.Labels[0]).ToList();
+        var errors = _rows.Where(row => row.Statistic == "quartile error").ToList();
+        var inexact = errors.Where(row => !row.Figures.All(error => error is 0 or double.NaN))
+            .Select(row => row.Column).ToList();
         var rough = $"For fewer than {2 * minimum} patients, "
             + "they are read from ranges of about a tenth of a standard deviation.";
         if (inexact.Count == 0)
@@ -165,7 +163,7 @@ internal sealed class TableOne(
             compared, g => better!.Histogram.ByGroup[g].Select(count => (double)count).ToArray());
         _tests.Add(GroupTests.TestMeans($"{name}: Welch", summaries));
         _tests.Add(GroupTests.TestRanks($"{name}: Kruskal-Wallis", bins));
-        _differences.Add(new ResultRow([name], [GroupTests.CompareMeans(summaries)]));
+        _differences.Add(new DifferenceRow(name, GroupTests.CompareMeans(summaries)));
 
         IEnumerable<double> Read(Func<NumberSummary, double> figure) =>
             groups.Select(group => group is null ? double.NaN : figure(group));
@@ -188,12 +186,13 @@ internal sealed class TableOne(
             _tests.Add(GroupTests.TestExactly($"{name}: Fisher", groups));
         else if (GroupTests.ListExpected(groups).Min() < LeastExpected)
             _sparse.Add(name);
-        _differences.Add(new ResultRow([name], [GroupTests.CompareShares(groups)]));
+        _differences.Add(new DifferenceRow(name, GroupTests.CompareShares(groups)));
     }
 
     private void AddRow(string column, string value, string statistic, double whole, IEnumerable<double> byGroup)
     {
         var cells = byGroup.Concat(Enumerable.Repeat(double.NaN, shown.Groups.Length)).Take(shown.Groups.Length);
-        _rows.Add(new ResultRow([column, value, statistic], [whole, .. cells]));
+        var groups = shown.Groups.Zip(cells, (group, cell) => new NamedValue($"{shown.Target}={group.Name}", cell));
+        _rows.Add(new PatientsRow(column, value, statistic, whole, [.. groups]));
     }
 }

@@ -59,11 +59,11 @@ internal sealed class MarginalEffects(FormulaFit main, Treatment treatment) : IA
 
         // Weights need not be those of a sample.
         var isSample = main.Fitting.Read(state).Moments!.MeanWeight == 1 && main.Model.Weights == WeightKind.None;
-        var rows = effects.Zip(terms).Where(one => one.Second.Estimate is not null).Select(one => new ResultRow(
-            [one.First.Name],
-            [isSample ? sums.MeasureUnconditional(one.First.Slopes, estimates) : double.NaN, FindNeeded(one.First)]));
+        var rows = effects.Zip(terms).Where(one => one.Second.Estimate is not null).Select(one => new MarginalRow(
+            one.First.Name,
+            isSample ? sums.MeasureUnconditional(one.First.Slopes, estimates) : double.NaN, FindNeeded(one.First)));
         return treatment.AddNames(result).AddEffects(terms)
-            .Add(new ResultTable("marginal", ["name", "unconditionalStandardError", "numberNeededToTreat"], [.. rows]))
+            .Add(MarginalRow.Table.Write(rows))
             .Explain($"For each value of {treatment.Arms.Name}, we averaged the model's predictions as if all patients "
                 + "had that value (standardisation). The intervals of means, differences and ratios come from the "
                 + "delta method, with the patients' other values as fixed.");

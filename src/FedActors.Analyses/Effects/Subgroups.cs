@@ -111,8 +111,8 @@ internal sealed class Subgroups
         var size = MeasureStep(arms);
         var overall = main.CreateDesign(state).Columns.Index()
             .Single(one => one.Item.Term?.Variables.Contains(_treatment.Variable) == true);
-        result = _treatment.AddNames(result).AddEffects(Scale(main.Estimate(state), overall.Index, "all"));
-        List<ResultRow> rows = [new(["all", ""], CountArms(counts.Read(_treatment.Divide()), arms))];
+        result = _treatment.AddNames(result).AddEffects(Scale(main.Estimate(state), overall.Index, SubgroupRow.All));
+        List<SubgroupRow> rows = [CountArms(SubgroupRow.All, "", counts.Read(_treatment.Divide()), arms)];
         foreach (var (k, (variable, model)) in _all.Index())
         {
             var cells = counts.Read(_treatment.Divide(variable));
@@ -125,7 +125,7 @@ internal sealed class Subgroups
                 var name = $"{variable.Name}: {variable.Value.Levels[level]}";
                 result = result.AddEffects(Scale(fits[k], place, name))
                     .AddLabel(name, labels.NameLevel(variable.Value, level));
-                rows.Add(new ResultRow([name, variable.Name], CountArms(levels[level], arms)));
+                rows.Add(CountArms(name, variable.Name, levels[level], arms));
             }
             var title = $"interaction: {variable.Name}";
             var test = fits.Count > _all.Count
@@ -137,10 +137,7 @@ internal sealed class Subgroups
                 result = result.Warn(AnalysisFaults.EstimateMissing, $"A level of '{variable.Name}' has no effect. One "
                     + "of its arms has no patients or no events, or only events. Join that level with another.");
         }
-        var (reference, other) = (_treatment.Arms.Value.Levels[arms[0]], _treatment.Arms.Value.Levels[arms[1]]);
-        string[] columns = ["name", "subgroup", $"patients:{other}", $"events:{other}", $"patients:{reference}",
-            $"events:{reference}"];
-        return result.Add(new ResultTable(Key, [.. columns], [.. rows])).Explain(
+        return result.Add(SubgroupRow.Table.Write(rows)).Explain(
             $"For each subgroup, we added it and its interaction with {_treatment.Arms.Name} to the model, on the same "
             + $"patients. The interactions have {(fits.Count > _all.Count ? "likelihood-ratio" : "Wald")} tests, "
             + "without a correction for their number.");
@@ -157,12 +154,18 @@ internal sealed class Subgroups
         ? _treatment.Assign(arms[1]).Value - _treatment.Assign(arms[0]).Value
         : 1;
 
-    // Patients and events of the second arm, and then of the first.
-    private double[] CountArms(double[] cells, int[] arms)
+    private SubgroupRow CountArms(string name, string subgroup, double[] cells, int[] arms)
     {
-        var byArm = cells.Chunk(cells.Length / _treatment.Arms.Value.Levels.Length).ToList();
-        return [.. arms.Reverse().SelectMany(
-            IEnumerable<double> (arm) => [byArm[arm].Sum(), byArm[arm] is [_, var events] ? events : double.NaN])];
+        var levels = _treatment.Arms.Value.Levels;
+        var byArm = cells.Chunk(cells.Length / levels.Length).ToList();
+        var (reference, other) = (arms[0], arms[1]);
+        return new SubgroupRow(
+            name, subgroup, CountPatients(other), CountEvents(other), CountPatients(reference), CountEvents(reference));
+
+        NamedValue CountPatients(int arm) => new($"patients:{levels[arm]}", byArm[arm].Sum());
+
+        NamedValue CountEvents(int arm) =>
+            new($"events:{levels[arm]}", byArm[arm] is [_, var events] ? events : double.NaN);
     }
 
     private static ResultTest TestEquality(string name, Estimates fit, int[] places)

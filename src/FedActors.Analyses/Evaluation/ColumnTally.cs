@@ -3,7 +3,6 @@ using FedActors.Analyses.Groups;
 using FedActors.Analyses.Inputs;
 using FedActors.Analyses.Scoring;
 using FedActors.Analyses.Tables;
-using FedActors.Core.Results;
 
 namespace FedActors.Analyses.Evaluation;
 
@@ -62,8 +61,7 @@ internal sealed class ColumnTally(InputPlan input, int countsAt, int realsAt)
         return new Spread(Centre + distance, Math.Sqrt(squares / Math.Max(1, rows - 1)));
     }
 
-    /// <summary>Rows with column, value and unit, then patients, share, mean and deviation.</summary>
-    public IEnumerable<ResultRow> ListRows(Tally tally, double patients, SmallCounts small)
+    public IEnumerable<TrainedPatientsRow> ListRows(Tally tally, double patients, SmallCounts small)
     {
         var known = tally.Counts[countsAt + KnownAt];
         var levels = tally.Counts[(countsAt + LevelsAt)..(countsAt + Counts)];
@@ -83,15 +81,15 @@ internal sealed class ColumnTally(InputPlan input, int countsAt, int realsAt)
             missing = small.HidePart(patients - known, patients);
             // If nearly all values are 0 or 1, the mean tells the values of the few others.
             var spread = small.IsSmall(levels[^1]) ? new Spread(double.NaN, double.NaN) : ReadSpread(tally);
-            yield return new ResultRow(
-                [input.Column, "", input.Unit], [patients - missing, double.NaN, spread.Mean, spread.Deviation]);
+            yield return new TrainedPatientsRow(
+                input.Column, "", input.Unit, patients - missing, double.NaN, spread.Mean, spread.Deviation);
         }
         if (known < patients)
             yield return Share("missing", missing);
 
         // A share of the patients with a value would reveal a hidden number of missing values.
-        ResultRow Share(string value, double count) =>
-            new([input.Column, value, ""], [count, count / patients, double.NaN, double.NaN]);
+        TrainedPatientsRow Share(string value, double count) =>
+            new(input.Column, value, "", count, count / patients, double.NaN, double.NaN);
     }
 
     // Reads in the order of the table, which is fast. The values stand in the order of the records, which depends only

@@ -81,8 +81,8 @@ internal sealed class NoisyRiskTest(double[] heldOut, double? threshold, double 
             .Explain($"The metrics come from one histogram with noise, in {Bins} ranges of risk. Patients in one range "
                 + "count as tied, which lowers the AUROC. Its interval includes the noise, and reaches up to the best "
                 + "order of the ties.")
-            .Add(ModelTest.NameRoc(TraceRoc(cells, ranks)))
-            .Add(ModelTest.NameCalibration(TraceCalibration(cells, cellNoise, result.MinimumCount)));
+            .Add(RocCurvePoint.Curve.Write(TraceRoc(cells, ranks)))
+            .Add(CalibrationPoint.Curve.Write(TraceCalibration(cells, cellNoise, result.MinimumCount)));
 
         if (!(interval.Low > 0.5))
             result = WarnOfChance(result, $"the interval of its AUROC reaches down to {ToShare(interval.Low):0.00}");
@@ -105,18 +105,18 @@ internal sealed class NoisyRiskTest(double[] heldOut, double? threshold, double 
         return new NoisyEstimate(ranks.Auroc, ofSampling, ofNoise);
     }
 
-    private IEnumerable<double[]> TraceRoc(double[] cells, Ranks ranks)
+    private IEnumerable<RocCurvePoint> TraceRoc(double[] cells, Ranks ranks)
     {
         double alarms = 0, found = 0;
         for (var bin = Bins; bin >= 0; bin--)
         {
             alarms = Math.Clamp(cells[bin..Bins].Sum() / ranks.Negatives, alarms, 1);
             found = Math.Clamp(cells[(Bins + bin)..].Sum() / ranks.Positives, found, 1);
-            yield return [alarms, found];
+            yield return new(alarms, found);
         }
     }
 
-    private IEnumerable<double[]> TraceCalibration(double[] cells, double noise, int minimum)
+    private IEnumerable<CalibrationPoint> TraceCalibration(double[] cells, double noise, int minimum)
     {
         for (var bin = 0; bin < Bins; bin++)
         {
@@ -126,7 +126,7 @@ internal sealed class NoisyRiskTest(double[] heldOut, double? threshold, double 
             var share = ToShare(cells[Bins + bin] / patients);
             var error = Math.Sqrt(patients * share * (1 - share) + noise * noise) / patients;
             var (low, high) = ToShares(Interval.Around(share, error));
-            yield return [(Edges[bin] + Edges[bin + 1]) / 2, share, low, high];
+            yield return new((Edges[bin] + Edges[bin + 1]) / 2, share, low, high);
         }
     }
 

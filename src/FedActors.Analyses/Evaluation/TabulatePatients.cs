@@ -64,8 +64,7 @@ public sealed class TabulatePatients(TrainingJob job, Func<State, TrainingJob> j
         if (question.Columns.Count == 0)
             return result;
         var rows = question.Columns.SelectMany(column => column.ListRows(cohort.Tally, cohort.Used, small));
-        return result.Add(new ResultTable(
-            "patients", ["column", "value", "unit", "patients", "share", "mean", "deviation"], [.. rows]));
+        return result.Add(TrainedPatientsRow.Table.Write(rows));
     }
 
     private PatientTableQuestion Ask(State state) => _questions.GetValue(jobIn(state), decided => new(job, decided));

@@ -26,13 +26,13 @@ internal sealed class CoxTests(FitMethod method, Fit fit, Design design, Estimat
     public JobResult AddTo(JobResult result)
     {
         var atZero = fit.AtZero!;
-        var rows = new ResultRow[]
+        var rows = new StatisticRow[]
         {
-            new(["logLikelihood"], [-AtEstimate.Loss]),
-            new(["nullLogLikelihood"], [-atZero.Loss]),
-            new(["events"], [Math.Round(fit.Moments!.OutcomeMean * atZero.Rows)]),
+            new("logLikelihood", -AtEstimate.Loss),
+            new("nullLogLikelihood", -atZero.Loss),
+            new("events", Math.Round(fit.Moments!.OutcomeMean * atZero.Rows)),
         };
-        result = result.Add(new ResultTable("fit", ["statistic", "value"], [.. rows]))
+        result = result.Add(StatisticRow.Fit.Write(rows))
             .Add(Significance.TestChiSquare("likelihood ratio", 2 * (atZero.Loss - AtEstimate.Loss), _free.Length))
             .Add(estimates.Test("Wald", _free))
             .Add(Significance.TestAllZero(

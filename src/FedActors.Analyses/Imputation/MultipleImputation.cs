@@ -64,10 +64,9 @@ internal sealed class MultipleImputation
         var shares = places.ConvertAll(own => rules.MeasureShare(Coefficients.Pick(own, places.Count)));
         var incomplete = _plan.Imputed.Zip(_gaps.CountGaps(state)).Where(one => one.Second > 0).ToList();
         result = result
-            .Add(new ResultTable("missing", ["column", "patients"],
-                [.. incomplete.Select(one => new ResultRow([one.First.Name], [one.Second]))]))
-            .Add(new ResultTable("imputation", ["name", "shareOfVarianceBetween"],
-                [.. design.Columns.Zip(shares, (column, share) => new ResultRow([column.Name], [share]))]));
+            .Add(ImputedRow.Table.Write(incomplete.Select(one => new ImputedRow(one.First.Name, one.Second))))
+            .Add(ImputationRow.Table.Write(
+                design.Columns.Zip(shares, (column, share) => new ImputationRow(column.Name, share))));
         result = result with { Methods = [.. result.Methods, .. Describe(state, incomplete.Count)] };
         var largestShare = shares.Where(double.IsFinite).DefaultIfEmpty().Max();
         return ListDoubts(state, [.. incomplete.Select(one => one.First.Name)], largestShare)

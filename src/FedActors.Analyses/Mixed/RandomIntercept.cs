@@ -53,14 +53,14 @@ internal sealed class RandomIntercept(Family family, int points, bool isRestrict
         var unit = Math.Sqrt(estimates.Dispersion);
         var deviation = found is null ? Math.Abs(estimates.Search.Point[^1]) : unit * Math.Sqrt(found.Ratio);
         var likelihood = found?.LogLikelihood ?? estimates.LogLikelihood;
-        List<ResultRow> rows =
+        List<StatisticRow> rows =
         [
-            new(["hospitalSd"], [deviation]),
-            .. IsLinear ? [new(["residualSd"], [unit])] : Array.Empty<ResultRow>(),
-            new(["logLikelihood"], [likelihood]),
-            new(["aic"], [2 * (estimates.Rank + (IsLinear ? 2 : 0) - likelihood)]),
+            new(StatisticRow.HospitalSd, deviation),
+            .. IsLinear ? [new("residualSd", unit)] : Array.Empty<StatisticRow>(),
+            new("logLikelihood", likelihood),
+            new("aic", 2 * (estimates.Rank + (IsLinear ? 2 : 0) - likelihood)),
         ];
-        result = result.Add(new ResultTable("fit", ["statistic", "value"], [.. rows]));
+        result = result.Add(StatisticRow.Fit.Write(rows));
         return deviation >= Boundary * unit ? result : result.Warn(AnalysisFaults.AssumptionDoubtful,
             "The variance between hospitals is estimated as 0, so the result is that of a model without a random "
             + "intercept. With few hospitals, this does not show that they are alike.");

@@ -8,9 +8,6 @@ namespace FedActors.Analyses.NoisySums;
 /// <param name="OfSampling">The variance that it would have without noise.</param>
 public readonly record struct NoisyEstimate(double Value, double OfSampling, double OfNoise)
 {
-    /// <summary>The result's table that says how much of each interval is noise.</summary>
-    public const string Table = "noise";
-
     public double Variance => OfSampling + OfNoise;
 
     public double Error => Math.Sqrt(Variance);
@@ -32,13 +29,12 @@ public readonly record struct NoisyEstimate(double Value, double OfSampling, dou
         return new NoisyEstimate(share, inside * (1 - inside) / total, noise * noise * slopes / (total * total));
     }
 
-    /// <summary>Adds a row for each estimate to <see cref="Table"/>.</summary>
+    /// <summary>Adds a row for each estimate to <see cref="NoiseRow.Table"/>.</summary>
     internal static JobResult AddShares(JobResult result, IEnumerable<NamedEstimate> estimates)
     {
-        var rows = estimates.Select(one => new ResultRow([one.Name], [one.Estimate.Error, one.Estimate.NoiseShare]));
-        return rows.ToList() is [_, ..] all
-            ? result.Add(new ResultTable(Table, ["figure", "standardError", "noiseShare"], [.. all]))
-            : result;
+        var rows = estimates.Select(one => new NoiseRow(one.Name, one.Estimate.Error, one.Estimate.NoiseShare))
+            .ToList();
+        return rows.Count == 0 ? result : result.Add(NoiseRow.Table.Write(rows));
     }
 
     /// <summary>The value and its interval inside a range. The value moves first, so the interval never shrinks to a

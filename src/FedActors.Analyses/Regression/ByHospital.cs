@@ -8,7 +8,6 @@ using FedActors.Core.Results;
 using FedActors.Core.Steps;
 using FedActors.Core.VectorCodes;
 using FedActors.Protocol.Faults;
-using FedActors.Protocol.Numerics;
 
 namespace FedActors.Analyses.Regression;
 
@@ -62,8 +61,8 @@ internal sealed class ByHospital(RegressionJob regression) : IAnalysis
         var design = regression.Main.CreateDesign(state);
         var hospitals = state.Find<FixedHospitals>()!.Names;
         var places = estimates.Numbers.Chunk(2 * design.Columns.Length).ToList();
-        var single = new List<ResultRow>();
-        var pooled = new List<ResultRow>();
+        var single = new List<HospitalEstimateRow>();
+        var pooled = new List<HeterogeneityRow>();
         foreach (var (k, column) in design.Columns.Index().Where(column => column.Item.Term is not null))
         {
             var studies = hospitals.Zip(places, (name, own) => new OwnEstimate(name, own[2 * k], own[2 * k + 1]))
@@ -72,14 +71,10 @@ internal sealed class ByHospital(RegressionJob regression) : IAnalysis
             if (!Array.TrueForAll(studies, study => study.Exists))
                 return WarnOfWithholding(result);
             var meta = new RandomEffects(studies);
-            foreach (var study in studies)
-                single.Add(new ResultRow([column.Name, study.Hospital],
-                    Array.ConvertAll(meta.Describe(study), value => NumberText.Round(value, Digits))));
-            pooled.Add(new ResultRow([column.Name], meta.Summarise()));
+            single.AddRange(studies.Select(study => meta.Describe(column.Name, study, Digits)));
+            pooled.Add(meta.Summarise(column.Name));
         }
-        return result
-            .Add(new ResultTable("by-hospital", ["term", "hospital", .. RandomEffects.HospitalColumns], [.. single]))
-            .Add(new ResultTable("heterogeneity", ["term", .. RandomEffects.SummaryColumns], [.. pooled]))
+        return result.Add(HospitalEstimateRow.Table.Write(single)).Add(HeterogeneityRow.Table.Write(pooled))
             .Explain("Each hospital also fitted the model alone. For each coefficient, these estimates were combined "
                 + "with random effects (DerSimonian and Laird), which gives tau², I² and Cochran's Q.");
     }

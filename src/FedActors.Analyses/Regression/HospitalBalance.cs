@@ -48,8 +48,8 @@ internal sealed class HospitalBalance(double[] totals)
         "At the others, all patients are in one arm, so the propensity weights are 0.");
 
     /// <summary>The hospital's row in the table of balance. It has no means.</summary>
-    public ResultRow Publish() => new(["hospital"],
-        [double.NaN, double.NaN, Standardise(PlainAt), double.NaN, double.NaN, Standardise(WeightedAt)]);
+    public BalanceRow Publish() =>
+        BalanceRow.Hide("hospital") with { SmdBefore = Standardise(PlainAt), SmdAfter = Standardise(WeightedAt) };
 
     /// <param name="balanced">The largest standardised difference that needs no warning.</param>
     /// <param name="hasStrata">Whether the propensity model has <c>strata(hospital)</c>.</param>

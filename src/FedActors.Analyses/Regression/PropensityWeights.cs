@@ -85,20 +85,16 @@ internal sealed class PropensityWeights : IAnalysis
         totals = totals[HospitalBalance.Length..];
         ArmSums[] arms = [.. totals.Chunk(totals.Length / 2).Select(numbers => new ArmSums(numbers))];
         var rows = design.Columns.Index().Where(column => column.Item.Term is not null)
-            .Select(column => new ResultRow([column.Item.Name], Compare(arms[0], arms[1], column.Index))).ToList();
-        var sizes = arms.Select(
-            (arm, k) => new ResultRow([k == 0 ? "untreated" : "treated"], [arm.Rows, arm.EffectiveSize]));
-        result = result
-            .Add(new ResultTable("balance",
-                ["term", "untreated", "treated", "smdBefore", "untreatedWeighted", "treatedWeighted", "smdAfter"],
-                [.. rows, hospitals.Publish()]))
-            .Add(new ResultTable("weights", ["group", "rows", "effectiveSize"], [.. sizes]))
+            .Select(column => Compare(column.Item.Name, arms[0], arms[1], column.Index)).ToList();
+        var sizes = arms.Zip([ArmSizeRow.Untreated, ArmSizeRow.Treated],
+            (arm, name) => new ArmSizeRow(name, arm.Rows, arm.EffectiveSize));
+        result = result.Add(BalanceRow.Table.Write([.. rows, hospitals.Publish()])).Add(ArmSizeRow.Table.Write(sizes))
             .Explain($"Propensity scores came from the logistic regression {_model.Formula.Text}. Rows were weighted "
                 + $"for {DescribeEstimand()}, without trimming. The standard errors treat the weights as known. A "
                 + "standardised mean difference divides by the root of the mean of both arms' unweighted variances.");
         if (_model.Outcome is { Column.Values: [_, var treated] })
             result = result.Explain($"Treated means {_model.Outcome.Name} = {treated}.");
-        string[] unbalanced = [.. rows.Where(row => Math.Abs(row.Values[^1]) > Balanced).Select(row => row.Labels[0])];
+        string[] unbalanced = [.. rows.Where(row => Math.Abs(row.SmdAfter) > Balanced).Select(row => row.Term)];
         if (unbalanced.Length > 0)
             result = result.Warn(AnalysisFaults.AssumptionDoubtful,
                 "After weighting, the arms still differ by more than "
@@ -162,18 +158,16 @@ internal sealed class PropensityWeights : IAnalysis
     }
 
     // The mean of an indicator in one arm is a count, so it is hidden if that count is small.
-    private double[] Compare(ArmSums untreated, ArmSums treated, int column)
+    private BalanceRow Compare(string term, ArmSums untreated, ArmSums treated, int column)
     {
+        var small = new SmallCounts(_job.MinimumCount);
+        if (untreated.HasSmallSide(column, small) || treated.HasSmallSide(column, small))
+            return BalanceRow.Hide(term);
         var deviation = Math.Sqrt((untreated.Variance(column) + treated.Variance(column)) / 2);
-        double[] values =
-        [
+        return new BalanceRow(term,
             untreated.Mean(column), treated.Mean(column), (treated.Mean(column) - untreated.Mean(column)) / deviation,
             untreated.WeightedMean(column), treated.WeightedMean(column),
-            (treated.WeightedMean(column) - untreated.WeightedMean(column)) / deviation,
-        ];
-        var small = new SmallCounts(_job.MinimumCount);
-        var isHidden = untreated.HasSmallSide(column, small) || treated.HasSmallSide(column, small);
-        return isHidden ? Array.ConvertAll(values, _ => double.NaN) : values;
+            (treated.WeightedMean(column) - untreated.WeightedMean(column)) / deviation);
     }
 
     [StatePart("balance-totals")]

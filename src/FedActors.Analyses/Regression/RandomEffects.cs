@@ -4,6 +4,7 @@
 //  Source:   DerSimonian, Laird, Control. Clin. Trials 1986;7:177; Higgins, Thompson, Stat. Med. 2002;21:1539 (I²).
 
 using FedActors.Analyses.Numerics;
+using FedActors.Protocol.Numerics;
 
 namespace FedActors.Analyses.Regression;
 
@@ -32,34 +33,31 @@ internal sealed class RandomEffects
         _tau2 = estimates.Length < 2 ? double.NaN : Math.Max(0, (_q - Freedom) / spread);
     }
 
-    /// <summary>The names of the numbers of <see cref="Describe"/>.</summary>
-    public static string[] HospitalColumns { get; } = ["estimate", "standardError", "low", "high", "weight"];
-
-    /// <summary>The names of the numbers of <see cref="Summarise"/>. I2 is in percent.</summary>
-    public static string[] SummaryColumns { get; } =
-        ["estimate", "standardError", "low", "high", "p", "tau2", "I2", "Q", "pOfQ", "hospitals"];
-
     private int Freedom => _estimates.Length - 1;
 
-    public double[] Describe(OwnEstimate one)
+    /// <param name="digits">The significant digits of each number.</param>
+    public HospitalEstimateRow Describe(string term, OwnEstimate one, int digits)
     {
         var (low, high) = Interval.Around(one.Value, one.Error);
-        return [one.Value, one.Error, low, high, Weigh(one) / _estimates.Sum(Weigh)];
+        var weight = Weigh(one) / _estimates.Sum(Weigh);
+        return new HospitalEstimateRow(
+            term, one.Hospital, Round(one.Value), Round(one.Error), Round(low), Round(high), Round(weight));
+
+        double Round(double value) => NumberText.Round(value, digits);
     }
 
-    public double[] Summarise()
+    public HeterogeneityRow Summarise(string name)
     {
+        const double None = double.NaN;
         if (double.IsNaN(_tau2))
-            return [.. SummaryColumns.Skip(1).Select(_ => double.NaN), _estimates.Length];
+            return new HeterogeneityRow(name, None, None, None, None, None, None, None, None, None, _estimates.Length);
         var total = _estimates.Sum(Weigh);
         var mean = _estimates.Sum(one => Weigh(one) * one.Value) / total;
         var term = Significance.Describe("", mean, 1 / Math.Sqrt(total));
         var share = _q > Freedom ? 100 * (_q - Freedom) / _q : 0;
-        return
-        [
-            mean, term.StandardError!.Value, term.Low!.Value, term.High!.Value, term.P!.Value,
-            _tau2, share, _q, Significance.TestChiSquare("", _q, Freedom).P, _estimates.Length,
-        ];
+        return new HeterogeneityRow(
+            name, mean, term.StandardError!.Value, term.Low!.Value, term.High!.Value, term.P!.Value,
+            _tau2, share, _q, Significance.TestChiSquare("", _q, Freedom).P, _estimates.Length);
     }
 
     private double Weigh(OwnEstimate one) => 1 / (one.Error * one.Error + _tau2);

@@ -1,4 +1,3 @@
-using System.Collections.Immutable;
 using FedActors.Analyses.Faults;
 using FedActors.Analyses.Fits;
 using FedActors.Analyses.FormulaFits;
@@ -89,8 +88,8 @@ internal sealed class RegressionReport
         if (Model.Survival is not null)
             return result;
         var statistics = _method.HasClasses ? ListLikelihood() : ListStatistics(final.Glm!).Concat(ListLikelihood());
-        ImmutableArray<ResultRow> rows = [.. statistics.Select(one => new ResultRow([one.Name], [one.Value]))];
-        return rows.IsEmpty ? result : result.Add(new ResultTable("fit", ["statistic", "value"], rows));
+        var rows = statistics.Select(one => new StatisticRow(one.Name, one.Value)).ToList();
+        return rows.Count == 0 ? result : result.Add(StatisticRow.Fit.Write(rows));
     }
 
     private IEnumerable<(string Name, double Value)> ListStatistics(GlmTotals totals)

@@ -82,10 +82,11 @@ internal sealed class BinaryTest(double share, double threshold, double specific
         // The first to ask gets its cuts. The ROC curve has the most, so it asks last.
         var cuts = new RankCuts(rows, fewestRows);
         var thresholds = TabulateThresholds(histogram, tally, cuts);
-        var calibration = NameCalibration(TraceCalibration(tally, rows, result.MinimumCount, cuts));
+        var calibration = CalibrationPoint.Curve.Write(TraceCalibration(tally, rows, result.MinimumCount, cuts));
         var benefit = TraceNetBenefit(tally, found.Denominator, rows, cuts, new SmallCounts(result.MinimumCount));
+        var roc = RocCurvePoint.Curve.Write(TraceRoc(histogram, ranks, cuts));
         return result.WithMetrics(metrics)
-            .Add(thresholds).Add(NameRoc(TraceRoc(histogram, ranks, cuts))).Add(calibration).Add(benefit)
+            .Add(thresholds).Add(roc).Add(calibration).Add(benefit)
             .Explain("The AUROC compares patients of all hospitals, from counts in 1,024 ranges of risk. Its interval "
                 + "comes from the infinitesimal jackknife over patients. Shares have Wilson's intervals.");
     }
@@ -118,15 +119,15 @@ internal sealed class BinaryTest(double share, double threshold, double specific
     // Source: Vickers, Elkin, Med. Decis. Making 2006;26:565.
     private ResultCurve TraceNetBenefit(Tally tally, double cases, double rows, RankCuts cuts, SmallCounts small)
     {
-        var points = new List<double[]>();
+        var points = new List<NetBenefitPoint>();
         foreach (var (risk, above) in Decisions.Zip(tally.Counts.Chunk(DecisionLength)))
         {
             var harm = risk / (1 - risk);
             var isHidden = above[2..].Any(small.IsSmall) || !cuts.TryAdd(above[0] + above[1]);
             var benefit = isHidden ? double.NaN : (above[0] - harm * above[1]) / rows;
-            points.Add([risk, benefit, (cases - harm * (rows - cases)) / rows]);
+            points.Add(new NetBenefitPoint(risk, benefit, (cases - harm * (rows - cases)) / rows));
         }
-        return new ResultCurve("net-benefit", ["threshold", "netBenefit", "treatAll"], [.. points]);
+        return NetBenefitPoint.Curve.Write(points);
     }
 
     private int[] ListBins(Predictions rows) =>
@@ -154,15 +155,13 @@ internal sealed class BinaryTest(double share, double threshold, double specific
             var right = found.Value * found.Denominator;
             var wrong = (1 - cleared.Value) * cleared.Denominator;
             if (!cuts.TryAdd(right + wrong))
-                return new ResultRow([reasons[k]], [limit, double.NaN, double.NaN, double.NaN]);
-            return new ResultRow([reasons[k]], [limit, found.Value, cleared.Value, right / (right + wrong)]);
+                return new ThresholdRow(reasons[k], limit, double.NaN, double.NaN, double.NaN);
+            return new ThresholdRow(reasons[k], limit, found.Value, cleared.Value, right / (right + wrong));
         });
-        return new ResultTable("thresholds",
-            ["choice", "threshold", "sensitivity", "specificity", "positivePredictiveValue"],
-            [.. rows.DistinctBy(row => row.Values[0])]);
+        return ThresholdRow.Table.Write(rows.DistinctBy(row => row.Threshold));
     }
 
-    private static IEnumerable<double[]> TraceCalibration(Tally tally, double rows, int minimum, RankCuts cuts)
+    private static IEnumerable<CalibrationPoint> TraceCalibration(Tally tally, double rows, int minimum, RankCuts cuts)
     {
         var sizes = Enumerable.Range(0, MostGroups)
             .Select(group => RatioSums.Read(tally, Calibration + 2 * group + 1).Denominator).ToArray();
@@ -170,12 +169,12 @@ internal sealed class BinaryTest(double share, double threshold, double specific
             group => cuts.TryAdd(rows - sizes[..group].Sum(), rows - sizes[..(group + 1)].Sum()));
     }
 
-    private static IEnumerable<double[]> TraceRoc(double[] histogram, Ranks ranks, RankCuts cuts)
+    private static IEnumerable<RocCurvePoint> TraceRoc(double[] histogram, Ranks ranks, RankCuts cuts)
     {
         var all = ranks.Positives + ranks.Negatives;
         var step = Math.Max(1, Math.Floor(all / MostPoints));
         double found = 0, alarms = 0, drawn = 0;
-        yield return [0, 0];
+        yield return new(0, 0);
         for (var bin = Bins - 1; bin > 0; bin--)
         {
             alarms += histogram[bin];
@@ -184,8 +183,8 @@ internal sealed class BinaryTest(double share, double threshold, double specific
             if (passed - drawn < step || all - passed < step || !cuts.TryAdd(passed))
                 continue;
             drawn = passed;
-            yield return [alarms / ranks.Negatives, found / ranks.Positives];
+            yield return new(alarms / ranks.Negatives, found / ranks.Positives);
         }
-        yield return [1, 1];
+        yield return new(1, 1);
     }
 }

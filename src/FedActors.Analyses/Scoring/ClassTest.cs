@@ -55,8 +55,9 @@ internal sealed class ClassTest(ImmutableArray<string> names) : ModelTest
         if (_classes > MostTabulated)
             return result;
         var cells = new SmallCounts(result.MinimumCount).HideParts(tally.Counts);
-        var rows = cells.Chunk(_classes).Select((counts, k) => new ResultRow([names[k]], counts));
-        return result.Add(new ResultTable("confusion", ["truth", .. names], [.. rows]));
+        var rows = names.Zip(cells.Chunk(_classes), (truth, counts) =>
+            new ConfusionRow(truth, [.. names.Zip(counts, (name, count) => new NamedValue(name, count))]));
+        return result.Add(ConfusionRow.Table.Write(rows));
     }
 
     private List<Ranks> RankClasses(double[] histogram) =>

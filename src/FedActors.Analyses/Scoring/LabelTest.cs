@@ -51,22 +51,23 @@ internal sealed class LabelTest(ImmutableArray<string> names) : ModelTest
             return result;
         var metrics = RiskRatios.ReadSeveral(tally, ranks, smallestGroup);
         var fewest = result.MinimumCount;
-        var rows = names.Select((name, k) => new ResultRow([name], ListFigures(tally, k, ranks[k], fewest)));
+        var rows = names.Select((name, k) => ReadLabel(name, tally, k, ranks[k], fewest));
         return result.WithMetrics(metrics)
-            .Add(new ResultTable("labels", ["label", "auroc", "low", "high", "sensitivity", "specificity"], [.. rows]))
+            .Add(LabelRow.Table.Write(rows))
             .Explain($"The macro AUROC is the mean over the {ranked.Count} of {_labels} labels that some test patients "
                 + "have and others lack. Accuracy and log loss are means over all labels. The threshold is one half.");
     }
 
-    private static double[] ListFigures(Tally tally, int label, Ranks ranks, int minimumCount)
+    private static LabelRow ReadLabel(string name, Tally tally, int label, Ranks ranks, int minimumCount)
     {
         var smallerGroup = CountSmallerGroup(tally, label);
         if (smallerGroup < minimumCount)
-            return [double.NaN, double.NaN, double.NaN, double.NaN, double.NaN];
+            return new LabelRow(name, double.NaN, double.NaN, double.NaN, double.NaN, double.NaN);
         var at = OfLabels + 3 * label;
         var influence = RatioSums.Read(tally, at);
         var (low, high) = Interval.OfPairs(ranks.Auroc, influence.Denominator * influence.Error, smallerGroup);
-        return [ranks.Auroc, low, high, RatioSums.Read(tally, at + 1).Value, RatioSums.Read(tally, at + 2).Value];
+        return new LabelRow(
+            name, ranks.Auroc, low, high, RatioSums.Read(tally, at + 1).Value, RatioSums.Read(tally, at + 2).Value);
     }
 
     private static double CountSmallerGroup(Tally tally, int label) =>

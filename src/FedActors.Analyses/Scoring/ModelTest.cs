@@ -93,7 +93,7 @@ public abstract class ModelTest
 
     /// <summary>The points of the calibration curve, without groups of too few patients.</summary>
     /// <param name="mayShow">Decides about each group that is large enough; null to show them all.</param>
-    private protected static IEnumerable<double[]> ReadCalibration(
+    private protected static IEnumerable<CalibrationPoint> ReadCalibration(
         Tally tally, int first, int minimum, Func<RatioSums, Interval> bound, Func<int, bool>? mayShow = null)
     {
         for (var group = 0; group < MostGroups; group++)
@@ -102,15 +102,9 @@ public abstract class ModelTest
             var observed = RatioSums.Read(tally, first + 2 * group + 1);
             var (low, high) = bound(observed);
             if (observed.Patients >= minimum && mayShow?.Invoke(group) != false)
-                yield return [predicted.Value, observed.Value, low, high];
+                yield return new CalibrationPoint(predicted.Value, observed.Value, low, high);
         }
     }
-
-    internal static ResultCurve NameCalibration(IEnumerable<double[]> points) =>
-        new("calibration", ["predicted", "observed", "low", "high"], [.. points]);
-
-    internal static ResultCurve NameRoc(IEnumerable<double[]> points) =>
-        new("roc", ["falseAlarms", "sensitivity"], [.. points]);
 }
 
 /// <summary>The mean and the standard deviation of some numbers.</summary>

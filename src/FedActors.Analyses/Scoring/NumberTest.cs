@@ -35,8 +35,11 @@ internal sealed class NumberTest(Spread labels, TargetPlan target) : ModelTest
     {
         var unit = target.Scale ?? 1;
         var points = ReadCalibration(tally, Calibration, result.MinimumCount, one => one.BoundMean())
-            .Select(point => Array.ConvertAll(point, value => (target.Centre ?? 0) + unit * value));
-        return result.WithMetrics(ReadErrors(tally, unit)).Add(NameCalibration(points));
+            .Select(point => new CalibrationPoint(
+                Restore(point.Predicted), Restore(point.Observed), Restore(point.Low), Restore(point.High)));
+        return result.WithMetrics(ReadErrors(tally, unit)).Add(CalibrationPoint.Curve.Write(points));
+
+        double Restore(double value) => (target.Centre ?? 0) + unit * value;
     }
 
     /// <param name="centre">Near the mean of the labels, so that their variance keeps its digits.</param>

@@ -59,7 +59,7 @@ internal sealed class SurvivalTest(Spread times) : ModelTest
         foreach (var (third, counts) in Thirds.Zip(tally.Counts.Chunk(2 * Steps)))
         {
             var points = TraceSurvival(counts, new SmallCounts(result.MinimumCount));
-            result = result.Add(new ResultCurve($"survival-{third}-risk", ["time", "survival", "atRisk"], [.. points]));
+            result = result.Add(RiskGroupPoint.GetCurve(third).Write(points));
         }
         return result.WithMetrics(metrics).Explain("The C-index compares patients of the same hospital. "
             + $"The survival curves round times up to multiples of {ChooseWidth():G3}.");
@@ -82,7 +82,7 @@ internal sealed class SurvivalTest(Spread times) : ModelTest
     }
 
     // The curve ends where too few are left.
-    private IEnumerable<double[]> TraceSurvival(double[] counts, SmallCounts small)
+    private IEnumerable<RiskGroupPoint> TraceSurvival(double[] counts, SmallCounts small)
     {
         var atRisk = counts[..Steps];
         var fewest = Math.Max(small.Minimum, atRisk.Max() / 10);
@@ -92,7 +92,7 @@ internal sealed class SurvivalTest(Spread times) : ModelTest
         for (var step = 0; step <= last; step++)
         {
             survival *= 1 - counts[Steps + step] / Math.Max(1, atRisk[step]);
-            yield return [Math.Round((step + 1) * width, 9), survival, small.Hide(atRisk[step])];
+            yield return new RiskGroupPoint(Math.Round((step + 1) * width, 9), survival, small.Hide(atRisk[step]));
         }
     }
 

@@ -1,4 +1,3 @@
-using System.Collections.Immutable;
 using FedActors.Analyses.Faults;
 using FedActors.Analyses.Groups;
 using FedActors.Analyses.Questions;
@@ -14,9 +13,6 @@ internal sealed class CurvesOnGrid(SurvivalJob survival) : IAnalysis
     /// <inheritdoc cref="Disclosure.Sums"/>
     public const string Sums = "counts of patients by group, outcome and interval of time";
 
-    /// <summary>The columns of a curve after its time and its value.</summary>
-    public static readonly ImmutableArray<string> Further = ["standardError", "low", "high", "atRisk", "remaining"];
-
     // A reader sees a difference of one percentage point.
     private const double VisibleBias = 0.01;
 
@@ -31,7 +27,7 @@ internal sealed class CurvesOnGrid(SurvivalJob survival) : IAnalysis
     /// <summary>What the curves publish.</summary>
     public static Disclosure DescribeLimits(SurvivalJob survival) => new(MostRounds: 0)
     {
-        MostCells = (long)survival.Groups * survival.Causes * survival.Times.Length * (1 + Further.Length),
+        MostCells = (long)survival.Groups * survival.Causes * survival.Times.Length * SurvivalPoint.Cells,
     };
 
     /// <param name="bias">The most that the grid can raise a curve.</param>
@@ -97,21 +93,21 @@ internal sealed class CurvesOnGrid(SurvivalJob survival) : IAnalysis
         return counts;
     }
 
-    // atRisk counts the patients who enter an interval, as R does. remaining counts those who are observed beyond it.
     private ResultCurve Trace(LifeTable table, int cause)
     {
         var isSurvival = survival.Causes == 1;
-        var points = new List<double[]>();
+        var points = new List<SurvivalPoint>();
         foreach (var (k, (incidence, error)) in table.ListIncidences(cause).Index())
         {
             if (table.CountObserved(k) < Small.Minimum)
                 break;
             var share = isSurvival ? table.GetSurvival(k) : incidence;
             var (low, high) = LifeTable.Bound(share, error);
-            points.Add([survival.Times[k], share, error, low, high, table.AtRisk[k], Small.Hide(table.AtRisk[k + 1])]);
+            points.Add(new SurvivalPoint(
+                survival.Times[k], share, error, low, high, table.AtRisk[k], Small.Hide(table.AtRisk[k + 1])));
         }
-        var name = isSurvival ? "survival" : "incidence";
-        return new ResultCurve(name, ["time", name, .. Further], [.. points]);
+        var curve = isSurvival ? SurvivalPoint.Survival : SurvivalPoint.Incidence;
+        return curve.Write(points);
     }
 
     [StatePart("grid-counts")]

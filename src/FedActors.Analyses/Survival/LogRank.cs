@@ -38,7 +38,7 @@ internal sealed class LogRank(SurvivalJob survival) : IAnalysis
     {
         var small = new SmallCounts(result.MinimumCount);
         var patients = survival.CountGroups(state);
-        var rows = new List<ResultRow>();
+        var rows = new List<LogRankRow>();
         foreach (var cause in survival.ListCauses(state))
         {
             var totals = state.Find<LogRankTotals>()!.Numbers[((cause - 1) * CauseLength)..];
@@ -58,13 +58,12 @@ internal sealed class LogRank(SurvivalJob survival) : IAnalysis
                 var shown = double.IsNaN(others[group]) ? double.NaN : events[group];
                 // The expected events add up to the observed ones.
                 var expectedShown = double.IsNaN(shown) ? double.NaN : expected[group];
-                string[] labels = [survival.NameGroup(group), survival.NameCause(cause)];
-                rows.Add(new ResultRow([.. labels], [patients[group], shown, expectedShown]));
+                rows.Add(new LogRankRow(
+                    survival.NameGroup(group), survival.NameCause(cause), patients[group], shown, expectedShown));
             }
         }
         var strata = string.Join(" and ", survival.Formula.Strata.Select(one => one.Name).Prepend("hospital"));
-        result = result.Add(
-            new ResultTable("log-rank", ["group", "event", "patients", "observed", "expected"], [.. rows]))
+        result = result.Add(LogRankRow.Table.Write(rows))
             .Explain($"Groups were compared by the log-rank test, stratified by {strata}. It uses the exact times, "
                 + "and the whole follow-up.");
         return survival.Causes == 1

@@ -144,16 +144,14 @@ internal sealed class NoisyCurves
 
     private ResultCurve Trace(double[] cells, List<NoisyEstimate> curve)
     {
-        var points = curve.Select(double[] (point, k) =>
+        var points = curve.Select((point, k) =>
         {
             var smooth = point with { Value = Smooth(curve, k) };
             var (value, low, high) = smooth.Limit(ValueRange.YesOrNo);
-            return
-            [
+            return new SurvivalPoint(
                 _grid.Times[k], value, point.Error, low, high,
-                Math.Round(cells[(2 * k)..].Sum()), Math.Round(cells[(2 * k + 2)..].Sum()),
-            ];
+                AtRisk: Math.Round(cells[(2 * k)..].Sum()), Remaining: Math.Round(cells[(2 * k + 2)..].Sum()));
         });
-        return new ResultCurve("survival", ["time", "survival", .. CurvesOnGrid.Further], [.. points]);
+        return SurvivalPoint.Survival.Write(points);
     }
 }

@@ -22,10 +22,10 @@ public static class TrainingReview
 
         var summary = new TrainingSummary(job.NameMethod(), iterations.Length, job.Training.L2, job.Job.Terms.Seed);
         var included = RoundSummary.CountRounds(iterations);
-        var rows = result.Hospitals.Select(name => new ResultRow([name], [included.GetValueOrDefault(name)]));
+        var rows = result.Hospitals.Select(name => new ParticipationRow(name, included.GetValueOrDefault(name)));
         result = result.WithTraining(summary)
             .Add(TraceTraining(job, iterations))
-            .Add(new ResultTable("participation", ["hospital", "rounds"], [.. rows]));
+            .Add(ParticipationRow.Table.Write(rows));
 
         foreach (var fault in TrainingCheck.ListWarnings(job, iterations))
             result = result.Warn(fault.Number, $"{fault.What} {fault.Fix}");
@@ -43,13 +43,15 @@ public static class TrainingReview
             .FirstOrDefault(metric => tests.Exists(test => test?.FindOwn(metric) is not null));
         var shown = declared ?? Metric.ListFor(job.Model.Outcome).FirstOrDefault(Metric.Auto);
 
-        var points = new List<double[]>();
+        var column = declared?.Name ?? TrainingPoint.FirstMetric;
+        var points = new List<TrainingPoint>();
         foreach (var (round, test) in rounds.Zip(tests))
         {
+            var metric = new NamedValue(column, test?.Of(shown) ?? double.NaN);
             if (double.IsFinite(round.Loss) || test is not null)
-                points.Add([round.Iteration - 1, round.Loss, test?.Of(shown) ?? double.NaN]);
+                points.Add(new TrainingPoint(round.Iteration - 1, round.Loss, metric));
         }
 
-        return new ResultCurve("training", ["round", "loss", declared?.Name ?? "metric"], [.. points]);
+        return TrainingPoint.Curve.Write(points);
     }
 }

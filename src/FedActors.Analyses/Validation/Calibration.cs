@@ -96,13 +96,13 @@ internal sealed class Calibration
         if (!IsBinary)
             return result.Explain("The calibration intercept is the mean of observed minus predicted. The calibration "
                 + "slope comes from a linear regression of the outcome on the prediction.");
-        ResultRow[] rows =
+        StatisticRow[] rows =
         [
-            new(["auroc"], [metrics.Auroc!.Value]),
-            new(["brier"], [metrics.Brier!.Value]),
-            new(["observedOverExpected"], [(metrics.ObservedRisk / metrics.PredictedRisk)!.Value]),
+            new("auroc", metrics.Auroc!.Value),
+            new("brier", metrics.Brier!.Value),
+            new("observedOverExpected", (metrics.ObservedRisk / metrics.PredictedRisk)!.Value),
         ];
-        return result.Add(new ResultTable("validation", ["statistic", "value"], [.. rows])).Explain(
+        return result.Add(StatisticRow.Validation.Write(rows)).Explain(
             "The calibration slope comes from a logistic regression of the outcome on the logit of the risk, and the "
             + "calibration intercept from one with this logit as an offset. For both, risks were kept 1e-9 away from 0 "
             + "and 1. The calibration plot has up to ten groups of equal size. The net benefit treats a patient whose "

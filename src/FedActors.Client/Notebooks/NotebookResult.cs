@@ -26,7 +26,7 @@ public sealed record NotebookResult(JobResult Result, string Folder)
 
     private static IEnumerable<NotebookColumn> ListColumns(ResultTable table)
     {
-        var rows = table.Rows.Select(object?[] (row) => [.. row.Labels, .. row.Values.Cast<object>()]).ToList();
+        var rows = table.ConvertCells<object>(label => label, number => number).ToList();
         return table.Columns.Select((name, k) => new NotebookColumn(name, [.. rows.Select(row => row[k])]));
     }
 
@@ -41,12 +41,22 @@ public sealed record NotebookResult(JobResult Result, string Folder)
             File = Path.Combine(Folder, ResultFolder.NameFile(figure)),
             X = Describe(chart?.X ?? forest?.Axis),
             Y = Describe(chart?.Y),
-            chart?.Lines,
+            Lines = chart?.Lines.Select(Describe),
             chart?.Dots,
             forest?.Neutral,
             forest?.Rows,
         };
     }
+
+    // R reads the points as the rows of a matrix.
+    private static object Describe(Line line) => new
+    {
+        Points = line.Points.Select(point => new[] { point.X, point.Y }),
+        line.Style,
+        line.Name,
+        line.IsStep,
+        Band = line.Band.Select(point => new[] { point.X, point.Low, point.High }),
+    };
 
     private static object? Describe(Axis? axis) =>
         axis is null ? null : new { axis.Name, axis.From, axis.To, axis.IsLog };

@@ -65,14 +65,15 @@ public static class RoundFigures
     public static ImmutableArray<RoundGrid.Curve> ListCurves(IEnumerable<RoundRecord> records)
     {
         var rounds = records.Where(round => round.Iteration > 0).ToList();
-        var losses = rounds.Where(round => round.Failed == 0).Select(round => (double[])[round.Iteration, round.Loss]);
+        var losses = rounds.Where(round => round.Failed == 0)
+            .Select(round => new RoundGrid.Point(round.Iteration, round.Loss));
         List<RoundGrid.Curve> curves = [Thin("Training loss", losses)];
 
         // A round tests the model that it starts from.
         if (rounds.FindAll(round => FindTest(round) is not null) is [var first, ..] tested)
             curves.Add(Thin(
                 $"{FindTest(first)!.Name} at the hospitals",
-                tested.Select(round => (double[])[round.Iteration - 1, FindTest(round)!.Value])));
+                tested.Select(round => new RoundGrid.Point(round.Iteration - 1, FindTest(round)!.Value))));
         return [.. curves.Where(curve => curve.Points.Length > 0)];
     }
 
@@ -90,9 +91,9 @@ public static class RoundFigures
         }
     }
 
-    private static RoundGrid.Curve Thin(string name, IEnumerable<double[]> points)
+    private static RoundGrid.Curve Thin(string name, IEnumerable<RoundGrid.Point> points)
     {
-        var known = points.Where(point => double.IsFinite(point[1])).ToList();
+        var known = points.Where(point => double.IsFinite(point.Value)).ToList();
         var every = known.Count / MostPoints + 1;
         var kept = known.Where((_, place) => place % every == 0 || place == known.Count - 1);
         return new RoundGrid.Curve(name, [.. kept]);

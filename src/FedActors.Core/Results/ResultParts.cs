@@ -22,15 +22,34 @@ public sealed record PatientCounts(
 /// <param name="Reason"><c>where</c>, or the value that these patients lack.</param>
 public sealed record LeftOutPatients(string Reason, double Patients);
 
-/// <summary>A published table.</summary>
+/// <summary>A published table, as the file holds it. A <see cref="TableSchema{TRow}"/> writes and reads it.</summary>
 /// <param name="Name">Also names its CSV file.</param>
 /// <param name="Columns">The names of a row's labels, then those of its values.</param>
-public sealed record ResultTable(string Name, ImmutableArray<string> Columns, ImmutableArray<ResultRow> Rows);
+public sealed record ResultTable(string Name, ImmutableArray<string> Columns, ImmutableArray<ResultRow> Rows)
+{
+    /// <summary>A table that has only texts.</summary>
+    public static ResultTable FromTexts(string name, ImmutableArray<string> columns, IEnumerable<string[]> rows) =>
+        new(name, columns, [.. rows.Select(row => new ResultRow([.. row], []))]);
+
+    /// <summary>The points of curves of one name, each behind the group of its curve.</summary>
+    public static ResultTable FromCurves(IReadOnlyList<ResultCurve> curves)
+    {
+        var first = curves[0];
+        if (first.Group is null)
+            return new(first.Name, first.Columns, [.. first.Points.Select(point => new ResultRow([], point))]);
+        var rows = curves.SelectMany(curve => curve.Points.Select(point => new ResultRow([curve.Group!], point)));
+        return new(first.Name, ["group", .. first.Columns], [.. rows]);
+    }
+
+    /// <summary>Every row with all its cells, for code that prints any table without knowing its columns.</summary>
+    public IEnumerable<TCell[]> ConvertCells<TCell>(Func<string, TCell> label, Func<double, TCell> number) =>
+        Rows.Select(TCell[] (row) => [.. row.Labels.Select(label), .. row.Values.Select(number)]);
+}
 
 /// <param name="Values">NaN for a hidden or undefined number.</param>
 public sealed record ResultRow(ImmutableArray<string> Labels, double[] Values);
 
-/// <summary>A published curve.</summary>
+/// <summary>A published curve, as the file holds it. A <see cref="CurveSchema{TPoint}"/> writes and reads it.</summary>
 /// <param name="Name">Also names its CSV file.</param>
 /// <param name="Points">Each has one number for each column: x, y, and further ones.</param>
 public sealed record ResultCurve(string Name, ImmutableArray<string> Columns, double[][] Points)

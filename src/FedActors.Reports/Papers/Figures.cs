@@ -1,6 +1,7 @@
 using FedActors.Analyses.Describe;
 using FedActors.Analyses.Formulas;
 using FedActors.Analyses.Numerics;
+using FedActors.Analyses.Regression;
 using FedActors.Analyses.Scoring;
 using FedActors.Analyses.Training;
 using FedActors.Core.Results;
@@ -64,8 +65,8 @@ public static class Figures
         result.FindRole(ResultRoles.Time) is { Length: > 0 } label ? label : "Time";
 
     /// <summary>What a curve shows.</summary>
-    internal static string NameShare(JobResult result, ResultCurve curve) =>
-        curve.Name == "survival" ? $"Free of “{result.FindRole(ResultRoles.Outcome)}”" : "Cumulative incidence";
+    internal static string NameShare(JobResult result, GroupCurve curve) =>
+        curve.IsSurvival ? $"Free of “{result.FindRole(ResultRoles.Outcome)}”" : "Cumulative incidence";
 
     private static Forest? DrawSubgroups(JobResult result)
     {
@@ -104,18 +105,17 @@ public static class Figures
 
     private static IEnumerable<Forest> DrawHospitals(JobResult result)
     {
-        var byTerm = (result.FindTable("by-hospital")?.Rows ?? []).ToLookup(row => row.Labels[0]);
-        var summaries = (result.FindTable("heterogeneity")?.Rows ?? []).Where(row => row.Values[^1] > 0);
-        foreach (var (k, (labels, summary)) in summaries.Take(MostForests).Index())
+        var byTerm = HospitalEstimateRow.Table.Read(result).ToLookup(row => row.Term);
+        var summaries = HeterogeneityRow.Table.Read(result).Where(row => row.Hospitals > 0);
+        foreach (var (k, pooled) in summaries.Take(MostForests).Index())
         {
-            var rows = byTerm[labels[0]].Select(
-                row => CreateRow(result, row.Labels[1], row.Values[0], row.Values[2], row.Values[3]))
-                .Append(CreateRow(
-                    result, "Random effects", summary[0], summary[2], summary[3]) with
-                { IsSummary = true });
-            var caption = $"“{result.Label(labels[0])}” at each hospital, with 95 % intervals. tau² = "
-                + $"{ResultText.Short(summary[5])}, I² = {ResultText.Percent(summary[6] / 100)}.";
-            yield return CreateForest(result, $"by-hospital-{k + 1}", caption, rows);
+            var rows = byTerm[pooled.Term]
+                .Select(row => CreateRow(result, row.Hospital, row.Estimate, row.Low, row.High));
+            var summary = CreateRow(result, "Random effects", pooled.Estimate, pooled.Low, pooled.High);
+            var caption = $"“{result.Label(pooled.Term)}” at each hospital, with 95 % intervals. tau² = "
+                + $"{ResultText.Short(pooled.Tau2)}, I² = {ResultText.Percent(pooled.I2Percent / 100)}.";
+            yield return CreateForest(
+                result, $"by-hospital-{k + 1}", caption, [.. rows, summary with { IsSummary = true }]);
         }
     }
 
@@ -139,72 +139,69 @@ public static class Figures
 
     private static Chart? DrawCurves(JobResult result)
     {
-        var curves = result.Curves.Where(curve => curve.Group is not null).ToList();
-        var end = curves.Select(curve => curve.Points[^1][0]).DefaultIfEmpty().Max();
+        var curves = GroupCurve.List(result);
+        var end = curves.Select(curve => curve.Points[^1].Time).DefaultIfEmpty().Max();
         if (end == 0)
             return null;
-        var isSurvival = curves[0].Name == "survival";
-        var start = isSurvival ? 1.0 : 0;
+        var start = curves[0].IsSurvival ? 1.0 : 0;
         var shares = curves.SelectMany(curve => curve.Points)
-            .SelectMany(point => (double[])[point[1], point[3], point[4]]);
+            .SelectMany(point => (double[])[point.Share, point.Low, point.High]);
         var y = Axis.Around(NameShare(result, curves[0]), shares.Append(start), 0, 1, isShare: true);
-        double[] grid = [.. curves.MaxBy(curve => curve.Points.Length)!.Points.Select(point => point[0])];
-        var even = FindEvenTimes(grid);
+        var grid = GroupCurve.ListTimes(curves);
+        var even = FindEvenTimes(grid, end);
         var x = even is null
             ? Axis.Between(NameTime(result), 0, end)
             : new Axis(NameTime(result), 0, end, [.. even.Select(tick => (tick, ResultText.Short(tick, 6)))]);
-        var lines = curves.Select(curve =>
-            new Line([[0, start], .. curve.Points], NameStyle(result, curve), result.NameParts(curve.Group!),
-                IsStep: true)
-            {
-                Band = [[0, start, start], .. curve.Points.Select(point => (double[])[point[0], point[3], point[4]])],
-            });
-        var atRisk = curves.DistinctBy(ReadGroup).Select(curve =>
-            new RiskLine(
-                NameStyle(result, curve), time => CountRemaining(curve, time), result.Label(ReadGroup(curve))));
+        var atRisk = curves.DistinctBy(curve => curve.Group).Select(
+            curve => new RiskLine(NameStyle(result, curves, curve), curve.CountRemaining, result.Label(curve.Group)));
         var caption = $"{y.Name}. The shaded bands are pointwise 95 % intervals. The curves step at the times of the "
             + "grid. The numbers below count the patients who are still observed after each time.";
-        return new Chart(curves[0].Name, caption, x, y, [.. lines])
+        return new Chart(curves[0].Kind, caption, x, y, [.. curves.Select(Trace)])
         {
             AtRisk = [.. atRisk],
-            RiskTimes = even is null ? [.. SpreadTimes([0, .. grid])] : [],
+            RiskTimes = even is null ? [.. SpreadTimes(grid, end)] : [],
         };
+
+        Line Trace(GroupCurve curve)
+        {
+            var points = curve.Points.Select(point => new PlotPoint(point.Time, point.Share));
+            var band = curve.Points.Select(point => new BandPoint(point.Time, point.Low, point.High));
+            var style = NameStyle(result, curves, curve);
+            return new Line([new(0, start), .. points], style, result.NameParts(curve.Name), IsStep: true)
+            {
+                Band = [new(0, start, start), .. band],
+            };
+        }
     }
 
-    private static string ReadGroup(ResultCurve curve) => curve.Group!.Split("; ")[0];
-
     // The dictionary's order gives the colour, so a group keeps it if another one is hidden. Causes differ in dashes.
-    private static string NameStyle(JobResult result, ResultCurve curve)
+    private static string NameStyle(JobResult result, List<GroupCurve> all, GroupCurve curve)
     {
-        var group = Array.IndexOf(result.Find<string[]>(ResultRoles.Groups) ?? [], ReadGroup(curve));
-        var causes = result.Curves.Select(one => one.Group?.Split("; ").ElementAtOrDefault(1)).OfType<string>()
-            .Distinct().ToList();
-        var dashes = causes.Count > 1 ? causes.IndexOf(curve.Group!.Split("; ")[1]) : group;
+        var group = Array.IndexOf(result.Find<string[]>(ResultRoles.Groups) ?? [], curve.Group);
+        var causes = all.Select(one => one.Cause).Distinct().ToList();
+        var dashes = causes.Count > 1 ? causes.IndexOf(curve.Cause) : group;
         return $"group group-{Math.Max(0, group) % Styles} dashes-{Math.Max(0, dashes) % Dashes}";
     }
 
     // Numbers at risk exist only at the times of the grid. Null if these hold no row of round times.
-    private static double[]? FindEvenTimes(double[] grid) => grid
-        .Where(step => grid[^1] / step is >= 2 and < 8 && IsRound(step))
+    private static double[]? FindEvenTimes(double[] grid, double end) => grid
+        .Where(step => end / step is >= 2 and < 8 && IsRound(step))
         .Select(step =>
-            Enumerable.Range(1, (int)(grid[^1] / step + 1e-9)).Select(k => Math.Round(k * step, 9)).ToArray())
+            Enumerable.Range(1, (int)(end / step + 1e-9)).Select(k => Math.Round(k * step, 9)).ToArray())
         .Where(times => Array.TrueForAll(times, grid.Contains))
         .Select(double[] (times) => [0, .. times]).FirstOrDefault();
 
     private static bool IsRound(double step) => Math.Round(10 * step / Math.Pow(10, Math.Floor(Math.Log10(step))), 6)
         is var digits && (digits % 10 == 0 || digits is 12 or 15 or 25);
 
-    private static double CountRemaining(ResultCurve curve, double time) =>
-        time == 0 ? curve.Points[0][5] : Array.Find(curve.Points, point => point[0] == time)?[6] ?? double.NaN;
-
     // From the last time back, so that labels do not touch.
-    private static List<double> SpreadTimes(double[] times)
+    private static List<double> SpreadTimes(double[] times, double end)
     {
-        var gap = times[^1] / 6.5;
+        var gap = end / 6.5;
         var ticks = new List<double>();
         foreach (var time in times.Reverse())
         {
-            if (time >= gap && (ticks.Count == 0 || ticks[^1] - time >= gap))
+            if (time >= gap && ticks.TrueForAll(later => later - time >= gap))
                 ticks.Add(time);
         }
         return [.. ticks, 0];
@@ -212,19 +209,19 @@ public static class Figures
 
     private static Chart? DrawRoc(JobResult result)
     {
-        if (result.FindCurve("roc") is not { } roc)
+        if (RocCurvePoint.Curve.Read(result) is not [_, ..] roc)
             return null;
         var x = Axis.Between("1 − specificity", 0, 1, isShare: true);
         return new Chart(
             "roc", "The ROC curve. A coin toss follows the dashed line.", x, x with { Name = "Sensitivity" },
-            [DrawDiagonal(x), new Line(roc.Points, "federated")]);
+            [DrawDiagonal(x), new Line(roc.Select(at => new PlotPoint(at.FalseAlarms, at.Sensitivity)), "federated")]);
     }
 
     private static Chart? DrawCalibration(JobResult result)
     {
-        if (result.FindCurve("calibration") is not { } curve)
+        if (CalibrationPoint.Curve.Read(result) is not [_, ..] groups)
             return null;
-        var values = curve.Points.SelectMany(point => point);
+        var values = groups.SelectMany(group => (double[])[group.Predicted, group.Observed, group.Low, group.High]);
         var x = result.Metrics?.ObservedRisk is null
             ? Axis.Around("Predicted", values)
             : Axis.Around("Predicted", values.Append(0), 0, 1, isShare: true);
@@ -232,28 +229,30 @@ public static class Figures
             + "interval. On the dashed line, predictions are right on average.", x, x with { Name = "Observed" },
                 [DrawDiagonal(x)])
         {
-            Dots = [.. curve.Points.Select(point => new Dot(point[0], point[1], new Interval(point[2], point[3])))],
+            Dots = [.. groups.Select(at => new Dot(at.Predicted, at.Observed, new Interval(at.Low, at.High)))],
         };
     }
 
     private static Chart? DrawNetBenefit(JobResult result)
     {
-        if (result.FindCurve("net-benefit") is not { } curve || result.Metrics?.ObservedRisk is not { } share)
+        var curve = NetBenefitPoint.Curve.Read(result);
+        if (curve.IsEmpty || result.Metrics?.ObservedRisk is not { } share)
             return null;
-        var x = Axis.Between("Risk threshold", 0, curve.Points[^1][0], isShare: true);
+        var x = Axis.Between("Risk threshold", 0, curve[^1].Threshold, isShare: true);
         var y = Axis.Between("Net benefit", -share / 5, 1.05 * share);
         // The net benefit of treating all falls without end.
         var all = Enumerable.Range(0, 200).Select(k => x.To * k / 200)
-            .Select(risk => (double[])[risk, share - (1 - share) * risk / (1 - risk)]);
+            .Select(risk => new PlotPoint(risk, share - (1 - share) * risk / (1 - risk)));
+        var predicted = curve.Select(point => new PlotPoint(point.Threshold, point.NetBenefit));
         Line[] lines =
         [
-            new([[0, 0], [x.To, 0]], "guess"),
-            new(all.Where(point => point[1] >= y.From), "alone", "treat all"),
-            new(curve.Points.Where(point => point[1] >= y.From), "federated", "prediction"),
+            new([new(0, 0), new(x.To, 0)], "guess"),
+            new(all.Where(point => point.Y >= y.From), "alone", "treat all"),
+            new(predicted.Where(point => point.Y >= y.From), "federated", "prediction"),
         ];
         return new Chart("net-benefit", "The decision curve. The prediction helps at thresholds where it lies above "
             + "both treating all and treating nobody (dashed).", x, y, lines);
     }
 
-    private static Line DrawDiagonal(Axis axis) => new([[axis.From, axis.From], [axis.To, axis.To]], "guess");
+    private static Line DrawDiagonal(Axis axis) => new([new(axis.From, axis.From), new(axis.To, axis.To)], "guess");
 }

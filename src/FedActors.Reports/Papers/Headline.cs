@@ -1,6 +1,7 @@
 using FedActors.Analyses.Describe;
 using FedActors.Analyses.Formulas;
 using FedActors.Analyses.Scoring;
+using FedActors.Analyses.Survival;
 using FedActors.Core.Results;
 using FedActors.Reports.Wording;
 
@@ -27,7 +28,7 @@ public static class Headline
     {
         // In a description, the events are only its second group.
         var hasOutcome = result.Analysis != DescribeKind.Key && result.Patients?.Events >= 0;
-        var outcome = result.FindCurve("incidence") is null ? "the outcome" : "an event of any cause";
+        var outcome = SurvivalPoint.Incidence.ListGroups(result).Any() ? "an event of any cause" : "the outcome";
         var events = hasOutcome ? $", {ResultText.Count(result.Patients!.Events)} with {outcome}" : "";
         var hospitals = ResultText.Plural(result.CountHospitals(), "hospital");
         return $"{ResultText.Capital(ResultText.NamePatients(result))} of {hospitals}{events}.";
@@ -55,9 +56,8 @@ public static class Headline
     // At the last time that all curves of the first cause reach.
     private static string? SummariseCurves(JobResult result)
     {
-        var all = result.Curves.Where(curve => curve.Group is not null).ToList();
-        var curves =
-            all.FindAll(curve => curve.Group!.Split("; ").Skip(1).SequenceEqual(all[0].Group!.Split("; ").Skip(1)));
+        var all = GroupCurve.List(result);
+        var curves = all.FindAll(curve => curve.Cause == all[0].Cause);
         var test = result.Tests?.FirstOrDefault() is { P: >= 0 and var p } && all.Count == curves.Count
             ? $"Log-rank p {(p < 0.001 ? "" : "= ")}{ResultText.Chance(p)}"
             : null;
@@ -65,9 +65,9 @@ public static class Headline
             return test;
         var last = curves.Min(curve => curve.Points.Length) - 1;
         var shares =
-            curves.Select(curve => $"{ResultText.Percent(curve.Points[last][1])} ({result.NameParts(curve.Group!)})");
-        var time = result.NameTime(ResultText.Short(curves[0].Points[last][0], 6));
-        var sentence = $"{(curves[0].Name == "survival" ? "Free of it" : "Cumulative incidence")} at {time}: "
+            curves.Select(curve => $"{ResultText.Percent(curve.Points[last].Share)} ({result.NameParts(curve.Name)})");
+        var time = result.NameTime(ResultText.Short(curves[0].Points[last].Time, 6));
+        var sentence = $"{(curves[0].IsSurvival ? "Free of it" : "Cumulative incidence")} at {time}: "
             + $"{string.Join(" vs ", shares)}";
         return test is null ? sentence : $"{sentence}. {test}";
     }

@@ -1,6 +1,8 @@
 using System.Collections.Immutable;
 using FedActors.Analyses.Describe;
+using FedActors.Analyses.Fits;
 using FedActors.Analyses.Formulas;
+using FedActors.Analyses.Imputation;
 using FedActors.Analyses.Models;
 using FedActors.Analyses.Numerics;
 using FedActors.Analyses.Regression;
@@ -28,7 +30,7 @@ public static class PaperTables
         ["nullLogLikelihood"] = "Log-likelihood without terms",
         ["aic"] = "AIC",
         ["events"] = "Events",
-        ["hospitalSd"] = "Standard deviation between hospitals",
+        [StatisticRow.HospitalSd] = "Standard deviation between hospitals",
         ["residualSd"] = "Standard deviation within hospitals",
     };
 
@@ -62,7 +64,7 @@ public static class PaperTables
             yield return WriteEstimates(result);
         foreach (var table in result.Tables)
         {
-            var rows = table.Rows.Select(string[] (row) => [.. row.Labels, .. row.Values.Select(WritePlainly)]);
+            var rows = table.ConvertCells(label => label, WritePlainly);
             yield return new TextTable($"{table.Name}-table", ResultText.Capital(table.Name), table.Columns, [.. rows])
             {
                 Note = "A dash stands for a number that is hidden or does not exist.",
@@ -96,13 +98,7 @@ public static class PaperTables
         var title = result.FindRole(ResultRoles.Outcome) is { Length: > 0 } outcome
             ? $"The model of “{outcome}”"
             : "Estimates";
-        var method = result switch
-        {
-            _ when result.FindTable("balance") is not null => ", weighted by the propensity score",
-            _ when result.FindTable("imputation") is not null => ", with imputed values",
-            _ when result.FindTable("fit")?.Rows[0].Labels is ["hospitalSd"] => ", with a random intercept",
-            _ => "",
-        };
+        var method = NameMethod(result);
         var hasBaseline = result.Ratio is not null && result.ListSlopes().Count() < result.Terms.Length;
         var hasDash = result.Terms.Any(term => term.P is null);
         string[] notes =
@@ -120,10 +116,23 @@ public static class PaperTables
         };
     }
 
-    private static TextTable? WriteMissing(JobResult result) => result.FindTable("missing") is { Rows.IsEmpty: false }
-        ? Write(result, "missing", "Imputed values", ["Variable", "Patients, n (%)"], values =>
-            [$"{ResultText.Count(values[0])} ({ResultText.Fixed(100 * values[0] / result.Patients!.Used, 1)})"])
-        : null;
+    private static string NameMethod(JobResult result)
+    {
+        if (BalanceRow.Table.IsIn(result))
+            return ", weighted by the propensity score";
+        if (ImputationRow.Table.IsIn(result))
+            return ", with imputed values";
+        if (StatisticRow.Fit.Read(result).Any(row => row.Statistic == StatisticRow.HospitalSd))
+            return ", with a random intercept";
+        return "";
+    }
+
+    private static TextTable? WriteMissing(JobResult result) =>
+        Write(result, ImputedRow.Table, "Imputed values", ["Variable", "Patients, n (%)"], row =>
+        [
+            result.NameParts(row.Column),
+            $"{ResultText.Count(row.Patients)} ({ResultText.Fixed(100 * row.Patients / result.Patients!.Used, 1)})",
+        ]);
 
     private static TextTable? WriteTests(JobResult result)
     {
@@ -171,74 +180,84 @@ public static class PaperTables
 
     private static TextTable? WriteCurves(JobResult result)
     {
-        var curves = result.Curves.Where(curve => curve.Group is not null).ToList();
+        var curves = GroupCurve.List(result);
         if (curves.Count == 0)
             return null;
-        var times = curves.MaxBy(curve => curve.Points.Length)!.Points.Select(point => point[0]).ToList();
+        var times = GroupCurve.ListTimes(curves);
         // A long grid is shown at about ten of its times, and always at the last.
-        var every = (times.Count + 9) / 10;
-        var rows = times.Index().Where(time => (times.Count - 1 - time.Index) % every == 0)
+        var every = (times.Length + 9) / 10;
+        var rows = times.Index().Where(time => (times.Length - 1 - time.Index) % every == 0)
             .Select(string[] (time) =>
                 [ResultText.Short(time.Item, 6), .. curves.Select(curve => WritePoint(curve, time.Index))]);
         var title = Figures.NameShare(result, curves[0]);
         return new TextTable(
-            $"{curves[0].Name}-table", title,
-            [Figures.NameTime(result), .. curves.Select(curve => result.NameParts(curve.Group!))], [.. rows])
+            $"{curves[0].Kind}-table", title,
+            [Figures.NameTime(result), .. curves.Select(curve => result.NameParts(curve.Name))], [.. rows])
         {
             Note = "In percent, with 95 % intervals.",
         };
 
-        static string WritePoint(ResultCurve curve, int k) =>
-            curve.Points.ElementAtOrDefault(k) is [_, var share, _, var low, var high, ..]
-            ? ResultText.WithInterval(share, new Interval(low, high), value => ResultText.Fixed(100 * value, 1))
-            : ResultText.None;
+        static string WritePoint(GroupCurve curve, int k)
+        {
+            if (curve.Points.ElementAtOrDefault(k) is not { } point)
+                return ResultText.None;
+            var ends = new Interval(point.Low, point.High);
+            return ResultText.WithInterval(point.Share, ends, value => ResultText.Fixed(100 * value, 1));
+        }
     }
 
-    private static TextTable? WriteLogRank(JobResult result) =>
-        Write(result, "log-rank", "Observed and expected events",
+    private static TextTable? WriteLogRank(JobResult result) => Write(
+        result, LogRankRow.Table, "Observed and expected events",
         ["Group", "Event", "Patients", "Observed", "Expected"],
-        values => values.Select(value => ResultText.Count(value)));
+        row =>
+        [
+            result.NameParts(row.Group), result.NameParts(row.Event), ResultText.Count(row.Patients),
+            ResultText.Count(row.Observed), ResultText.Count(row.Expected),
+        ]);
 
     private static TextTable? WriteBalance(JobResult result)
     {
-        var table = Write(result, "balance", "Balance before and after weighting",
+        var table = Write(
+            result, BalanceRow.Table, "Balance before and after weighting",
             ["Term", "Untreated", "Treated", "SMD", "Untreated, weighted", "Treated, weighted", "SMD, weighted"],
-            values => values.Select((value, k) => k % 3 == 2 ? ResultText.Score(value) : ResultText.Short(value)));
-        if (table is null || result.FindTable("weights")?.Rows is not [var untreated, var treated])
+            row =>
+            [
+                result.NameParts(row.Term),
+                ResultText.Short(row.Untreated), ResultText.Short(row.Treated), ResultText.Score(row.SmdBefore),
+                ResultText.Short(row.UntreatedWeighted), ResultText.Short(row.TreatedWeighted),
+                ResultText.Score(row.SmdAfter),
+            ]);
+        if (table is null)
             return null;
+        var sizes = ArmSizeRow.Table.Read(result)
+            .Select(arm => $"{arm.EffectiveSize:#,0} of {arm.Rows:#,0} {arm.Group}");
         return table with
         {
             Note = "Means, and standardised mean differences (SMD) of treated minus untreated. The effective size is "
-                + $"{untreated.Values[1]:#,0} of {untreated.Values[0]:#,0} untreated, and {treated.Values[1]:#,0} of "
-                + $"{treated.Values[0]:#,0} treated.",
+                + $"{string.Join(", and ", sizes)}.",
         };
     }
 
-    private static TextTable? WriteHeterogeneity(JobResult result) => Write(result, "heterogeneity",
-        "Heterogeneity between hospitals",
+    private static TextTable? WriteHeterogeneity(JobResult result) => Write(
+        result, HeterogeneityRow.Table, "Heterogeneity between hospitals",
         ["Term", $"Random effects: {EffectText.Name(result)}", "tau²", "I²", "Q", "p of Q", "Hospitals"],
-        values =>
+        row =>
         [
-            EffectText.Write(result, values[0], values[2], values[3]), ResultText.Short(values[5]),
-                ResultText.Percent(values[6] / 100),
-            ResultText.Short(values[7]), ResultText.PValue(values[8]), ResultText.Count(values[9]),
+            result.NameParts(row.Term), EffectText.Write(result, row.Estimate, row.Low, row.High),
+            ResultText.Short(row.Tau2), ResultText.Percent(row.I2Percent / 100), ResultText.Short(row.Q),
+            ResultText.PValue(row.POfQ), ResultText.Count(row.Hospitals),
         ]);
 
-    private static TextTable? WriteFit(JobResult result)
-    {
-        var rows = result.FindTable("fit")?.Rows.Select(row => new[]
-        {
-            Statistics.GetValueOrDefault(row.Labels[0], row.Labels[0]), ResultText.Short(row.Values[0], 6),
-        });
-        return rows is null ? null : new TextTable("fit-table", "The fit", ["Statistic", "Value"], [.. rows]);
-    }
+    private static TextTable? WriteFit(JobResult result) => Write(
+        result, StatisticRow.Fit, "The fit", ["Statistic", "Value"],
+        row => [Statistics.GetValueOrDefault(row.Statistic, row.Statistic), ResultText.Short(row.Value, 6)]);
 
-    private static TextTable? Write(
-        JobResult result, string name, string title, ImmutableArray<string> head,
-        Func<double[], IEnumerable<string>> writeCells)
+    // Null if the result has no such rows.
+    private static TextTable? Write<TRow>(
+        JobResult result, TableSchema<TRow> schema, string title, ImmutableArray<string> head,
+        Func<TRow, string[]> writeCells)
     {
-        var rows = result.FindTable(name)?.Rows
-            .Select(string[] (row) => [.. row.Labels.Select(result.NameParts), .. writeCells(row.Values)]);
-        return rows is null ? null : new TextTable($"{name}-table", title, head, [.. rows]);
+        var rows = schema.Read(result);
+        return rows.IsEmpty ? null : new TextTable($"{schema.Name}-table", title, head, [.. rows.Select(writeCells)]);
     }
 }

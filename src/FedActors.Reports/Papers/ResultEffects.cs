@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using FedActors.Analyses.Effects;
 using FedActors.Analyses.Formulas;
 using FedActors.Core.Results;
 using FedActors.Reports.Wording;
@@ -9,22 +10,22 @@ namespace FedActors.Reports.Papers;
 /// <param name="Effect">Null for the heading of a subgroup.</param>
 /// <param name="Arms">Such as "49/407", for the treated and then for the reference.</param>
 /// <param name="Interaction">The p-value, in a heading.</param>
-internal sealed record SubgroupRow(string Label, JobResult.Term? Effect, string[] Arms, string Interaction = "");
+internal sealed record SubgroupLine(string Label, JobResult.Term? Effect, string[] Arms, string Interaction = "");
 
 /// <summary>Sorts the <see cref="JobResult.Effects"/> into those of arms, subgroups and contrasts, and words them.
 /// </summary>
 internal sealed class ResultEffects
 {
     private readonly JobResult _result;
-    private readonly ResultTable? _subgroups;
+    private readonly ImmutableArray<SubgroupRow> _subgroups;
     private readonly Dictionary<string, JobResult.Term> _byName;
 
     public ResultEffects(JobResult result)
     {
         _result = result;
-        _subgroups = result.FindTable("subgroups");
+        _subgroups = SubgroupRow.Table.Read(result);
         _byName = (result.Effects ?? []).DistinctBy(effect => effect.Name).ToDictionary(effect => effect.Name);
-        var ofSubgroups = (_subgroups?.Rows ?? []).Select(row => row.Labels[0]).ToHashSet();
+        var ofSubgroups = _subgroups.Select(row => row.Name).ToHashSet();
         var others = (result.Effects ?? []).Where(effect => !ofSubgroups.Contains(effect.Name)).ToList();
         OfArms = others.FindAll(effect => effect.Name.Contains(':'));
         Contrasts = [.. others.Except(OfArms)];
@@ -39,25 +40,26 @@ internal sealed class ResultEffects
     /// <summary>What the mean of an arm is called.</summary>
     public string Mean => IsRisk ? "risk" : Horizon.Length > 0 ? "restricted mean" : "mean";
 
-    /// <summary>The heads of <see cref="SubgroupRow.Arms"/>.</summary>
-    public string[] SubgroupArms =>
-        [.. ((int[])[2, 4]).Select(column => NameArm(_subgroups!.Columns[column].Split(':', 2)[1]))];
+    /// <summary>The heads of <see cref="SubgroupLine.Arms"/>.</summary>
+    public string[] SubgroupArms => [NameArm(Overall.Arm), NameArm(Overall.ReferenceArm)];
 
-    /// <summary>What the cells of <see cref="SubgroupRow.Arms"/> count.</summary>
-    public string SubgroupCounts => double.IsNaN(_subgroups!.Rows[0].Values[1]) ? "patients" : "events/patients";
+    /// <summary>What the cells of <see cref="SubgroupLine.Arms"/> count.</summary>
+    public string SubgroupCounts => double.IsNaN(Overall.Events.Value) ? "patients" : "events/patients";
+
+    private SubgroupRow Overall => _subgroups.Single(row => row.Name == SubgroupRow.All);
 
     private bool IsRisk => _result.FindRole(ResultRoles.Family) == ResultRoles.Risk;
 
     private string Horizon => _result.FindRole(ResultRoles.Horizon);
 
-    private string Reference => OfArms[0].Name.Split(':', 2)[1];
+    private string Reference => ArmFigure.Parse(OfArms[0].Name).Arm;
 
     /// <summary>An effect of an arm in words. Any other figure gets its label.</summary>
     public string Name(string figure)
     {
         if (!OfArms.Exists(effect => effect.Name == figure))
             return _result.NameParts(figure);
-        var (kind, level) = (figure.Split(':', 2)[0], figure.Split(':', 2)[1]);
+        var (kind, level) = ArmFigure.Parse(figure);
         var versus = $"{NameArm(level)} vs {_result.NameArm(Reference)}";
         return (kind, IsRisk) switch
         {
@@ -107,7 +109,7 @@ internal sealed class ResultEffects
     /// <summary>Null if the job has none.</summary>
     public TextTable? TabulateSubgroups()
     {
-        if (_subgroups is null)
+        if (_subgroups.IsEmpty)
             return null;
         var rows = ListSubgroups().Select(string[] (row) =>
             [row.Label, .. row.Arms, row.Effect is null ? "" : EffectText.Write(_result, row.Effect), row.Interaction]);
@@ -122,18 +124,18 @@ internal sealed class ResultEffects
     }
 
     /// <summary>All patients come last.</summary>
-    public IEnumerable<SubgroupRow> ListSubgroups()
+    public IEnumerable<SubgroupLine> ListSubgroups()
     {
-        foreach (var subgroup in (_subgroups?.Rows ?? []).Skip(1).GroupBy(row => row.Labels[1]))
+        foreach (var subgroup in _subgroups.Where(row => row.Name != SubgroupRow.All).GroupBy(row => row.Subgroup))
         {
             var test = _result.Tests?.FirstOrDefault(one => one.Name == $"interaction: {subgroup.Key}");
             var heading = _result.Labels?.GetValueOrDefault(ResultRoles.NameSubgroup(subgroup.Key)) ?? subgroup.Key;
-            yield return new SubgroupRow(heading, Effect: null, ["", ""], ResultText.PValue(test?.P));
+            yield return new SubgroupLine(heading, Effect: null, ["", ""], ResultText.PValue(test?.P));
             foreach (var row in subgroup)
-                yield return ReadRow($"  {_result.Label(row.Labels[0])}", row);
+                yield return ReadRow($"  {_result.Label(row.Name)}", row);
         }
-        if (_subgroups is not null)
-            yield return ReadRow("All patients", _subgroups.Rows[0]);
+        if (!_subgroups.IsEmpty)
+            yield return ReadRow("All patients", Overall);
     }
 
     /// <summary>The first difference between arms, or else the effect of the subgroups' treatment; null without both.
@@ -146,14 +148,14 @@ internal sealed class ResultEffects
         var change = Headline.Spell(WriteCell(difference), IsRisk ? " percentage points" : unit);
         return $"{ResultText.Capital(Mean)} {WriteArm(level)} vs {WriteArm(Reference)}, a difference of {change}";
 
-        string WriteArm(string arm) => $"{WriteCell(_byName[$"mean:{arm}"]).Split(' ')[0]}{unit} ({NameArm(arm)})";
+        string WriteArm(string arm) => $"{WriteCell(_byName[$"mean:{arm}"]).Split(' ').First()}{unit} ({NameArm(arm)})";
     }
 
     private string? SummariseSubgroups()
     {
-        if (_subgroups is null || _byName["all"].Low is null)
+        if (_subgroups.IsEmpty || _byName[SubgroupRow.All].Low is null)
             return null;
-        var effect = Headline.Spell(EffectText.Write(_result, _byName["all"]));
+        var effect = Headline.Spell(EffectText.Write(_result, _byName[SubgroupRow.All]));
         return $"{ResultText.Capital(_result.Ratio ?? "difference")} {effect}, {string.Join(" vs ", SubgroupArms)}";
     }
 
@@ -165,18 +167,29 @@ internal sealed class ResultEffects
 
     private IEnumerable<(string Level, JobResult.Term Effect)> ListDifferences() =>
         from effect in OfArms
-        let parts = effect.Name.Split(':', 2)
-        where parts[0] == "difference"
-        select (parts[1], effect);
+        let figure = ArmFigure.Parse(effect.Name)
+        where figure.Kind == "difference"
+        select (figure.Arm, effect);
 
     private string WriteCell(JobResult.Term effect) => effect.Name.StartsWith("logRatio", StringComparison.Ordinal)
         ? EffectText.WriteRatio(effect)
         : EffectText.WriteMean(effect, IsRisk ? 100 : 1);
 
-    private SubgroupRow ReadRow(string label, ResultRow row)
+    private SubgroupLine ReadRow(string label, SubgroupRow row) => new(
+        label, _byName[row.Name],
+        [WriteCounts(row.Events, row.Patients), WriteCounts(row.ReferenceEvents, row.ReferencePatients)]);
+
+    private static string WriteCounts(NamedValue events, NamedValue patients) => double.IsNaN(events.Value)
+        ? ResultText.Count(patients.Value)
+        : $"{ResultText.Count(events.Value)}/{ResultText.Count(patients.Value)}";
+
+    // The name of an effect of an arm, such as "difference:B".
+    private sealed record ArmFigure(string Kind, string Arm)
     {
-        var arms = row.Values.Chunk(2).Select(arm =>
-            double.IsNaN(arm[1]) ? ResultText.Count(arm[0]) : $"{ResultText.Count(arm[1])}/{ResultText.Count(arm[0])}");
-        return new SubgroupRow(label, _byName[row.Labels[0]], [.. arms]);
+        public static ArmFigure Parse(string name)
+        {
+            var colon = name.IndexOf(':');
+            return new ArmFigure(name[..colon], name[(colon + 1)..]);
+        }
     }
 }

@@ -3,15 +3,24 @@ using FedActors.Analyses.Numerics;
 namespace FedActors.Reports.Plots;
 
 /// <summary>A line of a plot.</summary>
-/// <param name="Points">Each begins with x and y. Points that are not finite are left out.</param>
+/// <param name="Points">Points that are not finite are left out.</param>
 /// <param name="Style">A class of the page's style, which gives the colour.</param>
 /// <param name="Name">Stands at the end of the line.</param>
 /// <param name="IsStep">Whether the value stays the same until the next point.</param>
-public sealed record Line(IEnumerable<double[]> Points, string Style, string Name = "", bool IsStep = false)
+public sealed record Line(IEnumerable<PlotPoint> Points, string Style, string Name = "", bool IsStep = false)
 {
-    /// <summary>A shaded interval around a line of steps. Each point has x, the low end and the high end.</summary>
-    public IReadOnlyList<double[]> Band { get; init; } = [];
+    /// <summary>A shaded interval around a line of steps.</summary>
+    public IReadOnlyList<BandPoint> Band { get; init; } = [];
 }
+
+/// <summary>A point of a line, in the units of the axes.</summary>
+public readonly record struct PlotPoint(double X, double Y)
+{
+    public bool IsFinite => double.IsFinite(X + Y);
+}
+
+/// <summary>The ends of a band from one place on.</summary>
+public readonly record struct BandPoint(double X, double Low, double High);
 
 /// <summary>A dot of a plot, with a bar for its interval.</summary>
 public sealed record Dot(double X, double Y, Interval? Bar = null, string Note = "");

@@ -8,21 +8,21 @@ namespace FedActors.Reports.TableOne;
 internal sealed class DescriptionTable
 {
     private readonly JobResult _result;
-    private readonly ResultTable _figures;
-    private readonly ILookup<string, ResultRow> _byColumn;
+    private readonly PatientsRow _patients;
+    private readonly ILookup<string, PatientsRow> _byColumn;
     private readonly TableOneRows _rows = new();
 
     private DescriptionTable(JobResult result)
     {
         _result = result;
-        _figures = result.FindTable("patients")!;
-        _byColumn = _figures.Rows.Skip(1).ToLookup(row => row.Labels[0]);
+        _byColumn = PatientsRow.Table.Read(result).ToLookup(row => row.Column);
+        _patients = _byColumn[""].Single();
     }
 
     private bool HasTests => _result.Tests is not null;
 
     // Of all patients, and of each group.
-    private double[] Sizes => _figures.Rows[0].Values;
+    private double[] Sizes => [.. _patients.Figures];
 
     public static TextTable Write(JobResult result) => new DescriptionTable(result).Write();
 
@@ -30,7 +30,7 @@ internal sealed class DescriptionTable
     {
         foreach (var column in PublishedStatistics.Read(_result).Columns)
             AddColumn(column);
-        var groups = _figures.Columns.Skip(3).Select(_result.NameGroup).Zip(Sizes, TableOneRows.NameGroup);
+        var groups = TableOneRows.NameGroups(_result, _patients).Zip(Sizes, TableOneRows.NameGroup);
         string[] tests = HasTests ? ["p", "Test", "SMD"] : [];
         return _rows.ToTable(
             "table-1", TableOneRows.NameTable(_result), [.. groups, .. tests]) with
@@ -102,8 +102,8 @@ internal sealed class DescriptionTable
 
     private string FindDifference(string column)
     {
-        var row = _result.FindTable("differences")?.Rows.FirstOrDefault(row => row.Labels[0] == column);
-        return ResultText.Score(row?.Values[0]);
+        var row = DifferenceRow.Table.Read(_result).FirstOrDefault(row => row.Column == column);
+        return ResultText.Score(row?.Smd);
     }
 
     private IEnumerable<CountAndShare> ReadShares(string column, string value) =>
@@ -111,7 +111,7 @@ internal sealed class DescriptionTable
 
     private double[] Read(string column, string statistic, string value = "")
     {
-        var row = _byColumn[column].FirstOrDefault(row => row.Labels[1] == value && row.Labels[2] == statistic);
-        return row?.Values ?? [.. Sizes.Select(_ => double.NaN)];
+        var row = _byColumn[column].FirstOrDefault(row => row.Value == value && row.Statistic == statistic);
+        return [.. row?.Figures ?? Sizes.Select(_ => double.NaN)];
     }
 }

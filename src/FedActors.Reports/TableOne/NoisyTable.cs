@@ -10,11 +10,12 @@ internal static class NoisyTable
 {
     public static TextTable Write(JobResult result)
     {
-        var figures = result.FindTable("patients")!;
-        var rows = figures.Rows.Skip(1).GroupBy(row => row.Labels[0])
+        var figures = PatientsRow.Table.Read(result);
+        var patients = figures.Single(row => row.Column.Length == 0);
+        var rows = figures.Remove(patients).GroupBy(row => row.Column)
             .SelectMany(column => WriteColumn(result, column.Key, [.. column]));
-        var groups = figures.Columns.Skip(3).Select(result.NameGroup)
-            .Zip(figures.Rows[0].Values, (group, patients) => $"{group} (n ≈ {ResultText.Count(patients)})");
+        var groups = TableOneRows.NameGroups(result, patients)
+            .Zip(patients.Figures, (group, count) => $"{group} (n ≈ {ResultText.Count(count)})");
         return new TextTable("table-1", $"{TableOneRows.NameTable(result)}, with noise", ["Characteristic", .. groups],
             [.. rows])
         {
@@ -23,19 +24,19 @@ internal static class NoisyTable
         };
     }
 
-    private static IEnumerable<string[]> WriteColumn(JobResult result, string column, List<ResultRow> rows)
+    private static IEnumerable<string[]> WriteColumn(JobResult result, string column, List<PatientsRow> rows)
     {
         var name = TableOneRows.NameWithUnit(result.Label(column), result.FindUnit(column));
-        var shares = rows.Where(row => row.Labels[2] == "share").Select(row => row.Labels[1]).ToList();
+        var shares = rows.Where(row => row.Statistic == "share").Select(row => row.Value).ToList();
         if (shares.Count == 0)
         {
-            var width = Read("mean high")[0] - Read("mean low")[0];
+            var width = Find("mean high").All - Find("mean low").All;
             yield return [$"{name}, mean (CI)",
                 .. WriteCells("mean", "", value => ResultText.Estimate(value, width))];
             yield return ["  SD", .. Read("deviation").Select(value => ResultText.Short(value, digits: 2))];
         }
         else if (shares.Count > 1)
-            yield return [$"{name}, % (CI)", .. rows[0].Values.Select(_ => "")];
+            yield return [$"{name}, % (CI)", .. rows[0].Figures.Select(_ => "")];
         foreach (var value in shares)
         {
             var label = shares.Count > 1 ? $"  {result.NameValue(column, value)}" : $"{name}, % (CI)";
@@ -44,8 +45,10 @@ internal static class NoisyTable
         if (Read("missing").Any(double.IsFinite))
             yield return ["  missing, n", .. Read("missing").Select(count => ResultText.Count(count))];
 
-        double[] Read(string statistic, string value = "") =>
-            rows.First(row => row.Labels[1] == value && row.Labels[2] == statistic).Values;
+        IEnumerable<double> Read(string statistic, string value = "") => Find(statistic, value).Figures;
+
+        PatientsRow Find(string statistic, string value = "") =>
+            rows.First(row => row.Value == value && row.Statistic == statistic);
 
         IEnumerable<string> WriteCells(string statistic, string value, Func<double, string> write) =>
             Read(statistic, value).Zip(Read($"{statistic} low", value), Read($"{statistic} high", value))

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using FedActors.Analyses.Describe;
 using FedActors.Core.Results;
 using FedActors.Reports.Wording;
 
@@ -14,9 +15,13 @@ internal sealed class TableOneRows
 
     /// <summary>The title of a description.</summary>
     public static string NameTable(JobResult result) =>
-        result.FindTable("patients")!.Columns.ElementAtOrDefault(4) is { } group
-            ? $"The patients by “{result.Label(group.Split('=')[0])}”"
+        PatientsRow.Table.Read(result).SelectMany(row => row.Groups).FirstOrDefault() is { } group
+            ? $"The patients by “{result.Label(group.Column.Split('=').First())}”"
             : "The patients";
+
+    /// <summary>The heads of <see cref="PatientsRow.Figures"/>.</summary>
+    public static IEnumerable<string> NameGroups(JobResult result, PatientsRow row) =>
+        row.Groups.Select(group => result.NameGroup(group.Column)).Prepend("All patients");
 
     public static string NameWithUnit(string column, string unit) => unit.Length > 0 ? $"{column} ({unit})" : column;
 

@@ -1,4 +1,4 @@
-using FedActors.Core.Results;
+using FedActors.Analyses.Evaluation;
 using FedActors.Reports.Wording;
 
 namespace FedActors.Reports.TableOne;
@@ -6,11 +6,10 @@ namespace FedActors.Reports.TableOne;
 /// <summary>The Table 1 of a training: the patients that trained the model.</summary>
 internal static class TrainingTable
 {
-    /// <param name="figures">The result's table <c>patients</c>.</param>
-    public static TextTable Write(ResultTable figures, bool hasSeveralRecords)
+    public static TextTable Write(IEnumerable<TrainedPatientsRow> figures, bool hasSeveralRecords)
     {
         var rows = new TableOneRows();
-        foreach (var row in figures.Rows)
+        foreach (var row in figures)
             Add(rows, row);
         var note = TableOneRows.Legend;
         if (hasSeveralRecords)
@@ -18,10 +17,9 @@ internal static class TrainingTable
         return rows.ToTable("training-patients", "Table 1", ["all"]) with { Note = note };
     }
 
-    private static void Add(TableOneRows rows, ResultRow row)
+    private static void Add(TableOneRows rows, TrainedPatientsRow row)
     {
-        if (row is not { Labels: [var column, var value, var unit], Values: [var count, var share, var mean, var sd] })
-            return;
+        var (column, value, unit, count, share, mean, sd) = row;
         if (value.Length > 0)
             rows.AddShares($"{column}: {value}", [new CountAndShare(count, share)]);
         else if (share >= 0)

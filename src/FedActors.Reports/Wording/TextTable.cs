@@ -28,5 +28,5 @@ public sealed record TextTable(string Name, string Title, ImmutableArray<string>
         });
     }
 
-    public ResultTable ToResultTable() => new(Name, Head, [.. Rows.Select(row => new ResultRow([.. row], []))]);
+    public ResultTable ToResultTable() => ResultTable.FromTexts(Name, Head, Rows);
 }

@@ -18,6 +18,8 @@ public sealed record RoundGrid(
     /// <param name="Missing">Why each of these hospitals is not in the sum.</param>
     public sealed record Column(int Round, string? Failure, ImmutableDictionary<string, string> Missing);
 
-    /// <param name="Points">The round of training, and the value.</param>
-    public sealed record Curve(string Name, double[][] Points);
+    public sealed record Curve(string Name, ImmutableArray<Point> Points);
+
+    /// <param name="Round">The round of training.</param>
+    public sealed record Point(int Round, double Value);
 }

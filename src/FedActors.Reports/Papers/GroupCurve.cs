@@ -1,0 +1,38 @@
+using System.Collections.Immutable;
+using FedActors.Analyses.Survival;
+using FedActors.Core.Results;
+
+namespace FedActors.Reports.Papers;
+
+/// <summary>The survival curve of one group of patients, or its cumulative incidence of one cause.</summary>
+/// <param name="Name">The group, and with competing risks also the cause: <c>arm=A; status=relapse</c>.</param>
+/// <param name="Points">At least one.</param>
+internal sealed record GroupCurve(string Name, bool IsSurvival, ImmutableArray<SurvivalPoint> Points)
+{
+    /// <summary>The name of the curve in the result.</summary>
+    public string Kind => IsSurvival ? SurvivalPoint.Survival.Name : SurvivalPoint.Incidence.Name;
+
+    public string Group => Name.Split("; ").First();
+
+    /// <summary>Null without competing risks.</summary>
+    public string? Cause => Name.Split("; ").Skip(1).FirstOrDefault();
+
+    public static List<GroupCurve> List(JobResult result) =>
+    [
+        .. from schema in new[] { SurvivalPoint.Survival, SurvivalPoint.Incidence }
+           from name in schema.ListGroups(result)
+           select new GroupCurve(name, schema == SurvivalPoint.Survival, schema.Read(result, name)),
+    ];
+
+    /// <summary>The times of the longest curve. The others have the first of them.</summary>
+    public static double[] ListTimes(List<GroupCurve> curves) =>
+        [.. curves.MaxBy(curve => curve.Points.Length)!.Points.Select(point => point.Time)];
+
+    /// <summary>The patients who are observed beyond a time; NaN if the curve has no point there.</summary>
+    public double CountRemaining(double time)
+    {
+        if (time == 0)
+            return Points[0].AtRisk;
+        return Points.FirstOrDefault(point => point.Time == time)?.Remaining ?? double.NaN;
+    }
+}
