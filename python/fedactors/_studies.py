@@ -170,9 +170,16 @@ def dictionary(dataset: str, identity: Optional[PathLike] = None) -> dict[str, d
     return dict(call("notebook", "dictionary", request={"dataset": dataset}, identity=identity))
 
 
-def mock(dictionary: Settings, patients: int = 1000, hospitals: int = 5) -> pd.DataFrame:
-    """Makes up patients who follow a dictionary. Their columns have nothing to do with each other."""
-    size = ["--patients", str(patients), "--hospitals", str(hospitals)]
+def mock(dictionary: Settings, patients: int = 1000, hospitals: Union[int, Sequence[str]] = 5) -> pd.DataFrame:
+    """Makes up patients who follow a dictionary. Their columns have nothing to do with each other.
+
+    :param hospitals: Their number, or their names.
+    """
+    size = ["--patients", str(patients)]
+    if isinstance(hospitals, Sequence):
+        size += ["--hospital-names", hospitals if isinstance(hospitals, str) else ",".join(hospitals)]
+    else:
+        size += ["--hospitals", str(hospitals)]
     return _frames.decode(call("notebook", "mock", *size, request={"dictionary": _keep(dictionary)}))
 
 

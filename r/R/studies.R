@@ -51,7 +51,8 @@ fa_dictionary <- function(dataset, identity = NULL) {
 }
 
 fa_mock <- function(dictionary, patients = 1000, hospitals = 5) {
-  size <- c("--patients", format(patients, scientific = FALSE), "--hospitals", hospitals)
+  option <- if (is.character(hospitals)) "--hospital-names" else "--hospitals"
+  size <- c("--patients", format(patients, scientific = FALSE), option, paste(hospitals, collapse = ","))
   decode_frame(call_program(c("notebook", "mock", size), list(dictionary = keep(dictionary))))
 }
 

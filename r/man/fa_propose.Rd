@@ -23,7 +23,7 @@ fa_verify(x, fingerprint)
   \item{identity}{Your folder from \command{fedactors join}. Default: the variable \env{FEDACTORS_IDENTITY}.}
   \item{dataset}{The name of a dataset.}
   \item{dictionary}{A list as from \code{fa_dictionary}, or a file.}
-  \item{patients, hospitals}{How many to make up.}
+  \item{patients, hospitals}{How many to make up. \code{hospitals} can also be their names.}
   \item{plan}{A list with all keys of the study, or a file. \code{people} defaults to you. \code{jobs} is a list, whose
     names become those of the jobs. The result of a simulation stands for its job.}
   \item{out}{Each result gets a folder below this one.}

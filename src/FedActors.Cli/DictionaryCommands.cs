@@ -52,10 +52,11 @@ internal static class DictionaryCommands
             var dictionary = DictionaryFile.Read(parsed.GetValue(file)!, DictionarySection.Read);
             var path = parsed.GetValue(output)!;
             var count = parsed.GetValue(size.Patients);
+            var hospitals = size.NameHospitals(parsed);
             OutputFile.RequireNew(path);
             using (var csv = OutputFile.Create(path))
             {
-                foreach (var cells in MockPatients.MakeLines(dictionary, count, parsed.GetValue(size.Hospitals)))
+                foreach (var cells in MockPatients.MakeLines(dictionary, count, hospitals))
                     csv.WriteLine(OutputFile.WriteRow(cells));
             }
             terminal.Answer(parsed.GetValue(json), new { File = path, Patients = count },

@@ -96,7 +96,7 @@ internal sealed class NotebookCommands(Terminal terminal, Simulate simulate)
         var command = Begin("mock", "Makes up a data frame that follows a dictionary.");
         var size = new MockOptions(command);
         return Serve(command, (request, parsed, _) => Task.FromResult<object>(NotebookPatients.MakeUp(
-            request.ReadDictionary(), parsed.GetValue(size.Patients), parsed.GetValue(size.Hospitals))));
+            request.ReadDictionary(), parsed.GetValue(size.Patients), size.NameHospitals(parsed))));
     }
 
     private Task<NotebookResult> SimulateAsync(NotebookRequest request, CancellationToken cancel) =>

@@ -40,34 +40,35 @@ internal sealed class HospitalDatasets(HospitalTrainers trainers, SnapshotStore 
         }
     }
 
-    public async ValueTask<IJobData> OpenAsync(AnalysisRun job, Digest snapshot, CancellationToken stop)
+    public async ValueTask<IJobData> OpenAsync(
+        HospitalId hospital, AnalysisRun job, Digest snapshot, CancellationToken stop)
     {
         using var turn = await trainers.Jobs.TakeTurnAsync(job, stop);
         var stored = snapshots.Open(snapshot);
-        var patients = job.Job.HasNoise ? OpenWithoutPatients(job, stored) : Open(job, stored);
+        var patients = job.Job.HasNoise ? OpenWithoutPatients(hospital, job, stored) : Open(hospital, job, stored);
         var open = await trainers.Jobs.AddAsync(job, patients.Trainer);
         return patients with { Close = open.CloseAsync };
     }
 
     public ValueTask DisposeAsync() => trainers.DisposeAsync();
 
-    private JobPatients Open(AnalysisRun run, Snapshot snapshot)
+    private JobPatients Open(HospitalId hospital, AnalysisRun run, Snapshot snapshot)
     {
-        var own = Read(run, snapshot);
+        var own = Read(hospital, run, snapshot);
         var trainer = trainers.Open(run, (TabularTrainer)own.Trainer,
             training => PatientFolder.Create(training, own.Train, own.Test, snapshot.Source));
         return own with { Trainer = trainer };
     }
 
     // Everything that can refuse a job with noise gets this view, so no refusal depends on a row.
-    private JobPatients OpenWithoutPatients(AnalysisRun run, Snapshot snapshot)
+    private JobPatients OpenWithoutPatients(HospitalId hospital, AnalysisRun run, Snapshot snapshot)
     {
-        var nobody = Open(run, snapshot.WithoutPatients());
+        var nobody = Open(hospital, run, snapshot.WithoutPatients());
         return nobody with { ReadLater = ReadAfterCharge };
 
         JobPatients ReadAfterCharge()
         {
-            var patients = Read(run, snapshot);
+            var patients = Read(hospital, run, snapshot);
             OwnChecks.Run(run, patients);
             if (nobody.Trainer is not JobProgram program)
                 return patients;
@@ -76,7 +77,7 @@ internal sealed class HospitalDatasets(HospitalTrainers trainers, SnapshotStore 
         }
     }
 
-    private JobPatients Read(AnalysisRun run, Snapshot snapshot)
+    private JobPatients Read(HospitalId hospital, AnalysisRun run, Snapshot snapshot)
     {
         var job = run.Job;
         var columns = JobColumns.Admit(run, snapshot.Dictionary);
@@ -85,11 +86,12 @@ internal sealed class HospitalDatasets(HospitalTrainers trainers, SnapshotStore 
                 $"The dataset '{job.Settings.Dataset}' does not say which rows belong to one patient.",
                 "job.privacy.patient-id", "Let the hospital's query return the column patient."));
         var filter = RowFilter.Parse(job);
+        var all = HospitalColumn.Add(snapshot.Table, run, [snapshot.HoldOut(share: 0) with { Hospital = hospital }]);
         // A pattern also declares columns that the query does not return.
-        if (PreparedTable.Missing(filter.Columns, snapshot.Table) is { } missing)
+        if (PreparedTable.Missing(filter.Columns, all) is { } missing)
             throw new FaultException(missing with { Where = "job.where" });
-        var table = snapshot.Table.Keep(columns).AddVariables(run);
-        var own = snapshot.HoldOut(run.Limits.HeldOut).Select(filter.Apply, table);
+        var own = snapshot.HoldOut(run.Limits.HeldOut).Select(records => records, all)
+            .Select(filter.Apply, all.Keep(columns).AddVariables(run));
         var tables = new TabularTrainer(own.Train, own.Test, snapshot.Source.Query);
         return new JobPatients(own.Train, own.Test, tables)
         {

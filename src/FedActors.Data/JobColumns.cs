@@ -16,7 +16,7 @@ public static class JobColumns
     /// <exception cref="FaultException">FA-2071: the job uses a column that it does not declare.</exception>
     public static DataDictionary ListUsed(AnalysisRun job)
     {
-        var dictionary = new DataDictionary(job.Job.Dictionary);
+        var dictionary = job.Job.DeclareColumns();
         var columns = job.Limits.Columns;
         return new DataDictionary(columns.Select(column => dictionary.Require(column, "job.dictionary")));
     }
@@ -27,7 +27,8 @@ public static class JobColumns
     public static DataDictionary Admit(AnalysisRun job, DataDictionary own)
     {
         var used = ListUsed(job);
-        foreach (var column in used.Entries)
+        // The study declares the column hospital.
+        foreach (var column in used.Entries.Where(entry => !StudyPlan.IsHospital(entry.Name)))
         {
             var declared = own.Require(column.Name, $"the hospital's dataset {job.Job.Settings.Dataset}");
             if (column.ListDifferences(declared).ToList() is [_, ..] keys)

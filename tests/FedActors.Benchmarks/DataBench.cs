@@ -12,6 +12,7 @@ using FedActors.Data;
 using FedActors.Data.Programs;
 using FedActors.Data.Queries;
 using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
 using FedActors.Protocol.Studies;
 
 namespace FedActors.Benchmarks;
@@ -55,7 +56,7 @@ internal static class DataBench
                 .Write(Snapshot.Take(study, DatasetRows.Read(source, dictionary), [1]));
             draft.Publish();
             Tell("take the snapshot of a study");
-            var data = await hospital.OpenAsync(run, draft.Hash, CancellationToken.None);
+            var data = await hospital.OpenAsync(new HospitalId("own"), run, draft.Hash, CancellationToken.None);
             Tell("open it for a job");
             var trainer = ((ITrainingData)data).Trainer;
             await data.AnswerAsync(questions, sums, CancellationToken.None);

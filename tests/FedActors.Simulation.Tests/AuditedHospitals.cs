@@ -123,11 +123,12 @@ internal sealed class AuditedHospitals : IDisposable
     /// <param name="Columns">The columns that the hospital had opened for the job.</param>
     public sealed record Answer(string Hospital, string Question, double[] Numbers, string[] Columns);
 
-    private sealed class WatchedData(string hospital, IHospitalData data, Digest rows, ConcurrentQueue<Answer> answers)
+    private sealed class WatchedData(string name, IHospitalData data, Digest rows, ConcurrentQueue<Answer> answers)
         : IHospitalData
     {
-        public async ValueTask<IJobData> OpenAsync(AnalysisRun job, Digest snapshot, CancellationToken stop) =>
-            new WatchedJob(hospital, (JobPatients)await data.OpenAsync(job, rows, stop), answers);
+        public async ValueTask<IJobData> OpenAsync(
+            HospitalId hospital, AnalysisRun job, Digest snapshot, CancellationToken stop) =>
+            new WatchedJob(name, (JobPatients)await data.OpenAsync(hospital, job, rows, stop), answers);
 
         public ValueTask DisposeAsync() => data.DisposeAsync();
     }

@@ -21,7 +21,8 @@ public sealed class MadeUpData(HospitalId hospital) : IHospitalData, ITrainingDa
 
     public int Patients => PatientsEach;
 
-    public ValueTask<IJobData> OpenAsync(AnalysisRun job, Digest snapshot, CancellationToken stop) => new(this);
+    public ValueTask<IJobData> OpenAsync(
+        HospitalId hospital, AnalysisRun job, Digest snapshot, CancellationToken stop) => new(this);
 
     public Readiness Check(IQuestion question) => new(null, PatientsEach);
 

@@ -52,7 +52,7 @@ public static class CountingJob
     private static CountAxis? TargetAxis(TargetPlan target, Dictionary<string, ColumnSummary> summaries) =>
         summaries.GetValueOrDefault(target.Column) switch
         {
-            { Words.Length: >= 2 and <= PatientStatistics.MostClasses } =>
+            { Words.Length: >= 2 and var classes } when classes <= PatientStatistics.FindMostClasses(target.Column) =>
                 CountAxis.OfWords(target.Column, target.Classes),
             { IsBinary: true, Known: > 0 } => CountAxis.YesOrNo(target.Column),
             _ => null,

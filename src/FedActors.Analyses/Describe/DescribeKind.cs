@@ -2,7 +2,6 @@ using FedActors.Analyses.Checks;
 using FedActors.Analyses.Formulas;
 using FedActors.Analyses.Groups;
 using FedActors.Analyses.Inputs;
-using FedActors.Analyses.NoisySums;
 using FedActors.Core.Settings;
 using FedActors.Core.Steps;
 using FedActors.Protocol.Faults;
@@ -32,14 +31,9 @@ public sealed class DescribeKind : AnalysisKind<DescribeSettings>
     protected override IAnalysis Create(DescribeSettings settings, JobContext job)
     {
         var inputs = Bind(settings, job);
-        if (job.HasNoise && settings.IsByHospital)
-            throw NoiseFaults.RefuseUnproven("by", "figures of single hospitals", "Remove the key.");
         if (job.HasNoise)
             return new NoisyDescription(inputs).Compose();
         var groups = new CountGroups(inputs);
-        var table = new Sequence(groups, new CheckHospitals(job, groups.Cohort), new DescribePatients(inputs));
-        return settings.IsByHospital
-            ? new Sequence(table, new DescribeHospitals(inputs, groups.Cohort.Selection))
-            : table;
+        return new Sequence(groups, new CheckHospitals(job, groups.Cohort), new DescribePatients(inputs));
     }
 }

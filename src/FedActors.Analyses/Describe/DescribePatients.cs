@@ -76,7 +76,7 @@ public sealed class DescribePatients(JobInputs inputs) : IAnalysis
 
     // The groups of the target's axis. Quartiles have a line for all patients instead of the one for missing values.
     private static int CountMostLines(TargetPlan target) =>
-        Math.Max(YesNoMissing, Math.Min(target.Classes.Length, PatientStatistics.MostClasses) + 2);
+        Math.Max(YesNoMissing, Math.Min(target.Classes.Length, PatientStatistics.FindMostClasses(target.Column)) + 2);
 
     // Patients with several records add a cross table, which has one more line and one more column.
     private static long MeasureLongest(InputPlan input, int lines)

@@ -1,7 +1,6 @@
 using System.Collections.Immutable;
 using FedActors.Analyses.Faults;
 using FedActors.Analyses.Inputs;
-using FedActors.Analyses.Tables;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Settings;
 
@@ -13,14 +12,12 @@ public sealed record DescribeSettings
     /// <summary>Empty: all declared columns.</summary>
     public ImmutableArray<InputSettings> Inputs { get; init; } = [];
 
-    [Setting("The column that divides the patients into groups: a boolean, or a category with up to eight values. "
-        + "The word hospital gives each hospital's own figures. Give either this or target.", Example = "arm")]
+    [Setting("The column that divides the patients into groups: a boolean, a category with up to eight values, or "
+        + "hospital. Give either this or target.", Example = "arm")]
     public string? By { get; init; }
 
     /// <summary>As in a training. With a time and an event, the result has a survival curve.</summary>
     public TargetSettings Target { get; init; } = new();
-
-    public bool IsByHospital => string.Equals(By, PatientRoles.Hospital, StringComparison.OrdinalIgnoreCase);
 
     /// <summary>The inputs and the target before the dictionary has added anything.</summary>
     /// <exception cref="FaultException">The settings of an input or of the target do not fit together.</exception>
@@ -43,6 +40,6 @@ public sealed record DescribeSettings
         if (by.Length == 0)
             throw SettingFault.Refuse(
                 InputFaults.ValueOutOfRange, "by", "The name of the column is empty.", "Name a column of the query.");
-        return IsByHospital ? new TargetPlan() : new TargetPlan { Column = by };
+        return new TargetPlan { Column = by };
     }
 }

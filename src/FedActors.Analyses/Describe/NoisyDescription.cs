@@ -79,10 +79,10 @@ internal sealed class NoisyDescription
     }
 
     private static NoisyColumn BindGroups(Expression by) =>
-        by.Kind != ValueKind.Number && by.Levels.Length <= PatientStatistics.MostClasses
+        by.Kind != ValueKind.Number && by.Levels.Length <= PatientStatistics.FindMostClasses(by.Name)
             ? new NoisyColumn(by, Range: null)
             : throw SettingFault.Forbid(
-                "by", $"'{by.Name}' is no boolean, and no category of up to {PatientStatistics.MostClasses} values");
+                "by", $"'{by.Name}' is no boolean, and no category of up to eight values");
 
     private PatientNeed MeasureNeed(double noise)
     {

@@ -9,6 +9,7 @@
 using System.Collections.Immutable;
 using System.Text.Json.Serialization;
 using FedActors.Protocol.Faults;
+using FedActors.Protocol.Studies;
 
 namespace FedActors.Analyses.Describe;
 
@@ -46,8 +47,9 @@ public sealed partial record PatientStatistics(
     /// <summary>Whether <see cref="WithoutSmallCounts"/> has found a patient in several groups of the target.</summary>
     public bool GroupsOverlap { get; init; }
 
-    /// <summary>A target with more classes does not divide the patients, because nobody reads a wider table.</summary>
-    public const int MostClasses = 8;
+    /// <summary>A target with more classes does not divide the patients, because nobody reads a wider table. But a
+    /// table by hospital has every hospital.</summary>
+    public static int FindMostClasses(string column) => StudyPlan.IsHospital(column) ? int.MaxValue : 8;
 
     /// <summary>Reads the result of a completed statistics job.</summary>
     /// <exception cref="FaultException">Patients have several records, but the job counted only records.</exception>

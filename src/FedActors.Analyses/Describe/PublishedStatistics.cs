@@ -54,7 +54,7 @@ public static class PublishedStatistics
             return rows;
         // A target that does not divide the patients is described like an input.
         var undivided = rows + CountMostRows(target.AsInput());
-        if (target.Classes.Length > PatientStatistics.MostClasses)
+        if (target.Classes.Length > PatientStatistics.FindMostClasses(target.Column))
             return undivided;
         var groups = Math.Max(2, target.Classes.Length);
         return Math.Max(undivided, rows * (1 + groups));

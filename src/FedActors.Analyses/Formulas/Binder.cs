@@ -132,10 +132,10 @@ internal sealed class Binder(Source source, DataDictionary dictionary)
             throw source.Refuse(syntax, $"'{name}' is a spline, so it can only be a term of a formula.");
         if (dictionary.Find(name) is { Type: not ColumnType.File } column)
             return column;
+        if (StudyPlan.IsHospital(name))
+            throw DataDictionary.RefuseUnknownHospitals($"job.{source.Key}");
         if (DataDictionary.IsReserved(name))
-            throw source.Refuse(syntax, $"'{name}' has a special meaning, and no job can read it.",
-                "To compare patients only within their hospital, add strata(hospital) to a formula. For an estimate "
-                + "of each hospital, set by-hospital = on.");
+            throw source.Refuse(syntax, $"'{name}' has a special meaning, and no job can read it.", "Leave it out.");
         var nearest = NearestName.Of(name, dictionary.Entries.Select(entry => entry.Name));
         throw source.Refuse(syntax, $"The dictionary declares no number, category or boolean '{name}'.",
             nearest is null ? null : $"Did you mean '{nearest}'?");

@@ -24,10 +24,10 @@ public static class JobVariables
 
     extension(JobContext job)
     {
-        /// <summary>The job's dictionary, and its variables.</summary>
+        /// <summary>The job's dictionary, the column <c>hospital</c> if the job reads it, and its variables.</summary>
         /// <exception cref="FaultException">A variable has a fault.</exception>
         public DataDictionary Columns => Known.GetValue(
-            job.Settings, settings => Declare(settings.Variables, new DataDictionary(settings.Dictionary)));
+            job.Settings, settings => Declare(settings.Variables, job.DeclareColumns()));
     }
 
     /// <summary>The dictionary with these variables. Each can use the ones before it.</summary>

@@ -44,9 +44,12 @@ public static class StudyColumns
     public static void RequireDefinitions(StudyPlan study, DataDictionary dictionary)
     {
         var entries = dictionary.Entries.Where(entry => entry.IsPattern || study.Covers(entry.Name));
-        var columns = Place(() => JobVariables.Declare(study.Variables, new DataDictionary(entries)), "job.", "study.");
+        // A definition may read the hospital. Each job that uses the definition needs the approval for that column.
+        var listed = new DataDictionary(entries).AddHospital(study.NameHospitals());
+        var columns = Place(() => JobVariables.Declare(study.Variables, listed), "job.", "study.");
         // A column that an amendment has removed must not return as a variable.
-        Place(() => JobVariables.Declare(study.Variables, dictionary), "job.", "study.");
+        var all = dictionary.AddHospital(study.NameHospitals());
+        Place(() => JobVariables.Declare(study.Variables, all), "job.", "study.");
         foreach (var population in study.Populations)
             Place(() => RowFilter.Parse(population.Is, columns), "job.where", $"study.populations.{population.Name}");
     }

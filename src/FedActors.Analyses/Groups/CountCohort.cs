@@ -7,6 +7,7 @@ using FedActors.Core.Results;
 using FedActors.Core.Settings;
 using FedActors.Core.Steps;
 using FedActors.Protocol.Faults;
+using FedActors.Protocol.Studies;
 
 namespace FedActors.Analyses.Groups;
 
@@ -88,7 +89,11 @@ internal sealed class CountCohort : IAnalysis
         var counts = Read(state);
         if (counts.Used == 0 || counts.HospitalsWithPatients == counts.Hospitals)
             return state;
-        return new RemainingHospitals(counts.HospitalsWithPatients, DescribeRemoval(counts)).AddTo(state, _job);
+        var remaining = new RemainingHospitals(counts.HospitalsWithPatients, DescribeRemoval(counts))
+        {
+            AreSelected = SelectsHospitals(counts),
+        };
+        return remaining.AddTo(state, _job);
     }
 
     public JobResult Finish(State state, JobResult result)
@@ -129,6 +134,11 @@ internal sealed class CountCohort : IAnalysis
             $"job.{grouping.Key}",
             "Select more patients, join the group with another, as in I(type %in% c('A', 'B')), "
                 + "or leave the term out.");
+
+    // By the filter, or by a value that only some hospitals have, such as factor(hospital, levels = c('a', 'b')).
+    private bool SelectsHospitals(CohortCounts counts) =>
+        _filtered.Any(StudyPlan.IsHospital)
+        || counts.Losses.Any(loss => loss.Hospitals > 0 && loss.Rule.Keeps.Columns is [StudyPlan.HospitalColumn]);
 
     private string DescribeRemoval(CohortCounts counts)
     {

@@ -115,11 +115,13 @@ internal sealed class Selection
 
     public void Keep(string reason, Expression condition) => _rowRules.Add(new RowRule(reason, condition));
 
-    /// <summary>Sets <see cref="Watched"/>. Files and patterns are left out.</summary>
+    /// <summary>Sets <see cref="Watched"/>. Files and patterns are left out. So is the hospital, which differs by
+    /// nature.</summary>
     public void Watch(DataDictionary dictionary, IEnumerable<string> columns) => Watched =
     [
         .. columns.Select(dictionary.Find).OfType<DeclaredColumn>().DistinctBy(column => column.Name)
             .Where(column => column is { Type: not ColumnType.File, IsPattern: false })
+            .Where(column => !StudyPlan.IsHospital(column.Name))
             .Select(column => new InputPlan(column.Name)
             {
                 Kind = column.Type == ColumnType.Category ? ColumnKind.Category : ColumnKind.Number,

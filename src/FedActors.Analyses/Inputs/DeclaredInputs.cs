@@ -79,7 +79,7 @@ public static class DeclaredInputs
     {
         if (!wanted.TakesAllColumns)
             return wanted.Inputs;
-        var entries = dictionary.Entries.RemoveAll(entry => entry.Type == ColumnType.File || IsUnlistedVariable(entry));
+        var entries = dictionary.Entries.RemoveAll(entry => entry.Type == ColumnType.File || NeedsListing(entry));
         if (entries.FirstOrDefault(entry => entry.IsPattern) is { } pattern)
             throw new FaultException(new Fault(JobFaults.JobNotForFederation,
                 $"The job takes all columns, but no node can know which ones '{pattern.Name}' stands for.", where,
@@ -90,8 +90,10 @@ public static class DeclaredInputs
             .Except(wanted.Target.Columns, StringComparer.OrdinalIgnoreCase);
         return [.. columns.Select(column => listed[column].FirstOrDefault(others with { Column = column }))];
 
-        bool IsUnlistedVariable(DeclaredColumn entry) =>
-            entry is VariableColumn variable && !wanted.Inputs.Any(input => variable.Definition.HasName(input.Column));
+        // "All columns" are those of the dataset.
+        bool NeedsListing(DeclaredColumn entry) =>
+            (entry is VariableColumn || StudyPlan.IsHospital(entry.Name))
+            && !wanted.Inputs.Any(input => input.Column.Equals(entry.Name, StringComparison.OrdinalIgnoreCase));
     }
 
     private static void CheckVariables(Preparation wanted, DataDictionary dictionary, InputUse use)

@@ -55,7 +55,8 @@ public sealed record JobPatients(Records Train, Records Test, ITrainer Trainer) 
     public ValueTask CloseAsync() => new(Close());
 
     /// <summary>A simulated hospital has only these rows.</summary>
-    public ValueTask<IJobData> OpenAsync(AnalysisRun job, Digest snapshot, CancellationToken stop) => new(this);
+    public ValueTask<IJobData> OpenAsync(
+        HospitalId hospital, AnalysisRun job, Digest snapshot, CancellationToken stop) => new(this);
 
     public ValueTask DisposeAsync() => Trainer.DisposeAsync();
 }

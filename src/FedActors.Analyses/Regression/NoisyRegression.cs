@@ -120,7 +120,8 @@ internal sealed class NoisyRegression
             throw NoiseFaults.RefuseUnproven("errors", "robust errors",
                 "Remove the key. For patients with several rows, set privacy.rows-per-patient.");
         if (settings.ByHospital)
-            throw NoiseFaults.RefuseUnproven("by-hospital", "figures of single hospitals", Remove);
+            throw NoiseFaults.RefuseUnproven(
+                "by-hospital", "a fit at each hospital", "Remove the key, and write an interaction with hospital.");
         if (settings.LeaveOneHospitalOut)
             throw NoiseFaults.RefuseUnproven("leave-one-hospital-out", "a test at single hospitals", Remove);
     }
@@ -130,9 +131,9 @@ internal sealed class NoisyRegression
         if (model.Formula.HasHospitalStrata)
             throw NoiseFaults.RefuseUnproven(
                 Key, "strata(hospital), because one patient changes her hospital's intercept",
-                "Remove it, or adjust for a declared column such as the region.");
+                "Write hospital as a term.");
         if (model.Formula.HasRandomIntercept)
-            throw NoiseFaults.RefuseUnproven(Key, "a random intercept", "Adjust for a column such as the region.");
+            throw NoiseFaults.RefuseUnproven(Key, "a random intercept", "Write hospital as a term.");
         if (!model.Formula.HasIntercept)
             throw NoiseFaults.RefuseUnproven(Key, "a formula without an intercept", "Keep the intercept.");
         if (model.Survival?.Start is not null)

@@ -197,7 +197,8 @@ internal sealed class RegressionPlan
                 InputFaults.MissingKey, "effects", "The subgroups need a treatment.", "Write effects = arm.");
         if (_settings.Effects is not null && _settings.Subgroups.IsEmpty && (!PredictsMeans || method.IsFirth))
             throw SettingFault.Forbid("effects", "only a gaussian, binomial or count model predicts each arm's mean, "
-                + "and only without firth and the hospital. For survival, write rmean in analysis = survival");
+                + "and only without firth, strata(hospital) and a random intercept. "
+                + "For survival, write rmean in analysis = survival");
     }
 
     // A key that a method would ignore or get wrong is refused.

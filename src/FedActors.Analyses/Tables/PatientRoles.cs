@@ -7,8 +7,8 @@ namespace FedActors.Analyses.Tables;
 /// <summary>The columns of a query with a special meaning. All other columns can be inputs.</summary>
 public sealed partial class PatientRoles
 {
-    /// <summary>The patient's hospital. Only a simulation has this column. A patient without a hospital only tests
-    /// models.</summary>
+    /// <summary>The patient's hospital. Only a simulation's query has this column. A patient without a hospital only
+    /// tests models.</summary>
     public const string Hospital = "hospital";
 
     /// <summary>Whose record a row is. Without this column, each row is a patient.</summary>

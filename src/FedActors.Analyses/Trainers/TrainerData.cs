@@ -14,7 +14,8 @@ public sealed class TrainerData(ITrainer trainer) : IHospitalData, ITrainingData
 
     public ITrainer Trainer => trainer;
 
-    public ValueTask<IJobData> OpenAsync(AnalysisRun job, Digest snapshot, CancellationToken stop) => new(this);
+    public ValueTask<IJobData> OpenAsync(
+        HospitalId hospital, AnalysisRun job, Digest snapshot, CancellationToken stop) => new(this);
 
     public Readiness Check(IQuestion question) => new(OnlyTrains, 0);
 

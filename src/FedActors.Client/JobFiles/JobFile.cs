@@ -25,11 +25,13 @@ public sealed class JobFile
     private readonly List<Fault> _faults = [];
     private readonly JobReader _reader;
     private readonly JobContext? _job;
+    private readonly StudyPlan? _study;
 
     private JobFile(JobText text, AnalysisCatalog catalog, StudyPlan? study)
     {
         _text = text;
         _catalog = catalog;
+        _study = study;
         _reader = new JobReader(text, catalog, _faults, study);
         _job = _reader.Read();
     }
@@ -88,7 +90,8 @@ public sealed class JobFile
     public CompiledJob Compile() => CheckWithoutTable()?.Compiled ?? Read().Compile();
 
     /// <summary>Builds the job's analysis, as each node will. Only a dictionary says which columns a job may use, and
-    /// only a table says which columns a pattern stands for. If the job lacks them, a training gets its outline, which
+    /// only a table says which columns a pattern stands for. The column <c>hospital</c> needs a study or a table. If
+    /// the job lacks them, a training gets its outline, which
     /// must not run. Any other job then gets null.</summary>
     /// <exception cref="FaultException">The job has faults.</exception>
     public AnalysisRun? CheckWithoutTable()
@@ -96,8 +99,8 @@ public sealed class JobFile
         var job = Read();
         var takesAll = NameInFaults(() => WantedColumns.Find(job))?.TakesAllColumns == true;
         var needsTable = job.Dictionary.IsEmpty || takesAll && job.Dictionary.Any(entry => entry.IsPattern);
-        if (!needsTable)
-            return Check(job);
+        if (!needsTable && TryCheck(job, _study?.NameHospitals() ?? []) is { } run)
+            return run;
         return Trains && job.Settings.Variables.IsEmpty
             ? NameInFaults(() => AnalysisRun.Open(job.Compile(), TrainKind.Outline))
             : null;
@@ -106,6 +109,20 @@ public sealed class JobFile
     /// <summary>Builds the analysis of this file's job, after the caller has completed the job.</summary>
     /// <exception cref="FaultException">The job has faults. They name this file.</exception>
     public AnalysisRun Check(JobContext job) => NameInFaults(() => AnalysisRun.Open(job.Compile(), _catalog.Create));
+
+    /// <summary>As <see cref="Check(JobContext)"/>. If the job reads the column <c>hospital</c>, these become its
+    /// values. Any other job stays the same if its hospitals change.</summary>
+    public AnalysisRun Check(JobContext job, IEnumerable<string> hospitals)
+    {
+        try
+        {
+            return Check(job);
+        }
+        catch (FaultException e) when (e.Faults[0].Number == JobFaults.HospitalsUnknown)
+        {
+            return Check(job.WithHospitals(hospitals));
+        }
+    }
 
     /// <summary>Runs code whose faults name a key of the job, and adds this file to their place.</summary>
     public T NameInFaults<T>(Func<T> check)
@@ -189,5 +206,18 @@ public sealed class JobFile
             section?.Remove(path[^1]);
         }
         return job;
+    }
+
+    // Null if the job reads the column hospital, and there are no hospitals.
+    private AnalysisRun? TryCheck(JobContext job, IEnumerable<string> hospitals)
+    {
+        try
+        {
+            return Check(job, hospitals);
+        }
+        catch (FaultException e) when (e.Faults[0].Number == JobFaults.HospitalsUnknown)
+        {
+            return null;
+        }
     }
 }

@@ -31,9 +31,9 @@ public sealed record JobSubmission(CompiledJob Job, GlobalModel? Start)
         if (job.Settings.Dataset.Length == 0)
             job = job with { Settings = job.Settings with { Dataset = study.Dataset } };
         job = job with { Terms = job.Terms with { Study = study.Name } };
-        var compiled = file.Check(job).Compiled;
+        var compiled = file.Check(job, study.NameHospitals()).Compiled;
         if (file.Finished?.Conceal(job, federation) is { } named)
-            return new JobSubmission(file.Check(named).Compiled, Start: null);
+            return new JobSubmission(file.Check(named, study.NameHospitals()).Compiled, Start: null);
         return new JobSubmission(compiled, file.Start) { ShowsModel = file.Finished is not null };
     }
 }

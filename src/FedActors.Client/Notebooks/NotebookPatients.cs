@@ -19,7 +19,7 @@ namespace FedActors.Client.Notebooks;
 public static class NotebookPatients
 {
     /// <summary>The patients of <see cref="MockPatients"/>. A code for a missing value is a missing value.</summary>
-    public static List<NotebookColumn> MakeUp(DataDictionary dictionary, int patients, int hospitals)
+    public static List<NotebookColumn> MakeUp(DataDictionary dictionary, int patients, string[] hospitals)
     {
         var lines = MockPatients.MakeLines(dictionary, patients, hospitals).ToList();
         return [.. lines[0].Select((name, k) => Convert(name, lines.Skip(1).Select(line => line[k])))];

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Diagnostics.CodeAnalysis;
+using System.Globalization;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Numerics;
 using FedActors.Protocol.Studies;
@@ -25,8 +26,29 @@ public sealed class DataDictionary
     /// <summary>In the order of the file.</summary>
     public ImmutableArray<DeclaredColumn> Entries { get; }
 
-    /// <summary>Whether the column says whose a row is, or who is held out. No job can reach such a column.</summary>
+    /// <summary>Whether the column says whose a row is, or who is held out. No dictionary file declares such a column,
+    /// and no pattern stands for it.</summary>
     public static bool IsReserved(string column) => column.ToUpperInvariant() is "HOSPITAL" or "PATIENT" or "HELD_OUT";
+
+    /// <summary>FA-2078, for a job that reads the column <c>hospital</c> and lacks its values.</summary>
+    /// <param name="where">The key that names the column.</param>
+    public static FaultException RefuseUnknownHospitals(string where) => new(new Fault(JobFaults.HospitalsUnknown,
+        "The job reads the column hospital, but nothing says which hospitals there are.", where,
+        "Run or test the job within its study, or simulate it on a table with the column hospital."));
+
+    /// <summary>The dictionary with the category <c>hospital</c>. Its values have the order of R's factor: by number
+    /// if all are numbers, and else alphabetical.</summary>
+    /// <param name="names">If there are none, the dictionary stays as it is.</param>
+    public DataDictionary AddHospital(IEnumerable<string> names)
+    {
+        var values = names.Order(StringComparer.Ordinal).Order(StringComparer.OrdinalIgnoreCase).ToList();
+        if (values.Count == 0)
+            return this;
+        if (values.TrueForAll(name => long.TryParse(name, CultureInfo.InvariantCulture, out _)))
+            values = [.. values.OrderBy(name => long.Parse(name, CultureInfo.InvariantCulture))];
+        var hospital = new DeclaredColumn(StudyPlan.HospitalColumn, ColumnType.Category) { Values = [.. values] };
+        return new DataDictionary(Entries.Add(hospital));
+    }
 
     /// <summary>What no dictionary may declare. A job brings its dictionary as JSON, so every node checks it.</summary>
     /// <returns>The place of a fault is empty, a column, or a column and its key.</returns>
@@ -52,6 +74,8 @@ public sealed class DataDictionary
     {
         if (Find(column) is { } declared)
             return declared;
+        if (StudyPlan.IsHospital(column))
+            throw RefuseUnknownHospitals(where);
         var nearest = NearestName.Of(column, Entries.Select(entry => entry.Name));
         var hint = nearest is null ? "" : $"Did you mean '{nearest}'? ";
         throw new FaultException(new Fault(JobFaults.ColumnNotDeclared,
@@ -73,7 +97,8 @@ public sealed class DataDictionary
             var name = entries.Last().Name;
             if (IsReserved(name))
                 yield return new Fault(InputFaults.NotAllowedTogether,
-                    $"The column '{name}' has a special meaning, and no job can reach it.", name, "Remove its entry.");
+                    $"The column '{name}' has a special meaning, so no dictionary declares it.", name,
+                    "Remove its entry.");
             if (entries.Count() > 1)
                 yield return new Fault(
                     InputFaults.DuplicateName, $"'{name}' appears twice.", name, "Declare each column once.");
@@ -82,6 +107,8 @@ public sealed class DataDictionary
 
     private DeclaredColumn? FindEntry(string column)
     {
+        if (StudyPlan.IsHospital(column))
+            return _byName[column].FirstOrDefault();
         if (column.Length > NamePattern.Longest || IsReserved(column))
             return null;
         if (_byName[column].FirstOrDefault() is { } own)

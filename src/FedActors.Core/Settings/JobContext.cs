@@ -67,6 +67,13 @@ public sealed record JobContext(JobTerms Terms, JobSettings Settings)
         return context;
     }
 
+    /// <summary>The job's dictionary, with the column <c>hospital</c> if the job has its values.</summary>
+    public DataDictionary DeclareColumns() => new DataDictionary(Dictionary).AddHospital(Settings.Hospitals ?? []);
+
+    /// <summary>The same job with these values of the column <c>hospital</c>.</summary>
+    public JobContext WithHospitals(IEnumerable<string> names) =>
+        this with { Settings = Settings with { Hospitals = [.. names] } };
+
     /// <summary>The job as it is signed and sent.</summary>
     public CompiledJob Compile() => CompiledJob.Seal(Terms, SettingsJson.Write(Settings)) with { Start = Start };
 

@@ -46,6 +46,10 @@ public sealed record JobSettings
     /// <summary>The entries of the job's <see cref="DataDictionary"/>.</summary>
     public ImmutableArray<DeclaredColumn> Dictionary { get; init; } = [];
 
+    /// <summary>The values of the column <c>hospital</c>; null if the job does not read that column. No job file has
+    /// this key. The client takes them from the study, and each hospital compares them with the signed study.</summary>
+    public ImmutableArray<string>? Hospitals { get; init; }
+
     public SecureAggregationPlan SecureAggregation { get; init; } = new();
 
     public PrivacyPlan Privacy { get; init; } = new(PrivacyMode.Off);

@@ -3,6 +3,7 @@ using FedActors.Core.Noise;
 using FedActors.Core.Results;
 using FedActors.Core.Settings;
 using FedActors.Protocol.Faults;
+using FedActors.Protocol.Studies;
 
 namespace FedActors.Core.Steps;
 
@@ -115,8 +116,12 @@ public sealed record Disclosure(int MostRounds)
     /// <summary>The share of each hospital's patients that only tests a model.</summary>
     public double HeldOut { get; init; }
 
+    /// <summary>Whether the job reads the column <c>hospital</c>. A hospital adds that column for no other job.
+    /// </summary>
+    public bool ReadsHospital => Columns.Any(StudyPlan.IsHospital);
+
     /// <summary>Whether the result has figures of single hospitals.</summary>
-    public bool ShowsHospitals { get; init; }
+    public bool ShowsHospitals { get => field || ReadsHospital; init; }
 
     /// <summary>The analysis ends unless it has this many patients for each coefficient; null if it has no such rule.
     /// </summary>

@@ -10,9 +10,10 @@ public interface IHospitalData : IAsyncDisposable
 {
     /// <summary>Opens the patients that a job asks for. Several jobs may be open, each on its own thread. For a
     /// job with noise, a node opens a view without any patient: see <see cref="IJobData.ReadPatients"/>.</summary>
+    /// <param name="hospital">This hospital's name: its value of the column <c>hospital</c>.</param>
     /// <param name="snapshot">The rows of the job's study.</param>
     /// <exception cref="FaultException">The hospital cannot take part. The hub reads this fault.</exception>
-    ValueTask<IJobData> OpenAsync(AnalysisRun job, Digest snapshot, CancellationToken stop);
+    ValueTask<IJobData> OpenAsync(HospitalId hospital, AnalysisRun job, Digest snapshot, CancellationToken stop);
 }
 
 /// <summary>One job's view of a hospital's patients. Patients stay behind it.</summary>

@@ -47,16 +47,24 @@ public sealed record RemainingHospitals(int Hospitals, string Causes)
     /// <summary>The <c>minimum-hospitals</c> of a policy that names none.</summary>
     public const int UsualMinimum = 3;
 
+    /// <summary>Whether the job selects hospitals by name. Their figures are approved then, so one is enough.</summary>
+    public bool AreSelected { get; init; }
+
     /// <summary>The state with this finding. Each hospital then compares it with its policy.</summary>
     /// <exception cref="FaultException">FA-6016: the job itself needs more hospitals.</exception>
-    public State AddTo(State state, JobContext job) =>
+    public State AddTo(State state, JobContext job)
+    {
+        var wereSelected = state.Find<RemainingHospitals>() is { AreSelected: true };
+        var remaining = this with { AreSelected = AreSelected || wereSelected };
         // A job that allows fewer hospitals than usual leaves the decision to the hospitals' policies.
-        Check(Math.Min(job.Participation.CountLeast(), UsualMinimum)) is { } tooFew
-            ? throw new FaultException(tooFew)
-            : state.With(this);
+        if (remaining.Check(Math.Min(job.Participation.CountLeast(), UsualMinimum)) is { } tooFew)
+            throw new FaultException(tooFew);
+        return state.With(remaining);
+    }
 
     /// <summary>FA-6016 if fewer hospitals remain; else null.</summary>
-    public Fault? Check(int minimum) => Hospitals >= minimum ? null : new Fault(PrivacyFaults.HospitalsBelowPolicy,
+    public Fault? Check(int minimum) => AreSelected || Hospitals >= minimum ? null : new Fault(
+        PrivacyFaults.HospitalsBelowPolicy,
         PeerText.Safe(
             $"The job needs patients of at least {minimum} hospitals (minimum-hospitals), but only {Hospitals} "
             + $"gave a used patient. Their sums would reveal their own figures. {Causes}"),

@@ -52,7 +52,7 @@ public sealed class StudyReader(AnalysisFactory analyses)
             return Exceed(
                 $"The job reads the dataset '{settings.Dataset}', but its study has '{study.Dataset}'.", where,
                 "dataset");
-        if (job.Limits.Columns.RemoveAll(study.Covers) is [_, ..] others)
+        if (job.Limits.Columns.RemoveAll(study.Covers).RemoveAll(StudyPlan.IsHospital) is [_, ..] others)
             return Exceed(
                 $"The job reads columns that its study does not list: {string.Join(", ", others)}.", where, "inputs");
         if (settings.MinimumCount != study.MinimumCount)
@@ -69,6 +69,22 @@ public sealed class StudyReader(AnalysisFactory analyses)
         if (settings.Population is { } population && population.Contradicts(study.Populations))
             return Exceed($"The study defines the population '{population.Name}' otherwise.", where, "population");
         return null;
+    }
+
+    /// <summary>FA-8105 if the job reads the column <c>hospital</c>, although this version of its study neither plans
+    /// the job nor lists the column; else null.</summary>
+    /// <inheritdoc cref="FindExcess" path="/param"/>
+    public static Fault? CheckHospitalColumn(StudyPlan study, StudyJob job, string where)
+    {
+        if (!job.Limits.ReadsHospital || study.ListsHospital())
+            return null;
+        var first = job.Run.Compiled.FirstRun.Hash;
+        if (study.Jobs.Any(planned => planned.FirstRun.Hash == first))
+            return null;
+        return new Fault(JobFaults.JobBeyondStudy,
+            "The job reads the column hospital, which shows figures of single hospitals. The job is not planned, and "
+            + "its study does not list that column.", where,
+            "Plan the job, or add hospital to the study's columns. Then run 'fedactors study amend'.");
     }
 
     /// <summary>Reads a job, and checks that it stays within its study.</summary>
@@ -130,7 +146,11 @@ public sealed class StudyReader(AnalysisFactory analyses)
             throw new FaultException(reserved with { Where = $"{where}: {reserved.Where}" });
 
         var job = StudyJob.Of(Open(compiled, where), study.Hospitals);
-        return FindExcess(study, job, where) is { } excess ? throw new FaultException(excess) : job;
+        if (job.Job.Settings.Hospitals is { } hospitals && !hospitals.SequenceEqual(study.NameHospitals()))
+            throw new FaultException(Exceed("The job was made for other hospitals than its study has.", where, "name"));
+        if ((FindExcess(study, job, where) ?? CheckHospitalColumn(study, job, where)) is { } excess)
+            throw new FaultException(excess);
+        return job;
     }
 
     private AnalysisRun Open(CompiledJob job, string where)

@@ -13,7 +13,7 @@ public static class MockPatients
     private const double MissingShare = 0.05;
 
     /// <summary>The names of the columns, then the cells of each patient. Each call gives the same ones.</summary>
-    public static IEnumerable<string[]> MakeLines(DataDictionary dictionary, int patients, int hospitals)
+    public static IEnumerable<string[]> MakeLines(DataDictionary dictionary, int patients, string[] hospitals)
     {
         var names = dictionary.Entries.SelectMany(entry => Enumerable.Range(1, ColumnsOfPattern)
             .Select(number => entry.Name.Replace("*", $"{number}", StringComparison.Ordinal)));
@@ -23,7 +23,7 @@ public static class MockPatients
         for (var row = 0; row < patients; row++)
         {
             var id = $"p{row + 1}";
-            yield return [$"made-up-{row % hospitals + 1}", id, .. columns.Select(column => Draw(column, id, random))];
+            yield return [hospitals[row % hospitals.Length], id, .. columns.Select(column => Draw(column, id, random))];
         }
     }
 

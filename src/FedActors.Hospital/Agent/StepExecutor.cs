@@ -184,7 +184,7 @@ public sealed class StepExecutor(HospitalSite site, Action<Effect.Log> log)
             {
                 await CloseAsync();
                 _notes.Clear();
-                var data = await site.Data.OpenAsync(task.Round.Run, snapshot, default);
+                var data = await site.Data.OpenAsync(site.Hospital, task.Round.Run, snapshot, default);
                 _job = new OpenJob(task.Round.Run.Hash, snapshot, new DataView(data));
             }
 

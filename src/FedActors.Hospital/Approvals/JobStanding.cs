@@ -90,14 +90,20 @@ public sealed class JobStanding(StudyReader reader, StudyEntry study, JobEntry e
             return new Fault(JobFaults.JobBeyondStudy,
                 $"Version {plan.Version} of the study has other hospitals than the job, which needs a new name.", "",
                 "Submit it when the officers have approved the newest version.");
-        return StudyReader.FindExcess(plan, _job, "job");
+        var excess = StudyReader.FindExcess(plan, _job, "job");
+        if (excess is not null || entry.Begun is { IsPlanned: true })
+            return excess;
+        return StudyReader.CheckHospitalColumn(plan, _job, "job");
     }
 
     private string? FindObjection(SignedStudy version)
     {
-        if (_job.HasNoise || IsPlannedIn(version))
-            return null;
         var plan = version.Plan;
+        var lacksColumn = _job.Limits.ReadsHospital && !plan.ListsHospital();
+        if (_job.HasNoise && !lacksColumn || IsPlannedIn(version))
+            return null;
+        if (lacksColumn)
+            return "The job reads the column hospital, and is no planned run. So it needs a decision or an amendment.";
         if (ExplainWhyNotExploring(plan) is { } reason)
             return $"The job has no noise and is not planned, so it needs a decision or an amendment.{reason}";
         if (study.Approval!.StopsExploring && version == study.Signed)

@@ -17,6 +17,11 @@ public static class JobFaults
     /// <remedy>Correct the name, or agree with the hospitals on an entry.</remedy>
     public static readonly FaultNumber ColumnNotDeclared = new(2071, ExitCode.BadInput);
 
+    /// <summary>The job reads the column <c>hospital</c>. Its values are the hospitals of the job's study, or those of
+    /// a simulation's table, and this command has neither.</summary>
+    /// <remedy>Give the command the study, or the data of a simulation.</remedy>
+    public static readonly FaultNumber HospitalsUnknown = new(2078, ExitCode.BadInput);
+
     /// <summary>The job and a hospital declare a column differently. Only labels may differ. Or the job gives a column
     /// another type, unit or list of values than the model in <c>model.from</c> had.</summary>
     /// <remedy>Use the same dictionary everywhere. To select patients, write <c>where</c> instead of a narrower

@@ -23,7 +23,7 @@ public sealed record StudyPlan(
     /// <summary>The usual <see cref="MinimumCount"/>.</summary>
     public const int UsualMinimumCount = 5;
 
-    /// <summary>The name under which <see cref="Columns"/> can list the hospital.</summary>
+    /// <summary>The column whose values are the <see cref="Hospitals"/>.</summary>
     public const string HospitalColumn = "hospital";
 
     /// <summary>From 1. Each amendment has a higher number.</summary>
@@ -51,9 +51,15 @@ public sealed record StudyPlan(
     /// </summary>
     public int MinimumCount { get; init; } = UsualMinimumCount;
 
+    /// <summary>Whether this is the name of <see cref="HospitalColumn"/>.</summary>
+    public static bool IsHospital(string column) => column.Equals(HospitalColumn, StringComparison.OrdinalIgnoreCase);
+
     /// <summary>Whether a job that is not planned may show figures of single hospitals. No pattern allows that.
     /// </summary>
-    public bool ListsHospital() => Columns.Contains(HospitalColumn, StringComparer.OrdinalIgnoreCase);
+    public bool ListsHospital() => Columns.Any(IsHospital);
+
+    /// <summary>The values of <see cref="HospitalColumn"/>.</summary>
+    public IEnumerable<string> NameHospitals() => Hospitals.Select(hospital => $"{hospital}");
 
     /// <summary>FA-8105 if another job takes the name of a planned one, or of its later runs; else null. Other jobs
     /// refer to a planned job by its name, so the name must mean what the officers have seen.</summary>

@@ -28,7 +28,8 @@ public sealed class AccessWords(StudyPlan plan, ImmutableArray<StudyJob> jobs, l
 
     private bool HasExactSums => Access.Level > AccessLevel.Private;
 
-    private bool ExploresHospitals => plan.Explore.Jobs > 0 && plan.ListsHospital();
+    // A job with noise needs no decision either.
+    private bool ExploresHospitals => plan.ListsHospital() && (plan.Explore.Jobs > 0 || plan.Budget is not null);
 
     private bool MayShowHospitals => ExploresHospitals || jobs.Any(job => job.Limits.ShowsHospitals);
 
@@ -128,9 +129,7 @@ public sealed class AccessWords(StudyPlan plan, ImmutableArray<StudyJob> jobs, l
     private IEnumerable<Fact> ListRisksOfJobs()
     {
         if (MayShowHospitals)
-            yield return NameRisk("BY HOSPITAL", Name(job => job.Limits.ShowsHospitals),
-                "Results show each hospital's own figures. Or they have a random intercept, from which readers may "
-                    + $"compute such figures.{(ExploresHospitals ? " Any exploring job may do so." : "")}");
+            yield return NameRisk("BY HOSPITAL", Name(job => job.Limits.ShowsHospitals), DescribeOwnFigures());
         if (Name(job => !job.HasNoise && job.Limits.MostCells > ManyFigures) is [_, ..] large)
             yield return NameRisk("MANY FIGURES", large,
                 $"A result can have more than {ManyFigures:#,0} exact figures. Hundreds of coefficients, or a curve "
@@ -147,6 +146,20 @@ public sealed class AccessWords(StudyPlan plan, ImmutableArray<StudyJob> jobs, l
                         + "you have seen."));
         foreach (var trusted in jobs.SelectMany(job => job.Limits.Trusted).Distinct())
             yield return new Fact("ASSUMPTION", trusted);
+    }
+
+    private string DescribeOwnFigures()
+    {
+        var text = "Results show each hospital's own figures. Or they have a random intercept, from which readers may "
+            + "compute such figures.";
+        if (plan.ListsHospital() || jobs.Any(job => job.Limits.ReadsHospital))
+            text += " A job that reads the column hospital may select a single hospital, whatever minimum-hospitals "
+                + "says. Its sums are then that hospital's own.";
+        if (plan.ListsHospital() && plan.Explore.Jobs > 0)
+            text += " Any exploring job may do so.";
+        if (plan.ListsHospital() && plan.Budget is not null)
+            text += " Any job with noise may do so.";
+        return text;
     }
 
     private List<string> Name(Func<StudyJob, bool> hasRisk) =>

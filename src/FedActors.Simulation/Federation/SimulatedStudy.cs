@@ -33,7 +33,8 @@ internal sealed class SimulatedStudy
         var compiled = EarlierModel.BringWeights(job).Compile().Within(Name);
         // The purpose names the job. So a journal that holds another job refuses this study.
         var plan = new StudyPlan(Name, $"A simulation of the job {job.Compile().Hash}.", Ethics: "", DateOnly.MaxValue,
-            [Author], hospitals, job.Settings.Dataset, Columns: ["*"], Jobs: [], job.HasNoise ? AnyBudget : null)
+            [Author], hospitals, job.Settings.Dataset, Columns: ["*", StudyPlan.HospitalColumn], Jobs: [],
+            job.HasNoise ? AnyBudget : null)
         {
             MinimumCount = job.MinimumCount,
         };

@@ -53,7 +53,7 @@ internal static class InputDecision
         {
             Excluded = own.Excluded,
         };
-        return Wait(patients.OpenAsync(run, snapshot: default, CancellationToken.None));
+        return Wait(patients.OpenAsync(own.Hospital, run, snapshot: default, CancellationToken.None));
     }
 
     private static DecodedSum Add(RoundTask round, Dictionary<HospitalId, IJobData> patients)

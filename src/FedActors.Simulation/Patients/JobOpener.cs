@@ -62,16 +62,18 @@ internal sealed class JobOpener(JobFile file, SimulationOptions options)
         if (training is not null)
             CheckHoldout(table, share);
         var dictionary = columns.Choose(dataset, trains: training is not null && program is null, _notes);
-        var run = file.Check(job with { Settings = job.Settings with { Dictionary = dictionary.Entries } });
+        var declared = job with { Settings = job.Settings with { Dictionary = dictionary.Entries } };
+        var run = file.Check(declared, dataset.Hospitals.Select(one => $"{one.Hospital}"));
         if (earlier is not null)
             run = StartFrom(earlier.Model, start!, run);
         if (run.Limits.HeldOut != share)
             dataset = Divide(table, job, run.Limits.HeldOut, source);
-
-        var kept = dataset.Table.Keep(program is null ? dictionary : JobColumns.ListUsed(run));
-        var cohort = dataset.Select(RowFilter.Parse(run.Job).Apply, kept.AddVariables(run));
+        var all = HospitalColumn.Add(dataset.Table, run, dataset.Hospitals);
+        var kept = all.Keep(program is null ? run.Job.DeclareColumns() : JobColumns.ListUsed(run));
+        var cohort = dataset.Select(records => records, all)
+            .Select(RowFilter.Parse(run.Job).Apply, kept.AddVariables(run));
         if (program is null && WantedColumns.Find(job) is not null)
-            NoteOwnWords(cohort, run.Limits.Columns);
+            NoteOwnWords(cohort, run.Limits.Columns.RemoveAll(StudyPlan.IsHospital));
         return new OpenedJob(file, run, source, cohort, [.. _notes])
         {
             Dataset = dataset,

@@ -32,7 +32,7 @@ internal sealed class SimulatedColumns
     /// </exception>
     public SimulatedColumns(JobFile file, JobContext job, Table table, PatientSource source)
     {
-        _job = job;
+        _job = job.WithHospitals(table.Find(PatientRoles.Hospital)?.Words ?? []);
         var listed = file.NameInFaults(() => WantedColumns.Find(job));
         _listsInputs = listed is not null;
         _runsProgram = file.FindProgram() is not null;
@@ -44,7 +44,7 @@ internal sealed class SimulatedColumns
         _named.UnionWith(read.Where(name => table.Find(name) is not null && !PatientRoles.IsRole(name)));
         if (IsDrafted && _runsProgram)
             table = DeclareFiles(table, source);
-        foreach (var name in _named)
+        foreach (var name in _named.Where(name => !StudyPlan.IsHospital(name)))
             RequireUsable(name, table);
         var dictionary = IsDrafted ? Draft(table, source.Frame) : new DataDictionary(job.Dictionary);
         _dictionary = dictionary.Expand(table.Columns.Select(column => column.Name));
@@ -89,7 +89,7 @@ internal sealed class SimulatedColumns
             if (IsDrafted)
                 wanted.Remove(column);
         }
-        if (trains && _job.Settings.Variables.IsEmpty
+        if (trains && _job.Settings.Variables.IsEmpty && !_named.Contains(StudyPlan.HospitalColumn)
             && wanted.Count(column => !column.NamesFiles) == Wanted.Target.Columns.Length)
             throw new FaultException(new Fault(AnalysisFaults.MissingColumn,
                 string.Join(' ', notes.Skip(before).Prepend("No column is left to be an input of the model.")), _where,

@@ -29,6 +29,8 @@ public sealed record SizedJob(AnalysisRun Run)
     {
         var file = options.OpenFile();
         var run = file.CheckWithoutTable();
+        if (run is null && !file.HasData && !file.Read().Dictionary.IsEmpty)
+            run = file.Check(file.Read());
         if (run is null && !file.HasData)
             throw new FaultException(new Fault(JobFaults.JobNotForFederation, "The job has no dictionary.",
                 $"{file.Path}: job.dictionary", "Write dictionary = FILE."));

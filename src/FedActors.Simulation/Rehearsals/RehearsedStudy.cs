@@ -25,7 +25,7 @@ public sealed record RehearsedStudy(string Name, string Purpose, ImmutableArray<
     /// <summary>The keys that the rehearsal keeps of a study file, or else gives its own study.</summary>
     private JsonObject Keys { get; init; } = new()
     {
-        ["columns"] = HoconWriter.List(["*"]),
+        ["columns"] = HoconWriter.List(["*", StudyPlan.HospitalColumn]),
         ["explore"] = new JsonObject
         {
             ["analyses"] = HoconWriter.List(AnalysisCatalog.BuiltIn.Kinds.Select(kind => kind.Name)),

@@ -55,7 +55,7 @@ public sealed class FormulaTests
     [TestCase("y ~ age^2", 8, "I(age^2)")]
     [TestCase("y ~ age / 10", 9, "I()")]
     [TestCase("y ~ age + (1 | sex)", 14, "only random effect")]
-    [TestCase("y ~ age + hospital", 11, "strata(hospital)")]
+    [TestCase("y ~ age + patient", 11, "special meaning")]
     [TestCase("y ~ I(age > 82)", 13, "not a multiple of 5")]
     [TestCase("y ~ I(age + 3 > 85)", 7, "needs a column")]
     [TestCase("y ~ ns(age, knots = c(60, 72), Boundary.knots = c(40, 90))", 27, "not a multiple of 5")]

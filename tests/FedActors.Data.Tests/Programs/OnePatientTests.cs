@@ -9,6 +9,7 @@ using FedActors.Core.Settings;
 using FedActors.Data.Faults;
 using FedActors.Data.Programs;
 using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
 using FedActors.Protocol.Studies;
 
 namespace FedActors.Data.Tests.Programs;
@@ -325,7 +326,8 @@ public sealed class OnePatientTests : IDisposable
         var rows = DatasetRows.Read(source with { MayQuote = false }, new DataDictionary(_job.Settings.Dictionary));
         using var draft = Snapshots.Write(Snapshot.Take(study, rows, new byte[32]));
         draft.Publish();
-        return (JobPatients)await node.OpenAsync(_job.Open(AnalysisCatalog.BuiltIn.Create), draft.Hash, default);
+        return (JobPatients)await node.OpenAsync(
+            new HospitalId("own"), _job.Open(AnalysisCatalog.BuiltIn.Create), draft.Hash, default);
     }
 
     private async Task<Fault?> PrepareAsync(JobPatients patients)

@@ -8,6 +8,7 @@ using FedActors.Core.Dictionaries;
 using FedActors.Core.Steps;
 using FedActors.Data.Processes;
 using FedActors.Data.Programs;
+using FedActors.Protocol.Identity;
 using FedActors.Protocol.Studies;
 using Microsoft.Extensions.Time.Testing;
 
@@ -236,7 +237,7 @@ public sealed class SeveralJobsTests
         draft.Publish();
 
         var run = AnalysisRun.Open(job.Job.Compile(), AnalysisCatalog.BuiltIn.Create);
-        var data = (JobPatients)await node.OpenAsync(run, draft.Hash, stop);
+        var data = (JobPatients)await node.OpenAsync(new HospitalId("own"), run, draft.Hash, stop);
         Assert.That((await data.Trainer.PrepareAsync(job, stop)).Fault, Is.Null);
         return data;
     }

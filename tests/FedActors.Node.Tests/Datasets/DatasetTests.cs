@@ -155,7 +155,7 @@ public sealed class DatasetTests : IDisposable
     }
 
     private async Task<JobPatients> Open(IHospitalData node, string keys = "") =>
-        (JobPatients)await node.OpenAsync(Job(keys), Approve(Job(keys).Job.Settings.Dataset), default);
+        (JobPatients)await node.OpenAsync(new("own"), Job(keys), Approve(Job(keys).Job.Settings.Dataset), default);
 
     private string Refusal(IHospitalData node, string keys = "") =>
         Assert.ThrowsAsync<FaultException>(() => Open(node, keys))!.Message;

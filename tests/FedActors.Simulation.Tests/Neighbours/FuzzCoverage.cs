@@ -32,7 +32,7 @@ internal sealed partial class FuzzCoverage
         ["Parser", "Binder", "CategoryBinder", "TermReader", "SurvivalOutcome"];
 
     // Texts in these files that no job with noise can use.
-    private static readonly string[] OtherTexts = ["s", "ends", "E9", "hospital", "strata"];
+    private static readonly string[] OtherTexts = ["s", "ends", "E9", "strata"];
 
     private static readonly string[] Steps =
     [

@@ -60,6 +60,7 @@ internal sealed class HostileExpressions
 
     public string DrawCategory() => Choose(
         () => Pick("sex", "ward", "factor(stage)", "as.factor(died)", "factor(ward, levels = c('rare', 'a'))"),
+        () => Pick("hospital", "factor(hospital, levels = c('b', 'a'))"),
         () => _hasLevels ? Pick("factor(v)", "factor(v, levels = c(2, 1))") : DrawTexts(),
         () => _hasVariables ? "g" : DrawTexts(),
         DrawCut,
@@ -131,7 +132,7 @@ internal sealed class HostileExpressions
 
     private string DrawComparison() => Choose(
         DrawHer,
-        () => Pick("(sex == 'F')", "(ward %in% c('a', 'rare'))", $"is.na({DrawColumn()})"),
+        () => Pick("(sex == 'F')", "(ward %in% c('a', 'rare'))", "(hospital != 'b')", $"is.na({DrawColumn()})"),
         () => Pick("died", $"(died != {DrawTruth()})", $"(died == {DrawTruth()})"),
         () => $"({DrawColumn()} {Pick("<", "<=", ">", ">=", "==", "!=")} {Pick("0", "1", "60", "97", "110")})");
 }

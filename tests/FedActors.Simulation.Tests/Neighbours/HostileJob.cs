@@ -199,7 +199,7 @@ internal sealed class HostileJob
     private void AddDescription()
     {
         if (!_keys.Keys.Any(key => key.StartsWith("target.", StringComparison.Ordinal)))
-            SetSometimes("by", "g", "died", "ward");
+            SetSometimes("by", "g", "died", "ward", "hospital");
         else if (!_keys.ContainsKey("target.time"))
             Set("target.column", "died", "ward", "g");
         AddInputs("v", "g", "crea", "ward");
@@ -252,6 +252,7 @@ internal sealed class HostileJob
         else
             Set("target.column", ListTargets(kind));
         AddInputs("v", "g", "crea");
+        SetSometimes("inputs.hospital", "{}");
         SetSometimes("inputs.crea.transform", "log");
         SetSometimes("inputs.crea.missing", "drop");
         SetSometimes("evaluation.held-out", "0.3");

@@ -85,9 +85,10 @@ internal sealed class WatchedHospital : IHospitalData
         return contributions;
     }
 
-    public async ValueTask<IJobData> OpenAsync(AnalysisRun job, Digest snapshot, CancellationToken stop)
+    public async ValueTask<IJobData> OpenAsync(
+        HospitalId hospital, AnalysisRun job, Digest snapshot, CancellationToken stop)
     {
-        var view = Watch(await _data.OpenAsync(job, _snapshot, stop));
+        var view = Watch(await _data.OpenAsync(hospital, job, _snapshot, stop));
         return view with { ReadLater = () => _patients = Watch(view.ReadPatients()) };
     }
 

@@ -95,6 +95,9 @@ public sealed class EqualToRTests
         var reference = MadeUpCases[number]!;
         var expected = reference["numbers"]!.AsObject()
             .Select(pair => Expect(pair.Key, (double?)pair.Value ?? double.NaN));
+        // R's polr finds its optimum and its Hessian numerically.
+        if ($"{reference["keys"]}".Contains("family = ordinal", StringComparison.Ordinal))
+            expected = expected.Select(one => one with { Tolerance = 1e-5 });
 
         var result = await Paper.RunAsync($"minimum-count = 1, {reference["keys"]}", (string)reference["query"]!);
 

@@ -28,6 +28,7 @@ public sealed class FinishedModelTests : IDisposable
     [TestCase(
         "binomial", "sick ~ ns(age, knots = 70, Boundary.knots = c(50, 85)) + arm * I(sbp >= 140) + factor(grade)")]
     [TestCase("binomial", "sex ~ factor(smokes):log(crp) + arm - 1 + I(age < 60 | is.na(crp))")]
+    [TestCase("binomial", "sick ~ age * hospital")]
     [TestCase("gaussian", "log(sbp) ~ arm + I(-age^2 / 1e7)")]
     public async Task A_regression_predicts_as_it_was_fitted(string family, string formula)
     {
@@ -125,6 +126,39 @@ public sealed class FinishedModelTests : IDisposable
             "SELECT * REPLACE (if(row_number() OVER () <= 20, 9, grade) AS grade) FROM 'ward.csv'");
 
         Assert.That(tested.Patients!.Used, Is.EqualTo(fitted.Patients!.Used - 20));
+    }
+
+    [Test]
+    public void A_regression_with_the_hospital_is_not_applied_to_other_hospitals()
+    {
+        Run("fit", $"{Logistic}, formula = \"sick ~ hospital\"");
+
+        var refusal = Assert.ThrowsAsync<FaultException>(() => ValidateWithAsync(
+            "", "SELECT * REPLACE (replace(hospital, 'a', 'e') AS hospital) FROM 'ward.csv'"))!;
+
+        Assert.That(refusal.Faults[0].Number, Is.EqualTo(JobFaults.DeclarationDiffers));
+    }
+
+    [Test]
+    [Category("Slow")]
+    public async Task A_model_that_was_trained_without_a_hospital_is_tested_at_that_hospital()
+    {
+        var trained = Run("fit", "target = sick, inputs = [age], where = \"hospital != 'a'\", evaluation.held-out = 0");
+
+        var tested = await ValidateWithAsync("where = \"hospital == 'a'\"");
+
+        Assert.That(trained.Patients!.Used + tested.Patients!.Used, Is.EqualTo(600));
+        Assert.That((trained.Patients.Hospitals, tested.Patients.Hospitals), Is.EqualTo((3, 1)));
+    }
+
+    [Test]
+    [Category("Slow")]
+    public async Task The_hospital_is_an_input_of_a_training_that_lists_it()
+    {
+        var trained = Run("fit", "target = sick, inputs = [age, hospital], evaluation.held-out = 0");
+
+        Assert.That(trained.Terms.Select(term => term.Name), Has.Exactly(3).StartsWith("hospital"));
+        Assert.That((await ValidateAsync()).Metrics!.Main, Is.EqualTo(trained.Metrics!.Main).Within(1e-3));
     }
 
     private Task<JobResult> ValidateAsync() => ValidateWithAsync("");

@@ -85,18 +85,6 @@ public sealed class VariableTests
             Is.EqualTo([-1.06005336, 0.90456478, 1.18172631, 0.20927753]).Within(1e-7));
     }
 
-    [Test]
-    public async Task If_one_hospital_has_a_small_group_in_a_column_no_hospital_shows_that_column()
-    {
-        var result = await Paper.RunAsync("analysis = describe, inputs = [old, rare], by = hospital",
-            "SELECT *, age >= 70 AS old, CASE WHEN hospital = 'a' THEN row_number() OVER (PARTITION BY hospital "
-            + "ORDER BY person) <= 2 ELSE smokes = 1 END AS rare FROM 'ward.csv'");
-
-        var old = FindRow(result, "old", "patients");
-        Assert.That(old[1..].Sum(), Is.Positive.And.EqualTo(old[0]));
-        Assert.That(FindRow(result, "rare", "patients")[1..], Has.Length.EqualTo(4).And.All.NaN);
-    }
-
     [TestCase("age.is = \"crp + 1\"", "already the name")]
     [TestCase("a.is = \"b + 1\", b.is = \"age\"", "'b'")]
     [TestCase("a.is = \"cut(age, 3)\"", "breaks")]

@@ -33,9 +33,9 @@ terms_of <- function(b, v, df = Inf) {
   c(named(b, "terms", names(b), "estimate"), named(se, "terms", names(b), "standardError"),
     named(b + qt(0.975, df) * se, "terms", names(b), "high"), named(2 * pt(-abs(b / se), df), "terms", names(b), "p"))
 }
-joint <- function(m, v, df) unlist(lapply(seq_along(labels(terms(m))), function(k) {
+joint <- function(m, v, df, strata) unlist(lapply(seq_along(labels(terms(m))), function(k) {
   j <- names(which(!is.na(coef(m)[attr(model.matrix(m), "assign") == k])))
-  if (!length(j) || grepl("hospital", labels(terms(m))[k])) return(NULL)
+  if (!length(j) || strata && labels(terms(m))[k] == "hospital") return(NULL)
   x <- c(coef(m)[j] %*% solve(v[j, j], coef(m)[j]))
   named(if (is.finite(df)) c(x / length(j), pf(x / length(j), length(j), df, lower.tail = FALSE))
     else c(x, pchisq(x, length(j), lower.tail = FALSE)), "tests", labels(terms(m))[k], c("statistic", "p"))
@@ -57,7 +57,7 @@ regression <- function(name, family, formula, keys = "", weights = NULL, errors 
     nullDeviance = if (is.null(m$offset) || family %in% c("poisson", "gaussian")) m$null.deviance)
   add(name, sprintf('analysis = regression, family = %s, formula = "%s", errors = %s %s %s', family, formula, errors,
       if (is.null(weights)) "" else paste0(", weights = ", weights, ", weights-are = precision"), keys),
-    c(terms_of(b, v, df), joint(m, v, df), named(fit, "fit", names(fit), "value"), rows = nobs(m)), names(b),
+    c(terms_of(b, v, df), joint(m, v, df, strata), named(fit, "fit", names(fit), "value"), rows = nobs(m)), names(b),
     if (errors == "cluster") clustered else plain)
 }
 regression("no intercept", "gaussian", "sbp ~ arm + sex + age - 1")
@@ -154,4 +154,42 @@ describe <- function(by, groups) {
       named(mean(apply(pairs, 2, function(g) abs(diff(share[g])) / sqrt(mean(share[g] * (1 - share[g]))))), "differences/smokes/smd")))
 }
 describe("arm", factor(d$arm)); describe("sick", factor(d$sick, labels = c("no", "yes")))
+
+# The hospital as a column.
+describe("hospital", factor(d$hospital))
+regression("hospital, gaussian", "gaussian", "sbp ~ arm + age + hospital")
+regression("hospital, binomial", "binomial", "sick ~ hospital + arm + age")
+regression("hospital, poisson", "poisson", "visits ~ arm + hospital + offset(log(days) / 10)")
+regression("hospital in an interaction, gaussian", "gaussian", "sbp ~ age * hospital + sex")
+regression("hospital in an interaction, binomial", "binomial", "sick ~ smokes * hospital + age")
+regression("hospital in an interaction, poisson", "poisson", "visits ~ arm * hospital")
+regression("hospital, without the first", "binomial", "sick ~ hospital + age", ', where = "hospital != \'a\'"', rows = d[d$hospital != "a", ])
+regression("hospital, a single one", "binomial", "sick ~ arm + age", ', where = "hospital == \'c\'"', rows = d[d$hospital == "c", ])
+keys_of <- function(family, formula) sprintf('analysis = regression, family = %s, formula = "%s"', family, formula)
+estimates <- function(b, v) c(named(b, "terms", names(b), "estimate"), named(sqrt(diag(v))[names(b)], "terms", names(b), "standardError"))
+for (formula in c("factor(grade) ~ arm + hospital", "factor(grade) ~ smokes * hospital")) {
+  m <- polr(as.formula(formula), d, Hess = TRUE, control = list(reltol = 1e-16, maxit = 1000, ndeps = rep(1e-5, 3 + ncol(model.matrix(as.formula(formula), d)) - 1)))
+  add(paste("hospital, ordinal:", formula), keys_of("ordinal", formula), estimates(c(coef(m), m$zeta), vcov(m)))
+}
+# A multinomial model is a conditional logistic regression with one row for each patient and class.
+for (terms in c("age + hospital", "smokes * hospital")) {
+  x <- model.matrix(as.formula(paste("~", terms)), d); classes <- rep(c("A", "B", "C"), each = n)
+  wide <- kronecker(rbind(0, diag(2)), x)
+  m <- coxph(Surv(rep(1, 3 * n), classes == d$arm) ~ wide + strata(rep(1:n, 3)), control = coxph.control(eps = 1e-13, toler.chol = 1e-14))
+  names <- paste0(rep(c("B", "C"), each = ncol(x)), ":", colnames(x))
+  add(paste("hospital, multinomial:", terms), keys_of("multinomial", paste("arm ~", terms)),
+    estimates(setNames(coef(m), names), structure(vcov(m), dimnames = list(names, names))))
+}
+subgroups <- function(family, outcome, fit) {
+  m <- fit(as.formula(paste(outcome, "~ age + hospital + hospital:treated"))); own <- paste0("hospital", letters[1:4], ":treated")
+  b <- coef(m)[own]; v <- vcov(m)[own, own]; k <- cbind(-1, diag(3))
+  add(paste("hospital as subgroups,", family), paste(keys_of(family, paste(outcome, "~ treated + age")), ", effects = treated, subgroups = [hospital]"),
+    c(named(b, "effects", paste("hospital:", letters[1:4]), "estimate"), named(sqrt(diag(v)), "effects", paste("hospital:", letters[1:4]), "standardError"),
+      named(t(k %*% b) %*% solve(k %*% v %*% t(k), k %*% b), "tests/interaction: hospital/statistic")))
+}
+for (one in list(c("gaussian", "sbp"), c("binomial", "sick"), c("poisson", "visits")))
+  subgroups(one[1], one[2], function(f) glm(f, one[1], d, control = tight))
+subgroups("ordinal", "factor(grade)", function(f) polr(f, d, Hess = TRUE, control = list(reltol = 1e-16, maxit = 1000, ndeps = rep(1e-5, 11))))
+subgroups("cox", "Surv(days, died)", function(f) coxph(update(f, . ~ . + strata(hospital)), d))
+
 writeLines(c("[", paste0(sapply(cases, toJSON, auto_unbox = TRUE, digits = I(12), na = "null"), c(rep(",", length(cases) - 1), "")), "]"), "reference.json")

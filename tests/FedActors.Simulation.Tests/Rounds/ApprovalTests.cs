@@ -1,6 +1,8 @@
 using System.Collections.Immutable;
 using FedActors.Analyses;
 using FedActors.Client.JobFiles;
+using FedActors.Core.Settings;
+using FedActors.Core.Steps;
 using FedActors.Core.Studies;
 using FedActors.Hospital.Agent;
 using FedActors.Hospital.Approvals;
@@ -14,6 +16,7 @@ using FedActors.Protocol.Messages;
 using FedActors.Protocol.Numerics;
 using FedActors.Protocol.SecureSum;
 using FedActors.Protocol.Studies;
+using FedActors.Reports.Studies;
 using Microsoft.Extensions.Time.Testing;
 using static FedActors.Protocol.Messages.StudyProtocol;
 
@@ -24,11 +27,27 @@ namespace FedActors.Simulation.Tests.Rounds;
 public sealed class ApprovalTests : IDisposable
 {
     private const string Describe = "analysis = describe";
+    private const string Logistic = "analysis = regression, family = binomial";
 
     private static readonly ImmutableArray<HospitalId> Hospitals = [new("berlin"), new("madrid"), new("paris"),
         new("rome")];
     private static readonly Digest Rows = Digest.Of("rows"u8);
     private static readonly Definition High = new("high", "x >= 5");
+    private static readonly Definition North = new("north", "hospital == 'berlin'");
+
+    private static readonly string[] WaysToHospital =
+    [
+        $"{Logistic}, formula = \"y ~ x * hospital\"",
+        $"{Logistic}, formula = \"y ~ `HOSPITAL`\"",
+        $"{Logistic}, formula = \"y ~ x + offset(ifelse(north, 1, 0))\"",
+        $"{Logistic}, formula = \"y ~ x\", population = south",
+        $"{Logistic}, formula = \"y ~ x\", where = \"!is.na(Hospital)\"",
+        $"{Describe}, by = hospital",
+        $"{Describe}, inputs = [north]",
+        $"{Describe}, inputs {{ \"*\" {{}}, HOSPITAL {{}} }}",
+        "analysis = survival, formula = \"Surv(x, y) ~ north\", times = [5]",
+        "analysis = validate, target = y, prediction = \"ifelse(hospital == 'rome', 0.9, 0.1)\"",
+    ];
 
     private readonly Dictionary<string, SiteKey> _keys = ((string[])["hub", "rita", "sam", "olga", "berlin"])
         .ToDictionary(name => name, _ => SiteKey.Create(SecureRandomSource.Instance, isSimulated: true));
@@ -425,6 +444,113 @@ public sealed class ApprovalTests : IDisposable
     }
 
     [Test]
+    public void No_way_to_the_column_hospital_runs_unless_the_job_is_planned_or_the_study_lists_it(
+        [ValueSource(nameof(WaysToHospital))] string keys,
+        [Values("", "privacy { mode = patient-local, epsilon = 1, delta = 1e-6 }")] string noise)
+    {
+        Draft(plan => plan with
+        {
+            Columns = ["*", "hosp*"],
+            Variables = [North],
+            Populations = [new("south", "!north")],
+            Explore = new(["describe", "regression", "survival", "validate", "train"], 9),
+        });
+        Approve();
+        var job = Prepare($"{keys}\n{noise}");
+        Assert.That(Relay(new JobRelayed(Sign(job))), Is.EqualTo(JobFaults.JobBeyondStudy));
+
+        Amend(plan => plan with { Columns = ["*", "Hospital"] });
+        var listed = Submit(job);
+        Assert.That(Ask(listed).Verdict, Is.EqualTo(Verdict.Pending));
+        Approve();
+        Assert.That(Ask(listed).Verdict, Is.EqualTo(Verdict.Approved));
+
+        // The job still names the version that lists the column.
+        Amend(plan => plan with { Columns = ["*"] });
+        Assert.That(Ask(listed).Number, Is.EqualTo(JobFaults.JobBeyondStudy));
+    }
+
+    [Test]
+    public void A_planned_job_reads_the_column_hospital_and_the_page_says_so(
+        [ValueSource(nameof(WaysToHospital))] string keys)
+    {
+        Draft(plan => plan with { Variables = [North], Populations = [new("south", "!north")] });
+        var job = Prepare(keys);
+        Draft(plan => plan with { Jobs = [job] });
+        Approve();
+
+        var risks = new AccessWords(_study.Plan, _reader.ReadPlanned(_study).Known, 5, 1).ListRisks();
+
+        Assert.That(Ask(Submit(job)).Verdict, Is.EqualTo(Verdict.Approved));
+        Assert.That(risks.Single(risk => risk.Name == "BY HOSPITAL").Text, Does.Contain("job other"));
+    }
+
+    [Test]
+    public void A_second_run_of_a_planned_job_with_noise_and_the_column_hospital_waits_for_the_officer()
+    {
+        var job =
+            Prepare($"{Describe}, by = hospital, privacy {{ mode = patient-local, epsilon = 0.5, delta = 1e-6 }}");
+        Draft(plan => plan with { Jobs = [job] });
+        Approve();
+        Begin(Submit(job));
+
+        Assert.That(Ask(Submit(job.Rename("other.run2"))).Verdict, Is.EqualTo(Verdict.Pending));
+    }
+
+    [Test]
+    public void Only_the_signed_study_gives_the_column_hospital_its_values()
+    {
+        Draft(plan => plan with { Columns = ["*", "hospital"] });
+        Approve(exploring: 5);
+        var job = JobContext.Read(Prepare($"{Describe}, by = hospital"));
+        var own = new DeclaredColumn("Hospital", ColumnType.Category) { Values = ["berlin", "x"] };
+        var bare = job.Settings with { Hospitals = null };
+
+        Assert.That(Refuse(job.WithHospitals(["berlin", "rome"]).Settings), Is.EqualTo(JobFaults.JobBeyondStudy));
+        Assert.That(Refuse(bare with { Dictionary = bare.Dictionary.Add(own) }),
+            Is.EqualTo(InputFaults.NotAllowedTogether));
+        Assert.That(Refuse(bare with { Dictionary = bare.Dictionary.Add(own with { Name = "h*" }) }),
+            Is.EqualTo(JobFaults.HospitalsUnknown));
+
+        FaultNumber? Refuse(JobSettings settings) =>
+            Relay(new JobRelayed(Sign((job with { Settings = settings }).Compile())));
+    }
+
+    [TestCase(Describe)]
+    [TestCase("training.algorithm = newton, target = y, inputs { \"*\" {} }")]
+    [TestCase("analysis = regression, family = gaussian, formula = \"x ~ y + strata(hospital)\"")]
+    public void A_job_that_does_not_name_the_column_hospital_does_not_reach_it_even_with_its_values(string keys)
+    {
+        var job = JobContext.Read(Prepare(keys));
+
+        var run = AnalysisRun.Open(
+            job.WithHospitals(_study.Plan.NameHospitals()).Compile(), AnalysisCatalog.BuiltIn.Create);
+
+        Assert.That(job.Settings.Hospitals, Is.Null);
+        Assert.That(run.Limits.ShowsHospitals, Is.False);
+    }
+
+    [Test]
+    public void An_amendment_of_the_hospitals_changes_a_job_with_that_column_and_lets_a_begun_one_end()
+    {
+        const string Keys = $"{Describe}, by = hospital";
+        var first = Prepare(Keys);
+        Draft(plan => plan with { Jobs = [first] });
+        Approve();
+        var begun = Submit(first);
+        Begin(begun);
+
+        Draft(plan => plan with { Version = 2, Reason = "One more.", Hospitals = Hospitals.Add(new("zurich")) });
+        Assert.That(Relay(new StudyRelayed(_study)), Is.EqualTo(JobFaults.JobBeyondStudy));
+        var second = Prepare(Keys);
+        Draft(plan => plan with { Jobs = [second] });
+
+        Assert.That(Relay(new StudyRelayed(_study)), Is.Null);
+        Assert.That(second.Hash, Is.Not.EqualTo(first.Hash));
+        Assert.That(Ask(begun).Verdict, Is.EqualTo(Verdict.Approved));
+    }
+
+    [Test]
     public void A_job_of_an_amendment_waits_for_its_approval_while_the_earlier_version_goes_on()
     {
         Approve();
@@ -698,6 +824,13 @@ public sealed class ApprovalTests : IDisposable
         job { name = {{name}}, analysis = regression, family = gaussian, {{keys}}
           dataset = ward, {{SmallFederation.Dictionary}} }
         """, "job.conf", [], study: _study.Plan).Compile().Within("trial");
+
+    // As a researcher's client compiles it.
+    private CompiledJob Prepare(string keys)
+    {
+        var text = $"job {{\nname = other, {SmallFederation.Dictionary}\n{keys}\n}}";
+        return JobSubmission.Prepare(JobFile.Of(text, "job.conf", [], study: _study.Plan), _study.Plan).Job;
+    }
 
     // Relays a job of the study's researcher, and returns its hash.
     private Digest Submit(string name, string keys) => Submit(Write(name, keys));
