@@ -3,6 +3,7 @@ using FedActors.Analyses.Describe;
 using FedActors.Analyses.Faults;
 using FedActors.Analyses.Formulas;
 using FedActors.Analyses.Groups;
+using FedActors.Analyses.Inputs;
 using FedActors.Analyses.Regression;
 using FedActors.Analyses.Survival;
 using FedActors.Analyses.Training;
@@ -31,6 +32,12 @@ public sealed class AnalysisCatalog
 
     /// <summary>Null if no analysis has this name.</summary>
     public AnalysisKind? Find(string name) => Kinds.FirstOrDefault(kind => kind.Name == name);
+
+    /// <summary>The inputs and the target that a job lists, before it has a dictionary. Null if its analysis finds its
+    /// columns elsewhere.</summary>
+    /// <exception cref="FaultException">The job's settings do not fit together.</exception>
+    public ShortForm? FindShortForm(JobContext job) =>
+        (Find(job.Settings.Analysis)?.ReadOwnSettings(job) as IShortFormSettings)?.ToShortForm();
 
     /// <summary>The catalogue with one more analysis.</summary>
     /// <exception cref="ArgumentException">Another analysis has its name.</exception>

@@ -88,7 +88,7 @@ internal sealed class HospitalDatasets(HospitalTrainers trainers, SnapshotStore 
         var filter = RowFilter.Parse(job);
         var all = HospitalColumn.Add(snapshot.Table, run, [snapshot.HoldOut(share: 0) with { Hospital = hospital }]);
         // A pattern also declares columns that the query does not return.
-        if (PreparedTable.Missing(filter.Columns, all) is { } missing)
+        if (TableRules.FindMissing(filter.Columns, all) is { } missing)
             throw new FaultException(missing with { Where = "job.where" });
         var own = snapshot.HoldOut(run.Limits.HeldOut).Select(records => records, all)
             .Select(filter.Apply, all.Keep(columns).AddVariables(run));

@@ -42,7 +42,7 @@ public static class JobColumns
         // Only the inputs of an earlier or a finished model do not follow from the dictionary.
         if (job.Model is not TrainingJob { Model: { IsProgram: false } model })
             return used;
-        var (inputs, target) = model.Preparation;
+        var (inputs, target) = model.Form;
         if (inputs.FirstOrDefault(input => !DeclaredInputs.Follows(input, Find(input.Column))) is { } other)
             throw Refuse(other.Column, "type, range or values");
         if (target.Columns.Any(column => Find(column).Type == ColumnType.File)

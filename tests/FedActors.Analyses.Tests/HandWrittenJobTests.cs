@@ -1,7 +1,6 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using FedActors.Analyses.Inputs;
-using FedActors.Analyses.Trainers;
 using FedActors.Analyses.Training;
 using FedActors.Analyses.Validation;
 using FedActors.Core.Settings;
@@ -9,6 +8,7 @@ using FedActors.Core.Steps;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Studies;
+using FedActors.TestKit.Tables;
 
 namespace FedActors.Analyses.Tests;
 
@@ -29,13 +29,16 @@ public sealed class HandWrittenJobTests
     [Test]
     public void An_honest_job_passes() => Assert.That(Honest.FindFaults(), Is.Empty);
 
-    [TestCase("training", """{"learning-rate":-1e6}""", "FA-1005 job.training.learning-rate")]
-    [TestCase("training", """{"learning-rate":"NaN"}""", "FA-1004 job.training.learning-rate")]
-    [TestCase("training", """{"batch-size":0}""", "FA-1005 job.training.batch-size")]
-    [TestCase("training", """{"rounds":0}""", "FA-1005 job.training.rounds")]
-    [TestCase("training", """{"algorithm":"sum"}""", "FA-1008 job.training.algorithm")]
+    [TestCase("training", """{"algorithm":"fedavg","learning-rate":-1e6}""", "FA-1005 job.training.learning-rate")]
+    [TestCase("training", """{"algorithm":"fedavg","learning-rate":"NaN"}""", "FA-1004 job.training.learning-rate")]
+    [TestCase("training", """{"algorithm":"fedavg","batch-size":0}""", "FA-1005 job.training.batch-size")]
+    [TestCase("training", """{"algorithm":"fedavg","rounds":0}""", "FA-1005 job.training.rounds")]
+    [TestCase("training", """{"algorithm":"sum"}""", "FA-1003 job.training.algorithm")]
+    [TestCase("training", """{"rounds":3}""", "FA-1004 job.training.algorithm")]
+    [TestCase("training", """{"algorithm":"newton","local-steps":3}""", "FA-1003 job.training.local-steps")]
+    [TestCase("training", """{"algorithm":"dp-auto"}""", "FA-1008 job.training.algorithm")]
     [TestCase("training", """{"algorithm":"krum"}""", "FA-1003 job.training.algorithm")]
-    [TestCase("training", """{"local-layers":["bias"]}""", "FA-1003 job.training.local-layers")]
+    [TestCase("training", """{"algorithm":"fedavg","local-layers":["bias"]}""", "FA-1003 job.training.local-layers")]
     [TestCase("model", """{"kind":"mlp","hidden":[16,0]}""", "FA-1005 job.model.hidden")]
     [TestCase("model", """{"kind":"mlp","hidden":[65536,65536]}""", "FA-1005 job.model")]
     [TestCase("model", """{"kind":"mlp","activation":7}""", "FA-1004 job.model.activation")]
@@ -120,7 +123,7 @@ public sealed class HandWrittenJobTests
     [Test]
     public void An_exact_fit_inherits_nothing()
     {
-        var job = Inheriting(Decide(input => input)).WithTraining(plan => plan with { Algorithm = Algorithm.Newton });
+        var job = Inheriting(Decide(input => input)).WithTraining(plan => plan.As(Algorithm.Newton));
 
         Assert.That(Name(job), Is.EqualTo("FA-1008 job.start-from"));
     }
@@ -148,7 +151,7 @@ public sealed class HandWrittenJobTests
         var job = Inheriting(Decide(input => input)).Bind();
 
         Assert.That(job.IsDecided);
-        Assert.That(job.Model.Preparation.Inputs[0].Centre, Is.EqualTo(60));
+        Assert.That(job.Model.Form.Inputs[0].Centre, Is.EqualTo(60));
     }
 
     private static IEnumerable<TestCaseData> ForgedInputs() =>
@@ -200,9 +203,9 @@ public sealed class HandWrittenJobTests
     private static string Decide(Func<InputPlan, InputPlan> changeNumber)
     {
         var job = Open.Bind();
-        var (inputs, target) = job.Model.Preparation;
+        var (inputs, target) = job.Model.Form;
         var number = changeNumber(inputs[0] with { Centre = 60, Scale = 10 });
-        return job.With(new Preparation([number, inputs[1] with { NeedsCounts = false }], target)).Description;
+        return job.With(new ShortForm([number, inputs[1] with { NeedsCounts = false }], target)).Description;
     }
 
     private static SmallJob Inheriting(string description) =>

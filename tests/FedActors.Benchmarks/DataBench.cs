@@ -49,7 +49,7 @@ internal static class DataBench
             Tell("read, check, hold out and sort");
             var run = AnalysisRun.Open(CompileJob(dictionary), AnalysisCatalog.BuiltIn.Create);
             var job = TrainKind.Bind(run.Job);
-            var questions = PreparationStatistics.Before(job.Inputs);
+            var questions = InputStatistics.Before(job.Inputs);
             var sums = new double[questions.Length];
             var study = new StudyPlan("bench", "", "", default, [], [], "made-up", ["*"], []);
             using var draft = new SnapshotStore(new(folder.FullName, _ => { }))
@@ -61,7 +61,7 @@ internal static class DataBench
             var trainer = ((ITrainingData)data).Trainer;
             await data.AnswerAsync(questions, sums, CancellationToken.None);
             Tell("count");
-            job = job.With(PreparationStatistics.Complete(job.Inputs, sums).Preparation);
+            job = job.With(InputStatistics.Complete(job.Inputs, sums).Form);
             await PrepareAsync(job);
             Tell("scale, and compare with the other hospitals");
             using var process = Process.GetCurrentProcess();

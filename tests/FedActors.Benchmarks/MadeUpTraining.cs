@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using FedActors.Analyses.Algorithms;
 using FedActors.Analyses.Inputs;
 using FedActors.Analyses.Models;
 using FedActors.Analyses.Tables;
@@ -12,7 +13,7 @@ namespace FedActors.Benchmarks;
 
 /// <summary>A job that only trains: its inputs x0, x1, ... are scaled already, and nobody tests its model.</summary>
 /// <param name="Patients">At all hospitals together.</param>
-internal sealed record MadeUpTraining(int Features, long Patients, TrainingPlan Training)
+internal sealed record MadeUpTraining(int Features, long Patients, FedAvg Training)
 {
     public const string Dataset = "made-up";
 
@@ -34,8 +35,8 @@ internal sealed record MadeUpTraining(int Features, long Patients, TrainingPlan 
         [.. Enumerable.Range(0, count).Select(i => $"x{i}")];
 
     /// <summary>One gradient step in each round.</summary>
-    public static TrainingPlan TakeSingleSteps(int rounds) =>
-        new(Algorithm.FedAvg, rounds, LocalSteps: 1, LearningRate: 0.1, BatchSize: null, L2: 0);
+    public static FedAvg TakeSingleSteps(int rounds) =>
+        new() { Rounds = rounds, LocalSteps = 1, LearningRate = 0.1, L2 = 0 };
 
     public static IHospitalData ToData(PatientTable patients) => new TrainerData(new TabularTrainer(patients));
 

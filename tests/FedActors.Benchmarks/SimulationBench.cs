@@ -3,7 +3,6 @@ using System.Diagnostics;
 using FedActors.Analyses.Models;
 using FedActors.Analyses.Numerics;
 using FedActors.Analyses.Tables;
-using FedActors.Analyses.Trainers;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Numerics;
 using FedActors.Runtime.Hocon;
@@ -38,8 +37,8 @@ public static class SimulationBench
         var sites = Enumerable.Range(0, hospitals)
             .Select(h => KeyValuePair.Create(new HospitalId($"h{h:00000}"), MadeUp((ulong)h + 1, kind)))
             .ToImmutableArray();
-        var training = new TrainingPlan(
-            Algorithm.FedAvg, rounds, Rows / BatchSize, LearningRate: 0.1, BatchSize, L2: 0);
+        var training =
+            MadeUpTraining.TakeSingleSteps(rounds) with { LocalSteps = Rows / BatchSize, BatchSize = BatchSize };
         var plan = new MadeUpTraining(Features, (long)Rows * hospitals, training)
         {
             Minimum = hospitals,

@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Globalization;
+using FedActors.Analyses.Algorithms;
 using FedActors.Analyses.Models;
 using FedActors.Analyses.Tables;
 using FedActors.Analyses.Trainers;
@@ -83,6 +84,6 @@ public static class TrainerBench
             Tensors = [$"w {parameters}"],
             Numbers = ElementType.Float32,
         };
-        return new MadeUpTraining(Features: 0, Patients: 2, new TrainingPlan()) { Model = model }.Bind();
+        return new MadeUpTraining(Features: 0, Patients: 2, new FedAvg()) { Model = model }.Bind();
     }
 }

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using FedActors.Analyses.Algorithms;
 using FedActors.Analyses.Inputs;
 using FedActors.Analyses.Models;
 using FedActors.Analyses.Numerics;
@@ -34,7 +35,7 @@ public static class TrainingBench
     public static TrainingBenchResult Run(ModelKind kind, bool @private)
     {
         var (rows, features, batch) = kind == ModelKind.Mlp ? (10_000, 784, 64) : (5_000, 30, 32);
-        var steps = new TrainingPlan(Algorithm.FedAvg, 1, (rows + batch - 1) / batch, Rate, BatchSize: null, L2: 0);
+        var steps = new FedAvg { LocalSteps = (rows + batch - 1) / batch, LearningRate = Rate, L2 = 0 };
         var job = new MadeUpTraining(features, rows, steps)
         {
             WeightCap = rows,

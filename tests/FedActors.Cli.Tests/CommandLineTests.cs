@@ -197,7 +197,7 @@ public sealed class CommandLineTests
             "         where: job.conf: job.training.rounds",
             "         fix:   Write a whole number from 1 to 10.",
             "FA-4001  Only 2 hospitals are left.",
-            "         fix:   Lower job.participation.minimum.",
+            "         fix:   Lower the minimum.",
         ]));
         Assert.That(_output.ToString(), Is.Empty);
     }
@@ -211,7 +211,7 @@ public sealed class CommandLineTests
         var expected = JsonNode.Parse("""
             { "error": { "faults": [
                 { "code": "FA-1005", "what": "0 is out of range.", "where": "job.conf: job.training.rounds", "fix": "Write a whole number from 1 to 10." },
-                { "code": "FA-4001", "what": "Only 2 hospitals are left.", "where": "", "fix": "Lower job.participation.minimum." } ],
+                { "code": "FA-4001", "what": "Only 2 hospitals are left.", "where": "", "fix": "Lower the minimum." } ],
               "exitCode": 4 } }
             """);
         Assert.That(JsonNode.DeepEquals(JsonNode.Parse(_output.ToString()), expected), Is.True, _output.ToString());
@@ -401,7 +401,7 @@ public sealed class CommandLineTests
     private static FaultException TwoFaults() => new(
         new Fault(InputFaults.ValueOutOfRange, "0 is out of range.",
             "job.conf: job.training.rounds", "Write a whole number from 1 to 10."),
-        new Fault(JobFaults.TooFewHospitals, "Only 2 hospitals are left.", "", "Lower job.participation.minimum."));
+        new Fault(JobFaults.TooFewHospitals, "Only 2 hospitals are left.", "", "Lower the minimum."));
 
     private string[] Row(string start) =>
         Lines(_output).First(line => line.TrimStart().StartsWith(start, StringComparison.Ordinal))

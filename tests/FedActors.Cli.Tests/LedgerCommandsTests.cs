@@ -132,7 +132,9 @@ public sealed class LedgerCommandsTests
     {
         var job = Path.Combine(_folder, "job.conf");
         File.WriteAllText(job,
-            "job { name = small, target = y, patients = 2000, privacy { mode = patient-local, epsilon = 0.5, sampling-rate = 0.1 } }");
+            "job { name = small, target = y, patients = 2000\n"
+                + "privacy { mode = patient-local, epsilon = 0.5, sampling-rate = 0.1 }\n"
+                + "training.algorithm = dp-sgd }");
         using var held = SpoilLedger(state);
         var before = File.Exists(Ledger) ? Bytes() : null;
         var exit = await (command switch

@@ -125,7 +125,7 @@ public sealed class OperatorCommandsTests
 
         var view = await hub.Scheduler.Ask<SchedulerProtocol.View>(new SchedulerProtocol.ViewWanted(), TimeSpan.FromSeconds(30));
         var training = TrainKind.Bind(JobContext.Read(view.Jobs[0].Job.Signed.Job));
-        Assert.That(training.Model.Preparation.Inputs.Single().Column, Is.EqualTo("größe (m.)"));
+        Assert.That(training.Model.Form.Inputs.Single().Column, Is.EqualTo("größe (m.)"));
     }
 
     [Test]

@@ -143,7 +143,8 @@ public sealed class PolicyCommandsTests
     public async Task A_plan_says_noise_epsilon_by_round_and_what_it_means()
     {
         File.WriteAllText(Path.Combine(_folder, "job.conf"),
-            "job { name = small, target = y, privacy { mode = patient-local, epsilon = 2, sampling-rate = 0.1 } }");
+            "job { name = small, target = y, privacy { mode = patient-local, epsilon = 2, sampling-rate = 0.1 }\n"
+                + "training.algorithm = dp-sgd }");
         Assert.That(await Run("privacy", "plan", Path.Combine(_folder, "job.conf"), "--json"), Is.Zero,
             _progress.ToString());
         var document = JsonNode.Parse(_output.ToString())!;
@@ -187,7 +188,9 @@ public sealed class PolicyCommandsTests
     {
         var (policy, job) = (Path.Combine(_folder, "policy.conf"), Path.Combine(_folder, "job.conf"));
         File.WriteAllText(policy, $"policy {{\nscope = ward\nnominal-patients = 2000\n{rules}\n}}");
-        File.WriteAllText(job, $"job {{ name = small, target = y, patients = 2000, privacy {{ {privacy} }} }}");
+        var training = privacy.Contains("sampling-rate", StringComparison.Ordinal) ? "training.algorithm = dp-sgd" : "";
+        File.WriteAllText(
+            job, $"job {{ name = small, target = y, patients = 2000, privacy {{ {privacy} }}\n{training} }}");
         return Run(["policy", "test", "--policy", policy, "--job", job, .. more]);
     }
 

@@ -94,7 +94,8 @@ public sealed class PrivacyCommandsTests
         var release = new DpEvent.SampledGaussian(0.1, 2, 5);
         var terms = PrivacyTerms.Of(release, 3, 1e-6);
         File.WriteAllText(_file,
-            "job { name = small, target = y, privacy { mode = patient-local, epsilon = 2, sampling-rate = 0.1 } }");
+            "job { name = small, target = y, privacy { mode = patient-local, epsilon = 2, sampling-rate = 0.1 }\n"
+                + "training.algorithm = dp-sgd }");
         Assert.That(await Run("plan", _file, "--json"), Is.Zero, _progress.ToString());
         var plan = JsonNode.Parse(_output.ToString())!;
         _output.GetStringBuilder().Clear();

@@ -257,6 +257,6 @@ public sealed class ResultCommandsTests
         var plan = Plans.Small(1, name: "fit").Bind();
         var inputs = plan.Model.Features.Select(column =>
             new InputPlan(column) { Kind = ColumnKind.Number, Centre = 0, Scale = 1 });
-        return plan.With(new Preparation([.. inputs], new TargetPlan { Column = "ill", Kind = OutcomeKind.Binary }));
+        return plan.With(new ShortForm([.. inputs], new TargetPlan { Column = "ill", Kind = OutcomeKind.Binary }));
     }
 }

@@ -42,7 +42,7 @@ public sealed class FinishedModelOnNodesTests : StudyFixture
         await StartAsync(SmallFederation.PrivacySection);
         Propose("table", "analysis = describe");
         ApproveEverywhere();
-        Federation.WriteJob("fit", "privacy { mode = patient-local, epsilon = 1 }, training.local-steps = 1");
+        Federation.WriteJob("fit", "privacy { mode = patient-local, epsilon = 1 }, training.algorithm = dp-auto");
         await Federation.Study.ProposeAsync();
         Research($"job run {In("fit.conf")} --study {OpenStudy.Usual} --out {In("fit")}");
         var run = $"job run {WriteTest("test")} --study trial --out {In("test")}";

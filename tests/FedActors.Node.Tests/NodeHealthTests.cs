@@ -46,7 +46,8 @@ public sealed partial class NodeHealthTests : IAsyncDisposable
     [Test]
     public async Task Nodes_that_trained_a_job_are_ready_and_measure_nothing_of_their_patients()
     {
-        _federation.WriteJob("small", "training.local-steps = 1\nprivacy { mode = patient-distributed, epsilon = 2 }");
+        _federation.WriteJob(
+            "small", "training.algorithm = dp-auto\nprivacy { mode = patient-distributed, epsilon = 2 }");
         var node = await _federation.StartHubWith("small", Management(out var port));
         var hub = Locate(port);
         var hospitals = new List<string>();

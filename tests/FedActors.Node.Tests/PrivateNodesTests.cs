@@ -35,7 +35,7 @@ public sealed class PrivateNodesTests : IAsyncDisposable
     public async Task Nodes_train_under_shared_noise_and_charge_their_ledgers_on_the_disk()
     {
         var hub = await StartHub(
-            "training.local-steps = 1\nprivacy { mode = patient-distributed, epsilon = 2, delta = 1e-6 }");
+            "training.algorithm = dp-auto\nprivacy { mode = patient-distributed, epsilon = 2, delta = 1e-6 }");
         foreach (var hospital in SmallFederation.Hospitals)
             await StartHospital(hospital, "modes = [patient-distributed]");
 

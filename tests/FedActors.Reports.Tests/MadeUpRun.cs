@@ -71,7 +71,7 @@ public static class MadeUpRun
     public static ImmutableArray<RoundLine> Rounds { get; } = [.. Enumerable.Range(1, 60).Select(Round)];
 
     public static TrainedModel Model { get; } = Seal(
-        new ModelPlan(ModelKind.LogisticRegression, []).With(new Preparation(
+        new ModelPlan(ModelKind.LogisticRegression, []).With(new ShortForm(
             [.. Enumerable.Range(0, 30).Select(i =>
                 new InputPlan($"feature {i}") { Kind = ColumnKind.Number, Centre = i + 0.5, Scale = 2.5 })],
             new TargetPlan { Column = "malignant", Kind = OutcomeKind.Binary })),

@@ -19,7 +19,7 @@ public sealed class PatientsTests
             new Column("stage", [0, 1, 2, 0, 1, 2, 0], ["I", "II", "III"]),
         ], 7);
 
-    private static readonly Preparation Preparation = new(
+    private static readonly ShortForm Preparation = new(
         [
             new InputPlan("age") { Kind = ColumnKind.Number, Unit = "years", Centre = 60, Scale = 10, Fill = 60 },
             new InputPlan("sex") { Kind = ColumnKind.Category, Values = ["F", "M"] },

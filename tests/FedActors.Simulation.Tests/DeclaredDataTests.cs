@@ -103,6 +103,7 @@ public sealed class DeclaredDataTests : IDisposable
         var labs = Enumerable.Range(1, 8).Select(k => $"100 * pow(hash(range * 9 + {k}) % 1000 / 1000, {power}) AS lab{k}");
         var options = Write($"{string.Join(", ", labs)}, hash(range * 9) % 1000 < 60 + lab1 AS y",
             $"privacy {{ mode = patient-local, epsilon = 8, clip = {clip} }}\n"
+                + (clip == "auto" ? "" : "training.algorithm = dp-sgd\n")
                 + "secure-aggregation { weight-cap = 16384 }", patients: 48_000);
         var job = SimulatedJob.Load(options, default);
         var table = job.Cohort.Table;

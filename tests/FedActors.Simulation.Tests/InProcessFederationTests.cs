@@ -3,7 +3,6 @@ using System.Runtime.InteropServices;
 using FedActors.Analyses.Faults;
 using FedActors.Analyses.Inputs;
 using FedActors.Analyses.Models;
-using FedActors.Analyses.Optimisers;
 using FedActors.Analyses.Scoring;
 using FedActors.Analyses.Tables;
 using FedActors.Analyses.Trainers;
@@ -17,6 +16,7 @@ using FedActors.Protocol.Identity;
 using FedActors.Protocol.Studies;
 using FedActors.Simulation.Comparisons;
 using FedActors.Simulation.Federation;
+using FedActors.TestKit.Tables;
 
 namespace FedActors.Simulation.Tests;
 
@@ -436,7 +436,7 @@ public sealed class InProcessFederationTests
             {
                 var values = new double[code.Values];
                 var outcome = LocalTraining.Run(
-                    plan.Training, plan.Patients, model, global.Parameters, site.Patients,
+                    plan.Steps, plan.Patients, model, global.Parameters, site.Patients,
                     RoundSeed.Of(plan.Job.Terms.Seed, site.Hospital, round), values, new TrainingScratch());
                 Assert.That(outcome.HasFailed, Is.False);
                 for (var i = 0; i < values.Length; i++)

@@ -43,8 +43,8 @@ public sealed class OwnTablesTests
         }, default);
 
         Assert.That(drafted.Notes, Has.Some.StartsWith("In 'CRP', a group of values lies far from the rest"));
-        Assert.That(drafted.Plan.Model.Preparation.Inputs[^1].Scale, Is.GreaterThan(1000));
-        Assert.That(declared.Plan.Model.Preparation.Inputs.Single().Scale, Is.InRange(1, 100));
+        Assert.That(drafted.Plan.Model.Form.Inputs[^1].Scale, Is.GreaterThan(1000));
+        Assert.That(declared.Plan.Model.Form.Inputs.Single().Scale, Is.InRange(1, 100));
     }
 
     [Test]
@@ -62,7 +62,7 @@ public sealed class OwnTablesTests
     {
         var job = Load(Flaw.Semicolons, Files.Replace(")", $"{option})"));
         Assert.That(job.Plan.Model.Features, Is.EqualTo(new[] { "AGE", "SEX=M", "CRP" }));
-        Assert.That(job.Plan.Model.Preparation.Inputs.Single(input => input.Column == "CRP").Scale,
+        Assert.That(job.Plan.Model.Form.Inputs.Single(input => input.Column == "CRP").Scale,
             Is.InRange(1, 100));
         Assert.That(job.Cohort.Patients, Is.EqualTo(240));
     }

@@ -11,7 +11,8 @@ namespace FedActors.Structure.Tests;
 public sealed class PartyTests
 {
     private static readonly string[] Training =
-        ["TrainingJob", "TrainingPlan", "TrainingStep", "ModelPlan", "ModelKind", "Algorithm", "Metrics", "ITrainer"];
+        ["TrainingJob", "TrainingAlgorithm", "TrainingStep", "ModelPlan", "ModelKind", "Algorithm", "Metrics",
+            "ITrainer"];
 
     [TestCase("Protocol")]
     [TestCase("Core")]

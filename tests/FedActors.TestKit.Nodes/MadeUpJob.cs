@@ -5,8 +5,6 @@ namespace FedActors.TestKit;
 /// <summary>A job with 150 made-up patients at three hospitals, in a folder that is deleted after the test.</summary>
 public sealed class MadeUpJob : IDisposable
 {
-    private const string Training = "training { algorithm = fedavg, rounds = 3 }";
-
     private readonly string _folder = Directory.CreateTempSubdirectory("fedactors-").FullName;
 
     /// <param name="settings">More keys of the job. They replace the usual ones.</param>
@@ -25,7 +23,7 @@ public sealed class MadeUpJob : IDisposable
         File.WriteAllText(JobFile, $$"""
             job {
               name = trial, target = sick
-              {{(settings.Contains("describe", StringComparison.Ordinal) ? "" : Training)}}
+              {{ChooseTraining(settings)}}
               data.query = "FROM 'patients.csv'"
               {{settings}}
             }
@@ -43,4 +41,12 @@ public sealed class MadeUpJob : IDisposable
     public string PathOf(params string[] parts) => Path.Combine([_folder, .. parts]);
 
     public void Dispose() => Directory.Delete(_folder, recursive: true);
+
+    private static string ChooseTraining(string settings)
+    {
+        if (settings.Contains("describe", StringComparison.Ordinal))
+            return "";
+        var protectsPatients = settings.Contains("mode = patient-", StringComparison.Ordinal);
+        return protectsPatients ? "training.rounds = 3" : "training { algorithm = fedavg, rounds = 3 }";
+    }
 }

@@ -85,8 +85,9 @@ public sealed class SmallFederation(params string[] hospitals) : IAsyncDisposabl
     {
         if (Has("analysis = describe") || Has("newton"))
             return "";
-        return Has(
-            "kind = external") ? "training.rounds = 3" : "training { algorithm = fedavg, rounds = 3, local-steps = 2 }";
+        if (Has("kind = external") || Has("dp-auto"))
+            return "training.rounds = 3";
+        return "training { algorithm = fedavg, rounds = 3, local-steps = 2 }";
 
         bool Has(string text) => keys.Contains(text, StringComparison.Ordinal);
     }

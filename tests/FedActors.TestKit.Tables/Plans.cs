@@ -9,12 +9,16 @@ using FedActors.Core.VectorCodes;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Numerics;
 using FedActors.Protocol.Studies;
+using FedActors.TestKit.Tables;
 
 namespace FedActors.TestKit;
 
 /// <summary>Small jobs and made-up patients, the same ones for the same seed.</summary>
 public static class Plans
 {
+    private static readonly FurtherKeys Tuned =
+        new(ServerLearningRate: 0.3, Momentum: 0.5, Beta1: 0.6, Beta2: 0.9, Tau: 0.01, ProximalMu: 0.2);
+
     /// <summary>Runs only the rounds of training, for a job that leaves nothing open.</summary>
     public static AnalysisFactory OnlyTraining { get; } = job => TrainingRounds.Alone(TrainKind.Bind(job));
 
@@ -47,15 +51,8 @@ public static class Plans
         {
             Inputs = [.. inputs.Select(input => new InputSettings(input) { Centre = 0, Scale = 1 })],
             Target = new TargetSettings { Column = "y" },
-            Training = new TrainingPlan(algorithm, rounds, LocalSteps: 2, LearningRate: 0.5, batchSize, L2: 1)
-            {
-                ServerLearningRate = 0.3,
-                Momentum = 0.5,
-                Beta1 = 0.6,
-                Beta2 = 0.9,
-                Tau = 0.01,
-                ProximalMu = 0.2,
-            },
+            Training =
+                SameSteps.Take(rounds, localSteps: 2, learningRate: 0.5, batchSize, l2: 1).As(algorithm, Tuned),
             Evaluation = new EvaluationPlan { Every = 2, ByHospitals = false, MinimumPatients = 1 },
         };
         var terms = new JobTerms(name, cohort) { Seed = 7, PhaseDeadline = cohort.Deadline };
@@ -81,7 +78,7 @@ public static class Plans
         var code = TrainingCode.Choose(job, round: 1, hospitals);
         var values = new double[code.Values];
         var outcome = LocalTraining.Run(
-            job.Training, job.Patients, model, start.Parameters, site.Patients,
+            job.Steps, job.Patients, model, start.Parameters, site.Patients,
             RoundSeed.Of(job.Job.Terms.Seed, site.Hospital, 1), values, new TrainingScratch());
         Assert.That(outcome.HasFailed, Is.False);
         var update = new byte[code.Bytes];

@@ -1,5 +1,5 @@
-using FedActors.Analyses.Trainers;
 using FedActors.Core.Settings;
+using FedActors.TestKit.Tables;
 
 namespace FedActors.TestKit;
 
@@ -16,7 +16,7 @@ public static class PrivatePlans
             mode, epsilon, hasMultiplier ? noise : null, Delta: 1e-5, clip, rate, Spare: 0,
             MinimumSurvivors: survivors, AssumedColluders: 1);
         var job = Plans.Small(rounds, features, patients, weightCap: weightCap, name: "private").With(privacy)
-            .WithTraining(_ => new TrainingPlan(Algorithm.FedAvg, rounds, steps, learningRate, BatchSize: null, l2));
+            .WithTraining(_ => SameSteps.Take(rounds, steps, learningRate, batchSize: null, l2));
         return job with { Terms = job.Terms with { Seed = 3 } };
     }
 }

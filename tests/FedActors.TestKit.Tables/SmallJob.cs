@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using FedActors.Analyses;
+using FedActors.Analyses.Algorithms;
 using FedActors.Analyses.Inputs;
 using FedActors.Analyses.Models;
 using FedActors.Analyses.Trainers;
@@ -62,8 +63,8 @@ public sealed record SmallJob(JobTerms Terms, JobSettings Settings, TrainSetting
     public SmallJob WithModel(Func<ModelSettings, ModelSettings> change) =>
         this with { Train = Train with { Model = change(Train.Model) } };
 
-    public SmallJob WithTraining(Func<TrainingPlan, TrainingPlan> change) =>
-        this with { Train = Train with { Training = change(Train.Training) } };
+    public SmallJob WithTraining(Func<FedAvg, TrainingAlgorithm> change) =>
+        this with { Train = Train with { Training = change((FedAvg)Train.Training) } };
 
     public SmallJob WithEvaluation(Func<EvaluationPlan, EvaluationPlan> change) =>
         this with { Train = Train with { Evaluation = change(Train.Evaluation) } };

@@ -8,26 +8,26 @@ namespace FedActors.Analyses.Describe;
 public static class CountingJob
 {
     /// <summary>The questions that count records in groups.</summary>
-    /// <param name="preparation">The columns that the job describes.</param>
-    /// <param name="sums">The result of <see cref="PreparationStatistics.Before"/>.</param>
+    /// <param name="form">The columns that the job describes.</param>
+    /// <param name="sums">The result of <see cref="InputStatistics.Before"/>.</param>
     /// <param name="divides">Whether the target may divide the patients, into groups or along a survival curve.</param>
     /// <exception cref="FaultException">FA-2005: no time is above
     /// 0. FA-2007: the event is not yes or no.</exception>
-    public static Questionnaire Of(Preparation preparation, ReadOnlySpan<double> sums, bool divides = true)
+    public static Questionnaire Of(ShortForm form, ReadOnlySpan<double> sums, bool divides = true)
     {
         var (_, patients, records) = PatientsQuestion.Read(sums);
         var hasSeveralRecords = patients < records;
-        var summaries = PreparationStatistics.SummariesOf(preparation, sums);
-        var target = divides ? TargetAxis(preparation.Target, summaries) : null;
+        var summaries = InputStatistics.SummariesOf(form, sums);
+        var target = divides ? TargetAxis(form.Target, summaries) : null;
         // A target that does not divide the patients into groups is described like an input.
-        var described = preparation.Target is { Column.Length: > 0 } own && target is null
-            ? preparation.Inputs.Insert(0, own.AsInput())
-            : preparation.Inputs;
+        var described = form.Target is { Column.Length: > 0 } own && target is null
+            ? form.Inputs.Insert(0, own.AsInput())
+            : form.Inputs;
         var questions = ImmutableArray.CreateBuilder<Question>();
         questions.Add(PatientsQuestion.Everybody);
         // Counts how many of those patients have a target.
-        questions.Add(new PatientsQuestion(preparation));
-        foreach (var question in PreparationStatistics.ColumnsOf(preparation))
+        questions.Add(new PatientsQuestion(form));
+        foreach (var question in InputStatistics.ColumnsOf(form))
             questions.Add(question);
         foreach (var input in described)
         {
@@ -37,14 +37,14 @@ public static class CountingJob
                 questions.Add(new CrossTableQuestion(target,
                     axis.Edges.Length <= 1 ? axis : axis with { Edges = Histogram.UsualOf(summaries[input.Column]) }));
         }
-        if (divides && preparation.Target is { Time.Length: > 0 } survival)
+        if (divides && form.Target is { Time.Length: > 0 } survival)
             questions.Add(summaries[survival.Event] is { IsBinary: true, Known: > 0 } || patients == 0
                 ? new GroupsQuestion(
                     [CountAxis.YesOrNo(survival.Event), Histogram.TimeAxis(survival.Time, summaries[survival.Time])])
                 {
                     IsSurvival = hasSeveralRecords,
                 }
-                : throw new FaultException(PreparationStatistics.EventFault(survival.Event)));
+                : throw new FaultException(InputStatistics.EventFault(survival.Event)));
         var numbers = described.Where(input => input.Kind != ColumnKind.Category && !summaries[input.Column].IsBinary);
         return new Questionnaire(questions.ToImmutable()) { Averaged = [.. numbers.Select(input => input.Column)] };
     }

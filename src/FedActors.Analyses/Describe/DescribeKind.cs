@@ -24,7 +24,7 @@ public sealed class DescribeKind : AnalysisKind<DescribeSettings>
     public static JobInputs Bind(DescribeSettings settings, JobContext job)
     {
         var dictionary = job.Columns;
-        var declared = DeclaredInputs.Bind(settings.ToPreparation(), dictionary, InputUse.Description);
+        var declared = DeclaredInputs.Bind(settings.ToShortForm(), dictionary, InputUse.Description);
         return new JobInputs(job, declared, InputUse.Description);
     }
 

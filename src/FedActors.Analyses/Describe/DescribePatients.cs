@@ -21,8 +21,8 @@ public sealed class DescribePatients(JobInputs inputs) : IAnalysis
     public Disclosure Limits => new(MostRounds: 3)
     {
         Work = [Work],
-        Sums = [PreparationStatistics.Sums, "counts of patients for each value or range of a column, also by outcome"],
-        MostCells = PublishedStatistics.CountMostCells(inputs.Preparation),
+        Sums = [InputStatistics.Sums, "counts of patients for each value or range of a column, also by outcome"],
+        MostCells = PublishedStatistics.CountMostCells(inputs.Form),
         IsExact = true,
     };
 
@@ -31,12 +31,12 @@ public sealed class DescribePatients(JobInputs inputs) : IAnalysis
     {
         get
         {
-            var target = inputs.Preparation.Target;
+            var target = inputs.Form.Target;
             var lines = target.Column.Length == 0 ? 1 : CountMostLines(target);
-            var columns = inputs.Preparation.Inputs.Sum(input => MeasureLongest(input, lines));
+            var columns = inputs.Form.Inputs.Sum(input => MeasureLongest(input, lines));
             var ofTarget = target.Column.Length == 0 ? 0 : MeasureLongest(target.AsInput(), lines: 1);
             var curve = target.Time.Length == 0 ? 0 : YesNoMissing * (Histogram.MostTimeEdges + 2);
-            var moments = PreparationStatistics.Before(inputs).Length + PatientsQuestion.Everybody.Length;
+            var moments = InputStatistics.Before(inputs).Length + PatientsQuestion.Everybody.Length;
             return new VectorLengths(moments + columns + ofTarget + curve);
         }
     }
@@ -48,7 +48,7 @@ public sealed class DescribePatients(JobInputs inputs) : IAnalysis
         if (state.Find<Counts>() is not null)
             return state.Find<Quartiles>() is not null ? null : PlanQuartiles(state);
         if (state.Sums == 0)
-            return new SumStep("summarise", Job, PreparationStatistics.Before(FindAllowed(state)));
+            return new SumStep("summarise", Job, InputStatistics.Before(FindAllowed(state)));
         return PlanCounts(state);
     }
 
@@ -71,7 +71,7 @@ public sealed class DescribePatients(JobInputs inputs) : IAnalysis
         var shown = statistics.WithoutSmallCounts(result.MinimumCount);
         if (allowed is not null)
             shown = HiddenGroups.AddTo(shown, inputs, allowed);
-        return PublishedStatistics.Add(statistics, shown, ReadQuartiles(state), inputs.Preparation.Target, result);
+        return PublishedStatistics.Add(statistics, shown, ReadQuartiles(state), inputs.Form.Target, result);
     }
 
     // The groups of the target's axis. Quartiles have a line for all patients instead of the one for missing values.
@@ -88,13 +88,13 @@ public sealed class DescribePatients(JobInputs inputs) : IAnalysis
 
     // The columns without their small groups.
     private JobInputs FindAllowed(State state) =>
-        inputs with { Preparation = state.Find<AllowedGroups>()!.Preparation };
+        inputs with { Form = state.Find<AllowedGroups>()!.Form };
 
     private SumStep PlanCounts(State state)
     {
         var moments = state.Find<Moments>()!.Totals.AsSpan();
         var allowed = state.Find<AllowedGroups>()!;
-        return new SumStep("count", Job, CountingJob.Of(allowed.Preparation, moments, !allowed.HasSmallOutcome));
+        return new SumStep("count", Job, CountingJob.Of(allowed.Form, moments, !allowed.HasSmallOutcome));
     }
 
     // Null if no column of numbers has enough patients.
@@ -102,7 +102,7 @@ public sealed class DescribePatients(JobInputs inputs) : IAnalysis
     {
         var lines = ListHistograms(state).SelectMany(column => column.PlanQuartiles(Job.MinimumCount))
             .OfType<Question>().ToList();
-        var described = new PatientsQuestion(FindAllowed(state).Preparation, AlsoTests: true);
+        var described = new PatientsQuestion(FindAllowed(state).Form, AlsoTests: true);
         var counts = (Questionnaire)PlanCounts(state).Question;
         var quartiles = new Questionnaire([described, .. lines]) { Averaged = counts.Averaged };
         return lines.Count == 0 ? null : new SumStep("quartiles", Job, quartiles);

@@ -7,7 +7,7 @@ using FedActors.Protocol.Settings;
 namespace FedActors.Analyses.Describe;
 
 /// <summary>The keys of <c>analysis = describe</c>.</summary>
-public sealed record DescribeSettings
+public sealed record DescribeSettings : IShortFormSettings
 {
     /// <summary>Empty: all declared columns.</summary>
     public ImmutableArray<InputSettings> Inputs { get; init; } = [];
@@ -19,13 +19,11 @@ public sealed record DescribeSettings
     /// <summary>As in a training. With a time and an event, the result has a survival curve.</summary>
     public TargetSettings Target { get; init; } = new();
 
-    /// <summary>The inputs and the target before the dictionary has added anything.</summary>
-    /// <exception cref="FaultException">The settings of an input or of the target do not fit together.</exception>
-    public Preparation ToPreparation()
+    public ShortForm ToShortForm()
     {
         // Readers of statistics want the measurement, not its logarithm.
         var inputs = Inputs.Select(input => input.ToPlan() with { Transform = Transform.None });
-        return new Preparation([.. inputs], ReadTarget());
+        return new ShortForm([.. inputs], ReadTarget());
     }
 
     private TargetPlan ReadTarget()

@@ -26,7 +26,7 @@ public sealed record CountAxis(InputPlan Input, ImmutableArray<double> Edges)
             return Groups - 1;
         if (!Edges.IsDefaultOrEmpty)
         {
-            var value = PreparedTable.NumberOf(Input, column, row);
+            var value = Input.ReadNumber(column, row);
             if (double.IsNaN(value))
                 return Groups - 1;
             var at = Edges.BinarySearch(value);

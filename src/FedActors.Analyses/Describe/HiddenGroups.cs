@@ -15,7 +15,7 @@ internal static class HiddenGroups
     /// <param name="job">As it was submitted.</param>
     public static PatientStatistics AddTo(PatientStatistics shown, JobInputs job, AllowedGroups allowed)
     {
-        var (inputs, target) = job.Preparation;
+        var (inputs, target) = job.Form;
         var hidden = allowed.Hidden.ToDictionary(column => column.Column);
         var dictionary = job.Job.Columns;
         // The target comes first if it is described like an input.

@@ -32,7 +32,7 @@ internal sealed class NoisyDescription
     /// <exception cref="FaultException">A number has no range, or the target makes no groups.</exception>
     public NoisyDescription(JobInputs inputs)
     {
-        var (listed, target) = inputs.Preparation;
+        var (listed, target) = inputs.Form;
         var dictionary = inputs.Job.Columns;
         if (target.Time.Length > 0)
             throw NoiseFaults.RefuseUnproven("target", "a survival curve in a description", "Use analysis = survival.");
@@ -40,7 +40,7 @@ internal sealed class NoisyDescription
         if (_columns.IsEmpty)
             throw SettingFault.Refuse(InputFaults.MissingKey, "inputs", "The job describes no column.", "List one.");
         _variables = ReachedColumns.ListVariables(inputs);
-        var selection = UsableRows.Select(inputs);
+        var selection = CompiledForm.Select(inputs);
         selection.Event = null;
         if (target.Column.Length > 0)
         {

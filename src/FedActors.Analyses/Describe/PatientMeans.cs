@@ -18,7 +18,7 @@ internal static class PatientMeans
             .GroupBy(one => (records.Patients[one.Index], by?.GroupOf(target!, one.Item)), one => one.Item);
         foreach (var rows in owners)
         {
-            var known = rows.Where(row => !double.IsNaN(PreparedTable.NumberOf(input, column, row)));
+            var known = rows.Where(row => !double.IsNaN(input.ReadNumber(column, row)));
             means[rows.First()] = FindMean([.. known.Select(column.Number)]);
         }
         var averaged = new Column(

@@ -65,7 +65,7 @@ public sealed partial record PatientStatistics(
             questions = questions[1..];
             (hospitals, patients, records) = PatientsQuestion.Read(sums);
         }
-        var summaries = PreparationStatistics.SummariesOf(first.Who, sums);
+        var summaries = InputStatistics.SummariesOf(first.Who, sums);
         if (patients < records && questions.Any(question => question is GroupsQuestion)
             && !questions.Any(question => question is CrossTableQuestion or GroupsQuestion { IsSurvival: true }))
             throw new FaultException(new Fault(DescribeFaults.ResultUnreadable,

@@ -46,10 +46,10 @@ public static class PublishedStatistics
     public static PatientStatistics Read(JobResult result) => result.Description.Deserialize<PatientStatistics>(Json)!;
 
     /// <summary>The most numbers in the table of these columns, whatever the patients are.</summary>
-    internal static long CountMostCells(Preparation preparation)
+    internal static long CountMostCells(ShortForm form)
     {
-        var target = preparation.Target;
-        var rows = 1 + preparation.Inputs.Sum(CountMostRows);
+        var target = form.Target;
+        var rows = 1 + form.Inputs.Sum(CountMostRows);
         if (target.Column.Length == 0)
             return rows;
         // A target that does not divide the patients is described like an input.

@@ -3,6 +3,7 @@ using System.Collections.Immutable;
 using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
 using System.Text.Json.Serialization;
+using FedActors.Analyses.Groups;
 using FedActors.Analyses.Inputs;
 using FedActors.Analyses.Tables;
 
@@ -78,10 +79,10 @@ public abstract record Question
 /// <param name="Who">Records without the target, or without an input that may not be missing, do not count.</param>
 /// <param name="AlsoTests">Whether patients that only test count too. A description needs everybody. What a model
 /// learns from must not depend on those who test it.</param>
-public sealed record PatientsQuestion(Preparation Who, bool AlsoTests = false) : Question
+public sealed record PatientsQuestion(ShortForm Who, bool AlsoTests = false) : Question
 {
     /// <summary>Counts all patients, also those without a target.</summary>
-    internal static PatientsQuestion Everybody { get; } = new(new Preparation([], new TargetPlan()), AlsoTests: true);
+    internal static PatientsQuestion Everybody { get; } = new(new ShortForm([], new TargetPlan()), AlsoTests: true);
 
     /// <summary>If given, the question asks how many records without this input repeat a patient: the records minus
     /// the patients of its answer. The questions after it count the same records as before.</summary>
@@ -138,7 +139,7 @@ public sealed record ColumnQuestion(InputPlan Input) : Question
         for (var first = 0; asNumber && first < rows.Length; first += numbers.Length)
         {
             var part = rows.AsSpan(first, Math.Min(numbers.Length, rows.Length - first));
-            PreparedTable.NumbersOf(Input, column, part, numbers.AsSpan(0, part.Length));
+            Input.ReadNumbers(column, part, numbers.AsSpan(0, part.Length));
             sums = sums.With(numbers.AsSpan(0, part.Length));
         }
         var (known, others, sum, squares) = sums;
@@ -168,7 +169,7 @@ public sealed record ColumnQuestion(InputPlan Input) : Question
     /// <summary>Finds the rows that the summary does not count as known.</summary>
     internal Func<int, bool> GapsIn(Table table) =>
         table.Find(Input.Column) is var column && Input.Kind != ColumnKind.Category
-        ? row => double.IsNaN(PreparedTable.NumberOf(Input, column!, row))
+        ? row => double.IsNaN(Input.ReadNumber(column!, row))
         : column!.IsMissing;
 
     private static IEnumerable<(string, int)> WordsOf(Records records, Column column)

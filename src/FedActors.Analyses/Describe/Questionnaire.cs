@@ -15,7 +15,7 @@ public sealed record Questionnaire(ImmutableArray<Question> Questions) : ITableQ
 
     public Readiness Check(JobPatients patients)
     {
-        if (PreparedTable.Missing(Questions.SelectMany(one => one.Columns), patients.Train.Table) is { } fault)
+        if (TableRules.FindMissing(Questions.SelectMany(one => one.Columns), patients.Train.Table) is { } fault)
             return new Readiness(fault, 1);
         return new Readiness(null, 1) { Notes = patients.WantsAdvice ? [.. Advise(patients)] : [] };
     }

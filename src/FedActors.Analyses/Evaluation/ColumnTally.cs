@@ -103,7 +103,7 @@ internal sealed class ColumnTally(InputPlan input, int countsAt, int realsAt)
         if (!IsCategory)
         {
             for (var i = 0; i < rows.Length; i++)
-                values[places[i]] = PreparedTable.NumberOf(input, column, rows[i]);
+                values[places[i]] = input.ReadNumber(column, rows[i]);
             return;
         }
         int[] levelsOfWords = [.. column.Words.Select(word => input.Values.IndexOf(word))];

@@ -1,3 +1,4 @@
+using FedActors.Analyses.Groups;
 using FedActors.Analyses.Inputs;
 using FedActors.Analyses.Questions;
 using FedActors.Analyses.Tables;
@@ -59,12 +60,12 @@ public sealed class CountWithNoise(TrainingJob job) : IAnalysis
     // Each patient adds 1 to one count. A held-out patient counts with the outcome of her first row.
     private ValueTask<IPatientVectors> Split(JobPatients patients, CancellationToken stop)
     {
-        var preparation = job.Model.Preparation;
+        var form = job.Model.Form;
         var training = ((IPatientGradients)patients.Trainer).Patients;
         var canTest = job.MayTestWithNoise && patients.Trainer is not IPatientGradients { CanPredict: false };
-        var heldOut = canTest ? patients.Test.Usable(preparation, onlyLearnable: true).FirstRows : [];
+        var heldOut = canTest ? patients.Test.Usable(form, onlyLearnable: true).FirstRows : [];
         var outcomes = job.Model.Outcome == OutcomeKind.Binary
-            ? patients.Test.Table.Find(preparation.Target.Column)
+            ? patients.Test.Table.Find(form.Target.Column)
             : null;
         var hasGap = BindGaps(patients);
         return new(new PatientVectors(training + heldOut.Length, (patient, counts) => counts[FindCell(patient)] = 1));
@@ -80,12 +81,12 @@ public sealed class CountWithNoise(TrainingJob job) : IAnalysis
     // Reads the first row of a training patient. Only the recipe fills gaps, and a program treats them itself.
     private Func<int, bool> BindGaps(JobPatients patients)
     {
-        if (!job.FollowsRecipe || job.Model.IsProgram)
+        if (!job.IsDpAuto || job.Model.IsProgram)
             return _ => false;
-        var preparation = job.Model.Preparation;
-        var rows = patients.Train.Usable(preparation, onlyLearnable: true).FirstRows;
-        var filled = preparation.Inputs.Where(input => input.IsFilled)
+        var form = job.Model.Form;
+        var rows = patients.Train.Usable(form, onlyLearnable: true).FirstRows;
+        var filled = form.Inputs.Where(input => input.IsFilled)
             .Select(input => (Input: input, Column: patients.Train.Table.Find(input.Column)!)).ToList();
-        return patient => filled.Exists(one => PreparedTable.IsMissing(one.Input, one.Column, rows[patient]));
+        return patient => filled.Exists(one => one.Input.IsMissing(one.Column, rows[patient]));
     }
 }

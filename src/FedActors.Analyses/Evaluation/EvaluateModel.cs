@@ -51,7 +51,7 @@ public sealed class EvaluateModel(TrainingJob asSigned, Func<State, TrainingJob>
         result = result.WithEvaluation(new TestedPatients(usesHeldOut, sums.Patients));
         if (!usesHeldOut)
             result = result.Warn(AnalysisFaults.MetricsTooGood, $"No hospital holds patients out. {TestedOnTraining}");
-        result = ScoreCheck.Warn(result, sums.Contradictions, job.Model.Preparation.Target.Name);
+        result = ScoreCheck.Warn(result, sums.Contradictions, job.Model.Form.Target.Name);
         result = WarnOfBias(WarnOfOtherOutcomes(result, sums), metrics, sums.Patients);
         return WarnOfReversedRanks(result);
     }

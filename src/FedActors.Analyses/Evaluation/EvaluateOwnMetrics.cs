@@ -1,4 +1,5 @@
 using FedActors.Analyses.Faults;
+using FedActors.Analyses.Groups;
 using FedActors.Analyses.Models;
 using FedActors.Analyses.Questions;
 using FedActors.Analyses.Scoring;
@@ -85,7 +86,7 @@ public sealed class EvaluateOwnMetrics(TrainingJob asSigned, Func<State, Trainin
         public async ValueTask AnswerAsync(JobPatients patients, Memory<double> answer, CancellationToken stop)
         {
             // A job that only tests a finished model holds nobody out, and tests everybody.
-            if ((Job.OnlyTests ? patients.Train : patients.Test).Usable(Job.Model.Preparation).Count == 0)
+            if ((Job.OnlyTests ? patients.Train : patients.Test).Usable(Job.Model.Form).Count == 0)
                 return;
             var counts = new long[Length];
             var predictions = await FinalPredictions.GetAsync(patients, Job, Weights, stop);

@@ -1,4 +1,5 @@
 using FedActors.Analyses.Faults;
+using FedActors.Analyses.Groups;
 using FedActors.Analyses.Inputs;
 using FedActors.Analyses.Numerics;
 using FedActors.Analyses.Questions;
@@ -98,7 +99,7 @@ public sealed class EvaluateWithNoise(TrainingJob job) : IAnalysis
     {
         var predict = FinalPredictions.CreatePredictor(Fills.Complete(job, state), state.Weights, usesHeldOut: true);
         // Without held-out patients, a trainer would predict its training patients.
-        var hasAny = patients.Test.Usable(job.Model.Preparation, onlyLearnable: true).Count > 0;
+        var hasAny = patients.Test.Usable(job.Model.Form, onlyLearnable: true).Count > 0;
         return test.Split(hasAny ? await predict(patients, stop) : null).AverageByPatient();
     }
 

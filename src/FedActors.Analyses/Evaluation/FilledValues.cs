@@ -22,7 +22,7 @@ internal sealed class FilledValues
     public FilledValues(TrainingJob job, TrainingJob decided)
     {
         // A program prepares its columns itself.
-        _columns = decided.Model.Kind == ModelKind.External ? [] : [.. decided.Model.Preparation.Inputs];
+        _columns = decided.Model.Kind == ModelKind.External ? [] : [.. decided.Model.Form.Inputs];
         _fill = job.Model.IsDecided ? "a constant of the job" : "the mean of the training rows";
     }
 
@@ -34,7 +34,7 @@ internal sealed class FilledValues
         foreach (var (k, input) in _columns.Index())
         {
             var column = records.Table.Find(input.Column)!;
-            var gaps = Array.FindAll(records.InTableOrder.Rows, row => PreparedTable.IsMissing(input, column, row));
+            var gaps = Array.FindAll(records.InTableOrder.Rows, row => input.IsMissing(column, row));
             var lacksLogarithm = input.Transform == Transform.Log && Array.Exists(gaps, row => column.Number(row) <= 0);
             into[k * CountsOfColumn + GapAt] = Math.Min(1, gaps.Length);
             into[k * CountsOfColumn + NoLogarithmAt] = lacksLogarithm ? 1 : 0;

@@ -1,4 +1,5 @@
 using System.Runtime.CompilerServices;
+using FedActors.Analyses.Groups;
 using FedActors.Analyses.Models;
 using FedActors.Analyses.Questions;
 using FedActors.Analyses.Tables;
@@ -22,7 +23,7 @@ internal static class FinalPredictions
             var tested = usesHeldOut ? patients.Test : patients.Train;
             // With noise, a model that cannot predict must fail whether or not the job selects anybody.
             var maySkip = usesHeldOut || !job.HasNoise;
-            if (maySkip && tested.Usable(job.Model.Preparation).Count == 0)
+            if (maySkip && tested.Usable(job.Model.Form).Count == 0)
                 return new ValueTask<Predictions?>(new Predictions(default, Outcomes.None(0)));
             return GetAsync(patients, job, weights, stop);
         };

@@ -1,3 +1,4 @@
+using FedActors.Analyses.Groups;
 using FedActors.Analyses.Inputs;
 using FedActors.Analyses.Questions;
 using FedActors.Analyses.Scoring;
@@ -17,14 +18,14 @@ internal sealed class PatientTableQuestion : ITableQuestion
 
     private const int ColumnsAt = 4;
 
-    private readonly Preparation _preparation;
+    private readonly ShortForm _form;
     private readonly bool _isOfProgram;
     private readonly int _counts = ColumnsAt;
 
     /// <inheritdoc cref="FilledValues(TrainingJob, TrainingJob)"/>
     public PatientTableQuestion(TrainingJob job, TrainingJob decided)
     {
-        _preparation = decided.Model.Preparation;
+        _form = decided.Model.Form;
         _isOfProgram = decided.Model.IsProgram;
         HasEvents = decided.Model.Outcome is OutcomeKind.Binary or OutcomeKind.Survival;
         foreach (var input in ListColumns())
@@ -44,7 +45,7 @@ internal sealed class PatientTableQuestion : ITableQuestion
     /// <summary>The first one is the outcome, or the time of survival.</summary>
     public List<ColumnTally> Columns { get; } = [];
 
-    public int InputsLeftOut => Math.Max(0, _preparation.Inputs.Length - MostInputs);
+    public int InputsLeftOut => Math.Max(0, _form.Inputs.Length - MostInputs);
 
     public int Length => CreateTally().Length;
 
@@ -52,24 +53,24 @@ internal sealed class PatientTableQuestion : ITableQuestion
     /// </summary>
     public static long MeasureLongest(TrainingJob job)
     {
-        var later = job.Model.IsProgram ? [] : job.Model.Preparation.Inputs.Skip(MostInputs);
+        var later = job.Model.IsProgram ? [] : job.Model.Form.Inputs.Skip(MostInputs);
         return new PatientTableQuestion(job, job).Length + later.Sum(input => input.Values.Length + 1L);
     }
 
     public Tally CreateTally() => Tally.Create(_counts, 2 * Columns.Count);
 
     public Readiness Check(JobPatients patients) =>
-        new(PreparedTable.Missing(ListNeededColumns(), patients.Train.Table), 1);
+        new(TableRules.FindMissing(ListNeededColumns(), patients.Train.Table), 1);
 
     public ValueTask AnswerAsync(JobPatients patients, Memory<double> answer, CancellationToken stop)
     {
         var tally = CreateTally();
-        var used = patients.Train.Usable(_preparation);
-        var heldOut = patients.Test.Usable(_preparation);
+        var used = patients.Train.Usable(_form);
+        var heldOut = patients.Test.Usable(_form);
         tally.Counts[UsedAt] = used.Count;
         tally.Counts[HeldOutAt] = heldOut.Count;
         tally.Counts[RowsAt] = used.Rows.Length;
-        if (HasEvents && used.Table.Find(_preparation.Target.Name) is { } outcome)
+        if (HasEvents && used.Table.Find(_form.Target.Name) is { } outcome)
             tally.Counts[EventRowsAt] = used.Rows.Count(row => outcome.Number(row) == 1);
         var values = new double[used.Rows.Length];
         foreach (var column in Columns)
@@ -80,11 +81,11 @@ internal sealed class PatientTableQuestion : ITableQuestion
     }
 
     private IEnumerable<string> ListNeededColumns() =>
-        _isOfProgram ? _preparation.Target.Columns : _preparation.ListColumns();
+        _isOfProgram ? _form.Target.Columns : _form.ListColumns();
 
     private IEnumerable<InputPlan> ListColumns()
     {
-        var target = _preparation.Target;
+        var target = _form.Target;
         if (target.Time.Length > 0)
             yield return new InputPlan(target.Time);
         foreach (var label in target.Kind == OutcomeKind.Labels ? target.Columns : [])
@@ -96,7 +97,7 @@ internal sealed class PatientTableQuestion : ITableQuestion
         // Only a program knows what its columns mean.
         if (_isOfProgram)
             yield break;
-        foreach (var input in _preparation.Inputs.Take(MostInputs))
+        foreach (var input in _form.Inputs.Take(MostInputs))
             yield return input with { Transform = Transform.None };
     }
 }

@@ -19,7 +19,7 @@ public sealed class TabulatePatients(TrainingJob job, Func<State, TrainingJob> j
 
     public Disclosure Limits { get; } = new(MostRounds: 1)
     {
-        Sums = [CountGroups.Sums, PreparationStatistics.Sums, "counts of hospitals that filled in values"],
+        Sums = [CountGroups.Sums, InputStatistics.Sums, "counts of hospitals that filled in values"],
     };
 
     public VectorLengths Longest => new(PatientTableQuestion.MeasureLongest(job));
@@ -32,7 +32,7 @@ public sealed class TabulatePatients(TrainingJob job, Func<State, TrainingJob> j
         var question = Ask(state);
         var tally = question.CreateTally().Read(sum.Totals.AsSpan());
         var outcome = question.Columns.FirstOrDefault()?.ReadSpread(tally) ?? new Spread(0, 1);
-        if (decided.Model.Preparation.Target is { Kind: OutcomeKind.Real, Centre: { } centre, Scale: { } scale })
+        if (decided.Model.Form.Target is { Kind: OutcomeKind.Real, Centre: { } centre, Scale: { } scale })
             outcome = new Spread((outcome.Mean - centre) / scale, outcome.Deviation / scale);
         var share = tally.Counts[PatientTableQuestion.EventRowsAt] / tally.Counts[PatientTableQuestion.RowsAt];
         var threshold = decided.Evaluation.Threshold ?? Metric.ChooseThreshold(share);

@@ -17,7 +17,7 @@ public static class OnnxFile
     public static byte[] Of(TrainedModel model)
     {
         var graph = new OnnxGraph();
-        var inputs = graph.Join([.. model.Preparation.Inputs.SelectMany(input => input.Kind == ColumnKind.Number
+        var inputs = graph.Join([.. model.Form.Inputs.SelectMany(input => input.Kind == ColumnKind.Number
             ? Number(graph, input)
             : Category(graph, input))]);
         var predictions = ModelCatalog.Create(model.Model).Export(graph, model.Weights.Parameters, inputs);
@@ -72,7 +72,7 @@ public static class OnnxFile
 
     private static string InTargetUnits(OnnxGraph graph, TrainedModel model, string predictions)
     {
-        var target = model.Preparation.Target;
+        var target = model.Form.Target;
         switch (model.Model.Outcome)
         {
             case OutcomeKind.Binary or OutcomeKind.Class:

@@ -3,6 +3,7 @@ using System.Text.Json;
 using System.Text.Json.Nodes;
 using FedActors.Analyses.Faults;
 using FedActors.Analyses.Formulas;
+using FedActors.Analyses.Groups;
 using FedActors.Analyses.Inputs;
 using FedActors.Analyses.Models;
 using FedActors.Analyses.Survival;
@@ -69,7 +70,7 @@ public sealed record TrainedModel(string Job, ModelPlan Model, GlobalModel Weigh
     /// <summary>Everything that a user of the model should read: the warning and the caveat.</summary>
     public IEnumerable<string> Notes => new[] { Warning, Caveat }.OfType<string>();
 
-    public Preparation Preparation => Model.Preparation;
+    public ShortForm Form => Model.Form;
 
     /// <summary>A copy of the weights as doubles. For a network, use <see cref="Weights"/>.</summary>
     public ImmutableArray<double> Parameters => [.. Weights.Parameters];
@@ -89,8 +90,8 @@ public sealed record TrainedModel(string Job, ModelPlan Model, GlobalModel Weigh
                 + "is missing. category: one input for each value but the first, "
                 + "1 if the column has it, else 0. The inputs stand in the order of the columns.",
             ["inputs"] = new JsonArray([.. Model.Features.Select(feature => JsonValue.Create(feature))]),
-            ["columns"] = Preparation.WriteInputs(),
-            ["target"] = Preparation.WriteTarget(),
+            ["columns"] = Form.WriteInputs(),
+            ["target"] = Form.WriteTarget(),
             ["tensors"] = new JsonArray([.. Model.Layout.Tensors.Select(tensor => new JsonObject
             {
                 ["name"] = tensor.Name,
@@ -162,7 +163,7 @@ public sealed record TrainedModel(string Job, ModelPlan Model, GlobalModel Weigh
             weights ??= HasWeightsInJson(model) ? ReadValues(json, model) : ReadWeightsBeside(file).Weights;
             var trained = new TrainedModel((string)json["job"]!, model, weights, (string)json["modelSha256"]!)
             {
-                Threshold = (double?)json["threshold"] ?? model.Preparation.Target.Share,
+                Threshold = (double?)json["threshold"] ?? model.Form.Target.Share,
                 WantedHorizon = (double?)json["wantedHorizon"],
                 Warning = (string?)json["warning"],
                 Variables = KeptVariables.Read(json[KeptVariables.Key]),
@@ -213,7 +214,7 @@ public sealed record TrainedModel(string Job, ModelPlan Model, GlobalModel Weigh
     /// training may have written m for M, 1.0 for 1, or 1 for yes.</summary>
     public Table Known(Table table)
     {
-        var inputs = Preparation.Inputs.ToDictionary(input => input.Column, StringComparer.OrdinalIgnoreCase);
+        var inputs = Form.Inputs.ToDictionary(input => input.Column, StringComparer.OrdinalIgnoreCase);
         return table with { Columns = [.. table.Columns.Select(Translate)] };
 
         Column Translate(Column column)
@@ -252,10 +253,10 @@ public sealed record TrainedModel(string Job, ModelPlan Model, GlobalModel Weigh
                 AnalysisFaults.TrainerMissing, $"Only the program '{Model.Trainer}' can apply this model.",
                 "model.json", "Load model.safetensors in that program."));
         // The new patients have no target.
-        var preparation = Preparation with { Target = new TargetPlan() };
-        if (PreparedTable.Missing(preparation.Inputs.Select(input => input.Column), table) is { } missing)
+        var form = Form with { Target = new TargetPlan() };
+        if (TableRules.FindMissing(form.Inputs.Select(input => input.Column), table) is { } missing)
             throw new FaultException(missing);
-        if (PreparedTable.Misfit(preparation, table) is { } misfit)
+        if (TableRules.FindMismatch(form, table) is { } misfit)
             throw new FaultException(misfit with
             {
                 Where = "the new patients",
@@ -264,10 +265,10 @@ public sealed record TrainedModel(string Job, ModelPlan Model, GlobalModel Weigh
                     + "read_csv('FILE', decimal_separator = ','), or read_csv('FILE', thousands = ',').",
             });
         int[] rows = [.. Enumerable.Range(0, table.Rows)];
-        var patients = PreparedTable.InputsOf(preparation, new Records(table, rows, rows), "the new patients");
+        var patients = form.TabulateInputs(new Records(table, rows, rows));
         var answers = new double[table.Rows * Model.Layout.Outputs];
         ModelCatalog.Create(Model).Predict(Weights.Parameters, patients, answers);
-        var target = Preparation.Target;
+        var target = Form.Target;
         for (var i = 0; i < answers.Length; i++)
             answers[i] = Model.Outcome switch
             {

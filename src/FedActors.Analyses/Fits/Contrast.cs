@@ -21,17 +21,17 @@ public sealed record Contrast(string Name, Contrast.Part[] Parts, double Constan
     /// <summary>The terms of a regression, in R's order. Each class is compared with the first.</summary>
     public static Contrast[] List(ModelPlan model)
     {
-        var preparation = model.Preparation;
-        var inputs = preparation.Inputs.IsEmpty
+        var form = model.Form;
+        var inputs = form.Inputs.IsEmpty
             ? model.Features.Select(name => new Input(name)).ToList()
-            : [.. preparation.Inputs.SelectMany(ListInputs)];
-        var first = ListForOutput(model, preparation.Target, inputs, output: 0);
+            : [.. form.Inputs.SelectMany(ListInputs)];
+        var first = ListForOutput(model, form.Target, inputs, output: 0);
         if (model.Outcome != OutcomeKind.Class)
             return first;
         return
         [
             .. from output in Enumerable.Range(1, model.Classes.Length - 1)
-               from pair in ListForOutput(model, preparation.Target, inputs, output).Zip(first)
+               from pair in ListForOutput(model, form.Target, inputs, output).Zip(first)
                let reference = pair.Second.Parts.Select(part => part with { Factor = -part.Factor })
                select pair.First with
                {

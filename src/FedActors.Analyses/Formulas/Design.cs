@@ -2,9 +2,11 @@
 //      A number is one column, and a spline has several. A category has one column for each level but the first
 //      (treatment contrasts). It has one for every level if no earlier term holds the rest of its term, or if it is
 //      the first category of a model without an intercept. In a product, the first variable changes fastest.
+//  Missing:  a number with a Scaling gets its filled value. A category counts as its reference.
 //  Source:   Chambers, Hastie, "Statistical Models in S", 1992, ch. 2.4.
 
 using System.Collections.Immutable;
+using System.Runtime.CompilerServices;
 using FedActors.Analyses.Tables;
 
 namespace FedActors.Analyses.Formulas;
@@ -48,6 +50,9 @@ internal sealed class Design
     // A product can overflow. A sum of such numbers is refused as too large.
     private const double Largest = 1e100;
 
+    // A thread takes this many cells at once. Fewer are not worth a second thread.
+    private const int CellsInPart = 1 << 16;
+
     private readonly Func<Variable, ImmutableArray<int>> _levelsOf;
 
     /// <param name="hasOtherIntercept">Whether strata take the place of the intercept.</param>
@@ -64,8 +69,9 @@ internal sealed class Design
             foreach (var variable in term.Variables)
             {
                 var rest = term.Variables.Except([variable]).ToList();
-                var hasRest = formula.Terms[..place].Any(earlier => !rest.Except(earlier.Variables).Any());
-                var hasReference = spansIntercept && (rest.Count == 0 || hasRest);
+                var hasRest = rest.Count == 0
+                    || formula.Terms[..place].Any(earlier => !rest.Except(earlier.Variables).Any());
+                var hasReference = spansIntercept && hasRest;
                 spansIntercept |= variable.HasLevels;
                 var before = products;
                 products = ListFactors(variable, hasReference).SelectMany(next => before.Select(one => one.Add(next)));
@@ -94,17 +100,33 @@ internal sealed class Design
     }
 
     /// <summary>All columns of these records, row after row.</summary>
-    /// <param name="records">They have a value in every variable.</param>
+    /// <param name="records">They have a value in every variable that fills none.</param>
     /// <param name="assigned">A value that every record gets instead of its own; null for none.</param>
     public double[] Evaluate(Records records, Assignment? assigned = null)
     {
-        var width = Columns.Length;
-        var matrix = new double[checked(records.Rows.Length * width)];
-        var write = Bind(records.Table, assigned);
-        var ordered = records.InTableOrder;
-        for (var i = 0; i < ordered.Rows.Length; i++)
-            write(ordered.Rows[i], matrix.AsSpan(ordered.Places[i] * width, width));
+        var matrix = new double[checked(records.Rows.Length * Columns.Length)];
+        Write(records, matrix, assigned);
         return matrix;
+    }
+
+    /// <summary>As <see cref="Evaluate"/>, into a given matrix.</summary>
+    public void Write(Records records, ArraySegment<double> matrix, Assignment? assigned = null)
+    {
+        var width = Columns.Length;
+        var ordered = records.InTableOrder;
+        var rowsInPart = 1 + CellsInPart / Math.Max(1, width);
+        var parts = (ordered.Rows.Length + rowsInPart - 1) / rowsInPart;
+
+        // A bound expression has buffers, so each thread needs its own.
+        Parallel.For(0, parts, () => Bind(records.Table, assigned), WritePart, _ => { });
+
+        Action<int, Span<double>> WritePart(int part, ParallelLoopState _, Action<int, Span<double>> write)
+        {
+            var end = Math.Min(ordered.Rows.Length, (part + 1) * rowsInPart);
+            for (var i = part * rowsInPart; i < end; i++)
+                write(ordered.Rows[i], matrix.AsSpan(ordered.Places[i] * width, width));
+            return write;
+        }
     }
 
     /// <summary>Gives a function that writes all columns of one row of the table.</summary>
@@ -124,15 +146,18 @@ internal sealed class Design
         };
     }
 
+    // Code that is compiled ahead would call a method for each small step.
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     private static void Multiply(Variable variable, double value, Use[] uses, Span<double> cells)
     {
         var basis = variable.Spline?.Evaluate(value);
-        foreach (var (column, factor) in uses)
+        var scaled = variable.Scaling?.Apply(value) ?? value;
+        foreach (var use in uses)
         {
-            var number = basis?[factor.Index] ?? value;
+            var number = basis?[use.Factor.Index] ?? scaled;
             if (variable.HasLevels)
-                number = value == factor.Index ? 1 : 0;
-            cells[column] = Math.Clamp(cells[column] * number, -Largest, Largest);
+                number = value == use.Factor.Index ? 1 : 0;
+            cells[use.Column] = Math.Clamp(cells[use.Column] * number, -Largest, Largest);
         }
     }
 

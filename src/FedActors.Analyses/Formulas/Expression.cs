@@ -25,7 +25,7 @@ internal enum ValueKind
 internal sealed record Expression(ValueKind Kind, Func<Table, Func<int, double>> Bind)
 {
     /// <summary>The value of a number that is read as a category, and is none of its levels.</summary>
-    public const double NoLevel = -1;
+    public const double NoLevel = InputValues.NoLevel;
 
     /// <summary>The expression as R writes it.</summary>
     public string Name { get; init; } = "";
@@ -83,9 +83,9 @@ internal sealed record Expression(ValueKind Kind, Func<Table, Func<int, double>>
     {
         var expression = declared.Type switch
         {
-            ColumnType.Category => new Expression(ValueKind.Category, table => BindLevels(table, declared)),
-            ColumnType.Boolean => new Expression(ValueKind.Boolean, table => table.Find(declared.Name)!.Number),
-            _ => new Expression(ValueKind.Number, table => table.Find(declared.Name)!.Number),
+            ColumnType.Category => new Expression(ValueKind.Category, table => Find(table).BindLevels(declared.Values)),
+            ColumnType.Boolean => new Expression(ValueKind.Boolean, table => Find(table).Number),
+            _ => new Expression(ValueKind.Number, table => Find(table).Number),
         };
         expression = declared is DerivedColumn { Value: var value }
             ? value with { Kind = expression.Kind, IsOwn = false, HasArithmetic = true }
@@ -98,6 +98,8 @@ internal sealed record Expression(ValueKind Kind, Func<Table, Func<int, double>>
             Step = declared.Step,
             Range = new(declared.Minimum ?? double.NegativeInfinity, declared.Maximum ?? double.PositiveInfinity),
         };
+
+        Column Find(Table table) => table.Find(declared.Name)!;
     }
 
     /// <summary>A function of other expressions. A result that is not finite is missing.</summary>
@@ -137,12 +139,4 @@ internal sealed record Expression(ValueKind Kind, Func<Table, Func<int, double>>
 
     /// <summary>The values of some rows, in their order.</summary>
     public double[] Evaluate(Records records) => records.Map(Bind(records.Table));
-
-    private static Func<int, double> BindLevels(Table table, DeclaredColumn declared)
-    {
-        var column = table.Find(declared.Name)!;
-        var levels = declared.Values.Index().DistinctBy(level => level.Item)
-            .ToDictionary(level => level.Item, level => (double)level.Index);
-        return row => column.Text(row) is { } word ? levels.GetValueOrDefault(word, NoLevel) : double.NaN;
-    }
 }

@@ -52,7 +52,7 @@ public static class JobVariables
     public static Table AddVariables(this Table table, AnalysisRun job)
     {
         var listed = job.Limits.Variables.Select(job.Job.Columns.Find).OfType<DerivedColumn>().ToList();
-        if (PreparedTable.Missing([.. listed.SelectMany(variable => variable.Value.Columns)], table) is { } missing)
+        if (TableRules.FindMissing([.. listed.SelectMany(variable => variable.Value.Columns)], table) is { } missing)
             throw new FaultException(missing with { Where = $"job.{Key}" });
         var others = table.Columns.RemoveAll(column => listed.Exists(own => own.Definition.HasName(column.Name)));
         return table with { Columns = [.. others, .. listed.Select(variable => variable.Compute(table))] };

@@ -5,12 +5,12 @@ using FedActors.Core.Steps;
 namespace FedActors.Analyses.Groups;
 
 /// <summary>The finding of <see cref="CountGroups"/>. It holds no small count.</summary>
-/// <param name="Preparation">The job's inputs and target, without small groups.</param>
+/// <param name="Form">The job's inputs and target, without small groups.</param>
 /// <param name="Excluded">The patients that the filter excludes.</param>
 /// <param name="Cohort">The patients that a model learns from, or that a table describes.</param>
 /// <param name="Rows">The rows of the cohort.</param>
 [StatePart("allowed-groups")]
-internal sealed record AllowedGroups(Preparation Preparation, long Excluded, long Cohort, long Rows)
+internal sealed record AllowedGroups(ShortForm Form, long Excluded, long Cohort, long Rows)
 {
     /// <summary>Whether a description must not divide its patients by the target.</summary>
     public bool HasSmallOutcome { get; init; }

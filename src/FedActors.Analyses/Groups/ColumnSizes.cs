@@ -56,7 +56,7 @@ internal sealed record ColumnSizes(InputPlan Input, long Gaps, long Others, Immu
             if (input.Kind == ColumnKind.Category)
                 AddWord(groups, column.Text(rows[i]), levels, records.Patients[i]);
             else
-                AddNumber(groups, PreparedTable.NumberOf(input, column, rows[i]), records.Patients[i]);
+                AddNumber(groups, input.ReadNumber(column, rows[i]), records.Patients[i]);
         }
         return groups.Counts;
     }

@@ -29,7 +29,7 @@ public sealed class CountGroups(JobInputs inputs) : IAnalysis
     public VectorLengths Longest => inputs.Job.HasNoise ? default : new(Question.Length);
 
     internal CountCohort Cohort =>
-        field ??= new CountCohort(inputs.Job, UsableRows.Select(inputs), Limits.Columns) { ImputesValues = true };
+        field ??= new CountCohort(inputs.Job, CompiledForm.Select(inputs), Limits.Columns) { ImputesValues = true };
 
     private GroupSizesQuestion Question => field ??= new GroupSizesQuestion(inputs, Cohort.Selection);
 
@@ -70,5 +70,5 @@ public sealed class CountGroups(JobInputs inputs) : IAnalysis
 
     // For an open model, the next sum says more about the cause of an empty cohort.
     private bool TrainsNext() =>
-        inputs.Use == InputUse.Program || inputs is { Use: InputUse.Model, Preparation.IsDecided: true };
+        inputs.Use == InputUse.Program || inputs is { Use: InputUse.Model, Form.IsDecided: true };
 }

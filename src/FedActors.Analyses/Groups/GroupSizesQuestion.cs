@@ -12,7 +12,7 @@ internal sealed class GroupSizesQuestion : ITableQuestion
 {
     private readonly InputUse _use;
     private readonly Selection _selection;
-    private readonly Preparation _preparation;
+    private readonly ShortForm _form;
     private readonly int _unlearnableAt;
     private readonly ImmutableArray<CountedColumn> _outcomes;
     private readonly ImmutableArray<CountedColumn> _heldOutOutcomes;
@@ -22,20 +22,20 @@ internal sealed class GroupSizesQuestion : ITableQuestion
     {
         _use = inputs.Use;
         _selection = selection;
-        _preparation = inputs.Preparation;
+        _form = inputs.Form;
         _unlearnableAt = CohortCounts.Measure(selection);
         Length = _unlearnableAt + 1;
-        _outcomes = Place(ListOutcomes(_preparation.Target));
-        _heldOutOutcomes = Place(ListOutcomes(_preparation.Target));
-        _inputs = Place(_use == InputUse.Program ? [] : _preparation.Inputs);
+        _outcomes = Place(ListOutcomes(_form.Target));
+        _heldOutOutcomes = Place(ListOutcomes(_form.Target));
+        _inputs = Place(_use == InputUse.Program ? [] : _form.Inputs);
     }
 
     public int Length { get; private set; }
 
     public Readiness Check(JobPatients patients)
     {
-        var columns = _preparation.Needed.Concat(_inputs.Select(column => column.Input.Column));
-        return new Readiness(PreparedTable.Missing(columns, patients.Train.Table), 1);
+        var columns = _form.Needed.Concat(_inputs.Select(column => column.Input.Column));
+        return new Readiness(TableRules.FindMissing(columns, patients.Train.Table), 1);
     }
 
     public ValueTask AnswerAsync(JobPatients patients, Memory<double> answer, CancellationToken stop)
@@ -51,7 +51,7 @@ internal sealed class GroupSizesQuestion : ITableQuestion
         foreach (var (input, at) in _inputs.Where(column => column.Input.Missing == MissingRule.Drop))
         {
             var values = candidates.Table.Find(input.Column)!;
-            var gaps = candidates.Where(row => PreparedTable.IsMissing(input, values, row));
+            var gaps = candidates.Where(row => input.IsMissing(values, row));
             answer.Span[at + ColumnSizes.GapsAt] = gaps.Count;
         }
         return ValueTask.CompletedTask;
@@ -98,13 +98,13 @@ internal sealed class GroupSizesQuestion : ITableQuestion
 
     private int CountUnlearnable(Records records)
     {
-        var target = _preparation.Target;
+        var target = _form.Target;
         // A hospital's own program may understand any value. The first sum of another job can still decide the kind.
         var isOpen = target.Kind is null;
         if (_use != InputUse.Model || isOpen || target.Name.Length == 0)
             return 0;
         var column = records.Table.Find(target.Name)!;
-        return records.Where(row => !PreparedTable.IsLearnable(target, column, row)).Count;
+        return records.Where(row => !target.IsLearnable(column, row)).Count;
     }
 
     /// <param name="At">The place of the column's first count in the answer.</param>

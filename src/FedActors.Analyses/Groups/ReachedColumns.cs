@@ -13,17 +13,17 @@ internal static class ReachedColumns
     public static ImmutableArray<string> List(JobInputs inputs)
     {
         var job = inputs.Job;
-        var preparation = inputs.Preparation;
+        var form = inputs.Form;
         var dictionary = job.Columns;
         var columns = RowFilter.Parse(job).Columns.ToList();
-        var listed = dictionary.AddSources(preparation.ListColumns().Where(column => column != InputPlan.AllColumns));
+        var listed = dictionary.AddSources(form.ListColumns().Where(column => column != InputPlan.AllColumns));
         foreach (var column in listed.Where(column => dictionary.Find(column) is not DerivedColumn))
             columns.Add(dictionary.Find(column)?.Name ?? column);
         foreach (var entry in job.Dictionary)
         {
             var isReached = entry.Type == ColumnType.File
                 ? inputs.Use == InputUse.Program
-                : preparation.TakesAllColumns;
+                : form.TakesAllColumns;
             if (isReached)
                 columns.Add(entry.Name);
         }
@@ -32,6 +32,6 @@ internal static class ReachedColumns
 
     /// <inheritdoc cref="Core.Steps.Disclosure.Variables"/>
     public static ImmutableArray<string> ListVariables(JobInputs inputs) =>
-        [.. inputs.Preparation.ListColumns().Select(inputs.Job.Columns.Find).OfType<DerivedColumn>().Select(
+        [.. inputs.Form.ListColumns().Select(inputs.Job.Columns.Find).OfType<DerivedColumn>().Select(
             one => one.Name)];
 }

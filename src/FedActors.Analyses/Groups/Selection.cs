@@ -101,16 +101,22 @@ internal sealed class Selection
     {
         var (start, time, status) = outcome;
         Need(key, outcome.Values);
-        _rowRules.Add(new RowRule($"'{time.Name}' is below 0", time.Test(value => value >= 0), Warns: true));
-        if (start is not null)
-        {
-            var isAtRisk = Expression.Combine(ValueKind.Condition, times => times[0] < times[1] ? 1 : 0, start, time);
-            _rowRules.Add(new RowRule($"'{start.Name}' is not before '{time.Name}'", isAtRisk, Warns: true));
-        }
+        KeepAtRisk(start, time);
         Count(new Grouping(key, new Variable(status)));
         Event = status.Test(level => level > 0);
         Outcome = status;
         Time = time;
+    }
+
+    /// <summary>Leaves out the rows whose times make no period of observation.</summary>
+    /// <param name="start">Null if every row is at risk from the beginning.</param>
+    public void KeepAtRisk(Expression? start, Expression time)
+    {
+        _rowRules.Add(new RowRule($"'{time.Name}' is below 0", time.Test(value => value >= 0), Warns: true));
+        if (start is null)
+            return;
+        var isAtRisk = Expression.Combine(ValueKind.Condition, times => times[0] < times[1] ? 1 : 0, start, time);
+        _rowRules.Add(new RowRule($"'{start.Name}' is not before '{time.Name}'", isAtRisk, Warns: true));
     }
 
     public void Keep(string reason, Expression condition) => _rowRules.Add(new RowRule(reason, condition));
@@ -167,6 +173,13 @@ internal sealed class Selection
         var findReason = BindReasons(all.Table);
         return all.Where(row => findReason(row) < 0);
     });
+
+    /// <summary>The patients without a usable row, by the first rule that one of their rows breaks.</summary>
+    public IEnumerable<KeyValuePair<string, int>> CountLeftOut(Records records) =>
+        records.Patients.Zip(records.Map(BindReasons(records.Table)))
+            .GroupBy(row => row.First, (_, rows) => rows.Min(row => row.Second))
+            .Where(reason => reason >= 0)
+            .CountBy(reason => _rowRules[reason].Reason);
 
     /// <summary>Gives the place of the first rule that a row breaks; -1 if it breaks none.</summary>
     public Func<int, int> BindReasons(Table table)

@@ -25,7 +25,7 @@ internal sealed class SmallGroupRule(JobInputs asked, GroupSizes sizes)
     private const int LongestList = 1500;
 
     private readonly SmallCounts _small = new(asked.Job.MinimumCount);
-    private readonly Preparation _preparation = asked.Preparation;
+    private readonly ShortForm _form = asked.Form;
     private readonly List<string> _notes = [];
     private readonly List<HiddenColumn> _hidden = [];
     private readonly List<Fault> _refusals = [];
@@ -63,7 +63,7 @@ internal sealed class SmallGroupRule(JobInputs asked, GroupSizes sizes)
         if (_refusals.Count > 0)
             throw Refuse(_refusals);
         var isChanged = !inputs.SequenceEqual(sizes.Inputs.Select(column => column.Input));
-        var allowed = isChanged ? _preparation with { Inputs = inputs } : _preparation;
+        var allowed = isChanged ? _form with { Inputs = inputs } : _form;
         return new AllowedGroups(allowed, sizes.Excluded, sizes.Cohort, sizes.Rows)
         {
             HasSmallOutcome = hasSmallOutcome,
@@ -109,10 +109,10 @@ internal sealed class SmallGroupRule(JobInputs asked, GroupSizes sizes)
     // Returns whether a description must not divide its patients by the outcome.
     private bool CheckOutcomes()
     {
-        var target = _preparation.Target;
+        var target = _form.Target;
         if (sizes.Unlearnable > 0)
             throw new FaultException(
-                PreparedTable.TargetFault(target.Kind ?? OutcomeKind.Binary, target.Name, "job.target"));
+                InputValues.DescribeUnlearnable(target.Kind ?? OutcomeKind.Binary, target.Name, "job.target"));
         var small = sizes.Outcomes.RemoveAll(outcome => !HasSmallLevel(outcome));
         foreach (var outcome in small)
         {
@@ -135,7 +135,7 @@ internal sealed class SmallGroupRule(JobInputs asked, GroupSizes sizes)
         {
             isSmall |= _small.IsSmall(outcome.Levels[ColumnSizes.Yes]);
             // A test of survival describes the events, and not the patients without one.
-            isSmall |= _preparation.Target.Time.Length == 0 && _small.IsSmall(outcome.Levels[ColumnSizes.No]);
+            isSmall |= _form.Target.Time.Length == 0 && _small.IsSmall(outcome.Levels[ColumnSizes.No]);
         }
         if (isSmall && asked.SelectsByTest)
             _refusals.Add(Describe(

@@ -20,7 +20,7 @@ public static class DeclaredInputs
     /// <param name="wanted">As the job's settings give them.</param>
     /// <exception cref="FaultException">FA-2071, FA-2075, FA-2005: a column is not declared, or its type does not fit.
     /// </exception>
-    public static Preparation Bind(Preparation wanted, DataDictionary dictionary, InputUse use)
+    public static ShortForm Bind(ShortForm wanted, DataDictionary dictionary, InputUse use)
     {
         foreach (var column in wanted.Target.Columns)
             dictionary.Require(column, TargetKey);
@@ -33,12 +33,12 @@ public static class DeclaredInputs
         if (use == InputUse.Program)
         {
             var listed = wanted.Inputs.Select(input => input with { Unit = dictionary.Find(input.Column)?.Unit ?? "" });
-            return new Preparation([.. listed], BindProgram(wanted.Target, dictionary, TargetKey));
+            return new ShortForm([.. listed], BindProgram(wanted.Target, dictionary, TargetKey));
         }
 
         var inputs = ListInputs(wanted, dictionary, InputsKey)
             .Select(input => BindInput(input, dictionary.Find(input.Column)!, InputsKey));
-        var bound = new Preparation([.. inputs], BindTarget(wanted.Target, dictionary, TargetKey));
+        var bound = new ShortForm([.. inputs], BindTarget(wanted.Target, dictionary, TargetKey));
         if (use == InputUse.Description)
             return bound with { Target = bound.Target with { Kind = wanted.Target.Kind } };
         if (bound.Inputs.IsEmpty)
@@ -75,7 +75,7 @@ public static class DeclaredInputs
             column.Unit.Length + column.Values.Concat(column.Missing).Sum(text => text.Length + 1L);
     }
 
-    private static ImmutableArray<InputPlan> ListInputs(Preparation wanted, DataDictionary dictionary, string where)
+    private static ImmutableArray<InputPlan> ListInputs(ShortForm wanted, DataDictionary dictionary, string where)
     {
         if (!wanted.TakesAllColumns)
             return wanted.Inputs;
@@ -96,7 +96,7 @@ public static class DeclaredInputs
             && !wanted.Inputs.Any(input => input.Column.Equals(entry.Name, StringComparison.OrdinalIgnoreCase));
     }
 
-    private static void CheckVariables(Preparation wanted, DataDictionary dictionary, InputUse use)
+    private static void CheckVariables(ShortForm wanted, DataDictionary dictionary, InputUse use)
     {
         var variables = wanted.ListColumns().Select(dictionary.Find).OfType<VariableColumn>().ToList();
         if (variables.Find(variable => variable.IsSpline) is { } spline)

@@ -16,8 +16,8 @@ public enum InputUse
 }
 
 /// <summary>The columns of a job that names inputs and a target, and no formula.</summary>
-/// <param name="Preparation">With everything that the job's dictionary declares.</param>
-public sealed record JobInputs(JobContext Job, Preparation Preparation, InputUse Use)
+/// <param name="Form">With everything that the job's dictionary declares.</param>
+public sealed record JobInputs(JobContext Job, ShortForm Form, InputUse Use)
 {
     /// <summary>Whether the held-out patients choose a model.</summary>
     public bool SelectsByTest { get; init; }

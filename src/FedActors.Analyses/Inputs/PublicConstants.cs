@@ -34,13 +34,13 @@ internal sealed class PublicConstants(DataDictionary dictionary)
 
     /// <summary>The inputs and the target of a model, with their centres and scales.</summary>
     /// <exception cref="FaultException">A number has no declared range.</exception>
-    public Preparation Scale(Preparation declared) => new([.. declared.Inputs.Select(Scale)], Scale(declared.Target));
+    public ShortForm Scale(ShortForm declared) => new([.. declared.Inputs.Select(Scale)], Scale(declared.Target));
 
     /// <summary>The largest squared length of a row's scaled inputs, with the 1 for the intercept.</summary>
-    public double BoundSquaredLength(Preparation scaled) => 1 + scaled.Inputs.Sum(BoundSquare);
+    public double BoundSquaredLength(ShortForm scaled) => 1 + scaled.Inputs.Sum(BoundSquare);
 
     /// <summary>The largest length of a row's scaled inputs.</summary>
-    public double BoundLength(Preparation scaled) => Math.Sqrt(scaled.Inputs.Sum(BoundSquare));
+    public double BoundLength(ShortForm scaled) => Math.Sqrt(scaled.Inputs.Sum(BoundSquare));
 
     /// <summary>The factor that brings a scaled number's declared range within <see cref="Reach"/>. It is 1 unless the
     /// job gives a scale of its own.</summary>
@@ -55,7 +55,7 @@ internal sealed class PublicConstants(DataDictionary dictionary)
     }
 
     /// <summary>The clip that shortens no gradient of a single row.</summary>
-    public double ChooseClip(Preparation scaled)
+    public double ChooseClip(ShortForm scaled)
     {
         // The errors of all classes together have a squared length of at most 2.
         var squaredError = scaled.Target.Kind == OutcomeKind.Class ? 2 : 1;

@@ -9,18 +9,21 @@ namespace FedActors.Analyses.Inputs;
 /// </summary>
 public sealed record TargetSettings
 {
+    /// <summary>Marks the keys of a time until an event.</summary>
+    public const string OfSurvival = "cox";
+
     [Setting("The column of a label, a class or a number.", Example = "stage")]
     public string Column { get; init; } = "";
 
     [Setting("cox: the column of the time until the event, or until the end of observation.",
-        Example = "days", OnlyFor = "cox")]
+        Example = "days", OnlyFor = OfSurvival)]
     public string Time { get; init; } = "";
 
-    [Setting("cox: the column that tells whether the event happened.", Example = "died", OnlyFor = "cox")]
+    [Setting("cox: the column that tells whether the event happened.", Example = "died", OnlyFor = OfSurvival)]
     public string Event { get; init; } = "";
 
     [Setting("cox: the column of the time after which a row is at risk, for late entry or for several periods of one "
-        + "patient. Left out: all rows are at risk from the beginning.", Example = "entry", OnlyFor = "cox")]
+        + "patient. Left out: all rows are at risk from the beginning.", Example = "entry", OnlyFor = OfSurvival)]
     public string? Start { get; init; }
 
     [Setting("Names of the classes, in the order of their numbers.", Example = "[early, late]")]

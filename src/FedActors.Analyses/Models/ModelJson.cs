@@ -18,8 +18,8 @@ public static class ModelJson
         var description = new JsonObject
         {
             ["kind"] = EnumText.Of(model.Kind),
-            ["columns"] = model.Preparation.WriteInputs(),
-            ["target"] = model.Preparation.WriteTarget(),
+            ["columns"] = model.Form.WriteInputs(),
+            ["target"] = model.Form.WriteTarget(),
         };
         WriteKeysOfKind(model, description);
         if (model.IsProgram)
@@ -57,8 +57,8 @@ public static class ModelJson
     {
         try
         {
-            var preparation = Preparation.Read(description["columns"], description["target"]);
-            return ReadSettings(description).ToPlan().With(preparation);
+            var form = ShortForm.Read(description["columns"], description["target"]);
+            return ReadSettings(description).ToPlan().With(form);
         }
         catch (Exception e) when (e is FormatException or InvalidOperationException or ArgumentException)
         {

@@ -60,7 +60,7 @@ public sealed record ModelPlan(ModelKind Kind, ImmutableArray<string> Features)
     public double Unit { get; init; } = 1;
 
     /// <summary>How the columns of the patients' table become inputs and target. <see cref="With"/> sets it.</summary>
-    public Preparation Preparation { get; private init; } = Preparation.None;
+    public ShortForm Form { get; private init; } = ShortForm.None;
 
     public ElementType Element { get; init; } = ElementType.Float64;
 
@@ -82,7 +82,7 @@ public sealed record ModelPlan(ModelKind Kind, ImmutableArray<string> Features)
 
     /// <summary>Whether the plan leaves nothing open about the model's inputs and target. A program of the hospitals
     /// prepares its inputs itself.</summary>
-    public bool IsDecided => IsProgram || Preparation.IsDecided;
+    public bool IsDecided => IsProgram || Form.IsDecided;
 
     /// <summary>The names of BatchNorm's running statistics in PyTorch and in Keras.</summary>
     public static ImmutableArray<string> UsualStatistics { get; } =
@@ -117,20 +117,20 @@ public sealed record ModelPlan(ModelKind Kind, ImmutableArray<string> Features)
     };
 
     /// <summary>The model with these inputs and this target.</summary>
-    public ModelPlan With(Preparation preparation) => this with
+    public ModelPlan With(ShortForm form) => this with
     {
-        Preparation = preparation,
-        Features = [.. preparation.Inputs.SelectMany(input => input.Inputs)],
-        Outcome = preparation.Target.Kind ?? Outcome,
-        Classes = preparation.Target.Classes,
-        Unit = preparation.Target.Scale ?? 1,
+        Form = form,
+        Features = [.. form.Inputs.SelectMany(input => input.Inputs)],
+        Outcome = form.Target.Kind ?? Outcome,
+        Classes = form.Target.Classes,
+        Unit = form.Target.Scale ?? 1,
     };
 
     /// <summary>Whether the weights of one model can be used in the other.</summary>
     public bool HasWeightsOf(ModelPlan other) =>
         (Kind, Outcome, Activation) == (other.Kind, other.Outcome, other.Activation)
         && Features.SequenceEqual(other.Features) && Classes.SequenceEqual(other.Classes)
-        && Hidden.SequenceEqual(other.Hidden) && Preparation.IsSameAs(other.Preparation)
+        && Hidden.SequenceEqual(other.Hidden) && Form.IsSameAs(other.Form)
         && Tensors.SequenceEqual(other.Tensors);
 
     // Does not print all properties, because the layout of an untrusted plan can be too large.

@@ -10,6 +10,9 @@ namespace FedActors.Analyses.Models;
 /// <summary>What a job says about its model: <c>job.model</c>.</summary>
 public sealed record ModelSettings
 {
+    /// <summary>The size of the one hidden layer of a perceptron that lists none.</summary>
+    public const int UsualNeurons = 16;
+
     [Setting("The kind of model. logistic-regression: yes or no. softmax: one of several classes. linear-regression: "
         + "a number. cox: a time of survival, compared within each hospital only. mlp: a network with hidden "
         + "layers, for any of these but survival. external: a program of the hospitals, for example in PyTorch. See "
@@ -58,7 +61,7 @@ public sealed record ModelSettings
         var model = new ModelPlan(Kind, []) { Outcome = ModelTraits.Of(Kind).Outcomes[0], Element = Numbers };
         return Kind switch
         {
-            ModelKind.Mlp => model with { Hidden = Hidden ?? [16], Activation = Activation },
+            ModelKind.Mlp => model with { Hidden = Hidden ?? [UsualNeurons], Activation = Activation },
             ModelKind.External => model with
             {
                 Trainer = Trainer,

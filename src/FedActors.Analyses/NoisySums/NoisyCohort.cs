@@ -174,7 +174,7 @@ internal sealed class NoisyCohort : IAnalysis
     private sealed record RowQuestion(NoisyCohort Cohort, int Length, RowReader Read) : ITableQuestion
     {
         public Readiness Check(JobPatients patients) =>
-            new(PreparedTable.Missing(Cohort.Limits.Columns.Except(Cohort._filtered), patients.Train.Table), 1);
+            new(TableRules.FindMissing(Cohort.Limits.Columns.Except(Cohort._filtered), patients.Train.Table), 1);
 
         public ValueTask AnswerAsync(JobPatients patients, Memory<double> answer, CancellationToken stop) =>
             throw new NotSupportedException("This question has no answer without noise.");

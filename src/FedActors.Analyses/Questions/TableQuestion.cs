@@ -37,7 +37,7 @@ internal sealed record TableQuestion(int Length, Func<JobPatients, CancellationT
 
     public double[]? AnswerTooLarge() => Reals is { } reals ? WideNumbers.FlagTooLarge(reals) : null;
 
-    public Readiness Check(JobPatients patients) => new(PreparedTable.Missing(Columns, patients.Train.Table), 1);
+    public Readiness Check(JobPatients patients) => new(TableRules.FindMissing(Columns, patients.Train.Table), 1);
 
     public async ValueTask AnswerAsync(JobPatients patients, Memory<double> answer, CancellationToken stop) =>
         (await Answer(patients, stop)).CopyTo(answer);

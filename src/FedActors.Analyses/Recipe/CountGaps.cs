@@ -1,4 +1,5 @@
 using FedActors.Analyses.Evaluation;
+using FedActors.Analyses.Groups;
 using FedActors.Analyses.Inputs;
 using FedActors.Analyses.Questions;
 using FedActors.Analyses.Tables;
@@ -27,7 +28,7 @@ internal sealed class CountGaps(TrainingJob job) : IAnalysis
 
     public VectorLengths Longest => new(Inputs.Length);
 
-    private InputPlan[] Inputs => field ??= [.. job.Model.Preparation.Inputs.Where(input => input.IsFilled)];
+    private InputPlan[] Inputs => field ??= [.. job.Model.Form.Inputs.Where(input => input.IsFilled)];
 
     private double Weight => 1 / Math.Sqrt(Inputs.Length);
 
@@ -67,12 +68,12 @@ internal sealed class CountGaps(TrainingJob job) : IAnalysis
 
     private PatientVectors Split(JobPatients patients)
     {
-        var records = patients.Train.Usable(job.Model.Preparation, onlyLearnable: true);
+        var records = patients.Train.Usable(job.Model.Form, onlyLearnable: true);
         var columns = Array.ConvertAll(Inputs, input => records.Table.Find(input.Column)!);
         return new RowVectors(records.Patients, (record, vector) =>
         {
             for (var k = 0; k < columns.Length; k++)
-                vector[k] += PreparedTable.IsMissing(Inputs[k], columns[k], records.Rows[record]) ? Weight : 0;
+                vector[k] += Inputs[k].IsMissing(columns[k], records.Rows[record]) ? Weight : 0;
         }).AverageByPatient();
     }
 

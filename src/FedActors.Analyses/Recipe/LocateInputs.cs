@@ -31,11 +31,11 @@ internal sealed class LocateInputs(TrainingJob job) : IAnalysis
 
     public State Start(State before)
     {
-        var preparation = job.Model.Preparation;
-        var canWiden = Spreads.IsAffordable(job, before, job.Model.Features.Length) && preparation.Inputs.Length > 1;
-        bool[] mayWiden = [.. preparation.Inputs.SelectMany(ListNumbers).Select(isNumber => isNumber && canWiden)];
+        var form = job.Model.Form;
+        var canWiden = Spreads.IsAffordable(job, before, job.Model.Features.Length) && form.Inputs.Length > 1;
+        bool[] mayWiden = [.. form.Inputs.SelectMany(ListNumbers).Select(isNumber => isNumber && canWiden)];
         var constants = new PublicConstants(job.Job.Columns);
-        var inputs = Location.Begin(Spread(constants.ChooseGain), constants.BoundLength(preparation), mayWiden) with
+        var inputs = Location.Begin(Spread(constants.ChooseGain), constants.BoundLength(form), mayWiden) with
         {
             Known = Spread(input => CountGaps.ReadKnown(before, input)),
         };
@@ -74,7 +74,7 @@ internal sealed class LocateInputs(TrainingJob job) : IAnalysis
     // One number for each feature: that of its input for the first feature of a number, and else 1.
     private double[] Spread(Func<InputPlan, double> measure) =>
     [
-        .. job.Model.Preparation.Inputs.SelectMany(input =>
+        .. job.Model.Form.Inputs.SelectMany(input =>
             input.Inputs.Select((_, index) => index == 0 && input.Kind == ColumnKind.Number ? measure(input) : 1)),
     ];
 
@@ -85,7 +85,7 @@ internal sealed class LocateInputs(TrainingJob job) : IAnalysis
             return state;
         var fills = new List<double>();
         var feature = 0;
-        foreach (var input in job.Model.Preparation.Inputs)
+        foreach (var input in job.Model.Form.Inputs)
         {
             fills.Add(input.IsFilled ? input.Centre!.Value + input.Scale!.Value * after.Centre[feature] : input.Fill);
             feature += input.Inputs.Length;

@@ -14,6 +14,15 @@ public sealed class RegressionKind : AnalysisKind<RegressionSettings>
 
     protected override bool AllowsNoise => true;
 
+    protected override IEnumerable<IdleSetting> ListIdleSettings(RegressionSettings settings, JobContext job)
+    {
+        var idle = base.ListIdleSettings(settings, job);
+        if (!job.HasNoise)
+            return idle;
+        return idle.Append(new IdleSetting(
+            "patients-per-coefficient", "no count of patients ends a job with noise", "set privacy.mode = off"));
+    }
+
     protected override IAnalysis Create(RegressionSettings settings, JobContext job) => job.HasNoise
         ? NoisyRegression.Create(settings, job)
         : new Sequence(new RegressionJob(settings, job).ListParts());

@@ -44,7 +44,7 @@ public abstract class ModelTest
         OutcomeKind.Binary => new BinaryTest(outcome.Mean, threshold, job.Evaluation.Specificity),
         OutcomeKind.Class => new ClassTest(job.Model.Classes),
         OutcomeKind.Labels => new LabelTest(job.Model.Classes),
-        OutcomeKind.Real => new NumberTest(outcome, job.Model.Preparation.Target),
+        OutcomeKind.Real => new NumberTest(outcome, job.Model.Form.Target),
         OutcomeKind.Survival => new SurvivalTest(outcome),
         var other => throw new ArgumentOutOfRangeException(nameof(job), other, "This outcome has no predictions."),
     };

@@ -11,6 +11,7 @@ using System.Globalization;
 using System.Text.Json.Nodes;
 using FedActors.Analyses.Describe;
 using FedActors.Analyses.Fits;
+using FedActors.Analyses.Groups;
 using FedActors.Analyses.Inputs;
 using FedActors.Analyses.Models;
 using FedActors.Analyses.Tables;
@@ -60,7 +61,7 @@ public sealed record Baseline(ImmutableArray<double> Times, ImmutableArray<doubl
 /// <summary>The sums from which the baseline of a trained survival model follows.</summary>
 /// <param name="Model">The model's inputs and target.</param>
 /// <param name="Weights">One for each input.</param>
-public sealed record BaselineQuestion(Preparation Model, ImmutableArray<double> Weights) : Question
+public sealed record BaselineQuestion(ShortForm Model, ImmutableArray<double> Weights) : Question
 {
     // A row with a larger score is left out. No real patient has e^30 times the usual hazard, and such a row would make
     // the risks of all other patients nearly 0. The hospital must not refuse instead: a job or a lying hospital can
@@ -90,7 +91,7 @@ public sealed record BaselineQuestion(Preparation Model, ImmutableArray<double> 
     internal override IEnumerable<string> Columns => new PatientsQuestion(Model).Columns;
 
     public override void Count(Records records, Span<double> into) =>
-        Count(PreparedTable.Of(Model, records.Usable(Model), "the hospital's query"), into);
+        Count(Model.Tabulate(records.Usable(Model), "the hospital's query"), into);
 
     /// <summary>Counts patients that are prepared already.</summary>
     /// <param name="into">Length <see cref="Length"/>; increased.</param>

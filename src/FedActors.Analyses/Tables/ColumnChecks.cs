@@ -66,14 +66,14 @@ public static partial class ColumnChecks
 
     /// <summary>Inputs that seem to repeat the target or to number the patients, one sentence each.</summary>
     /// <param name="records">The hospital's training records.</param>
-    public static IEnumerable<string> ListSuspicions(Preparation preparation, Records records)
+    public static IEnumerable<string> ListSuspicions(ShortForm form, Records records)
     {
         var rows = records.InTableOrder.Rows;
         var firstRows = records.FirstRows;
-        return from input in preparation.Inputs
+        return from input in form.Inputs
                let column = records.Table.Find(input.Column)!
-               let why = Suspicion(column, preparation.Target, records.Table, rows, firstRows)
-                   ?? NearCopy(column, preparation.Target, records.Table, rows)
+               let why = Suspicion(column, form.Target, records.Table, rows, firstRows)
+                   ?? NearCopy(column, form.Target, records.Table, rows)
                where why is not null
                select $"'{input.Column}' {why}. Ask the researchers whether the job needs it.";
     }
@@ -289,9 +289,9 @@ public static partial class ColumnChecks
     }
 
     /// <summary>Which columns of numbers have values that are not numbers, one sentence each.</summary>
-    public static IEnumerable<string> WordsAmongNumbers(Preparation preparation, Records records)
+    public static IEnumerable<string> WordsAmongNumbers(ShortForm form, Records records)
     {
-        foreach (var input in preparation.Inputs.Where(input => input.Kind == ColumnKind.Number))
+        foreach (var input in form.Inputs.Where(input => input.Kind == ColumnKind.Number))
         {
             var column = records.Table.Find(input.Column)!;
             var words = !column.IsText ? 0 : records.Rows.Count(row =>
@@ -307,12 +307,12 @@ public static partial class ColumnChecks
     }
 
     /// <summary>One sentence for each input with missing = drop that some rows lack.</summary>
-    public static IEnumerable<string> RowsThatTrainingDrops(Preparation preparation, Table table)
+    public static IEnumerable<string> RowsThatTrainingDrops(ShortForm form, Table table)
     {
-        foreach (var input in preparation.Inputs.Where(input => input.Missing == MissingRule.Drop))
+        foreach (var input in form.Inputs.Where(input => input.Missing == MissingRule.Drop))
         {
             var column = table.Find(input.Column)!;
-            var rows = Enumerable.Range(0, table.Rows).Count(row => PreparedTable.IsMissing(input, column, row));
+            var rows = Enumerable.Range(0, table.Rows).Count(row => input.IsMissing(column, row));
             if (rows > 0)
                 yield return $"Rows without a value in '{input.Column}': {rows:#,0}. The training left such rows out, "
                     + "so nobody has tested the answers for them.";
@@ -320,9 +320,9 @@ public static partial class ColumnChecks
     }
 
     /// <summary>Which columns have numbers that the job's logarithm makes missing, one sentence each.</summary>
-    public static IEnumerable<string> OutOfRange(Preparation preparation, Table table)
+    public static IEnumerable<string> OutOfRange(ShortForm form, Table table)
     {
-        foreach (var input in preparation.Inputs.Where(input => input.Transform == Transform.Log))
+        foreach (var input in form.Inputs.Where(input => input.Transform == Transform.Log))
         {
             var column = table.Find(input.Column)!;
             var notPositive = Enumerable.Range(0, table.Rows).Count(row => column.Number(row) <= 0);
@@ -333,13 +333,13 @@ public static partial class ColumnChecks
     }
 
     /// <summary>For new patients: numbers far from those that the model has learnt from, one sentence each.</summary>
-    public static IEnumerable<string> FarFromModel(Preparation preparation, Records records)
+    public static IEnumerable<string> FarFromModel(ShortForm form, Records records)
     {
         const int Deviations = 10;
-        foreach (var input in preparation.Inputs.Where(input => input.Kind == ColumnKind.Number))
+        foreach (var input in form.Inputs.Where(input => input.Kind == ColumnKind.Number))
         {
             var column = records.Table.Find(input.Column)!;
-            var far = records.Rows.Select(row => PreparedTable.NumberOf(input, column, row)).Count(IsFar);
+            var far = records.Rows.Select(row => input.ReadNumber(column, row)).Count(IsFar);
             if (far > 0)
                 yield return $"Values of '{input.Column}' that lie far from those of the training: {far:#,0}. They "
                     + "count as they are. Check their unit. If they mean unknown, make them NULL with --query.";
@@ -351,9 +351,9 @@ public static partial class ColumnChecks
     }
 
     /// <summary>For new patients: cells that the model accepts, but probably misreads. One sentence each.</summary>
-    public static IEnumerable<string> UnusualCells(Preparation preparation, Records records)
+    public static IEnumerable<string> UnusualCells(ShortForm form, Records records)
     {
-        foreach (var input in preparation.Inputs.Where(input => input.Missing == MissingRule.Mean))
+        foreach (var input in form.Inputs.Where(input => input.Missing == MissingRule.Mean))
         {
             var column = records.Table.Find(input.Column)!;
             var empty = records.Rows.Count(column.IsMissing);
@@ -366,14 +366,15 @@ public static partial class ColumnChecks
     }
 
     /// <summary>Which columns of words have values that the model has never seen, one sentence each.</summary>
-    public static IEnumerable<string> UnknownWords(Preparation preparation, Records records)
+    public static IEnumerable<string> UnknownWords(ShortForm form, Records records)
     {
-        foreach (var input in preparation.Inputs.Where(input => input.Kind == ColumnKind.Category))
+        foreach (var input in form.Inputs.Where(input => input.Kind == ColumnKind.Category))
         {
             var column = records.Table.Find(input.Column)!;
             if (!input.MarksMissing && records.Rows.Count(column.IsMissing) is > 0 and var empty)
                 yield return $"Empty cells in '{input.Column}': {empty:#,0}. They count as '{input.Values[0]}'.";
-            if (records.Rows.Count(PreparedTable.IsUnlisted(input, column)) is > 0 and var unknown)
+            if (records.Rows.Select(column.BindLevels(input.Values)).Count(
+                level => level == InputValues.NoLevel) is > 0 and var unknown)
                 yield return $"Words in '{input.Column}' that the model does not know: {unknown:#,0}. They count as "
                     + (input.MarksMissing ? "missing." : $"'{input.Values[0]}'.");
         }

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using FedActors.Analyses.Faults;
+using FedActors.Analyses.Groups;
 using FedActors.Analyses.Inputs;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
@@ -36,7 +37,7 @@ public sealed record FederatedData(ImmutableArray<HospitalData> Hospitals, Patie
     /// <summary>The outcome of the preparation for a simulation.</summary>
     /// <param name="where">The query, for faults.</param>
     /// <exception cref="FaultException">FA-20nn: the patients cannot be trained on.</exception>
-    public static FederatedData Of(Cohort cohort, Preparation preparation, string where)
+    public static FederatedData Of(Cohort cohort, ShortForm form, string where)
     {
         var leftOut = cohort.Hospitals.Where(one => one.Excluded > 0)
             .Select(one => new PatientsLeftOut($"{one.Hospital}", one.Excluded, "where")).ToList();
@@ -45,8 +46,8 @@ public sealed record FederatedData(ImmutableArray<HospitalData> Hospitals, Patie
                 one.Hospital, Usable(one.Train, $"{one.Hospital}"), Usable(one.Test, $"{one.Hospital}")))
             .OrderBy(one => one.Train.Rows.Length == 0).ToList();
         ImmutableArray<Records> tested = [.. hospitals.Select(one => one.Test), Usable(cohort.OfNoHospital, "")];
-        var trains = PreparedTable.Of(preparation, hospitals.ConvertAll(one => one.Train), where);
-        var tests = PreparedTable.Of(preparation, tested, where);
+        var trains = form.Tabulate(hospitals.ConvertAll(one => one.Train), where);
+        var tests = form.Tabulate(tested, where);
         var training = hospitals.Select((one, h) => new HospitalData(one.Hospital, trains[h], tests[h])
         {
             TrainRecords = one.Train,
@@ -71,7 +72,7 @@ public sealed record FederatedData(ImmutableArray<HospitalData> Hospitals, Patie
         Records Usable(Records records, string hospital)
         {
             var reasons = new SortedDictionary<string, int>(StringComparer.Ordinal);
-            var usable = records.Usable(preparation, reasons);
+            var usable = records.Usable(form, reasons);
             leftOut.AddRange(reasons.Select(pair => new PatientsLeftOut(hospital, pair.Value, pair.Key)));
             return usable;
         }

@@ -1,5 +1,3 @@
-using FedActors.Analyses.Inputs;
-
 namespace FedActors.Analyses.Tables;
 
 /// <summary>Some rows of a table, patient after patient. Their order depends on their content only.</summary>
@@ -74,69 +72,6 @@ public sealed record Records(Table Table, int[] Rows, int[] Patients)
         for (var i = 0; i < own.Length; i++)
             patients[i] = i > 0 && Patients[own[i]] == Patients[own[i - 1]] ? number : ++number;
         return new Records(Table, Array.ConvertAll(own, i => Rows[i]), patients);
-    }
-
-    /// <summary>The records that this preparation can use.</summary>
-    /// <param name="leftOut">Receives the patients without any usable record, by reason.</param>
-    /// <param name="onlyLearnable">Whether to leave out a record whose target the model cannot learn. A trainer does
-    /// so, because a refusal would reveal that record. Without noise, the job's first sum reports such records.</param>
-    public Records Usable(
-        Preparation preparation, IDictionary<string, int>? leftOut = null, bool onlyLearnable = false)
-    {
-        var target = preparation.Target.Columns.Select(name => Table.Find(name)!).ToArray();
-        var needed = preparation.Inputs
-            .Where(input => input.Missing == MissingRule.Drop)
-            .Select(input => (Input: input, Column: Table.Find(input.Column)!)).ToArray();
-        var time = preparation.Target.Time.Length > 0 ? Table.Find(preparation.Target.Time) : null;
-        var entry = time is not null && preparation.Target.Start is { } start ? Table.Find(start) : null;
-        if (Array.TrueForAll(InTableOrder.Rows, row => WhyNot(row).Length == 0))
-            return this;
-        var rows = new List<int>(Rows.Length);
-        var patients = new List<int>(Rows.Length);
-        var last = -1;
-        var number = -1;
-        for (int i = 0, next; i < Rows.Length; i = next)
-        {
-            var reason = "";
-            for (next = i; next < Rows.Length && Patients[next] == Patients[i]; next++)
-            {
-                var why = WhyNot(Rows[next]);
-                if (why.Length > 0)
-                {
-                    reason = why;
-                    continue;
-                }
-                number += Patients[i] == last ? 0 : 1;
-                last = Patients[i];
-                rows.Add(Rows[next]);
-                patients.Add(number);
-            }
-            if (last == Patients[i])
-                continue;
-            if (leftOut is not null)
-                leftOut[reason] = (leftOut.TryGetValue(reason, out var before) ? before : 0) + 1;
-        }
-        return new Records(Table, [.. rows], [.. patients]);
-
-        string WhyNot(int row)
-        {
-            foreach (var column in target)
-            {
-                if (column.IsMissing(row))
-                    return $"no value in the target '{column.Name}'";
-            }
-            if (onlyLearnable && target.Length > 0 && !PreparedTable.IsLearnable(preparation.Target, target[^1], row))
-                return $"another value in the target '{target[^1].Name}'";
-            foreach (var (input, column) in needed)
-            {
-                if (PreparedTable.IsMissing(input, column, row))
-                    return $"no value in '{column.Name}'";
-            }
-            if (entry is not null && !(entry.Number(row) < time!.Number(row)))
-                return $"'{entry.Name}' is not before '{time.Name}'";
-            return time is null || time.Number(row) >= 0 ? ""
-                : $"'{time.Name}' is {(time.Number(row) < 0 ? "below 0" : "not a number")}";
-        }
     }
 
     /// <summary>Sorted rows.</summary>

@@ -17,8 +17,8 @@ internal sealed record Fills(double[] Values)
 
     private TrainingJob AddTo(TrainingJob job)
     {
-        var preparation = job.Model.Preparation;
-        var inputs = preparation.Inputs.Zip(Values, (input, fill) => input with { Fill = fill });
-        return job.With(preparation with { Inputs = [.. inputs] });
+        var form = job.Model.Form;
+        var inputs = form.Inputs.Zip(Values, (input, fill) => input with { Fill = fill });
+        return job.With(form with { Inputs = [.. inputs] });
     }
 }

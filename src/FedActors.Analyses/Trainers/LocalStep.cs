@@ -16,6 +16,7 @@
 //            one step needs no parts, because the mean of such steps is a step on the pooled patients.
 
 using System.Numerics.Tensors;
+using FedActors.Analyses.Algorithms;
 using FedActors.Analyses.Inputs;
 using FedActors.Analyses.Models;
 
@@ -33,7 +34,7 @@ public static class LocalStep
     /// empty.</param>
     /// <param name="speedUp">From <see cref="SpeedUp"/>, or 1.</param>
     public static void Take(
-        TrainingPlan plan, long totalPatients, ModelLayout layout, ReadOnlySpan<double> start,
+        LocalSgd plan, long totalPatients, ModelLayout layout, ReadOnlySpan<double> start,
         Span<double> parameters, Span<double> gradient,
         ReadOnlySpan<(int Feature, double Share)> shares = default, double speedUp = 1)
     {
@@ -45,15 +46,15 @@ public static class LocalStep
             var into = gradient.Slice(tensor.Offset, tensor.Length);
             TensorPrimitives.MultiplyAdd(parameters.Slice(tensor.Offset, tensor.Length), decay, into, into);
         }
-        if (plan.Algorithm == Algorithm.FedProx)
+        if (plan.Pull > 0)
         {
-            TensorPrimitives.MultiplyAdd(parameters, plan.ProximalMu, gradient, gradient);
-            TensorPrimitives.MultiplyAdd(start, -plan.ProximalMu, gradient, gradient);
+            TensorPrimitives.MultiplyAdd(parameters, plan.Pull, gradient, gradient);
+            TensorPrimitives.MultiplyAdd(start, -plan.Pull, gradient, gradient);
         }
         var ofBias = gradient[^1];
         if (!shares.IsEmpty)
             Centre(gradient, shares, hasBias: layout.Outcome != OutcomeKind.Survival, plan.LearningRate,
-                decay + (plan.Algorithm == Algorithm.FedProx ? plan.ProximalMu : 0));
+                decay + plan.Pull);
         if (speedUp > 1)
             gradient[^1] += (speedUp - 1) * ofBias;
         TensorPrimitives.MultiplyAdd(gradient, -plan.LearningRate, parameters, parameters);
@@ -68,10 +69,10 @@ public static class LocalStep
     /// <param name="shares">As in <see cref="Take"/>.</param>
     /// <param name="positive">The share of the outcome at all hospitals; null if it is not known.</param>
     public static double SpeedUp(
-        TrainingPlan plan, ReadOnlySpan<double> start, ReadOnlySpan<(int Feature, double Share)> shares,
+        LocalSgd plan, ReadOnlySpan<double> start, ReadOnlySpan<(int Feature, double Share)> shares,
         double? positive)
     {
-        if (plan is not { Algorithm: Algorithm.FedAvg, BatchSize: null } || positive is not (> 0 and < 1 and var p))
+        if (plan is FedProx or FedOpt or { Batch: not null } || positive is not (> 0 and < 1 and var p))
             return 1;
         // The average patient's score starts at 0, where the curvature is large. So the steps grow only as it moves.
         var score = start[^1];

@@ -8,6 +8,7 @@
 //  Batches:  each pass over the patients uses a new permutation; the last batch has the remaining patients.
 
 using System.Numerics.Tensors;
+using FedActors.Analyses.Algorithms;
 using FedActors.Analyses.Models;
 using FedActors.Analyses.Tables;
 
@@ -28,7 +29,7 @@ public static class LocalTraining
     /// <returns>The loss of the incoming model. If the loss, a gradient or a weight is not finite, the training has
     /// failed, and the update is all zeros.</returns>
     public static TrainingResult Run(
-        TrainingPlan plan,
+        LocalSgd plan,
         long totalPatients,
         IModel model,
         ReadOnlySpan<double> parameters,
@@ -55,7 +56,7 @@ public static class LocalTraining
     /// all zeros.
     /// </summary>
     public static TrainingResult RunToLastFinite(
-        TrainingPlan plan,
+        LocalSgd plan,
         long totalPatients,
         IModel model,
         ReadOnlySpan<double> parameters,
@@ -98,7 +99,7 @@ public static class LocalTraining
     }
 
     private static double RunSgd(
-        TrainingPlan plan,
+        LocalSgd plan,
         long totalPatients,
         IModel model,
         ReadOnlySpan<double> parameters,
@@ -110,9 +111,9 @@ public static class LocalTraining
     {
         var local = scratch.Parameters(parameters.Length);
         parameters.CopyTo(local);
-        var batches = new BatchOrder(patients, plan.BatchSize, batchSeed, scratch.Rows(patients.Rows), onStep);
+        var batches = new BatchOrder(patients, plan.Batch, batchSeed, scratch.Rows(patients.Rows), onStep);
         var incomingLoss = double.NaN;
-        if (model is MultilayerPerceptron own && plan.Algorithm != Algorithm.FedProx)
+        if (model is MultilayerPerceptron own && plan is not FedProx)
         {
             incomingLoss = model.Loss(parameters, PatientBatch.All(patients));
             own.RunSgd(local, batches, plan.LocalSteps, plan.LearningRate, plan.L2 / totalPatients);
@@ -122,7 +123,7 @@ public static class LocalTraining
             // The output buffer holds gradients until the end. This saves one vector, which matters for large models.
             var gradient = update;
             // LocalStep centres the 0/1 inputs of a regression.
-            var isCentred = model is LogisticRegression || model is CoxRegression && plan.BatchSize is null;
+            var isCentred = model is LogisticRegression || model is CoxRegression && plan.Batch is null;
             var shares = isCentred ? patients.Shares.AsSpan() : [];
             var speedUp = LocalStep.SpeedUp(
                 plan, parameters, shares, isCentred && model is LogisticRegression ? patients.OutcomeShare : null);

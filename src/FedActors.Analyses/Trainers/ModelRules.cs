@@ -22,7 +22,7 @@ public static class ModelRules
         // The other rules need a layout, and an outcome that the model can learn.
         if ((CheckOutcome(job.Model) ?? CheckStatistics(job.Model.Statistics) ?? CheckSize(job.Model)) is { } first)
             return [first];
-        return CheckColumns(job.Model.Preparation)
+        return CheckColumns(job.Model.Form)
             .Concat(CheckProgram(job.Model))
             .Concat(CheckDeclaredMetrics(job))
             .Concat(CheckEvaluation(job));
@@ -61,7 +61,7 @@ public static class ModelRules
 
     private static bool HasColumnsOfOutcome(ModelPlan model)
     {
-        var target = model.Preparation.Target;
+        var target = model.Form.Target;
         var needsColumn = model.Outcome is OutcomeKind.Binary or OutcomeKind.Class or OutcomeKind.Real;
         if (needsColumn != target.Column.Length > 0)
             return false;
@@ -106,9 +106,9 @@ public static class ModelRules
     }
 
     // A hospital reads each column in one way. With two ways, one patient's word could change how others are read.
-    private static IEnumerable<Fault> CheckColumns(Preparation preparation)
+    private static IEnumerable<Fault> CheckColumns(ShortForm form)
     {
-        var columns = preparation.Inputs.Select(input => input.Column).Concat(preparation.Target.Columns);
+        var columns = form.Inputs.Select(input => input.Column).Concat(form.Target.Columns);
         foreach (var (column, uses) in columns.CountBy(column => column, StringComparer.OrdinalIgnoreCase))
         {
             if (uses > 1)

@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using System.Numerics;
 using System.Runtime.InteropServices;
 using FedActors.Analyses.Faults;
+using FedActors.Analyses.Groups;
 using FedActors.Analyses.Inputs;
 using FedActors.Analyses.Models;
 using FedActors.Analyses.Tables;
@@ -26,7 +27,7 @@ public sealed class TabularTrainer : IPatientGradients
     private readonly Records? _testRecords;
     private PatientTable _table = null!;
     private PatientTable? _heldOut;
-    private Preparation? _preparedFor;
+    private ShortForm? _preparedFor;
     private bool _preparedWithNoise;
     private SortedDictionary<string, int> _leftOut = [];                        // patients, by reason
     private IModel? _model;
@@ -63,7 +64,7 @@ public sealed class TabularTrainer : IPatientGradients
         var misfit = Misfit(job.Model, job.HasNoise);
         // Before its charge, a job with noise has no rows. Public numbers stand in for them.
         if (job.HasNoise && _records is not null)
-            misfit ??= CheckWidth(job.Model.Preparation, Math.Min(job.Patients, job.SecureAggregation.WeightCap));
+            misfit ??= CheckWidth(job.Model.Form, Math.Min(job.Patients, job.SecureAggregation.WeightCap));
         if (misfit is not null)
             return ValueTask.FromResult(new Readiness(misfit, 0));
         _model = ModelCatalog.Create(job.Model);
@@ -89,18 +90,18 @@ public sealed class TabularTrainer : IPatientGradients
 
     // Doubts about the prepared table, for the hospital's own log.
     private IEnumerable<string> Advise(ModelPlan model) =>
-        _query is null || _records!.Table.Rows == 0 ? [] : NotesOn(model.Preparation);
+        _query is null || _records!.Table.Rows == 0 ? [] : NotesOn(model.Form);
 
-    private IEnumerable<string> NotesOn(Preparation preparation) =>
+    private IEnumerable<string> NotesOn(ShortForm form) =>
         new[]
             {
-                ColumnChecks.WithoutTarget(preparation.Target, _records!.Table, mayQuote: false),
-                ColumnChecks.CensoredEvent(preparation.Target, _query!),
+                ColumnChecks.WithoutTarget(form.Target, _records!.Table, mayQuote: false),
+                ColumnChecks.CensoredEvent(form.Target, _query!),
             }.OfType<string>()
             .Concat(_leftOut.Select(one => $"Patients who are left out: {one.Value:#,0}. The reason: {one.Key}."))
-            .Concat(ColumnChecks.OutOfRange(preparation, _records!.Table))
-            .Concat(ColumnChecks.UnknownWords(preparation, _records!))
-            .Concat(ColumnChecks.ListSuspicions(preparation, _records!));
+            .Concat(ColumnChecks.OutOfRange(form, _records!.Table))
+            .Concat(ColumnChecks.UnknownWords(form, _records!))
+            .Concat(ColumnChecks.ListSuspicions(form, _records!));
 
     /// <summary>The refusal of a job whose program this hospital does not have.</summary>
     public static Fault NoProgram(ModelPlan plan) => new(AnalysisFaults.HospitalUnfit,
@@ -113,33 +114,33 @@ public sealed class TabularTrainer : IPatientGradients
             return NoProgram(plan);
         if (_records is null)
             return CheckPreparedTable(plan);
-        if (_preparedFor?.IsSameAs(plan.Preparation) == true && _preparedWithNoise == isPrivate)
+        if (_preparedFor?.IsSameAs(plan.Form) == true && _preparedWithNoise == isPrivate)
             return null;
-        var preparation = plan.Preparation;
-        if (!preparation.IsDecided)
+        var form = plan.Form;
+        if (!form.IsDecided)
             return new Fault(AnalysisFaults.HospitalUnfit,
                 "The job does not say how to prepare its inputs.", "job.inputs",
                 "A sum must decide the inputs before the first round.");
-        if (PreparedTable.Misfit(preparation, _records.Table, isPrivate) is { } misfit)
+        if (TableRules.FindMismatch(form, _records.Table, isPrivate) is { } misfit)
             return misfit;
-        if (CheckWidth(preparation, _records.Table.Rows) is { } tooWide)
+        if (CheckWidth(form, _records.Table.Rows) is { } tooWide)
             return tooWide;
         var leftOut = new SortedDictionary<string, int>(StringComparer.Ordinal);
-        var usable = _records.Usable(preparation, leftOut, onlyLearnable: true);
+        var usable = _records.Usable(form, leftOut, onlyLearnable: true);
         // If this fails halfway, the tables belong to no job.
         _preparedFor = null;
         try
         {
-            _table = PreparedTable.Of(preparation, usable, "the hospital's query");
-            _heldOut = _testRecords?.Usable(preparation, leftOut, onlyLearnable: true) is { Rows.Length: > 0 } tests
-                ? PreparedTable.Of(preparation, tests, "the hospital's query")
+            _table = form.Tabulate(usable, "the hospital's query");
+            _heldOut = _testRecords?.Usable(form, leftOut, onlyLearnable: true) is { Rows.Length: > 0 } tests
+                ? form.Tabulate(tests, "the hospital's query")
                 : null;
         }
         catch (FaultException e)
         {
             return e.Faults[0] with { Number = AnalysisFaults.HospitalUnfit };
         }
-        _preparedFor = preparation;
+        _preparedFor = form;
         _preparedWithNoise = isPrivate;
         _leftOut = leftOut;
         return null;
@@ -155,10 +156,10 @@ public sealed class TabularTrainer : IPatientGradients
     }
 
     // Counts all rows, rounded up. If only the job's rows counted, a lack of memory would tell the hub their number.
-    private static Fault? CheckWidth(Preparation preparation, long rows)
+    private static Fault? CheckWidth(ShortForm form, long rows)
     {
         // A row also needs memory for the prediction of each class.
-        var width = preparation.Inputs.Sum(one => (long)one.Inputs.Length) + preparation.Target.Classes.Length;
+        var width = form.Inputs.Sum(one => (long)one.Inputs.Length) + form.Target.Classes.Length;
         var numbers = BitOperations.RoundUpToPowerOf2((uint)rows) * width;
         if (numbers <= Math.Min(1 << 30, GC.GetGCMemoryInfo().TotalAvailableMemoryBytes / (3 * sizeof(double))))
             return null;
@@ -186,7 +187,7 @@ public sealed class TabularTrainer : IPatientGradients
                 : new double[model.Layout.Length];
             var steps = 0;
             var trained = LocalTraining.RunToLastFinite(
-                job.Training, job.Patients, model, NumbersOf(task.Model, element), _table, task.Seed, numbers,
+                job.Steps, job.Patients, model, NumbersOf(task.Model, element), _table, task.Seed, numbers,
                 scratch, OnStep);
             if (element != ElementType.Float64)
                 element.Write(numbers, update.Span);
@@ -195,7 +196,7 @@ public sealed class TabularTrainer : IPatientGradients
             void OnStep()
             {
                 stop.ThrowIfCancellationRequested();
-                task.Progress?.Report(new StepProgress(steps++, job.Training.LocalSteps));
+                task.Progress?.Report(new StepProgress(steps++, job.Steps.LocalSteps));
             }
         }
         finally

@@ -1,3 +1,4 @@
+using FedActors.Analyses.Algorithms;
 using FedActors.Core.Noise;
 using FedActors.Core.Settings;
 
@@ -23,25 +24,25 @@ public sealed class TrainingBudget
         var privacy = job.Privacy;
         var rounds = Math.Max(1, job.Training.Rounds);
         var testShare = job.MayTestWithNoise ? privacy.EvaluationShare : 0;
-        var needsCount = job.FollowsRecipe || testShare > 0;
+        var needsCount = job.IsDpAuto || testShare > 0;
 
         PartsPerRound = needsCount && privacy.SamplingRate == 1 ? (FewestParts + rounds - 1) / rounds : 1;
-        if (job.FollowsRecipe)
+        if (job.IsDpAuto)
             PartsPerRound = Math.Max(PartsPerRound, PartsPerStep);
         TrainingParts = rounds * PartsPerRound;
         CountParts = needsCount ? ToParts(ShareOfCount) : 0;
         TestParts = testShare > 0 ? ToParts(testShare / (1 - testShare)) : 0;
 
         // The recipe gives the parts of a skipped test to its steps.
-        if (job.FollowsRecipe)
+        if (job.IsDpAuto)
             PartsPerRound += (TestParts + rounds - 1) / rounds;
-        var ofPreparation = job.FollowsRecipe ? ToParts(LargestShare) : CountParts;
+        var ofPreparation = job.IsDpAuto ? ToParts(LargestShare) : CountParts;
         Whole = new NoiseBudget(privacy)
         {
             Parts = CountParts + TrainingParts + TestParts,
             DearestSum = Math.Max(PartsPerRound, Math.Max(ofPreparation, TestParts)),
             // Mode hospital releases the whole update at once.
-            SumsPerPart = privacy.Mode == PrivacyMode.Hospital ? 1 : job.Training.LocalSteps,
+            SumsPerPart = privacy.Mode == PrivacyMode.Hospital ? 1 : (job.Training as LocalSgd)?.LocalSteps ?? 1,
         };
     }
 

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Runtime.CompilerServices;
 using System.Text.Json.Nodes;
+using FedActors.Analyses.Algorithms;
 using FedActors.Analyses.Formulas;
 using FedActors.Analyses.Inputs;
 using FedActors.Analyses.Models;
@@ -20,8 +21,8 @@ namespace FedActors.Analyses.Trainers;
 /// travels. Sums can decide its inputs and count its patients.
 /// </summary>
 /// <param name="Job">With the clip that the analysis has derived.</param>
-public sealed record TrainingJob(JobContext Job, ModelPlan Model, TrainingPlan Training, EvaluationPlan Evaluation)
-    : IJobModel
+public sealed record TrainingJob(
+    JobContext Job, ModelPlan Model, TrainingAlgorithm Training, EvaluationPlan Evaluation) : IJobModel
 {
     private const string TrustInScript = "Epsilon trusts the training script in one thing: a patient's gradient and "
         + "prediction depend on no other patient. Each node tests this with made-up patients, which finds honest "
@@ -49,12 +50,12 @@ public sealed record TrainingJob(JobContext Job, ModelPlan Model, TrainingPlan T
 
     public bool HasNoise => Job.HasNoise;
 
-    /// <summary>Whether the job trains with the recipe for noise. It does unless it tunes its steps or its
-    /// noise itself.</summary>
-    public bool FollowsRecipe =>
-        Privacy is { ClipsPatients: true, Epsilon: not null, DerivesClip: true, SamplingRate: 1 }
-        && Training is { Algorithm: Algorithm.FedAvg, LearningRate: 0, LocalSteps: 1, L2: 0 }
-        && Model.Kind is not (ModelKind.Mlp or ModelKind.Cox);
+    /// <summary>Whether the algorithm is <c>dp-auto</c>.</summary>
+    public bool IsDpAuto => Training is DpAuto;
+
+    /// <summary>The algorithm of a job that takes local gradient steps.</summary>
+    /// <exception cref="InvalidCastException">The job has another algorithm.</exception>
+    public LocalSgd Steps => (LocalSgd)Training;
 
     /// <summary>Whether the job tests its final model with noise, if enough patients are held out.</summary>
     public bool MayTestWithNoise => Privacy.EvaluationShare > 0 && FindObstacleToNoisyTest() is null;
@@ -70,10 +71,10 @@ public sealed record TrainingJob(JobContext Job, ModelPlan Model, TrainingPlan T
     public Digest Hash => Compiled.GetValue(Job, job => job.Compile()).Hash;
 
     /// <summary>Whether the job tests a finished model, and does not train it.</summary>
-    public bool OnlyTests => Training.Algorithm == Algorithm.Sum;
+    public bool OnlyTests => Training == TrainingAlgorithm.None;
 
     /// <summary>Whether exact sums fit the model, instead of rounds of local training.</summary>
-    public bool IsExactFit => Training.Algorithm == Algorithm.Newton;
+    public bool IsExactFit => Training is Newton;
 
     /// <summary>Whether the job trains by gradient steps, or by a program, and adds no noise. A few such steps can
     /// carry every row, whatever the model's size and settings are.</summary>
@@ -101,7 +102,7 @@ public sealed record TrainingJob(JobContext Job, ModelPlan Model, TrainingPlan T
     }
 
     /// <summary>The columns that the job reads.</summary>
-    public JobInputs Inputs => new(Job, Model.Preparation, Model.IsProgram ? InputUse.Program : InputUse.Model)
+    public JobInputs Inputs => new(Job, Model.Form, Model.IsProgram ? InputUse.Program : InputUse.Model)
     {
         SelectsByTest = Evaluation.Selects,
     };
@@ -132,26 +133,23 @@ public sealed record TrainingJob(JobContext Job, ModelPlan Model, TrainingPlan T
         [.. Evaluation.Metrics.Concat(Metric.ListFor(Model.Outcome)).DistinctBy(metric => metric.Name)];
 
     /// <summary>The job with these decided inputs, and with a learning rate that suits them.</summary>
-    public TrainingJob With(Preparation preparation)
+    public TrainingJob With(ShortForm form)
     {
-        var model = Model.With(preparation);
-        return this with { Model = model, Training = FollowsRecipe ? Training : Training.For(model) };
+        var model = Model.With(form);
+        return this with { Model = model, Training = Training.Suit(model) };
     }
 
     /// <summary>The job with the most features and the longest test that sums can decide: each input marks its missing
     /// values, and an open target is yes or no.</summary>
     public TrainingJob Widen()
     {
-        var (inputs, target) = Model.Preparation;
+        var (inputs, target) = Model.Form;
         if (IsDecided || inputs.IsEmpty)
             return this;
         var marked = inputs.Select(input => input with { MarksMissing = true });
-        var widest = new Preparation([.. marked], target with { Kind = target.Kind ?? OutcomeKind.Binary });
+        var widest = new ShortForm([.. marked], target with { Kind = target.Kind ?? OutcomeKind.Binary });
         return this with { Model = Model.With(widest) };
     }
-
-    /// <summary>The algorithm in one word.</summary>
-    public string NameMethod() => FollowsRecipe ? "recipe" : EnumText.Of(Training.Algorithm);
 
     /// <summary>A copy of the weights of a state. Before the training, these are the job's first weights.</summary>
     public double[] ReadWeights(GlobalModel stored) =>
@@ -173,7 +171,7 @@ public sealed record TrainingJob(JobContext Job, ModelPlan Model, TrainingPlan T
     /// <summary>The declared range of a numeric target, in the units of the model; null if it has none.</summary>
     public (double Low, double High)? FindTargetRange()
     {
-        var target = Model.Preparation.Target;
+        var target = Model.Form.Target;
         if (Job.Columns.Find(target.Column) is not { } declared)
             return null;
         if (PublicConstants.FindMinimum(declared) is not { } low
@@ -189,7 +187,7 @@ public sealed record TrainingJob(JobContext Job, ModelPlan Model, TrainingPlan T
     /// <summary>What officers must know of the model and its training.</summary>
     public Disclosure Disclose(int mostRounds) => new(mostRounds)
     {
-        Method = OnlyTests ? null : NameMethod(),
+        Method = OnlyTests ? null : Training.Name,
         Work = OnlyTests ? [] : [DescribeWork()],
         Noise = Noise is { } noise ? [noise] : [],
         Trusted = Model.IsProgram && Privacy.ClipsPatients ? [TrustInScript] : [],
@@ -231,8 +229,8 @@ public sealed record TrainingJob(JobContext Job, ModelPlan Model, TrainingPlan T
             return RestoreFills(trained).HasWeightsOf(Model) ? "" : null;
 
         // Weights fit only the inputs that they were trained on.
-        var fits = trained.Preparation.Completes(Model.Preparation)
-            && trained.HasWeightsOf(Model.With(trained.Preparation));
+        var fits = trained.Form.Completes(Model.Form)
+            && trained.HasWeightsOf(Model.With(trained.Form));
         return fits ? ModelJson.Describe(trained).ToJsonString() : null;
     }
 
@@ -242,11 +240,11 @@ public sealed record TrainingJob(JobContext Job, ModelPlan Model, TrainingPlan T
     // The recipe finds its fills anew, so those of an earlier model do not matter.
     private ModelPlan RestoreFills(ModelPlan trained)
     {
-        var preparation = trained.Preparation;
-        if (!FollowsRecipe || preparation.Inputs.Length != Model.Preparation.Inputs.Length)
+        var form = trained.Form;
+        if (!IsDpAuto || form.Inputs.Length != Model.Form.Inputs.Length)
             return trained;
-        var inputs = preparation.Inputs.Zip(Model.Preparation.Inputs, (input, own) => input with { Fill = own.Fill });
-        return trained.With(preparation with { Inputs = [.. inputs] });
+        var inputs = form.Inputs.Zip(Model.Form.Inputs, (input, own) => input with { Fill = own.Fill });
+        return trained.With(form with { Inputs = [.. inputs] });
     }
 
     private string DescribeWork()
@@ -260,7 +258,7 @@ public sealed record TrainingJob(JobContext Job, ModelPlan Model, TrainingPlan T
     {
         var budget = Budget!;
         var weights = Math.Max(1, Model.Layout.Length);
-        if (FollowsRecipe)
+        if (IsDpAuto)
             return budget.PlanNoise(budget.PartsPerRound, weights, Training.Rounds);
         var sharedBits = SecureAggregation.RingBits == 0 ? 32 : SecureAggregation.RingBits;
         return new StepNoise(budget.Whole, weights, SecureAggregation.WeightCap)

@@ -17,7 +17,7 @@ public sealed class CoxBaseline(Func<State, TrainingJob> jobIn) : IAnalysis
         Sums = ["counts of events and sums of times at risk, in intervals of time"],
     };
 
-    public VectorLengths Longest => new(new BaselineQuestion(Preparation.None, Weights: []).Length);
+    public VectorLengths Longest => new(new BaselineQuestion(ShortForm.None, Weights: []).Length);
 
     public Step? NextStep(State state) =>
         state.Sums > 0 ? null : jobIn(state).Ask("baseline", new Questionnaire([Ask(state)]));
@@ -32,6 +32,6 @@ public sealed class CoxBaseline(Func<State, TrainingJob> jobIn) : IAnalysis
     {
         var job = jobIn(state);
         var weights = state.Weights.As(job.Model.Layout).Parameters;
-        return new BaselineQuestion(job.Model.Preparation, [.. weights]) { Wanted = job.Evaluation.Horizon };
+        return new BaselineQuestion(job.Model.Form, [.. weights]) { Wanted = job.Evaluation.Horizon };
     }
 }

@@ -4,6 +4,7 @@
 //      weights. There is no randomness: the same patients and plan give the same bits.
 
 using System.Numerics.Tensors;
+using FedActors.Analyses.Algorithms;
 using FedActors.Analyses.Fits;
 using FedActors.Analyses.Inputs;
 using FedActors.Analyses.Models;
@@ -24,16 +25,16 @@ public static class LocalFit
         if (OneClass(model, patients) is { } constant)
             return constant;
         if (model is SecondOrderModel secondOrder)
-            return job.FollowsRecipe
+            return job.IsDpAuto
                 ? MinimiseStandardised(secondOrder, patients)
-                : Minimise(secondOrder, patients, job.Training.L2);
+                : Minimise(secondOrder, patients, job.Training.Penalty);
         double[] parameters = [.. model.Layout.Start(job.Job.Terms.Seed)];
         var update = new double[model.Layout.Length];
-        var whole = job.Training with
+        var whole = new FedAvg
         {
-            Algorithm = Algorithm.FedAvg,
-            LocalSteps = checked(job.Training.Rounds * job.Training.LocalSteps),
-            BatchSize = null,
+            LocalSteps = checked(job.Steps.Rounds * job.Steps.LocalSteps),
+            LearningRate = job.Steps.LearningRate,
+            L2 = job.Steps.L2,
         };
         var outcome =
             LocalTraining.Run(whole, patients.Rows, model, parameters, patients, batchSeed: 0, update,
@@ -49,7 +50,7 @@ public static class LocalFit
     /// <exception cref="FaultException">FA-4060 or FA-4033: the fit finds no minimum.</exception>
     public static double[] Minimise(SecondOrderModel model, PatientTable patients, double l2)
     {
-        var minimiser = new Minimiser(new Objective(model.Layout, l2), mostSums: 10 * TrainingPlan.RoundsOfExactFit);
+        var minimiser = new Minimiser(new Objective(model.Layout, l2), mostSums: 10 * Newton.UsualRounds);
         var search = Search.Begin(model.Layout.Length);
         while (search.Status == FitStatus.Running)
         {

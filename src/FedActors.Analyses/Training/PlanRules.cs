@@ -1,3 +1,4 @@
+using FedActors.Analyses.Algorithms;
 using FedActors.Analyses.Faults;
 using FedActors.Analyses.Models;
 using FedActors.Analyses.Trainers;
@@ -25,15 +26,13 @@ public static class PlanRules
             return ofModel;
         var ofNoise = job.HasNoise ? CheckNoise(job) : [];
         var ofSelection = job.Evaluation.Selects ? CheckSelection(job) : [];
-        return CheckAlgorithm(job).Concat(ofSelection).Concat(ofNoise);
+        var ofDpAuto = job.IsDpAuto && job.Privacy.ClipsPatients ? CheckDpAuto(job) : [];
+        return CheckAlgorithm(job).Concat(ofSelection).Concat(ofNoise).Concat(ofDpAuto);
     }
 
     private static IEnumerable<Fault> CheckAlgorithm(TrainingJob job)
     {
         const string Key = "training.algorithm";
-        // A policy allows algorithms by their names, and lets every job pass that trains nothing.
-        if (job.OnlyTests)
-            yield return Conflict(Key, "sum trains no model.", "Use fedavg, or choose another analysis.");
         if (job.IsExactFit && !ModelTraits.Of(job.Model.Kind).HasHessian)
             yield return Conflict(Key,
                 $"newton needs second derivatives, which {EnumText.Of(job.Model.Kind)} does not support.",
@@ -44,12 +43,33 @@ public static class PlanRules
         if (job.IsExactFit && job.SecureAggregation.RingBits == 32)
             yield return Conflict("secure-aggregation.ring-bits", "newton needs more precision than 32 bits.",
                 "Set ring-bits = 64, or remove the key.");
-        if (job.Model.IsProgram && job.Training.Algorithm == Algorithm.FedProx)
+        if (job.Model.IsProgram && job.Training is FedProx)
             yield return Conflict(Key, "fedprox changes the steps of the training. A program takes its steps itself.",
                 "Use fedavg, fedavgm, fedadam, fedyogi or fedadagrad. Or pull the weights back in the program.");
-        if (job.Training.BatchSize == 0)
-            yield return SettingFault.Describe(InputFaults.ValueOutOfRange, "training.batch-size",
-                "A batch needs a patient.", "Write a number from 1 on, or full.");
+        if (job.Training is DpAuto or DpSgd && !job.Privacy.ClipsPatients)
+            yield return Conflict(Key, $"{job.Training.Name} adds noise for patients, which this job does not ask for.",
+                "Set privacy.mode = patient-distributed with an epsilon, or remove training.algorithm.");
+    }
+
+    // No setting may turn the algorithm into another one.
+    private static IEnumerable<Fault> CheckDpAuto(TrainingJob job)
+    {
+        const string UseDpSgd = "set training.algorithm = dp-sgd";
+        var privacy = job.Privacy;
+        if (job.Model.Kind == ModelKind.Mlp)
+            yield return Conflict("training.algorithm", "dp-auto trains regressions and programs, but no mlp.",
+                $"Choose another model, or {UseDpSgd}.");
+        if (privacy.NoiseMultiplier is not null)
+            yield return Conflict("privacy.noise-multiplier", "dp-auto divides an epsilon among its sums.",
+                $"Give privacy.epsilon instead, or {UseDpSgd}.");
+        if (!privacy.DerivesClip)
+            yield return Conflict("privacy.clip", "dp-auto finds its clip itself.", $"Remove the key, or {UseDpSgd}.");
+        if (privacy.SamplingRate != 1)
+            yield return Conflict(
+                "privacy.sampling-rate", "dp-auto takes all patients in each step.", $"Remove the key, or {UseDpSgd}.");
+        if (job.SecureAggregation.RingBits == 32)
+            yield return Conflict("secure-aggregation.ring-bits", "dp-auto needs more than 32 bits.",
+                "Set ring-bits = 64, or remove the key.");
     }
 
     private static IEnumerable<Fault> CheckSelection(TrainingJob job)
@@ -76,13 +96,10 @@ public static class PlanRules
             yield return fault;
         if (job.Privacy is { EvaluationShare: > 0 } and not { ClipsPatients: true, Epsilon: not null })
             yield return NeedOthers("evaluation-share", job.FindObstacleToNoisyTest()!, "Remove evaluation-share.");
-        if (job.FollowsRecipe && job.SecureAggregation.RingBits == 32)
-            yield return Conflict("secure-aggregation.ring-bits", "The recipe for noise needs more than 32 bits.",
-                "Set ring-bits = 64, or remove the key.");
         if (job.IsExactFit)
             yield return RefuseMode("Newton sends second derivatives, and nothing clips what one patient adds to them.",
-                "Set job.training.algorithm = fedavg, or mode = off.");
-        if (job.Training.BatchSize is { } size)
+                "Remove job.training.algorithm, or set mode = off.");
+        if (job.Training is FedAvg { BatchSize: { } size })
             yield return NeedOthers("sampling-rate",
                 $"Differential privacy does not support batches of a fixed size ({size} patients): it needs Poisson "
                     + "samples.",

@@ -18,9 +18,9 @@ public sealed class PrepareInputs(TrainingJob job) : IAnalysis
     private readonly ConditionalWeakTable<AllowedGroups, TrainingJob> _allowed = [];
     private readonly ConditionalWeakTable<PreparedInputs, TrainingJob> _completed = [];
 
-    public Disclosure Limits => new(_isNeeded ? 1 : 0) { Sums = _isNeeded ? [PreparationStatistics.Sums] : [] };
+    public Disclosure Limits => new(_isNeeded ? 1 : 0) { Sums = _isNeeded ? [InputStatistics.Sums] : [] };
 
-    public VectorLengths Longest => _isNeeded ? new(PreparationStatistics.Before(job.Inputs).Length) : default;
+    public VectorLengths Longest => _isNeeded ? new(InputStatistics.Before(job.Inputs).Length) : default;
 
     /// <summary>The job with its inputs decided. The same findings give the same object.</summary>
     public TrainingJob JobIn(State state)
@@ -35,13 +35,13 @@ public sealed class PrepareInputs(TrainingJob job) : IAnalysis
         if (!_isNeeded || state.Sums > 0)
             return null;
         var allowed = FindAllowed(state);
-        return allowed.Ask("prepare", PreparationStatistics.Before(allowed.Inputs));
+        return allowed.Ask("prepare", InputStatistics.Before(allowed.Inputs));
     }
 
     public State Update(State state, OpenSum sum)
     {
         var allowed = FindAllowed(state);
-        var found = PreparationStatistics.Complete(allowed.Inputs, sum.Totals.AsSpan());
+        var found = InputStatistics.Complete(allowed.Inputs, sum.Totals.AsSpan());
         // Only now is the length of an update known.
         SettingFault.ThrowIfAny(ModelRules.FindFaults(Complete(allowed, found)));
         return state.With(found);
@@ -55,7 +55,7 @@ public sealed class PrepareInputs(TrainingJob job) : IAnalysis
     }
 
     private static TrainingJob Complete(TrainingJob allowed, PreparedInputs found) =>
-        allowed.With(found.Preparation) with
+        allowed.With(found.Form) with
         {
             Patients = allowed.Patients > 0 ? allowed.Patients : found.Rows,
             DistinctPatients = found.Patients < found.Rows ? found.Patients : 0,
@@ -66,7 +66,7 @@ public sealed class PrepareInputs(TrainingJob job) : IAnalysis
 
     private TrainingJob Restrict(AllowedGroups groups)
     {
-        var allowed = job with { Model = job.Model.With(groups.Preparation) };
+        var allowed = job with { Model = job.Model.With(groups.Form) };
         if (groups.HasSmallTest)
             allowed = allowed with { Evaluation = job.Evaluation with { ByHospitals = false } };
         if (job.Patients > 0 || _isNeeded)

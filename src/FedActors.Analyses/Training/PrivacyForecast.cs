@@ -81,7 +81,7 @@ public sealed record PrivacyForecast(
 
         var found = MembershipBound.Found(accountant, FalseAlarms);
         // Only a tuned training has equal rounds.
-        var course = run.Model is TrainingJob { FollowsRecipe: false, OnlyTests: false } ? TraceCourse(noise) : [];
+        var course = run.Model is TrainingJob { IsDpAuto: false, OnlyTests: false } ? TraceCourse(noise) : [];
         var forecast = new PrivacyForecast(noise.Multiplier, enforced, shown, course, null, [], found);
         if (run.Model is TrainingJob { OnlyTests: false } training)
         {
@@ -98,10 +98,6 @@ public sealed record PrivacyForecast(
             Dropouts = [.. DropoutShares.Select(share => Dropout(run.Quorum, noise, known, share))],
         };
     }
-
-    /// <summary>Epsilon of everything that a job with noise may release, by privacy-loss distributions for continuous
-    /// noise. It is only shown, not enforced.</summary>
-    public static double ComputeShown(AnalysisRun run) => ComposeAll(run).Spent(run.Job.Privacy.Delta).Epsilon;
 
     /// <summary>One sentence for an ethics board.</summary>
     public string Meaning(PrivacyMode mode) =>

@@ -41,7 +41,7 @@ public sealed class PrivateTraining(TrainingJob job, NoisySum sums, IRandomSourc
         var perPatient = 1 / (job.Privacy.SamplingRate * nominalPatients);
         model.CopyTo(update);
         using var noise = Grid.Open(random);
-        for (var step = 0; step < job.Training.LocalSteps; step++)
+        for (var step = 0; step < job.Steps.LocalSteps; step++)
         {
             var sum = await sums.DrawAndAddAsync(splitGradients(update), noise, stop);
             Step(sum, update.Span, model.Span, perPatient, noise);
@@ -71,8 +71,8 @@ public sealed class PrivateTraining(TrainingJob job, NoisySum sums, IRandomSourc
     private void Step(
         ClippedSum sum, Span<double> weights, ReadOnlySpan<double> start, double perPatient, NoiseStream noise)
     {
-        var training = job.Training;
-        var pull = training.Algorithm == Algorithm.FedProx ? training.LearningRate * training.ProximalMu : 0;
+        var training = job.Steps;
+        var pull = training.LearningRate * training.Pull;
         foreach (var tensor in job.Model.Layout.Tensors)
         {
             var decay = tensor.IsRegularized ? training.LearningRate * training.L2 / job.Patients : 0;

@@ -1,3 +1,4 @@
+using FedActors.Analyses.Algorithms;
 using FedActors.Analyses.Checks;
 using FedActors.Analyses.Evaluation;
 using FedActors.Analyses.Groups;
@@ -26,14 +27,23 @@ public sealed class TrainKind : AnalysisKind<TrainSettings>
     /// <inheritdoc cref="TrainingBinder.Bind"/>
     public static TrainingJob Bind(TrainSettings settings, JobContext job) => TrainingBinder.Bind(settings, job);
 
-    /// <summary>Checks a job that has no dictionary yet. The result has the job's model and its noise, and must not
-    /// run.</summary>
-    /// <inheritdoc cref="TrainingBinder.Outline" path="/exception"/>
-    public static IAnalysis Outline(JobContext job)
+    public override IAnalysis Outline(JobContext job)
     {
-        var outline = TrainingBinder.Outline(new TrainKind().ReadSettings(job), job);
+        var outline = TrainingBinder.Outline(ReadSettings(job), job);
         return outline.HasNoise ? new Sequence(ListPartsWithNoise(outline)) : TrainingRounds.Alone(outline);
     }
+
+    protected override object ChooseDefaults(object? named, TrainSettings before, JobSettings job)
+    {
+        var algorithm = (TrainingAlgorithm?)named ?? TrainingAlgorithm.ChooseDefault(before.Model.Kind, job.Privacy);
+        return algorithm.WithDefaults(job.Privacy.Mode);
+    }
+
+    protected override JobContext AddDefaults(TrainSettings settings, JobContext job, Func<string, bool> isGiven) =>
+        TrainDefaults.Add(settings, job, isGiven);
+
+    protected override IEnumerable<IdleSetting> ListIdleSettings(TrainSettings settings, JobContext job) =>
+        TrainDefaults.ListIdle(settings, job);
 
     protected override IAnalysis Create(TrainSettings settings, JobContext job) =>
         new Sequence(ListParts(Bind(settings, job), settings.PatientsPerCoefficient));
@@ -52,8 +62,8 @@ public sealed class TrainKind : AnalysisKind<TrainSettings>
     {
         yield return new Publication(new Disclosure(0), (_, result) => result.WithModel(job));
         yield return new CountWithNoise(job);
-        yield return job.FollowsRecipe ? RecipeTraining.Compose(job) : TrainingRounds.Alone(job);
-        if (!job.FollowsRecipe && ModelTraits.Of(job.Model.Kind).HasHessian)
+        yield return job.IsDpAuto ? RecipeTraining.Compose(job) : TrainingRounds.Alone(job);
+        if (!job.IsDpAuto && ModelTraits.Of(job.Model.Kind).HasHessian)
             yield return new TrainedRegression(job, _ => job);
         yield return new EvaluateWithNoise(job);
     }

@@ -1,6 +1,8 @@
 using System.Collections.Immutable;
+using FedActors.Analyses.Algorithms;
 using FedActors.Analyses.Faults;
 using FedActors.Analyses.Fits;
+using FedActors.Analyses.Formulas;
 using FedActors.Analyses.Inputs;
 using FedActors.Analyses.Models;
 using FedActors.Analyses.Trainers;
@@ -10,7 +12,7 @@ using FedActors.Protocol.Settings;
 namespace FedActors.Analyses.Training;
 
 /// <summary>The keys of <c>analysis = train</c>.</summary>
-public sealed record TrainSettings
+public sealed record TrainSettings : IShortFormSettings
 {
     [Setting("An exact fit ends unless all hospitals together have this many patients for each coefficient. A hospital "
         + "refuses a number below the patients-per-coefficient of its policy.", Minimum = 1, Maximum = 1_000_000)]
@@ -18,19 +20,30 @@ public sealed record TrainSettings
 
     public ModelSettings Model { get; init; } = new();
 
+    [Setting("The inputs and the target as a formula. It takes the same patients as a regression: those with every "
+        + "value. Each term is one column, variable or expression. Give either this, or inputs and target.",
+        Example = "\"died ~ arm + age + log(crp)\"", IsExpression = true)]
+    public string? Formula { get; init; }
+
     /// <summary>Empty: all declared columns but the target.</summary>
     public ImmutableArray<InputSettings> Inputs { get; init; } = [];
 
     public TargetSettings Target { get; init; } = new();
 
-    public TrainingPlan Training { get; init; } = new();
+    public TrainingAlgorithm Training { get; init; } = new FedAvg();
 
     public EvaluationPlan Evaluation { get; init; } = new();
 
-    /// <summary>The inputs and the target before the dictionary has added anything.</summary>
-    /// <exception cref="FaultException">The settings of an input or of the target do not fit together.</exception>
-    public Preparation ToPreparation() =>
-        new([.. Inputs.Select(input => input.ToPlan())], Target.ToPlan(FindUsualOutcome()));
+    public ShortForm ToShortForm()
+    {
+        if (Formula is null)
+            return new ShortForm([.. Inputs.Select(input => input.ToPlan())], Target.ToPlan(FindUsualOutcome()));
+        if (!Inputs.IsEmpty || !Target.IsEmpty)
+            throw SettingFault.Refuse(InputFaults.NotAllowedTogether, "formula",
+                "The job has a formula, and also inputs or a target.", "Remove the formula, or the other keys.");
+        var terms = AdditiveFormula.Parse(Formula, "formula");
+        return (this with { Formula = null, Inputs = terms.Inputs, Target = terms.Target }).ToShortForm();
+    }
 
     // Null if the model has a choice. The dictionary then decides.
     private OutcomeKind? FindUsualOutcome()

@@ -1,3 +1,4 @@
+using FedActors.Analyses.Algorithms;
 using FedActors.Analyses.Faults;
 using FedActors.Analyses.Fits;
 using FedActors.Analyses.Inputs;
@@ -32,7 +33,7 @@ public sealed class TrainedRegression : IAnalysis
 
     private readonly TrainingJob _job;
     private readonly Func<State, TrainingJob> _jobIn;
-    private readonly TrainingPlan _training;
+    private readonly TrainingAlgorithm _training;
     private readonly bool _isExact;
     private readonly FitModel _fitting;
 
@@ -152,7 +153,7 @@ public sealed class TrainedRegression : IAnalysis
     }
 
     private static bool LacksEntryTimes(ModelPlan model) =>
-        model.Kind == ModelKind.Cox && model.Preparation.Target.Start is null;
+        model.Kind == ModelKind.Cox && model.Form.Target.Start is null;
 
     private Fit AdoptWeights(State state)
     {
@@ -177,7 +178,7 @@ public sealed class TrainedRegression : IAnalysis
         return new FitMethod(family, model.Layout.Length)
         {
             Model = (SecondOrderModel)ModelCatalog.Create(model),
-            L2 = _training.L2,
+            L2 = _training.Penalty,
             MostInSearch = _training.Rounds,
             Errors = StandardErrors.Automatic,
             // Honest gradient steps can diverge, and they have revealed more than any point could.
@@ -212,18 +213,19 @@ public sealed class TrainedRegression : IAnalysis
             yield return $"The model was fitted by {(method.Objective.IsWide ? "L-BFGS" : "Newton's method")} with "
                 + $"step halving, from {search.Sums} exact sums over all hospitals. Every row has the same weight.";
         else
-            yield return $"The model was trained with {EnumText.Of(_training.Algorithm)}.";
+            yield return $"The model was trained with {_training.Name}.";
         if (decided.Privacy is { DerivesClip: true, Mode: PrivacyMode.PatientLocal or PrivacyMode.PatientDistributed })
             yield return "A patient with several rows has the same weight as a patient with one row.";
         if (method.IsCox)
             yield return "The Cox model is stratified by hospital, and uses Efron's method for tied times.";
-        if (decided.Model.Preparation.Target.Start is { } start)
+        if (decided.Model.Form.Target.Start is { } start)
             yield return $"A row is at risk only after its entry time '{start}'.";
         if (decided.Model.Outcome == OutcomeKind.Class)
             yield return $"Each class is compared with '{decided.Model.Classes[0]}'.";
-        if (_training.L2 > 0)
-            yield return $"A ridge penalty (l2 = {NumberText.Of(_training.L2)}) pulls the coefficients towards 0. So "
-                + "there are no p-values, and intervals are approximate. To turn the penalty off, set training.l2 = 0.";
+        if (_training.Penalty > 0)
+            yield return $"A ridge penalty (l2 = {NumberText.Of(_training.Penalty)}) pulls the coefficients towards 0. "
+                + "So there are no p-values, and intervals are approximate. To turn the penalty off, "
+                + "set training.l2 = 0.";
         if (decided.Evaluation.HeldOut > 0)
             yield return "Held-out patients are not in the fit. To fit all patients, set evaluation.held-out = 0.";
     }

@@ -18,7 +18,7 @@ internal static class TrainingBinder
     {
         var dictionary = context.Columns;
         var job = Read(settings, context);
-        var declared = DeclaredInputs.Bind(job.Model.Preparation, dictionary, job.Inputs.Use);
+        var declared = DeclaredInputs.Bind(job.Model.Form, dictionary, job.Inputs.Use);
         job = job with { Model = job.Model.With(declared) };
         SettingFault.ThrowIfAny(ModelRules.FindFaults(job));
 
@@ -26,7 +26,7 @@ internal static class TrainingBinder
             job = AddConstants(job, new PublicConstants(dictionary));
         job = Inherit(job);
         if (job.IsDecided)
-            job = job.With(job.Model.Preparation);
+            job = job.With(job.Model.Form);
         SettingFault.ThrowIfAny(PlanRules.FindFaults(job));
         return job;
     }
@@ -36,7 +36,7 @@ internal static class TrainingBinder
     public static TrainingJob Outline(TrainSettings settings, JobContext context)
     {
         var job = Read(settings, context);
-        var hasOutcome = job.Model.Preparation.Target.Kind is not null;
+        var hasOutcome = job.Model.Form.Target.Kind is not null;
         var faults = PlanRules.FindFaults(job);
         SettingFault.ThrowIfAny(faults.Where(fault => hasOutcome || fault.Number != TrainerFaults.MetricNotOfModel));
         return job;
@@ -44,25 +44,25 @@ internal static class TrainingBinder
 
     private static TrainingJob Read(TrainSettings settings, JobContext context)
     {
-        var model = settings.Model.ToPlan().With(settings.ToPreparation());
+        var model = settings.Model.ToPlan().With(settings.ToShortForm());
 
         // Results lead with the chosen metric.
         var evaluation = settings.Evaluation;
         var metrics = evaluation.Metrics.OrderBy(metric => metric.Name != evaluation.Metric);
         var job = new TrainingJob(context, model, settings.Training, evaluation with { Metrics = [.. metrics] });
         // A job that scales all its inputs itself gets the learning rate of inputs with a deviation of 1.
-        return model.IsDecided ? job.With(model.Preparation) : job;
+        return model.IsDecided ? job.With(model.Form) : job;
     }
 
     private static TrainingJob AddConstants(TrainingJob job, PublicConstants constants)
     {
-        var scaled = constants.Scale(job.Model.Preparation);
+        var scaled = constants.Scale(job.Model.Form);
         var model = job.Model.With(scaled);
-        if (job.FollowsRecipe)
+        if (job.IsDpAuto)
             return job with { Model = model };
         // Skewed values lie at one end of their range. They need shorter steps than values around their mean.
         var squaredLength = Math.Max(model.Features.Length, constants.BoundSquaredLength(scaled));
-        job = job with { Model = model, Training = job.Training.For(model, squaredLength) };
+        job = job with { Model = model, Training = job.Training.Suit(model, squaredLength) };
         if (!job.Privacy.DerivesClip || job.Privacy.Mode == PrivacyMode.Hospital)
             return job;
         return job with { Job = job.Job.With(job.Privacy with { Clip = constants.ChooseClip(scaled) }) };
@@ -82,16 +82,16 @@ internal static class TrainingBinder
         if (job.IsDecided)
             throw RefuseStart("The job has inherited inputs, but has decided its own.");
         var earlier = ReadInherited(inherited);
-        if (!earlier.IsDecided || !earlier.Completes(job.Model.Preparation))
+        if (!earlier.IsDecided || !earlier.Completes(job.Model.Form))
             throw RefuseStart("The inputs of the earlier model are not those that the job asks for.");
         return job with { Model = job.Model.With(earlier) };
     }
 
-    private static Preparation ReadInherited(string description)
+    private static ShortForm ReadInherited(string description)
     {
         try
         {
-            return ModelJson.Parse(description).Preparation;
+            return ModelJson.Parse(description).Form;
         }
         catch (JsonException)
         {

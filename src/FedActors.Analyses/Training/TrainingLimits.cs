@@ -1,10 +1,10 @@
 using System.Collections.Immutable;
+using FedActors.Analyses.Algorithms;
 using FedActors.Analyses.Models;
 using FedActors.Analyses.Trainers;
 using FedActors.Core.Results;
 using FedActors.Core.Settings;
 using FedActors.Core.Steps;
-using FedActors.Protocol.Faults;
 
 namespace FedActors.Analyses.Training;
 
@@ -12,7 +12,7 @@ namespace FedActors.Analyses.Training;
 /// A hospital's limits on the settings that shape its update. Without limits, a job could choose settings that make
 /// an update reveal more about patients than training needs.
 /// </summary>
-/// <param name="Algorithms">The allowed algorithms.</param>
+/// <param name="Algorithms">The names of the allowed algorithms.</param>
 /// <param name="MinimumRange">The smallest <see cref="SecureAggregationPlan.Range"/>.</param>
 /// <param name="MinimumRangePerPath">The smallest range divided by steps times their length. A smaller range shortens
 /// nearly every update to the same size, and a sum of such updates tells the signs of single hospitals.</param>
@@ -27,7 +27,7 @@ namespace FedActors.Analyses.Training;
 /// noise. A hospital evaluates a model on no more patients than the cap, and figures over a few patients tell each
 /// one's values.</param>
 public sealed record TrainingLimits(
-    ImmutableArray<Algorithm> Algorithms,
+    ImmutableArray<string> Algorithms,
     double MinimumRange,
     double MinimumRangePerPath,
     double MaximumLearningRate,
@@ -38,6 +38,9 @@ public sealed record TrainingLimits(
     long MaximumWeights,
     long MinimumWeightCap)
 {
+    /// <summary>The names that <see cref="Algorithms"/> can have.</summary>
+    public static IEnumerable<string> AlgorithmNames => TrainingAlgorithm.Names.Prepend(TrainingAlgorithm.OnlySums);
+
     /// <summary>The number of weights of a model of FedActors. This does not create the model, which may be
     /// huge.</summary>
     public static double WeightsOf(ModelPlan model)
@@ -60,10 +63,10 @@ public sealed record TrainingLimits(
     {
         // Sums have no steps, and each hospital's numbers count once.
         if (model is not TrainingJob { OnlyTests: false } job)
-            return [CheckAlgorithm(Algorithm.Sum)];
+            return [CheckAlgorithm(TrainingAlgorithm.OnlySums)];
 
-        var algorithm = CheckAlgorithm(job.Training.Algorithm);
-        if (job.IsExactFit || job is { FollowsRecipe: true, Model.IsProgram: false })
+        var algorithm = CheckAlgorithm(job.Training.Name);
+        if (job.IsExactFit || job is { IsDpAuto: true, Model.IsProgram: false })
             return [algorithm, CheckWeights(job.Model)];
         // The hospital chose the program and its first weights itself. The job's settings for steps do not reach it.
         if (job.Model.IsProgram)
@@ -76,8 +79,8 @@ public sealed record TrainingLimits(
 
     private static string Write(double value) => RuleVerdict.Write(value);
 
-    private RuleVerdict CheckAlgorithm(Algorithm algorithm) => Judge("algorithms", Algorithms.Contains(algorithm),
-        EnumText.Of(algorithm), string.Join(" or ", Algorithms.Select(one => EnumText.Of(one))));
+    private RuleVerdict CheckAlgorithm(string name) =>
+        Judge("algorithms", Algorithms.Contains(name), name, string.Join(" or ", Algorithms));
 
     private RuleVerdict CheckWeights(ModelPlan model)
     {
@@ -102,7 +105,7 @@ public sealed record TrainingLimits(
 
     private IEnumerable<RuleVerdict> CheckSteps(TrainingJob job)
     {
-        var training = job.Training;
+        var training = job.Steps;
         var range = job.SecureAggregation.Range;
         var path = training.LocalSteps * training.LearningRate;
         yield return Judge("minimum-range-per-path", range >= MinimumRangePerPath * path,
@@ -114,11 +117,11 @@ public sealed record TrainingLimits(
             $"{training.LocalSteps} local steps", $"at most {MaximumLocalSteps}");
         yield return CheckPenalty(job);
 
-        var mu = training.Algorithm == Algorithm.FedProx ? training.ProximalMu : 0;
+        var mu = training.Pull;
         yield return Judge("maximum-proximal-mu", mu <= MaximumProximalMu,
             $"proximal-mu {Write(mu)}", $"at most {Write(MaximumProximalMu)}");
 
-        var size = training.BatchSize;
+        var size = training.Batch;
         yield return Judge("minimum-batch-size", size is null || size >= MinimumBatchSize,
             size is null ? "batches of all patients" : $"batches of {size} patients", $"at least {MinimumBatchSize}");
     }
@@ -126,7 +129,7 @@ public sealed record TrainingLimits(
     // The rule waits until the patients are counted. No hospital answers a TrainingStep without their number.
     private RuleVerdict CheckPenalty(TrainingJob job)
     {
-        var l2 = job.Training.L2;
+        var l2 = job.Steps.L2;
         var isCounted = job.Patients > 0;
         var patients = isCounted ? $"{job.Patients} patients" : "patients who are not counted yet";
         return Judge("maximum-l2-per-patient", !isCounted || l2 <= MaximumL2PerPatient * job.Patients,

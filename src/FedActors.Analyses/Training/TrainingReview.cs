@@ -20,7 +20,8 @@ public static class TrainingReview
         if (iterations.IsEmpty)
             return result;
 
-        var summary = new TrainingSummary(job.NameMethod(), iterations.Length, job.Training.L2, job.Job.Terms.Seed);
+        var summary =
+            new TrainingSummary(job.Training.Name, iterations.Length, job.Training.Penalty, job.Job.Terms.Seed);
         var included = RoundSummary.CountRounds(iterations);
         var rows = result.Hospitals.Select(name => new ParticipationRow(name, included.GetValueOrDefault(name)));
         result = result.WithTraining(summary)

@@ -1,7 +1,6 @@
 using FedActors.Analyses.Evaluation;
 using FedActors.Analyses.Faults;
 using FedActors.Analyses.Models;
-using FedActors.Analyses.Optimisers;
 using FedActors.Analyses.Scoring;
 using FedActors.Analyses.Trainers;
 using FedActors.Core.Results;
@@ -25,7 +24,7 @@ public sealed class TrainingRounds(TrainingJob job, Func<State, TrainingJob> job
         get
         {
             var weights = CountMostWeights();
-            var vectors = 1 + AggregationStrategies.Create(job).FirstState(1).Length;
+            var vectors = 1 + job.Steps.CreateStrategy().FirstState(1).Length;
             return new VectorLengths
             {
                 InTraining = weights + (job.HospitalsEvaluate ? FederatedEvaluation.Counts(job.Widen()) : 0),

@@ -1,3 +1,4 @@
+using FedActors.Analyses.Models;
 using FedActors.Core.Settings;
 using FedActors.Core.Steps;
 
@@ -13,6 +14,21 @@ public sealed class ValidateKind : AnalysisKind<ValidateSettings>
     public override string Summary => "Tests a score or a finished model on all selected patients.";
 
     protected override bool AllowsNoise => true;
+
+    protected override JobContext AddDefaults(ValidateSettings settings, JobContext job, Func<string, bool> isGiven)
+    {
+        job = base.AddDefaults(settings, job, isGiven);
+        return settings.Model.Description is null ? job : job.AllowLongRounds(isGiven);
+    }
+
+    protected override IEnumerable<IdleSetting> ListIdleSettings(ValidateSettings settings, JobContext job)
+    {
+        var idle = base.ListIdleSettings(settings, job);
+        if (settings.Model.Description is { } description && ModelJson.Parse(description).IsProgram)
+            return idle;
+        return idle.Concat(IdleSetting.List("no program of the hospitals tests the model",
+            "name a program's model in model.from", "model.sha256", "model.settings", "evaluation.minimum-patients"));
+    }
 
     protected override IAnalysis Create(ValidateSettings settings, JobContext job) =>
         new Sequence(new ValidationJob(settings, job).ListParts());

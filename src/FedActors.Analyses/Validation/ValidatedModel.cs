@@ -1,4 +1,5 @@
 using System.Text.Json;
+using FedActors.Analyses.Algorithms;
 using FedActors.Analyses.Evaluation;
 using FedActors.Analyses.Faults;
 using FedActors.Analyses.Formulas;
@@ -22,14 +23,14 @@ internal sealed class ValidatedModel : IValidated, IHeir
     private const string Key = "model.from";
 
     private readonly TrainingJob _job;
-    private readonly Preparation _preparation;
+    private readonly ShortForm _form;
     private readonly DataDictionary _dictionary;
     private readonly string _identity;
 
     public ValidatedModel(ValidateSettings settings, JobContext job)
     {
         _job = ReadJob(settings, job);
-        _preparation = _job.Model.Preparation;
+        _form = _job.Model.Form;
         _dictionary = job.Columns;
         _identity = job.StartWeights is { } weights
             ? $"SHA-256 {_job.Identify(weights)}"
@@ -43,7 +44,7 @@ internal sealed class ValidatedModel : IValidated, IHeir
             throw SettingFault.Refuse(InputFaults.MissingKey, "evaluation.metrics", "The model has no target.",
                 "Declare the metrics that its program sends, as in the job that trained it.");
 
-        foreach (var input in _preparation.Inputs)
+        foreach (var input in _form.Inputs)
             RequireSameMeaning(input);
         if (Target is { Unit: { } unit, Columns: [var measured, ..] })
             RequireSameUnit(measured, unit);
@@ -65,7 +66,7 @@ internal sealed class ValidatedModel : IValidated, IHeir
         Work = [$"tests a finished model ({NameKind()})", $"Model: {_identity}"],
     };
 
-    private TargetPlan Target => _preparation.Target;
+    private TargetPlan Target => _form.Target;
 
     public IEnumerable<Fault> FindFaults(int hospitals) => ModelRules.CheckVersion(_job.Model);
 
@@ -76,11 +77,11 @@ internal sealed class ValidatedModel : IValidated, IHeir
             return null;
         var trained = ModelJson.Read(description);
         var isSame = trained.Trainer == _job.Model.Trainer
-            && trained.With(trained.Preparation.WithoutNumbers()).HasWeightsOf(_job.Model);
+            && trained.With(trained.Form.WithoutNumbers()).HasWeightsOf(_job.Model);
         return isSame ? description.ToJsonString() : null;
     }
 
-    // The same rows as Records.Usable leaves to a trainer.
+    // The same rows as ModelRows.Usable leaves to a trainer.
     public void AddTo(Selection selection)
     {
         if (Outcome == OutcomeKind.Survival)
@@ -88,7 +89,7 @@ internal sealed class ValidatedModel : IValidated, IHeir
                 Target.Start is { } start ? Read(start) : null, Read(Target.Time), Read(Target.Event)));
         else
             AddTarget(selection);
-        foreach (var input in _preparation.Inputs.Where(input => input.Missing == MissingRule.Drop))
+        foreach (var input in _form.Inputs.Where(input => input.Missing == MissingRule.Drop))
         {
             selection.Need(Key, Read(input.Column));
             if (input.Transform == Transform.Log)
@@ -110,7 +111,7 @@ internal sealed class ValidatedModel : IValidated, IHeir
 
     public JobResult Finish(State state, JobResult result)
     {
-        var inputs = _preparation.Inputs.Where(input => input.Kind == ColumnKind.Category);
+        var inputs = _form.Inputs.Where(input => input.Kind == ColumnKind.Category);
         foreach (var input in inputs.Where(input => Declare(input.Column).Values.Except(input.Values).Any()))
             result = result.Warn(AnalysisFaults.InputsChanged,
                 $"The model does not know all values of '{input.Column}'. "
@@ -132,7 +133,7 @@ internal sealed class ValidatedModel : IValidated, IHeir
             Metrics = test.Metrics,
             HeldOut = 0,
         };
-        return new TrainingJob(job, ReadModel(settings.Model, job.Start), TrainingPlan.None, evaluation);
+        return new TrainingJob(job, ReadModel(settings.Model, job.Start), TrainingAlgorithm.None, evaluation);
     }
 
     private static ModelPlan ReadModel(FinishedModelSettings settings, JobStart start)

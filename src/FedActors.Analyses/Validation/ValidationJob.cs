@@ -46,7 +46,7 @@ internal sealed class ValidationJob
         _decisions = ReadDecisions(settings.Thresholds);
     }
 
-    private TargetPlan Target => _validated.Finished?.Model.Preparation.Target ?? new TargetPlan();
+    private TargetPlan Target => _validated.Finished?.Model.Form.Target ?? new TargetPlan();
 
     public IEnumerable<IAnalysis> ListParts() =>
         _job.HasNoise ? new NoisyValidation(_settings, _job, _validated, _selection).ListParts() : ListExactParts();

@@ -84,7 +84,7 @@ internal sealed class FinishedModel
         var own = new ValidateKind().ReadSettings(job) with { Prediction = null };
         if (Model is { } model)
         {
-            var outline = ModelJson.Describe(model.With(model.Preparation.WithoutNumbers()));
+            var outline = ModelJson.Describe(model.With(model.Form.WithoutNumbers()));
             own = own with { Model = own.Model with { Description = outline.ToJsonString() } };
         }
         var terms = job.Terms with { StartFrom = _origin.Job.Job.Terms.Name, Weights = null };

@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
 using FedActors.Analyses.Inputs;
-using FedActors.Analyses.Models;
 using FedActors.Protocol.Faults;
 using FedActors.Runtime.Hocon;
 
@@ -22,19 +21,15 @@ internal sealed class InputSection(SettingReader records)
         return [.. inputs.Keys.Select(column => ReadInput(inputs.Section(column), column))];
     }
 
-    /// <param name="kind">Of the job's model; null if it has none.</param>
-    public TargetSettings ReadTarget(HoconReader job, string key, ModelKind? kind)
+    /// <summary>A name is one column, and a list has several labels. A section says more.</summary>
+    public TargetSettings ReadTarget(HoconReader job, string key)
     {
-        var needsTarget = kind is not (null or ModelKind.External);
-        if (!job.Has(key) && !needsTarget)
+        if (!job.Has(key))
             return new TargetSettings();
-        if (kind == ModelKind.External && job.HasList(key))
+        if (job.HasList(key))
             return ReadLabels(job.Texts(key));
         if (job.HasSection(key))
-            return ReadTargetSection(job.Section(key), kind);
-        if (kind == ModelKind.Cox && job.Has(key))
-            job.Report(InputFaults.WrongType, "A survival model needs a time and an event.",
-                key, "Write target { time = days, event = died }.");
+            return ReadTargetSection(job.Section(key));
         return new TargetSettings { Column = ReadColumn(job, key) };
     }
 
@@ -59,10 +54,10 @@ internal sealed class InputSection(SettingReader records)
         return input;
     }
 
-    private TargetSettings ReadTargetSection(HoconReader section, ModelKind? kind)
+    private TargetSettings ReadTargetSection(HoconReader section)
     {
-        var isSurvival = section.Has("time") || section.Has("event") || kind == ModelKind.Cox;
-        var target = records.Read<TargetSettings>(section, isSurvival ? EnumText.Of(ModelKind.Cox) : "");
+        var isSurvival = section.Has("time") || section.Has("event");
+        var target = records.Read<TargetSettings>(section, isSurvival ? TargetSettings.OfSurvival : "");
         string[] required = isSurvival ? ["time", "event"] : ["column"];
         foreach (var key in required.Where(key => !section.IsFaulty(key)))
             ReadColumn(section, key);

@@ -97,13 +97,16 @@ public sealed class JobFile
     public AnalysisRun? CheckWithoutTable()
     {
         var job = Read();
-        var takesAll = NameInFaults(() => WantedColumns.Find(job))?.TakesAllColumns == true;
+        var takesAll = NameInFaults(() => _catalog.FindShortForm(job))?.TakesAllColumns == true;
         var needsTable = job.Dictionary.IsEmpty || takesAll && job.Dictionary.Any(entry => entry.IsPattern);
         if (!needsTable && TryCheck(job, _study?.NameHospitals() ?? []) is { } run)
             return run;
-        return Trains && job.Settings.Variables.IsEmpty
-            ? NameInFaults(() => AnalysisRun.Open(job.Compile(), TrainKind.Outline))
-            : null;
+        if (!job.Settings.Variables.IsEmpty)
+            return null;
+        var analysis = _catalog.Find(job.Settings.Analysis)!;
+        if (NameInFaults(() => analysis.Outline(JobContext.Read(job.Compile()))) is not { } outline)
+            return null;
+        return NameInFaults(() => AnalysisRun.Open(job.Compile(), _ => outline));
     }
 
     /// <summary>Builds the analysis of this file's job, after the caller has completed the job.</summary>

@@ -39,7 +39,7 @@ internal sealed class JobReader(JobText text, AnalysisCatalog catalog, List<Faul
         var known = faults.Count;
         if (ReadAnalysis() is not { } analysis)
             return null;
-        var config = DependentDefaults.AddTo(text, analysis);
+        var config = text.Given;
         var job = HoconReader.Of(config, "job", text.Path, faults);
         var terms = ReadTerms(job);
         _records.ByHand[typeof(ImmutableArray<Definition>)] = (section, _) => DefinitionSection.ReadVariables(section);
@@ -51,6 +51,7 @@ internal sealed class JobReader(JobText text, AnalysisCatalog catalog, List<Faul
             MinimumCount = ChooseMinimumCount(job, settings.MinimumCount),
             Privacy = CompletePrivacy(settings.Privacy, job.Section("privacy"), terms.Participation),
         };
+        _records.DefaultsOfChoice = (named, before) => analysis.ChooseDefaults(named, before, settings);
         var own = Own.Read(analysis, job);
 
         job.Section("data");
@@ -61,19 +62,23 @@ internal sealed class JobReader(JobText text, AnalysisCatalog catalog, List<Faul
         if (faults.Count > known)
             return null;
 
-        Idle = [.. IdleSettings.List(settings, own, Own.Finished)];
+        var context = new JobContext(terms with { Weights = Own.WeightsHash }, settings.WithOwn(own));
+        var all = analysis.ListIdleSettings(context).Concat(_records.KeysOfOtherOptions)
+            .Concat(IdleSetting.ListForPrivacy(settings.Privacy));
+        Idle = [.. all.DistinctBy(idle => idle.Key)];
         foreach (var idle in Idle)
             CheckIdle(job, idle);
         if (faults.Count > known)
             return null;
-        return AddVariables(new JobContext(terms with { Weights = Own.WeightsHash }, settings.WithOwn(own)));
+        return AddVariables(analysis.AddDefaults(context, key => config.HasPath($"job.{key}")));
     }
 
     private JobContext AddVariables(JobContext job)
     {
         try
         {
-            var variables = UsedVariables.List(job, [.. study?.Variables ?? [], .. Own.Finished?.Variables ?? []]);
+            var variables =
+                UsedVariables.List(job, catalog, [.. study?.Variables ?? [], .. Own.Finished?.Variables ?? []]);
             return job with { Settings = job.Settings with { Variables = variables } };
         }
         // The job's analysis reports this fault.

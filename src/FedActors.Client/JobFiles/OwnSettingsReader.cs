@@ -18,14 +18,13 @@ internal sealed class OwnSettingsReader
     private const string StartKey = "start";
 
     private readonly SettingReader _records;
-    private ModelKind? _kind;
 
     public OwnSettingsReader(SettingReader records)
     {
         _records = records;
         var columns = new InputSection(records);
         records.ByHand[typeof(ImmutableArray<InputSettings>)] = (job, key) => columns.ReadInputs(job, key);
-        records.ByHand[typeof(TargetSettings)] = (job, key) => columns.ReadTarget(job, key, _kind);
+        records.ByHand[typeof(TargetSettings)] = (job, key) => columns.ReadTarget(job, key);
         records.ByHand[typeof(ModelSettings)] = (job, key) => ReadModel(job.Section(key));
         records.ByHand[typeof(FinishedModelSettings)] = (job, key) => ReadFinishedModel(job.Section(key));
         records.ByHand[typeof(ImmutableArray<Metric>)] = (evaluation, key) => ReadMetrics(evaluation.Section(key));
@@ -69,15 +68,11 @@ internal sealed class OwnSettingsReader
     private ModelSettings ReadModel(HoconReader section)
     {
         var model = _records.Read<ModelSettings>(section);
-        _kind = model.Kind;
         if (section.Keys.Contains(FinishedModel.Key) && section.Has(FinishedModel.Key))
             section.Report(InputFaults.NotAllowedTogether, "Only a validation reads a finished model.",
                 FinishedModel.Key, "Set analysis = validate. To train a model further, write start-from.");
         if (model.Kind != ModelKind.External)
             return model;
-        if (model.Trainer.Length == 0)
-            section.Report(InputFaults.MissingKey, "The key 'trainer' is missing.", "trainer",
-                "Name the program that trains the model, as the hospitals' nodes do in node.hospital.trainers.");
         return ReadStart(section, model with { Settings = ProgramSettingsSection.Read(section.Section("settings")) });
     }
 

@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 using System.Globalization;
 using System.Reflection;
 using System.Runtime.InteropServices;
-using FedActors.Analyses.Trainers;
+using FedActors.Core.Settings;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Settings;
@@ -25,6 +25,15 @@ internal sealed class SettingReader
 
     /// <summary>The readers of the types that have a form of their own in a job file.</summary>
     public Dictionary<Type, ReadByHand> ByHand { get; } = [];
+
+    /// <summary>Gives the defaults of a section that is a <see cref="SettingChoice"/>.</summary>
+    /// <inheritdoc cref="Core.Steps.AnalysisKind.ChooseDefaults" path="/param"/>
+    public delegate object ChooseDefaults(object? named, object before);
+
+    public ChooseDefaults? DefaultsOfChoice { get; set; }
+
+    /// <summary>The keys that only other options of the job's choices have.</summary>
+    public List<IdleSetting> KeysOfOtherOptions { get; } = [];
 
     /// <summary>The sections that were read. Several records can share one, so the caller reports their unknown keys.
     /// </summary>
@@ -49,6 +58,8 @@ internal sealed class SettingReader
         {
             if (field.Setting?.OnlyFor is { } only && only != (kind ?? FindKind(fields, record)))
                 RefuseOtherKind(section, field.Key, only);
+            else if (SettingChoice.Find(field.Property.PropertyType) is { } choice)
+                field.Property.SetValue(record, ReadChoice(section.Section(field.Key), choice, record));
             else if (IsRead(section, field))
                 field.Property.SetValue(record, ReadValue(section, field));
         }
@@ -65,6 +76,31 @@ internal sealed class SettingReader
     {
         if (section.Keys.Contains(key) && section.Has(key) && !section.IsFaulty(KindKey))
             section.Report(InputFaults.UnknownKey, $"'{key}' is a key only for kind = {kind}.", key, "Remove it.");
+    }
+
+    private object ReadChoice(HoconReader section, SettingChoice choice, object before)
+    {
+        _sections.Add(section);
+        var names = choice.Options.Select(option => option.Name).ToList();
+        var named = section.Has(choice.Key) ? choice.FindOption(ReadName(section, choice.Key, names))!.Create() : null;
+        var record = DefaultsOfChoice!(named, before);
+        var fields = SettingFields.Of(record.GetType());
+        foreach (var field in fields.Where(field => section.Has(field.Key)))
+            field.Property.SetValue(record, ReadPlain(section, field));
+
+        var others = choice.Options.SelectMany(option => SettingFields.Of(option.Type)).DistinctBy(field => field.Key);
+        var path = section.PathOf()["job.".Length..];
+        foreach (var field in others.ExceptBy(fields.Select(own => own.Key), other => other.Key))
+        {
+            // A command line can replace the option. The value must be sound all the same.
+            if (section.Has(field.Key))
+                ReadPlain(section, field);
+            var owners = string.Join(" or ", choice.ListOwners(field.Key));
+            KeysOfOtherOptions.Add(new IdleSetting(
+                $"{path}.{field.Key}", $"the {choice.Key} is {choice.Name(record)}",
+                    $"set {path}.{choice.Key} = {owners}"));
+        }
+        return record;
     }
 
     private HoconReader Locate(HoconReader section, SettingField field)
@@ -137,14 +173,15 @@ internal sealed class SettingReader
     private static object ReadSingle(HoconReader section, string key, Type type, SettingAttribute setting)
     {
         if (type.IsEnum)
-            return ReadName(section, key, type);
+            return ReadEnum(section, key, type);
         if (type == typeof(int))
             return (int)section.Integer(
                 key, int.CreateSaturating(setting.Minimum), int.CreateSaturating(setting.Maximum));
         if (type == typeof(long))
             return section.Integer(key, (long)setting.Minimum, (long)setting.Maximum);
+        // Adding 0 turns -0 into 0, which has another hash.
         if (type == typeof(double))
-            return section.Number(key, setting.Minimum, setting.Maximum);
+            return section.Number(key, setting.Minimum, setting.Maximum) + 0.0;
         if (type == typeof(bool))
             return section.Switch(key);
         if (type == typeof(string))
@@ -156,17 +193,22 @@ internal sealed class SettingReader
         static TimeSpan ToTime(double seconds) => TimeSpan.FromSeconds(Math.Min(seconds, int.MaxValue));
     }
 
-    // Statisticians write HC0 and ATE, so upper case is accepted too.
-    private static Enum ReadName(HoconReader section, string key, Type type)
+    private static Enum ReadEnum(HoconReader section, string key, Type type)
     {
-        // No job can choose this one. It only names "no training" in a policy.
-        var values = Enum.GetValues(type).Cast<Enum>().Except([Algorithm.Sum]).ToDictionary(EnumText.Of);
-        if (values.TryGetValue(section.Text(key).ToLowerInvariant(), out var value))
-            return value;
+        var values = Enum.GetValues(type).Cast<Enum>().ToDictionary(EnumText.Of);
+        return values[ReadName(section, key, [.. values.Keys])];
+    }
+
+    // Statisticians write HC0 and ATE, so upper case is accepted too.
+    private static string ReadName(HoconReader section, string key, List<string> names)
+    {
+        var name = section.Text(key).ToLowerInvariant();
+        if (names.Contains(name))
+            return name;
         if (!section.IsFaulty(key))
-            section.OneOf(key, [.. values.Keys.Order(StringComparer.Ordinal)]);
+            section.OneOf(key, [.. names.Order(StringComparer.Ordinal)]);
         // After a fault, any value will do.
-        return values.Values.First();
+        return names[0];
     }
 
     private object ReadList(HoconReader section, string key, Type item, SettingAttribute setting)

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Text.Json;
 using System.Text.RegularExpressions;
+using FedActors.Analyses;
 using FedActors.Analyses.Formulas;
 using FedActors.Core.Dictionaries;
 using FedActors.Core.Settings;
@@ -13,9 +14,10 @@ namespace FedActors.Client.JobFiles;
 internal static partial class UsedVariables
 {
     /// <param name="inherited">Those of the study, and of the model that the job tests.</param>
-    public static ImmutableArray<Definition> List(JobContext job, IEnumerable<Definition> inherited)
+    public static ImmutableArray<Definition> List(
+        JobContext job, AnalysisCatalog catalog, IEnumerable<Definition> inherited)
     {
-        var own = job.Settings.Variables.AddRange(ListUnnamed(job));
+        var own = job.Settings.Variables.AddRange(ListUnnamed(job, catalog));
         var texts = ListTexts(job.Settings.Own).Append(job.Where).Concat(own.Select(variable => variable.Is));
         var names = texts.SelectMany(text => ExpressionText.ListNames(text).Append(text))
             .ToHashSet(StringComparer.OrdinalIgnoreCase);
@@ -31,10 +33,10 @@ internal static partial class UsedVariables
     }
 
     // An input such as I(weight < 2500) is a variable with its text as its name.
-    private static IEnumerable<Definition> ListUnnamed(JobContext job)
+    private static IEnumerable<Definition> ListUnnamed(JobContext job, AnalysisCatalog catalog)
     {
         var dictionary = new DataDictionary(job.Dictionary);
-        var listed = WantedColumns.Find(job)?.ListColumns() ?? [];
+        var listed = catalog.FindShortForm(job)?.ListColumns() ?? [];
         return listed.Where(name => Call().IsMatch(name) && dictionary.Find(name) is null)
             .Where(name => !job.Dictionary.IsEmpty || name.StartsWith("I(", StringComparison.Ordinal))
             .Select(name => new Definition(name, name));

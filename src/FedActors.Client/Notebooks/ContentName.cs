@@ -1,7 +1,6 @@
 using System.Text.Json.Nodes;
 using FedActors.Analyses;
 using FedActors.Analyses.Formulas;
-using FedActors.Client.JobFiles;
 using FedActors.Core.Dictionaries;
 using FedActors.Core.Settings;
 using FedActors.Core.Steps;
@@ -28,7 +27,7 @@ public static class ContentName
     {
         var job = JobContext.Read(compiled);
         var used = ListColumns(compiled);
-        if (WantedColumns.Find(job) is { TakesAllColumns: true } wanted)
+        if (AnalysisCatalog.BuiltIn.FindShortForm(job) is { TakesAllColumns: true } wanted)
             used = used.Where(column => study.Covers(column) || wanted.ListColumns().Contains(column));
         var mentioned = job.Settings.Variables.Select(variable => variable.Is).Append(job.Where)
             .SelectMany(ExpressionText.ListNames);

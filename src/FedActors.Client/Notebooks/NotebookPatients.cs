@@ -65,7 +65,7 @@ public static class NotebookPatients
     {
         var needed = predictor.ListNeeded(variables);
         var table = frame.ToTable().Keep(needed);
-        if (PreparedTable.Missing(needed.Entries.Select(column => column.Name), table) is { } missing)
+        if (TableRules.FindMissing(needed.Entries.Select(column => column.Name), table) is { } missing)
             throw new FaultException(missing with { Where = "the new patients", Fix = "Add it to the data frame." });
 
         // A formula holds beyond the range of its patients, although nothing has tested it there.

@@ -33,10 +33,10 @@ public sealed class NewPatients
         _model = model;
         _files = files;
         _cancel = cancel;
-        var inputs = model.Preparation.Inputs;
+        var inputs = model.Form.Inputs;
         _needed = new(inputs.Select(input => input.Column), StringComparer.OrdinalIgnoreCase);
         if (readsTarget)
-            _needed.UnionWith(model.Preparation.Target.Columns);
+            _needed.UnionWith(model.Form.Target.Columns);
 
         var sources = model.Variables.ListSources(_needed);
         _needed.UnionWith(sources.Entries.Select(column => column.Name));
@@ -110,11 +110,11 @@ public sealed class NewPatients
 
     private IEnumerable<string> ListAdvice(Table table)
     {
-        var preparation = _model.Preparation;
+        var form = _model.Form;
         if (_model.Baseline is { } baseline)
-            yield return $"A prediction is the risk of the event until '{preparation.Target.Time}' is "
+            yield return $"A prediction is the risk of the event until '{form.Target.Time}' is "
                 + $"{NumberText.Of(baseline.Horizon)}.";
-        foreach (var column in preparation.Inputs.Select(input => table.Find(input.Column)).OfType<Column>())
+        foreach (var column in form.Inputs.Select(input => table.Find(input.Column)).OfType<Column>())
         {
             if (ColumnChecks.PointsAdvice(column, table) is { } advice)
                 yield return $"'{column.Name}': {advice}";
@@ -123,17 +123,17 @@ public sealed class NewPatients
 
     private IEnumerable<string> ListDoubts()
     {
-        var preparation = _model.Preparation;
+        var form = _model.Form;
         int[] rows = [.. Enumerable.Range(0, Table.Rows)];
         var records = new Records(Table, rows, rows);
         return
         [
-            .. ColumnChecks.WordsAmongNumbers(preparation, records),
-            .. ColumnChecks.OutOfRange(preparation, Table),
-            .. ColumnChecks.FarFromModel(preparation, records),
-            .. ColumnChecks.RowsThatTrainingDrops(preparation, Table),
-            .. ColumnChecks.UnusualCells(preparation, records),
-            .. ColumnChecks.UnknownWords(preparation, records),
+            .. ColumnChecks.WordsAmongNumbers(form, records),
+            .. ColumnChecks.OutOfRange(form, Table),
+            .. ColumnChecks.FarFromModel(form, records),
+            .. ColumnChecks.RowsThatTrainingDrops(form, Table),
+            .. ColumnChecks.UnusualCells(form, records),
+            .. ColumnChecks.UnknownWords(form, records),
         ];
     }
 

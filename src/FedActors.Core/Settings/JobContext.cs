@@ -77,9 +77,22 @@ public sealed record JobContext(JobTerms Terms, JobSettings Settings)
     /// <summary>The job as it is signed and sent.</summary>
     public CompiledJob Compile() => CompiledJob.Seal(Terms, SettingsJson.Write(Settings)) with { Start = Start };
 
-    /// <summary>The same job with other noise. An analysis may choose its own clip, and nothing else.
+    /// <summary>The same job with other noise. Of a signed job, an analysis may change only the clip.
     /// </summary>
     public JobContext With(PrivacyPlan privacy) => this with { Settings = Settings with { Privacy = privacy } };
+
+    /// <summary>The same job with these settings of its analysis.</summary>
+    public JobContext WithOwn(object settings) => this with { Settings = Settings.WithOwn(settings) };
+
+    /// <summary>The same job with the default deadline of work that may take hours, as a program's does.</summary>
+    /// <param name="isGiven">Whether the job's file gives a key below <c>job</c>.</param>
+    public JobContext AllowLongRounds(Func<string, bool> isGiven)
+    {
+        if (isGiven("participation.deadline"))
+            return this;
+        return this with { Terms =
+            Terms with { Participation = Participation with { Deadline = TimeSpan.FromDays(1) } } };
+    }
 
     public override string ToString() => $"job {Name}";
 

@@ -46,11 +46,12 @@ public sealed record PrivacyPlan(
         Minimum = double.MinValue)]
     double Delta = 1e-6,
     [Setting("Largest norm that one patient can add to a step, in model units. In mode hospital, a whole update is "
-        + "shortened to half of it. auto: the recipe finds it. Without the recipe: the length of the longest inputs "
-        + "that the dictionary allows, or 1 for a program and for mode hospital.",
+        + "shortened to half of it. auto: the algorithm dp-auto finds it. For the others, it is the length of the "
+        + "longest inputs that the dictionary allows, or 1 for a program and for mode hospital.",
         Default = "auto", Minimum = double.MinValue, Word = "auto")]
     double Clip = 1,
-    [Setting("Probability that a patient takes part in a step, above 0 to 1.", Minimum = double.MinValue)]
+    [Setting("Probability that a patient takes part in a step, above 0 to 1. Below 1, it needs an "
+        + "algorithm such as dp-sgd.", Minimum = double.MinValue)]
     double SamplingRate = 1,
     [Setting("Reserve in the privacy budget for failed attempts, as a share of the planned sums: 0 to 10. Above 0, it "
         + "is at least the dearest sum. The noise is calculated for all of it.", Maximum = 10)]

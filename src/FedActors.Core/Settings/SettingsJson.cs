@@ -17,6 +17,7 @@ public static class SettingsJson
         PropertyNamingPolicy = JsonNamingPolicy.KebabCaseLower,
         DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull,
         AllowDuplicateProperties = false,
+        AllowOutOfOrderMetadataProperties = true,
         RespectRequiredConstructorParameters = true,
         Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping,
         Converters = { new JsonStringEnumConverter(JsonNamingPolicy.KebabCaseLower, allowIntegerValues: false) },
@@ -56,7 +57,7 @@ public static class SettingsJson
         var shape = Options.GetTypeInfo(Nullable.GetUnderlyingType(type) ?? type);
         // A newer version may add a choice, as it may add a key.
         if (shape.Type.IsEnum && value.ValueKind == JsonValueKind.String && !IsChoice(shape.Type, value.GetString()!))
-            throw Refuse(InputFaults.UnknownKey, $"This node does not know the choice {Quote(value.GetString()!)}.", place);
+            throw RefuseChoice(value, place);
         if (value.ValueKind == JsonValueKind.Array && shape.ElementType is { } itemType)
         {
             foreach (var item in value.EnumerateArray())
@@ -65,14 +66,29 @@ public static class SettingsJson
         if (value.ValueKind != JsonValueKind.Object || shape.Kind == JsonTypeInfoKind.None)
             return;
 
-        foreach (var entry in value.EnumerateObject())
+        var choice = SettingChoice.Find(type);
+        if (choice is not null)
+            shape = Options.GetTypeInfo(FindChosen(value, choice, place));
+        foreach (var entry in value.EnumerateObject().Where(entry => entry.Name != choice?.Key))
         {
             var key = $"{place}.{entry.Name}";
             var entryType = shape.ElementType ?? FindType(shape, entry.Name)
-                ?? throw Refuse(InputFaults.UnknownKey, $"This node does not know the setting {Quote(entry.Name)}.", key);
+                ?? throw Refuse(
+                    InputFaults.UnknownKey, $"This node does not know the setting {Quote(entry.Name)}.", key);
             CheckKeys(entry.Value, entryType, key);
         }
     }
+
+    private static Type FindChosen(JsonElement section, SettingChoice choice, string place)
+    {
+        var key = $"{place}.{choice.Key}";
+        if (!section.TryGetProperty(choice.Key, out var name) || name.ValueKind != JsonValueKind.String)
+            throw Refuse(InputFaults.WrongType, "A setting has no value.", key);
+        return choice.FindOption(name.GetString()!)?.Type ?? throw RefuseChoice(name, key);
+    }
+
+    private static FaultException RefuseChoice(JsonElement name, string place) =>
+        Refuse(InputFaults.UnknownKey, $"This node does not know the choice {Quote(name.GetString()!)}.", place);
 
     private static bool IsChoice(Type choices, string word) =>
         Enum.GetValues(choices).Cast<object>().Any(choice => ToElement(choice).GetString() == word);

@@ -23,6 +23,25 @@ public abstract class AnalysisKind
     /// <exception cref="FaultException">The settings are unknown or out of range.</exception>
     public abstract object ReadOwnSettings(JobContext job);
 
+    /// <summary>The defaults of a section that is a <see cref="SettingChoice"/>. A reader of job files asks this.
+    /// </summary>
+    /// <param name="named">The option that the job names, with its declared defaults; null if it names none.</param>
+    /// <param name="before">The analysis's settings, as far as they are declared before that section.</param>
+    public abstract object ChooseDefaults(object? named, object before, JobSettings job);
+
+    /// <summary>The job with the defaults that depend on other settings. The reader of a job file asks this once,
+    /// before the job is signed. Two files that mean the same must give the same job.</summary>
+    /// <param name="isGiven">Whether the file gives a key below <c>job</c>.</param>
+    public abstract JobContext AddDefaults(JobContext job, Func<string, bool> isGiven);
+
+    /// <summary>The settings that this job never reads, beside <see cref="IdleSetting.ListForPrivacy"/>.</summary>
+    public abstract IEnumerable<IdleSetting> ListIdleSettings(JobContext job);
+
+    /// <summary>Checks a job whose columns are not known yet. The result has the job's model and its noise, and must
+    /// not run. Null if the analysis can say nothing without the columns.</summary>
+    /// <exception cref="FaultException">The settings do not fit together, whatever the dictionary says.</exception>
+    public virtual IAnalysis? Outline(JobContext job) => null;
+
     /// <summary>Reads the job's own settings, and builds the analysis.</summary>
     /// <exception cref="FaultException">The settings are unknown, out of range, or do not fit together.</exception>
     public abstract IAnalysis Create(JobContext job);
@@ -43,6 +62,15 @@ public abstract class AnalysisKind<TSettings> : AnalysisKind where TSettings : n
 
     public sealed override object ReadOwnSettings(JobContext job) => ReadSettings(job);
 
+    public sealed override object ChooseDefaults(object? named, object before, JobSettings job) =>
+        ChooseDefaults(named, (TSettings)before, job);
+
+    public sealed override JobContext AddDefaults(JobContext job, Func<string, bool> isGiven) =>
+        AddDefaults(ReadSettings(job), job, isGiven);
+
+    public sealed override IEnumerable<IdleSetting> ListIdleSettings(JobContext job) =>
+        ListIdleSettings(ReadSettings(job), job);
+
     public sealed override IAnalysis Create(JobContext job)
     {
         if (job.HasNoise && !AllowsNoise)
@@ -51,6 +79,25 @@ public abstract class AnalysisKind<TSettings> : AnalysisKind where TSettings : n
                 "job.privacy.mode", "Set mode = off. docs/analyses.md says which analyses can have noise."));
         return Create(ReadSettings(job), job);
     }
+
+    /// <inheritdoc cref="AnalysisKind.ChooseDefaults"/>
+    protected virtual object ChooseDefaults(object? named, TSettings before, JobSettings job) =>
+        named ?? throw new NotSupportedException($"The analysis {Name} has no default for its choice.");
+
+    /// <inheritdoc cref="AnalysisKind.AddDefaults"/>
+    protected virtual JobContext AddDefaults(TSettings settings, JobContext job, Func<string, bool> isGiven)
+    {
+        // A paper wants all invited hospitals in every sum. Each one then needs the smallest share of the noise.
+        var allowsDropouts = job.Participation.Minimum is not null || isGiven("privacy.minimum-survivors")
+            || isGiven("privacy.minimum-survivor-share");
+        if (job.Privacy.Mode != PrivacyMode.PatientDistributed || allowsDropouts)
+            return job;
+        return job.With(job.Privacy with { MinimumSurvivorShare = 1 });
+    }
+
+    /// <inheritdoc cref="AnalysisKind.ListIdleSettings"/>
+    protected virtual IEnumerable<IdleSetting> ListIdleSettings(TSettings settings, JobContext job) =>
+        IdleSetting.ListWithoutTraining(job);
 
     /// <summary>Builds the analysis. It gives the same answer on every node.</summary>
     /// <exception cref="FaultException">The settings do not fit together, or do not fit the dictionary.</exception>

@@ -19,7 +19,7 @@ using FedActors.Protocol.Studies;
 namespace FedActors.Data.Programs;
 
 /// <summary>Makes up a table with the columns of a job. No value comes from a patient.</summary>
-internal sealed class MadeUpPatients(TrainerProgram program, DataDictionary dictionary, Preparation preparation)
+internal sealed class MadeUpPatients(TrainerProgram program, DataDictionary dictionary, ShortForm form)
 {
     /// <summary>The first patients have one row, and every value. Patient <c>Plain + k</c> differs from patient
     /// <c>k</c> only in her outcome.</summary>
@@ -107,8 +107,8 @@ internal sealed class MadeUpPatients(TrainerProgram program, DataDictionary dict
     {
         var declared = dictionary.Find(name)!;
         var type = declared.Type;
-        var isTarget = preparation.Target.Columns.Contains(name, StringComparer.OrdinalIgnoreCase);
-        var isNeeded = preparation.Needed.Contains(name, StringComparer.OrdinalIgnoreCase);
+        var isTarget = form.Target.Columns.Contains(name, StringComparer.OrdinalIgnoreCase);
+        var isNeeded = form.Needed.Contains(name, StringComparer.OrdinalIgnoreCase);
         if (type is ColumnType.Number or ColumnType.Boolean)
             return new Column(name, Array.ConvertAll(rows, Draw)) { Declared = type };
         if (type != ColumnType.File)

@@ -11,6 +11,7 @@ using System.Collections.Immutable;
 using System.Runtime.InteropServices;
 using System.Security.Cryptography;
 using FedActors.Analyses.Faults;
+using FedActors.Analyses.Groups;
 using FedActors.Analyses.Models;
 using FedActors.Analyses.Tables;
 using FedActors.Analyses.Trainers;
@@ -197,10 +198,10 @@ public sealed class PatientFolder
     /// <exception cref="FaultException">FA-4010: the query does not return the target.</exception>
     public PatientFolder Of(ModelPlan model, bool isPrivate)
     {
-        var preparation = model.Preparation;
-        if (PreparedTable.Misfit(preparation, _train.Table, isPrivate) is { } misfit)
+        var form = model.Form;
+        if (TableRules.FindMismatch(form, _train.Table, isPrivate) is { } misfit)
             throw new FaultException(misfit);
-        return new PatientFolder(_train.Usable(preparation), _heldOut.Usable(preparation), _source);
+        return new PatientFolder(_train.Usable(form), _heldOut.Usable(form), _source);
     }
 
     /// <summary>All rows of the table, also those that a job does not select.</summary>
@@ -212,7 +213,7 @@ public sealed class PatientFolder
 
     /// <inheritdoc cref="ColumnChecks.WithoutTarget"/>
     internal string? WithoutTarget(ModelPlan model) =>
-        ColumnChecks.WithoutTarget(model.Preparation.Target, _train.Table, MayQuote);
+        ColumnChecks.WithoutTarget(model.Form.Target, _train.Table, MayQuote);
 
     /// <summary>The patients of a task that trains: none is held out. Many scripts test in every task, and fail without
     /// held-out rows. So copies of training patients stand in for them.</summary>

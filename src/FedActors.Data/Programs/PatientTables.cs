@@ -31,7 +31,7 @@ internal sealed class PatientTables(string folder)
         var chosen = kind switch
         {
             TaskKind.Training => patients.ForTraining(),
-            TaskKind.Control => patients.Shuffle([.. model.Preparation.Target.Columns]),
+            TaskKind.Control => patients.Shuffle([.. model.Form.Target.Columns]),
             _ => patients,
         };
         var content = chosen.WriteTo(Path.Combine(folder, name));

@@ -7,6 +7,7 @@
 using System.Collections.Immutable;
 using System.Runtime.InteropServices;
 using FedActors.Analyses.Export;
+using FedActors.Analyses.Groups;
 using FedActors.Analyses.Inputs;
 using FedActors.Analyses.Models;
 using FedActors.Analyses.Tables;
@@ -23,7 +24,7 @@ internal sealed class ProgramTest(ProgramJob job, Records heldOut)
     // A program may read the target in binary32.
     private const double OutcomeSlack = 1e-4;
 
-    private readonly TargetPlan _target = job.Model.Preparation.Target;
+    private readonly TargetPlan _target = job.Model.Form.Target;
     private readonly int _rows = heldOut.Rows.Length;
     private readonly int _outputs = Math.Max(1, job.Model.Classes.Length);
 
@@ -55,7 +56,7 @@ internal sealed class ProgramTest(ProgramJob job, Records heldOut)
         if (kept.Count == 0)
             return Read(null, null);
         double[] fitting = [.. kept.Rows.SelectMany(row => CheckAnswers(byRow[row], rows: 1))];
-        return new Predictions(fitting, PreparedTable.OutcomesOf(_target, kept, "job.target"))
+        return new Predictions(fitting, _target.ReadOutcomes(kept, "job.target"))
         {
             Patients = kept.Patients,
         };
@@ -161,7 +162,7 @@ internal sealed class ProgramTest(ProgramJob job, Records heldOut)
     {
         if (sent.Rows == 0)
             return OutcomeMatch.SameRows;
-        var expected = PreparedTable.OutcomesOf(_target, heldOut, "job.target").Labels.ToArray();
+        var expected = _target.ReadOutcomes(heldOut, "job.target").Labels.ToArray();
         var found = sent.Labels.ToArray();
         if (AreEqual(expected, found))
             return OutcomeMatch.SameRows;

@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using FedActors.Analyses.Trainers;
 using FedActors.Analyses.Training;
 using FedActors.Core.Faults;
 using FedActors.Core.Privacy;
@@ -51,7 +50,7 @@ public static class PolicyFile
         var lifetime = Budget(reader, "epsilon-lifetime", "delta-lifetime");
         return new HospitalPolicy(
             scope,
-            Listed<PrivacyMode>(reader, "modes", mode => mode != PrivacyMode.Off),
+            ReadModes(reader),
             lifetime,
             Budget(reader, "epsilon-per-job", "delta-per-job"),
             ReadRule(reader, lifetime),
@@ -81,7 +80,7 @@ public static class PolicyFile
     };
 
     private static TrainingLimits ReadTraining(HoconReader reader) => new(
-        Listed<Algorithm>(reader, "algorithms", _ => true),
+        ReadNames(reader, "algorithms", [.. TrainingLimits.AlgorithmNames]),
         reader.Number("minimum-range", 1e-6, 1e6),
         reader.Number("minimum-range-per-path", 0, 1e6),
         reader.Number("maximum-learning-rate", 1e-9, 1e6),
@@ -92,18 +91,20 @@ public static class PolicyFile
         reader.Integer("maximum-weights", 1, 1_000_000_000),
         reader.Integer("minimum-weight-cap", 1, 16_777_216));
 
-    private static ImmutableArray<T> Listed<T>(HoconReader reader, string key, Func<T, bool> isAllowed)
-        where T : struct, Enum
+    private static ImmutableArray<PrivacyMode> ReadModes(HoconReader reader)
     {
-        var names = Enum.GetValues<T>().Where(isAllowed).ToDictionary(Names.Of);
-        var values = new List<T>();
-        foreach (var name in reader.Texts(key))
-            if (names.TryGetValue(name, out var value))
-                values.Add(value);
-            else
-                reader.Report(InputFaults.UnknownName, $"'{name}' is not an accepted value.", key,
-                    $"Accepted values: {string.Join(", ", names.Keys)}.");
-        return [.. values.Distinct().Order()];
+        var modes = Enum.GetValues<PrivacyMode>().Where(mode => mode != PrivacyMode.Off);
+        return [.. ReadNames(reader, "modes", [.. modes.Select(Names.Of)]).Select(EnumText.Parse<PrivacyMode>)];
+    }
+
+    // The listed ones among the known names, in the order of those.
+    private static ImmutableArray<string> ReadNames(HoconReader reader, string key, string[] known)
+    {
+        var listed = reader.Texts(key);
+        foreach (var name in listed.Except(known))
+            reader.Report(InputFaults.UnknownName, $"'{name}' is not an accepted value.", key,
+                $"Accepted values: {string.Join(", ", known)}.");
+        return [.. known.Intersect(listed)];
     }
 
     private static ImmutableArray<Digest> Hashes(HoconReader reader, string key, string fix)

@@ -18,8 +18,5 @@ public static class EnumText
         throw new FormatException($"There is no {typeof(T).Name} named '{name}'.");
     }
 
-    // Algorithm names such as fedavg and fedavgm are written as one word.
-    public static string Of(string name) => name.StartsWith("Fed", StringComparison.Ordinal)
-        ? name.ToLowerInvariant()
-        : JsonNamingPolicy.KebabCaseLower.ConvertName(name);
+    public static string Of(string name) => JsonNamingPolicy.KebabCaseLower.ConvertName(name);
 }

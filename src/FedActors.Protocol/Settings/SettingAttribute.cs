@@ -5,7 +5,7 @@ namespace FedActors.Protocol.Settings;
 /// reader of job files uses it, and <c>dotnet cake --target=Reference</c> writes it into <c>reference.conf</c>.
 /// </summary>
 /// <param name="meaning">The documentation for people who write job files.</param>
-[AttributeUsage(AttributeTargets.Parameter | AttributeTargets.Property)]
+[AttributeUsage(AttributeTargets.Parameter | AttributeTargets.Property | AttributeTargets.Class)]
 public sealed class SettingAttribute(string meaning) : Attribute
 {
     /// <summary>One day in seconds.</summary>

@@ -5,7 +5,7 @@ using FedActors.Protocol.Faults;
 namespace FedActors.Protocol.Settings;
 
 /// <summary>Lists the properties of a record of settings. The constructor's properties come first, then the others in
-/// the order of their declaration.</summary>
+/// the order of their declaration, the inherited ones first.</summary>
 public static class SettingFields
 {
     public static ImmutableArray<SettingField> Of(Type record)
@@ -15,7 +15,7 @@ public static class SettingFields
             record.GetProperty(parameter.Name!)!, parameter.GetCustomAttribute<SettingAttribute>(), parameter));
         var others = record.GetProperties()
             .Where(property => property.CanWrite && parameters.All(parameter => parameter.Name != property.Name))
-            .OrderBy(property => property.MetadataToken)
+            .OrderBy(property => CountBases(property.DeclaringType!)).ThenBy(property => property.MetadataToken)
             .Select(property => new SettingField(property, property.GetCustomAttribute<SettingAttribute>(), null));
         return [.. ofConstructor, .. others];
     }
@@ -23,6 +23,8 @@ public static class SettingFields
     /// <summary>The constructor with all of the record's declared parameters.</summary>
     public static ConstructorInfo ConstructorOf(Type record) =>
         record.GetConstructors().MaxBy(constructor => constructor.GetParameters().Length)!;
+
+    private static int CountBases(Type type) => type.BaseType is { } parent ? 1 + CountBases(parent) : 0;
 }
 
 /// <param name="Setting">Null if the property is not a key in the job file.</param>

@@ -151,12 +151,6 @@ public sealed record PrivacySummary(
     /// <summary>Whose data the bound protects: <c>patient</c> or <c>hospital</c>.</summary>
     public string Unit { get; init; } = "patient";
 
-    /// <summary>
-    /// The bound for the same releases, computed with privacy-loss distributions for continuous noise. It is tighter
-    /// than <see cref="Epsilon"/>. It is only shown, not enforced.
-    /// </summary>
-    public double EpsilonPld { get; init; }
-
     /// <summary>How often a hospital may release something in this job, including spare attempts.</summary>
     public long Releases { get; init; }
 

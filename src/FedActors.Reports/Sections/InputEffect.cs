@@ -14,16 +14,16 @@ public sealed record InputEffect(JobResult.Term Term, string Name, string Per, d
     public double Unit { get; private init; } = 1;
 
     /// <summary>The terms without intercepts. A model of classes has all inputs for each class.</summary>
-    public static List<InputEffect> List(JobResult result, Preparation preparation)
+    public static List<InputEffect> List(JobResult result, ShortForm form)
     {
-        var inputs = preparation.Inputs.SelectMany(column => column.Inputs.Select(name => (column, name))).ToList();
+        var inputs = form.Inputs.SelectMany(column => column.Inputs.Select(name => (column, name))).ToList();
         var terms = result.Terms.Where(term => !term.Name.EndsWith("(Intercept)", StringComparison.Ordinal));
         var effects = new List<InputEffect>();
         foreach (var (k, term) in terms.Index())
         {
             var (column, name) = inputs[k % inputs.Count];
             var effect = Describe(term, column, name);
-            if (preparation.Target.Classes is [_, .. var compared])
+            if (form.Target.Classes is [_, .. var compared])
                 effect = effect with { Name = $"{compared[k / inputs.Count]}: {effect.Name}" };
             effects.Add(effect);
         }

@@ -26,7 +26,7 @@ public abstract class ModelSection : ComponentBase
 
     protected CaseWords Words => field ??= CaseWords.Choose(View.Story, View.Model);
 
-    protected Preparation Preparation => field ??= View.Model.Preparation;
+    protected ShortForm Form => field ??= View.Model.Form;
 
     protected OutcomeKind Outcome => View.Model.Outcome;
 

@@ -50,6 +50,8 @@ internal sealed class ChangedSettings(ColumnLabels labels)
         var arguments = fields.Where(field => field.Parameter is not null)
             .Select(field => field.Property.GetValue(record));
         var fresh = SettingFields.ConstructorOf(record.GetType()).Invoke([.. arguments]);
+        if (SettingChoice.Find(record.GetType()) is { } choice)
+            yield return new(choice.Key, choice.Name(record)!);
         foreach (var field in fields)
         {
             var value = field.Property.GetValue(record);

@@ -1,4 +1,5 @@
 using System.Globalization;
+using FedActors.Analyses.Groups;
 using FedActors.Analyses.Inputs;
 using FedActors.Analyses.Tables;
 using FedActors.Reports.Wording;
@@ -18,30 +19,30 @@ public sealed class HospitalsTable
 
     /// <summary>Describes the records that train or test the model. With many hospitals, only all together.</summary>
     /// <param name="target">What the target's column tells, in words; empty for the column's name.</param>
-    public static TextTable Write(Cohort cohort, Preparation preparation, string target)
+    public static TextTable Write(Cohort cohort, ShortForm form, string target)
     {
-        var groups = ListGroups(cohort, preparation);
+        var groups = ListGroups(cohort, form);
         var table = new HospitalsTable([.. groups.Select(group => cohort.Together(group.Parts))]);
-        var kind = preparation.Target.Kind == OutcomeKind.Class ? ColumnKind.Category : ColumnKind.Number;
-        foreach (var column in preparation.Target.Columns)
+        var kind = form.Target.Kind == OutcomeKind.Class ? ColumnKind.Category : ColumnKind.Number;
+        foreach (var column in form.Target.Columns)
         {
-            var hasWords = column == preparation.Target.Name && target.Length > 0;
+            var hasWords = column == form.Target.Name && target.Length > 0;
             table.Add(new InputPlan(column) { Kind = kind }, hasWords ? target : column);
         }
-        foreach (var input in preparation.Inputs.Take(MostInputs))
+        foreach (var input in form.Inputs.Take(MostInputs))
             table.Add(input, input.Column);
         var note = $"Only a simulation has this table. It hides no small count. {TableOneRows.Legend}";
-        if (preparation.Inputs.Length > MostInputs)
-            note += $" Columns that are not in this table: {ResultText.Count(preparation.Inputs.Length - MostInputs)}.";
+        if (form.Inputs.Length > MostInputs)
+            note += $" Columns that are not in this table: {ResultText.Count(form.Inputs.Length - MostInputs)}.";
         var heads = groups.Zip(table._groups, (group, records) => TableOneRows.NameGroup(group.Name, records.Count));
         return table._rows.ToTable("hospitals-patients", "Table 1, by hospital", heads) with { Note = note };
     }
 
-    private static List<Group> ListGroups(Cohort cohort, Preparation preparation)
+    private static List<Group> ListGroups(Cohort cohort, ShortForm form)
     {
         var hospitals = cohort.Hospitals
-            .Select(one => new Group($"{one.Hospital}", [one.Train.Usable(preparation), one.Test.Usable(preparation)]))
-            .Append(new Group("test only", [cohort.OfNoHospital.Usable(preparation)]))
+            .Select(one => new Group($"{one.Hospital}", [one.Train.Usable(form), one.Test.Usable(form)]))
+            .Append(new Group("test only", [cohort.OfNoHospital.Usable(form)]))
             .Where(group => group.Parts.Any(records => records.Rows.Length > 0)).ToList();
         var all = new Group("all", [.. hospitals.SelectMany(group => group.Parts)]);
         return hospitals.Count <= MostHospitals + 1 ? [all, .. hospitals] : [all];
@@ -64,7 +65,7 @@ public sealed class HospitalsTable
         if (missing.Any(count => count > 0))
             _rows.AddMissing(missing);
 
-        double ReadNumber(int row) => PreparedTable.NumberOf(plain, column, row);
+        double ReadNumber(int row) => plain.ReadNumber(column, row);
 
         bool HasValue(int row) => isCategory ? !column.IsMissing(row) : !double.IsNaN(ReadNumber(row));
 

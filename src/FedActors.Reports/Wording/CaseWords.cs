@@ -20,7 +20,7 @@ public sealed record CaseWords(string Positive, string Plural, string Case)
     {
         var neutral = model.Outcome == OutcomeKind.Survival
             ? NeutralSurvival
-            : Neutral with { Positive = model.Preparation.Target.Name };
+            : Neutral with { Positive = model.Form.Target.Name };
         return new CaseWords(
             Or(story.Positive, neutral.Positive), Or(story.Plural, neutral.Plural), Or(story.Case, neutral.Case));
 

@@ -26,8 +26,10 @@ internal static class RemovedSettings
     // A key with its whole path, or "key = value".
     private static readonly Dictionary<string, string> Successors = new(StringComparer.Ordinal)
     {
+        ["job.cohort"] = "Call the section participation. Its key patience is now called timeout.",
         ["job.model.kind = cnn"] = Networks,
         ["job.model.kind = resnet-18"] = Networks,
+        ["job.participation.patience"] = "Call it timeout.",
         ["job.privacy.declared"] = NoiseForPrograms,
         ["job.privacy.group-time"] = NoiseForPrograms,
         ["job.privacy.groups"] = NoiseForPrograms,
@@ -47,6 +49,7 @@ internal static class RemovedSettings
         ["node.hospital.training-without-noise"] = AccessLevels,
         ["node.hospital.without-noise"] = AccessLevels,
         ["policy.declared-noise"] = "Remove it. The node never relies on noise that a program adds.",
+        ["policy.minimum-cohort"] = "Call it minimum-hospitals.",
         ["policy.privacy-required"] = AccessLevels,
         ["policy.secure-aggregation-required"] = AlwaysSecure,
         ["policy.training-without-noise"] = AccessLevels,

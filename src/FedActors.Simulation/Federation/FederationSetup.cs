@@ -26,7 +26,7 @@ public sealed record FederationSetup
     public GlobalModel? Start { get; init; }
 
     /// <summary>Held-out patients on which the simulation tests the models of a training; null for no test.</summary>
-    public Func<Preparation, PatientTable>? Judged { get; init; }
+    public Func<ShortForm, PatientTable>? Judged { get; init; }
 
     /// <summary>Whether the hospitals mask and sign. Null: as <see cref="UsesMasks"/> says.</summary>
     public bool? Masks { get; init; }

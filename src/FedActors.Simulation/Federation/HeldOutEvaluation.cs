@@ -14,7 +14,7 @@ namespace FedActors.Simulation.Federation;
 /// <summary>Tests the models of a training on held-out patients, which only a simulation may see. The metrics become a
 /// figure of the round. So the job's history keeps them, and a resumed run still has them.</summary>
 /// <param name="prepare">Gives the patients as inputs of a model.</param>
-internal sealed class HeldOutEvaluation(IAnalysis inner, Func<Preparation, PatientTable> prepare)
+internal sealed class HeldOutEvaluation(IAnalysis inner, Func<ShortForm, PatientTable> prepare)
     : ForwardingAnalysis(inner)
 {
     private const string Key = "heldOut";
@@ -41,7 +41,7 @@ internal sealed class HeldOutEvaluation(IAnalysis inner, Func<Preparation, Patie
         try
         {
             var parameters = weights.As(model.Layout).Parameters;
-            return ModelEvaluation.Of(ModelCatalog.Create(model).Predict(parameters, prepare(model.Preparation)));
+            return ModelEvaluation.Of(ModelCatalog.Create(model).Predict(parameters, prepare(model.Form)));
         }
         catch (FaultException)
         {

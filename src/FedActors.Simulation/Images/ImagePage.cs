@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using FedActors.Analyses.Export;
+using FedActors.Analyses.Groups;
 using FedActors.Analyses.Models;
 using FedActors.Analyses.Tables;
 using FedActors.Data.Faults;
@@ -21,7 +22,7 @@ public static class ImagePage
     public static string Render(
         TrainedModel model, Table table, double[] answers, ImmutableArray<string> folders, CancellationToken cancel)
     {
-        var known = model.Preparation with { Inputs = [] };
+        var known = model.Form with { Inputs = [] };
         var outputs = answers.Length / table.Rows;
         if (known.Target.Columns.Append(PatientSource.FileColumn)
             .FirstOrDefault(name => table.Find(name) is null) is { } missing)
@@ -30,7 +31,7 @@ public static class ImagePage
                 "Give a table with the names of the images in the column file, and with the true outcomes."));
         int[] readable = [.. Enumerable.Range(0, table.Rows).Where(row => !double.IsNaN(answers[row * outputs]))];
         var records = Records.Of(table, readable, [.. Enumerable.Range(0, table.Rows)]).Usable(known);
-        var patients = PreparedTable.Of(known, records, "the new patients");
+        var patients = known.Tabulate(records, "the new patients");
         double[] given = [.. records.Rows.SelectMany(row => answers[(row * outputs)..((row + 1) * outputs)])];
         var threshold = model.Threshold ?? 0.5;
         var gallery = new ImageGallery(new Predictions(given, patients.Outcomes), model.Model.Classes, threshold);

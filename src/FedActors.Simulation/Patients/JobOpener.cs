@@ -1,3 +1,4 @@
+using FedActors.Analyses;
 using FedActors.Analyses.Export;
 using FedActors.Analyses.Formulas;
 using FedActors.Analyses.Inputs;
@@ -72,7 +73,7 @@ internal sealed class JobOpener(JobFile file, SimulationOptions options)
         var kept = all.Keep(program is null ? run.Job.DeclareColumns() : JobColumns.ListUsed(run));
         var cohort = dataset.Select(records => records, all)
             .Select(RowFilter.Parse(run.Job).Apply, kept.AddVariables(run));
-        if (program is null && WantedColumns.Find(job) is not null)
+        if (program is null && AnalysisCatalog.BuiltIn.FindShortForm(job) is not null)
             NoteOwnWords(cohort, run.Limits.Columns.RemoveAll(StudyPlan.IsHospital));
         return new OpenedJob(file, run, source, cohort, [.. _notes])
         {
@@ -161,14 +162,14 @@ internal sealed class JobOpener(JobFile file, SimulationOptions options)
             throw RefuseStart(Tested, "Leave out start-from, or --folds and --repeat.");
         var folder = OutputFolder.Beside(options.FolderOf(job.ShortName), name);
         var earlier = TrainedModel.Read(folder);
-        var wanted = WantedColumns.Find(job)!;
+        var wanted = AnalysisCatalog.BuiltIn.FindShortForm(job)!;
         var isSameKind = earlier.Model.Kind == settings.Kind
             && earlier.Model.Hidden.SequenceEqual(settings.ToPlan().Hidden);
-        if (!isSameKind || earlier.Preparation.Target.Name != wanted.Target.Name)
+        if (!isSameKind || earlier.Form.Target.Name != wanted.Target.Name)
             throw RefuseStart("The model to start from is of another kind, or has another target.",
                 "Give both jobs the same job.model and job.target.");
         var listed = wanted.Inputs.Select(input => input.Column).ToHashSet(StringComparer.OrdinalIgnoreCase);
-        var other = earlier.Preparation.Inputs.FirstOrDefault(input => !listed.Contains(input.Column));
+        var other = earlier.Form.Inputs.FirstOrDefault(input => !listed.Contains(input.Column));
         if (!wanted.TakesAllColumns && other is not null)
             throw RefuseStart($"The model to start from has the input '{other.Column}', which this job does not list.",
                 "Give both jobs the same job.inputs.");
@@ -182,7 +183,7 @@ internal sealed class JobOpener(JobFile file, SimulationOptions options)
     private AnalysisRun StartFrom(ModelPlan earlier, GlobalModel weights, AnalysisRun run)
     {
         var model = TrainKind.Bind(run.Job).Model;
-        if (model.IsDecided && !model.IsProgram && !model.Preparation.IsSameAs(earlier.Preparation))
+        if (model.IsDecided && !model.IsProgram && !model.Form.IsSameAs(earlier.Form))
             throw RefuseStart("The model to start from has other inputs, or another scaling of them.",
                 "Give both jobs the same job.inputs, each with centre and scale. With noise, the dictionary decides "
                     + "what a job leaves open.");

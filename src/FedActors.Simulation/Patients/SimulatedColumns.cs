@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using FedActors.Analyses;
 using FedActors.Analyses.Faults;
 using FedActors.Analyses.Formulas;
 using FedActors.Analyses.Inputs;
@@ -33,10 +34,10 @@ internal sealed class SimulatedColumns
     public SimulatedColumns(JobFile file, JobContext job, Table table, PatientSource source)
     {
         _job = job.WithHospitals(table.Find(PatientRoles.Hospital)?.Words ?? []);
-        var listed = file.NameInFaults(() => WantedColumns.Find(job));
+        var listed = file.NameInFaults(() => AnalysisCatalog.BuiltIn.FindShortForm(job));
         _listsInputs = listed is not null;
         _runsProgram = file.FindProgram() is not null;
-        Wanted = listed ?? file.FinishedModel?.Preparation ?? new Preparation([], new TargetPlan());
+        Wanted = listed ?? file.FinishedModel?.Form ?? new ShortForm([], new TargetPlan());
         _where = source.Where;
         _named = new(Wanted.ListColumns().Except([InputPlan.AllColumns]), StringComparer.OrdinalIgnoreCase);
         _named.ExceptWith(job.Settings.Variables.Select(variable => variable.Name));
@@ -59,7 +60,7 @@ internal sealed class SimulatedColumns
     }
 
     /// <summary>The inputs and the target that the job lists; none if its analysis finds them elsewhere.</summary>
-    public Preparation Wanted { get; }
+    public ShortForm Wanted { get; }
 
     /// <summary>The checked table.</summary>
     public Table Table { get; }

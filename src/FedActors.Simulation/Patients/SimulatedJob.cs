@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Runtime.CompilerServices;
+using FedActors.Analyses.Groups;
 using FedActors.Analyses.Inputs;
 using FedActors.Analyses.Tables;
 using FedActors.Analyses.Trainers;
@@ -24,7 +25,7 @@ public sealed record SimulatedJob(OpenedJob Opened, TrainingJob Plan, FederatedD
     internal const string SharedAreCounted =
         "The hospitals' numbers also count patients who have records at several hospitals.";
 
-    private static readonly ConditionalWeakTable<Preparation, SimulatedJob> Refilled = [];
+    private static readonly ConditionalWeakTable<ShortForm, SimulatedJob> Refilled = [];
 
     /// <summary>The job with the number of patients that a hub will add, if it has noise.</summary>
     public required AnalysisRun Run { get; init; }
@@ -52,8 +53,8 @@ public sealed record SimulatedJob(OpenedJob Opened, TrainingJob Plan, FederatedD
 
     /// <summary>The job whose gaps are filled as in this preparation. The recipe for noise finds its fills during the
     /// run. If no input has a gap, they change nothing.</summary>
-    public SimulatedJob Refill(Preparation preparation) => Plan.FollowsRecipe && Program is null
-        ? Refilled.GetValue(preparation, FillAnew)
+    public SimulatedJob Refill(ShortForm form) => Plan.IsDpAuto && Program is null
+        ? Refilled.GetValue(form, FillAnew)
         : this;
 
     /// <summary>FedActors' own trainer for each hospital.</summary>
@@ -75,12 +76,12 @@ public sealed record SimulatedJob(OpenedJob Opened, TrainingJob Plan, FederatedD
     public Dictionary<HospitalId, ITrainer> CreatePrograms(
         string folder, Action<string> log, Action<FaultException> failed)
     {
-        var preparation = Plan.Model.Preparation;
+        var form = Plan.Model.Form;
         return Cohort.Hospitals.ToDictionary(one => one.Hospital, CreateTrainer);
 
         ITrainer CreateTrainer(HospitalRecords own)
         {
-            var patients = FolderOf(own.Train.Usable(preparation), own.Test.Usable(preparation));
+            var patients = FolderOf(own.Train.Usable(form), own.Test.Usable(form));
             var work = Path.Combine(folder, own.Hospital.FileName);
             return new ProgramTrainer(Program!, patients, work, log) { Failed = failed };
         }
@@ -106,13 +107,13 @@ public sealed record SimulatedJob(OpenedJob Opened, TrainingJob Plan, FederatedD
     public static SimulatedJob Load(JobFile file, SimulationOptions options, CancellationToken cancel) =>
         new TrainingSetup(OpenedJob.Open(file, options, cancel).FitMasks(), options).Complete();
 
-    private SimulatedJob FillAnew(Preparation preparation)
+    private SimulatedJob FillAnew(ShortForm form)
     {
         var table = Cohort.Table;
-        var columns = preparation.Inputs.Where(input => input.IsFilled);
-        if (!columns.Any(input => PreparedTable.HasGap(input, table)))
+        var columns = form.Inputs.Where(input => input.IsFilled);
+        if (!columns.Any(input => input.IsEverMissing(table)))
             return this;
-        var data = FederatedData.Of(Cohort, preparation, Source.Where) with { LeftOut = Data.LeftOut };
-        return this with { Plan = Plan.With(preparation), Data = data };
+        var data = FederatedData.Of(Cohort, form, Source.Where) with { LeftOut = Data.LeftOut };
+        return this with { Plan = Plan.With(form), Data = data };
     }
 }

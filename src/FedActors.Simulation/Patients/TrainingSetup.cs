@@ -1,6 +1,7 @@
 using System.Numerics;
 using FedActors.Analyses.Checks;
 using FedActors.Analyses.Faults;
+using FedActors.Analyses.Groups;
 using FedActors.Analyses.Inputs;
 using FedActors.Analyses.Tables;
 using FedActors.Analyses.Trainers;
@@ -35,8 +36,8 @@ internal sealed class TrainingSetup(OpenedJob opened, SimulationOptions options)
         var decided = (TrainingJob)opened.Run.Model!;
         if (!decided.HasNoise)
             decided = opened.File.NameInFaults(() => InputDecision.Decide(opened, _notes));
-        var preparation = decided.Model.Preparation;
-        var data = PrepareData(preparation);
+        var form = decided.Model.Form;
+        var data = PrepareData(form);
 
         var patients = CountPatients(data);
         var roomy = MakeRoom(data, decided);
@@ -48,8 +49,8 @@ internal sealed class TrainingSetup(OpenedJob opened, SimulationOptions options)
         var completed = run.Job.HasNoise ? (TrainingJob)run.Model! : decided with { Job = run.Job };
         var plan = completed with { Patients = patients };
 
-        NoteDoubts(run, preparation, data);
-        var leftOut = DescribeLeftOut(data, preparation);
+        NoteDoubts(run, form, data);
+        var leftOut = DescribeLeftOut(data, form);
         return new SimulatedJob(roomy, plan, data, [.. _notes]) { Run = run, LeftOut = leftOut };
     }
 
@@ -60,9 +61,9 @@ internal sealed class TrainingSetup(OpenedJob opened, SimulationOptions options)
         return $"{reason.Key} ({HospitalChecks.Some([.. counts], MostNamed)})";
     }
 
-    private FederatedData PrepareData(Preparation preparation)
+    private FederatedData PrepareData(ShortForm form)
     {
-        var data = FederatedData.Of(Cohort, preparation, opened.Source.Where);
+        var data = FederatedData.Of(Cohort, form, opened.Source.Where);
         if (data.TestsOnTraining && options.Fold is not null)
             throw new FaultException(new Fault(AnalysisFaults.EmptyHospital,
                 "No patient is held out, so nothing can test the models.", opened.Source.Where, "Choose fewer folds."));
@@ -95,7 +96,7 @@ internal sealed class TrainingSetup(OpenedJob opened, SimulationOptions options)
         var patients = Weigh(largest);
         var settings = opened.Job.Settings;
         var cap = settings.SecureAggregation.WeightCap;
-        if (patients <= cap || training.IsExactFit || training.FollowsRecipe)
+        if (patients <= cap || training.IsExactFit || training.IsDpAuto)
             return opened;
         if (patients > LargestCap || training.HasNoise || cap != new SecureAggregationPlan().WeightCap)
             throw new FaultException(new Fault(InputFaults.ValueOutOfRange,
@@ -110,18 +111,18 @@ internal sealed class TrainingSetup(OpenedJob opened, SimulationOptions options)
         return opened with { Run = opened.File.Check(roomy) };
     }
 
-    private void NoteDoubts(AnalysisRun run, Preparation preparation, FederatedData data)
+    private void NoteDoubts(AnalysisRun run, ShortForm form, FederatedData data)
     {
-        _notes.AddRange(FindCopies(preparation).Take(MostCopies));
+        _notes.AddRange(FindCopies(form).Take(MostCopies));
         if (run.Job.HasNoise)
             _notes.AddRange(CheckAlone(run));
         int[] trained = [.. Cohort.Hospitals.SelectMany(one => one.Train.Rows)];
-        _notes.AddRange(ColumnChecks.UnknownWords(preparation, new Records(Cohort.Table, trained, trained)));
-        _notes.AddRange(ColumnChecks.OutOfRange(preparation, Cohort.Table));
+        _notes.AddRange(ColumnChecks.UnknownWords(form, new Records(Cohort.Table, trained, trained)));
+        _notes.AddRange(ColumnChecks.OutOfRange(form, Cohort.Table));
         foreach (var hospital in opened.Roster.Except(data.Hospitals.Select(one => one.Hospital)))
             _notes.Add($"All patients of {hospital} are left out, so {hospital} does not train.");
         if (CountUnusedRecords(data) is > 0 and var records)
-            _notes.Add($"Records without a usable value in '{string.Join("' or '", preparation.Needed)}': "
+            _notes.Add($"Records without a usable value in '{string.Join("' or '", form.Needed)}': "
                 + $"{records:#,0}. They are left out. A patient with other records still counts.");
     }
 
@@ -135,11 +136,11 @@ internal sealed class TrainingSetup(OpenedJob opened, SimulationOptions options)
         return all - data.Hospitals.Sum(one => one.Train.Rows) - tested;
     }
 
-    private IEnumerable<string> FindCopies(Preparation preparation) =>
+    private IEnumerable<string> FindCopies(ShortForm form) =>
         from hospital in Cohort.Hospitals
-        from input in preparation.Inputs
+        from input in form.Inputs
         let own = hospital.Train
-        let why = ColumnChecks.NearCopy(own.Table.Find(input.Column)!, preparation.Target, own.Table, own.Rows)
+        let why = ColumnChecks.NearCopy(own.Table.Find(input.Column)!, form.Target, own.Table, own.Rows)
         where why is not null
         select $"{hospital.Hospital}: '{input.Column}' {why}. If so, leave the column out.";
 
@@ -151,12 +152,12 @@ internal sealed class TrainingSetup(OpenedJob opened, SimulationOptions options)
         return findings.List();
     }
 
-    private string DescribeLeftOut(FederatedData data, Preparation preparation)
+    private string DescribeLeftOut(FederatedData data, ShortForm form)
     {
         if (data.LeftOut.IsEmpty)
             return "";
         // A patient of several hospitals counts once.
-        var usable = Cohort.OfHospitals.Append(Cohort.OfNoHospital).Select(records => records.Usable(preparation));
+        var usable = Cohort.OfHospitals.Append(Cohort.OfNoHospital).Select(records => records.Usable(form));
         var leftOut = Cohort.Patients - Cohort.PatientsOf(usable);
         if (leftOut == 0)
             return "";

@@ -52,7 +52,7 @@ internal sealed class RoundLog(SimulatedJob job, OutputFolder folder, IRunObserv
         _lines.AddRange(committed.Select(Describe).OfType<RoundLine>());
         CommittedBefore = _lines.Count;
         var figure = job.Program is null ? RunMetrics.NameMainMetric(plan) : "";
-        observer.Started(new RunHeader(job.Run.Job.ShortName, plan.NameMethod(), job.Roster.Length,
+        observer.Started(new RunHeader(job.Run.Job.ShortName, plan.Training.Name, job.Roster.Length,
             plan.LastRound, CommittedBefore, folder.Path, figure)
         {
             IsExactFit = plan.IsExactFit,

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using FedActors.Analyses.Export;
+using FedActors.Analyses.Groups;
 using FedActors.Analyses.Inputs;
 using FedActors.Analyses.Models;
 using FedActors.Analyses.Scoring;
@@ -48,7 +49,7 @@ internal static class RunMetrics
         var evaluated = records.LastOrDefault(record =>
             record.FindTest() is not null && record.Id.Round <= (model.Result.KeptRound ?? records.Length) + 1);
         return new RunSummary(
-            plan.Job.ShortName, plan.Job.Terms.Seed, plan.NameMethod(), hospitals.Length,
+            plan.Job.ShortName, plan.Job.Terms.Seed, plan.Training.Name, hospitals.Length,
             records.Length, file.Weights.Length,
             records.Sum(record => record.Duration.TotalSeconds),
             federated,
@@ -69,7 +70,7 @@ internal static class RunMetrics
             StoppedEarly: !plan.IsExactFit && records.Length < plan.LastRound,
             evaluated is null ? null : new HospitalsEvaluation(evaluated.Id.Round - 1, evaluated.FindTest()!))
         {
-            Patients = PatientsOf(job, file.Preparation),
+            Patients = PatientsOf(job, file.Form),
             ModelSha256 = model.Result.ModelSha256!,
             Threshold = plan.Model.Outcome == OutcomeKind.Binary ? threshold : null,
             AtSpecificity = federated.Auroc >= 0
@@ -131,14 +132,14 @@ internal static class RunMetrics
         return all with { ByHospital = byHospital };
     }
 
-    private static PatientsSummary PatientsOf(SimulatedJob job, Preparation preparation)
+    private static PatientsSummary PatientsOf(SimulatedJob job, ShortForm form)
     {
         var cohort = job.Cohort;
         return new PatientsSummary(
             cohort.Patients, cohort.Table.Rows,
-            cohort.PatientsOf([.. cohort.Hospitals.Select(one => one.Train.Usable(preparation))]),
-            cohort.PatientsOf([cohort.OfNoHospital.Usable(preparation),
-                .. cohort.Hospitals.Select(one => one.Test.Usable(preparation))]),
+            cohort.PatientsOf([.. cohort.Hospitals.Select(one => one.Train.Usable(form))]),
+            cohort.PatientsOf([cohort.OfNoHospital.Usable(form),
+                .. cohort.Hospitals.Select(one => one.Test.Usable(form))]),
             [.. job.Data.LeftOut.GroupBy(one => (one.Hospital, one.Reason)).Select(group =>
                 new PatientsLeftOut(group.Key.Hospital, group.Sum(one => one.Patients), group.Key.Reason))]);
     }
@@ -174,7 +175,6 @@ internal static class RunMetrics
         return new PrivacySummary(Names.Of(mode), cost.Epsilon, cost.Delta, multiplier, [.. spent])
         {
             Unit = mode == PrivacyMode.Hospital ? "hospital" : "patient",
-            EpsilonPld = PrivacyForecast.ComputeShown(job.Run),
             Releases = noise.Budget.Releases,
             Shares = noise.ChooseGrid(job.Invited).Shares,
         };

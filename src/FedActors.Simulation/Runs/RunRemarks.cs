@@ -61,11 +61,8 @@ public static class RunRemarks
             yield return "Differential privacy: off. There is no limit on what the model may reveal about one patient.";
             yield break;
         }
-        var shown = privacy.EpsilonPld > 0
-            ? $" ({ResultText.Bound(privacy.EpsilonPld)} by privacy-loss distributions)"
-            : "";
         yield return $"Differential privacy: {privacy.Mode}, "
-            + $"epsilon at most {ResultText.Bound(privacy.Epsilon)}{shown} "
+            + $"epsilon at most {ResultText.Bound(privacy.Epsilon)} "
             + $"at delta {ResultText.Bound(privacy.Delta)} for one {privacy.Unit}, added or removed.";
         if (privacy.Caveat.Length > 0)
             yield return privacy.Caveat;

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using FedActors.Analyses.Groups;
 using FedActors.Analyses.Tables;
 using FedActors.Analyses.Trainers;
 using FedActors.Client.JobFiles;
@@ -104,7 +105,7 @@ public sealed record SimulatedAnalysis(JobResult Result, DataStory Story, Immuta
             return new TabularTrainer(own.Train, own.Test);
         var tested = (TrainingJob)opened.Run.Model!;
         var patients = PatientFolder.Create(
-            tested, own.Train.Usable(tested.Model.Preparation), own.Test, opened.Source);
+            tested, own.Train.Usable(tested.Model.Form), own.Test, opened.Source);
         if (patients.MissingFiles() is { } fault)
             throw new FaultException(fault);
         return new ProgramTrainer(program, patients, Path.Combine(folder, own.Hospital.FileName), _ => { })

@@ -138,7 +138,7 @@ public sealed class SimulationRun
     // All models of the comparison get the fills of the federated one. Returns whether that has changed the tables.
     private bool AdoptFills(FinishedJob finished)
     {
-        var refilled = _job.Refill(TrainedModel.ReadPlan(finished.Result).Preparation);
+        var refilled = _job.Refill(TrainedModel.ReadPlan(finished.Result).Form);
         if (ReferenceEquals(refilled, _job))
             return false;
         _job = refilled;
@@ -171,7 +171,7 @@ public sealed class SimulationRun
             Storage = storage,
             Privacy = privacy,
             Start = _job.Start,
-            Judged = _job.Program is null ? preparation => _job.Refill(preparation).Data.Test : null,
+            Judged = _job.Program is null ? form => _job.Refill(form).Data.Test : null,
         };
         await using var federation = InProcessFederation.Start(_identity.Job, hospitals, setup);
         return await await Task.WhenAny(failure.Task, federation.RunAsync(_rounds.Follow, cancel));
@@ -253,7 +253,7 @@ public sealed class SimulationRun
             summary, [.. _rounds.Lines], [.. _job.Data.Hospitals.Select(CountPatients)], WriteCommand())
         {
             Pictures = trial.Pictures,
-            PatientsByHospital = HospitalsTable.Write(_job.Cohort, model.Preparation, plural),
+            PatientsByHospital = HospitalsTable.Write(_job.Cohort, model.Form, plural),
         };
         if (trial.All.Truth.Rows == 0)
             return view;

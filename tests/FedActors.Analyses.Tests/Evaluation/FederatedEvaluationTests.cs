@@ -8,6 +8,7 @@ using FedActors.Analyses.Trainers;
 using FedActors.Analyses.Training;
 using FedActors.Core.Settings;
 using FedActors.Core.VectorCodes;
+using FedActors.TestKit.Tables;
 
 namespace FedActors.Analyses.Tests.Evaluation;
 
@@ -300,7 +301,7 @@ public class FederatedEvaluationTests
             Outcome = outcome,
             Classes = outcome == OutcomeKind.Class ? ["a", "b", "c"] : [],
         },
-        new TrainingPlan(Algorithm.FedAvg, 20, 1, 0.1, null, 0),
+        SameSteps.Take(20, 1, 0.1, null, 0),
         new EvaluationPlan { MinimumPatients = minimum });
 
     private static FixedPointCode CodeOf(TrainingJob plan) => TrainingCode.Choose(plan, round: 1, hospitals: 6);

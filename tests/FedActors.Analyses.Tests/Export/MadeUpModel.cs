@@ -53,7 +53,7 @@ internal static class MadeUpModel
         {
             Hidden = kind == ModelKind.Mlp ? [5, 3] : [],
             Activation = name.Contains("relu") ? Activation.Relu : Activation.Tanh,
-        }.With(new Preparation([.. Inputs], target));
+        }.With(new ShortForm([.. Inputs], target));
         var weights = GlobalModel.Of(MadeUpPatients.Normals(new SplitMix64(5), plan.Layout.Length));
         return new TrainedModel("made-up", plan, weights, $"{ModelHash.Of(plan, weights.As(plan.Layout).ParametersHash)}")
         {

@@ -29,7 +29,7 @@ public class OnnxFileTests
     {
         using var session = new InferenceSession(OnnxFile.Of(model));
         Assert.That(session.InputMetadata.Keys, Is.EquivalentTo(patients.Columns.Select(column => column.Name)));
-        using var results = session.Run([.. model.Preparation.Inputs.Select(input =>
+        using var results = session.Run([.. model.Form.Inputs.Select(input =>
         {
             var (column, rows) = (patients.Find(input.Column)!, Enumerable.Range(0, patients.Rows));
             return input.Kind == ColumnKind.Number

@@ -60,10 +60,10 @@ public class TrainedModelTests
         var formulas = Enum.GetValues<ModelKind>().Select(kind =>
         {
             var outcome = ModelTraits.Of(kind).Outcomes[0];
-            var preparation = new Preparation(
+            var form = new ShortForm(
                 [new InputPlan("age") { Kind = ColumnKind.Number, Centre = 60, Scale = 10 }],
                 new TargetPlan { Column = "stage", Kind = outcome, Classes = outcome == OutcomeKind.Class ? ["early", "late"] : [] });
-            var plan = new ModelPlan(kind, []).With(preparation);
+            var plan = new ModelPlan(kind, []).With(form);
             var model = new TrainedModel("small", plan, GlobalModel.Of(plan.Layout.Start(1).AsSpan()), "");
             return (string?)JsonNode.Parse(model.ToJson())!["formula"];
         });
@@ -84,7 +84,7 @@ public class TrainedModelTests
     public void A_survival_model_predicts_the_risk_up_to_the_baselines_horizon()
     {
         var target = new TargetPlan { Time = "days", Event = "died", Kind = OutcomeKind.Survival };
-        var plan = new ModelPlan(ModelKind.Cox, []).With((Logistic.Preparation with { Target = target }));
+        var plan = new ModelPlan(ModelKind.Cox, []).With((Logistic.Form with { Target = target }));
         var model = new TrainedModel("job", plan, GlobalModel.Of([0.5]), "")
         {
             Baseline = new Baseline([10, 100], [0.1, 0.3], 55),
@@ -96,11 +96,11 @@ public class TrainedModelTests
     [Test]
     public void Words_that_the_training_wrote_in_another_way_are_known()
     {
-        var preparation = new Preparation([
+        var form = new ShortForm([
             new InputPlan("dose") { Kind = ColumnKind.Category, Values = ["0.5", "1.0", "2.0"] },
             new InputPlan("sex") { Kind = ColumnKind.Category, Values = ["F", "M", "m"] },
             new InputPlan("ward") { Kind = ColumnKind.Category, Values = ["icu", "surgery"] }], new TargetPlan { Column = "died" });
-        var plan = new ModelPlan(ModelKind.LogisticRegression, []).With(preparation);
+        var plan = new ModelPlan(ModelKind.LogisticRegression, []).With(form);
         var model = new TrainedModel("job", plan, GlobalModel.None, "");
         var table = model.Known(new Table([
             MadeUpColumns.Words("dose", "1", "2.0"), MadeUpColumns.Words("sex", "m", "f"), MadeUpColumns.Words("ward", "ICU", "other")], 2));
@@ -129,7 +129,7 @@ public class TrainedModelTests
         Assert.That(fault.Number, Is.EqualTo(JobFaults.NoModelToStartFrom));
     }
 
-    private static ModelPlan Logistic => new ModelPlan(ModelKind.LogisticRegression, []).With(new Preparation(
+    private static ModelPlan Logistic => new ModelPlan(ModelKind.LogisticRegression, []).With(new ShortForm(
         [new InputPlan("age") { Kind = ColumnKind.Number, Centre = 60, Scale = 10, Fill = 65 }],
         new TargetPlan { Column = "ill", Kind = OutcomeKind.Binary }));
 }

@@ -1,10 +1,13 @@
+using FedActors.Analyses.Algorithms;
 using FedActors.Analyses.Inputs;
 using FedActors.Analyses.Models;
 using FedActors.Analyses.Optimisers;
 using FedActors.Analyses.Tables;
 using FedActors.Analyses.Trainers;
+using FedActors.Analyses.Training;
 using FedActors.Core.VectorCodes;
 using FedActors.Protocol.Faults;
+using FedActors.TestKit.Tables;
 
 namespace FedActors.Analyses.Tests.Optimisers;
 
@@ -61,12 +64,12 @@ public class StrategyOracleTests
 
     [Test]
     public void FedProx_pulls_every_step_back_to_the_rounds_model() =>
-        Compare(Plan(Algorithm.FedProx) with { ProximalMu = 1.5 }, Add, pull: 1.5);
+        Compare(Plan(Algorithm.FedProx, pull: 1.5), Add, pull: 1.5);
 
     [Test]
     public void FedProx_without_its_term_is_FedAvg()
     {
-        var prox = Run(Plan(Algorithm.FedProx) with { ProximalMu = 0 });
+        var prox = Run(Plan(Algorithm.FedProx, pull: 0));
         Assert.That(prox, Is.EqualTo(Run(Plan(Algorithm.FedAvg))));
     }
 
@@ -76,7 +79,7 @@ public class StrategyOracleTests
         var model = GlobalModel.Of([0], [double.MaxValue]);
         var sum = new DecodedSum([double.MaxValue], 10, 2, 0);
         var layout = ModelLayout.Of(["weight 1"], OutcomeKind.Binary, 1);
-        Assert.That(() => new NextGlobalModel(new FedAvgM(1e-300, 0.5), layout).Advance(model, sum),
+        Assert.That(() => new NextGlobalModel(new ServerMomentum(1e-300, 0.5), layout).Advance(model, sum),
             Throws.InstanceOf<FaultException>().With.Message.Contains("FA-4004"));
         Assert.That(model.State.ToArray(), Is.EqualTo(new[] { double.MaxValue }));
     }
@@ -87,22 +90,18 @@ public class StrategyOracleTests
         Algorithm[] algorithms = [Algorithm.FedAvg, Algorithm.FedAvgM, Algorithm.FedAdam, Algorithm.FedAdagrad];
         foreach (var algorithm in algorithms)
         {
-            var strategy = AggregationStrategies.Create(Plan(algorithm));
+            var strategy = Plan(algorithm).CreateStrategy();
             var state = new double[strategy.FirstState(D).Length + 1];
             Assert.That(() => strategy.Next(new double[D], state, new AggregatedUpdate(new double[D], 10, 2)),
                 Throws.ArgumentException, $"{algorithm}");
         }
     }
 
-    private static TrainingPlan Plan(Algorithm algorithm) =>
-        new(algorithm, Rounds, Steps, LocalRate, null, L2)
-        {
-            ServerLearningRate = 0.4,
-            Momentum = 0.8,
-            Beta1 = 0.7,
-            Beta2 = 0.9,
-            Tau = 0.01,
-        };
+    private static FedAvg Plan(Algorithm algorithm, double pull = 0)
+    {
+        var own = new FurtherKeys(ServerLearningRate: 0.4, Momentum: 0.8, Beta1: 0.7, Beta2: 0.9, Tau: 0.01, pull);
+        return SameSteps.Take(Rounds, Steps, LocalRate, null, L2).AsLocal(algorithm, own);
+    }
 
     private static void Add(double[] w, double[] update)
     {
@@ -112,7 +111,7 @@ public class StrategyOracleTests
 
     // All hospitals train in every round. Their only gradient correction is the proximal pull. The caller supplies the
     // server's step.
-    private static void Compare(TrainingPlan plan, Action<double[], double[]> server, double pull = 0)
+    private static void Compare(FedAvg plan, Action<double[], double[]> server, double pull = 0)
     {
         var w = new double[D];
         var patients = (double)Hospitals.Sum(hospital => hospital.Rows);
@@ -162,10 +161,10 @@ public class StrategyOracleTests
     }
 
     // The library's own path: local training, weighted mean, next global model.
-    private static double[] Run(TrainingPlan plan)
+    private static double[] Run(FedAvg plan)
     {
         long patients = Hospitals.Sum(hospital => hospital.Rows);
-        var server = new NextGlobalModel(AggregationStrategies.Create(plan), Model.Layout);
+        var server = new NextGlobalModel(plan.CreateStrategy(), Model.Layout);
         var model = server.Start(GlobalModel.Of(new double[D]));
         var update = new double[D];
         for (var round = 0; round < Rounds; round++)

@@ -23,7 +23,7 @@ public sealed class BaselineTests
     private static Baseline BaselineOf(
         double[] weights, IEnumerable<PatientTable> hospitals, double? horizon = null, int minimum = 1)
     {
-        var question = new BaselineQuestion(new Preparation([], new TargetPlan()), [.. weights]) { Wanted = horizon };
+        var question = new BaselineQuestion(new ShortForm([], new TargetPlan()), [.. weights]) { Wanted = horizon };
         var sums = new double[question.Length];
         foreach (var patients in hospitals)
             question.Count(patients, sums);

@@ -1,8 +1,10 @@
+using FedActors.Analyses.Algorithms;
 using FedActors.Analyses.Models;
 using FedActors.Analyses.Tables;
 using FedActors.Analyses.Trainers;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Numerics;
+using FedActors.TestKit.Tables;
 
 namespace FedActors.Analyses.Tests.Trainers;
 
@@ -43,7 +45,8 @@ public class LocalTrainingTests
         var children = new PatientTable(["age", "weight"], values, Outcomes.Real([.. values.Chunk(2).Select(row => row[0])]));
         var (update, model) = (new double[3], new LinearRegression(2));
 
-        var outcome = LocalTraining.Run(new TrainingPlan(algorithm, 1, LocalSteps: 5, LearningRate: 0.5, batch, L2: 1),
+        var outcome =
+            LocalTraining.Run(SameSteps.Take(1, localSteps: 5, learningRate: 0.5, batch, l2: 1).AsLocal(algorithm),
             100, model, new double[3], children, 3, update, new TrainingScratch());
 
         var before = model.Loss(new double[3], PatientBatch.All(children));
@@ -125,7 +128,7 @@ public class LocalTrainingTests
     public void Failed_training_returns_the_update_of_its_last_good_step(Algorithm algorithm, int? batch)
     {
         // Each step makes the weights some 1e30 times larger.
-        var plan = new TrainingPlan(algorithm, 1, LocalSteps: 37, LearningRate: 1e30, batch, L2: 1);
+        var plan = SameSteps.Take(1, localSteps: 37, learningRate: 1e30, batch, l2: 1).AsLocal(algorithm);
         var (update, model) = (new double[Features + 1], new LinearRegression(Features));
 
         var ended = LocalTraining.RunToLastFinite(
@@ -242,11 +245,11 @@ public class LocalTrainingTests
             model.Predict(parameters, patients, answers);
     }
 
-    private static TrainingPlan FedAvg(int steps, int? batch, double l2) =>
-        new(Algorithm.FedAvg, 1, steps, 0.1, batch, l2);
+    private static FedAvg FedAvg(int steps, int? batch, double l2) =>
+        SameSteps.Take(1, steps, 0.1, batch, l2);
 
     private static (
-        TrainingResult Outcome, double[] Update) Run(TrainingPlan plan, double[] start, PatientTable patients,
+        TrainingResult Outcome, double[] Update) Run(FedAvg plan, double[] start, PatientTable patients,
         ulong batchSeed = 1)
     {
         var update = new double[Model.Layout.Length];

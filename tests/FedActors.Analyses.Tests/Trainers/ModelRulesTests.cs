@@ -57,6 +57,6 @@ public class ModelRulesTests
             _ => new TargetPlan { Column = "y" },
         };
         var model = new ModelPlan(kind, []) { Trainer = "chest", Tensors = ["weight 1"] };
-        return Job with { Model = model.With(Job.Model.Preparation with { Target = target with { Kind = outcome } }) };
+        return Job with { Model = model.With(Job.Model.Form with { Target = target with { Kind = outcome } }) };
     }
 }

@@ -1,3 +1,4 @@
+using FedActors.Analyses.Algorithms;
 using FedActors.Analyses.Inputs;
 using FedActors.Analyses.Models;
 using FedActors.Analyses.Questions;
@@ -8,6 +9,7 @@ using FedActors.Core.Results;
 using FedActors.Core.Steps;
 using FedActors.Core.VectorCodes;
 using FedActors.Protocol.Faults;
+using FedActors.TestKit.Tables;
 
 namespace FedActors.Analyses.Tests.Training;
 
@@ -155,7 +157,7 @@ public sealed class ExactFitTests
     {
         var weights = LocalFit.Minimise(new LogisticRegression(3), PatientTable.Concat(Sick), l2: 0);
         weights[2] += offset;
-        var job = PlanJob(Sick, new TrainingPlan(Algorithm.FedAvg, 1, 1, 1, null, L2: 0));
+        var job = PlanJob(Sick, SameSteps.Take(1, 1, 1, null, l2: 0));
 
         var result = await RunAsync(new Sequence(new GivenWeights(weights), new TrainedRegression(job, _ => job)), Sick);
 
@@ -225,7 +227,7 @@ public sealed class ExactFitTests
 
     private static Task<JobResult> FitAsync(PatientTable[] hospitals, double l2 = 0, int rounds = 500)
     {
-        var job = PlanJob(hospitals, new TrainingPlan(Algorithm.Newton, rounds, 1, 1, null, l2));
+        var job = PlanJob(hospitals, SameSteps.Take(rounds, 1, 1, null, l2).As(Algorithm.Newton));
         return RunAsync(new TrainedRegression(job, _ => job), hospitals);
     }
 
@@ -236,7 +238,7 @@ public sealed class ExactFitTests
         return (await DirectFederation.RunAsync(Plans.Small().Open(_ => fit), patients)).Result;
     }
 
-    private static TrainingJob PlanJob(PatientTable[] hospitals, TrainingPlan training)
+    private static TrainingJob PlanJob(PatientTable[] hospitals, TrainingAlgorithm training)
     {
         var outcome = hospitals[0].Outcomes.Kind;
         var kind = Enum.GetValues<ModelKind>().First(one => ModelTraits.Of(one).Outcomes.SequenceEqual([outcome]));

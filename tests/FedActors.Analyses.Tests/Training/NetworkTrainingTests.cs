@@ -12,6 +12,7 @@ using FedActors.Core.VectorCodes;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.SecureSum;
+using FedActors.TestKit.Tables;
 
 namespace FedActors.Analyses.Tests.Training;
 
@@ -170,7 +171,7 @@ public sealed class NetworkTrainingTests
     {
         var plan = WithNoise(PrivacyMode.PatientLocal);
         // With such long steps, the noise alone leaves the range.
-        plan = plan with { Training = plan.Training with { LearningRate = 1e6 } };
+        plan = plan with { Training = plan.Steps with { LearningRate = 1e6 } };
         var round = new TestRound(plan, new Stepper(0, 20, (_, _) => 0));
 
         var (outcome, sum) = await round.RunAsync();
@@ -186,7 +187,7 @@ public sealed class NetworkTrainingTests
     {
         var federation = new Federation([8, 8, 16], algorithm, ringBits: ringBits, tensors: ["a 9000", "b 3x7000"]);
         var steps = Enumerable.Range(0, 30_000).Select(i => i % 97 / 64.0).ToArray();
-        var strategy = AggregationStrategies.Create(federation.Plan.Training);
+        var strategy = federation.Plan.Steps.CreateStrategy();
         var expected = federation.Model.Parameters.ToArray();
         var state = strategy.FirstState(steps.Length);
 

@@ -1,3 +1,4 @@
+using FedActors.Analyses.Algorithms;
 using FedActors.Analyses.Models;
 using FedActors.Analyses.Scoring;
 using FedActors.Analyses.Tables;
@@ -37,7 +38,7 @@ public sealed class PrivacyAttackTests
             var others = Only(patients, [.. Enumerable.Range(0, 50).Where(row => row != 31)]);
             var parameters = MadeUpPatients.Normals(new SplitMix64(trial), Features + 1);
             var (update, known) = (new double[Features + 1], new double[Features + 1]);
-            LocalTraining.Run(training, 50, model, parameters, patients, 1, update, new TrainingScratch());
+            LocalTraining.Run((LocalSgd)training, 50, model, parameters, patients, 1, update, new TrainingScratch());
             model.LossAndGradient(parameters, PatientBatch.All(others), known);
             var left = update.Select((u, k) => -50 * u - 49 * known[k]).ToArray();
             Assert.That(left[..^1].Select(value => value / left[^1]),
@@ -81,7 +82,7 @@ public sealed class PrivacyAttackTests
         {
             var (members, strangers) = (Coins(Patients, Wide, 2 * set), Coins(Patients, Wide, 2 * set + 1));
             var update = new double[Wide + 1];
-            LocalTraining.Run(plan.Training with { LearningRate = 0.5 }, Patients, model, new double[Wide + 1], members,
+            LocalTraining.Run(plan.Steps with { LearningRate = 0.5 }, Patients, model, new double[Wide + 1], members,
                 1, update, new TrainingScratch());
             clear += Advantage(model, update, members, strangers) / Sets;
             Releases.Local(plan, grid, model, new double[Wide + 1], members, Patients, new SeededSource(set),

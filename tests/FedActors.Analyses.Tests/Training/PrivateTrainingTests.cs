@@ -1,4 +1,5 @@
 using CsCheck;
+using FedActors.Analyses.Algorithms;
 using FedActors.Analyses.Inputs;
 using FedActors.Analyses.Models;
 using FedActors.Analyses.Numerics;
@@ -6,6 +7,7 @@ using FedActors.Analyses.Tables;
 using FedActors.Analyses.Trainers;
 using FedActors.Core.Privacy;
 using FedActors.Protocol.Numerics;
+using FedActors.TestKit.Tables;
 
 namespace FedActors.Analyses.Tests.Training;
 
@@ -118,7 +120,7 @@ public sealed class PrivateTrainingTests
         if (pull > 0)
             plan = plan with
             {
-                Training = plan.Training with { Algorithm = Algorithm.FedProx, ProximalMu = pull },
+                Training = ((FedAvg)plan.Steps).As(Algorithm.FedProx, new FurtherKeys(ProximalMu: pull)),
             };
         var (model, grid, patients) = (new LogisticRegression(4), Grid(plan, 4), MadeUpPatients.Of(30, 4));
         var parameters = MadeUpPatients.Normals(new SplitMix64(2), 5);

@@ -1,10 +1,10 @@
-using FedActors.Analyses.Trainers;
 using FedActors.Analyses.Training;
 using FedActors.Core.Results;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Messages;
 using FedActors.Protocol.SecureSum;
+using FedActors.TestKit.Tables;
 
 namespace FedActors.Analyses.Tests.Training;
 

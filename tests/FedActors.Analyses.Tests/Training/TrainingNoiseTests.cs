@@ -1,6 +1,5 @@
 using FedActors.Analyses.Inputs;
 using FedActors.Analyses.Models;
-using FedActors.Analyses.Trainers;
 using FedActors.Analyses.Training;
 using FedActors.Core.Faults;
 using FedActors.Core.Privacy;
@@ -9,13 +8,14 @@ using FedActors.Core.VectorCodes;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Studies;
+using FedActors.TestKit.Tables;
 
 namespace FedActors.Analyses.Tests.Training;
 
 public sealed class TrainingNoiseTests
 {
     private static readonly SmallJob Local = Plans.Small(rounds: 20, features: 1, patients: 1000)
-        .WithTraining(_ => new TrainingPlan(Algorithm.FedAvg, 20, 5, 1, null, 0))
+        .WithTraining(_ => SameSteps.Take(20, 5, 1, null, 0))
         .With(new PrivacyPlan(PrivacyMode.PatientLocal, Epsilon: 2, SamplingRate: 0.2));
 
     private static readonly SmallJob Shared = Local.WithTraining(training => training with { LocalSteps = 1 })
@@ -102,7 +102,7 @@ public sealed class TrainingNoiseTests
             new(Shared.WithPrivacy(p => p with { MinimumSurvivors = 11 }), others, "minimum-survivors"),
             new(Shared.WithPrivacy(p => p with { MinimumSurvivorShare = 0.5, AssumedColluders = 5 }), others,
                 "assumed-colluders"),
-            new(Local.WithTraining(t => t with { Algorithm = Algorithm.Newton }), untrained, "mode"),
+            new(Local.WithTraining(t => t.As(Algorithm.Newton)), untrained, "mode"),
             new(survival, untrained, "mode"),
             new(Local.WithModel(m => m with { Kind = ModelKind.Mlp, Hidden = [1 << 13, 1 << 13] }), untrained, "mode"),
             new(Whole.WithPrivacy(p => p with { PatientId = "patient" }), others, "patient-id"),
@@ -146,7 +146,7 @@ public sealed class TrainingNoiseTests
         Assert.That(budget.ComputeEpsilon(budget.Releases), Is.EqualTo(terms.Cost.Epsilon));
         Assert.That(budget.ComputeEpsilon(1), Is.LessThan(terms.Cost.Epsilon));
         Assert.That(budget.ComputeEpsilon(0), Is.Zero);
-        Assert.That(PrivacyForecast.ComputeShown(run), Is.LessThanOrEqualTo(terms.Cost.Epsilon));
+        Assert.That(PrivacyForecast.Of(run, size: null).Shown, Is.LessThanOrEqualTo(terms.Cost.Epsilon));
     }
 
     [Test]

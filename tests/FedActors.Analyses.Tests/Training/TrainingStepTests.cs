@@ -1,6 +1,6 @@
-using FedActors.Analyses.Trainers;
 using FedActors.Analyses.Training;
 using FedActors.Core.VectorCodes;
+using FedActors.TestKit.Tables;
 
 namespace FedActors.Analyses.Tests.Training;
 

@@ -11,6 +11,7 @@ namespace FedActors.Cli.Tests.Results;
 [Category("Slow")]
 public sealed class JobResultTests
 {
+    private const string Tuned = "training { algorithm = dp-sgd, learning-rate = 1 }";
     private const string Noise = "privacy { mode = patient-local, epsilon = 8 }, training.rounds = 10";
 
     // The first hospital is larger than the weight cap. The sick are one in five, and one in two of the treated.
@@ -179,7 +180,7 @@ public sealed class JobResultTests
     [Test]
     public void With_noise_the_result_has_no_figure_that_the_budget_did_not_pay_for()
     {
-        using var job = Write(Large, $"{Noise}, privacy.evaluation-share = 0, training.learning-rate = 1");
+        using var job = Write(Large, $"{Noise}, privacy.evaluation-share = 0, {Tuned}");
 
         var result = Simulate(job);
 
@@ -209,7 +210,7 @@ public sealed class JobResultTests
     [Test]
     public void Coefficients_that_no_sum_has_checked_come_with_a_warning()
     {
-        using var job = Write(Large, $"{Noise}, training.learning-rate = 1");
+        using var job = Write(Large, $"{Noise}, {Tuned}");
 
         Assert.That(Simulate(job).Warnings.Select(warning => warning.Code), Does.Contain("FA-4088"));
         Assert.That(ReadReport(job), Does.Contain("FA-4088"));
@@ -221,7 +222,7 @@ public sealed class JobResultTests
     {
         using var job = Write("SELECT 'h' || i % 3 AS hospital, i AS patient, i % 2 = 0 AS treated, i % 7 = 0 AS sick, "
             + "i >= 3000 AS held_out FROM range(6000) t(i), range(8)",
-            $"{Noise}, privacy {{ evaluation-share = 0.5, clip = {clip} }}, training.learning-rate = 1");
+            $"{Noise}, privacy {{ evaluation-share = 0.5, clip = {clip} }}, {Tuned}");
 
         var result = Simulate(job);
 

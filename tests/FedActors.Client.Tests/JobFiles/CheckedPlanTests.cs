@@ -41,7 +41,7 @@ public sealed class CheckedPlanTests
     public void A_tiny_range_in_a_large_ring_opens_a_round(string setting) => OpenRounds(Check(setting, 5), 5);
 
     [TestCase("model { kind = mlp, hidden = [65536, 65536, 65536] }")]
-    [TestCase("model { kind = mlp, hidden = [65536, 65536] }\ncohort.minimum = 4")]
+    [TestCase("model { kind = mlp, hidden = [65536, 65536] }\nparticipation.minimum = 4")]
     public void A_model_that_no_memory_holds_is_refused(string setting) => Assert.That(() => Check(setting, 5),
         Throws.TypeOf<FaultException>().With.Message.Contain("FA-1005").And.Message.Contain("job.model"));
 

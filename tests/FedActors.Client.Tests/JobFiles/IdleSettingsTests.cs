@@ -1,5 +1,4 @@
 using System.Text.Json.Nodes;
-using FedActors.Analyses.Trainers;
 using FedActors.Analyses.Training;
 using FedActors.Client.JobFiles;
 using FedActors.Protocol.Faults;
@@ -12,13 +11,30 @@ public sealed class IdleSettingsTests
     private const string FedAvg = "training.algorithm = fedavg";
     private const string Noise = "privacy { mode = patient-local, epsilon = 1 }";
 
-    [TestCase("", Algorithm.Newton)]
-    [TestCase("model.kind = softmax", Algorithm.Newton)]
-    [TestCase("model.kind = linear-regression", Algorithm.Newton)]
-    [TestCase("model.kind = mlp", Algorithm.FedAvg)]
-    [TestCase(Noise, Algorithm.FedAvg)]
-    public void Only_a_regression_without_noise_gets_the_exact_fit_by_default(string keys, Algorithm expected) =>
-        Assert.That(new TrainKind().ReadSettings(Open(keys).Read()).Training.Algorithm, Is.EqualTo(expected));
+    [TestCase("", "newton")]
+    [TestCase("model.kind = softmax", "newton")]
+    [TestCase("model.kind = linear-regression", "newton")]
+    [TestCase("model.kind = mlp", "fedavg")]
+    [TestCase("privacy { mode = hospital, epsilon = 1 }", "fedavg")]
+    [TestCase(Noise, "dp-auto")]
+    [TestCase($"{Noise}, privacy.sampling-rate = 1.00", "dp-auto")]
+    [TestCase($"{Noise}, model.kind = mlp", "dp-sgd")]
+    [TestCase($"{Noise}, {FedAvg}", "fedavg")]
+    public void The_default_algorithm_follows_from_the_model_and_the_mode(string keys, string expected) =>
+        Assert.That(new TrainKind().ReadSettings(Open(keys).Read()).Training.Name, Is.EqualTo(expected));
+
+    [TestCase("training.learning-rate = 0.1")]
+    [TestCase("training.local-steps = 1")]
+    [TestCase("training.l2 = 0")]
+    [TestCase("privacy.clip = 2")]
+    [TestCase("privacy.sampling-rate = 0.5")]
+    public void A_key_of_DP_SGD_never_changes_the_algorithm_and_its_advice_works(string key)
+    {
+        var fault = Assert.Throws<FaultException>(() => Open($"{Noise}, {key}").Compile())!.Faults.Single();
+
+        Assert.That(fault.Fix, Does.Contain("set training.algorithm = dp-sgd"));
+        Assert.That(() => Open($"{Noise}, {key}, training.algorithm = dp-sgd").Compile(), Throws.Nothing);
+    }
 
     [TestCase("training.learning-rate", "0.1", "", FedAvg)]
     [TestCase("participation.fraction", "0.5", "", FedAvg)]

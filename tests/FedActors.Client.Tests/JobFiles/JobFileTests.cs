@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using FedActors.Analyses.Algorithms;
 using FedActors.Analyses.Inputs;
 using FedActors.Analyses.Models;
 using FedActors.Analyses.Numerics;
@@ -55,9 +56,8 @@ public sealed class JobFileTests
         {
             Outcome = ModelTraits.Of(kind).Outcomes[0],
         };
-        var training = ReadOwn("name = small").Training;
-        Assert.That(training.For(model).LearningRate, Is.EqualTo(rate));
-        Assert.That((training with { LearningRate = 0.3 }).For(model).LearningRate, Is.EqualTo(0.3));
+        Assert.That(new FedAvg().Suit(model), Is.EqualTo(new FedAvg { LearningRate = rate }));
+        Assert.That(new FedAvg { LearningRate = 0.3 }.Suit(model), Is.EqualTo(new FedAvg { LearningRate = 0.3 }));
     }
 
     [Test]
@@ -94,7 +94,7 @@ public sealed class JobFileTests
 
     private const string Profiles = """
         name = small
-        training { rounds = 7, local-steps = 5 }
+        training { algorithm = fedavg, rounds = 7, local-steps = 5 }
         privacy {
           delta = 1e-5
           profiles {
@@ -113,12 +113,12 @@ public sealed class JobFileTests
         var epsilon = KeyValuePair.Create("job.privacy.epsilon", "4");
         var privacy = Read(Profiles, mode, epsilon).Privacy;
         Assert.That((privacy.Clip, privacy.Delta), Is.EqualTo((3.0, 1e-5)));
-        var training = ReadOwn(Profiles, mode, epsilon).Training;
+        var training = (LocalSgd)ReadOwn(Profiles, mode, epsilon).Training;
         Assert.That((training.Rounds, training.LocalSteps), Is.EqualTo((80, 1)));
 
         Assert.That(ReadOwn(Profiles, new("job.training.rounds", "9"), mode, epsilon).Training.Rounds, Is.EqualTo(9));
-        Assert.That(ReadOwn(Profiles, mode, epsilon, new("job.training.local-steps", "5")).Training.LocalSteps,
-            Is.EqualTo(5));
+        Assert.That(ReadOwn(Profiles, mode, epsilon, new("job.training.local-steps", "5")).Training,
+            Has.Property(nameof(LocalSgd.LocalSteps)).EqualTo(5));
         Assert.That(ReadOwn(Profiles, new("job.privacy.mode", "patient-local"), epsilon).Training.Rounds,
             Is.EqualTo(7));
     }
@@ -137,8 +137,8 @@ public sealed class JobFileTests
     {
         var plain = ReadOwn($"name = small, training.algorithm = {algorithm}");
         var given = ReadOwn($"name = small, training {{ algorithm = {algorithm}, server-learning-rate = 0.7 }}");
-        Assert.That(plain.Training.ChooseServerRate(), Is.EqualTo(rate));
-        Assert.That(given.Training.ChooseServerRate(), Is.EqualTo(0.7));
+        Assert.That(((FedOpt)plain.Training).ServerLearningRate, Is.EqualTo(rate));
+        Assert.That(((FedOpt)given.Training).ServerLearningRate, Is.EqualTo(0.7));
     }
 
     [Test]
@@ -214,7 +214,8 @@ public sealed class JobFileTests
     [TestCase("trainig { rounds = 3 }", "FA-1003", "job.trainig", "Did you mean 'training'?")]
     [TestCase("training.round = 3", "FA-1003", "job.training.round", "Did you mean 'rounds'?")]
     [TestCase("rounds = 3", "FA-1003", "job.rounds", "Did you mean 'job.training.rounds'?")]
-    [TestCase("cohort.metric = auroc", "FA-1003", "job.cohort.metric", "Did you mean 'job.evaluation.metric'?")]
+    [TestCase(
+        "participation.metric = auroc", "FA-1003", "job.participation.metric", "Did you mean 'job.evaluation.metric'?")]
     [TestCase("training.epochs = 3", "FA-1003", "job.training.epochs", "Known keys: algorithm, batch-size")]
     [TestCase("training = 3", "FA-1004", "job.training", "3")]
     [TestCase("name = \"a b\"", "FA-1005", "job.name", "a b")]
@@ -232,7 +233,7 @@ public sealed class JobFileTests
     [Test]
     public void All_faults_of_a_file_are_reported_together() =>
         Assert.That(
-            FindFaults("training { rounds = 0, algorithm = magic }\ncohort.minimum = none")
+            FindFaults("training { rounds = 0, algorithm = magic }\nparticipation.minimum = none")
                 .Select(fault => fault.Code),
             Is.EquivalentTo(new[] { "FA-1006", "FA-1005", "FA-1007", "FA-1004" }));
 

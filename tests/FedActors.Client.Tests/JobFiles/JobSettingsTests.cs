@@ -1,6 +1,5 @@
 using FedActors.Analyses;
 using FedActors.Analyses.Inputs;
-using FedActors.Analyses.Trainers;
 using FedActors.Core.Settings;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Settings;
@@ -33,8 +32,7 @@ public sealed class JobSettingsTests
             where !one.Setting!.Meaning.Contains(EnumText.Of(value), StringComparison.OrdinalIgnoreCase)
             select value;
 
-        // No job can choose this one.
-        Assert.That(unnamed.Except([Algorithm.Sum]), Is.Empty);
+        Assert.That(unnamed, Is.Empty);
     }
 
     private static IEnumerable<SettingField> ListFields(Type record) => SettingFields.Of(record).SelectMany(field =>

@@ -40,7 +40,7 @@ public sealed class NewAnalysisTests
     [TestCase("column = age, side = lefd", "FA-1007", "side", "Did you mean 'left'?")]
     [TestCase("column = age, cuts = [1, many]", "FA-1004", "cuts", "many")]
     [TestCase("column = age, bounds.uper = 3", "FA-1003", "bounds.uper", "Did you mean 'upper'?")]
-    [TestCase("column = age, formula = \"a ~ b\"", "FA-1003", "formula", "analysis = regression")]
+    [TestCase("column = age, formula = \"a ~ b\"", "FA-1003", "formula", "regression or survival")]
     public void A_wrong_key_is_refused_with_its_place(string keys, string code, string key, string says)
     {
         var fault = Open(keys).Faults.Single();

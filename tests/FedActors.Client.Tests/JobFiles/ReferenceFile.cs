@@ -1,5 +1,6 @@
 using System.Collections;
 using System.Collections.Immutable;
+using System.Reflection;
 using FedActors.Analyses;
 using FedActors.Analyses.Inputs;
 using FedActors.Core.Settings;
@@ -86,11 +87,31 @@ internal static class ReferenceFile
             var keys = Enclose("# target", ListKeys(type, depth + 1), "# }");
             return ["", .. Wrap(ReferenceTexts.Target, depth), .. keys];
         }
+        if (SettingChoice.Find(type) is { } choice)
+            return ["", .. Enclose(field.Key, ListChoice(choice, depth + 1))];
         if (!IsSection(field))
             return [];
         var meaning = field.Setting?.Meaning ?? ReferenceTexts.Sections.GetValueOrDefault(type);
         var moved = ListPlain(typeof(JobTerms), depth + 1, section: field.Key);
         return ["", .. Wrap(meaning, depth), .. Enclose(field.Key, ListKeys(type, depth + 1).Concat(moved))];
+    }
+
+    // Each key is explained once. Then each option lists its own keys, with their defaults.
+    private static IEnumerable<string> ListChoice(SettingChoice choice, int depth)
+    {
+        var fields = choice.Options.SelectMany(option => SettingFields.Of(option.Type)).DistinctBy(field => field.Key);
+        var meanings = fields.Select(field => $"{field.Key}: {field.Setting!.Meaning}");
+        var lines = meanings.Prepend($"{choice.Key}: {choice.Meaning}").SelectMany(text => Wrap(text, depth)).ToList();
+        foreach (var option in choice.Options)
+        {
+            var declared = option.Create();
+            var defaults = SettingFields.Of(option.Type)
+                .Select(field => $"{field.Key} = {Write(field.Property.GetValue(declared), field.Setting!)}");
+            var meaning = option.Type.GetCustomAttribute<SettingAttribute>(inherit: false)!.Meaning;
+            lines.AddRange(["", .. Wrap(meaning, depth), $"# {choice.Key} = {option.Name}"]);
+            lines.AddRange(defaults.Chunk(4).Select(some => $"#   {string.Join(", ", some)}"));
+        }
+        return lines;
     }
 
     private static IEnumerable<string> Enclose(string name, IEnumerable<string> lines, string end = "}") =>

@@ -63,8 +63,8 @@ internal static class ReferenceTexts
     {
         [typeof(PrivacyPlan)] = """
             # Values that the job uses only in one privacy mode. A profile is named after its mode and may have the
-            # sections training, cohort, secure-aggregation, privacy and evaluation. It replaces the job's own values.
-            # --set replaces both.
+            # sections training, participation, secure-aggregation, privacy and evaluation. It replaces the job's own
+            # values. --set replaces both.
             profiles { }
             """,
         [typeof(ModelSettings)] = """

@@ -6,6 +6,8 @@ public sealed class RemovedSettingsTests
 {
     [TestCase("model.kind", "cnn", "Python program")]
     [TestCase("model.kind", "resnet-18", "Python program")]
+    [TestCase("cohort", "{ minimum = 4 }", "participation")]
+    [TestCase("participation.patience", "1m", "timeout")]
     [TestCase("privacy.groups", "20", "Python program")]
     [TestCase("privacy.group-time", "60s", "Python program")]
     [TestCase("privacy.declared", "on", "Python program")]

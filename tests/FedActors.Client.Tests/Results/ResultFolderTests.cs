@@ -63,7 +63,7 @@ public sealed class ResultFolderTests
             Is.EqualTo((string[])["enabled", "threshold", "ringBits", "toleratedDropouts", "toleratedColluders"]));
         Assert.That(Keys(summary["privacy"]), Is.EqualTo((string[])
             [
-                "mode", "epsilon", "delta", "noiseMultiplier", "byHospital", "unit", "epsilonPld", "releases", "shares", "caveat",
+                "mode", "epsilon", "delta", "noiseMultiplier", "byHospital", "unit", "releases", "shares", "caveat",
                 "neighbours", "notCovered",
             ]));
         Assert.That(Keys(summary["privacy"]!["byHospital"]![0]),

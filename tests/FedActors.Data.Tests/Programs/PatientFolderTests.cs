@@ -197,7 +197,7 @@ public sealed class PatientFolderTests
     }
 
     private static ModelPlan ScriptFor(string target) =>
-        Script.With(new Preparation([], new TargetPlan { Column = target, Kind = OutcomeKind.Binary }));
+        Script.With(new ShortForm([], new TargetPlan { Column = target, Kind = OutcomeKind.Binary }));
 
     private static ModelPlan Script => new(ModelKind.External, []) { Trainer = "script" };
 

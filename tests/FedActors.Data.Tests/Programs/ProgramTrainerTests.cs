@@ -120,9 +120,9 @@ public sealed class ProgramTrainerTests
     public async Task A_program_predicts_with_the_model_that_it_received(CancellationToken stop)
     {
         await using var trainer = Trainer([Python, "trainer.py", "predicts"]);
-        var preparation = new Preparation([], new TargetPlan { Column = "sick", Kind = OutcomeKind.Binary });
+        var form = new ShortForm([], new TargetPlan { Column = "sick", Kind = OutcomeKind.Binary });
         var script = new ModelPlan(ModelKind.External, []) { Tensors = ["weight 3", "bias 1"] };
-        var job = Plan with { Model = script.With(preparation) };
+        var job = Plan with { Model = script.With(form) };
         await trainer.PrepareAsync(job, stop);
         var (model, update) = (BytesOf(1, 2, 3, 4), new byte[4 * sizeof(double)]);
         await trainer.TrainAsync(new TrainingTask(job, 1, model, 7), update, stop);

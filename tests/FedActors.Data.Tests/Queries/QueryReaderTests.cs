@@ -111,7 +111,8 @@ public sealed class QueryReaderTests
     [TestCase("SELECT TIMESTAMP '1950-02-03 10:00:00' AS born")]
     public void Dates_are_refused_only_if_a_job_needs_them_or_the_node_has_a_ledger(string query)
     {
-        Assert.That(PreparedTable.Missing(["born"], _files.Read(query))?.Fix, Does.Contain("date_diff('day', \"born\""));
+        Assert.That(
+            TableRules.FindMissing(["born"], _files.Read(query))?.Fix, Does.Contain("date_diff('day', \"born\""));
         Assert.That(() => PatientFiles.Read(_files.Query(query) with { KeepsPatientsApart = true }),
             Throws.TypeOf<FaultException>().With.Message.Contains("but a date"));
     }

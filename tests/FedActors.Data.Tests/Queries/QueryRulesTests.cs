@@ -1,3 +1,4 @@
+using FedActors.Analyses.Groups;
 using FedActors.Analyses.Inputs;
 using FedActors.Analyses.Tables;
 using FedActors.Analyses.Trainers;
@@ -243,11 +244,11 @@ public sealed class QueryRulesTests
     {
         var old = new InputPlan("age") { Kind = ColumnKind.Number, Centre = 0, Scale = 1, Minimum = 97, Missing = MissingRule.Drop };
         var stage = new InputPlan("stage") { Kind = ColumnKind.Category, Values = ["1", "9"], Missing = MissingRule.Drop };
-        var preparation = trap == "an unlisted value"
-            ? new Preparation([old, stage], new TargetPlan { Column = "y", Kind = OutcomeKind.Binary })
-            : new Preparation([old], new TargetPlan { Event = "stage", Kind = OutcomeKind.Binary });
+        var form = trap == "an unlisted value"
+            ? new ShortForm([old, stage], new TargetPlan { Column = "y", Kind = OutcomeKind.Binary })
+            : new ShortForm([old], new TargetPlan { Event = "stage", Kind = OutcomeKind.Binary });
         var job = PrivatePlans.Of(2).Bind();
-        job = job with { Model = job.Model.With(preparation) };
+        job = job with { Model = job.Model.With(form) };
         async Task<Fault?> AnswerWith(double age)
         {
             var records = new Records(
@@ -263,12 +264,12 @@ public sealed class QueryRulesTests
     [TestCase(97, 0)]
     public void No_centre_and_no_scale_of_a_job_let_a_patient_cause_a_refusal(double centre, double scale)
     {
-        var preparation = new Preparation(
+        var form = new ShortForm(
             [new InputPlan("x") { Kind = ColumnKind.Number, Centre = centre, Scale = scale }],
             new TargetPlan { Column = "y", Kind = OutcomeKind.Real, Centre = centre, Scale = 1e-300 });
         var records = new Records(new Table([new Column("x", [0, 97]), new Column("y", [0, 1e15])], 2), [0, 1], [0, 1]);
 
-        var table = PreparedTable.Of(preparation, records, "test");
+        var table = form.Tabulate(records, "test");
 
         Assert.That((double[])[.. table.Values, .. table.Labels], Is.All.InRange(-1e30, 1e30));
     }
@@ -276,12 +277,12 @@ public sealed class QueryRulesTests
     [Test]
     public void With_noise_a_number_is_the_same_category_whether_or_not_another_patient_has_a_word()
     {
-        var preparation = new Preparation(
+        var form = new ShortForm(
             [new InputPlan("x") { Kind = ColumnKind.Category, Values = ["1.0", "2.0"], Missing = MissingRule.Drop }],
             new TargetPlan { Column = "y", Kind = OutcomeKind.Binary });
         var declared = new DeclaredColumn("x", ColumnType.Category) { Values = ["1.0", "2.0"], Missing = ["unknown"] };
         Table Check(Column x) => new DictionaryCheck(new([x, new Column("y", [0, 1, 0])], 3), new("", "")).Apply(new(declared));
-        double[] InputsOf(Column x) => PreparedTable.Of(preparation, new Records(Check(x), [0, 1], [0, 1]), "test").Values.ToArray();
+        double[] InputsOf(Column x) => form.Tabulate(new Records(Check(x), [0, 1], [0, 1]), "test").Values.ToArray();
 
         Assert.That(InputsOf(new Column("x", [0, 1, 2], ["1", "2", "unknown"])),
             Is.EqualTo(InputsOf(new Column("x", [1, 2, double.NaN]))).And.Some.Not.Zero);

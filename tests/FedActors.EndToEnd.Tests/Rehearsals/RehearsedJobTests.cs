@@ -23,7 +23,7 @@ public sealed class RehearsedJobTests
     {
         using var job = new MadeUpJob("""inputs { age { missing = drop }, crp { transform = log }, "*" { missing = drop } }""");
 
-        var inputs = ReadAtHub(job.Options).Model.Preparation.Inputs;
+        var inputs = ReadAtHub(job.Options).Model.Form.Inputs;
 
         Assert.That(inputs.Select(input => $"{input.Column} {input.Transform} {input.Missing}"),
             Is.EqualTo(["sex None Drop", "crp Log Mean", "age None Drop", "days None Drop"]));
@@ -34,11 +34,12 @@ public sealed class RehearsedJobTests
     {
         using var job = new MadeUpJob("""
             privacy { mode = patient-local, epsilon = 2, profiles.patient-local.training { rounds = 7, l2 = 3 } }
+            training.algorithm = dp-sgd
             """);
 
         var training = ReadAtHub(job.Options with { Overrides = [new("job.training.rounds", "4")] }).Training;
 
-        Assert.That((training.Rounds, training.L2), Is.EqualTo((4, 3.0)));
+        Assert.That((training.Rounds, training.Penalty), Is.EqualTo((4, 3.0)));
     }
 
     [TestCase("mean radius")]

@@ -1,5 +1,5 @@
+using FedActors.Analyses.Algorithms;
 using FedActors.Analyses.Models;
-using FedActors.Analyses.Trainers;
 using FedActors.Analyses.Training;
 using FedActors.Core.Faults;
 using FedActors.Core.Privacy;
@@ -13,13 +13,14 @@ using FedActors.Protocol.Faults;
 using FedActors.Protocol.Messages;
 using FedActors.Protocol.Numerics;
 using FedActors.Protocol.SecureSum;
+using FedActors.TestKit.Tables;
 
 namespace FedActors.Hospital.Tests.Policy;
 
 public sealed class PolicyRulesTests
 {
     internal static readonly UpdateLimits Updates = new(new TrainingLimits(
-        [Algorithm.FedAvg, Algorithm.FedProx], MinimumRange: 1, MinimumRangePerPath: 0.5, MaximumLearningRate: 3,
+        ["fedavg", "fedprox"], MinimumRange: 1, MinimumRangePerPath: 0.5, MaximumLearningRate: 3,
         MaximumLocalSteps: 20, MaximumL2PerPatient: 0.1, MaximumProximalMu: 0.5, MinimumBatchSize: 4,
         MaximumWeights: 100, MinimumWeightCap: 1000));
 
@@ -36,7 +37,7 @@ public sealed class PolicyRulesTests
     private static readonly PrivacyPlan Shared = Local with { Mode = PrivacyMode.PatientDistributed, MinimumSurvivors = 5 };
 
     private static readonly SmallJob Plan = Plans.Small(features: 1, patients: 1000, minimum: 4, name: "job")
-        .WithTraining(_ => new TrainingPlan(Algorithm.FedAvg, 20, 1, 1, null, 0)).With(Local);
+        .WithTraining(_ => SameSteps.Take(20, 1, 1, null, 0)).With(Local);
 
     private static readonly SmallJob PlanWithoutNoise = Plan.With(new PrivacyPlan(PrivacyMode.Off));
 
@@ -54,12 +55,12 @@ public sealed class PolicyRulesTests
         Break("minimum-hospitals", PrivacyFaults.HospitalsBelowPolicy, Plan.WithParticipants(
             participants => participants with { Minimum = 3 })),
         Break("minimum-patients", HospitalFaults.PatientsBelowPolicy, Plan.WithPatients(499)),
-        Shape("algorithms", training => training with { Algorithm = Algorithm.FedAdam }),
+        Shape("algorithms", training => training.As(Algorithm.FedAdam)),
         Shape("maximum-learning-rate", training => training with { LearningRate = 3.1 }),
         Shape("maximum-local-steps", training => training with { LocalSteps = 21, LearningRate = 0.1 }),
         Shape("minimum-range-per-path", training => training with { LocalSteps = 17 }),
         Shape("maximum-l2-per-patient", training => training with { L2 = 101 }),
-        Shape("maximum-proximal-mu", training => training with { Algorithm = Algorithm.FedProx, ProximalMu = 0.6 }),
+        Shape("maximum-proximal-mu", training => training.As(Algorithm.FedProx, new FurtherKeys(ProximalMu: 0.6))),
         Break("minimum-range", TrainingFaults.UpdateAgainstPolicy, Plan.WithSums(sums => sums with { Range = 0.9 })),
         Break("maximum-weights", TrainingFaults.UpdateAgainstPolicy,
             Plan.WithModel(model => model with { Kind = ModelKind.Mlp, Hidden = [34] })),
@@ -148,7 +149,7 @@ public sealed class PolicyRulesTests
     private static TestCaseData Break(string rule, FaultNumber number, SmallJob plan, HospitalPolicy? policy = null) =>
         new TestCaseData(rule, number, plan, policy ?? Policy).SetArgDisplayNames(rule);
 
-    private static TestCaseData Shape(string rule, Func<TrainingPlan, TrainingPlan> change) =>
+    private static TestCaseData Shape(string rule, Func<FedAvg, TrainingAlgorithm> change) =>
         Break(rule, TrainingFaults.UpdateAgainstPolicy, Plan.WithTraining(change));
 
     private static RuleVerdict[] ListRefused(HospitalPolicy policy, SmallJob plan) =>

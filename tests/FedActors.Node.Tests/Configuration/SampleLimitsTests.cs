@@ -28,7 +28,7 @@ public sealed class SampleLimitsTests
             // A simulation counts the patients. No sample has fewer.
             var job = sample.Read();
             job = job with { Settings = job.Settings with { Patients = 100 } };
-            var verdicts = limits.Training.Check(AnalysisRun.Open(job.Compile(), TrainKind.Outline).Model);
+            var verdicts = limits.Training.Check(AnalysisRun.Open(job.Compile(), new TrainKind().Outline).Model);
 
             Assert.That(verdicts.Where(verdict => verdict.Refusal is not null), Is.Empty, sample.Path);
         }
@@ -56,7 +56,7 @@ public sealed class SampleLimitsTests
         if (!File.Exists(Path.Combine(folder, "job.conf")))
             return AccessLevel.Trusted;
         var job = JobFile.Open(Path.Combine(folder, "job.conf"), []).Read();
-        var run = AnalysisRun.Open(job.Compile(), TrainKind.Outline);
+        var run = AnalysisRun.Open(job.Compile(), new TrainKind().Outline);
         return StudyAccess.Derive(run, MadeUpStudy.NameHospitals(6), leastCount: 5).Level;
     }
 }

@@ -7,6 +7,8 @@ namespace FedActors.Simulation.Tests.Neighbours;
 /// <summary>A job with noise that a dishonest researcher might try. Many such jobs are invalid.</summary>
 internal sealed class HostileJob
 {
+    private const string Rounds = "training.rounds";
+
     private readonly Random _random;
     private readonly HostileExpressions _draw;
     private readonly OrderedDictionary<string, string> _keys = [];
@@ -144,6 +146,7 @@ internal sealed class HostileJob
         "model.hidden" => ["[]", "[17, 2]"],
         "times" => ["[1]", "[2, 500, 2000]"],
         "formula" when Analysis == "survival" => [Quote(_draw.DrawCurves())],
+        "formula" when Analysis == "train" => [Quote("died ~ v + g + log(crea)")],
         "formula" => [Quote($"died ~ {_draw.DrawTerms()}")],
         "effects" or "by" => ["g"],
         "contrasts" => ["{ twice = \"2 * sexM\" }"],
@@ -249,19 +252,22 @@ internal sealed class HostileJob
             Set("target.time", "days", "v");
             Set("target.event", "died");
         }
-        else
+        else if (!_keys.ContainsKey("formula"))
             Set("target.column", ListTargets(kind));
-        AddInputs("v", "g", "crea");
-        SetSometimes("inputs.hospital", "{}");
-        SetSometimes("inputs.crea.transform", "log");
-        SetSometimes("inputs.crea.missing", "drop");
+        if (!_keys.ContainsKey("formula"))
+        {
+            AddInputs("v", "g", "crea");
+            SetSometimes("inputs.hospital", "{}");
+            SetSometimes("inputs.crea.transform", "log");
+            SetSometimes("inputs.crea.missing", "drop");
+        }
         SetSometimes("evaluation.held-out", "0.3");
-        Set("training.rounds", "2");
+        Set(Rounds, "2");
 
-        // Each of these keys replaces the recipe by DP-SGD.
-        if (_random.Next(2) == 0)
+        var isTuned = _keys.Keys.Any(key => key.StartsWith("training.", StringComparison.Ordinal) && key != Rounds);
+        if (!isTuned && _random.Next(2) == 0 || _keys.GetValueOrDefault("training.algorithm") == "dp-auto")
             return;
-        Set("training.algorithm", "fedavg", "fedavg", "fedprox", "fedavgm", "fedadam", "fedyogi", "fedadagrad");
+        Set("training.algorithm", "dp-sgd", "fedavg", "fedprox", "fedavgm", "fedadam", "fedyogi", "fedadagrad");
         Set("training.local-steps", "1");
         SetSometimes("privacy.clip", "0.5");
         SetSometimes("privacy.sampling-rate", "0.5");

@@ -48,6 +48,12 @@ internal sealed record JobSetting(string? Analysis, string Key, string? Value, S
         var type = RemoveNull(field.Property.PropertyType);
         if (field.Setting is not null)
             return ListNames(type).Select(value => new JobSetting(analysis, key, value, field));
+        if (SettingChoice.Find(type) is { } choice)
+        {
+            var keys = choice.Options.SelectMany(option => List(analysis, option.Type, $"{key}."));
+            return choice.Options.Select(option => new JobSetting(analysis, $"{key}.{choice.Key}", option.Name, field))
+                .Concat(keys.DistinctBy(one => one.Key));
+        }
         if (SettingRanges.HasSettings(type))
             return List(analysis, type, $"{key}.");
         if (type.GenericTypeArguments is [var entry] && SettingRanges.HasSettings(entry))

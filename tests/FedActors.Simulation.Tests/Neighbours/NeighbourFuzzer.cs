@@ -69,7 +69,7 @@ internal sealed class NeighbourFuzzer(HonestProgram? program = null)
         var own = new ValidateKind().ReadSettings(job) with { Prediction = null };
         if (file.FinishedModel is { } model)
         {
-            var outline = ModelJson.Describe(model.With(model.Preparation.WithoutNumbers()));
+            var outline = ModelJson.Describe(model.With(model.Form.WithoutNumbers()));
             own = own with { Model = own.Model with { Description = outline.ToJsonString() } };
         }
         var terms = job.Terms with { StartFrom = Earlier, Weights = null };

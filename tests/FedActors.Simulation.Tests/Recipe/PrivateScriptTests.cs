@@ -101,7 +101,7 @@ public sealed class PrivateScriptTests : IDisposable
         var script = Script.Replace("MISTAKE", "weight = 1e6");
 
         await SimulateAsync(script, "training.rounds=1", "training.learning-rate=1", "privacy.clip=0.01",
-            "privacy.sampling-rate=0.5", "privacy.evaluation-share=0");
+            "privacy.sampling-rate=0.5", "privacy.evaluation-share=0", "training.algorithm=dp-sgd");
 
         var weights = TrainedModel.Read(Path.Combine(_folder, "out")).Parameters;
         Assert.That(weights, Is.All.InRange(-0.011, 0.011).And.Some.Not.Zero);

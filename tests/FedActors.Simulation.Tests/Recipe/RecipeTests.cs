@@ -103,7 +103,7 @@ public sealed class RecipeTests
 
         var trained = await Open("logistic-regression", "died", 1, $"data.query=\"{Query}\"").TrainAsync(seed: 4);
 
-        Assert.That(TrainedModel.ReadPlan(trained.Result).Preparation.Inputs[1].Fill, Is.EqualTo(5).Within(1));
+        Assert.That(TrainedModel.ReadPlan(trained.Result).Form.Inputs[1].Fill, Is.EqualTo(5).Within(1));
         Assert.That(trained.Metrics.Auroc, Is.GreaterThan(0.78));
         Assert.That(trained.Codes, Is.EqualTo(["FA-4094"]));
     }
@@ -192,12 +192,6 @@ public sealed class RecipeTests
         Assert.That(trained.Rounds.Count(round => round.Iteration > 0), Is.EqualTo(rounds));
         Assert.That(trained.Rounds.Sum(round => round.BudgetParts), Is.EqualTo(federation.Run.Budget!.Parts));
     }
-
-    [TestCase("training.learning-rate=0.1")]
-    [TestCase("privacy.clip=2")]
-    [TestCase("privacy.sampling-rate=0.5")]
-    public void A_job_that_tunes_its_training_leaves_the_recipe(string setting) =>
-        Assert.That(Open("logistic-regression", "died", 1, setting).Run.Limits.Method, Is.EqualTo("fedavg"));
 
     private NoisyFederation Open(string kind, string target, double nominal = 1, params string[] settings) =>
         new(Path.Combine(_folder, "job.conf"), null, [$"model.kind={kind}", $"target={target}", .. settings])

@@ -1,5 +1,3 @@
-using FedActors.Analyses.Optimisers;
-using FedActors.Analyses.Trainers;
 using FedActors.Analyses.Training;
 using FedActors.Core.Privacy;
 using FedActors.Core.VectorCodes;
@@ -8,6 +6,7 @@ using FedActors.Hospital.Records;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Numerics;
 using FedActors.Protocol.SecureSum;
+using FedActors.TestKit.Tables;
 
 namespace FedActors.Simulation.Tests.Rounds;
 

@@ -1,7 +1,6 @@
 using System.Collections.Concurrent;
 using System.Collections.Immutable;
 using Akka.Actor;
-using FedActors.Analyses.Trainers;
 using FedActors.Core.Privacy;
 using FedActors.Core.Settings;
 using FedActors.Hospital.Agent;
@@ -14,6 +13,7 @@ using FedActors.Protocol.Messages;
 using FedActors.Protocol.Numerics;
 using FedActors.Protocol.Studies;
 using FedActors.Simulation.Federation;
+using FedActors.TestKit.Tables;
 
 namespace FedActors.Simulation.Tests.Rounds;
 

@@ -1,4 +1,5 @@
 using System.Numerics.Tensors;
+using FedActors.Analyses.Algorithms;
 using FedActors.Analyses.Models;
 using FedActors.Analyses.Optimisers;
 using FedActors.Analyses.Questions;
@@ -7,21 +8,22 @@ using FedActors.Analyses.Tables;
 using FedActors.Analyses.Trainers;
 using FedActors.Analyses.Training;
 using FedActors.Simulation.Comparisons;
+using FedActors.TestKit.Tables;
 
 namespace FedActors.Simulation.Tests.Samples;
 
 /// <summary>A federation without actors or encoding. It aggregates in doubles, to test only the learning.</summary>
 internal static class BareFederation
 {
-    public static TrainingPlan FedAvg(int rounds, int localSteps = 5) =>
-        new(Algorithm.FedAvg, rounds, localSteps, 0.5, null, 1.0);
+    public static FedAvg FedAvg(int rounds, int localSteps = 5) =>
+        SameSteps.Take(rounds, localSteps, 0.5, null, 1.0);
 
     /// <summary>The parameters of the federation's exact fit.</summary>
     /// <param name="job">Null for a logistic regression.</param>
     public static double[] FitExactly(FederatedData data, TrainingJob? job = null)
     {
         job ??= Job(data);
-        job = job with { Training = job.Training with { Algorithm = Algorithm.Newton, Rounds = 12 } };
+        job = job with { Training = new Newton { Rounds = 12, L2 = job.Training.Penalty } };
         var hospitals = data.Hospitals.Select(one =>
             new JobPatients(one.TrainRecords!, one.TestRecords!, new TabularTrainer(one.Train)));
         var run = Plans.Small().Open(_ => new TrainedRegression(job, _ => job));
@@ -33,12 +35,12 @@ internal static class BareFederation
     /// <param name="start">The initial model; null for a job's default.</param>
     /// <param name="server">The strategy of a round; null for the plan's.</param>
     public static IEnumerable<double[]> Rounds(
-        FederatedData data, TrainingPlan plan, IModel? other = null, long seed = 1, double[]? start = null,
+        FederatedData data, LocalSgd plan, IModel? other = null, long seed = 1, double[]? start = null,
         Func<int, IAggregationStrategy>? server = null)
     {
         var model = other ?? new LogisticRegression(data.Test.Features);
         long patients = data.Hospitals.Sum(hospital => hospital.Train.Rows);
-        var planned = AggregationStrategies.Create(plan);
+        var planned = plan.CreateStrategy();
         server ??= _ => planned;
         var parameters = new double[model.Layout.Length];
         model.Layout.Start(seed).CopyTo(parameters);
@@ -80,7 +82,7 @@ internal static class BareFederation
         figures["LR FedSGD R1000E1"] = After(FedAvg(1000, localSteps: 1));
         return figures;
 
-        Metrics After(TrainingPlan plan) => Judge(Rounds(data, plan).Last(), data.Test);
+        Metrics After(FedAvg plan) => Judge(Rounds(data, plan).Last(), data.Test);
     }
 
     /// <summary>A job on these patients; the baselines read its model and its l2.</summary>

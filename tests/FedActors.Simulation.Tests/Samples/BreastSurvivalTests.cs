@@ -1,4 +1,5 @@
 using System.Globalization;
+using FedActors.Analyses.Algorithms;
 using FedActors.Analyses.Inputs;
 using FedActors.Analyses.Models;
 using FedActors.Analyses.Scoring;
@@ -78,7 +79,7 @@ public class BreastSurvivalTests
         return job with
         {
             Model = new ModelPlan(ModelKind.Cox, data.Test.FeatureNames) { Outcome = OutcomeKind.Survival },
-            Training = job.Training with { L2 = l2 },
+            Training = new Newton { L2 = l2 },
         };
     }
 

@@ -1,8 +1,9 @@
+using FedActors.Analyses.Algorithms;
 using FedActors.Analyses.Models;
 using FedActors.Analyses.Optimisers;
 using FedActors.Analyses.Tables;
-using FedActors.Analyses.Trainers;
 using FedActors.Simulation.Comparisons;
+using FedActors.TestKit.Tables;
 using MathNet.Numerics.Random;
 using MathNet.Numerics.Statistics;
 
@@ -116,15 +117,8 @@ public class HeartDiseaseTests
     public void A_strategy_under_the_published_recipe_has_the_published_accuracies_within_their_spread(
         string row, Algorithm algorithm, double rate, double serverRate)
     {
-        var plan = new TrainingPlan(algorithm, Rounds: 15, LocalSteps: 100, rate, BatchSize: 4, L2: 0)
-        {
-            ServerLearningRate = serverRate,
-            Momentum = 0,
-            Beta1 = 0.9,
-            Beta2 = 0.999,
-            Tau = 1e-8,
-            ProximalMu = 0.01,
-        };
+        var own = new FurtherKeys(serverRate, Momentum: 0, Beta1: 0.9, Beta2: 0.999, Tau: 1e-8, ProximalMu: 0.01);
+        var plan = SameSteps.Take(rounds: 15, localSteps: 100, rate, batchSize: 4, l2: 0).AsLocal(algorithm, own);
         // The published FedAdagrad has momentum; a job's has none, as in the paper.
         var withMomentum = new FederatedAdaptive(SecondMoment.Adagrad, serverRate, beta1: 0.9, beta2: 0, tau: 1e-8);
         HoldsWithin(row, plan, LoadStandardised(), algorithm == Algorithm.FedAdagrad ? _ => withMomentum : null);
@@ -146,8 +140,7 @@ public class HeartDiseaseTests
             : data.Hospitals[row[^1] - '0'];
         // FedAdam equals Adam if each round is one gradient step of one hospital, and the server's rate includes the
         // bias correction. See Kingma and Ba, ICLR 2015, the end of section 2.
-        var plan = new TrainingPlan(
-            Algorithm.FedAvg, Rounds: 50 * ((table.Train.Rows + 3) / 4), LocalSteps: 1, 1, BatchSize: 4, L2: 0);
+        var plan = SameSteps.Take(rounds: 50 * ((table.Train.Rows + 3) / 4), localSteps: 1, 1, batchSize: 4, l2: 0);
         HoldsWithin(row, plan, data with { Hospitals = [table] }, step => new FederatedAdaptive(
             SecondMoment.Adam, 0.001 * Math.Sqrt(1 - Math.Pow(0.999, step)) / (1 - Math.Pow(0.9, step)),
             beta1: 0.9, beta2: 0.999, tau: 1e-8));
@@ -164,14 +157,14 @@ public class HeartDiseaseTests
         int turns)
     {
         var data = LoadStandardised();
-        var plan = new TrainingPlan(Algorithm.FedAvg, Rounds: turns, LocalSteps: 100, 0.01, BatchSize: 4, L2: 0);
+        var plan = SameSteps.Take(rounds: turns, localSteps: 100, 0.01, batchSize: 4, l2: 0);
         HoldsWithin("Cyclic100", plan, data with { Hospitals = [data.Hospitals[0]] });
     }
 
     // Averages over the five published initial models, with ten batch orders each. Checks the mean on all test patients
     // and on each hospital's own. A difference of one patient is always allowed.
     private static void HoldsWithin(
-        string row, TrainingPlan plan, FederatedData data, Func<int, IAggregationStrategy>? server = null)
+        string row, FedAvg plan, FederatedData data, Func<int, IAggregationStrategy>? server = null)
     {
         double[][] models = [.. Enumerable.Range(1, 50).Select(seed =>
             BareFederation.Rounds(data, plan, seed: seed, start: FirstModel(42 + seed % 5), server: server).Last())];

@@ -77,7 +77,7 @@ public class PerceptronTests
         {
             var job = Job(data, seed);
             var model = ModelCatalog.Create(job.Model);
-            var fit = BareFederation.Rounds(data, job.Training, model, seed).Last();
+            var fit = BareFederation.Rounds(data, job.Steps, model, seed).Last();
             var answers = new double[data.Test.Rows];
             model.Predict(fit, data.Test, answers);
             return answers[..10].Select(LogOdds)
@@ -127,7 +127,7 @@ public class PerceptronTests
     private static double Federated(FederatedData data, TrainingJob job)
     {
         var model = ModelCatalog.Create(job.Model);
-        var fit = BareFederation.Rounds(data, job.Training, model, job.Job.Terms.Seed).Last();
+        var fit = BareFederation.Rounds(data, job.Steps, model, job.Job.Terms.Seed).Last();
         return ModelEvaluation.Of(model.Predict(fit, data.Test)).Of(Metric.Auroc);
     }
 

@@ -178,7 +178,7 @@ public static class SampleData
                 Hospitals = [.. cohort.Hospitals.Select(one =>
                     one with { Train = Sorted(one.Train), Test = Sorted(one.Test) })],
             };
-        return FederatedData.Of(cohort, new Preparation([.. inputs(table)], target), source.Where);
+        return FederatedData.Of(cohort, new ShortForm([.. inputs(table)], target), source.Where);
 
         // Restores the file's order, because some reference numbers depend on it.
         Records Sorted(Records records) => records with { Rows = [.. records.Rows.OrderBy(line!.Number)] };

@@ -17,7 +17,7 @@ using FedActors.Protocol.Faults;
 namespace FedActors.Analyses.Describe;
 
 /// <summary>Asks for the statistics that a job's inputs need, and completes the job with them.</summary>
-public static class PreparationStatistics
+public static class InputStatistics
 {
     /// <inheritdoc cref="Disclosure.Sums"/>
     internal const string Sums = "sums and sums of squares of each column";
@@ -32,20 +32,20 @@ public static class PreparationStatistics
     /// <param name="job">Leaves something open.</param>
     public static Questionnaire Before(JobInputs job)
     {
-        var preparation = job.Preparation;
-        var patients = new PatientsQuestion(preparation, AlsoTests: job.Use == InputUse.Description);
-        var gaps = patients.AlsoTests ? [] : preparation.Inputs
+        var form = job.Form;
+        var patients = new PatientsQuestion(form, AlsoTests: job.Use == InputUse.Description);
+        var gaps = patients.AlsoTests ? [] : form.Inputs
             .Select(input => new PatientsQuestion(PatientsQuestion.Everybody.Who) { GapsIn = input });
-        return new Questionnaire([patients, .. ColumnsOf(preparation), .. gaps]);
+        return new Questionnaire([patients, .. ColumnsOf(form), .. gaps]);
     }
 
     /// <summary>The summaries of all columns, by name.</summary>
-    /// <param name="preparation">The one that <see cref="Before"/> asked about.</param>
-    internal static Dictionary<string, ColumnSummary> SummariesOf(Preparation preparation, ReadOnlySpan<double> sums)
+    /// <param name="form">The one that <see cref="Before"/> asked about.</param>
+    internal static Dictionary<string, ColumnSummary> SummariesOf(ShortForm form, ReadOnlySpan<double> sums)
     {
-        var at = new PatientsQuestion(preparation).Length;
+        var at = new PatientsQuestion(form).Length;
         var summaries = new Dictionary<string, ColumnSummary>();
-        foreach (var question in ColumnsOf(preparation))
+        foreach (var question in ColumnsOf(form))
         {
             summaries[question.Input.Column] = question.Read(sums.Slice(at, question.Length));
             at += question.Length;
@@ -59,21 +59,21 @@ public static class PreparationStatistics
     public static PreparedInputs Complete(JobInputs job, ReadOnlySpan<double> sums)
     {
         var notes = new List<string>();
-        var preparation = job.Preparation;
+        var form = job.Form;
         var (_, patients, rows) = PatientsQuestion.Read(sums);
-        var summaries = SummariesOf(preparation, sums);
-        var target = TargetOf(preparation.Target, summaries);
+        var summaries = SummariesOf(form, sums);
+        var target = TargetOf(form.Target, summaries);
         if (target.Kind == OutcomeKind.Binary)
             target = target with { Share = Metric.ChooseThreshold(summaries[target.Column].Mean) };
         var length = PatientsQuestion.Everybody.Length;
-        var counts = sums[(length + ColumnsOf(preparation).Sum(question => question.Length))..].ToArray()
+        var counts = sums[(length + ColumnsOf(form).Sum(question => question.Length))..].ToArray()
             .Chunk(length).Select(answer => PatientsQuestion.Read(answer)).ToList();
         var repeated = counts.ConvertAll(gaps => gaps.Rows - gaps.Patients);
-        var inputs = preparation.Inputs.Select((input, k) => InputOf(input, summaries[input.Column],
+        var inputs = form.Inputs.Select((input, k) => InputOf(input, summaries[input.Column],
                 rows - summaries[input.Column].Known - repeated.ElementAtOrDefault(k), job.Job.MinimumCount, notes))
             .OfType<InputPlan>().ToImmutableArray();
         if (inputs.IsEmpty
-            && preparation.Inputs.Count(input => summaries[input.Column].Known == 0) > preparation.Inputs.Length / 2)
+            && form.Inputs.Count(input => summaries[input.Column].Known == 0) > form.Inputs.Length / 2)
             throw new FaultException(new Fault(
                 DescribeFaults.ConstantColumn, "Most columns have no value in the rows that have a target.",
                 "job.inputs",
@@ -82,18 +82,18 @@ public static class PreparationStatistics
             throw new FaultException(new Fault(DescribeFaults.ConstantColumn, "No column can be an input of the model.",
                 "job.inputs", "Check the query. It needs columns with different values beside the target."));
         // Shares change the steps of training. A job that scales all its numbers itself keeps the steps that it chose.
-        var numbers = preparation.Inputs.RemoveAll(input => input.Kind == ColumnKind.Category);
+        var numbers = form.Inputs.RemoveAll(input => input.Kind == ColumnKind.Category);
         if (!numbers.IsEmpty && numbers.All(input => input.IsDecided))
             inputs = [.. inputs.Select(input => input with { Shares = [] })];
-        return new PreparedInputs(new Preparation(inputs, target), patients, rows, [.. notes]);
+        return new PreparedInputs(new ShortForm(inputs, target), patients, rows, [.. notes]);
     }
 
     private static bool IsConstant(ColumnSummary numbers) => numbers.Deviation <= Rounding * Math.Abs(numbers.Mean);
 
     // The target is summarised like an input.
-    internal static IEnumerable<ColumnQuestion> ColumnsOf(Preparation preparation)
+    internal static IEnumerable<ColumnQuestion> ColumnsOf(ShortForm form)
     {
-        var target = preparation.Target;
+        var target = form.Target;
         if (target.Time.Length > 0)
         {
             yield return new ColumnQuestion(new InputPlan(target.Time) { Kind = ColumnKind.Number });
@@ -101,7 +101,7 @@ public static class PreparationStatistics
         }
         if (target.Column.Length > 0)
             yield return new ColumnQuestion(target.AsInput());
-        foreach (var input in preparation.Inputs)
+        foreach (var input in form.Inputs)
             yield return new ColumnQuestion(input);
     }
 
@@ -210,4 +210,4 @@ public static class PreparationStatistics
 /// <param name="Rows">The rows of these patients.</param>
 /// <param name="Notes">One sentence for each column that is left out.</param>
 [StatePart("prepared-inputs")]
-public sealed record PreparedInputs(Preparation Preparation, long Patients, long Rows, ImmutableArray<string> Notes);
+public sealed record PreparedInputs(ShortForm Form, long Patients, long Rows, ImmutableArray<string> Notes);

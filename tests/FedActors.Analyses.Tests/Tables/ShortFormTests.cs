@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using FedActors.Analyses.Faults;
+using FedActors.Analyses.Groups;
 using FedActors.Analyses.Inputs;
 using FedActors.Analyses.Models;
 using FedActors.Analyses.Tables;
@@ -7,7 +8,7 @@ using FedActors.Protocol.Faults;
 
 namespace FedActors.Analyses.Tests.Tables;
 
-public class PreparedTableTests
+public class ShortFormTests
 {
     private static readonly InputPlan Age = new("age") { Kind = ColumnKind.Number, Centre = 60, Scale = 10, Fill = 65 };
 
@@ -22,9 +23,8 @@ public class PreparedTableTests
     private static IEnumerable<TestCaseData> Inputs()
     {
         yield return Case("a number", Age, ["age"], [1, .5, 7, -6]);
-        yield return Case("with a range", Age with { Minimum = 18, Maximum = 120 }, ["age"], [1, .5, .5, .5]);
-        yield return Case("with marked gaps", Age with { Maximum = 120, MarksMissing = true }, ["age", "age missing"],
-            [1, 0, .5, 1, .5, 1, -6, 0]);
+        yield return Case("with marked gaps", Age with { MarksMissing = true }, ["age", "age missing"],
+            [1, 0, .5, 1, 7, 0, -6, 0]);
         yield return Case("with a logarithm",
             Age with { Transform = Transform.Log, Centre = 0, Scale = 1, Fill = 4 }, ["age"],
             [Math.Log(70), 4, Math.Log(130), 4]);
@@ -42,7 +42,7 @@ public class PreparedTableTests
     [TestCaseSource(nameof(Inputs))]
     public void A_column_becomes_inputs(InputPlan input, string[] names, double[] values)
     {
-        var table = PreparedTable.Of(new Preparation([input], Ill), Patients, "the query");
+        var table = new ShortForm([input], Ill).Tabulate(Patients, "the query");
         Assert.That(table.FeatureNames, Is.EqualTo(names));
         Assert.That(table.Values.ToArray(), Is.EqualTo(values));
         Assert.That(table.Labels.ToArray(), Is.EqualTo(new[] { 1, 0, 1, 0 }));
@@ -57,7 +57,7 @@ public class PreparedTableTests
             MadeUpColumns.Words("sex", all.Select(row => row % 3 == 0 ? "M" : "F")),
             new Column("ill", [.. all.Select(row => row % 5 == 0 ? 1.0 : 0)])).Table;
         int[] rows = [.. all.Select(row => row * 1234 % all.Length).Where(row => row % 11 != 0)];
-        var prepared = PreparedTable.Of(new Preparation([Age with { MarksMissing = true }, Sex], Ill),
+        var prepared = new ShortForm([Age with { MarksMissing = true }, Sex], Ill).Tabulate(
             new Records(table, rows, all[..rows.Length]), "the query");
         Assert.That(prepared.Values.ToArray(), Is.EqualTo(rows.SelectMany(row =>
             new[] { row % 7 == 0 ? .5 : (row - 60) / 10.0, row % 7 == 0 ? 1 : 0, row % 3 == 0 ? 1 : 0 })));
@@ -70,9 +70,9 @@ public class PreparedTableTests
         var visits = new Records(Patients.Table, [0, 1, 2, 3], [0, 0, 1, 2]);
         var leftOut = new SortedDictionary<string, int>();
         var used = visits.Usable(
-            new Preparation([Age with { Missing = MissingRule.Drop, Maximum = 120 }], Ill), leftOut);
-        Assert.That((used.Rows, used.Patients), Is.EqualTo((new[] { 0, 3 }, new[] { 0, 1 })));
-        Assert.That(leftOut, Is.EqualTo(new Dictionary<string, int> { ["no value in 'Age'"] = 1 }),
+            new ShortForm([Age with { Missing = MissingRule.Drop, Transform = Transform.Log }], Ill), leftOut);
+        Assert.That((used.Rows, used.Patients), Is.EqualTo((new[] { 0, 2 }, new[] { 0, 1 })));
+        Assert.That(leftOut, Is.EqualTo(new Dictionary<string, int> { ["no value in 'age'"] = 1 }),
             "the first patient has another record");
     }
 
@@ -101,14 +101,14 @@ public class PreparedTableTests
             Centre = 10,
             Scale = 2
         };
-        Assert.That(PreparedTable.Of(new Preparation([], target), Outcomes, "").Labels.ToArray(), Is.EqualTo(labels));
+        Assert.That(new ShortForm([], target).Tabulate(Outcomes, "").Labels.ToArray(), Is.EqualTo(labels));
     }
 
     [Test]
     public void A_time_and_an_event_become_a_target()
     {
         var target = new TargetPlan { Time = "time", Event = "ill", Kind = OutcomeKind.Survival };
-        var outcomes = PreparedTable.Of(new Preparation([], target), Outcomes, "").Outcomes;
+        var outcomes = new ShortForm([], target).Tabulate(Outcomes, "").Outcomes;
         Assert.That(outcomes.Times.ToArray(), Is.EqualTo(new[] { 10, 11, 12, 19 }));
         Assert.That(outcomes.Labels.ToArray(), Is.EqualTo(new[] { 1, 0, 1, 0 }));
     }
@@ -122,7 +122,7 @@ public class PreparedTableTests
     {
         var target = new TargetPlan { Column = column, Kind = kind, Classes = ["I", "II"], Centre = 0, Scale = 1 };
         var fault = Assert.Throws<FaultException>(
-            () => PreparedTable.Of(new Preparation([], target), Outcomes, "the query"))!.Faults.Single();
+            () => new ShortForm([], target).Tabulate(Outcomes, "the query"))!.Faults.Single();
         Assert.That((fault.Number.Code(), fault.Where), Is.EqualTo((code, "the query")));
         Assert.That($"{fault}", Does.Contain(says).And.Not.Contain("III").And.Not.Contain("19"));
     }
@@ -141,7 +141,7 @@ public class PreparedTableTests
     [TestCaseSource(nameof(Misfits))]
     public void A_hospital_with_other_columns_is_reported_before_round_1(InputPlan input, string says)
     {
-        var fault = PreparedTable.Misfit(new Preparation([input], Ill), Patients.Table)!;
+        var fault = TableRules.FindMismatch(new ShortForm([input], Ill), Patients.Table)!;
         Assert.That(fault.Number, Is.EqualTo(AnalysisFaults.HospitalUnfit));
         Assert.That($"{fault}", Does.Contain(says));
     }
@@ -150,22 +150,22 @@ public class PreparedTableTests
     [Test]
     public void With_noise_no_value_of_a_patient_makes_a_hospital_refuse()
     {
-        var preparation = new Preparation(
+        var form = new ShortForm(
             [Age with { Column = "sex" }, Sex with { Missing = MissingRule.Drop }], Ill with { Column = "age" });
         var patients = MadeUpColumns.RecordsOf(
             3, MadeUpColumns.Words("sex", "M", "F", null), new Column("age", [1, 70, 0]));
-        Assert.That(PreparedTable.Misfit(preparation, patients.Table, isPrivate: true), Is.Null);
-        var usable = patients.Usable(preparation, onlyLearnable: true);
-        Assert.That(PreparedTable.Of(preparation, usable, "the query").Rows, Is.EqualTo(1),
+        Assert.That(TableRules.FindMismatch(form, patients.Table, isPrivate: true), Is.Null);
+        var usable = patients.Usable(form, onlyLearnable: true);
+        Assert.That(form.Tabulate(usable, "the query").Rows, Is.EqualTo(1),
             "one patient has another target, and one a gap");
     }
 
     [Test]
     public void A_hospital_with_the_same_columns_fits_in_upper_and_lower_case()
     {
-        Assert.That(PreparedTable.Misfit(new Preparation([Age, Sex], Ill), Patients.Table), Is.Null);
+        Assert.That(TableRules.FindMismatch(new ShortForm([Age, Sex], Ill), Patients.Table), Is.Null);
         var empty = new Table([MadeUpColumns.Words("age", null, null), .. Patients.Table.Columns.Skip(1)], 2);
-        Assert.That(PreparedTable.Misfit(new Preparation([Age, Sex], Ill), empty), Is.Null,
+        Assert.That(TableRules.FindMismatch(new ShortForm([Age, Sex], Ill), empty), Is.Null,
             "an empty column fits any kind");
     }
 
@@ -178,12 +178,12 @@ public class PreparedTableTests
                 Unit = "µmol/l" },
             Sex with { MarksMissing = true, Missing = MissingRule.Drop },
         ];
-        var plan = new ModelPlan(ModelKind.LinearRegression, []).With(new Preparation(inputs,
+        var plan = new ModelPlan(ModelKind.LinearRegression, []).With(new ShortForm(inputs,
             new TargetPlan { Column = "days", Kind = OutcomeKind.Real, Centre = 0, Scale = 3 }));
-        var read = Preparation.Read(plan.Preparation.WriteInputs(), plan.Preparation.WriteTarget());
+        var read = ShortForm.Read(plan.Form.WriteInputs(), plan.Form.WriteTarget());
         Assert.That(plan.Features, Is.EqualTo(new[] { "age", "sex=M", "sex missing" }));
         Assert.That((plan.Outcome, plan.Unit), Is.EqualTo((OutcomeKind.Real, 3)));
-        Assert.That(read.IsSameAs(plan.Preparation));
+        Assert.That(read.IsSameAs(plan.Form));
         Assert.That(read.Inputs[0] with { Values = [] }, Is.EqualTo(inputs[0] with { Values = [] }));
         Assert.That(read.Inputs[1].Values, Is.EqualTo(inputs[1].Values));
         Assert.That(read.IsDecided);

@@ -7,11 +7,12 @@ using System.Text.Json.Serialization.Metadata;
 namespace FedActors.Analyses.Inputs;
 
 /// <summary>
-/// How the columns of the patients' table become the inputs and the target of a model. <c>model.json</c> contains it,
-/// so that anyone can apply the model to new patients.
+/// A job's <c>inputs</c> and <c>target</c>: the short form of a formula without interactions. It also holds the
+/// centres, scales and filled values of its terms. <c>model.json</c> contains it, so that anyone can apply the model to
+/// new patients.
 /// </summary>
 /// <param name="Inputs">In the order of the model's inputs. Empty if the query's columns decide.</param>
-public sealed record Preparation(ImmutableArray<InputPlan> Inputs, TargetPlan Target)
+public sealed record ShortForm(ImmutableArray<InputPlan> Inputs, TargetPlan Target)
 {
     private static readonly JsonSerializerOptions Json = new()
     {
@@ -25,7 +26,7 @@ public sealed record Preparation(ImmutableArray<InputPlan> Inputs, TargetPlan Ta
     };
 
     /// <summary>No inputs and no target.</summary>
-    public static Preparation None { get; } = new([], new TargetPlan());
+    public static ShortForm None { get; } = new([], new TargetPlan());
 
     /// <summary>Whether the inputs and the target need no statistics.</summary>
     public bool IsDecided => !Inputs.IsEmpty && Inputs.All(input => input.IsDecided) && Target.IsDecided;
@@ -40,9 +41,9 @@ public sealed record Preparation(ImmutableArray<InputPlan> Inputs, TargetPlan Ta
     /// <summary>The columns of the inputs and of the target.</summary>
     public IEnumerable<string> ListColumns() => Inputs.Select(input => input.Column).Concat(Target.Columns).Distinct();
 
-    /// <summary>Whether sums could have decided this preparation for a job that asked for <paramref name="open"/>. Sums
+    /// <summary>Whether sums could have decided this form for a job that asked for <paramref name="open"/>. Sums
     /// choose open centres and scales, and leave out rare values and useless columns. They add nothing.</summary>
-    public bool Completes(Preparation open)
+    public bool Completes(ShortForm open)
     {
         var target = open.Target with
         {
@@ -65,7 +66,7 @@ public sealed record Preparation(ImmutableArray<InputPlan> Inputs, TargetPlan Ta
         && !input.Values.Except(asked.Values).Any();
 
     /// <summary>The same columns and values, without any number that sums have decided.</summary>
-    public Preparation WithoutNumbers()
+    public ShortForm WithoutNumbers()
     {
         var inputs = Inputs.Select(input => input with
         {
@@ -76,18 +77,18 @@ public sealed record Preparation(ImmutableArray<InputPlan> Inputs, TargetPlan Ta
         });
         var isScaled = Target.Scale is not null;
         var target = Target with { Centre = isScaled ? 0 : null, Scale = isScaled ? 1 : null, Share = null };
-        return new Preparation([.. inputs], target);
+        return new ShortForm([.. inputs], target);
     }
 
     /// <summary>Reads what <see cref="WriteInputs"/> and <see cref="WriteTarget"/> have written.</summary>
     /// <exception cref="JsonException">The JSON has another form.</exception>
-    public static Preparation Read(JsonNode? inputs, JsonNode? target)
+    public static ShortForm Read(JsonNode? inputs, JsonNode? target)
     {
         var columns = inputs.Deserialize<InputPlan[]>(Json) ?? throw new JsonException("The inputs are missing.");
         var outcome = target.Deserialize<TargetPlan>(Json) ?? throw new JsonException("The target is missing.");
         if (!Array.TrueForAll(columns, IsWellFormed) || outcome.Classes.Contains(null!))
             throw new JsonException("An input or a class is damaged.");
-        return new Preparation([.. columns], outcome);
+        return new ShortForm([.. columns], outcome);
     }
 
     /// <summary>The key <c>columns</c> of <c>model.json</c>.</summary>
@@ -97,7 +98,7 @@ public sealed record Preparation(ImmutableArray<InputPlan> Inputs, TargetPlan Ta
     public JsonNode WriteTarget() => JsonSerializer.SerializeToNode(Target, Json)!;
 
     /// <summary>Compares all values. The equality of records would compare their lists by reference.</summary>
-    public bool IsSameAs(Preparation other) =>
+    public bool IsSameAs(ShortForm other) =>
         ReferenceEquals(this, other)
         || JsonNode.DeepEquals(WriteInputs(), other.WriteInputs())
             && JsonNode.DeepEquals(WriteTarget(), other.WriteTarget());

@@ -1,10 +1,11 @@
 using FedActors.Analyses.Models;
+using FedActors.Analyses.Optimisers;
 using FedActors.Analyses.Trainers;
 using FedActors.Core.VectorCodes;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 
-namespace FedActors.Analyses.Optimisers;
+namespace FedActors.Analyses.Training;
 
 /// <summary>
 /// Calculates the next model from a round's model and its opened sum. Each hospital calculates this model itself,
@@ -24,7 +25,13 @@ public sealed class NextGlobalModel(IAggregationStrategy strategy, ModelLayout l
     private ElementType Element => layout.Element;
 
     /// <summary>The calculation for a job.</summary>
-    public static NextGlobalModel For(TrainingJob job) => new(AggregationStrategies.Create(job), job.Model.Layout);
+    public static NextGlobalModel For(TrainingJob job)
+    {
+        var strategy = job.Steps.CreateStrategy();
+        if (job.Privacy.IsDistributed)
+            strategy = new NoisyGradientStep(job, strategy);
+        return new NextGlobalModel(strategy, job.Model.Layout);
+    }
 
     /// <summary>The model for the first round: these parameters, and the strategy's first state.</summary>
     public GlobalModel Start(GlobalModel parameters)

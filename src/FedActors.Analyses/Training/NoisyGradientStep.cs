@@ -5,10 +5,11 @@
 //  Source:   Abadi et al., CCS 2016, Algorithm 1, with a public divisor. The update uses only released numbers.
 
 using System.Numerics.Tensors;
+using FedActors.Analyses.Optimisers;
 using FedActors.Analyses.Trainers;
 using FedActors.Core.Settings;
 
-namespace FedActors.Analyses.Optimisers;
+namespace FedActors.Analyses.Training;
 
 /// <summary>
 /// Converts a noisy sum to an update and passes it to another strategy. So momentum and adaptive optimisers see only
@@ -30,7 +31,7 @@ public sealed class NoisyGradientStep(TrainingJob job, IAggregationStrategy inne
             return inner.Next(parameters, state, sum with { Mean = update });
         }
         TensorPrimitives.Multiply(sum.Mean.Span, job.Privacy.Clip / job.Privacy.SamplingRate, update);
-        var decay = job.Training.L2 / job.Patients;
+        var decay = job.Steps.L2 / job.Patients;
         foreach (var tensor in job.Model.Layout.Tensors.Where(tensor => tensor.IsRegularized))
         {
             var start = Math.Clamp(tensor.Offset - sum.Offset, 0, update.Length);
@@ -38,7 +39,7 @@ public sealed class NoisyGradientStep(TrainingJob job, IAggregationStrategy inne
             var into = update.AsSpan(start..end);
             TensorPrimitives.MultiplyAdd(parameters[start..end], decay, into, into);
         }
-        TensorPrimitives.Multiply(update, -job.Training.LearningRate, update);
+        TensorPrimitives.Multiply(update, -job.Steps.LearningRate, update);
         return inner.Next(parameters, state, sum with { Mean = update });
     }
 }

@@ -15,7 +15,7 @@ using MathNet.Numerics.Distributions;
 namespace FedActors.Analyses.Tests.Describe;
 
 /// <summary>The sum of the hospitals' answers is what one large table would answer.</summary>
-public class PreparationStatisticsTests
+public class InputStatisticsTests
 {
     private static readonly TrainingJob Plan = Plans.Small(patients: 0).Bind();
 
@@ -57,10 +57,10 @@ public class PreparationStatisticsTests
         using var files = new PatientFiles();
         var table = files.Read("SELECT range AS x, range < 37 AS ill FROM range(300)");
         int[] rows = [.. Enumerable.Range(0, table.Rows)];
-        var open = ForModel(new Preparation([new InputPlan("x")], Ill));
-        var sums = new double[PreparationStatistics.Before(open).Length];
-        Question.Answer(PreparationStatistics.Before(open).Questions, new Records(table, rows, rows), sums);
-        var decided = Plan.With(PreparationStatistics.Complete(open, sums).Preparation);
+        var open = ForModel(new ShortForm([new InputPlan("x")], Ill));
+        var sums = new double[InputStatistics.Before(open).Length];
+        Question.Answer(InputStatistics.Before(open).Questions, new Records(table, rows, rows), sums);
+        var decided = Plan.With(InputStatistics.Complete(open, sums).Form);
         var result = new JobResult("job", "train", []).WithModel(decided);
 
         Assert.That(TrainedModel.Read(result, GlobalModel.Of([1, 0])).Threshold, Is.EqualTo(0.12));
@@ -72,7 +72,7 @@ public class PreparationStatisticsTests
     {
         using var files = new PatientFiles();
         var table = files.Read(FormattableString.Invariant($"SELECT 1.2 * {unit} AS x, 5 AS days, true AS died"));
-        var model = new Preparation([new InputPlan("x") { Kind = ColumnKind.Number, Centre = 1, Scale = 0.3 }],
+        var model = new ShortForm([new InputPlan("x") { Kind = ColumnKind.Number, Centre = 1, Scale = 0.3 }],
             new TargetPlan { Time = "days", Event = "died", Kind = OutcomeKind.Survival });
         var question = new BaselineQuestion(model, [0.5]);
         var sums = new double[question.Length];
@@ -86,8 +86,8 @@ public class PreparationStatisticsTests
     public void Large_numbers_with_a_small_spread_are_an_input()
     {
         var hospital = RecordsOf([.. Enumerable.Range(0, 100).Select(k => 1e12 + k)]);
-        var preparation = Complete([new InputPlan("x")], hospital, hospital, hospital);
-        Assert.That(preparation.Inputs.Single().Scale, Is.EqualTo(28.87).Within(0.01));
+        var form = Complete([new InputPlan("x")], hospital, hospital, hospital);
+        Assert.That(form.Inputs.Single().Scale, Is.EqualTo(28.87).Within(0.01));
     }
 
     [TestCase(2, 15, false)]
@@ -306,8 +306,8 @@ public class PreparationStatisticsTests
     public void Statistics_that_count_only_records_are_refused_if_a_patient_has_several()
     {
         var single = RecordsOf(1, 2, 3, 4);
-        var first = ForDescription(new Preparation([new InputPlan("x")], Ill));
-        var second = CountingJob.Of(first.Preparation, SumOf(PreparationStatistics.Before(first), [single]));
+        var first = ForDescription(new ShortForm([new InputPlan("x")], Ill));
+        var second = CountingJob.Of(first.Form, SumOf(InputStatistics.Before(first), [single]));
         Assert.That(() => PatientStatistics.Of(second.Questions, SumOf(second, [single with { Patients = [0, 0, 1, 2] }])),
             Throws.TypeOf<FaultException>().With.Message.Contain("count only records"));
     }
@@ -315,9 +315,9 @@ public class PreparationStatisticsTests
     [Test]
     public void The_sum_tells_how_many_patients_its_records_belong_to()
     {
-        var job = ForModel(new Preparation([new InputPlan("x")], Ill));
-        var found = PreparationStatistics.Complete(
-            job, SumOf(PreparationStatistics.Before(job), [RecordsOf(1, 2, 3, 4) with { Patients = [0, 0, 1, 2] }]));
+        var job = ForModel(new ShortForm([new InputPlan("x")], Ill));
+        var found = InputStatistics.Complete(
+            job, SumOf(InputStatistics.Before(job), [RecordsOf(1, 2, 3, 4) with { Patients = [0, 0, 1, 2] }]));
         Assert.That((found.Rows, found.Patients), Is.EqualTo((4, 3)));
     }
 
@@ -336,30 +336,30 @@ public class PreparationStatisticsTests
     {
         var words = records.Table.Find("x")!.Words;
         var input = new InputPlan("x") { Kind = words.IsEmpty ? ColumnKind.Number : ColumnKind.Category, Values = words };
-        var first = ForDescription(new Preparation([input], target));
-        var second = CountingJob.Of(first.Preparation, SumOf(PreparationStatistics.Before(first), [records]));
+        var first = ForDescription(new ShortForm([input], target));
+        var second = CountingJob.Of(first.Form, SumOf(InputStatistics.Before(first), [records]));
         return PatientStatistics.Of(second.Questions, SumOf(second, [records]));
     }
 
-    private static Preparation Complete(InputPlan[] inputs, params Records[] hospitals) =>
+    private static ShortForm Complete(InputPlan[] inputs, params Records[] hospitals) =>
         Complete(inputs, [], hospitals);
 
-    private static Preparation Complete(InputPlan[] inputs, List<string> notes, params Records[] hospitals) =>
+    private static ShortForm Complete(InputPlan[] inputs, List<string> notes, params Records[] hospitals) =>
         Complete(inputs, Ill, notes, hospitals);
 
-    private static Preparation Complete(InputPlan[] inputs, TargetPlan target, List<string> notes, Records[] hospitals)
+    private static ShortForm Complete(InputPlan[] inputs, TargetPlan target, List<string> notes, Records[] hospitals)
     {
-        var job = ForModel(new Preparation([.. inputs], target));
-        var sums = SumOf(PreparationStatistics.Before(job), hospitals);
-        var complete = PreparationStatistics.Complete(job, sums);
+        var job = ForModel(new ShortForm([.. inputs], target));
+        var sums = SumOf(InputStatistics.Before(job), hospitals);
+        var complete = InputStatistics.Complete(job, sums);
         notes.AddRange(complete.Notes);
         Assert.That(complete.Rows, Is.EqualTo(hospitals.Sum(one => one.Rows.Length)));
-        return complete.Preparation;
+        return complete.Form;
     }
 
-    private static JobInputs ForModel(Preparation preparation) => new(Plan.Job, preparation, InputUse.Model);
+    private static JobInputs ForModel(ShortForm form) => new(Plan.Job, form, InputUse.Model);
 
-    private static JobInputs ForDescription(Preparation preparation) => new(Plan.Job, preparation, InputUse.Description);
+    private static JobInputs ForDescription(ShortForm form) => new(Plan.Job, form, InputUse.Description);
 
     // Mimics a secure sum, which adds whole numbers up to a limit.
     private static double[] SumOf(Questionnaire job, Records[] hospitals)

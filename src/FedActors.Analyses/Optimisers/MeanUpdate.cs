@@ -8,7 +8,7 @@ using System.Numerics.Tensors;
 namespace FedActors.Analyses.Optimisers;
 
 /// <summary>Federated averaging.</summary>
-public sealed class FedAvg : IAggregationStrategy
+public sealed class MeanUpdate : IAggregationStrategy
 {
     /// <inheritdoc />
     public double[] Next(ReadOnlySpan<double> parameters, Span<double> state, AggregatedUpdate sum)

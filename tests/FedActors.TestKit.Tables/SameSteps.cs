@@ -1,0 +1,53 @@
+using FedActors.Analyses.Algorithms;
+
+namespace FedActors.TestKit.Tables;
+
+/// <summary>Names an algorithm in the attributes of a test.</summary>
+public enum Algorithm { FedAvg, Newton, FedAvgM, FedProx, FedAdam, FedYogi, FedAdagrad }
+
+/// <summary>Makes each algorithm from the same steps.</summary>
+public static class SameSteps
+{
+    public static FedAvg Take(int rounds, int localSteps, double learningRate, int? batchSize, double l2) =>
+        new() { Rounds = rounds, LocalSteps = localSteps, LearningRate = learningRate, BatchSize = batchSize, L2 = l2 };
+
+    /// <summary>Another algorithm with these rounds, steps and penalty.</summary>
+    /// <param name="own">Its further keys. Null: their defaults.</param>
+    public static TrainingAlgorithm As(this FedAvg steps, Algorithm algorithm, FurtherKeys? own = null) =>
+        algorithm == Algorithm.Newton
+            ? new Newton { Rounds = steps.Rounds, L2 = steps.L2 }
+            : steps.AsLocal(algorithm, own);
+
+    /// <inheritdoc cref="As"/>
+    public static FedAvg AsLocal(this FedAvg steps, Algorithm algorithm, FurtherKeys? own = null) =>
+        Create(algorithm, own ?? new FurtherKeys()) with
+        {
+            Rounds = steps.Rounds,
+            LocalSteps = steps.LocalSteps,
+            LearningRate = steps.LearningRate,
+            BatchSize = steps.BatchSize,
+            L2 = steps.L2,
+        };
+
+    private static FedAvg Create(Algorithm algorithm, FurtherKeys own)
+    {
+        var rate = own.ServerLearningRate;
+        return algorithm switch
+        {
+            Algorithm.FedProx => new FedProx { ProximalMu = own.ProximalMu },
+            Algorithm.FedAvgM => new FedAvgM { ServerLearningRate = rate, Momentum = own.Momentum },
+            Algorithm.FedAdam => Adapt(new FedAdam()),
+            Algorithm.FedYogi => Adapt(new FedYogi()),
+            Algorithm.FedAdagrad => new FedAdagrad { ServerLearningRate = rate, Tau = own.Tau },
+            _ => new FedAvg(),
+        };
+
+        FedAdam Adapt(FedAdam plain) =>
+            plain with { ServerLearningRate = rate, Beta1 = own.Beta1, Beta2 = own.Beta2, Tau = own.Tau };
+    }
+}
+
+/// <summary>The keys that only some algorithms have.</summary>
+public sealed record FurtherKeys(
+    double? ServerLearningRate = null, double Momentum = 0.9, double Beta1 = 0.9, double Beta2 = 0.99,
+    double Tau = 0.001, double ProximalMu = 0.01);
