@@ -53,14 +53,12 @@ public static class MadeUpRun
             {
                 Hospitals = 5,
                 N = 200,
-                Positives = 86,
                 Auroc = .9921,
                 AurocError = .0004,
                 Accuracy = .965,
                 LogLoss = .11,
                 Sensitivity = .94,
                 Specificity = .98,
-                CalibrationError = .03,
             }))
     {
         Patients = new PatientsSummary(600, 600, 200, 369, [new PatientsLeftOut("paris", 31, "no value in 'age'")]),
@@ -110,7 +108,7 @@ public static class MadeUpRun
             Enumerable.Range(0, 369).Select(i => (i + 0.5) / 369).ToArray(),
             Outcomes.Binary([.. Enumerable.Range(0, 369).Select(i => i >= 247 ? 1.0 : 0)]));
         double[][] losses = [.. Rounds.Select(line => new[] { line.Round - 1, line.Loss, double.NaN })];
-        return ModelTest.Run(Plan, rows, 0.45).Add(new ResultCurve("training", ["round", "loss", "metric"], losses));
+        return Plan.Evaluate(rows, 0.45).Add(new ResultCurve("training", ["round", "loss", "metric"], losses));
     }
 
     /// <summary>Evaluated every fifth round; berlin is late three times, madrid once.</summary>

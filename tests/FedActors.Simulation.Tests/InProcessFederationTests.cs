@@ -232,9 +232,9 @@ public sealed class InProcessFederationTests
                 Is.EqualTo(model.Loss(FinalWeights.AsSpan(), all)).Within(1e-3));
             return;
         }
-        var judged = ModelEvaluation.Of(model.Predict(
+        var judged = Evaluator.Score(model.Predict(
             FinalWeights.AsSpan(), PatientTable.Concat([.. sites.Select(site => site.Patients)])));
-        var error = counted.AurocError ?? counted.RmseError!.Value;
+        var error = counted.AurocError ?? 1e-6;
         Assert.That(counted.Of(plan.Metric),
             Is.EqualTo(judged.Of(plan.Metric)).Within(error + 1e-12));
     }
@@ -417,7 +417,7 @@ public sealed class InProcessFederationTests
         var all = PatientTable.Concat([.. sites.Select(site => site.Patients)]);
         var scores = new double[all.Rows];
         new LogisticRegression(all.Features).Predict(model.AsSpan(), all, scores);
-        return ModelEvaluation.Of(new Predictions(scores, all.Outcomes));
+        return Evaluator.Score(new Predictions(scores, all.Outcomes));
     }
 
     // Repeats the rounds in a plain loop: encodes each update, adds them as 64-bit integers, decodes, and takes a step.

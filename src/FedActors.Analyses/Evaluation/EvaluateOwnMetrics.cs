@@ -35,7 +35,7 @@ public sealed class EvaluateOwnMetrics(TrainingJob asSigned, Func<State, Trainin
     {
         var job = jobIn(state);
         var totals = state.Find<OwnMetricTotals>();
-        var obstacle = totals?.Failures > 0 ? EvaluateModel.DescribeFailures(totals.Failures) : null;
+        var obstacle = EvaluatePredictions.DescribeFailures(totals?.Failures, EvaluateModel.FailureCause);
         if (totals is null || obstacle is not null)
             return result.Warn(AnalysisFaults.NotEvaluated,
                 "The hospitals did not compute the job's own metrics for the "

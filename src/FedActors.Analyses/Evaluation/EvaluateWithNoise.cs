@@ -29,7 +29,7 @@ public sealed class EvaluateWithNoise(TrainingJob job) : IAnalysis
         var parts = job.Budget!.TestParts;
         if (parts == 0)
             return 0;
-        var test = NoisyTest.Choose(job, state);
+        var test = Plan(job, state);
         return test.Patients >= CountNeeded(job, state, test) ? parts : 0;
     }
 
@@ -37,7 +37,7 @@ public sealed class EvaluateWithNoise(TrainingJob job) : IAnalysis
     {
         if (state.Sums > 0 || CountParts(job, state) is not (> 0 and var parts))
             return null;
-        var test = NoisyTest.Choose(job, state);
+        var test = Plan(job, state);
         var question = new NoisyQuestion(job, state, test.Length, (own, stop) => SplitAsync(own, state, test, stop));
         return question.ToStep("evaluate", parts);
     }
@@ -51,12 +51,23 @@ public sealed class EvaluateWithNoise(TrainingJob job) : IAnalysis
                 "The job has noise, so the metrics of the hospitals' program stay at each hospital.");
         if (state.Find<TestTotals>() is not { } found)
             return ExplainMissingTest(state, result);
-        result = NoisyTest.Choose(job, state).Publish(found.Totals, found.Noise, result);
+        result = Plan(job, state).Publish(found.Totals, found.Noise, result);
         result = WarnOfUntested(result, state.Find<NoisyCounts>()!, found.Noise * Math.Sqrt(found.Totals.Length));
         return result.WithEvaluation(new TestedPatients(HeldOut: true, result.Metrics!.N));
     }
 
-    private static double CountNeeded(TrainingJob job, State state, NoisyTest test)
+    private static NoisyEvaluation Plan(TrainingJob job, State state)
+    {
+        var counts = state.Find<NoisyCounts>()!;
+        var (low, high) = job.FindTargetRange() ?? (-1, 1);
+        var outcome = new NoisyOutcome(counts.HeldOut, counts.MeasureNoise(job.Budget!.TestParts)).Within(low, high);
+        if (state.Find<TargetScale>() is { } scale)
+            outcome =
+                outcome with { Centre = scale.Centre, LargestError = NoisyNumberEvaluation.Spreads * scale.Spread };
+        return Evaluator.Create(job.Goal).PlanWithNoise(outcome with { Threshold = job.Evaluation.Threshold });
+    }
+
+    private static double CountNeeded(TrainingJob job, State state, NoisyEvaluation test)
     {
         var noise = state.Find<NoisyCounts>()!.MeasureNoise(job.Budget!.TestParts);
         return Math.Max(test.PatientsPerNoise * noise, job.Evaluation.MinimumPatients);
@@ -85,7 +96,7 @@ public sealed class EvaluateWithNoise(TrainingJob job) : IAnalysis
     {
         if (job.FindObstacleToNoisyTest() is { } obstacle)
             return obstacle;
-        var test = NoisyTest.Choose(job, state);
+        var test = Plan(job, state);
         var counts = state.Find<NoisyCounts>()!;
         var mayBeNone = job.Model.IsProgram && counts.HeldOut.Sum() < 3 * counts.Noise;
         var ofProgram = mayBeNone ? " A script without predict counts none." : "";
@@ -95,7 +106,7 @@ public sealed class EvaluateWithNoise(TrainingJob job) : IAnalysis
     }
 
     private async ValueTask<IPatientVectors> SplitAsync(
-        JobPatients patients, State state, NoisyTest test, CancellationToken stop)
+        JobPatients patients, State state, NoisyEvaluation test, CancellationToken stop)
     {
         var predict = FinalPredictions.CreatePredictor(Fills.Complete(job, state), state.Weights, usesHeldOut: true);
         // Without held-out patients, a trainer would predict its training patients.

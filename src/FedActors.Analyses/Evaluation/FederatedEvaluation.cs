@@ -2,12 +2,8 @@
 //      Each hospital evaluates the round's model on its own patients and describes the result in whole numbers. These
 //      follow the update in the same secure sum. So the hospitals see the metrics over all patients, but not those of
 //      another hospital. The hub sees none.
-//  Layout:   the number of hospitals that counted, then the counts for the model's outcome:
-//            BinaryCounts, ClassCounts, LabelCounts, RealCounts, SurvivalCounts. These count records.
-//            Then the MetricSums of each declared metric.
+//  Layout:   the counts of a RoundEvaluation, which count records. Then the MetricSums of each declared metric.
 //            The last count is the number of records that repeat a patient.
-//  Error:    none for counts. For sums of reals, each hospital rounds its own sum to 2^-FractionBits. So a mean over N
-//            patients of h hospitals is off by at most h/(2N) of such steps.
 //  Proof:    FederatedEvaluation.md
 
 using System.Collections.Immutable;
@@ -24,15 +20,9 @@ namespace FedActors.Analyses.Evaluation;
 /// hospitals.</summary>
 public static class FederatedEvaluation
 {
-    // More bits are useless: a double has 52, and a sum needs some of them.
-    private const int MostFractionBits = 24;
-
     /// <summary>How many counts a hospital sends for the job's model.</summary>
     public static int Counts(TrainingJob job) =>
-        CountsOf(job).Length + MetricSums.Length * job.Evaluation.Metrics.Length + 1;
-
-    /// <summary>Sums of reals are in steps of 2^-this. Below 0 if the ring has no room for them.</summary>
-    public static int FractionBits(TrainingJob job, FixedPointCode code) => FractionBits(CountsOf(job), code);
+        LocateOwn(job) + MetricSums.Length * job.Evaluation.Metrics.Length + 1;
 
     /// <summary>
     /// Counts one hospital's cases, however few. If small hospitals did not count, a sum could hold the figures of a
@@ -42,24 +32,20 @@ public static class FederatedEvaluation
     /// more cases than the weight cap, only the first ones count: as many as the largest power of two up to the
     /// cap.</param>
     /// <param name="counts">Length <see cref="Counts"/>; overwritten.</param>
-    /// <exception cref="ArgumentException">A length does not fit, the ring has no room, an answer is not a probability,
+    /// <exception cref="ArgumentException">A length does not fit, an answer is not finite or no probability,
     /// or a count is too large for the code.</exception>
     public static void Count(
         TrainingJob job, Predictions predictions, FixedPointCode code, Span<long> counts)
     {
-        var counting = CountsOf(job);
-        var bits = FractionBits(counting, code);
-        if (counts.Length != Counts(job) || bits < 0)
-            throw new ArgumentException(
-                $"There are {counts.Length} counts instead of {Counts(job)}, or the ring has no room for them.",
-                nameof(counts));
+        if (counts.Length != Counts(job))
+            throw new ArgumentException($"There are {counts.Length} counts instead of {Counts(job)}.", nameof(counts));
         counts.Clear();
         // If the counts of two jobs whose caps differ by one differed by one patient, they would reveal that patient.
         var cases = predictions.Truth.Rows;
         var counted = cases <= code.WeightCap ? cases : 1 << BitOperations.Log2((uint)code.WeightCap);
-        counting.Count(predictions.First(counted), predictions.Truth, bits, counts[..counting.Length]);
+        Plan(job)?.Count(predictions.Take(counted), counts[..LocateOwn(job)]);
         foreach (var (k, sums) in predictions.Own.Index())
-            sums.Write(counts[(counting.Length + k * MetricSums.Length)..]);
+            sums.Write(counts[(LocateOwn(job) + k * MetricSums.Length)..]);
         counts[^1] = counted - predictions.PatientsOf(counted);
         // The encoder would refuse such a count, and a refusal tells the hub something about the patients.
         foreach (var count in counts)
@@ -78,15 +64,13 @@ public static class FederatedEvaluation
     {
         if (counts.IsEmpty)
             return null;
-        var counting = CountsOf(job);
         var repeats = counts[^1];
-        var isPossible = counts[0] >= 0 && counts[0] <= code.Parties && repeats >= 0;
-        if (counts.Length != Counts(job) || !isPossible)
+        if (counts.Length != Counts(job) || repeats < 0)
             return null;
-        var figures = counting.Of(counts[..counting.Length], FractionBits(counting, code));
-        if (figures?.N - repeats < job.Evaluation.MinimumPatients)
+        var figures = Plan(job)?.Read(counts[..LocateOwn(job)]);
+        if (figures?.Hospitals > code.Parties || figures?.N - repeats < job.Evaluation.MinimumPatients)
             figures = null;
-        return Metrics.AddOwn(figures, ReadOwn(job, counts[counting.Length..]), FindFewestPatients(job));
+        return Metrics.AddOwn(figures, ReadOwn(job, counts[LocateOwn(job)..]), FindFewestPatients(job));
     }
 
     /// <summary>The least number of patients behind a published mean.</summary>
@@ -103,17 +87,9 @@ public static class FederatedEvaluation
         return all.ToImmutable();
     }
 
-    private static int FractionBits(OutcomeCounts counts, FixedPointCode code) =>
-        (int)Math.Min(MostFractionBits, Math.Floor(Math.Log2(code.CountCap / (counts.LargestTerm * code.WeightCap))));
+    private static int LocateOwn(TrainingJob job) => Plan(job)?.Length ?? 0;
 
-    private static OutcomeCounts CountsOf(TrainingJob job) => job.Model.Outcome switch
-    {
-        OutcomeKind.Binary => new BinaryCounts(),
-        OutcomeKind.Class => new ClassCounts(job.Model.Classes.Length),
-        OutcomeKind.Labels => new LabelCounts(job.Model.Classes.Length),
-        OutcomeKind.Nothing => new LabelCounts(labels: 0),
-        OutcomeKind.Real => new RealCounts(job.Model.Unit),
-        OutcomeKind.Survival => new SurvivalCounts(job.SecureAggregation.WeightCap),
-        _ => throw new ArgumentOutOfRangeException(nameof(job), job.Model.Outcome, "No such outcome."),
-    };
+    // Null for a job without a target.
+    private static RoundEvaluation? Plan(TrainingJob job) =>
+        job.Model.Outcome == OutcomeKind.Nothing ? null : new RoundEvaluation(Evaluator.Create(job.Goal));
 }

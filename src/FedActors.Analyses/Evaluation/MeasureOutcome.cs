@@ -57,7 +57,7 @@ internal sealed class MeasureOutcome(JobContext job, Func<State, Predictor> pred
         var truth = rows?.Truth ?? Outcomes.None(0);
         var values = (truth.Kind == OutcomeKind.Survival ? truth.Times : truth.Labels).ToArray();
         var risks = truth.Kind == OutcomeKind.Binary ? rows!.Answers.ToArray() : [];
-        var logits = Array.ConvertAll(risks, risk => Math.Clamp(ModelTest.Logit(risk), -LargestLogit, LargestLogit));
+        var logits = Array.ConvertAll(risks, risk => Math.Clamp(Evaluator.Logit(risk), -LargestLogit, LargestLogit));
         return [values.Length, values.Sum(), values.Sum(x => x * x), logits.Sum(), logits.Sum(x => x * x)];
     }
 }

@@ -19,7 +19,7 @@ public sealed record Metric(string Name, double Minimum, double Maximum, bool Is
 
     // Results have these keys beside their metrics.
     private static readonly ImmutableArray<string> Reserved =
-        ["auto", "beyond", "brier", "events", "failed", "hospital", "hospitals", "metric", "missed", "n", "own"];
+        ["auto", "brier", "events", "failed", "hospital", "hospitals", "metric", "missed", "n", "own"];
 
     /// <summary>Stands for the first metric of a job.</summary>
     public static Metric Auto { get; } = new("auto", 0, 1, IsHigherBetter: true);

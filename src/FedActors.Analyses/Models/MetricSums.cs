@@ -2,10 +2,10 @@
 //      A program gives one value for each held-out patient. Each value is rounded to a billionth of the metric's range.
 //      The hospital adds these whole numbers and their squares, so the sums are exact in any order.
 //  Interval: Student's, for a mean over independent patients, cut to the metric's range.
-//  Layout:   five sums, each as 8 digits in base 2^12. Digits are added without a carry, so they fit the counts of a
-//            ring of 32 bits with up to 2^18 hospitals.
+//  Layout:   five sums, each as 8 SmallDigits.
 //  Error:    at most 5e-10 of the range.
 
+using FedActors.Analyses.Numerics;
 using MathNet.Numerics.Distributions;
 
 namespace FedActors.Analyses.Models;
@@ -17,7 +17,7 @@ public sealed record MetricSums(Metric Metric, long Tested)
     /// <summary>The counts that <see cref="Write"/> fills.</summary>
     public const int Length = 5 * Digits;
 
-    private const int Digits = 8, DigitBits = 12;
+    private const int Digits = 8;
     private const long Steps = 1_000_000_000;
 
     // Arithmetic in binary32 can miss the end of a range by this share of it.
@@ -79,11 +79,8 @@ public sealed record MetricSums(Metric Metric, long Tested)
     public void Write(Span<long> counts)
     {
         Int128[] sums = [Tested, Patients, Averaged, Sum, Squares];
-        for (var at = 0; at < Length; at++)
-        {
-            var (sum, digit) = Math.DivRem(at, Digits);
-            counts[at] = (long)(sums[sum] >> DigitBits * digit & (1 << DigitBits) - 1);
-        }
+        for (var k = 0; k < sums.Length; k++)
+            SmallDigits.Write(sums[k], counts.Slice(k * Digits, Digits));
     }
 
     /// <summary>The sums over the patients of both.</summary>
@@ -122,11 +119,6 @@ public sealed record MetricSums(Metric Metric, long Tested)
         return (long)Math.Round(Steps * Math.Clamp(share, 0, 1));
     }
 
-    private static Int128 Join(ReadOnlySpan<long> counts, int sum)
-    {
-        var total = Int128.Zero;
-        for (var digit = 0; digit < Digits; digit++)
-            total += (Int128)counts[sum * Digits + digit] << DigitBits * digit;
-        return total;
-    }
+    private static Int128 Join(ReadOnlySpan<long> counts, int sum) =>
+        SmallDigits.Read(counts.Slice(sum * Digits, Digits));
 }

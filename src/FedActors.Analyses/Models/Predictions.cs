@@ -111,8 +111,14 @@ public sealed record Predictions
         return right / Outputs;
     }
 
-    /// <summary>The answers for the first <paramref name="cases"/>.</summary>
-    public ReadOnlySpan<double> First(int cases) => Answers.Span[..(cases * Outputs)];
+    /// <summary>The first cases.</summary>
+    public Predictions Take(int cases)
+    {
+        if (cases == Truth.Rows)
+            return this;
+        var patients = Patients.IsEmpty ? Patients : Patients[..cases];
+        return new Predictions(Answers[..(cases * Outputs)], Truth.Take(cases)) { Patients = patients };
+    }
 }
 
 /// <summary>How the outcomes that a program sent compare with the target's column.</summary>

@@ -25,7 +25,7 @@ internal sealed class CountLongSteps(RegressionJob regression) : IAnalysis
 
     public Step? NextStep(State state)
     {
-        if (state.Sums > 0 || state.Find<TestSums>() is not { Failures: 0 })
+        if (state.Sums > 0 || state.Find<EvaluationSums>() is not { Failures: 0 })
             return null;
         var fit = regression.Main.Fitting.Read(state);
         var input = regression.Main.CreateInput(state);

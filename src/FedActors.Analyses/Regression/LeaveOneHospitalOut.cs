@@ -12,7 +12,6 @@ using FedActors.Analyses.Models;
 using FedActors.Analyses.Numerics;
 using FedActors.Analyses.Scoring;
 using FedActors.Analyses.Tables;
-using FedActors.Analyses.Trainers;
 using FedActors.Core.Results;
 using FedActors.Core.Steps;
 
@@ -27,8 +26,7 @@ internal sealed class LeaveOneHospitalOut(RegressionJob regression)
     public IEnumerable<IAnalysis> ListParts()
     {
         yield return new Publication(new Disclosure(MostRounds: 0), (_, result) => Explain(result));
-        yield return new TestPredictions(regression.Job, CreateModel,
-            "Only such a hospital has the patients for one of the terms. Join rare values, or leave the term out.");
+        yield return new EvaluatePredictions(regression.Job, CreateModel, FindObstacle);
         if (regression.Settings.Family != RegressionFamily.Gaussian)
             yield return new CountLongSteps(regression);
     }
@@ -41,18 +39,26 @@ internal sealed class LeaveOneHospitalOut(RegressionJob regression)
             : "This approximates a refit.")
         + " The predictions of all hospitals were pooled, without weights.");
 
-    private TestedModel? CreateModel(State state)
+    private string? FindObstacle(State state, EvaluationSums? sums)
+    {
+        if (regression.Main.Fitting.Read(state).Search!.Status != FitStatus.Converged)
+            return "It has no finite fit.";
+        return EvaluatePredictions.DescribeFailures(sums?.Failures,
+            "Only such a hospital has the patients for one of the terms. Join rare values, or leave the term out.");
+    }
+
+    private EvaluatedModel CreateModel(State state)
     {
         var fit = regression.Main.Fitting.Read(state);
-        if (fit.Search!.Status != FitStatus.Converged)
-            return null;
         var input = regression.Main.CreateInput(state);
-        var mean = fit.Moments!.OutcomeMean;
-        ModelTest test = input.Method.IsGaussian
-            ? new NumberTest(new Spread(mean, fit.Moments.OutcomeDeviation), new TargetPlan())
-            : new BinaryTest(mean, Metric.ChooseThreshold(mean), EvaluationPlan.UsualSpecificity);
-        return new TestedModel(
-            async (patients, stop) => Predict(input.Method, fit, await input.Read(patients, stop)), test);
+        var kind = input.Method.IsGaussian ? OutcomeKind.Real : OutcomeKind.Binary;
+        var goal = new EvaluationGoal(new TargetPlan { Kind = kind })
+        {
+            Outcome = new Spread(fit.Moments!.OutcomeMean, fit.Moments.OutcomeDeviation),
+            Threshold = Metric.ChooseThreshold(fit.Moments.OutcomeMean),
+        };
+        return new EvaluatedModel(
+            async (patients, stop) => Predict(input.Method, fit, await input.Read(patients, stop)), goal);
     }
 
     private static Predictions? Predict(FitMethod method, Fit fit, PatientTable rows)

@@ -36,24 +36,11 @@ public record Metrics
     /// <summary>The share of the cases with label 0 that the model cleared.</summary>
     public double? Specificity { get; init; }
 
-    /// <summary>
-    /// The mean over all cases of |predicted share - observed share| in the case's group. With several classes, only
-    /// the most probable class counts.
-    /// </summary>
-    public double? CalibrationError { get; init; }
-
-    /// <summary>The root of the mean squared error, in the units of the column. A lower bound if
-    /// <see cref="Beyond"/> is above 0.</summary>
+    /// <summary>The root of the mean squared error, in the units of the column.</summary>
     public double? Rmse { get; init; }
-
-    /// <summary>The exact RMSE is at most this far away.</summary>
-    public double? RmseError { get; init; }
 
     /// <summary>1 - squared errors / squared distances from the mean.</summary>
     public double? RSquared { get; init; }
-
-    /// <summary>The exact R² is at most this far away.</summary>
-    public double? RSquaredError { get; init; }
 
     /// <summary>The share of the comparable pairs in which the case with the earlier event has the higher hazard, ties
     /// half. Hospitals compare pairs of their own cases only.</summary>
@@ -74,15 +61,8 @@ public record Metrics
     /// <summary>Cases with label 0 that the model did not clear. Not a whole number in a mean.</summary>
     public double? FalseAlarms { get; init; }
 
-    /// <summary>Cases whose error, or label, was too large to count as it is.</summary>
-    public double? Beyond { get; init; }
-
     /// <summary>Cases with an event.</summary>
     public double? Events { get; init; }
-
-    /// <summary>Cases with label 1, as the hospitals counted them.</summary>
-    [JsonIgnore]
-    public long? Positives { get; init; }
 
     /// <summary>The metrics that the job declares, as far as they have a value. One of them hides a metric above that
     /// has its name.</summary>

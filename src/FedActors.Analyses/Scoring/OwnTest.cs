@@ -20,7 +20,7 @@ public sealed record OwnTest(string WeightsSha256, int Patients, bool IsHeldOut,
     {
         var hasOutcomes = rows.Truth.Kind != OutcomeKind.Nothing && rows.Truth.Rows > 0;
         // No leading metric depends on the threshold.
-        var ofOutcomes = hasOutcomes ? ModelEvaluation.Estimate(rows) : null;
+        var ofOutcomes = hasOutcomes ? Evaluator.Estimate(rows) : null;
         var metrics = Metrics.AddOwn(ofOutcomes, rows.Own, fewestPatients: 1) ?? new Metrics();
         var figures = metrics.ListLeading().Where(metric => double.IsFinite(metrics.Of(metric)))
             .Select(metric => new Figure(metric.Name, metrics.Of(metric), metrics.FindInterval(metric)));

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using FedActors.Analyses.Models;
+using FedActors.Analyses.Scoring;
 using FedActors.Protocol.Settings;
 
 namespace FedActors.Analyses.Trainers;
@@ -11,7 +12,6 @@ public enum KeptModel { Last = 1, Best = 2 }
 public sealed record EvaluationPlan
 {
     public const double UsualHeldOut = 0.2;
-    public const double UsualSpecificity = 0.9;
     public const int UsualMinimumPatients = 10;
 
     [Setting("Number of rounds between two evaluations. The last model is always evaluated. newton has the default 1.",
@@ -53,7 +53,7 @@ public sealed record EvaluationPlan
     public double? Threshold { get; init; }
 
     [Setting("The report gives the sensitivity at this specificity.", Minimum = 0.01, Maximum = 0.999)]
-    public double Specificity { get; init; } = UsualSpecificity;
+    public double Specificity { get; init; } = EvaluationGoal.UsualSpecificity;
 
     [Setting("cox: the model predicts the risk of an event until this time, in the unit of the target's time. auto: a "
         + "round number near the median time of observation.", Minimum = 0.01, Maximum = 9e7, Word = "auto")]

@@ -5,6 +5,7 @@ using FedActors.Analyses.Algorithms;
 using FedActors.Analyses.Formulas;
 using FedActors.Analyses.Inputs;
 using FedActors.Analyses.Models;
+using FedActors.Analyses.Scoring;
 using FedActors.Core.Noise;
 using FedActors.Core.Results;
 using FedActors.Core.Settings;
@@ -101,6 +102,13 @@ public sealed record TrainingJob(
         }
     }
 
+    /// <summary>What the model's predictions are about. Only sums know the threshold, and where the outcomes lie.
+    /// </summary>
+    public EvaluationGoal Goal => new(Model.Form.Target with { Kind = Model.Outcome, Classes = Model.Classes })
+    {
+        Specificity = Evaluation.Specificity,
+    };
+
     /// <summary>The columns that the job reads.</summary>
     public JobInputs Inputs => new(Job, Model.Form, Model.IsProgram ? InputUse.Program : InputUse.Model)
     {
@@ -179,6 +187,15 @@ public sealed record TrainingJob(
             return null;
         var centre = target.Centre ?? 0;
         return ((low - centre) / Model.Unit, (high - centre) / Model.Unit);
+    }
+
+    /// <summary>Evaluates predictions that lie in one place, as the hospitals do at the end of the job.</summary>
+    /// <returns>A result that has only the metrics, tables and curves of the evaluation.</returns>
+    public JobResult Evaluate(Predictions rows, double threshold)
+    {
+        var goal = Goal with { Outcome = Spread.Measure(rows.Truth), Threshold = threshold };
+        return Evaluator.Create(goal).Report(
+            rows, new JobResult(Job.Name, Job.Settings.Analysis, []) { MinimumCount = 1 });
     }
 
     /// <summary>A step in which the hospitals answer a question about this model.</summary>

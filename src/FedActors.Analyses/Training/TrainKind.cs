@@ -102,7 +102,7 @@ public sealed class TrainKind : AnalysisKind<TrainSettings>
         var hasOwnMetrics = !job.Evaluation.Metrics.IsEmpty;
         // For a job with neither, EvaluateModel says why nothing was tested.
         if (job.Model.Outcome != OutcomeKind.Nothing || !hasOwnMetrics)
-            yield return new EvaluateModel(job, jobIn);
+            yield return new EvaluateModel(job, jobIn).Compose();
         if (hasOwnMetrics)
             yield return new EvaluateOwnMetrics(job, jobIn);
     }

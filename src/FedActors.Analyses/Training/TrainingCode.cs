@@ -1,5 +1,6 @@
 using FedActors.Analyses.Evaluation;
 using FedActors.Analyses.Faults;
+using FedActors.Analyses.Numerics;
 using FedActors.Analyses.Trainers;
 using FedActors.Core.VectorCodes;
 using FedActors.Protocol.Faults;
@@ -62,7 +63,7 @@ public static class TrainingCode
             return SettingFault.Describe(InputFaults.NotAllowedTogether, "secure-aggregation.ring-bits",
                 $"{noRoom} {hospitals} hospitals of weight {rules.WeightCap} and range {rules.Range:R}.",
                 "Set ring-bits = 64, or a smaller range or weight-cap.");
-        if (job.HospitalsEvaluate && FederatedEvaluation.FractionBits(job, code) < 0)
+        if (job.HospitalsEvaluate && code.CountCap < Math.Max(rules.WeightCap, SmallDigits.Largest))
             return SettingFault.Describe(InputFaults.NotAllowedTogether, "evaluation.by-hospitals",
                 $"{noRoom} the evaluation counts of {hospitals} hospitals.",
                 "Set secure-aggregation.ring-bits = 64, a smaller weight-cap, or evaluation.by-hospitals = off.");

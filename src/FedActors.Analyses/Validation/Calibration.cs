@@ -17,7 +17,7 @@ using FedActors.Core.Steps;
 
 namespace FedActors.Analyses.Validation;
 
-/// <summary>Fits the outcome to the prediction. It follows a <see cref="TestPredictions"/>.</summary>
+/// <summary>Fits the outcome to the prediction. It follows a <see cref="EvaluatePredictions"/>.</summary>
 internal sealed class Calibration
 {
     // A risk of 0 or 1 has no logit.
@@ -26,14 +26,14 @@ internal sealed class Calibration
     private readonly CountCohort _cohort;
     private readonly Family _family;
     private readonly TargetPlan _target;
-    private readonly Func<State, TestedModel> _modelIn;
+    private readonly Func<State, EvaluatedModel> _modelIn;
     private readonly FitModel _intercept;
     private readonly FitModel _slope;
 
     /// <param name="outcome">Binary or Real.</param>
     /// <param name="target">Turns a model's numbers back into the units of the column.</param>
     public Calibration(
-        JobContext job, CountCohort cohort, OutcomeKind outcome, TargetPlan target, Func<State, TestedModel> modelIn)
+        JobContext job, CountCohort cohort, OutcomeKind outcome, TargetPlan target, Func<State, EvaluatedModel> modelIn)
     {
         _cohort = cohort;
         _family = outcome == OutcomeKind.Binary ? new Family.Binomial() : new Family.Gaussian();
@@ -50,7 +50,7 @@ internal sealed class Calibration
 
     private FitInput? CreateInput(State state, bool hasSlope)
     {
-        if (state.Find<TestSums>() is not { Failures: 0, Patients: > 0 })
+        if (state.Find<EvaluationSums>() is not { Failures: 0, Patients: > 0 })
             return null;
         var counts = _cohort.Read(state);
         var method = new FitMethod(_family, Columns: hasSlope ? 2 : 1)

@@ -1,11 +1,11 @@
 using System.Collections.Immutable;
-using FedActors.Analyses.Evaluation;
 using FedActors.Analyses.Faults;
 using FedActors.Analyses.Groups;
 using FedActors.Analyses.Inputs;
 using FedActors.Analyses.Models;
 using FedActors.Analyses.NoisySums;
 using FedActors.Analyses.Questions;
+using FedActors.Analyses.Scoring;
 using FedActors.Core.Results;
 using FedActors.Core.Settings;
 using FedActors.Core.Steps;
@@ -14,7 +14,7 @@ using FedActors.Protocol.Faults;
 namespace FedActors.Analyses.Validation;
 
 /// <summary>The analysis <c>validate</c> with noise. Its own sum counts the patients by outcome. If they suffice, the
-/// <see cref="NoisyTest"/> of a training follows.</summary>
+/// <see cref="NoisyEvaluation"/> of a training follows.</summary>
 internal sealed class NoisyValidation : IAnalysis
 {
     private const int CountParts = 1;
@@ -79,7 +79,7 @@ internal sealed class NoisyValidation : IAnalysis
         return IsBinary ? new PatientNeed("for a test", 2 * needed, needed) : new PatientNeed("for a test", needed, 0);
     }
 
-    private RowVectors Count(Predictions? rows) => NoisyTest.Split(
+    private RowVectors Count(Predictions? rows) => NoisyEvaluation.Split(
         rows, (row, cells) => cells[IsBinary ? (int)rows!.Truth.Labels[row] : 0] += 1);
 
     private NoisyCells? PlanTest(State state)
@@ -96,15 +96,11 @@ internal sealed class NoisyValidation : IAnalysis
         return async (patients, stop) => split(await predict(patients, stop));
     }
 
-    private NoisyTest ChooseTest(double[] outcomes, double noise)
+    private NoisyEvaluation ChooseTest(double[] outcomes, double noise)
     {
-        if (IsBinary)
-            return new NoisyRiskTest(outcomes, _threshold, noise);
-        if (_validated.Outcome == OutcomeKind.Class)
-            return new NoisyClassTest(outcomes[0], _validated.Finished!.Model.Classes.Length);
         var range = _validated.RequireRanges();
-        var unit = _validated.Finished?.Model.Unit ?? 1;
-        return new NoisyNumberTest(outcomes[0], (range.Low + range.High) / 2, cap: range.Width, unit);
+        var outcome = new NoisyOutcome(outcomes, noise) { Threshold = _threshold }.Within(range.Low, range.High);
+        return Evaluator.Create(_validated.Goal).PlanWithNoise(outcome);
     }
 
     /// <param name="Outcomes">For yes or no: the patients without the outcome, and with it. Else all, and 0.</param>

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using FedActors.Analyses.Models;
 using FedActors.Analyses.Regression;
+using FedActors.Analyses.Scoring;
 using FedActors.Analyses.Trainers;
 using FedActors.Core.Dictionaries;
 using FedActors.Protocol.Settings;
@@ -56,7 +57,7 @@ public sealed record TestSettings
     public double? Threshold { get; init; }
 
     [Setting("The report gives the sensitivity at this specificity.", Minimum = 0.01, Maximum = 0.999)]
-    public double Specificity { get; init; } = EvaluationPlan.UsualSpecificity;
+    public double Specificity { get; init; } = EvaluationGoal.UsualSpecificity;
 
     [Setting("Minimum number of patients for showing a metric of a program.", Minimum = 1, Maximum = 1_000_000)]
     public int MinimumPatients { get; init; } = EvaluationPlan.UsualMinimumPatients;

@@ -46,8 +46,6 @@ internal sealed class ValidationJob
         _decisions = ReadDecisions(settings.Thresholds);
     }
 
-    private TargetPlan Target => _validated.Finished?.Model.Form.Target ?? new TargetPlan();
-
     public IEnumerable<IAnalysis> ListParts() =>
         _job.HasNoise ? new NoisyValidation(_settings, _job, _validated, _selection).ListParts() : ListExactParts();
 
@@ -61,37 +59,34 @@ internal sealed class ValidationJob
         if (_validated.Outcome != OutcomeKind.Nothing)
         {
             yield return new MeasureOutcome(_job, state => _validated.CreatePredictor(state, _selection));
-            yield return new TestPredictions(_job, CreateModel, "Its predictions are not finite, or a program failed.")
+            yield return new EvaluatePredictions(_job, CreateModel, FindObstacle)
             {
-                Finished = finished?.Model,
+                Longest = EvaluationQuestion.MeasureLongest(_validated.Goal.Target),
             };
         }
 
         if (_validated.Outcome is OutcomeKind.Binary or OutcomeKind.Real)
             yield return new Sequence(
-                new Calibration(_job, cohort, _validated.Outcome, Target, CreateModel).ListParts());
+                new Calibration(_job, cohort, _validated.Outcome, _validated.Goal.Target, CreateModel).ListParts());
         if (finished is { Evaluation.Metrics.IsEmpty: false })
             yield return new EvaluateOwnMetrics(finished, _ => finished);
     }
 
-    private TestedModel CreateModel(State state)
-    {
-        var test = CreateTest(state.Find<OutcomeRanges>()!);
-        return new TestedModel(_validated.CreatePredictor(state, _selection), test) { Target = Target.Name };
-    }
+    private static string? FindObstacle(State state, EvaluationSums? sums) =>
+        EvaluatePredictions.DescribeFailures(sums?.Failures, "Its predictions are not finite, or a program failed.");
 
-    private ModelTest CreateTest(OutcomeRanges ranges)
+    private EvaluatedModel CreateModel(State state)
     {
-        var threshold = _test.Threshold ?? Metric.ChooseThreshold(ranges.Outcome.Mean);
-        if (_validated.Outcome == OutcomeKind.Binary)
-            return new BinaryTest(ranges.Outcome.Mean, threshold, _test.Specificity)
-            {
-                Decisions = _decisions,
-                Logits = ranges.Logits,
-            };
-        if (_validated.Finished is { } finished)
-            return ModelTest.Create(finished, ranges.Outcome, threshold);
-        return new NumberTest(ranges.Outcome, Target);
+        var ranges = state.Find<OutcomeRanges>()!;
+        var goal = _validated.Goal with
+        {
+            Threshold = _test.Threshold ?? Metric.ChooseThreshold(ranges.Outcome.Mean),
+            Specificity = _test.Specificity,
+            Decisions = [.. _decisions],
+            Outcome = ranges.Outcome,
+            Logits = ranges.Logits,
+        };
+        return new EvaluatedModel(_validated.CreatePredictor(state, _selection), goal);
     }
 
     private static double[] ReadDecisions(ImmutableArray<double>? thresholds)
@@ -115,6 +110,8 @@ internal sealed class ValidationJob
 internal interface IValidated : IAnalysis
 {
     OutcomeKind Outcome { get; }
+
+    EvaluationGoal Goal => Finished?.Goal ?? new EvaluationGoal(new TargetPlan { Kind = Outcome });
 
     /// <summary>Null if the prediction is an expression.</summary>
     TrainingJob? Finished { get; }

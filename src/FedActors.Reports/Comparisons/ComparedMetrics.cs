@@ -54,7 +54,7 @@ public sealed record ComparedMetrics : TestedMetrics
     public static ComparedMetrics? Of(Predictions predictions, double threshold)
     {
         var hasCases = predictions.Truth.Rows > 0;
-        var figures = hasCases ? new ComparedMetrics(ModelEvaluation.Estimate(predictions, threshold)) : null;
+        var figures = hasCases ? new ComparedMetrics(Evaluator.Estimate(predictions, threshold)) : null;
         var all = Metrics.AddOwn(figures, predictions.Own, fewestPatients: 1);
         return all is null ? null : all as ComparedMetrics ?? new ComparedMetrics(all);
     }

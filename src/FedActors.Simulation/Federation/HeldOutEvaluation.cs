@@ -41,7 +41,7 @@ internal sealed class HeldOutEvaluation(IAnalysis inner, Func<ShortForm, Patient
         try
         {
             var parameters = weights.As(model.Layout).Parameters;
-            return ModelEvaluation.Of(ModelCatalog.Create(model).Predict(parameters, prepare(model.Form)));
+            return Evaluator.Score(ModelCatalog.Create(model).Predict(parameters, prepare(model.Form)));
         }
         catch (FaultException)
         {

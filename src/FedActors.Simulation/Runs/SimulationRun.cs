@@ -262,7 +262,7 @@ public sealed class SimulationRun
         var knowsMore = result.Metrics is null or { Outcome: OutcomeKind.Nothing }
             || _job.Cohort.OfNoHospital.Count > 0;
         if (knowsMore && summary.Patients.HeldOut > 0)
-            view = view with { Test = ModelTest.Run(Plan, trial.All, _threshold) };
+            view = view with { Test = Plan.Evaluate(trial.All, _threshold) };
         return view;
     }
 

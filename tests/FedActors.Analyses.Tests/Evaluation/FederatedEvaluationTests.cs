@@ -30,13 +30,12 @@ public class FederatedEvaluationTests
             var figures = FiguresOf(plan, model, parameters, hospitals)!;
 
             Assert.That((figures.Hospitals, figures.N), Is.EqualTo((sizes.Length, (long)sizes.Sum())));
-            var step = Math.ScaleB(sizes.Length, -FederatedEvaluation.FractionBits(plan, CodeOf(plan)))
-                / (2.0 * figures.N) + 1e-9;
+            var step = Math.ScaleB(sizes.Length, -24) / figures.N + 1e-9;
             if (model.Layout.Outcome == OutcomeKind.Survival)
                 HoldsWithinHospitals(figures, model, parameters, hospitals, step);
             else
                 AssertMatchesPooled(model.Layout.Outcome, figures,
-                    ModelEvaluation.Of(model.Predict(parameters, PatientTable.Concat(hospitals))), step);
+                    Evaluator.Score(model.Predict(parameters, PatientTable.Concat(hospitals))), step);
         }, iter: 40);
 
     private static void AssertMatchesPooled(OutcomeKind outcome, Metrics figures, Metrics all, double step)
@@ -47,8 +46,8 @@ public class FederatedEvaluationTests
             {
                 "auroc" or "macro-auroc" => figures.AurocError + 1e-12,
                 "log-loss" => step,
-                "rmse" => figures.RmseError + 1e-9,
-                "r-squared" => figures.RSquaredError + 1e-9,
+                "rmse" => Math.Sqrt(step),
+                "r-squared" => 1e-3 * (1 + Math.Abs(all.Of(metric))),
                 _ => 1e-15,
             };
             // Rounding can erase the variance of a few labels, so R² may be missing. No other metric may be lost.
@@ -136,7 +135,7 @@ public class FederatedEvaluationTests
         var plan = Plan(outcome, bits, cap: cap);
         var code = TrainingCode.Choose(plan, round: 1, hospitals);
         var counts = new long[code.Counts];
-        CountWorst(outcome, cap, FederatedEvaluation.FractionBits(plan, code), counts);
+        FederatedEvaluation.Count(plan, PredictWorst(outcome, cap), code, counts);
         var residues = new byte[code.Bytes];
         code.Encode(new double[code.Values], cap, residues, counts);
         var sum = new ModularSum(bits, code.Bytes);
@@ -181,30 +180,19 @@ public class FederatedEvaluationTests
         Assert.That(FederatedEvaluation.Of(plan, counts, code)!.Of(Metric.PartialLogLoss), Is.InRange(0, mostLoss));
     }
 
-    private static void CountWorst(OutcomeKind outcome, int n, int bits, Span<long> counts)
+    private static Predictions PredictWorst(OutcomeKind outcome, int n)
     {
         double[] ones = [.. Enumerable.Repeat(1.0, n)];
-        switch (outcome)
+        double[] times = [.. Enumerable.Range(1, n).Select(i => (double)i)];
+        return outcome switch
         {
-            case OutcomeKind.Binary:
-                new BinaryCounts().Count(new double[n], Outcomes.Binary(ones), bits, counts);
-                break;
-            case OutcomeKind.Class:
-                new ClassCounts(3).Count(
-                    [.. ones.SelectMany(_ => (double[])[1, 0, 0])], Outcomes.Class(ones, 3), bits, counts);
-                break;
-            case OutcomeKind.Real:
-                new RealCounts(1).Count(
-                    [.. ones.Select(_ => double.NaN)], Outcomes.Real([.. ones.Select(_ => 1e300)]), bits, counts);
-                break;
-            default:
-                // All pairs agree, and the hazards lie so far apart that the loss is not finite.
-                double[] times = [.. Enumerable.Range(1, n).Select(i => (double)i)];
-                new SurvivalCounts(n).Count(
-                    [.. times.Select(time => double.MaxValue * (1 - 2 * time / n))], Outcomes.Survival(times, ones),
-                    bits, counts);
-                break;
-        }
+            OutcomeKind.Binary => new(new double[n], Outcomes.Binary(ones)),
+            OutcomeKind.Class => new(ones.SelectMany(_ => (double[])[1, 0, 0]).ToArray(), Outcomes.Class(ones, 3)),
+            OutcomeKind.Real => new(ones, Outcomes.Real([.. ones.Select(_ => -1e300)])),
+            // All pairs agree, and the hazards lie so far apart that the loss is not finite.
+            _ => new(
+                times.Select(time => double.MaxValue * (1 - 2 * time / n)).ToArray(), Outcomes.Survival(times, ones)),
+        };
     }
 
     [Test]
@@ -223,9 +211,10 @@ public class FederatedEvaluationTests
             wrong[at] = -1;
             Assert.That(FederatedEvaluation.Of(plan, wrong, code), Is.Null);
         }
-        // Make one count larger than the number of patients.
-        var many = model.Layout.Outcome == OutcomeKind.Binary ? 1 : 2;
-        counts[many] = 1_000_000;
+        // More hospitals than the sum has, and then a first sum or a bin that no patients can give.
+        Assert.That(FederatedEvaluation.Of(plan, [code.Parties + 1, .. counts[1..]], code), Is.Null);
+        var isNumber = model.Layout.Outcome == OutcomeKind.Real;
+        counts[isNumber ? 7 : 4] += isNumber ? -1 : 1000;
         Assert.That(FederatedEvaluation.Of(plan, counts, code), Is.Null);
         Assert.That(FederatedEvaluation.Of(plan, new long[counts.Length], code), Is.Null, "all counts are zero");
         Assert.That(FederatedEvaluation.Of(plan, [], code), Is.Null);

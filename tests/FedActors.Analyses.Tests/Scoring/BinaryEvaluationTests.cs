@@ -74,5 +74,5 @@ public class BinaryEvaluationTests
     }
 
     private static Metrics Evaluate(double[] scores, double[] labels) =>
-        ModelEvaluation.Of(new Predictions(scores, Outcomes.Binary(labels)));
+        Evaluator.Score(new Predictions(scores, Outcomes.Binary(labels)));
 }

@@ -27,7 +27,7 @@ public sealed class CurveTests
     public void A_threshold_reproduces_its_sensitivity_and_specificity() => Judged.Sample((scores, labels) =>
     {
         var point = RocCurve.Of(scores, labels).At(specificity: 0.8);
-        var metrics = ModelEvaluation.Of(new Predictions(scores, Outcomes.Binary(labels)), point.Threshold);
+        var metrics = Evaluator.Score(new Predictions(scores, Outcomes.Binary(labels)), point.Threshold);
         return point.Specificity >= 0.8 && Math.Abs(metrics.Sensitivity!.Value - point.Sensitivity) < 1e-12
             && Math.Abs(metrics.Specificity!.Value - point.Specificity) < 1e-12;
     });

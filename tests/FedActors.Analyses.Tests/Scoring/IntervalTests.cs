@@ -47,7 +47,7 @@ public sealed class IntervalTests
         double[] labels = [.. Enumerable.Range(0, Rows).Select(row => (double)Math.Min(2, row % 6))];
         var scores = labels.Select(label => Enumerable.Range(0, Classes)
             .Select(k => random.NextDouble() + (k == label ? 0.2 * (k + 1) : 0)).ToArray()).ToList();
-        double Without(int row) => ModelEvaluation.Of(new Predictions(
+        double Without(int row) => Evaluator.Score(new Predictions(
             scores.Where((_, i) => i != row).SelectMany(own => own).ToArray(),
             Outcomes.Class([.. labels.Where((_, i) => i != row)], Classes))).MacroAuroc!.Value;
         var all = Without(-1);
@@ -121,12 +121,12 @@ public sealed class IntervalTests
 
     private static Estimate Evaluate(double[] answers, Outcomes truth, int[] patients)
     {
-        var metrics = ModelEvaluation.Estimate(new Predictions(answers, truth) { Patients = patients });
+        var metrics = Evaluator.Estimate(new Predictions(answers, truth) { Patients = patients });
         return new Estimate(metrics.Main!.Value, metrics.MainInterval!.Value);
     }
 
     // The model says yes to all, so each positive row is a hit.
-    private static Interval BoundShare(double[] hits, int[] patients) => ModelEvaluation.Estimate(
+    private static Interval BoundShare(double[] hits, int[] patients) => Evaluator.Estimate(
         new Predictions(Array.ConvertAll(hits, _ => 1.0), Outcomes.Binary(hits)) { Patients = patients })
         .AccuracyInterval!.Value;
 

@@ -80,5 +80,5 @@ public class ModelEvaluationTests
     }
 
     private static Metrics Evaluated(double[] answers, Outcomes truth) =>
-        ModelEvaluation.Of(new Predictions(answers, truth));
+        Evaluator.Score(new Predictions(answers, truth));
 }

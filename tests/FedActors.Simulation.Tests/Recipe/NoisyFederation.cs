@@ -39,7 +39,7 @@ internal sealed class NoisyFederation : NoisyRun
     /// <param name="Tested">The final model's predictions for the test patients.</param>
     public sealed record Outcome(JobResult Result, Predictions Tested, List<RoundRecord> Rounds)
     {
-        public Metrics Metrics => ModelEvaluation.Of(Tested);
+        public Metrics Metrics => Evaluator.Score(Tested);
 
         public IEnumerable<string> Codes => Result.Warnings.Select(warning => warning.Code);
     }

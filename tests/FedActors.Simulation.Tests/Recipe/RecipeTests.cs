@@ -75,7 +75,7 @@ public sealed class RecipeTests
 
         var trained = await federation.TrainAsync(seed: 1);
 
-        var pooled = ModelEvaluation.Of(federation.PredictPooled());
+        var pooled = Evaluator.Score(federation.PredictPooled());
         Assert.That(trained.Metrics.Of(metric), Is.EqualTo(pooled.Of(metric)).Within(gap));
         Assert.That(trained.Result.Warnings, Is.Empty);
         var noisy = trained.Result.Metrics!;

@@ -67,7 +67,7 @@ internal static class BareFederation
     }
 
     public static Metrics Judge(double[] parameters, PatientTable patients) =>
-        ModelEvaluation.Of(new LogisticRegression(patients.Features).Predict(parameters, patients));
+        Evaluator.Score(new LogisticRegression(patients.Features).Predict(parameters, patients));
 
     /// <summary>The logistic regression metrics that the reference summaries list, under the same names.</summary>
     public static Dictionary<string, Metrics> Figures(FederatedData data)

@@ -82,7 +82,7 @@ public class PerceptronTests
             model.Predict(fit, data.Test, answers);
             return answers[..10].Select(LogOdds)
                 .Concat(data.Hospitals.Select(one =>
-                    ModelEvaluation.Of(model.Predict(fit, one.Test)).Of(Metric.LogLoss)))
+                    Evaluator.Score(model.Predict(fit, one.Test)).Of(Metric.LogLoss)))
                 .ToArray();
         }).ToArray();
         var reference = SharedFolder.Reference("heart_mlp.csv").Where(row => row[1] == "fedavg")
@@ -117,7 +117,7 @@ public class PerceptronTests
             var job = Job(data, seed);
             var fit = LocalFit.Run(
                 ModelCatalog.Create(job.Model), train, job with { Training = BareFederation.FedAvg(rounds) });
-            return ModelEvaluation.Of(ModelCatalog.Create(job.Model).Predict(fit, data.Test)).Of(Metric.Auroc);
+            return Evaluator.Score(ModelCatalog.Create(job.Model).Predict(fit, data.Test)).Of(Metric.Auroc);
         });
         Assert.That(mean, Is.EqualTo(expected).Within(.012));
     }
@@ -128,7 +128,7 @@ public class PerceptronTests
     {
         var model = ModelCatalog.Create(job.Model);
         var fit = BareFederation.Rounds(data, job.Steps, model, job.Job.Terms.Seed).Last();
-        return ModelEvaluation.Of(model.Predict(fit, data.Test)).Of(Metric.Auroc);
+        return Evaluator.Score(model.Predict(fit, data.Test)).Of(Metric.Auroc);
     }
 
     private static (FederatedData Data, TrainingJob Job) Stroke(long seed)

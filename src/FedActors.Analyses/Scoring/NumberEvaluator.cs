@@ -5,15 +5,15 @@ using FedActors.Core.Results;
 
 namespace FedActors.Analyses.Scoring;
 
-/// <summary>Tests predicted numbers.</summary>
-/// <param name="labels">Of the target as the model sees it.</param>
-/// <param name="target">Turns these numbers back into the units of the column.</param>
-internal sealed class NumberTest(Spread labels, TargetPlan target) : ModelTest
+/// <summary>Evaluates predicted numbers.</summary>
+internal sealed class NumberEvaluator(EvaluationGoal goal) : Evaluator
 {
-    /// <summary>The number of ratios that <see cref="MeasureErrors"/> adds.</summary>
-    internal const int ErrorRatios = 3;
+    private const int Errors = 0, Distances = 1, Squares = 2, Calibration = 3;
 
-    private const int Errors = 0, Distances = 1, Squares = 2, Calibration = ErrorRatios;
+    private readonly Spread _labels = goal.Outcome;
+    private readonly TargetPlan _target = goal.Target;
+
+    internal override int MetricRatios => Calibration;
 
     internal override int HistogramLength => Bins;
 
@@ -27,32 +27,36 @@ internal sealed class NumberTest(Spread labels, TargetPlan target) : ModelTest
 
     internal override void Measure(Predictions rows, double[] histogram, Tally tally)
     {
-        MeasureErrors(rows, labels.Mean, tally);
+        MeasureMetrics(rows, Ranking.None, tally);
         MeasureCalibration(rows, ListBins(rows), histogram, tally, Calibration);
     }
 
     internal override JobResult Publish(double[] histogram, Tally tally, JobResult result)
     {
-        var unit = target.Scale ?? 1;
+        var unit = _target.Scale ?? 1;
         var points = ReadCalibration(tally, Calibration, result.MinimumCount, one => one.BoundMean())
             .Select(point => new CalibrationPoint(
                 Restore(point.Predicted), Restore(point.Observed), Restore(point.Low), Restore(point.High)));
-        return result.WithMetrics(ReadErrors(tally, unit)).Add(CalibrationPoint.Curve.Write(points));
+        return result.WithMetrics(ReadMetrics(tally, [])).Add(CalibrationPoint.Curve.Write(points));
 
-        double Restore(double value) => (target.Centre ?? 0) + unit * value;
+        double Restore(double value) => (_target.Centre ?? 0) + unit * value;
     }
 
-    /// <param name="centre">Near the mean of the labels, so that their variance keeps its digits.</param>
-    internal static void MeasureErrors(Predictions rows, double centre, Tally tally)
+    internal override NoisyEvaluation PlanWithNoise(NoisyOutcome outcome) =>
+        new NoisyNumberEvaluation(outcome.Patients[0], outcome.Centre, outcome.LargestError, _target.Scale ?? 1);
+
+    internal override void MeasureMetrics(Predictions rows, Ranking ranking, Tally tally)
     {
+        // Near the mean of the labels, their variance keeps its digits.
+        var centre = _labels.Mean;
         RatioSums.AddMean(tally, Errors, rows, row => Square(rows.Answers.Span[row] - rows.Truth.Labels[row]));
         RatioSums.AddMean(tally, Distances, rows, row => rows.Truth.Labels[row] - centre);
         RatioSums.AddMean(tally, Squares, rows, row => Square(rows.Truth.Labels[row] - centre));
     }
 
-    /// <param name="unit">The size of a label of 1 in the units of the column.</param>
-    internal static TestedMetrics ReadErrors(Tally tally, double unit)
+    internal override TestedMetrics ReadMetrics(Tally tally, Ranks[] ranks)
     {
+        var unit = Math.Abs(_target.Scale ?? 1);
         var errors = RatioSums.Read(tally, Errors);
         var (low, high) = errors.BoundMean();
         var variance = RatioSums.Read(tally, Squares).Value - Square(RatioSums.Read(tally, Distances).Value);
@@ -68,5 +72,5 @@ internal sealed class NumberTest(Spread labels, TargetPlan target) : ModelTest
     private static double Square(double value) => value * value;
 
     private int[] ListBins(Predictions rows) =>
-        Array.ConvertAll(rows.Answers.ToArray(), answer => FindBin((answer - labels.Mean) / labels.Deviation));
+        Array.ConvertAll(rows.Answers.ToArray(), answer => FindBin((answer - _labels.Mean) / _labels.Deviation));
 }

@@ -6,8 +6,8 @@ using FedActors.Core.Results;
 
 namespace FedActors.Reports.Tests;
 
-/// <summary>The test from sums agrees with <see cref="ModelEvaluation"/>, which agrees with R.</summary>
-public sealed class ModelTestTests
+/// <summary>The test from sums agrees with <see cref="Evaluator.Estimate"/>, which agrees with R.</summary>
+public sealed class EvaluatorTests
 {
     private const int Rows = 900;
 
@@ -22,7 +22,7 @@ public sealed class ModelTestTests
 
         var result = Test(rows);
 
-        var exact = ModelEvaluation.Estimate(rows, threshold: 0.27);
+        var exact = Evaluator.Estimate(rows, threshold: 0.27);
         AssertAgree(Metric.Auroc, result.Metrics!, exact, 5e-4);
         AssertAgree(Metric.Sensitivity, result.Metrics!, exact, 1e-9);
         Assert.That(result.FindTable("thresholds")!.Rows[2].Values[2], Is.InRange(0.9, 0.94));
@@ -39,7 +39,7 @@ public sealed class ModelTestTests
 
         var result = Test(rows);
 
-        AssertAgree(Metric.MacroAuroc, result.Metrics!, ModelEvaluation.Estimate(rows), 2e-4);
+        AssertAgree(Metric.MacroAuroc, result.Metrics!, Evaluator.Estimate(rows), 2e-4);
         Assert.That(result.FindTable("confusion")!.Rows[0].Values.Sum(), Is.EqualTo(labels.Count(label => label == 0)));
     }
 
@@ -98,7 +98,7 @@ public sealed class ModelTestTests
     private static JobResult Test(Predictions rows)
     {
         var model = MadeUpRun.Plan.Model with { Outcome = rows.Truth.Kind, Classes = ["a", "b", "c"] };
-        return ModelTest.Run(MadeUpRun.Plan with { Model = model }, rows, threshold: 0.27);
+        return (MadeUpRun.Plan with { Model = model }).Evaluate(rows, threshold: 0.27);
     }
 
     private static void AssertAgree(Metric metric, Metrics actual, Metrics exact, double tolerance)

@@ -5,13 +5,12 @@
 
 using FedActors.Analyses.Models;
 using FedActors.Analyses.Numerics;
-using FedActors.Analyses.Scoring;
 using FedActors.Core.Results;
 
-namespace FedActors.Analyses.Evaluation;
+namespace FedActors.Analyses.Scoring;
 
 /// <param name="heldOut">The noisy count of the held-out patients.</param>
-internal sealed class NoisyClassTest(double heldOut, int classes) : NoisyTest
+internal sealed class NoisyClassEvaluation(double heldOut, int classes) : NoisyEvaluation
 {
     public override int Length => classes * classes;
 

@@ -1,26 +1,29 @@
 using FedActors.Analyses.Groups;
 using FedActors.Analyses.Models;
 using FedActors.Analyses.Numerics;
+using FedActors.Analyses.Tables;
 using FedActors.Core.Results;
 
 namespace FedActors.Analyses.Scoring;
 
-/// <summary>Tests relative hazards: the C-index, and a Kaplan-Meier curve for each third of the risks.</summary>
+/// <summary>Evaluates relative hazards: the C-index, and a Kaplan-Meier curve for each third of the risks.</summary>
 /// <param name="times">Of the times of observation. They decide the grid of the curves.</param>
-internal sealed class SurvivalTest(Spread times) : ModelTest
+internal sealed class SurvivalEvaluator(Spread times) : Evaluator
 {
-    /// <summary>The number of ratios that <see cref="MeasurePairs"/> adds.</summary>
-    internal const int PairRatios = 2;
+    private const int Pairs = 0, Events = 1, Loss = 2;
 
-    private const int Pairs = 0, Events = 1;
+    // In nats for each row. Hazards that lie very far apart can make the loss infinite.
+    private const double LargestLoss = 35;
     private const int Steps = 200;
 
     private static readonly string[] Thirds = ["low", "middle", "high"];
 
     internal override int HistogramLength => Bins;
 
+    internal override int MetricRatios => Loss + 1;
+
     // For each third and each step of time: the rows at risk, and their events.
-    internal override Tally CreateTally() => Tally.Create(2 * Steps * Thirds.Length, PairRatios * RatioSums.Length);
+    internal override Tally CreateTally() => Tally.Create(2 * Steps * Thirds.Length, MetricRatios * RatioSums.Length);
 
     internal override void CountScores(Predictions rows, double[] histogram)
     {
@@ -31,7 +34,7 @@ internal sealed class SurvivalTest(Spread times) : ModelTest
     internal override void Measure(Predictions rows, double[] histogram, Tally tally)
     {
         var truth = rows.Truth;
-        MeasurePairs(rows, tally);
+        MeasureMetrics(rows, Ranking.None, tally);
         var thirds = Divide(histogram, Thirds.Length);
         var width = ChooseWidth();
         for (var row = 0; row < truth.Rows; row++)
@@ -55,7 +58,7 @@ internal sealed class SurvivalTest(Spread times) : ModelTest
     {
         if (RatioSums.Read(tally, Events).Patients < result.MinimumCount)
             return result;
-        var metrics = ReadPairs(tally, (long)histogram.Sum());
+        var metrics = ReadMetrics(tally, []);
         foreach (var (third, counts) in Thirds.Zip(tally.Counts.Chunk(2 * Steps)))
         {
             var points = TraceSurvival(counts, new SmallCounts(result.MinimumCount));
@@ -65,21 +68,38 @@ internal sealed class SurvivalTest(Spread times) : ModelTest
             + $"The survival curves round times up to multiples of {ChooseWidth():G3}.");
     }
 
-    /// <summary>Compares these rows with each other, and counts their events.</summary>
-    internal static void MeasurePairs(Predictions rows, Tally tally)
+    // Rows are compared only with those at the same place.
+    internal override void MeasureMetrics(Predictions rows, Ranking ranking, Tally tally)
     {
+        var meanLoss = MeasureLoss(rows) / rows.Truth.Rows;
+        var cutLoss = double.IsFinite(meanLoss) ? Math.Clamp(meanLoss, 0, LargestLoss) : LargestLoss;
+        RatioSums.AddMean(tally, Loss, rows, _ => cutLoss);
+
         var concordance = new Concordance(rows.Answers.Span, rows.Truth);
         RatioSums.Add(tally, Pairs, rows, row => concordance.Right[row], row => concordance.Pairs[row]);
         RatioSums.AddShare(tally, Events, rows, _ => true, row => rows.Truth.Labels[row] == 1);
     }
 
-    internal static TestedMetrics ReadPairs(Tally tally, long rows)
+    internal override TestedMetrics ReadMetrics(Tally tally, Ranks[] ranks)
     {
+        var rows = (long)RatioSums.Read(tally, Loss).Denominator;
         var pairs = RatioSums.Read(tally, Pairs);
         // A pair counts for both rows, which doubles the error.
         var interval = Interval.OfPairs(pairs.Value, 2 * pairs.Error, RatioSums.Read(tally, Events).Patients);
         return new TestedMetrics { N = rows, CIndex = pairs.Value, CIndexInterval = interval };
     }
+
+    internal override TestedMetrics AddCounts(TestedMetrics metrics, Tally tally) =>
+        metrics with { Events = RatioSums.Read(tally, Events).Denominator };
+
+    internal override Metrics ReadRound(Tally tally, Ranks[] ranks) =>
+        AddCounts(
+            ReadMetrics(tally, ranks), tally).ToPlain() with { PartialLogLoss = RatioSums.Read(tally, Loss).Value };
+
+    // Minus the log partial likelihood.
+    private static double MeasureLoss(Predictions rows) =>
+        RiskSets.Split(rows.Truth, rows.Truth.RiskOrder.ToArray())
+            .Sum(stratum => stratum.Weigh(Array.ConvertAll(stratum.Rows, row => rows.Answers.Span[row])).Loss);
 
     // The curve ends where too few are left.
     private IEnumerable<RiskGroupPoint> TraceSurvival(double[] counts, SmallCounts small)

@@ -1,20 +1,19 @@
+using System.Collections.Immutable;
 using FedActors.Analyses.Faults;
 using FedActors.Analyses.Groups;
 using FedActors.Analyses.Models;
+using FedActors.Analyses.Numerics;
 using FedActors.Core.Results;
 using FedActors.Protocol.Numerics;
 
 namespace FedActors.Analyses.Scoring;
 
-/// <summary>Tests probabilities of yes or no.</summary>
-/// <param name="share">The share of yes.</param>
-/// <param name="threshold">The probability from which a case counts as positive.</param>
-/// <param name="specificity">The result also gives the threshold that reaches this specificity.</param>
-internal sealed class BinaryTest(double share, double threshold, double specificity) : ModelTest
+/// <summary>Evaluates probabilities of yes or no.</summary>
+internal sealed class BinaryEvaluator(EvaluationGoal goal) : RiskEvaluator(outputs: 1, Bins, goal.Threshold)
 {
-    // The further ratios. Each of the three thresholds has a sensitivity and a specificity.
-    private const int Risk = RiskRatios.Count, Brier = Risk + 1, Binning = Risk + 2;
-    private const int Thresholds = Risk + 3, Calibration = Thresholds + 6;
+    // Each of the three thresholds has a sensitivity and a specificity. Those of the first one are metrics.
+    private const int Thresholds = CommonRatios;
+    private const int Risk = Thresholds + 6, Brier = Risk + 1, Binning = Risk + 2, Calibration = Risk + 3;
     private const int MostPoints = 200;
 
     // For each decision: the rows above it with and without the outcome, and the patients of all four cells.
@@ -23,53 +22,78 @@ internal sealed class BinaryTest(double share, double threshold, double specific
     // A paper gives an AUROC with two decimals.
     private const double VisibleError = 0.005;
 
-    /// <summary>The risks at which the test gives the net benefit.</summary>
-    public double[] Decisions { get; init; } = [];
+    internal override int MetricRatios => Thresholds + 2;
 
-    internal override int HistogramLength => 2 * Bins;
+    private ImmutableArray<double> Decisions => goal.Decisions;
 
-    /// <summary>Where the logits of the predictions lie. The default suits a calibrated model.</summary>
-    public Spread Logits { get; init; } = new(share is > 0 and < 1 ? Logit(share) : 0, 1);
+    private Spread Logits { get; } =
+        goal.Logits ?? new(goal.Outcome.Mean is > 0 and < 1 ? Logit(goal.Outcome.Mean) : 0, 1);
 
     private double Scale => Math.Max(Logits.Deviation, 1e-6);
+
+    internal override void MeasureMetrics(Predictions rows, Ranking ranking, Tally tally)
+    {
+        base.MeasureMetrics(rows, ranking, tally);
+        MeasureDecision(rows, output: 0, goal.Threshold, tally, Thresholds);
+    }
+
+    internal override TestedMetrics ReadMetrics(Tally tally, Ranks[] ranks)
+    {
+        var auroc = ranks[0].Auroc;
+        var found = RatioSums.Read(tally, Thresholds);
+        var cleared = RatioSums.Read(tally, Thresholds + 1);
+        return ReadAccuracyAndLoss(tally) with
+        {
+            Auroc = auroc,
+            AurocInterval = Interval.OfPairs(auroc, ReadAurocError(tally), CountSmallerGroup(tally, Thresholds)),
+            Sensitivity = found.Value,
+            SensitivityInterval = found.BoundShare(),
+            Specificity = cleared.Value,
+            SpecificityInterval = cleared.BoundShare(),
+        };
+    }
+
+    internal override TestedMetrics AddCounts(TestedMetrics metrics, Tally tally) => metrics with
+    {
+        Missed = CountMistakes(RatioSums.Read(tally, Thresholds)),
+        FalseAlarms = CountMistakes(RatioSums.Read(tally, Thresholds + 1)),
+    };
 
     internal override Tally CreateTally() =>
         Tally.Create(DecisionLength * Decisions.Length, RatioSums.Length * (Calibration + 2 * MostGroups));
 
-    internal override void CountScores(Predictions rows, double[] histogram)
-    {
-        var bins = ListBins(rows);
-        for (var row = 0; row < bins.Length; row++)
-            histogram[(int)rows.Truth.Labels[row] * Bins + bins[row]]++;
-    }
-
     internal override void Measure(Predictions rows, double[] histogram, Tally tally)
     {
         var risks = rows.Answers.ToArray();
-        var bins = ListBins(rows);
-        RiskRatios.Measure(rows, [new Ranks(histogram)], (row, _) => bins[row], tally, threshold);
+        var ranking = Rank(rows, histogram);
+        int[] bins = [.. risks.Select((_, row) => ranking.FindBin(row, 0))];
+        MeasureMetrics(rows, ranking, tally);
         RatioSums.AddMean(tally, Risk, rows, row => risks[row]);
         RatioSums.AddMean(tally, Brier, rows, row => Math.Pow(rows.Truth.Labels[row] - risks[row], 2));
         MeasureBinning(rows, bins, tally);
         foreach (var (k, limit) in Decisions.Index())
             CountDecision(rows, limit).CopyTo(tally.Counts, DecisionLength * k);
-        foreach (var (k, limit) in ListThresholds(histogram).Index())
-            RiskRatios.MeasureDecision(rows, output: 0, limit, tally, Thresholds + 2 * k);
+        foreach (var (k, limit) in ListThresholds(histogram).Index().Skip(1))
+            MeasureDecision(rows, output: 0, limit, tally, Thresholds + 2 * k);
         double[] counts = [.. histogram[..Bins].Select((negatives, bin) => negatives + histogram[Bins + bin])];
         MeasureCalibration(rows, bins, counts, tally, Calibration);
     }
 
+    internal override NoisyEvaluation PlanWithNoise(NoisyOutcome outcome) =>
+        new NoisyRiskEvaluation(outcome.Patients, outcome.Threshold, outcome.Noise);
+
     internal override JobResult Publish(double[] histogram, Tally tally, JobResult result)
     {
-        if (RiskRatios.CountSmallerGroup(tally, Thresholds) < result.MinimumCount)
+        if (CountSmallerGroup(tally, Thresholds) < result.MinimumCount)
             return result;
+
         var ranks = new Ranks(histogram);
         var found = RatioSums.Read(tally, Thresholds);
-        var accuracy = RiskRatios.ReadAccuracy(tally);
+        var accuracy = ReadAccuracy(tally);
         var rows = accuracy.Denominator;
-        var metrics = RiskRatios.ReadYesOrNo(tally, ranks, Thresholds) with
+        var metrics = ReadMetrics(tally, [ranks]) with
         {
-            AurocError = RiskRatios.ReadAurocError(tally),
+            AurocError = ReadAurocError(tally),
             Brier = RatioSums.Read(tally, Brier).Value,
             PredictedRisk = RatioSums.Read(tally, Risk).Value,
             ObservedRisk = found.Denominator / rows,
@@ -90,6 +114,11 @@ internal sealed class BinaryTest(double share, double threshold, double specific
             .Explain("The AUROC compares patients of all hospitals, from counts in 1,024 ranges of risk. Its interval "
                 + "comes from the infinitesimal jackknife over patients. Shares have Wilson's intervals.");
     }
+
+    protected override double MeasureDistance(double probability) => (Logit(probability) - Logits.Mean) / Scale;
+
+    private static double CountMistakes(RatioSums right) =>
+        right.Denominator == 0 ? 0 : Math.Round(right.Denominator * (1 - right.Value));
 
     // Among its own patients, a hospital knows how much the bins change the AUROC. The ratio weighs it by its rows.
     private static void MeasureBinning(Predictions rows, int[] bins, Tally tally)
@@ -130,24 +159,22 @@ internal sealed class BinaryTest(double share, double threshold, double specific
         return NetBenefitPoint.Curve.Write(points);
     }
 
-    private int[] ListBins(Predictions rows) =>
-        Array.ConvertAll(rows.Answers.ToArray(), risk => FindBin((Logit(risk) - Logits.Mean) / Scale));
-
     private double[] ListThresholds(double[] histogram)
     {
-        var wanted = specificity * histogram[..Bins].Sum();
+        var wanted = goal.Specificity * histogram[..Bins].Sum();
         var bin = 0;
         for (var cleared = 0.0; bin < Bins && cleared < wanted; bin++)
             cleared += histogram[bin];
         var place = 2.0 * bin / Bins - 1;
         var edge = 1 / (1 + Math.Exp(-Logits.Mean - Scale * place / (1 - Math.Abs(place))));
-        return [threshold, 0.5, Math.Ceiling(edge * 1e4) / 1e4];
+        return [goal.Threshold, 0.5, Math.Ceiling(edge * 1e4) / 1e4];
     }
 
     private ResultTable TabulateThresholds(double[] histogram, Tally tally, RankCuts cuts)
     {
         string[] reasons =
-            ["the choice of this report", "more likely than not", $"clears {100 * specificity:0.#} % of the others"];
+            ["the choice of this report", "more likely than not",
+                $"clears {100 * goal.Specificity:0.#} % of the others"];
         var rows = ListThresholds(histogram).Select((limit, k) =>
         {
             var found = RatioSums.Read(tally, Thresholds + 2 * k);

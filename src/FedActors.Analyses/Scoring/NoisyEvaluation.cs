@@ -1,22 +1,34 @@
 using System.Numerics.Tensors;
-using FedActors.Analyses.Inputs;
+using FedActors.Analyses.Evaluation;
 using FedActors.Analyses.Models;
 using FedActors.Analyses.Numerics;
 using FedActors.Analyses.Questions;
-using FedActors.Analyses.Trainers;
 using FedActors.Core.Results;
-using FedActors.Core.Steps;
 
-namespace FedActors.Analyses.Evaluation;
+namespace FedActors.Analyses.Scoring;
 
-/// <summary>The finding that says where a numeric target lies, in the units of the model.</summary>
-/// <param name="Spread">The mean distance from the centre, above 0.</param>
-[StatePart("target-scale")]
-internal sealed record TargetScale(double Centre, double Spread);
+/// <summary>What earlier sums with noise, or the dictionary, say about the outcomes.</summary>
+/// <param name="Patients">For yes or no: those without the outcome, and those with it. Else all of them, and 0.</param>
+/// <param name="Noise">The standard deviation that each total of the evaluation will have.</param>
+internal sealed record NoisyOutcome(double[] Patients, double Noise)
+{
+    /// <summary>For yes or no: the threshold of the job; null for the share of the outcome.</summary>
+    public double? Threshold { get; init; }
+
+    /// <summary>For a number: where the outcomes lie, in the units of the model.</summary>
+    public double Centre { get; init; }
+
+    /// <summary>For a number: the largest error that counts, in the units of the model.</summary>
+    public double LargestError { get; init; }
+
+    /// <summary>The same with numbers of which only the range is known.</summary>
+    public NoisyOutcome Within(double low, double high) =>
+        this with { Centre = (low + high) / 2, LargestError = high - low };
+}
 
 /// <summary>One sum with noise over the held-out patients, and its metrics. Each kind of outcome has its own. A test
 /// depends only on the job and on earlier noisy sums.</summary>
-internal abstract class NoisyTest
+internal abstract class NoisyEvaluation
 {
     /// <summary>The numbers in the sum.</summary>
     public abstract int Length { get; }
@@ -30,19 +42,6 @@ internal abstract class NoisyTest
 
     /// <summary>Completes "The test needs about 100".</summary>
     public virtual string NameOfPatients => "held-out patients";
-
-    /// <summary>The test of a job that <see cref="TrainingJob.MayTestWithNoise"/>, after its count.</summary>
-    public static NoisyTest Choose(TrainingJob job, State state)
-    {
-        var counts = state.Find<NoisyCounts>()!;
-        var noise = counts.MeasureNoise(job.Budget!.TestParts);
-        return job.Model.Outcome switch
-        {
-            OutcomeKind.Binary => new NoisyRiskTest(counts.HeldOut, job.Evaluation.Threshold, noise),
-            OutcomeKind.Class => new NoisyClassTest(counts.HeldOut[0], job.Model.Classes.Length),
-            _ => ChooseForNumbers(job, counts.HeldOut[0], state.Find<TargetScale>()),
-        };
-    }
 
     /// <summary>What each row contributes. A row whose answer is not finite adds nothing.</summary>
     /// <param name="rows">Null if the hospital has no predictions.</param>
@@ -81,14 +80,6 @@ internal abstract class NoisyTest
     protected static JobResult WarnOfOneClass(JobResult result, double others, double noise) => others > 2 * noise
         ? result
         : WarnOfUselessModel(result, "The model predicts only one class, as far as the test with noise can tell.");
-
-    // Without a measured scale, the declared range serves.
-    private static NoisyNumberTest ChooseForNumbers(TrainingJob job, double patients, TargetScale? scale)
-    {
-        var (low, high) = job.FindTargetRange() ?? (-1, 1);
-        var cap = NoisyNumberTest.Spreads * scale?.Spread ?? high - low;
-        return new NoisyNumberTest(patients, scale?.Centre ?? (low + high) / 2, cap, job.Model.Unit);
-    }
 
     private static JobResult WarnOfUselessModel(JobResult result, string what) => result.Warn(
         EvaluationFaults.ModelUseless,

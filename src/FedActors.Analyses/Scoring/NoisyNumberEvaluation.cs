@@ -6,17 +6,16 @@
 using FedActors.Analyses.Faults;
 using FedActors.Analyses.Models;
 using FedActors.Analyses.Numerics;
-using FedActors.Analyses.Scoring;
 using FedActors.Core.Results;
 using FedActors.Protocol.Numerics;
 
-namespace FedActors.Analyses.Evaluation;
+namespace FedActors.Analyses.Scoring;
 
 /// <param name="heldOut">The noisy count of the held-out patients.</param>
 /// <param name="centre">Where the outcomes lie, in the units of the model.</param>
 /// <param name="cap">The largest error that counts, in the units of the model. Above 0.</param>
 /// <param name="unit">One unit of the model, in the units of the target.</param>
-internal sealed class NoisyNumberTest(double heldOut, double centre, double cap, double unit) : NoisyTest
+internal sealed class NoisyNumberEvaluation(double heldOut, double centre, double cap, double unit) : NoisyEvaluation
 {
     /// <summary>A good cap is this many mean distances of the outcomes from their centre.</summary>
     public const double Spreads = 3;

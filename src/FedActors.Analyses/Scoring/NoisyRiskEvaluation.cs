@@ -3,18 +3,18 @@
 //      outcome, and the threshold is one of their edges. Many patients divide each range further. One more number adds
 //      the errors of the risks.
 
+using FedActors.Analyses.Evaluation;
 using FedActors.Analyses.Models;
 using FedActors.Analyses.NoisySums;
 using FedActors.Analyses.Numerics;
-using FedActors.Analyses.Scoring;
 using FedActors.Core.Results;
 
-namespace FedActors.Analyses.Evaluation;
+namespace FedActors.Analyses.Scoring;
 
 /// <param name="heldOut">As <see cref="NoisyCounts.HeldOut"/>.</param>
 /// <param name="threshold">Null for the share of the outcome.</param>
 /// <param name="plannedNoise">The standard deviation that each total will have.</param>
-internal sealed class NoisyRiskTest(double[] heldOut, double? threshold, double plannedNoise) : NoisyTest
+internal sealed class NoisyRiskEvaluation(double[] heldOut, double? threshold, double plannedNoise) : NoisyEvaluation
 {
     private const int Ranges = 8;
     private const int MostDivisions = 8;
@@ -90,7 +90,7 @@ internal sealed class NoisyRiskTest(double[] heldOut, double? threshold, double 
         result = flagged < patients / 2
             ? WarnOfOneClass(result, flagged, cellNoise * Math.Sqrt(2 * (Bins - cut)))
             : WarnOfOneClass(result, patients - flagged, cellNoise * Math.Sqrt(2 * cut));
-        return EvaluateModel.WarnOfBias(result, metrics, patients, Clear * noise / ErrorWeight / patients);
+        return MetricWarnings.WarnOfBias(result, metrics, patients, Clear * noise / ErrorWeight / patients);
     }
 
     private NoisyEstimate MeasureAuroc(double[] cells, Ranks ranks, double noise)
