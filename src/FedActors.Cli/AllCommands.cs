@@ -6,7 +6,7 @@ using FedActors.Simulation.Runs;
 
 namespace FedActors.Cli;
 
-/// <summary>Trains a job in simulation. Tests replace <c>SimulationRun.RunAsync</c>.</summary>
+/// <summary>Simulates a job. Tests replace <c>SimulationRun.RunAsync</c>.</summary>
 internal delegate Task<RunOutcome> Simulate(
     JobFile file, SimulationOptions options, IRunObserver observer, CancellationToken cancellation);
 

@@ -14,7 +14,7 @@ internal static class ComparisonText
 {
     private const int LongestList = 60;
 
-    public static void Print(IAnsiConsole console, RunOutcome outcome)
+    public static void Print(IAnsiConsole console, ComparedRun outcome)
     {
         var summary = outcome.Summary;
         console.WriteLine(outcome switch
@@ -35,10 +35,9 @@ internal static class ComparisonText
         foreach (var line in RunRemarks.List(outcome))
             console.WriteLine(line);
         console.WriteLine();
-        console.WriteLine($"Report: {Path.Combine(outcome.OutDirectory, "report.html")}");
     }
 
-    private static void PrintTable(IAnsiConsole console, RunOutcome outcome)
+    private static void PrintTable(IAnsiConsole console, ComparedRun outcome)
     {
         var summary = outcome.Summary;
         var words = outcome.Words;

@@ -138,7 +138,7 @@ internal static class DataCommands
 
     private static string Document(TrainedModel model, double[] numbers, object?[] answers)
     {
-        var classes = model.Model.Outcome == OutcomeKind.Class ? model.Model.Classes.ToArray() : null;
+        var classes = model.Facts.Outcome == OutcomeKind.Class ? model.Facts.Classes.ToArray() : null;
         return JsonSerializer.Serialize(new
         {
             Predictions = answers,

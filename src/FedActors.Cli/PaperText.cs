@@ -1,3 +1,4 @@
+using FedActors.Analyses.Describe;
 using FedActors.Core.Results;
 using FedActors.Protocol.Faults;
 using FedActors.Reports.Papers;
@@ -12,13 +13,14 @@ internal static class PaperText
     /// <inheritdoc cref="PrintTables" path="/param"/>
     public static void Print(IAnsiConsole console, JobResult result, bool explains = false)
     {
-        var used = ResultText.Capital(ResultText.NamePatients(result));
-        console.WriteLine($"{used} of {ResultText.Plural(result.CountHospitals(), "hospital")}");
+        console.WriteLine(CountPatients(result));
         if (result.Formula is { } formula)
             console.WriteLine(PeerText.Safe(formula));
         foreach (var (reason, patients) in result.Patients?.LeftOut ?? [])
             console.WriteLine(PeerText.Safe($"Left out: {ResultText.Count(patients)} ({reason})"));
         PrintTables(console, result, explains);
+        if (result.Description is not null && !explains)
+            console.WriteLine($"A dash hides a number that tells of fewer than {result.MinimumCount} patients.");
         if (result.Privacy.Epsilon is { } epsilon)
             console.WriteLine(
                 $"All figures contain noise, for epsilon {ResultText.Bound(epsilon)}. The intervals include it.");
@@ -27,7 +29,7 @@ internal static class PaperText
     /// <param name="explains">Whether to say how to read each table, as the report does.</param>
     public static void PrintTables(IAnsiConsole console, JobResult result, bool explains = false)
     {
-        foreach (var table in PaperTables.List(result))
+        foreach (var table in PaperTables.List(result).Where(table => !table.Rows.IsEmpty))
         {
             var printed = new Table().Border(TableBorder.Simple);
             foreach (var head in table.Head)
@@ -40,5 +42,18 @@ internal static class PaperText
             if (explains && table.Note.Length > 0)
                 console.WriteLine(PeerText.Safe(table.Note));
         }
+    }
+
+    private static string CountPatients(JobResult result)
+    {
+        var hospitals = ResultText.Plural(result.CountHospitals(), "hospital");
+        if (result.Description is null)
+            return $"{ResultText.Capital(ResultText.NamePatients(result))} of {hospitals}";
+        var shown = PublishedStatistics.Read(result);
+        if (shown.Patients < 0)
+            return $"Fewer than {result.MinimumCount:#,0} patients of {hospitals}. These are too few to describe. "
+                + "Check which patients the job leaves out.";
+        var records = shown.Records == shown.Patients ? "" : $" with {ResultText.Count(shown.Records)} records";
+        return $"{shown.Patients:#,0} patients{records} of {hospitals}";
     }
 }

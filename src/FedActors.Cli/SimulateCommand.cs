@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.CommandLine;
 using System.Globalization;
 using System.Text.Json;
+using System.Text.Json.Nodes;
 using FedActors.Analyses.Scoring;
 using FedActors.Client.JobFiles;
 using FedActors.Protocol.Faults;
@@ -64,24 +65,20 @@ internal static class SimulateCommand
                 if (!runs.IsSingleRun || options.Study is not null)
                     throw new FaultException(new Fault(InputFaults.Usage, "These options are for a single job.",
                         "command line", "Leave out --folds, --repeat, --sweep and --study."));
-                var outcomes = await SimulatedPaper.RunAsync(options, TrainAsync, terminal.ToProgress(), cancellation);
+                var outcomes = await StudySimulation.RunAsync(options, RunAsync, terminal.ToProgress());
                 return StudyCommands.Report(outcomes, terminal, isJson);
             }
             if (!runs.IsSingleRun)
             {
                 var result = await runs.RunAsync(
-                    options, one => TrainAsync(one.OpenFile(), one), terminal.ProgressText.WriteLine);
+                    options, one => RunAsync(one.OpenFile(), one), terminal.ProgressText.WriteLine);
                 terminal.Answer(isJson, SweepText.ToJson(result), () => SweepText.Print(terminal.Output, result));
                 return (int)result.ExitCode;
             }
-            var file = options.OpenFile();
-            if (file.Trains)
-                Show(await TrainAsync(file, options), terminal, isJson);
-            else
-                Show(await SimulatedAnalysis.RunAsync(file, options, cancellation), options, terminal, isJson);
+            Show(await RunAsync(options.OpenFile(), options), terminal, isJson);
             return (int)ExitCode.Done;
 
-            Task<RunOutcome> TrainAsync(JobFile read, SimulationOptions run) =>
+            Task<RunOutcome> RunAsync(JobFile read, SimulationOptions run) =>
                 RoundProgress.WatchAsync(terminal, observer => simulate(read, run, observer, cancellation));
         });
         return command;
@@ -111,39 +108,36 @@ internal static class SimulateCommand
 
     private static void Show(RunOutcome outcome, Terminal terminal, bool isJson)
     {
-        if (isJson)
-            terminal.OutputText.WriteLine(Document(outcome));
-        else
-            ComparisonText.Print(terminal.Output, outcome);
-    }
+        terminal.Answer(isJson, ToDocument(outcome), () => Print(terminal.Output, outcome));
 
-    private static void Show(SimulatedAnalysis analysis, SimulationOptions options, Terminal terminal, bool isJson)
-    {
-        var result = analysis.Result;
-        var report = analysis.Write(options);
-        var document = result.Description ?? JsonSerializer.SerializeToNode(result, MetricsJson.Indented)!;
-        terminal.Answer(isJson, document, () =>
-        {
-            if (analysis.Description is { } patients)
-                DescriptionText.Print(terminal.Output, patients);
-            else
-                PaperText.Print(terminal.Output, result);
-            terminal.Output.WriteLine($"Report: {report}");
-        });
-        if (analysis.UsualAccess is { } access)
+        // A training has shown these with its rounds.
+        if (outcome.Comparison is not null)
+            return;
+        if (outcome.UsualAccess is { } access)
             terminal.Notes([access]);
-        terminal.Notes(analysis.Notes);
-        terminal.Warn(result.Warnings);
+        terminal.Notes(outcome.Notes);
+        terminal.Warn(outcome.Result.Warnings);
     }
 
-    /// <summary>The content of summary.json, followed by facts about this call.</summary>
-    private static string Document(RunOutcome outcome)
+    private static void Print(IAnsiConsole console, RunOutcome outcome)
     {
-        var document = JsonSerializer.SerializeToNode(outcome.Summary, MetricsJson.Indented)!.AsObject();
+        if (outcome.Comparison is { } comparison)
+            ComparisonText.Print(console, comparison);
+        else
+            PaperText.Print(console, outcome.Result);
+        console.WriteLine($"Report: {outcome.Report}");
+    }
+
+    // For a training, the content of summary.json, followed by facts about this call.
+    private static JsonNode ToDocument(RunOutcome outcome)
+    {
+        if (outcome.Comparison is not { } run)
+            return outcome.Result.Description ?? JsonSerializer.SerializeToNode(outcome.Result, MetricsJson.Indented)!;
+        var document = JsonSerializer.SerializeToNode(run.Summary, MetricsJson.Indented)!;
         document["out"] = outcome.OutDirectory;
-        document["alreadyFinished"] = outcome.AlreadyFinished;
-        document["resumedAfterRound"] = outcome.ResumedAfterRound;
-        document["warning"] = outcome.Warning?.ToString();
-        return document.ToJsonString(MetricsJson.Indented);
+        document["alreadyFinished"] = run.AlreadyFinished;
+        document["resumedAfterRound"] = run.ResumedAfterRound;
+        document["warning"] = run.Warning?.ToString();
+        return document;
     }
 }

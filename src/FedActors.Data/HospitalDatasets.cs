@@ -70,9 +70,9 @@ internal sealed class HospitalDatasets(HospitalTrainers trainers, SnapshotStore 
         {
             var patients = Read(hospital, run, snapshot);
             OwnChecks.Run(run, patients);
-            if (nobody.Trainer is not JobProgram program)
+            if (nobody.Trainer is not JobProgram program || run.Model is not ITableModel model)
                 return patients;
-            program.Admit(PatientFolder.Create((TrainingJob)run.Model!, patients.Train, patients.Test, snapshot.Source));
+            program.Admit(PatientFolder.Create(model, patients.Train, patients.Test, snapshot.Source));
             return patients with { Trainer = program };
         }
     }
@@ -118,11 +118,11 @@ internal sealed class HospitalDatasets(HospitalTrainers trainers, SnapshotStore 
     }
 
     // A failure here may depend on the patients. So it must change nothing that the hub can see.
-    private void KeepTest(TrainingJob job, GlobalModel weights, Predictions rows, bool isHeldOut)
+    private void KeepTest(ITableModel job, GlobalModel weights, Predictions rows, bool isHeldOut)
     {
         try
         {
-            var model = $"{weights.As(job.Model.Layout).ParametersHash}";
+            var model = $"{weights.As(job.Facts.Layout).ParametersHash}";
             snapshots.KeepTest(job.Job.Name, OwnTest.Measure(model, rows, isHeldOut));
         }
         catch (Exception e) when (e is not OutOfMemoryException)

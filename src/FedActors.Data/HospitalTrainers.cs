@@ -57,11 +57,11 @@ public sealed class HospitalTrainers : IAsyncDisposable
     /// <summary>Makes the trainer of one job. Starts no program, and writes no file.</summary>
     /// <param name="tables">Trains the models of FedActors. It refuses the job of an unknown program.</param>
     /// <param name="listPatients">Called only if a program trains the job.</param>
-    internal ITrainer Open(AnalysisRun run, TabularTrainer tables, Func<TrainingJob, PatientFolder> listPatients)
+    internal ITrainer Open(AnalysisRun run, TabularTrainer tables, Func<ITableModel, PatientFolder> listPatients)
     {
-        if (run.Model is not TrainingJob { Model.IsProgram: true } job)
+        if (run.Model is not ITableModel { Facts.Program: { } wanted } job)
             return tables;
-        var program = _settings.All.FirstOrDefault(program => program.Name == job.Model.Trainer);
+        var program = _settings.All.FirstOrDefault(program => program.Name == wanted.Name);
         if (program is null)
             return tables;
         var home = Path.Combine(_settings.Folder, program.Name);

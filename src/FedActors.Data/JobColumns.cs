@@ -40,7 +40,7 @@ public static class JobColumns
         if (unnamed.FirstOrDefault(entry => used.Find(entry.Name) is not null) is { } covered)
             throw Refuse(covered.Name, "a pattern in the job, and an entry of its own at the hospital");
         // Only the inputs of an earlier or a finished model do not follow from the dictionary.
-        if (job.Model is not TrainingJob { Model: { IsProgram: false } model })
+        if (job.Model is not ITableModel { Facts: { Program: null } model })
             return used;
         var (inputs, target) = model.Form;
         if (inputs.FirstOrDefault(input => !DeclaredInputs.Follows(input, Find(input.Column))) is { } other)

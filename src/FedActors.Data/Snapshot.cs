@@ -2,7 +2,6 @@ using System.Collections.Immutable;
 using System.Runtime.InteropServices;
 using System.Text.Json;
 using FedActors.Analyses.Tables;
-using FedActors.Analyses.Trainers;
 using FedActors.Core.Dictionaries;
 using FedActors.Core.Privacy;
 using FedActors.Data.Queries;
@@ -51,7 +50,7 @@ public sealed class Snapshot
     /// <exception cref="FaultException">FA-20nn: a column with a special meaning is wrong.</exception>
     public static Snapshot Take(StudyPlan study, DatasetRows rows, byte[] holdoutKey)
     {
-        var usual = rows.Divide(new KeyedHoldout(holdoutKey) { Share = EvaluationPlan.UsualHeldOut });
+        var usual = rows.Divide(new KeyedHoldout(holdoutKey) { Share = KeyedHoldout.UsualShare });
         var all = rows.Divide(new KeyedHoldout(holdoutKey) { Share = 0 }).Hospitals[0].Train;
         var table = usual.Table with { Columns = usual.Table.Columns.RemoveAll(column => !study.Covers(column.Name)) };
         var source = rows.Source;
@@ -64,12 +63,12 @@ public sealed class Snapshot
         };
     }
 
-    /// <summary>Who trains and who tests in a job with this <see cref="EvaluationPlan.HeldOut"/>.</summary>
+    /// <summary>Who trains and who tests in a job with this share of held-out patients.</summary>
     /// <exception cref="FaultException">The hospital's own column decides.
     /// This tells nothing about patients.</exception>
     public HospitalRecords HoldOut(double share)
     {
-        if (share == EvaluationPlan.UsualHeldOut)
+        if (share == KeyedHoldout.UsualShare)
             return _usual;
         if (share == 0)
             return _usual with { Train = _all, Test = new Records(Table, [], []) };

@@ -1,6 +1,8 @@
 using System.Buffers;
 using System.Globalization;
 using System.Text.RegularExpressions;
+using FedActors.Analyses.Inputs;
+using FedActors.Analyses.Training;
 using FedActors.Core.Results;
 using FedActors.Reports.Papers;
 
@@ -55,8 +57,7 @@ public static partial class CsvTables
 
     private static ResultTable TabulateTerms(JobResult result)
     {
-        var hasRatios = result.Ratio is not null
-            || (string?)result.Model?["kind"] is "logistic-regression" or "softmax" or "cox";
+        var hasRatios = result.Ratio is not null || result.ModelFacts is { Outcome: not OutcomeKind.Real };
         var rows = result.Terms.Select(ToRow);
         if (!hasRatios)
             return Terms.Write(rows);

@@ -1,9 +1,7 @@
 using System.Text.Encodings.Web;
 using System.Text.Unicode;
-using FedActors.Analyses.Export;
+using FedActors.Analyses.Models;
 using FedActors.Analyses.Tables;
-using FedActors.Analyses.Trainers;
-using FedActors.Analyses.Training;
 using FedActors.Core.Results;
 using FedActors.Reports.Comparisons;
 using FedActors.Reports.Consoles;
@@ -21,14 +19,11 @@ public static class Pages
 {
     private static string FigureStyle => field ??= EmbeddedFiles.Read("figure.css");
 
-    /// <summary>The report of a job with a model.</summary>
-    public static string Render(ModelView view) => Render<ModelReport>(view);
+    /// <summary>The report of a job.</summary>
+    public static string Render(ReportView view) => Render<Report>(view);
 
-    /// <summary>The report of the analysis <c>describe</c>.</summary>
-    public static string Render(DescribedPatients view) => Render<PatientsReport>(view);
-
-    /// <summary>The report of an analysis with a formula or a prediction.</summary>
-    public static string Render(PaperView view) => Render<PaperReport>(view);
+    /// <summary>The report of a federation's result.</summary>
+    public static string Render(JobResult result) => Render(new ReportView(result, DataStory.None));
 
     /// <summary>The report of a whole study.</summary>
     public static string Render(StudyPaper view) => Render<StudyReport>(view);
@@ -45,22 +40,14 @@ public static class Pages
     /// <summary>A hospital's page about its own images.</summary>
     public static string Render(OwnImages view) => Render<ImagesReport>(view);
 
-    /// <summary>Loads the code for results and reports on another thread, while the caller trains the model.</summary>
-    public static void WarmUp(TrainingJob job) => _ = Task.Run(() =>
+    /// <summary>Loads the code for results and reports on another thread, while the caller runs a job.</summary>
+    /// <param name="model">Null if the job trains none.</param>
+    public static void WarmUp(ModelFacts? model) => _ = Task.Run(() =>
     {
-        var empty = new JobResult(job.Job.Name, TrainKind.Key, []);
+        var empty = new JobResult("warm-up", "none", []);
         empty.ToBytes();
-        Render(new ModelView(empty, job.Model, DataStory.None));
+        Render(new ReportView(empty, DataStory.None) { Model = model });
     });
-
-    /// <summary>The report of a federation's result.</summary>
-    public static string Render(JobResult result) => result.Analysis switch
-    {
-        TrainKind.Key => Render(new ModelView(result, TrainedModel.ReadPlan(result), DataStory.None)),
-        _ when result.Description is not null =>
-            Render(new DescribedPatients(result, DataStory.None, IsSimulation: false)),
-        _ => Render(new PaperView(result, DataStory.None)),
-    };
 
     /// <summary>A page of a console.</summary>
     public static string Render(Frame frame) => Render<Shell>(frame);

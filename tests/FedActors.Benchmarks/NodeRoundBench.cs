@@ -51,7 +51,7 @@ internal sealed class NodeRoundBench(int hospitals, int parameters, int rounds)
                 new Rehearsal(study, Path.Combine(folder, "out"), port: 0, progress) { Proxy = Proxy };
             rehearsal.Federation.Logged += (node, line) => Observe(rehearsal.Federation, node, line);
             await rehearsal.RunAsync(cancel);
-            return Summarise(study.Setup.Training!.Model.Layout.Length);
+            return Summarise(study.Setup.Model!.Facts.Layout.Length);
         }
         finally
         {

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using FedActors.Analyses.Scoring;
+using FedActors.Analyses.Tables;
 using FedActors.Analyses.Training;
 using FedActors.CommandLine;
 using FedActors.Core.Results;
@@ -69,7 +70,7 @@ public sealed class CommandLineTests
         Assert.That(Lines(_progress).Skip(1).Select(line => line.Split(':')[0]),
             Is.EqualTo((string[])["round 1/60", "round 2/60", "round 4/60"]));
 
-        static RunOutcome TrainFourRounds(IRunObserver observer, FakeTimeProvider clock)
+        static ComparedRun TrainFourRounds(IRunObserver observer, FakeTimeProvider clock)
         {
             observer.Started(MadeUpSimulation.Header);
             foreach (var line in MadeUpRun.Rounds.Take(4))
@@ -360,7 +361,7 @@ public sealed class CommandLineTests
     private Task<int> Run(params string[] args) => Run(args, Train);
 
     private async Task<int> Run(
-        string[] args, Func<IRunObserver, FakeTimeProvider, RunOutcome> train, bool live = false)
+        string[] args, Func<IRunObserver, FakeTimeProvider, ComparedRun> train, bool live = false)
     {
         var progress = live
             ? AnsiConsole.Create(
@@ -380,14 +381,15 @@ public sealed class CommandLineTests
             (_, options, observer, _) =>
             {
                 _asked = options;
-                return Task.FromResult(train(observer, _clock));
+                var outcome = new RunOutcome(MadeUpRun.Result, DataStory.None, MadeUpSimulation.Folder);
+                return Task.FromResult(outcome with { Comparison = train(observer, _clock) });
             }).RunAsync(args);
     }
 
-    private static RunOutcome Train(IRunObserver observer, FakeTimeProvider clock) =>
+    private static ComparedRun Train(IRunObserver observer, FakeTimeProvider clock) =>
         Train(observer, clock, TimeSpan.FromSeconds(2));
 
-    private static RunOutcome Train(IRunObserver observer, FakeTimeProvider clock, TimeSpan perRound)
+    private static ComparedRun Train(IRunObserver observer, FakeTimeProvider clock, TimeSpan perRound)
     {
         observer.Started(MadeUpSimulation.Header);
         foreach (var line in MadeUpRun.Rounds)

@@ -18,7 +18,6 @@ using FedActors.Runtime.Commands;
 using FedActors.Simulation.Federation;
 using FedActors.Simulation.Patients;
 using FedActors.Simulation.Rehearsals;
-using FedActors.Simulation.Runs;
 
 namespace FedActors.Node.Tests;
 
@@ -143,7 +142,7 @@ public sealed class FederatedStatisticsTests : IAsyncDisposable
         var ended = await EndOf(hub);
 
         Assert.That(ended.Stage, Is.EqualTo(JobStage.Done), ended.Reason);
-        var simulated = PublishedStatistics.Read((await SimulatedAnalysis.RunAsync(OptionsOf(job), default)).Result);
+        var simulated = PublishedStatistics.Read((await Simulated.RunAsync(OptionsOf(job), default)).Result);
         Assert.That(simulated.Patients, Is.EqualTo(24));
         Assert.That(JsonSerializer.Serialize(Described("small"), ResultJson.Indented),
             Is.EqualTo(JsonSerializer.Serialize(simulated, ResultJson.Indented)));

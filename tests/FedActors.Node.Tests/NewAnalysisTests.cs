@@ -1,7 +1,6 @@
 using System.Text.Json;
 using Akka.Actor;
 using FedActors.Analyses;
-using FedActors.Analyses.Tables;
 using FedActors.Client.JobFiles;
 using FedActors.Hospital.Officer;
 using FedActors.Hub.Api;
@@ -12,7 +11,6 @@ using FedActors.Node.Hosting;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Studies;
 using FedActors.Reports;
-using FedActors.Reports.Papers;
 using FedActors.Runtime.Commands;
 using FedActors.Runtime.Storage;
 using FedActors.Simulation.Rehearsals;
@@ -59,9 +57,9 @@ public sealed class NewAnalysisTests : IAsyncDisposable
         // A fifth of the patients has x >= 8. The noise of a total has a deviation of about 4.
         Assert.That(result.FindTable("counts")!.Rows.Select(row => row.Values[0]),
             Is.EqualTo((double[])[1200, 300]).Within(50));
-        var report = PageText.Read(Pages.Render(new PaperView(result, DataStory.None)));
-        Assert.That(report, Does.Contain("Counts").And.Contain("high").And.Contain("with ε = 2."));
-        Assert.That(report, Does.Not.Contain("No noise"));
+        var report = PageText.Read(Pages.Render(result));
+        Assert.That(report, Does.Contain("Counts").And.Contain("high").And.Contain("with ε ≤ 2 "));
+        Assert.That(report, Does.Not.Contain("No noise").And.Not.Contain("No random noise"));
         foreach (var hospital in SmallFederation.Hospitals)
             Assert.That(_federation.LedgerOf(hospital).Spent.Epsilon, Is.InRange(1.8, 2), hospital);
     }

@@ -82,21 +82,25 @@ public static class MadeUpRun
         .WithEvaluation(new TestedPatients(HeldOut: true, 369)) with
     {
         Hospitals = Hospitals,
+        Model = ModelJson.Describe(Model.Model),
         ModelSha256 = Model.Sha256,
         WeightsSha256 = WeightsSha256,
         SecureAggregation = Summary.SecureAggregation,
     };
 
     /// <summary>The content of a simulation's report.</summary>
-    public static ModelView Show(RunSummary summary)
+    public static ReportView Show(RunSummary summary)
     {
         var story = new DataStory("Breast tumours: five hospitals", "tumour", "tumours", "biopsies", "CC BY 4.0", "");
         var counts = Hospitals.Zip([16, 2, 38, 28, 6], (name, cases) => new HospitalCounts(name, 40, cases));
-        var simulation = new SimulationView(summary, Rounds, [.. counts], "fedactors simulate job.conf --seed 1")
+        var simulation = new ComparisonView(summary, Rounds, [.. counts], "fedactors simulate job.conf --seed 1");
+        return new ReportView(Result, story)
         {
+            Model = Model.Facts with { Outcome = summary.Federated.Outcome },
+            IsSimulation = true,
+            Comparison = simulation,
             Notes = ["'file' has a value of its own for each patient. It is not an input."],
         };
-        return new ModelView(Result, Model.Model with { Outcome = summary.Federated.Outcome }, story, simulation);
     }
 
     private static TrainedModel Seal(ModelPlan model, GlobalModel weights) =>

@@ -2,6 +2,7 @@ using System.Text.RegularExpressions;
 using FedActors.Analyses.Describe;
 using FedActors.Analyses.Tables;
 using FedActors.Core.Results;
+using FedActors.Reports.Sections;
 
 namespace FedActors.Reports.Tests;
 
@@ -83,17 +84,8 @@ public sealed class PatientsPageTests
     }
 
     [Test]
-    public void A_survival_curve_is_drawn_and_described_in_words()
-    {
-        var curve = new SurvivalCurve([10, 20, 30], [0.9, 0.7, 0.5], [100, 60, 4]) { Time = "months" };
-        var page = Render(Statistics with { Groups = [], Survival = curve });
-        Assert.That(PageText.Read(page), Does.Contain("95 of 100 biopsies at time 5, 90 at time 10"));
-        Assert.That(Regex.Matches(page, "role=\"img\""), Has.Count.EqualTo(1));
-    }
-
-    [Test]
     public void The_page_says_that_the_numbers_contain_no_noise() =>
-        Assert.That(PageText.Read(Page), Does.Contain("No random noise").And.Contain("secure sum"));
+        Assert.That(PageText.Read(Page), Does.Contain("No random noise").And.Contain("Secure aggregation was on"));
 
     [Test]
     public void No_name_from_outside_becomes_markup_and_nothing_is_loaded()
@@ -104,12 +96,12 @@ public sealed class PatientsPageTests
             story: new DataStory(evil, evil, evil, evil, evil, evil));
         Assert.That(page, Does.Not.Contain("<b on"));
         Assert.That(PageText.Read(page), Does.Contain(evil));
-        Assert.That(Regex.Matches(page, """\bsrc\s*=|href=|url\(|https?:|<script"""), Is.Empty);
+        Assert.That(Regex.Matches(page, """\bsrc\s*=|href="(?!#)|url\(|https?:|<script"""), Is.Empty);
     }
 
     private static string Render(PatientStatistics statistics, JobResult? result = null, DataStory? story = null)
     {
         story ??= new DataStory("Breast tumours", "tumour", "tumours", "biopsies", "CC BY 4.0", "");
-        return Pages.Render(new DescribedPatients(PublishedStatistics.Add(statistics, result ?? Empty), story, false));
+        return Pages.Render(new ReportView(PublishedStatistics.Add(statistics, result ?? Empty), story));
     }
 }

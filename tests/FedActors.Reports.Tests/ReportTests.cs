@@ -2,13 +2,13 @@ using System.Collections.Immutable;
 using System.Globalization;
 using System.Text.RegularExpressions;
 using System.Xml.Linq;
+using FedActors.Analyses.Fits;
 using FedActors.Analyses.Numerics;
 using FedActors.Analyses.Scoring;
 using FedActors.Analyses.Tables;
 using FedActors.Analyses.Training;
 using FedActors.Core.Results;
 using FedActors.Reports.Comparisons;
-using FedActors.Reports.Sections;
 
 namespace FedActors.Reports.Tests;
 
@@ -63,6 +63,23 @@ public sealed class ReportTests
             ["paris alone", "40 (6)", "90.0 %", "37", "0", "0.987"],
             ["Mean of these 5", "", "77.0 %", "28", "56.8", "0.989"],
         ]));
+    }
+
+    [TestCase("train")]
+    [TestCase("an-analysis-of-tomorrow")]
+    public void A_section_appears_if_the_result_has_its_data_whatever_the_analysis_is(string analysis)
+    {
+        var bare = new JobResult("job", analysis, MadeUpRun.Hospitals);
+        var fitted = bare with { Formula = "y ~ x", Terms = [new("x", 1, 0.1, 0.8, 1.2, 0.01)] };
+        var own = new TableSchema<StatisticRow>("doses").Write(new StatisticRow("highest", 3));
+
+        Assert.That(ListSections(bare), Is.EqualTo("privacy methods"));
+        Assert.That(ListSections(fitted.Add(own)), Is.EqualTo("estimates figures doses-table privacy methods"));
+        Assert.That(ListSections(MadeUpRun.Result with { Analysis = analysis }),
+            Is.EqualTo("quality inputs privacy training methods words"));
+
+        static string ListSections(JobResult result) => string.Join(' ',
+            PageText.Parse(Render(result)).Descendants("section").Select(section => section.Attribute("id")!.Value));
     }
 
     [Test]
@@ -140,7 +157,7 @@ public sealed class ReportTests
     [Test]
     public void The_page_shows_how_to_repeat_the_run_and_where_the_data_come_from() =>
         Assert.That(PageText.Read(Page), Does.Contain("fedactors simulate job.conf --seed 1")
-            .And.Contain(MadeUpRun.Model.Sha256).And.Contain("CC BY 4.0").And.Contain("FedActors 3.").And.Contain(
+            .And.Contain(MadeUpRun.Model.Sha256).And.Contain("CC BY 4.0").And.Contain("its version 3.").And.Contain(
                 "breast-tumour, 1"));
 
     [Test]
@@ -262,8 +279,9 @@ public sealed class ReportTests
             Assert.That(plot.Descendants().Attributes().Select(attribute => attribute.Name.LocalName),
                 Has.None.EqualTo("fill").And.None.EqualTo("stroke"));
         }
-        Assert.That(Labels(plots[0]), Is.SupersetOf((string[])["0 %", "100 %", "Found among the tumours", "from 45 % on"]));
-        Assert.That(Labels(plots[3]), Is.SupersetOf((string[])["0", "60", "Round", "AUROC", "federated", "pooled data"]));
+        Assert.That(Labels(plots[0]), Is.SupersetOf((string[])["0 %", "100 %", "Sensitivity", "from 45 % on"]));
+        Assert.That(Labels(plots[3]),
+            Is.SupersetOf((string[])["0", "60", "Round", "AUROC", "federated", "pooled data"]));
         Assert.That(Labels(plots[2]), Does.Contain("Training loss"));
     }
 
@@ -286,8 +304,7 @@ public sealed class ReportTests
     private static string Render(RunSummary summary) => Pages.Render(MadeUpRun.Show(summary));
 
     // The report of a real federation.
-    private static string Render(JobResult result) =>
-        Pages.Render(new ModelView(result, MadeUpRun.Model.Model, DataStory.None));
+    private static string Render(JobResult result) => Pages.Render(result);
 
     private static double Number(string text) => double.Parse(text, CultureInfo.InvariantCulture);
 

@@ -105,7 +105,7 @@ public sealed class BadInputTests
         foreach (var (path, text) in files)
             File.WriteAllText(path, text);
         var again = await Run("out");
-        Assert.That((again.AlreadyFinished, again.Summary.WeightsSha256),
+        Assert.That((again.Comparison!.AlreadyFinished, again.Summary.WeightsSha256),
             Is.EqualTo((true, good.Summary.WeightsSha256)));
     }
 

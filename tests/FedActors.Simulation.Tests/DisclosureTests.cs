@@ -460,7 +460,7 @@ public sealed class DisclosureTests : IDisposable
     }
 
     private static JobResult SimulateDescription(SimulationOptions options) =>
-        SimulatedAnalysis.RunAsync(options, default).GetAwaiter().GetResult().Result;
+        Simulated.RunAsync(options, default).GetAwaiter().GetResult().Result;
 
     private static AnalysisRun Open(JobContext job) => AnalysisRun.Open(job.Compile(), AnalysisCatalog.BuiltIn.Create);
 

@@ -287,7 +287,7 @@ public sealed class InProcessFederationTests
             sites[0].Patients);
         var plan = Plans.Small().WithTraining(training => training with { L2 = 0 });
 
-        var baselines = Baselines.Of(data, plan.Bind());
+        var baselines = Baselines.Of(data, new(plan.Bind()));
 
         Assert.That(baselines.Alone.Where(one => one.Metrics is null).Select(one => $"{one.Hospital}"),
             Is.EqualTo((string[])["h03"]));
@@ -458,7 +458,7 @@ public sealed class InProcessFederationTests
     {
         private readonly TabularTrainer _trainer = new(patients);
 
-        public ValueTask<Readiness> PrepareAsync(TrainingJob job, CancellationToken stop) =>
+        public ValueTask<Readiness> PrepareAsync(ITableModel job, CancellationToken stop) =>
             _trainer.PrepareAsync(job, stop);
 
         public async ValueTask<TrainingResult> TrainAsync(TrainingTask task, Memory<byte> update, CancellationToken stop)

@@ -1,7 +1,7 @@
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
+using FedActors.Analyses.Describe;
 using FedActors.Protocol.Faults;
-using FedActors.Reports;
 using FedActors.Simulation.Patients;
 using FedActors.Simulation.Runs;
 using static FedActors.Simulation.Tests.MadeUpWards;
@@ -72,7 +72,8 @@ public sealed class OwnTablesTests
     {
         Load(Flaw.EmptyCell, Files);
         var described = Describe(Options);
-        Assert.That(described.Shown.Patients, Is.EqualTo(240));
+        var shown = PublishedStatistics.Read(described.Result);
+        Assert.That(shown.Patients, Is.EqualTo(240));
     }
 
     [Test]
@@ -89,9 +90,10 @@ public sealed class OwnTablesTests
         Load(Flaw.Placeholders, Files,
             "(row_number() OVER () + 1) // 2 AS patient, 1 + (row_number() OVER () + 1) // 2 % 3 AS stage");
         var described = Describe(Options);
+        var shown = PublishedStatistics.Read(described.Result);
         Assert.That(described.Notes, Has.Some.Contain("In 'CRP', a group of values"));
-        Assert.That(described.Shown.Patients, Is.EqualTo(120));
-        Assert.That(described.Shown.Columns.Single(column => column.Column == "stage").Quantiles,
+        Assert.That(shown.Patients, Is.EqualTo(120));
+        Assert.That(shown.Columns.Single(column => column.Column == "stage").Quantiles,
             Is.EqualTo(new[] { 1, 1, 2, 3, 3 }));
     }
 
@@ -181,7 +183,7 @@ public sealed class OwnTablesTests
             MadeUp($"if(range % 4 = 1, {atOne}, range // 4 % 2) AS died, range % 47 AS age", hospitals: 4);
         Assert.That(Describe(Job("0")).Notes, Has.Some.Match("^h1: .*'died' is constant"));
         Assert.That(SimulatedJob.Load(Job("NULL"), default).LeftOut, Does.Contain("225 at h1"));
-        Assert.That(Describe(Job("NULL")).Shown.Hospitals, Is.EqualTo(3));
+        Assert.That(PublishedStatistics.Read(Describe(Job("NULL")).Result).Hospitals, Is.EqualTo(3));
         Assert.That(() => SimulatedJob.Load(Job("1 + range // 4 % 2"), default),
             Throws.TypeOf<FaultException>().With.Message.Match(@"such a value: \d+ at h1\."));
     }
@@ -293,9 +295,9 @@ public sealed class OwnTablesTests
     private SimulationOptions Options =>
         new(Path.Combine(_folder, "job.conf"), _folder, Path.Combine(_folder, "out"), [], Fresh: false);
 
-    private static DescribedPatients Describe(SimulationOptions options)
+    private static RunOutcome Describe(SimulationOptions options)
     {
         var describing = options with { Overrides = [.. options.Overrides, new("job.analysis", "describe")] };
-        return SimulatedAnalysis.RunAsync(describing, default).GetAwaiter().GetResult().Description!;
+        return Simulated.RunAsync(describing, default).GetAwaiter().GetResult();
     }
 }

@@ -39,7 +39,7 @@ public sealed class SavedResultsTests
         Assert.That(outcome.Summary.Federated.Auroc, Is.GreaterThan(0.5));
         foreach (var file in (string[])["model.json", "model.safetensors", "summary.json", "report.html"])
             Assert.That(Path.Combine(_folder, "out", file), Does.Exist);
-        Assert.That((await Run(Flaw.OwnCategory, Newton, WithOld)).AlreadyFinished, Is.True);
+        Assert.That((await Run(Flaw.OwnCategory, Newton, WithOld)).Comparison!.AlreadyFinished, Is.True);
     }
 
     [Test]
@@ -49,7 +49,7 @@ public sealed class SavedResultsTests
         var report = Path.Combine(_folder, "out", "report.html");
         File.Delete(report);
 
-        Assert.That((await Run(Flaw.OwnCategory, Newton, WithOld)).AlreadyFinished, Is.True);
+        Assert.That((await Run(Flaw.OwnCategory, Newton, WithOld)).Comparison!.AlreadyFinished, Is.True);
         Assert.That(report, Does.Exist);
     }
 

@@ -71,7 +71,7 @@ public sealed class TestedModelTests
             "answers = [known.get(row['x'], 0.5) * float(row['x']) / 400 for row in rows if row['held_out'] == '1']");
         await RunAsync();
 
-        var validation = await SimulatedAnalysis.RunAsync(
+        var validation = await Simulated.RunAsync(
             WriteJob("test", "analysis = validate, model.from = fit"), CancellationToken.None);
 
         Assert.That(validation.Result.Metrics, Is.Null);

@@ -2,6 +2,7 @@ using FedActors.Core.Results;
 using Microsoft.CodeAnalysis;
 using Microsoft.CodeAnalysis.CSharp;
 using Microsoft.CodeAnalysis.CSharp.Syntax;
+using Microsoft.CodeAnalysis.Operations;
 
 namespace FedActors.Structure.Tests;
 
@@ -74,7 +75,7 @@ public sealed class TypedRowTests
                 IsUntypedMember(model.GetSymbolInfo(node).Symbol),
             VarPatternSyntax { Designation: ParenthesizedVariableDesignationSyntax }
                 or RecursivePatternSyntax { PositionalPatternClause: not null } =>
-                IsUntyped(model.GetTypeInfo(node).Type),
+                IsUntyped((model.GetOperation(node) as IPatternOperation)?.NarrowedType),
             AssignmentExpressionSyntax { Left: DeclarationExpressionSyntax or TupleExpressionSyntax } assignment =>
                 IsUntyped(model.GetTypeInfo(assignment.Right).Type),
             ForEachVariableStatementSyntax loop => IsUntyped(model.GetForEachStatementInfo(loop).ElementType),

@@ -26,7 +26,7 @@ public sealed class MadeUpData(HospitalId hospital) : IHospitalData, ITrainingDa
 
     public Readiness Check(IQuestion question) => new(null, PatientsEach);
 
-    public ValueTask<Readiness> PrepareAsync(TrainingJob job, CancellationToken stop) =>
+    public ValueTask<Readiness> PrepareAsync(ITableModel job, CancellationToken stop) =>
         new(new Readiness(null, PatientsEach));
 
     public ValueTask AnswerAsync(IQuestion question, Memory<double> answer, CancellationToken stop)

@@ -9,7 +9,7 @@ namespace FedActors.TestKit;
 public sealed class WatchedTrainer(ITrainer trainer, Func<TrainingTask, TrainingTask> watch, TrainingJob? instead = null)
     : ITrainer
 {
-    public ValueTask<Readiness> PrepareAsync(TrainingJob job, CancellationToken stop) =>
+    public ValueTask<Readiness> PrepareAsync(ITableModel job, CancellationToken stop) =>
         trainer.PrepareAsync(instead ?? job, stop);
 
     public ValueTask<TrainingResult> TrainAsync(TrainingTask task, Memory<byte> update, CancellationToken stop) =>

@@ -70,6 +70,8 @@ public sealed record TrainedModel(string Job, ModelPlan Model, GlobalModel Weigh
     /// <summary>Everything that a user of the model should read: the warning and the caveat.</summary>
     public IEnumerable<string> Notes => new[] { Warning, Caveat }.OfType<string>();
 
+    public ModelFacts Facts => Model.ToFacts();
+
     public ShortForm Form => Model.Form;
 
     /// <summary>A copy of the weights as doubles. For a network, use <see cref="Weights"/>.</summary>
@@ -143,7 +145,7 @@ public sealed record TrainedModel(string Job, ModelPlan Model, GlobalModel Weigh
         return warnings.IsEmpty ? model : model with { Warning = string.Join(' ', warnings) };
     }
 
-    /// <summary>What a result says about its model. A report needs no more than this.</summary>
+    /// <summary>What a result says about its model.</summary>
     /// <param name="result">Has a <see cref="JobResult.Model"/>.</param>
     public static ModelPlan ReadPlan(JobResult result) => ModelJson.Read(result.Model!);
 

@@ -3,6 +3,7 @@ using System.Runtime.CompilerServices;
 using FedActors.Analyses.Inputs;
 using FedActors.Analyses.Numerics;
 using FedActors.Core.VectorCodes;
+using FedActors.Protocol.Faults;
 
 namespace FedActors.Analyses.Models;
 
@@ -114,6 +115,13 @@ public sealed record ModelPlan(ModelKind Kind, ImmutableArray<string> Features)
         ModelKind.Cox => ModelLayout.Linear([Features.Length], "bias", 0, OutcomeKind.Survival),
         ModelKind.External => ModelLayout.Of(Tensors, Outcome, Math.Max(1, Classes.Length)),
         _ => throw new ArgumentOutOfRangeException(nameof(Kind), Kind, "Unknown kind of model."),
+    };
+
+    /// <summary>What the other projects may know of this model.</summary>
+    /// <inheritdoc cref="Layout" path="/exception"/>
+    public ModelFacts ToFacts() => new(EnumText.Of(Kind), Form, Outcome, Layout)
+    {
+        Program = IsProgram ? new NamedProgram(Trainer, Program, Settings) : null,
     };
 
     /// <summary>The model with these inputs and this target.</summary>

@@ -21,7 +21,7 @@ public sealed record JobPatients(Records Train, Records Test, ITrainer Trainer) 
     public bool WantsAdvice { get; init; }
 
     /// <summary>Hears what the final model predicts here. It never throws. Null in a simulation.</summary>
-    public Action<TrainingJob, GlobalModel, Predictions>? OnTested { get; init; }
+    public Action<ITableModel, GlobalModel, Predictions>? OnTested { get; init; }
 
     /// <summary>Hears what a check has found here, perhaps more than once. It never throws.</summary>
     public Action<OwnFinding> OnFinding { get; init; } = _ => { };

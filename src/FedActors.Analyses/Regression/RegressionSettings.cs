@@ -38,7 +38,7 @@ public enum Estimand { Ate = 1, Att = 2, Overlap = 3 }
 /// <summary>The keys of <c>analysis = regression</c>. docs/analyses.md explains them.</summary>
 public sealed record RegressionSettings(
     [Setting("The kind of regression: gaussian, binomial, poisson, negative-binomial, ordinal, multinomial, cox, "
-        + "fine-gray or piecewise-exponential. Required.", Example = "binomial")]
+        + "fine-gray or piecewise-exponential. Required.", Example = "binomial", IsInWords = true)]
     RegressionFamily Family,
     [Setting("The model, as R writes it. Required.", Example = "\"died ~ arm + age\"", IsExpression = true)]
     string Formula)

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using FedActors.Analyses.Models;
 using FedActors.Analyses.Scoring;
+using FedActors.Core.Privacy;
 using FedActors.Protocol.Settings;
 
 namespace FedActors.Analyses.Trainers;
@@ -11,7 +12,6 @@ public enum KeptModel { Last = 1, Best = 2 }
 /// <summary>How the hospitals test a model: <c>job.evaluation</c>.</summary>
 public sealed record EvaluationPlan
 {
-    public const double UsualHeldOut = 0.2;
     public const int UsualMinimumPatients = 10;
 
     [Setting("Number of rounds between two evaluations. The last model is always evaluated. newton has the default 1.",
@@ -61,7 +61,7 @@ public sealed record EvaluationPlan
 
     [Setting("Share of each hospital's patients that only tests the model. If the patients have a column held_out, "
         + "that column decides instead. 0: all patients train, whatever that column says.", Maximum = 0.9)]
-    public double HeldOut { get; init; } = UsualHeldOut;
+    public double HeldOut { get; init; } = KeyedHoldout.UsualShare;
 
     [Setting("Metrics that the hospitals' own program computes for each held-out patient. Each has a range, and says "
         + "whether higher or lower is better. The result gives their means. See docs/trainers.md.",

@@ -15,7 +15,7 @@ public interface ITrainer : IAsyncDisposable
     /// Gets ready for a job, before its first round. The answer reaches the hub: it may depend on settings, never on
     /// patients.
     /// </summary>
-    ValueTask<Readiness> PrepareAsync(TrainingJob job, CancellationToken stop);
+    ValueTask<Readiness> PrepareAsync(ITableModel job, CancellationToken stop);
 
     /// <summary>Trains for one round.</summary>
     /// <param name="update">Overwritten with the change of the parameters, in numbers of the layout's type.

@@ -55,7 +55,10 @@ public sealed class TabularTrainer : IPatientGradients
     internal PatientTable Table => _table;
 
     /// <inheritdoc />
-    public ValueTask<Readiness> PrepareAsync(TrainingJob job, CancellationToken stop)
+    public ValueTask<Readiness> PrepareAsync(ITableModel job, CancellationToken stop) =>
+        ValueTask.FromResult(Prepare((TrainingJob)job));
+
+    private Readiness Prepare(TrainingJob job)
     {
         _model = null;
         _element = job.Model.Element;
@@ -66,12 +69,9 @@ public sealed class TabularTrainer : IPatientGradients
         if (job.HasNoise && _records is not null)
             misfit ??= CheckWidth(job.Model.Form, Math.Min(job.Patients, job.SecureAggregation.WeightCap));
         if (misfit is not null)
-            return ValueTask.FromResult(new Readiness(misfit, 0));
+            return new Readiness(misfit, 0);
         _model = ModelCatalog.Create(job.Model);
-        return ValueTask.FromResult(new Readiness(null, _table.Rows)
-        {
-            Notes = [.. Advise(job.Model)],
-        });
+        return new Readiness(null, _table.Rows) { Notes = [.. Advise(job.Model)] };
     }
 
     /// <summary>The training patients of a job without noise. There may be none.</summary>
@@ -104,14 +104,14 @@ public sealed class TabularTrainer : IPatientGradients
             .Concat(ColumnChecks.ListSuspicions(form, _records!));
 
     /// <summary>The refusal of a job whose program this hospital does not have.</summary>
-    public static Fault NoProgram(ModelPlan plan) => new(AnalysisFaults.HospitalUnfit,
-        $"This hospital has no trainer '{plan.Trainer}'.", "job.model.trainer",
+    public static Fault NoProgram(string name) => new(AnalysisFaults.HospitalUnfit,
+        $"This hospital has no trainer '{name}'.", "job.model.trainer",
         "Add it to node.hospital.trainers in the hospital's node file.");
 
     private Fault? Misfit(ModelPlan plan, bool isPrivate)
     {
         if (plan.Kind == ModelKind.External)
-            return NoProgram(plan);
+            return NoProgram(plan.Trainer);
         if (_records is null)
             return CheckPreparedTable(plan);
         if (_preparedFor?.IsSameAs(plan.Form) == true && _preparedWithNoise == isPrivate)

@@ -23,7 +23,7 @@ namespace FedActors.Analyses.Trainers;
 /// </summary>
 /// <param name="Job">With the clip that the analysis has derived.</param>
 public sealed record TrainingJob(
-    JobContext Job, ModelPlan Model, TrainingAlgorithm Training, EvaluationPlan Evaluation) : IJobModel
+    JobContext Job, ModelPlan Model, TrainingAlgorithm Training, EvaluationPlan Evaluation) : ITableModel
 {
     private const string TrustInScript = "Epsilon trusts the training script in one thing: a patient's gradient and "
         + "prediction depend on no other patient. Each node tests this with made-up patients, which finds honest "
@@ -114,6 +114,12 @@ public sealed record TrainingJob(
     {
         SelectsByTest = Evaluation.Selects,
     };
+
+    /// <inheritdoc/>
+    public ModelFacts Facts => Model.ToFacts();
+
+    /// <inheritdoc/>
+    public ImmutableArray<Metric> OwnMetrics => Evaluation.Metrics;
 
     /// <inheritdoc/>
     public bool IsDecided => Model.IsDecided;

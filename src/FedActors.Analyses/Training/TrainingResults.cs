@@ -1,3 +1,4 @@
+using FedActors.Analyses.Models;
 using FedActors.Analyses.Trainers;
 using FedActors.Core.Results;
 
@@ -14,6 +15,19 @@ public static class TrainingResults
         /// <summary>The round of training with the best model, if the job keeps that one; 0 is the initial model.
         /// </summary>
         public int? KeptRound => result.Find<int?>("keptRound");
+
+        /// <summary>The model that the job has trained; null if it has none.</summary>
+        public ModelFacts? ModelFacts => result.Model is { } model ? ModelJson.Read(model).ToFacts() : null;
+
+        /// <summary>The time until which a model of survival predicts risks; null for other results.</summary>
+        public double? Horizon => (double?)result.Model?["baseline"]?["horizon"];
+
+        /// <summary>A hospital can count its patients, and then miss every step of the training.</summary>
+        public int CountTrainingHospitals()
+        {
+            var training = result.Steps.FirstOrDefault(step => step.Name == TrainKind.Key);
+            return Math.Min(result.CountHospitals(), training?.Hospitals.Length ?? int.MaxValue);
+        }
 
         public JobResult WithTraining(TrainingSummary training) => result.With("training", training);
 

@@ -1,3 +1,4 @@
+using FedActors.Analyses.Models;
 using FedActors.Analyses.Tables;
 using FedActors.Client.Connection;
 using FedActors.Client.Files;
@@ -90,7 +91,7 @@ public sealed class JobDraft
             $"name = {name}",
             $"dataset = {name}",
             $"dictionary = {HoconWriter.WriteText(dictionary)}",
-            $"model {{ kind = {EnumText.Of(_target.Model)} }}",
+            $"model {{ kind = {ModelFacts.NameRegression(_target.Plan.Kind!.Value)} }}",
             target.Time.Length == 0
                 ? $"target = {HoconWriter.WriteText(target.Column)}"
                 : HoconWriter.WriteLine("target", new() { ["time"] = target.Time, ["event"] = target.Event }),

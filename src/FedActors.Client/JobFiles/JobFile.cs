@@ -49,7 +49,7 @@ public sealed class JobFile
     public GlobalModel? Start => _reader.Own.Weights;
 
     /// <summary>The trained model that the job tests; null if <c>model.from</c> names none.</summary>
-    public ModelPlan? FinishedModel => _reader.Own.Finished?.Model;
+    public ModelFacts? FinishedModel => _reader.Own.Finished?.Model?.ToFacts();
 
     /// <summary>What <c>model.from</c> names; null if the job has no such key.</summary>
     internal FinishedModel? Finished => _reader.Own.Finished;
@@ -150,8 +150,8 @@ public sealed class JobFile
     /// <summary>The name of the hospitals' program that the job runs; null if it runs none.</summary>
     public string? FindProgram()
     {
-        if (FinishedModel is { IsProgram: true } model)
-            return model.Trainer;
+        if (FinishedModel?.Program is { } program)
+            return program.Name;
         return _text.Peek("model.kind") == EnumText.Of(ModelKind.External) ? _text.Peek("model.trainer") : null;
     }
 

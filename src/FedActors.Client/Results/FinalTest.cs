@@ -1,6 +1,5 @@
 using FedActors.Analyses.Models;
 using FedActors.Analyses.Scoring;
-using FedActors.Analyses.Training;
 using FedActors.Core.Results;
 using FedActors.Protocol.Numerics;
 
@@ -20,7 +19,7 @@ public static class FinalTest
         if (hasNoise && DescribeInterval(metrics) is { } interval)
             figures += $" (with noise, 95 % interval {interval})";
         var count = hasNoise ? $"about {patients}" : $"{patients}";
-        if (result.Analysis != TrainKind.Key)
+        if (result.Model is null)
             return $"{figures} on {count} patients";
         return $"{figures} of the final model on {count} {(isHeldOut ? "held-out" : "training")} patients";
     }

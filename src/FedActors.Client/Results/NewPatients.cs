@@ -69,9 +69,9 @@ public sealed class NewPatients
     /// <summary>For each row: the number, or the name of the class. Null if the model has no answer.</summary>
     public object?[] ListAnswers()
     {
-        if (_model.Model.Outcome != OutcomeKind.Class)
+        if (_model.Facts.Outcome != OutcomeKind.Class)
             return [.. Numbers.Select(answer => double.IsNaN(answer) ? null : (object)answer)];
-        var classes = _model.Model.Classes;
+        var classes = _model.Facts.Classes;
         return [.. Numbers.Chunk(classes.Length).Select(own => classes[Predictions.FindMostProbable(own)])];
     }
 

@@ -3,10 +3,8 @@ using System.Text;
 using System.Text.Json;
 using FedActors.Analyses.Describe;
 using FedActors.Analyses.Export;
-using FedActors.Analyses.Models;
 using FedActors.Analyses.Scoring;
 using FedActors.Analyses.Tables;
-using FedActors.Analyses.Training;
 using FedActors.Client.Faults;
 using FedActors.Core.Results;
 using FedActors.Core.VectorCodes;
@@ -49,11 +47,11 @@ public sealed class ResultFolder(string path)
         Write("model.json", model.ToJson());
         Write("model.safetensors", model.WriteSafetensors);
         // Only the program knows how to compute with its tensors.
-        if (model.Model.Kind != ModelKind.External)
+        if (model.Facts.Program is null)
             Write("model.onnx", OnnxFile.Of(model));
     }
 
-    /// <summary>Writes <c>result.json</c>, and each of its tables as CSV.</summary>
+    /// <summary>Writes <c>result.json</c>, each of its tables as CSV, and each of its figures as SVG.</summary>
     /// <exception cref="FaultException">FA-3001: a file could not be written. FA-3003: a table would replace a file
     /// that is not from a result.</exception>
     public void WriteResult(JobResult result)
@@ -72,6 +70,8 @@ public sealed class ResultFolder(string path)
         Write("result.json", result.ToBytes());
         foreach (var (name, table) in tables)
             Write(name, Encoding.UTF8.GetBytes(CsvTables.Write(table)));
+        foreach (var figure in Figures.List(result))
+            Write(NameFile(figure), Encoding.UTF8.GetBytes(Pages.Render(figure)));
     }
 
     /// <summary>Writes all files of a federation's result. They follow from the arguments alone, so the
@@ -82,17 +82,11 @@ public sealed class ResultFolder(string path)
     public void WriteExport(JobResult result, GlobalModel? weights, ResultEvidence? evidence = null)
     {
         var story = evidence is null ? DataStory.None : DataStory.None with { Attribution = evidence.DescribeData() };
-        if (result.Analysis == TrainKind.Key)
-            WriteResult(result);
-        else if (result.Description is not null)
-            WritePatients(new DescribedPatients(result, story, IsSimulation: false));
-        else
-            WritePaper(new PaperView(result, story));
-        if (weights is null)
-            return;
-        var model = TrainedModel.Read(result, weights);
-        WriteModel(model);
-        WriteReport(new ModelView(result, model.Model, story));
+        ProtectSimulation();
+        WriteResult(result);
+        if (weights is not null)
+            WriteModel(TrainedModel.Read(result, weights));
+        WriteReport(new ReportView(result, story));
     }
 
     /// <summary>Writes or deletes the file that marks an outdated result.</summary>
@@ -140,37 +134,13 @@ public sealed class ResultFolder(string path)
             File.Delete(Locate(name));
     }
 
-    /// <summary>Writes the report of a model. For a simulation, also writes <c>summary.json</c>.</summary>
+    /// <summary>Writes the report. If a simulation has compared models, also writes <c>summary.json</c>.</summary>
     /// <exception cref="FaultException">FA-3001: a file could not be written.</exception>
-    public void WriteReport(ModelView view)
+    public void WriteReport(ReportView view)
     {
-        if (view.Simulation?.Summary is { } summary)
+        if (view.Comparison?.Summary is { } summary)
             Write("summary.json", [.. JsonSerializer.SerializeToUtf8Bytes(summary, MetricsJson.Indented), (byte)'\n']);
         Write("report.html", Encoding.UTF8.GetBytes(Pages.Render(view)));
-    }
-
-    /// <summary>Writes the result and the page about the patients.</summary>
-    /// <returns>The path of the page.</returns>
-    /// <exception cref="FaultException">FA-3001: the file could not be written.</exception>
-    public string WritePatients(DescribedPatients patients)
-    {
-        ProtectSimulation();
-        WriteResult(patients.Result);
-        Write("report.html", Encoding.UTF8.GetBytes(Pages.Render(patients)));
-        return Locate("report.html");
-    }
-
-    /// <summary>Writes the result of an analysis with a formula or a prediction, and its report.</summary>
-    /// <returns>The path of the report.</returns>
-    /// <exception cref="FaultException">As for <see cref="WriteResult"/>.</exception>
-    public string WritePaper(PaperView paper)
-    {
-        ProtectSimulation();
-        WriteResult(paper.Result);
-        foreach (var figure in Figures.List(paper.Result))
-            Write(NameFile(figure), Encoding.UTF8.GetBytes(Pages.Render(figure)));
-        Write("report.html", Encoding.UTF8.GetBytes(Pages.Render(paper)));
-        return Locate("report.html");
     }
 
     /// <summary>

@@ -1,4 +1,5 @@
 using FedActors.Analyses.Models;
+using FedActors.Analyses.Training;
 using FedActors.Core.Results;
 using FedActors.Core.VectorCodes;
 using FedActors.Protocol.Faults;
@@ -70,7 +71,7 @@ public sealed class OpenResult
         var result = RequireResult();
         if (ResultPart.Model.Decrypt(_key, encrypted) is { } bytes && Digest.Of(bytes) is var hash
             && $"{hash}" == result.WeightsSha256)
-            return GlobalModel.Unread(bytes, hash).As(ModelJson.Read(result.Model!).Layout);
+            return GlobalModel.Unread(bytes, hash).As(result.ModelFacts!.Layout);
         throw HubsWord.Refuse("The hub has sent other weights than the hospitals have signed.");
     }
 

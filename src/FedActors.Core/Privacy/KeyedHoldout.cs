@@ -25,6 +25,9 @@ public sealed class KeyedHoldout(byte[] key, int parts = 5, int heldOut = 0)
     /// <summary>Length of a hospital's key.</summary>
     public const int KeyBytes = 32;
 
+    /// <summary>The share that is held out unless a job names another.</summary>
+    public const double UsualShare = 0.2;
+
     /// <summary>The share of patients that is held out, instead of one part. A larger share holds out the patients of
     /// a smaller one too.</summary>
     public double? Share { get; init; }

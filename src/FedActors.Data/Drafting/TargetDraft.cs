@@ -1,5 +1,4 @@
 using FedActors.Analyses.Inputs;
-using FedActors.Analyses.Models;
 using FedActors.Analyses.Tables;
 using FedActors.Data.Faults;
 using FedActors.Protocol.Faults;
@@ -7,9 +6,9 @@ using FedActors.Protocol.Studies;
 
 namespace FedActors.Data.Drafting;
 
-/// <summary>The target that a person has named, and the model that can learn it.</summary>
+/// <summary>The target that a person has named.</summary>
 /// <param name="Condition">The SQL that makes true and false of the column; null if it stays as it is.</param>
-public sealed record TargetDraft(TargetPlan Plan, ModelKind Model, string? Condition)
+public sealed record TargetDraft(TargetPlan Plan, string? Condition)
 {
     /// <param name="target">COLUMN, or COLUMN=VALUE if this value is the event.</param>
     /// <param name="time">The column with the time of the follow-up; or null.</param>
@@ -32,15 +31,15 @@ public sealed record TargetDraft(TargetPlan Plan, ModelKind Model, string? Condi
             if (times.Type != ColumnType.Number || times == entry)
                 throw Ask($"'{time}' is not a time.", "Give --time a column of numbers, such as days.");
             var survival = new TargetPlan { Time = times.Name, Event = entry.Name, Kind = OutcomeKind.Survival };
-            return new TargetDraft(survival, ModelKind.Cox, condition);
+            return new TargetDraft(survival, condition);
         }
-        var model = entry.Type switch
+        var outcome = entry.Type switch
         {
-            ColumnType.Number when condition is null => ModelKind.LinearRegression,
-            ColumnType.Category when condition is null => ModelKind.Softmax,
-            _ => ModelKind.LogisticRegression,
+            ColumnType.Number when condition is null => OutcomeKind.Real,
+            ColumnType.Category when condition is null => OutcomeKind.Class,
+            _ => OutcomeKind.Binary,
         };
-        return new(new TargetPlan { Column = entry.Name, Kind = ModelTraits.Of(model).Outcomes[0] }, model, condition);
+        return new(new TargetPlan { Column = entry.Name, Kind = outcome }, condition);
 
         string List(Func<DeclaredColumn, bool> isWanted) =>
             HospitalChecks.Some([.. draft.Entries.Where(isWanted).Select(one => one.Name).DefaultIfEmpty("none")], 30);

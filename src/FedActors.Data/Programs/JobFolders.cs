@@ -46,7 +46,7 @@ internal sealed class JobFolders : IAsyncDisposable
     }
 
     /// <summary>The job's folder, relative to the trainer's folder.</summary>
-    public static string Name(TrainingJob job)
+    public static string Name(ITableModel job)
     {
         var name = HospitalId.IsPlain(job.Job.Name) ? job.Job.Name : "job";
         return $"{Jobs}/{name}-{job.Hash}";

@@ -22,10 +22,11 @@ internal sealed class JobProgram(ProgramTrainer trainer, IProgramTurns turns, Ho
 
     private string Name => trainer.Choice.Program.Name;
 
-    public async ValueTask<Readiness> PrepareAsync(TrainingJob job, CancellationToken stop)
+    public async ValueTask<Readiness> PrepareAsync(ITableModel job, CancellationToken stop)
     {
-        if (job.Model.Trainer != Name)
-            return new Readiness(TabularTrainer.NoProgram(job.Model), 0);
+        var wanted = job.Facts.Program?.Name ?? "";
+        if (wanted != Name)
+            return new Readiness(TabularTrainer.NoProgram(wanted), 0);
         var isNewPlan = !trainer.Choice.HasAccepted(job.Hash);
         if (isNewPlan && UseNewestSettings() is { } obstacle)
             return new Readiness(Refuse(obstacle), 0);

@@ -51,10 +51,10 @@ public sealed class PatientFolder
     /// <summary>The patients for a job. If it only tests a finished model, all patients are held out. They also appear
     /// as training patients, because most programs fail without any. <see cref="TestedWeights"/> refuses a program
     /// that learns from them. With noise, a name that leaves the folder costs only its row.</summary>
-    public static PatientFolder Create(TrainingJob job, Records train, Records heldOut, PatientSource source)
+    public static PatientFolder Create(ITableModel job, Records train, Records heldOut, PatientSource source)
     {
         var tested = job.OnlyTests ? train : heldOut;
-        return job.HasNoise ? CreateInsideFolder(train, tested, source) : new(train, tested, source);
+        return job.Job.HasNoise ? CreateInsideFolder(train, tested, source) : new(train, tested, source);
     }
 
     /// <summary>The patients without the rows that name a file outside of the folder.</summary>
@@ -196,7 +196,7 @@ public sealed class PatientFolder
     /// <summary>The patients that have the target of a job, with the files that exist now.</summary>
     /// <param name="isPrivate">Whether the job has noise.</param>
     /// <exception cref="FaultException">FA-4010: the query does not return the target.</exception>
-    public PatientFolder Of(ModelPlan model, bool isPrivate)
+    public PatientFolder Of(ModelFacts model, bool isPrivate)
     {
         var form = model.Form;
         if (TableRules.FindMismatch(form, _train.Table, isPrivate) is { } misfit)
@@ -212,7 +212,7 @@ public sealed class PatientFolder
     }
 
     /// <inheritdoc cref="ColumnChecks.WithoutTarget"/>
-    internal string? WithoutTarget(ModelPlan model) =>
+    internal string? WithoutTarget(ModelFacts model) =>
         ColumnChecks.WithoutTarget(model.Form.Target, _train.Table, MayQuote);
 
     /// <summary>The patients of a task that trains: none is held out. Many scripts test in every task, and fail without

@@ -128,7 +128,7 @@ internal sealed class PatientStream(ProgramSession session, ProgramChoice choice
             each = EnumText.Of(question.Part),
             tensors = job.Model.Layout.Tensors.Select(tensor => new { name = tensor.Name, shape = tensor.Shape }),
             data = ProgramProcess.Data,
-            settings = ProgramSetting.ToJson(job.Model.Settings),
+            settings = ProgramSetting.ToJson(job.Program.Settings),
         };
         var weights = MemoryMarshal.AsBytes(question.Weights.Span).ToArray();
         var reply = await ExchangeAsync(message, weights, numbers: default, stop);

@@ -25,7 +25,7 @@ internal sealed class PatientTables(string folder)
         _written.Values.FirstOrDefault(table => table.Kind == kind);
 
     /// <summary>Writes the patients that a kind of task gets.</summary>
-    public WrittenTable Write(TaskKind kind, PatientFolder patients, ModelPlan model)
+    public WrittenTable Write(TaskKind kind, PatientFolder patients, ModelFacts model)
     {
         var name = kind == TaskKind.Training ? ProgramProcess.Data : ProgramProcess.TestData;
         var chosen = kind switch

@@ -13,7 +13,7 @@ namespace FedActors.Data.Programs;
 /// <param name="Folder">The job's lasting folder, relative to the trainer's folder.</param>
 /// <param name="Metrics">The metrics that the program may report.</param>
 internal sealed record ProgramJob(
-    string Name, Digest Hash, string Folder, ModelPlan Model, ImmutableArray<Metric> Metrics, bool HasNoise)
+    string Name, Digest Hash, string Folder, ModelFacts Model, ImmutableArray<Metric> Metrics, bool HasNoise)
 {
     /// <summary>Whether the program gives gradients and predictions of single patients.</summary>
     public bool ClipsPatients { get; init; }
@@ -21,10 +21,14 @@ internal sealed record ProgramJob(
     /// <summary>With the job's variables.</summary>
     public ImmutableArray<DeclaredColumn> Dictionary { get; init; } = [];
 
-    public static ProgramJob From(TrainingJob job) => new(
-        job.Job.ShortName, job.Hash, JobFolders.Name(job), job.Model, job.Evaluation.Metrics, job.HasNoise)
+    /// <summary>Which program the job wants, and its settings.</summary>
+    public NamedProgram Program => Model.Program!;
+
+    /// <param name="model">A program computes it.</param>
+    public static ProgramJob From(ITableModel model) => new(
+        model.Job.ShortName, model.Hash, JobFolders.Name(model), model.Facts, model.OwnMetrics, model.Job.HasNoise)
     {
-        ClipsPatients = job.Privacy.ClipsPatients,
-        Dictionary = job.Job.Columns.Entries,
+        ClipsPatients = model.Job.Privacy.ClipsPatients,
+        Dictionary = model.Job.Columns.Entries,
     };
 }

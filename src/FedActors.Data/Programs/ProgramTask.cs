@@ -51,7 +51,7 @@ internal sealed record ProgramTask(ProgramJob Job, TaskKind Kind, int Round, ulo
         classes = Job.Model.Classes,
         data,
         jobFolder = Job.Folder,
-        settings = ProgramSetting.ToJson(Job.Model.Settings),
+        settings = ProgramSetting.ToJson(Job.Program.Settings),
         show = WantsPictures,
     };
 }

@@ -28,6 +28,8 @@ internal sealed class ProgramTest(ProgramJob job, Records heldOut)
     private readonly int _rows = heldOut.Rows.Length;
     private readonly int _outputs = Math.Max(1, job.Model.Classes.Length);
 
+    private double Unit => _target.Scale ?? 1;
+
     private OutcomeKind Outcome => job.Model.Outcome;
 
     /// <param name="predictions">Null if the program sent none.</param>
@@ -130,7 +132,7 @@ internal sealed class ProgramTest(ProgramJob job, Records heldOut)
         OutcomeKind.Binary => Outcomes.Binary(outcomes),
         OutcomeKind.Class => Outcomes.Class(outcomes, _outputs),
         OutcomeKind.Labels => Outcomes.SeveralLabels(outcomes, _outputs),
-        OutcomeKind.Real => Outcomes.Real(Scale(outcomes), job.Model.Unit),
+        OutcomeKind.Real => Outcomes.Real(Scale(outcomes), Unit),
         _ => Outcomes.None(0),
     };
 
@@ -156,7 +158,7 @@ internal sealed class ProgramTest(ProgramJob job, Records heldOut)
         : Enumerable.Range(0, _outputs).Select(k => k == answer ? 1.0 : 0);
 
     private double[] Scale(double[] numbers) =>
-        Array.ConvertAll(numbers, number => (number - (_target.Centre ?? 0)) / job.Model.Unit);
+        Array.ConvertAll(numbers, number => (number - (_target.Centre ?? 0)) / Unit);
 
     private OutcomeMatch Compare(Outcomes sent)
     {

@@ -72,7 +72,7 @@ public sealed class ProgramTrainer : IPatientGradients
     }
 
     /// <inheritdoc />
-    public async ValueTask<Readiness> PrepareAsync(TrainingJob job, CancellationToken stop)
+    public async ValueTask<Readiness> PrepareAsync(ITableModel job, CancellationToken stop)
     {
         _job = ProgramJob.From(job);
         Tasks.ForgetPatients();
@@ -200,7 +200,7 @@ public sealed class ProgramTrainer : IPatientGradients
         _isIndependent = false;
         // The program of the last plan has the old settings, and its copy may be deleted now.
         await Tasks.EndLastPlanAsync();
-        return Choice.Accept(job.Hash, job.Model.Program);
+        return Choice.Accept(job.Hash, job.Program.Sha256);
     }
 
     // No refusal may depend on the patients that the job selects. With noise, none may depend on any patient.

@@ -48,6 +48,10 @@ public sealed class SettingAttribute(string meaning) : Attribute
     /// <summary>Whether the text is a formula or an expression. People then see it parsed.</summary>
     public bool IsExpression { get; init; }
 
+    /// <summary>Whether the analysis says the value in its own words, so that an approval page need not list it.
+    /// </summary>
+    public bool IsInWords { get; init; }
+
     /// <summary>Whether a job file may write this number.</summary>
     public bool Allows(double number)
     {

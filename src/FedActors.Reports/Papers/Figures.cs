@@ -1,9 +1,6 @@
-using FedActors.Analyses.Describe;
 using FedActors.Analyses.Formulas;
 using FedActors.Analyses.Numerics;
 using FedActors.Analyses.Regression;
-using FedActors.Analyses.Scoring;
-using FedActors.Analyses.Training;
 using FedActors.Core.Results;
 using FedActors.Reports.Plots;
 using FedActors.Reports.Wording;
@@ -17,6 +14,9 @@ public abstract record Figure(string Name, string Caption);
 /// <summary>Lines and dots between two axes.</summary>
 public sealed record Chart(string Name, string Caption, Axis X, Axis Y, Line[] Lines) : Figure(Name, Caption)
 {
+    /// <summary>The least width, in the units of the picture.</summary>
+    public int Width { get; init; } = 460;
+
     public Dot[] Dots { get; init; } = [];
 
     public RiskLine[] AtRisk { get; init; } = [];
@@ -46,17 +46,13 @@ public static class Figures
 {
     private const int MostForests = 20, MostRows = 60, Styles = 6, Dashes = 3;
 
-    /// <summary>Empty for a training and a description, whose reports draw their own figures.</summary>
-    public static IEnumerable<Figure> List(JobResult result)
+    public static IEnumerable<Figure> List(JobResult result) =>
+        ListEstimates(result).Concat(EvaluationFigures.List(result));
+
+    /// <summary>The figures of effects and of survival.</summary>
+    internal static IEnumerable<Figure> ListEstimates(JobResult result)
     {
-        if (result.Analysis is TrainKind.Key or DescribeKind.Key)
-            return [];
-        Figure?[] figures =
-        [
-            DrawSubgroups(result), DrawTerms(result), DrawCurves(result), DrawRoc(result), DrawCalibration(result),
-            DrawNetBenefit(result),
-            .. DrawHospitals(result),
-        ];
+        Figure?[] figures = [DrawSubgroups(result), DrawTerms(result), DrawCurves(result), .. DrawHospitals(result)];
         return figures.OfType<Figure>();
     }
 
@@ -158,6 +154,7 @@ public static class Figures
             + "grid. The numbers below count the patients who are still observed after each time.";
         return new Chart(curves[0].Kind, caption, x, y, [.. curves.Select(Trace)])
         {
+            Width = 680,
             AtRisk = [.. atRisk],
             RiskTimes = even is null ? [.. SpreadTimes(grid, end)] : [],
         };
@@ -206,53 +203,4 @@ public static class Figures
         }
         return [.. ticks, 0];
     }
-
-    private static Chart? DrawRoc(JobResult result)
-    {
-        if (RocCurvePoint.Curve.Read(result) is not [_, ..] roc)
-            return null;
-        var x = Axis.Between("1 − specificity", 0, 1, isShare: true);
-        return new Chart(
-            "roc", "The ROC curve. A coin toss follows the dashed line.", x, x with { Name = "Sensitivity" },
-            [DrawDiagonal(x), new Line(roc.Select(at => new PlotPoint(at.FalseAlarms, at.Sensitivity)), "federated")]);
-    }
-
-    private static Chart? DrawCalibration(JobResult result)
-    {
-        if (CalibrationPoint.Curve.Read(result) is not [_, ..] groups)
-            return null;
-        var values = groups.SelectMany(group => (double[])[group.Predicted, group.Observed, group.Low, group.High]);
-        var x = result.Metrics?.ObservedRisk is null
-            ? Axis.Around("Predicted", values)
-            : Axis.Around("Predicted", values.Append(0), 0, 1, isShare: true);
-        return new Chart("calibration", "Each dot is a group of patients with similar predictions, with its 95 % "
-            + "interval. On the dashed line, predictions are right on average.", x, x with { Name = "Observed" },
-                [DrawDiagonal(x)])
-        {
-            Dots = [.. groups.Select(at => new Dot(at.Predicted, at.Observed, new Interval(at.Low, at.High)))],
-        };
-    }
-
-    private static Chart? DrawNetBenefit(JobResult result)
-    {
-        var curve = NetBenefitPoint.Curve.Read(result);
-        if (curve.IsEmpty || result.Metrics?.ObservedRisk is not { } share)
-            return null;
-        var x = Axis.Between("Risk threshold", 0, curve[^1].Threshold, isShare: true);
-        var y = Axis.Between("Net benefit", -share / 5, 1.05 * share);
-        // The net benefit of treating all falls without end.
-        var all = Enumerable.Range(0, 200).Select(k => x.To * k / 200)
-            .Select(risk => new PlotPoint(risk, share - (1 - share) * risk / (1 - risk)));
-        var predicted = curve.Select(point => new PlotPoint(point.Threshold, point.NetBenefit));
-        Line[] lines =
-        [
-            new([new(0, 0), new(x.To, 0)], "guess"),
-            new(all.Where(point => point.Y >= y.From), "alone", "treat all"),
-            new(predicted.Where(point => point.Y >= y.From), "federated", "prediction"),
-        ];
-        return new Chart("net-benefit", "The decision curve. The prediction helps at thresholds where it lies above "
-            + "both treating all and treating nobody (dashed).", x, y, lines);
-    }
-
-    private static Line DrawDiagonal(Axis axis) => new([new(axis.From, axis.From), new(axis.To, axis.To)], "guess");
 }

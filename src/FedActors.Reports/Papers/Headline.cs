@@ -2,6 +2,7 @@ using FedActors.Analyses.Describe;
 using FedActors.Analyses.Formulas;
 using FedActors.Analyses.Scoring;
 using FedActors.Analyses.Survival;
+using FedActors.Analyses.Tables;
 using FedActors.Core.Results;
 using FedActors.Reports.Wording;
 
@@ -26,12 +27,25 @@ public static class Headline
     /// <summary>Who is in the result, as a sentence.</summary>
     public static string CountPatients(JobResult result)
     {
-        // In a description, the events are only its second group.
-        var hasOutcome = result.Analysis != DescribeKind.Key && result.Patients?.Events >= 0;
+        var hasOutcome = result.Description is null && result.Patients?.Events >= 0;
         var outcome = SurvivalPoint.Incidence.ListGroups(result).Any() ? "an event of any cause" : "the outcome";
         var events = hasOutcome ? $", {ResultText.Count(result.Patients!.Events)} with {outcome}" : "";
         var hospitals = ResultText.Plural(result.CountHospitals(), "hospital");
         return $"{ResultText.Capital(ResultText.NamePatients(result))} of {hospitals}{events}.";
+    }
+
+    /// <summary>As <see cref="CountPatients"/>. If the result describes its patients, the sentence also has their
+    /// records and groups, in the job's own words.</summary>
+    public static string DescribePatients(JobResult result, DataStory story)
+    {
+        if (result.Description is null)
+            return CountPatients(result);
+        var shown = PublishedStatistics.Read(result);
+        var count = shown.Patients < 0 ? $"Fewer than {result.MinimumCount:#,0}" : $"{shown.Patients:#,0}";
+        var records = shown.Records == shown.Patients ? "" : $" with {ResultText.Count(shown.Records)} records";
+        var hospitals = ResultText.Plural(result.CountHospitals(), "hospital");
+        var cases = CaseWords.Choose(story, model: null).Case;
+        return $"{count} {cases}{records} of {hospitals}{DescribeGroups(result, shown, story)}.";
     }
 
     /// <summary>Whom the job's filter selects, as a sentence; empty without a filter.</summary>
@@ -41,6 +55,20 @@ public static class Headline
 
     /// <summary>Puts a unit and "95 % CI" into the cell of a table.</summary>
     internal static string Spell(string cell, string unit = "") => cell.Replace(" (", $"{unit} (95 % CI ");
+
+    private static string DescribeGroups(JobResult result, PatientStatistics shown, DataStory story)
+    {
+        if (shown.Groups.IsEmpty || shown.Positives < 0)
+            return "";
+        var target = result.Label(shown.Target);
+        if (shown.Positives is not { } positives)
+            return $", in {shown.Groups.Length} groups by “{target}”";
+        var others = ResultText.Count(shown.Patients - positives);
+        var share = ResultText.Percent((double)positives / shown.Patients);
+        if (story.Plural.Length > 0)
+            return $": {ResultText.Count(positives)} {story.Plural} ({share}) and {others} others";
+        return $": {ResultText.Count(positives)} with “{target}” ({share}) and {others} without";
+    }
 
     private static string? SummariseTerms(JobResult result)
     {

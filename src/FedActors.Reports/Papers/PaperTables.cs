@@ -1,15 +1,15 @@
 using System.Collections.Immutable;
 using FedActors.Analyses.Describe;
+using FedActors.Analyses.Effects;
 using FedActors.Analyses.Fits;
 using FedActors.Analyses.Formulas;
 using FedActors.Analyses.Imputation;
 using FedActors.Analyses.Models;
+using FedActors.Analyses.NoisySums;
 using FedActors.Analyses.Numerics;
 using FedActors.Analyses.Regression;
 using FedActors.Analyses.Scoring;
 using FedActors.Analyses.Survival;
-using FedActors.Analyses.Training;
-using FedActors.Analyses.Validation;
 using FedActors.Core.Results;
 using FedActors.Reports.TableOne;
 using FedActors.Reports.Wording;
@@ -34,44 +34,46 @@ public static class PaperTables
         ["residualSd"] = "Standard deviation within hospitals",
     };
 
-    /// <summary>Empty for a training, whose report has other tables.</summary>
+    // These have a form of their own, here or in another part of the report, or they only serve as CSV. Any other table
+    // is shown as it is.
+    private static readonly string[] Presented =
+    [
+        SubgroupRow.Table.Name, MarginalRow.Table.Name, ImputedRow.Table.Name, ImputationRow.Table.Name,
+        LogRankRow.Table.Name, BalanceRow.Table.Name, ArmSizeRow.Table.Name, HeterogeneityRow.Table.Name,
+        HospitalEstimateRow.Table.Name, StatisticRow.Fit.Name, StatisticRow.Validation.Name, NoiseRow.Table.Name,
+        ThresholdRow.Table.Name, LabelRow.Table.Name, ConfusionRow.Table.Name, PatientsRow.Table.Name,
+    ];
+
+    /// <summary>The tables for a manuscript. The main answer comes first. Empty for a trained model, because its
+    /// report shows its terms for typical steps of the inputs, and its metrics beside other models.</summary>
     public static IEnumerable<TextTable> List(JobResult result)
     {
-        if (result.Analysis == TrainKind.Key)
+        if (result.Model is not null)
             return [];
-        if (result.Analysis == DescribeKind.Key)
+        if (PatientsRow.Table.IsIn(result))
             return [result.Description is null ? NoisyTable.Write(result) : DescriptionTable.Write(result)];
-        if (result.Analysis is not (RegressionKind.Key or SurvivalKind.Key or ValidateKind.Key))
-            return ListPlainly(result);
-
         var effects = new ResultEffects(result);
-        // The main answer comes first.
-        TextTable?[] tables = result.Formula is null
-            ? [WriteMetrics(result), WriteTerms(result)]
-            :
-            [
-                effects.TabulateArms(), effects.TabulateSubgroups(), WriteTerms(result), effects.TabulateContrasts(),
-                WriteMissing(result), WriteCurves(result), WriteTests(result), WriteLogRank(result),
-                WriteMetrics(result), WriteBalance(result), WriteHeterogeneity(result), WriteFit(result),
-            ];
+        var metrics = WriteMetrics(result);
+        var isValidation = result.Formula is null;
+        TextTable?[] tables =
+        [
+            isValidation ? metrics : null,
+            effects.TabulateArms(), effects.TabulateSubgroups(), WriteTerms(result), effects.TabulateContrasts(),
+            WriteMissing(result), WriteCurves(result),
+            .. result.Tables.Where(table => !Presented.Contains(table.Name)).Select(WritePlainly),
+            WriteTests(result), WriteLogRank(result), isValidation ? null : metrics,
+            WriteBalance(result), WriteHeterogeneity(result), WriteFit(result),
+        ];
         return tables.OfType<TextTable>();
     }
 
-    // An analysis without a presentation of its own shows all that it has published.
-    private static IEnumerable<TextTable> ListPlainly(JobResult result)
+    private static TextTable WritePlainly(ResultTable table)
     {
-        if (!result.Terms.IsEmpty)
-            yield return WriteEstimates(result);
-        foreach (var table in result.Tables)
+        var rows = table.ConvertCells(label => label, WritePlainly);
+        return new TextTable($"{table.Name}-table", ResultText.Capital(table.Name), table.Columns, [.. rows])
         {
-            var rows = table.ConvertCells(label => label, WritePlainly);
-            yield return new TextTable($"{table.Name}-table", ResultText.Capital(table.Name), table.Columns, [.. rows])
-            {
-                Note = "A dash stands for a number that is hidden or does not exist.",
-            };
-        }
-        if (WriteTests(result) is { } tests)
-            yield return tests;
+            Note = "A dash stands for a number that is hidden or does not exist.",
+        };
     }
 
     private static string WritePlainly(double value) =>
@@ -82,7 +84,7 @@ public static class PaperTables
         if (result.Terms.IsEmpty)
             return null;
         var table = WriteEstimates(result);
-        if (result.Formula is not null)
+        if (result.Formula is not null || result.Metrics is null)
             return table;
         return new TextTable(
             "calibration-table", "Calibration", ["", EffectText.Name(result)], [.. table.Rows.Select(row => row[..2])])

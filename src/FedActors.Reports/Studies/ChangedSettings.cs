@@ -3,7 +3,6 @@ using System.Diagnostics.CodeAnalysis;
 using System.Globalization;
 using System.Text.Encodings.Web;
 using System.Text.Json;
-using FedActors.Analyses.Regression;
 using FedActors.Core.Settings;
 using FedActors.Core.Steps;
 using FedActors.Protocol.Faults;
@@ -32,8 +31,7 @@ internal sealed class ChangedSettings(ColumnLabels labels)
     public static IEnumerable<Fact> List(JobContext job, AnalysisKind kind, ColumnLabels labels)
     {
         var writer = new ChangedSettings(labels);
-        var own = writer.ListChanged(kind.ReadOwnSettings(job))
-            .Where(setting => setting.Name != "family" || kind.Name != RegressionKind.Key);
+        var own = writer.ListChanged(kind.ReadOwnSettings(job));
         var common = writer.ListChanged(job.Settings with { Population = null }).Concat(writer.ListChanged(job.Terms))
             .Where(setting => !KeysInWords.Contains(setting.Name));
         if (HasDefaultClip(job))
@@ -52,7 +50,7 @@ internal sealed class ChangedSettings(ColumnLabels labels)
         var fresh = SettingFields.ConstructorOf(record.GetType()).Invoke([.. arguments]);
         if (SettingChoice.Find(record.GetType()) is { } choice)
             yield return new(choice.Key, choice.Name(record)!);
-        foreach (var field in fields)
+        foreach (var field in fields.Where(field => field.Setting?.IsInWords != true))
         {
             var value = field.Property.GetValue(record);
             var key = field.Setting?.Section is { } section ? $"{section}.{field.Key}" : field.Key;

@@ -77,8 +77,9 @@ public sealed class HospitalsTable
         var values = _groups[0].Rows.Where(row => !column.IsMissing(row)).CountBy(ReadValue)
             .OrderByDescending(pair => pair.Value).ThenBy(pair => pair.Key).Select(pair => pair.Key).ToList();
         // Of two values, it is enough to show the rarer one.
-        if (values is [_, var rarer])
+        if (values.Count == 2)
         {
+            var rarer = values.Last();
             _rows.AddShares($"{name}: {Name(rarer)}", CountShares(row => ReadValue(row) == rarer, known));
             return;
         }

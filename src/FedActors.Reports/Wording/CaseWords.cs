@@ -16,11 +16,15 @@ public sealed record CaseWords(string Positive, string Plural, string Case)
     public static CaseWords NeutralSurvival { get; } = new("event", "events", "patients");
 
     /// <summary>The words of a story, and neutral ones where it has none.</summary>
-    public static CaseWords Choose(DataStory story, ModelPlan model)
+    /// <param name="model">Null if the job trains none.</param>
+    public static CaseWords Choose(DataStory story, ModelFacts? model)
     {
-        var neutral = model.Outcome == OutcomeKind.Survival
-            ? NeutralSurvival
-            : Neutral with { Positive = model.Form.Target.Name };
+        var neutral = model switch
+        {
+            null => Neutral,
+            { Outcome: OutcomeKind.Survival } => NeutralSurvival,
+            _ => Neutral with { Positive = model.Form.Target.Name },
+        };
         return new CaseWords(
             Or(story.Positive, neutral.Positive), Or(story.Plural, neutral.Plural), Or(story.Case, neutral.Case));
 

@@ -2,7 +2,6 @@ using System.Collections.Immutable;
 using System.Numerics.Tensors;
 using FedActors.Analyses.Models;
 using FedActors.Analyses.Tables;
-using FedActors.Analyses.Trainers;
 using FedActors.Analyses.Training;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
@@ -42,9 +41,8 @@ public sealed record Baselines(
 
     /// <summary>Trains all models. If a model cannot be fitted, the result says why.</summary>
     /// <param name="threshold">For a binary outcome: the probability from which a case counts as positive.</param>
-    public static Baselines Of(FederatedData data, TrainingJob plan, double threshold = 0.5)
+    public static Baselines Of(FederatedData data, TrainableModel model, double threshold = 0.5)
     {
-        var model = ModelCatalog.Create(plan.Model);
         var hospitals = data.Hospitals;
         // The pooled fit takes the longest, so it starts first. Its table is the last one.
         PatientTable[] tables =
@@ -55,7 +53,7 @@ public sealed record Baselines(
         Task.WaitAll(Enumerable.Range(0, Environment.ProcessorCount).Select(_ => Task.Factory.StartNew(() =>
         {
             while (Interlocked.Decrement(ref next) is >= 0 and var at)
-                fits[at] = Fit(model, tables[at], data.Test, plan, threshold);
+                fits[at] = Fit(model, tables[at], data.Test, threshold);
         }, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default)));
         var pooled = fits[^1];
         var alone = fits[..^1];
@@ -82,25 +80,22 @@ public sealed record Baselines(
         };
     }
 
-    private static Fitted Fit(
-        IModel model, PatientTable patients, PatientTable test, TrainingJob plan, double threshold)
+    private static Fitted Fit(TrainableModel model, PatientTable patients, PatientTable test, double threshold)
     {
         try
         {
-            var parameters = LocalFit.Run(model, patients, plan);
-            var answers = new double[test.Rows * model.Layout.Outputs];
-            model.Predict(parameters, test, answers);
-            var metrics = ComparedMetrics.Of(test.Pair(answers), threshold);
-            return new Fitted([.. parameters], answers, metrics, "");
+            var parameters = model.Train(patients);
+            var predictions = model.Predict(parameters, test);
+            return new Fitted([.. parameters], predictions.Answers, ComparedMetrics.Of(predictions, threshold), "");
         }
         catch (FaultException e)
         {
-            return new Fitted([], [], null, $"{e.Faults[0].Code}: {e.Faults[0].What}");
+            return new Fitted([], Answers: default, null, $"{e.Faults[0].Code}: {e.Faults[0].What}");
         }
         // The answers are not finite, or the number of steps overflows.
         catch (Exception e) when (e is ArgumentException or ArithmeticException)
         {
-            return new Fitted([], [], null, "Its weights or its answers are not finite.");
+            return new Fitted([], Answers: default, null, "Its weights or its answers are not finite.");
         }
     }
 
@@ -115,7 +110,7 @@ public sealed record Baselines(
     }
 
     private sealed record Fitted(
-        ImmutableArray<double> Parameters, double[] Answers, ComparedMetrics? Metrics, string Failed);
+        ImmutableArray<double> Parameters, ReadOnlyMemory<double> Answers, ComparedMetrics? Metrics, string Failed);
 }
 
 /// <summary>One hospital's model of its own.</summary>

@@ -1,13 +1,10 @@
 using System.Text.Json;
 using FedActors.Analyses.Inputs;
-using FedActors.Analyses.Models;
 using FedActors.Analyses.Scoring;
 using FedActors.Analyses.Tables;
-using FedActors.Analyses.Trainers;
+using FedActors.Analyses.Training;
 using FedActors.Core.Results;
 using FedActors.Core.Steps;
-using FedActors.Core.VectorCodes;
-using FedActors.Protocol.Faults;
 
 namespace FedActors.Simulation.Federation;
 
@@ -27,26 +24,11 @@ internal sealed class HeldOutEvaluation(IAnalysis inner, Func<ShortForm, Patient
     public override State Update(State state, OpenSum sum)
     {
         var next = base.Update(state, sum);
-        if (NextStep(state) is not { Iteration: > 0, Model: TrainingJob training } step)
+        if (NextStep(state) is not { Iteration: > 0 } step || TrainableModel.Find(step.Model) is not { } model)
             return next;
-        var isDue = step.Iteration % training.Evaluation.Every == 0 || step.Iteration == training.LastRound;
-        if (!isDue)
+        if (!model.IsEvaluatedAfter(step.Iteration))
             return next;
-        var metrics = Evaluate(training.Model, next.Weights);
-        return next with { Figures = next.Figures.Add(metrics.ToFigure(training.Metric) with { Key = Key }) };
-    }
-
-    private Metrics Evaluate(ModelPlan model, GlobalModel weights)
-    {
-        try
-        {
-            var parameters = weights.As(model.Layout).Parameters;
-            return Evaluator.Score(ModelCatalog.Create(model).Predict(parameters, prepare(model.Form)));
-        }
-        catch (FaultException)
-        {
-            throw new FaultException(
-                Divergence.Fault("Training diverged. The next model's predictions are not finite."));
-        }
+        var figure = model.EvaluateRound(next.Weights, prepare(model.Facts.Form));
+        return next with { Figures = next.Figures.Add(figure with { Key = Key }) };
     }
 }

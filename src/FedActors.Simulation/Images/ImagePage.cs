@@ -34,7 +34,7 @@ public static class ImagePage
         var patients = known.Tabulate(records, "the new patients");
         double[] given = [.. records.Rows.SelectMany(row => answers[(row * outputs)..((row + 1) * outputs)])];
         var threshold = model.Threshold ?? 0.5;
-        var gallery = new ImageGallery(new Predictions(given, patients.Outcomes), model.Model.Classes, threshold);
+        var gallery = new ImageGallery(new Predictions(given, patients.Outcomes), model.Facts.Classes, threshold);
         int[] shown = [.. gallery.Rows.Select(row => records.Rows[row])];
         var files = table.Find(PatientSource.FileColumn)!;
         string[] names = [.. shown.Select(row => files.Text(row) ?? "")];

@@ -1,10 +1,8 @@
 using System.Collections.Concurrent;
 using FedActors.Analyses.Faults;
-using FedActors.Analyses.Groups;
 using FedActors.Analyses.Questions;
 using FedActors.Analyses.Tables;
 using FedActors.Analyses.Trainers;
-using FedActors.Analyses.Training;
 using FedActors.Core.Steps;
 using FedActors.Core.VectorCodes;
 using FedActors.Protocol.Faults;
@@ -19,21 +17,18 @@ namespace FedActors.Simulation.Patients;
 /// </summary>
 internal static class InputDecision
 {
-    /// <summary>The job's model with its inputs and its patients.</summary>
+    /// <summary>Adds the first sums of a job, and returns their last state.</summary>
     /// <param name="job">Has no noise.</param>
     /// <param name="notes">Receives a sentence for each input that the sums have changed.</param>
     /// <exception cref="FaultException">A sum ends the job.</exception>
-    public static TrainingJob Decide(OpenedJob job, List<string> notes)
+    public static State Run(IAnalysis firstSums, OpenedJob job, List<string> notes)
     {
-        var training = (TrainingJob)job.Run.Model!;
-        var groups = new CountGroups(training.Inputs);
-        var inputs = new PrepareInputs(training);
         var withoutStart = job.Job with
         {
             Terms = job.Job.Terms with { StartFrom = null, Weights = null },
             Start = JobStart.None,
         };
-        var run = AnalysisRun.Open(withoutStart.Compile(), _ => new Sequence(groups, inputs));
+        var run = AnalysisRun.Open(withoutStart.Compile(), _ => firstSums);
         var patients = job.Cohort.Hospitals.AsParallel().ToDictionary(one => one.Hospital, one => Open(one, run));
 
         var state = run.Start(GlobalModel.None);
@@ -44,7 +39,7 @@ internal static class InputDecision
         }
         var warnings = run.Finish(state, rounds: [], members: []).Warnings;
         notes.AddRange(warnings.Where(one => one.Code == AnalysisFaults.InputsChanged.Code()).Select(one => one.Text));
-        return inputs.JobIn(state);
+        return state;
     }
 
     private static IJobData Open(HospitalRecords own, AnalysisRun run)

@@ -2,9 +2,7 @@ using FedActors.Analyses;
 using FedActors.Analyses.Export;
 using FedActors.Analyses.Formulas;
 using FedActors.Analyses.Inputs;
-using FedActors.Analyses.Models;
 using FedActors.Analyses.Tables;
-using FedActors.Analyses.Trainers;
 using FedActors.Analyses.Training;
 using FedActors.Client.JobFiles;
 using FedActors.Client.Results;
@@ -43,21 +41,21 @@ internal sealed class JobOpener(JobFile file, SimulationOptions options)
         // These faults need no patients, and a query can take minutes.
         if (job.Dictionary.IsEmpty)
             file.CheckWithoutTable();
-        var training = file.Trains ? new TrainKind().ReadSettings(job) : null;
+        var training = file.Trains ? new WantedTraining(job) : null;
 
         var table = PatientQuery.Read(source, PatientRoles.IsName, cancel);
         var start = file.Start;
         TrainedModel? earlier = null;
         if (training is not null && job.Terms.StartFrom is { } name)
         {
-            earlier = ReadEarlier(name, job, training.Model, table);
-            start = Convert(earlier.Weights, training.Model.Numbers);
+            earlier = ReadEarlier(name, job, table);
+            start = file.NameInFaults(() => training.TakeWeights(earlier));
         }
         var columns = new SimulatedColumns(file, job, table, source);
         table = columns.Table;
         NoteTarget(columns.Wanted.Target, table, source);
 
-        var share = training?.Evaluation.HeldOut ?? 0;
+        var share = training?.HeldOut ?? 0;
         var dataset = Divide(table, job, share, source);
         _notes.AddRange(dataset.Notes);
         if (training is not null)
@@ -66,7 +64,7 @@ internal sealed class JobOpener(JobFile file, SimulationOptions options)
         var declared = job with { Settings = job.Settings with { Dictionary = dictionary.Entries } };
         var run = file.Check(declared, dataset.Hospitals.Select(one => $"{one.Hospital}"));
         if (earlier is not null)
-            run = StartFrom(earlier.Model, start!, run);
+            run = StartFrom(earlier, start!, run);
         if (run.Limits.HeldOut != share)
             dataset = Divide(table, job, run.Limits.HeldOut, source);
         var all = HospitalColumn.Add(dataset.Table, run, dataset.Hospitals);
@@ -82,9 +80,6 @@ internal sealed class JobOpener(JobFile file, SimulationOptions options)
             Program = program,
         };
     }
-
-    private static GlobalModel Convert(GlobalModel weights, ElementType numbers) =>
-        weights.Element == numbers ? weights : GlobalModel.Of(weights.Parameters, element: numbers);
 
     private static bool HasHeldOut(Table table) => table.Find(PatientRoles.HeldOut) is not null;
 
@@ -138,7 +133,7 @@ internal sealed class JobOpener(JobFile file, SimulationOptions options)
     private void CheckHoldout(Table table, double share)
     {
         var isColumnUsed = share > 0 && HasHeldOut(table);
-        if (share != EvaluationPlan.UsualHeldOut && (options.Fold is not null || isColumnUsed))
+        if (share != KeyedHoldout.UsualShare && (options.Fold is not null || isColumnUsed))
         {
             var decider = options.Fold is null ? "the column held_out" : "--folds";
             throw new FaultException(new Fault(InputFaults.NotAllowedTogether,
@@ -154,41 +149,23 @@ internal sealed class JobOpener(JobFile file, SimulationOptions options)
                 + "To draw others, leave the column out.");
     }
 
-    // The weights of a model only fit the inputs that they were trained on. So the earlier job also decides the inputs.
-    private TrainedModel ReadEarlier(string name, JobContext job, ModelSettings settings, Table table)
+    private TrainedModel ReadEarlier(string name, JobContext job, Table table)
     {
         var drawsTests = !HasHeldOut(table);
         if (options.Fold is not null || options.IsRepeated && drawsTests)
             throw RefuseStart(Tested, "Leave out start-from, or --folds and --repeat.");
         var folder = OutputFolder.Beside(options.FolderOf(job.ShortName), name);
         var earlier = TrainedModel.Read(folder);
-        var wanted = AnalysisCatalog.BuiltIn.FindShortForm(job)!;
-        var isSameKind = earlier.Model.Kind == settings.Kind
-            && earlier.Model.Hidden.SequenceEqual(settings.ToPlan().Hidden);
-        if (!isSameKind || earlier.Form.Target.Name != wanted.Target.Name)
-            throw RefuseStart("The model to start from is of another kind, or has another target.",
-                "Give both jobs the same job.model and job.target.");
-        var listed = wanted.Inputs.Select(input => input.Column).ToHashSet(StringComparer.OrdinalIgnoreCase);
-        var other = earlier.Form.Inputs.FirstOrDefault(input => !listed.Contains(input.Column));
-        if (!wanted.TakesAllColumns && other is not null)
-            throw RefuseStart($"The model to start from has the input '{other.Column}', which this job does not list.",
-                "Give both jobs the same job.inputs.");
         if (drawsTests && new ResultFolder(folder).Read()?.Summary.Seed is { } seed && seed != job.Terms.Seed)
             throw RefuseStart($"The seed decides who is held out, and the earlier job had another one. {Tested}",
                 $"Set job.seed to {seed}.");
         return earlier;
     }
 
-    // A job that leaves the scales of its inputs open gets those of the earlier model.
-    private AnalysisRun StartFrom(ModelPlan earlier, GlobalModel weights, AnalysisRun run)
+    private AnalysisRun StartFrom(TrainedModel earlier, GlobalModel weights, AnalysisRun run)
     {
-        var model = TrainKind.Bind(run.Job).Model;
-        if (model.IsDecided && !model.IsProgram && !model.Form.IsSameAs(earlier.Form))
-            throw RefuseStart("The model to start from has other inputs, or another scaling of them.",
-                "Give both jobs the same job.inputs, each with centre and scale. With noise, the dictionary decides "
-                    + "what a job leaves open.");
-        var inherited = model.IsDecided ? "" : ModelJson.Describe(earlier).ToJsonString();
-        return file.Check(run.Job with { Start = new JobStart(weights.Hash, inherited, NominalPatients: 0) });
+        var start = file.NameInFaults(() => WantedTraining.Inherit(run.Job, earlier, weights));
+        return file.Check(run.Job with { Start = start });
     }
 
     private FaultException RefuseStart(string what, string fix) =>

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using FedActors.Analyses.Tables;
+using FedActors.Analyses.Trainers;
 using FedActors.Client.JobFiles;
 using FedActors.Core.Settings;
 using FedActors.Core.Steps;
@@ -50,6 +51,23 @@ public sealed record OpenedJob(
 
     /// <summary>Names a level that a new policy allows. Null for a higher one, which is among the notes.</summary>
     public string? DescribeUsualAccess() => Access.Level <= StudyAccess.UsualMaximum ? $"{Access}" : null;
+
+    /// <summary>Patients for the job's program.</summary>
+    /// <exception cref="FaultException">FA-2001, FA-2005: the program needs a file that does not exist.</exception>
+    public PatientFolder CreateFolder(ITableModel model, Records train, Records tests)
+    {
+        var folder = PatientFolder.Create(model, train, tests, Source);
+        return folder.MissingFiles() is { } fault ? throw new FaultException(fault) : folder;
+    }
+
+    /// <summary>Makes the check that a researcher's program makes for a federation.</summary>
+    /// <param name="run">This job, perhaps with what a hub adds.</param>
+    /// <exception cref="FaultException">These hospitals cannot carry out the job.</exception>
+    public void RequireHospitals(AnalysisRun run)
+    {
+        if (run.FindFaults(Roster, File.Path) is [_, ..] faults)
+            throw new FaultException(faults);
+    }
 
     /// <summary>The job as a simulation runs it. It says so if it leaves out masks and signatures. With fewer hospitals
     /// than a secure sum needs, it also lowers the usual <c>participation.minimum</c>.</summary>

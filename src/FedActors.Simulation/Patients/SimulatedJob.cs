@@ -1,9 +1,8 @@
 using System.Collections.Immutable;
-using System.Runtime.CompilerServices;
 using FedActors.Analyses.Groups;
-using FedActors.Analyses.Inputs;
 using FedActors.Analyses.Tables;
 using FedActors.Analyses.Trainers;
+using FedActors.Analyses.Training;
 using FedActors.Client.JobFiles;
 using FedActors.Core.Steps;
 using FedActors.Core.VectorCodes;
@@ -14,24 +13,16 @@ using FedActors.Protocol.Identity;
 
 namespace FedActors.Simulation.Patients;
 
-/// <summary>A job with its patients, ready to train in a simulation.</summary>
+/// <summary>A job with its patients, checked and ready to run in a simulation.</summary>
 /// <param name="Opened">Its job is the one that the federation gets. That job's own sums decide the rest.</param>
-/// <param name="Plan">With everything decided that the job leaves open.</param>
-/// <param name="Data">The patients as inputs of the model.</param>
 /// <param name="Notes">What the user should know before round 1, one sentence each.</param>
-public sealed record SimulatedJob(OpenedJob Opened, TrainingJob Plan, FederatedData Data, ImmutableArray<string> Notes)
+public sealed record SimulatedJob(OpenedJob Opened, ImmutableArray<string> Notes)
 {
-    /// <summary>Why the hospitals' numbers of patients who are left out can exceed the total.</summary>
-    internal const string SharedAreCounted =
-        "The hospitals' numbers also count patients who have records at several hospitals.";
+    /// <summary>Null unless the job trains a model.</summary>
+    public SimulatedTraining? Training { get; init; }
 
-    private static readonly ConditionalWeakTable<ShortForm, SimulatedJob> Refilled = [];
-
-    /// <summary>The job with the number of patients that a hub will add, if it has noise.</summary>
-    public required AnalysisRun Run { get; init; }
-
-    /// <summary>How many patients take no part, and why; empty if all take part.</summary>
-    public string LeftOut { get; init; } = "";
+    /// <summary>The job with all that a hub will add to it.</summary>
+    public AnalysisRun Run => Training?.Run ?? Opened.Run;
 
     /// <inheritdoc cref="OpenedJob.Source"/>
     public PatientSource Source => Opened.Source;
@@ -39,65 +30,10 @@ public sealed record SimulatedJob(OpenedJob Opened, TrainingJob Plan, FederatedD
     /// <inheritdoc cref="OpenedJob.Cohort"/>
     public Cohort Cohort => Opened.Cohort;
 
-    /// <inheritdoc cref="OpenedJob.Roster"/>
-    public ImmutableArray<HospitalId> Roster => Opened.Roster;
-
-    /// <inheritdoc cref="OpenedJob.Program"/>
-    public TrainerProgram? Program => Opened.Program;
-
     /// <inheritdoc cref="OpenedJob.Start"/>
     public GlobalModel? Start => Opened.Start;
 
-    /// <summary>The hospitals that a round of training invites.</summary>
-    public int Invited => Run.Job.Participation.CountInvited(Roster.Length);
-
-    /// <summary>The job whose gaps are filled as in this preparation. The recipe for noise finds its fills during the
-    /// run. If no input has a gap, they change nothing.</summary>
-    public SimulatedJob Refill(ShortForm form) => Plan.IsDpAuto && Program is null
-        ? Refilled.GetValue(form, FillAnew)
-        : this;
-
-    /// <summary>FedActors' own trainer for each hospital.</summary>
-    /// <remarks>Without noise, the trainers share the tables of <see cref="Data"/>. With noise, a trainer treats
-    /// unexpected values differently, so it prepares its own tables.</remarks>
-    public Dictionary<HospitalId, ITrainer> CreateTrainers()
-    {
-        if (Plan.HasNoise || Cohort.Hospitals.Length != Data.Hospitals.Length)
-            return Cohort.Hospitals.ToDictionary(
-                one => one.Hospital, ITrainer (one) => new TabularTrainer(one.Train, one.Test));
-        return Data.Hospitals.ToDictionary(
-            one => one.Hospital, ITrainer (one) => new TabularTrainer(one.Train, one.Test.Rows > 0 ? one.Test : null));
-    }
-
-    /// <summary>The job's <see cref="Program"/> as a trainer for each hospital.</summary>
-    /// <param name="folder">Where the programs work.</param>
-    /// <param name="log">Receives log messages about the programs.</param>
-    /// <param name="failed">Is called when a program fails.</param>
-    public Dictionary<HospitalId, ITrainer> CreatePrograms(
-        string folder, Action<string> log, Action<FaultException> failed)
-    {
-        var form = Plan.Model.Form;
-        return Cohort.Hospitals.ToDictionary(one => one.Hospital, CreateTrainer);
-
-        ITrainer CreateTrainer(HospitalRecords own)
-        {
-            var patients = FolderOf(own.Train.Usable(form), own.Test.Usable(form));
-            var work = Path.Combine(folder, own.Hospital.FileName);
-            return new ProgramTrainer(Program!, patients, work, log) { Failed = failed };
-        }
-    }
-
-    /// <summary>Patients for the program.</summary>
-    /// <exception cref="FaultException">FA-2001, FA-2005: the program needs a file that does not exist.</exception>
-    public PatientFolder FolderOf(Records train, Records tests)
-    {
-        var folder = Plan.HasNoise
-            ? PatientFolder.CreateInsideFolder(train, tests, Source)
-            : new PatientFolder(train, tests, Source);
-        return folder.MissingFiles() is { } fault ? throw new FaultException(fault) : folder;
-    }
-
-    /// <summary>Reads the job and its patients, and decides how to prepare the inputs as a federation would.</summary>
+    /// <summary>Reads the job and its patients, and decides what a federation would decide before it trains.</summary>
     /// <exception cref="FaultException">The job or its data do not allow a run.</exception>
     public static SimulatedJob Load(SimulationOptions options, CancellationToken cancel) =>
         Load(options.OpenFile(), options, cancel);
@@ -105,15 +41,59 @@ public sealed record SimulatedJob(OpenedJob Opened, TrainingJob Plan, FederatedD
     /// <inheritdoc cref="Load(SimulationOptions, CancellationToken)"/>
     /// <param name="file">The file that the options name.</param>
     public static SimulatedJob Load(JobFile file, SimulationOptions options, CancellationToken cancel) =>
-        new TrainingSetup(OpenedJob.Open(file, options, cancel).FitMasks(), options).Complete();
+        Prepare(OpenedJob.Open(file, options, cancel).FitMasks(), options);
 
-    private SimulatedJob FillAnew(ShortForm form)
+    /// <summary>The public number of patients of each hospital. In a simulation, it is the true one.</summary>
+    public Dictionary<HospitalId, long> CountPatients() =>
+        Training?.Data.Hospitals.ToDictionary(one => one.Hospital, one => (long)one.Train.Units)
+        ?? Cohort.Hospitals.ToDictionary(one => one.Hospital, one => Math.Max(1L, one.Train.Count + one.Test.Count));
+
+    /// <summary>FedActors' own trainer for each hospital.</summary>
+    /// <remarks>Without noise, the trainers of a training share its tables. With noise, a trainer treats unexpected
+    /// values differently, so it prepares its own tables.</remarks>
+    public Dictionary<HospitalId, ITrainer> CreateTrainers()
     {
-        var table = Cohort.Table;
-        var columns = form.Inputs.Where(input => input.IsFilled);
-        if (!columns.Any(input => input.IsEverMissing(table)))
-            return this;
-        var data = FederatedData.Of(Cohort, form, Source.Where) with { LeftOut = Data.LeftOut };
-        return this with { Plan = Plan.With(form), Data = data };
+        if (Run.Job.HasNoise || Training?.Data.Hospitals.Length != Cohort.Hospitals.Length)
+            return Cohort.Hospitals.ToDictionary(
+                one => one.Hospital, ITrainer (one) => new TabularTrainer(one.Train, one.Test));
+        return Training.Data.Hospitals.ToDictionary(
+            one => one.Hospital, ITrainer (one) => new TabularTrainer(one.Train, one.Test.Rows > 0 ? one.Test : null));
+    }
+
+    /// <summary>The job's program for each hospital. If the job has none, FedActors' own trainers.</summary>
+    /// <param name="folder">Where the programs work.</param>
+    /// <param name="log">Receives log messages about the programs.</param>
+    /// <param name="failed">Is called when a program fails.</param>
+    public Dictionary<HospitalId, ITrainer> CreateTrainers(
+        string folder, Action<string> log, Action<FaultException> failed)
+    {
+        if (Opened.Program is not { } program || Run.Model is not ITableModel model)
+            return CreateTrainers();
+        var form = model.Facts.Form;
+        return Cohort.Hospitals.ToDictionary(one => one.Hospital, CreateTrainer);
+
+        ITrainer CreateTrainer(HospitalRecords own)
+        {
+            var patients = Opened.CreateFolder(model, own.Train.Usable(form), own.Test.Usable(form));
+            var work = Path.Combine(folder, own.Hospital.FileName);
+            return new ProgramTrainer(program, patients, work, log) { Failed = failed };
+        }
+    }
+
+    /// <summary>Makes the checks of a hospital with the default policy, and of a hub.</summary>
+    /// <inheritdoc cref="Load(SimulationOptions, CancellationToken)" path="/exception"/>
+    internal static SimulatedJob Prepare(OpenedJob opened, SimulationOptions options)
+    {
+        var notes = opened.Notes.ToList();
+        DefaultLimits.Check(opened, notes);
+        if (TrainableModel.Find(opened.Run.Model) is { } model)
+        {
+            var training = new TrainingSetup(opened, options, notes).Complete(model);
+            return new SimulatedJob(training.Opened, [.. notes]) { Training = training };
+        }
+        opened.RequireHospitals(opened.Run);
+        if (opened.Cohort.OfNoHospital.Count > 0)
+            notes.Add($"Patients of no hospital: {opened.Cohort.OfNoHospital.Count:#,0}. They are not counted.");
+        return new SimulatedJob(opened, [.. notes]);
     }
 }

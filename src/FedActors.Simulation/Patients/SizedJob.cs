@@ -41,7 +41,7 @@ public sealed record SizedJob(AnalysisRun Run)
         try
         {
             return file.Trains
-                ? Measure(SimulatedJob.Load(file, options, cancel))
+                ? Measure(SimulatedJob.Load(file, options, cancel).Training!)
                 : Measure(OpenedJob.Open(file, options, cancel));
         }
         // A data officer has the job file, but not the researcher's data.
@@ -71,16 +71,16 @@ public sealed record SizedJob(AnalysisRun Run)
     private static bool IsAboutMissingData(Fault fault) =>
         fault.Number.IsAnyOf(DataFaults.DataNotGiven, InputFaults.DataFileMissing);
 
-    private static SizedJob Measure(SimulatedJob job)
+    private static SizedJob Measure(SimulatedTraining job)
     {
-        var plan = job.Plan;
+        var model = job.Model;
         var signed = job.Opened.Job;
-        var counted = signed with { Settings = signed.Settings with { Patients = plan.Patients } };
+        var counted = signed with { Settings = signed.Settings with { Patients = model.Patients } };
         return new SizedJob(job.Opened.File.Check(counted))
         {
-            Size = new JobSize(job.Invited, plan.Patients, plan.Model.Layout.Length),
-            Hospitals = job.Roster.Length,
-            Decided = plan,
+            Size = new JobSize(job.Invited, model.Patients, model.Facts.Layout.Length),
+            Hospitals = job.Opened.Roster.Length,
+            Decided = model.Weights,
         };
     }
 }

@@ -5,6 +5,7 @@ using FedActors.Analyses.Groups;
 using FedActors.Analyses.Inputs;
 using FedActors.Analyses.Tables;
 using FedActors.Analyses.Trainers;
+using FedActors.Analyses.Training;
 using FedActors.Core.Settings;
 using FedActors.Core.Steps;
 using FedActors.Protocol.Faults;
@@ -13,45 +14,44 @@ namespace FedActors.Simulation.Patients;
 
 /// <summary>Decides what a training leaves open, prepares its patients, and notes what only a simulation can see. Use
 /// it once.</summary>
-internal sealed class TrainingSetup(OpenedJob opened, SimulationOptions options)
+/// <param name="notes">Receives what the user should know.</param>
+internal sealed class TrainingSetup(OpenedJob opened, SimulationOptions options, List<string> notes)
 {
+    // Why the hospitals' numbers of patients who are left out can exceed the total.
+    private const string SharedAreCounted =
+        "The hospitals' numbers also count patients who have records at several hospitals.";
+
     private const int MostCopies = 5;
     private const int MostNamed = 5;
     private const int LargestCap = 1 << 24;
-
-    private readonly List<string> _notes = [.. opened.Notes];
 
     private Cohort Cohort => opened.Cohort;
 
     private string Path => opened.File.Path;
 
+    /// <param name="model">As the job says it.</param>
     /// <exception cref="FaultException">The job or its data do not allow a run.</exception>
-    public SimulatedJob Complete()
+    public SimulatedTraining Complete(TrainableModel model)
     {
-        if (!opened.Trains)
-            throw new FaultException(new Fault(InputFaults.NotAllowedTogether,
-                $"The analysis {PeerText.Safe(opened.Job.Settings.Analysis)} trains no model.", $"{Path}: job.analysis",
-                $"Run 'fedactors simulate {Path}' without --folds, --repeat and --sweep, or remove the key."));
-        DefaultLimits.Check(opened, _notes);
-        var decided = (TrainingJob)opened.Run.Model!;
-        if (!decided.HasNoise)
-            decided = opened.File.NameInFaults(() => InputDecision.Decide(opened, _notes));
-        var form = decided.Model.Form;
+        if (!opened.Job.HasNoise)
+            model = opened.File.NameInFaults(() => model.DecideInputs(sums => InputDecision.Run(sums, opened, notes)));
+        var form = model.Facts.Form;
         var data = PrepareData(form);
 
         var patients = CountPatients(data);
-        var roomy = MakeRoom(data, decided);
+        var roomy = MakeRoom(data, model);
         var run = roomy.Run;
         if (run.Model!.NeedsNominalPatients)
             run = opened.File.Check(run.Job with { Start = run.Job.Start with { NominalPatients = patients } });
-        if (run.FindFaults(opened.Roster, Path) is [_, ..] faults)
-            throw new FaultException(faults);
-        var completed = run.Job.HasNoise ? (TrainingJob)run.Model! : decided with { Job = run.Job };
-        var plan = completed with { Patients = patients };
+        opened.RequireHospitals(run);
 
+        // With noise, the clip and the steps follow from the number of patients.
+        if (run.Job.HasNoise)
+            model = TrainableModel.Find(run.Model)!;
+        else
+            model = model.MoveTo(run.Job);
         NoteDoubts(run, form, data);
-        var leftOut = DescribeLeftOut(data, form);
-        return new SimulatedJob(roomy, plan, data, [.. _notes]) { Run = run, LeftOut = leftOut };
+        return new SimulatedTraining(roomy, run, model.Count(patients), data) { LeftOut = DescribeLeftOut(data, form) };
     }
 
     private static string ListByHospital(IGrouping<string, PatientsLeftOut> reason)
@@ -68,7 +68,7 @@ internal sealed class TrainingSetup(OpenedJob opened, SimulationOptions options)
             throw new FaultException(new Fault(AnalysisFaults.EmptyHospital,
                 "No patient is held out, so nothing can test the models.", opened.Source.Where, "Choose fewer folds."));
         if (data.TestsOnTraining)
-            _notes.Add("No patient is held out. All models are tested on training patients, so they look too good.");
+            notes.Add("No patient is held out. All models are tested on training patients, so they look too good.");
         if (options.Fold is not null && Cohort.Patients - Cohort.PatientsOf(Cohort.OfHospitals) is > 0 and var others)
             return data with { LeftOut = data.LeftOut.Add(new("", others, "no hospital trains on them")) };
         return data;
@@ -90,21 +90,21 @@ internal sealed class TrainingSetup(OpenedJob opened, SimulationOptions options)
     }
 
     // The usual cap suits hospitals with some thousand patients. With noise, it also decides how much noise there is.
-    private OpenedJob MakeRoom(FederatedData data, TrainingJob training)
+    private OpenedJob MakeRoom(FederatedData data, TrainableModel model)
     {
         var largest = data.Hospitals.MaxBy(Weigh)!;
         var patients = Weigh(largest);
         var settings = opened.Job.Settings;
         var cap = settings.SecureAggregation.WeightCap;
-        if (patients <= cap || training.IsExactFit || training.IsDpAuto)
+        if (patients <= cap || !model.HasWeightCap)
             return opened;
-        if (patients > LargestCap || training.HasNoise || cap != new SecureAggregationPlan().WeightCap)
+        if (patients > LargestCap || opened.Job.HasNoise || cap != new SecureAggregationPlan().WeightCap)
             throw new FaultException(new Fault(InputFaults.ValueOutOfRange,
                 $"{largest.Hospital} trains on {patients} patients, above the cap of {cap}.",
                 $"{Path}: job.secure-aggregation.weight-cap", $"Set it to {patients} or more."));
 
         cap = (int)BitOperations.RoundUpToPowerOf2((uint)patients);
-        _notes.Add($"{largest.Hospital} trains on {patients:#,0} patients. So this run uses a larger limit. "
+        notes.Add($"{largest.Hospital} trains on {patients:#,0} patients. So this run uses a larger limit. "
             + $"A federation needs it in the job: secure-aggregation {{ weight-cap = {cap}, ring-bits = 64 }}.");
         var secure = settings.SecureAggregation with { WeightCap = cap, RingBits = 64 };
         var roomy = opened.Job with { Settings = settings with { SecureAggregation = secure } };
@@ -113,16 +113,16 @@ internal sealed class TrainingSetup(OpenedJob opened, SimulationOptions options)
 
     private void NoteDoubts(AnalysisRun run, ShortForm form, FederatedData data)
     {
-        _notes.AddRange(FindCopies(form).Take(MostCopies));
+        notes.AddRange(FindCopies(form).Take(MostCopies));
         if (run.Job.HasNoise)
-            _notes.AddRange(CheckAlone(run));
+            notes.AddRange(CheckAlone(run));
         int[] trained = [.. Cohort.Hospitals.SelectMany(one => one.Train.Rows)];
-        _notes.AddRange(ColumnChecks.UnknownWords(form, new Records(Cohort.Table, trained, trained)));
-        _notes.AddRange(ColumnChecks.OutOfRange(form, Cohort.Table));
+        notes.AddRange(ColumnChecks.UnknownWords(form, new Records(Cohort.Table, trained, trained)));
+        notes.AddRange(ColumnChecks.OutOfRange(form, Cohort.Table));
         foreach (var hospital in opened.Roster.Except(data.Hospitals.Select(one => one.Hospital)))
-            _notes.Add($"All patients of {hospital} are left out, so {hospital} does not train.");
+            notes.Add($"All patients of {hospital} are left out, so {hospital} does not train.");
         if (CountUnusedRecords(data) is > 0 and var records)
-            _notes.Add($"Records without a usable value in '{string.Join("' or '", form.Needed)}': "
+            notes.Add($"Records without a usable value in '{string.Join("' or '", form.Needed)}': "
                 + $"{records:#,0}. They are left out. A patient with other records still counts.");
     }
 
@@ -164,6 +164,6 @@ internal sealed class TrainingSetup(OpenedJob opened, SimulationOptions options)
         var reasons = string.Join("; ", data.LeftOut.GroupBy(one => one.Reason).Select(ListByHospital));
         var sentence = $"{leftOut:#,0} {(leftOut == 1 ? "patient is" : "patients are")} left out: {reasons}.";
         var countsShared = data.LeftOut.Sum(one => one.Patients) > leftOut;
-        return countsShared ? $"{sentence} {SimulatedJob.SharedAreCounted}" : sentence;
+        return countsShared ? $"{sentence} {SharedAreCounted}" : sentence;
     }
 }

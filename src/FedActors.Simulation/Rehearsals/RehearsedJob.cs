@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.Text.Json.Nodes;
 using FedActors.Analyses.Tables;
 using FedActors.Analyses.Trainers;
+using FedActors.Analyses.Training;
 using FedActors.Client.JobFiles;
 using FedActors.Core.Settings;
 using FedActors.Hospital.Policy;
@@ -17,11 +18,12 @@ public sealed class RehearsedJob
 {
     private readonly List<string> _notes = [];
 
-    private RehearsedJob(OpenedJob opened, SimulatedJob? training)
+    private RehearsedJob(OpenedJob opened, SimulatedJob? simulated)
     {
-        Opened = training?.Opened ?? opened;
-        Training = training?.Plan;
-        _notes.AddRange(training?.Notes ?? opened.Notes);
+        var training = simulated?.Training;
+        Opened = simulated?.Opened ?? opened;
+        Model = training?.Model;
+        _notes.AddRange(simulated?.Notes ?? opened.Notes);
         if (training is { LeftOut.Length: > 0 })
             _notes.Add(training.LeftOut);
         Hospitals = ChooseHospitals(training);
@@ -32,7 +34,7 @@ public sealed class RehearsedJob
     public OpenedJob Opened { get; }
 
     /// <summary>The job's model as a simulation decides it; null if the job trains none.</summary>
-    public TrainingJob? Training { get; }
+    public TrainableModel? Model { get; }
 
     public JobContext Job => Opened.Job;
 
@@ -68,29 +70,29 @@ public sealed class RehearsedJob
             throw new FaultException(new Fault(SimulationFaults.NotForRehearsal,
                 "A rehearsal starts one program for each hospital, but the job gives no command.", attached.Where,
                 "Write command = [python3, train.py] instead of folder."));
-        var job = new RehearsedJob(opened, opened.Trains ? new TrainingSetup(opened, options).Complete() : null);
+        var job = new RehearsedJob(opened, opened.Trains ? SimulatedJob.Prepare(opened, options) : null);
         if (job.EstimateMemory().Check(freeBytes, opened.Source.Where) is { } tooLarge)
             throw new FaultException(tooLarge);
         // The researcher's program makes the same check. Here it takes no time, and its faults name the user's file.
-        if (job.Opened.Run.FindFaults(opened.Roster, file.Path) is [_, ..] faults)
-            throw new FaultException(faults);
+        opened.RequireHospitals(job.Opened.Run);
         return job;
     }
 
     private RehearsalMemory EstimateMemory()
     {
         var table = Opened.Dataset.Table;
-        var columns = Math.Max(table.Columns.Length, Training?.Model.Features.Length ?? 0);
-        var updateLength = Training?.Model.Layout.Length ?? 0;
+        var inputs = Model?.Facts.Form.Inputs.Sum(input => input.Inputs.Length) ?? 0;
+        var columns = Math.Max(table.Columns.Length, inputs);
+        var updateLength = Model?.Facts.Layout.Length ?? 0;
         return new(Hospitals.Length, (long)table.Rows * columns, updateLength, HasProgram: Opened.Program is not null);
     }
 
-    private ImmutableArray<RehearsedHospital> ChooseHospitals(SimulatedJob? training)
+    private ImmutableArray<RehearsedHospital> ChooseHospitals(SimulatedTraining? training)
     {
         var cohort = Opened.Dataset;
         var patients = training?.Data.Hospitals.ToDictionary(one => one.Hospital, one => one.Train.Units)
             ?? cohort.Hospitals.ToDictionary(one => one.Hospital, one => one.Train.Count);
-        var sites = SiteNames.Choose(training?.Roster ?? [.. patients.Keys]);
+        var sites = SiteNames.Choose(training?.Opened.Roster ?? [.. patients.Keys]);
         var renamed = sites.Where(site => $"{site.Key}" != site.Value)
             .Select(site => $"'{site.Key}' is {site.Value}").ToList();
         if (renamed.Count > 0)
@@ -121,24 +123,24 @@ public sealed class RehearsedJob
                 HoconWriter.List(Job.Participation.Require.Select(one => sites.GetValueOrDefault(one, $"{one}")));
         if (job["model"] is JsonObject model)
             DescribeFiles(model);
-        if (Training is not null)
-            DescribeTraining(job, Training);
+        if (Model is not null)
+            DescribeTraining(job, Model);
         return HoconWriter.Write(new JsonObject { ["job"] = job }) + $"job.{DictionaryFile.Write(Job.Dictionary)}";
     }
 
     private void DescribeFiles(JsonObject model)
     {
-        if (Opened.Run.Model is TrainingJob { Model.IsProgram: true } program)
-            model["sha256"] = program.Model.Program;
+        if (Opened.Run.Model is ITableModel { Facts.Program: { } program })
+            model["sha256"] = program.Sha256;
         MakeAbsolute(model, "start", Opened.File);
         MakeAbsolute(model, "from", Opened.File);
     }
 
-    private void DescribeTraining(JsonObject job, TrainingJob training)
+    private void DescribeTraining(JsonObject job, TrainableModel model)
     {
         // A hospital's public number can be above its true one.
-        if (training.NeedsNominalPatients)
-            job["patients"] = training.Patients;
+        if (model.Weights.NeedsNominalPatients)
+            job["patients"] = model.Patients;
         var secure = Job.Settings.SecureAggregation;
         if (secure != Opened.File.Read().Settings.SecureAggregation)
         {
@@ -147,7 +149,7 @@ public sealed class RehearsedJob
             section["ring-bits"] = secure.RingBits;
         }
         // The nodes get the simulation's choice as a column held_out, and refuse a share beside it.
-        if (training.Evaluation.HeldOut > 0)
+        if (Opened.Run.Limits.HeldOut > 0)
             job["evaluation"]?.AsObject().Remove("held-out");
     }
 

@@ -1,11 +1,13 @@
 using System.Collections.Immutable;
+using FedActors.Analyses.Tables;
+using FedActors.Core.Results;
 using FedActors.Protocol.Faults;
 using FedActors.Reports.Comparisons;
 using FedActors.Reports.Wording;
 
 namespace FedActors.Simulation.Runs;
 
-/// <summary>Observes a run. The calls come in order, one at a time, from any thread. They must return at
+/// <summary>Observes a training. The calls come in order, one at a time, from any thread. They must return at
 /// once.</summary>
 public interface IRunObserver
 {
@@ -31,16 +33,31 @@ public sealed record RunHeader(
     public bool IsExactFit { get; init; }
 }
 
-/// <summary>The outcome of a run.</summary>
+/// <summary>A simulated job that is done. Its folder has its result and its report.</summary>
+/// <param name="Story">The job's own words.</param>
+public sealed record RunOutcome(JobResult Result, DataStory Story, string OutDirectory)
+{
+    /// <summary>Null unless the job has trained a model.</summary>
+    public ComparedRun? Comparison { get; init; }
+
+    /// <summary>What the simulation found in the tables, unless the observer has heard it. One sentence each.</summary>
+    public ImmutableArray<string> Notes { get; init; } = [];
+
+    /// <summary>The job's usual access level, unless the observer has heard it; else null.</summary>
+    public string? UsualAccess { get; init; }
+
+    public string Report => Path.Combine(OutDirectory, "report.html");
+}
+
+/// <summary>A simulated training, with the models that it is compared with.</summary>
 /// <param name="Rounds">All committed rounds, including those of an earlier run.</param>
 /// <param name="Words">The words that the job uses for its cases.</param>
 /// <param name="AlreadyFinished">Whether the folder already held the finished run, so nothing was trained.</param>
 /// <param name="ResumedAfterRound">The last round that an earlier run committed; 0 for a new run.</param>
-public sealed record RunOutcome(
+public sealed record ComparedRun(
     RunSummary Summary,
     ImmutableArray<RoundLine> Rounds,
     CaseWords Words,
-    string OutDirectory,
     bool AlreadyFinished,
     int ResumedAfterRound)
 {

@@ -1,4 +1,4 @@
-using FedActors.Analyses.Training;
+using System.Collections.Immutable;
 using FedActors.Client.Results;
 using FedActors.Core.Results;
 using FedActors.Protocol.Faults;
@@ -9,7 +9,9 @@ using FedActors.Simulation.Patients;
 namespace FedActors.Simulation.Runs;
 
 /// <summary>Tells the observer of each round of a training, and keeps <c>rounds.jsonl</c> up to date.</summary>
-internal sealed class RoundLog(SimulatedJob job, OutputFolder folder, IRunObserver observer)
+/// <param name="notes">What the user should know before round 1.</param>
+internal sealed class RoundLog(
+    SimulatedTraining job, ImmutableArray<string> notes, OutputFolder folder, IRunObserver observer)
 {
     private readonly ResultFolder _results = new(folder.Path);
     private readonly List<RoundLine> _lines = [];
@@ -22,7 +24,7 @@ internal sealed class RoundLog(SimulatedJob job, OutputFolder folder, IRunObserv
     public int CommittedBefore { get; private set; }
 
     /// <summary>The notes that the user has got before round 1.</summary>
-    public HashSet<string> Told { get; } = [.. job.Notes];
+    public HashSet<string> Told { get; } = [.. notes];
 
     public void Follow(FederationNews news)
     {
@@ -47,17 +49,17 @@ internal sealed class RoundLog(SimulatedJob job, OutputFolder folder, IRunObserv
 
     private void Start(IEnumerable<RoundRecord> committed)
     {
-        var plan = job.Plan;
+        var schedule = job.Model.Schedule;
         folder.WriteDictionary(job.Run.Job.Dictionary);
         _lines.AddRange(committed.Select(Describe).OfType<RoundLine>());
         CommittedBefore = _lines.Count;
-        var figure = job.Program is null ? RunMetrics.NameMainMetric(plan) : "";
-        observer.Started(new RunHeader(job.Run.Job.ShortName, plan.Training.Name, job.Roster.Length,
-            plan.LastRound, CommittedBefore, folder.Path, figure)
+        var figure = job.Opened.Program is null ? RunMetrics.NameMainMetric(job.Model) : "";
+        observer.Started(new RunHeader(job.Run.Job.ShortName, schedule.Algorithm, job.Opened.Roster.Length,
+            schedule.LastRound, CommittedBefore, folder.Path, figure)
         {
-            IsExactFit = plan.IsExactFit,
+            IsExactFit = schedule.EndsAtConvergence,
         });
-        foreach (var note in job.Notes.Concat(ListRemarks()))
+        foreach (var note in notes.Concat(ListRemarks()))
             observer.Note(note);
     }
 
@@ -70,9 +72,7 @@ internal sealed class RoundLog(SimulatedJob job, OutputFolder folder, IRunObserv
             yield return job.LeftOut;
         if (CommittedBefore == 0 && job.Run.Job.Terms.StartFrom is { } earlier)
             yield return $"Training starts from the model of {earlier}.";
-        if (!job.Plan.HasNoise)
-            yield break;
-        foreach (var warning in TrainingCheck.ListNoiseWarnings(job.Plan, job.Invited).Where(Told.Add))
+        foreach (var warning in job.Model.ListNoiseWarnings(job.Invited).Where(Told.Add))
             yield return warning;
     }
 
@@ -83,7 +83,7 @@ internal sealed class RoundLog(SimulatedJob job, OutputFolder folder, IRunObserv
         _lines.Add(line);
         var isFirst = record.Iteration == CommittedBefore + 1;
         _results.AppendRounds(isFirst ? _lines : [line], isFirst);
-        observer.RoundClosed(line, job.Plan.LastRound);
+        observer.RoundClosed(line, job.Model.Schedule.LastRound);
     }
 
     // Null for a round that does not train. It can still cost budget.

@@ -1,10 +1,8 @@
 using System.Runtime.InteropServices;
 using System.Security.Cryptography;
 using System.Text;
-using FedActors.Analyses.Models;
 using FedActors.Analyses.Tables;
 using FedActors.Analyses.Training;
-using FedActors.Core.Settings;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Studies;
 using FedActors.Simulation.Patients;
@@ -14,13 +12,13 @@ namespace FedActors.Simulation.Runs;
 /// <summary>The hashes by which a simulation recognises an earlier run in its folder.</summary>
 internal sealed class RunIdentity
 {
-    public RunIdentity(SimulatedJob job)
+    public RunIdentity(SimulatedTraining job)
     {
         // The dataset's name is part of the job. So the hub continues a run only with the same patients.
         var signed = job.Opened.Job;
         var withPatients = signed with { Settings = signed.Settings with { Dataset = $"{HashPatients(job)}" } };
         Job = withPatients.Compile();
-        Setup = $"{WithoutEnding(withPatients).Compile().Hash}";
+        Setup = $"{TrainableModel.WithoutEnding(withPatients).Compile().Hash}";
     }
 
     /// <summary>The job as the federation gets it.</summary>
@@ -30,30 +28,18 @@ internal sealed class RunIdentity
     public string Setup { get; }
 
     /// <summary>With other patients of no hospital, a finished run keeps its model and gets new figures.</summary>
-    public static string HashTest(SimulatedJob job, double threshold)
+    public static string HashTest(SimulatedTraining job, double threshold)
     {
-        var evaluation = job.Plan.Evaluation;
         using var hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
-        double[] settings = [threshold, evaluation.Specificity, .. job.Data.Hospitals.Select(one => one.Test.Rows)];
+        double[] settings = [threshold, job.Model.Specificity, .. job.Data.Hospitals.Select(one => one.Test.Rows)];
         hash.AppendData(MemoryMarshal.AsBytes(settings.AsSpan()));
-        if (evaluation.Horizon is { } horizon)
+        if (job.Model.Horizon is { } horizon)
             hash.AppendData(BitConverter.GetBytes(horizon));
         Append(hash, job.Data.Test);
         return $"{new Digest(hash.GetHashAndReset())}";
     }
 
-    private static JobContext WithoutEnding(JobContext job)
-    {
-        var own = new TrainKind().ReadSettings(job);
-        own = own with
-        {
-            Training = own.Training with { Rounds = 0 },
-            Evaluation = own.Evaluation with { Horizon = null, Threshold = null, Specificity = 0 },
-        };
-        return job with { Settings = job.Settings.WithOwn(own) };
-    }
-
-    private static Digest HashPatients(SimulatedJob job)
+    private static Digest HashPatients(SimulatedTraining job)
     {
         using var hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
         foreach (var hospital in job.Data.Hospitals)
@@ -70,7 +56,8 @@ internal sealed class RunIdentity
             hash.AppendData(MemoryMarshal.AsBytes(counts.AsSpan()));
         }
         // Prepared inputs stay the same if all values of a column are doubled. Their scale does not.
-        hash.AppendData(Encoding.UTF8.GetBytes(ModelJson.Describe(job.Plan.Model).ToJsonString()));
+        var form = job.Model.Facts.Form;
+        hash.AppendData(Encoding.UTF8.GetBytes(form.WriteInputs().ToJsonString() + form.WriteTarget().ToJsonString()));
         return new Digest(hash.GetHashAndReset());
     }
 

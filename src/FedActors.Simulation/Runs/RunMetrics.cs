@@ -5,7 +5,6 @@ using FedActors.Analyses.Inputs;
 using FedActors.Analyses.Models;
 using FedActors.Analyses.Scoring;
 using FedActors.Analyses.Tables;
-using FedActors.Analyses.Trainers;
 using FedActors.Analyses.Training;
 using FedActors.Core.Results;
 using FedActors.Core.Settings;
@@ -28,10 +27,10 @@ internal static class RunMetrics
     /// <summary>The content of <c>summary.json</c>, without warnings.</summary>
     /// <param name="trial">The federated model on the test patients.</param>
     public static RunSummary SummaryOf(
-        SimulatedJob job, TrainedModel file, Trial trial, double threshold, FinishedJob model, Baselines baselines,
-        SimulatedPrivacy privacy)
+        SimulatedTraining job, TrainedModel file, Trial trial, double threshold, FinishedJob model,
+        Baselines baselines, SimulatedPrivacy privacy)
     {
-        var plan = job.Plan;
+        var schedule = job.Model.Schedule;
         var data = job.Data;
         var records = RoundRecord.ListIterations(model.Rounds);
         var federated = MetricsOf(data, trial, baselines, threshold);
@@ -49,7 +48,7 @@ internal static class RunMetrics
         var evaluated = records.LastOrDefault(record =>
             record.FindTest() is not null && record.Id.Round <= (model.Result.KeptRound ?? records.Length) + 1);
         return new RunSummary(
-            plan.Job.ShortName, plan.Job.Terms.Seed, plan.Training.Name, hospitals.Length,
+            job.Run.Job.ShortName, job.Run.Job.Terms.Seed, schedule.Algorithm, hospitals.Length,
             records.Length, file.Weights.Length,
             records.Sum(record => record.Duration.TotalSeconds),
             federated,
@@ -67,21 +66,21 @@ internal static class RunMetrics
             new TestSummary(truth.Rows, truth.Labels.Count(1.0)),
             PeakMemoryMb(),
             model.Result.KeptRound ?? records.Length,
-            StoppedEarly: !plan.IsExactFit && records.Length < plan.LastRound,
+            StoppedEarly: !schedule.EndsAtConvergence && records.Length < schedule.LastRound,
             evaluated is null ? null : new HospitalsEvaluation(evaluated.Id.Round - 1, evaluated.FindTest()!))
         {
             Patients = PatientsOf(job, file.Form),
             ModelSha256 = model.Result.ModelSha256!,
-            Threshold = plan.Model.Outcome == OutcomeKind.Binary ? threshold : null,
+            Threshold = job.Model.Facts.Outcome == OutcomeKind.Binary ? threshold : null,
             AtSpecificity = federated.Auroc >= 0
-                ? AtSpecificity(trial.All, plan.Evaluation.Specificity)
+                ? AtSpecificity(trial.All, job.Model.Specificity)
                 : null,
         };
     }
 
     /// <param name="parts">The budget of all attempts up to this round. For a hospital that missed some, the line's
     /// epsilon is an upper bound.</param>
-    public static RoundLine LineOf(SimulatedJob job, RoundRecord record, long parts)
+    public static RoundLine LineOf(SimulatedTraining job, RoundRecord record, long parts)
     {
         var metrics = HeldOutEvaluation.FindMetrics(record);
         var dropped = record.Dropped.Select(drop =>
@@ -102,12 +101,12 @@ internal static class RunMetrics
         };
     }
 
-    public static string NameMainMetric(TrainingJob plan) => MetricInfo.Of(plan.ListMetrics()[0]).Name;
+    public static string NameMainMetric(TrainableModel model) => MetricInfo.Of(model.Weights.ListMetrics()[0]).Name;
 
-    private static ImmutableArray<string> ListCaveats(SimulatedJob job)
+    private static ImmutableArray<string> ListCaveats(SimulatedTraining job)
     {
         var trusted = job.Run.Limits.Trusted;
-        if (!job.Plan.HasNoise || job.Plan.Job.Terms.StartFrom is not { } earlier)
+        if (!job.Run.Job.HasNoise || job.Run.Job.Terms.StartFrom is not { } earlier)
             return trusted;
         return trusted.Add($"Epsilon does not cover the model of '{earlier}', from which this job started. For "
             + "patients of both jobs, the two epsilons add up. If that job had no noise, there is no bound for them.");
@@ -132,7 +131,7 @@ internal static class RunMetrics
         return all with { ByHospital = byHospital };
     }
 
-    private static PatientsSummary PatientsOf(SimulatedJob job, ShortForm form)
+    private static PatientsSummary PatientsOf(SimulatedTraining job, ShortForm form)
     {
         var cohort = job.Cohort;
         return new PatientsSummary(
@@ -163,9 +162,9 @@ internal static class RunMetrics
             records.Sum(record => record.Dropped.Length));
 
     private static PrivacySummary PrivacyOf(
-        SimulatedJob job, JobResult result, HospitalId[] hospitals, SimulatedPrivacy privacy)
+        SimulatedTraining job, JobResult result, HospitalId[] hospitals, SimulatedPrivacy privacy)
     {
-        if (job.Plan.Noise is not { } noise)
+        if (job.Model.Noise is not { } noise)
             return PrivacySummary.None(hospitals.Select(hospital => $"{hospital}"));
         var mode = noise.Privacy.Mode;
         var cost = job.Run.Price();

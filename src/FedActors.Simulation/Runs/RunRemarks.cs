@@ -10,7 +10,7 @@ namespace FedActors.Simulation.Runs;
 public static class RunRemarks
 {
     /// <summary>One or two sentences in each entry.</summary>
-    public static IEnumerable<string> List(RunOutcome outcome)
+    public static IEnumerable<string> List(ComparedRun outcome)
     {
         var summary = outcome.Summary;
         if (outcome.Warning is { } warning)
@@ -77,7 +77,7 @@ public static class RunRemarks
         }
     }
 
-    private static string NameMissing(RunOutcome outcome)
+    private static string NameMissing(ComparedRun outcome)
     {
         var missed = outcome.Rounds
             .SelectMany(line => line.Dropped)

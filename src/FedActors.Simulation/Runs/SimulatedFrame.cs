@@ -15,10 +15,10 @@ namespace FedActors.Simulation.Runs;
 public static class SimulatedFrame
 {
     /// <summary>Runs the job, unless its folder holds the result already.</summary>
-    /// <param name="train">Simulates a training.</param>
+    /// <param name="simulate">Simulates one job.</param>
     /// <exception cref="FaultException">The job or its patients have faults, or a sum ends the job.</exception>
     public static async Task<NotebookResult> RunAsync(
-        NotebookRequest request, Func<JobFile, SimulationOptions, Task<RunOutcome>> train, ProgressLog progress,
+        NotebookRequest request, Func<JobFile, SimulationOptions, Task<RunOutcome>> simulate, ProgressLog progress,
         CancellationToken cancel)
     {
         var frame = request.RequireFrame();
@@ -36,11 +36,15 @@ public static class SimulatedFrame
         };
 
         // A training recognises its own earlier run. Any other job writes its report last.
-        var isKnown = !file.Trains && File.Exists(Path.Combine(folder, "report.html"));
-        if (!isKnown)
-            return new NotebookResult(await SimulatedPaper.RunAsync(file, options, train, progress, cancel), folder);
-        var result = JobResult.Parse(await File.ReadAllBytesAsync(Path.Combine(folder, "result.json"), cancel));
-        return new NotebookResult(result, folder);
+        if (!file.Trains && File.Exists(Path.Combine(folder, "report.html")))
+        {
+            var stored = await File.ReadAllBytesAsync(Path.Combine(folder, "result.json"), cancel);
+            return new NotebookResult(JobResult.Parse(stored), folder);
+        }
+        var done = await simulate(file, options);
+        foreach (var note in done.Notes)
+            progress.Note(note);
+        return new NotebookResult(done.Result, folder);
     }
 
     private static string ChooseName(JobSource source, StudyPlan study, DataFrame frame)

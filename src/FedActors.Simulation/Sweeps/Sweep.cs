@@ -3,6 +3,7 @@ using System.Globalization;
 using System.Text;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
+using FedActors.Protocol.Studies;
 using FedActors.Reports.Comparisons;
 using FedActors.Simulation.Patients;
 using FedActors.Simulation.Runs;
@@ -50,7 +51,7 @@ public sealed record Sweep(int Folds, int Repeats, ImmutableArray<SweptKey> Keys
         // Read all settings first, so that a wrong value stops the sweep before its first run.
         var settings = ListSettings();
         var terms = settings.ConvertAll(
-            setting => (options with { Overrides = options.Overrides.AddRange(setting) }).OpenFile().Read().Terms);
+            setting => ReadTerms(options with { Overrides = options.Overrides.AddRange(setting) }));
         options = options with { OutDirectory = options.FolderOf($"{terms[0].Name}.study") };
         var rows = new List<SweepRow>();
         foreach (var (setting, job) in settings.Zip(terms))
@@ -64,7 +65,7 @@ public sealed record Sweep(int Folds, int Repeats, ImmutableArray<SweptKey> Keys
                 {
                     var number = rows.Count * Repeats * Folds + summaries.Count + 1;
                     say($"Run {number} of {settings.Count * Repeats * Folds}: {run.OutDirectory}");
-                    summaries.Add((await simulate(run)).Summary);
+                    summaries.Add((await simulate(run)).Comparison!.Summary);
                 }
                 rows.Add(new SweepRow(name, [.. summaries], Failure: null));
             }
@@ -77,6 +78,17 @@ public sealed record Sweep(int Folds, int Repeats, ImmutableArray<SweptKey> Keys
         if (rows.TrueForAll(row => row.Failure is not null))
             throw rows[0].Failure!;
         return new SweepResult(this, [.. rows]);
+    }
+
+    private static JobTerms ReadTerms(SimulationOptions options)
+    {
+        var file = options.OpenFile();
+        var job = file.Read();
+        if (!file.Trains)
+            throw new FaultException(new Fault(InputFaults.NotAllowedTogether,
+                $"The analysis {PeerText.Safe(job.Settings.Analysis)} trains no model.", $"{file.Path}: job.analysis",
+                $"Run 'fedactors simulate {file.Path}' without --folds, --repeat and --sweep, or remove the key."));
+        return job.Terms;
     }
 
     // If the name cannot spell the values, a hash tells them apart.

@@ -125,7 +125,7 @@ public sealed class HospitalRoundTests
 
     private class Trainer(Training train) : ITrainer
     {
-        public ValueTask<Readiness> PrepareAsync(TrainingJob job, CancellationToken stop) =>
+        public ValueTask<Readiness> PrepareAsync(ITableModel job, CancellationToken stop) =>
             ValueTask.FromResult(new Readiness(null, Usual));
 
         public virtual ValueTask<TrainingResult> TrainAsync(

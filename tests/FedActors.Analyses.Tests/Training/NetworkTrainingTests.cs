@@ -289,7 +289,7 @@ public sealed class NetworkTrainingTests
     {
         public int Patients => patients;
 
-        public ValueTask<Readiness> PrepareAsync(TrainingJob job, CancellationToken stop) =>
+        public ValueTask<Readiness> PrepareAsync(ITableModel job, CancellationToken stop) =>
             ValueTask.FromResult(new Readiness(null, patients));
 
         public ValueTask<TrainingResult> TrainAsync(TrainingTask task, Memory<byte> update, CancellationToken stop)

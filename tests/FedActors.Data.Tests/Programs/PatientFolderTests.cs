@@ -196,8 +196,8 @@ public sealed class PatientFolderTests
         return new PatientFolder(records, new Records(records.Table, [], []), _disk.Query("") with { MayQuote = false });
     }
 
-    private static ModelPlan ScriptFor(string target) =>
-        Script.With(new ShortForm([], new TargetPlan { Column = target, Kind = OutcomeKind.Binary }));
+    private static ModelFacts ScriptFor(string target) =>
+        Script.With(new ShortForm([], new TargetPlan { Column = target, Kind = OutcomeKind.Binary })).ToFacts();
 
     private static ModelPlan Script => new(ModelKind.External, []) { Trainer = "script" };
 

@@ -173,7 +173,7 @@ public sealed class PrivateRoundTests : IDisposable
 
         public Exception Failure { get; init; } = new InvalidOperationException("An unexpected value.");
 
-        public ValueTask<Readiness> PrepareAsync(TrainingJob job, CancellationToken stop) =>
+        public ValueTask<Readiness> PrepareAsync(ITableModel job, CancellationToken stop) =>
             ValueTask.FromResult(new Readiness(null, Patients));
 
         public ValueTask<TrainingResult> TrainAsync(TrainingTask task, Memory<byte> update, CancellationToken stop) =>

@@ -1,4 +1,4 @@
-using FedActors.Analyses.Trainers;
+using FedActors.Core.Privacy;
 using FedActors.Data;
 using FedActors.Hospital.Records;
 using FedActors.Hospital.Setup;
@@ -125,7 +125,8 @@ public sealed class HospitalPatientsTests
         HospitalPatients.Load(plan, (datasets, programs, key, snapshots) =>
         {
             var rows = DatasetRows.Read(datasets[0].Source, datasets[0].ReadDictionary());
-            trained = Snapshot.Take(MadeUpStudy.Plan([]) with { Columns = ["*"] }, rows, key).HoldOut(EvaluationPlan.UsualHeldOut).Train;
+            trained = Snapshot.Take(MadeUpStudy.Plan([]) with { Columns = ["*"] }, rows, key)
+                .HoldOut(KeyedHoldout.UsualShare).Train;
             return HospitalTrainers.Load(datasets, programs, key, snapshots);
         });
         return [.. trained!.Rows.Select(row =>

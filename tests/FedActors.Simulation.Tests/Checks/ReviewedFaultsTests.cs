@@ -1,7 +1,6 @@
 using FedActors.Core.Results;
 using FedActors.Protocol.Faults;
 using FedActors.Simulation.Patients;
-using FedActors.Simulation.Runs;
 using FedActors.Simulation.Tests.Papers;
 
 namespace FedActors.Simulation.Tests.Checks;
@@ -93,6 +92,6 @@ public sealed class ReviewedFaultsTests
     private static async Task<JobResult> RunAsync(string job)
     {
         var options = new SimulationOptions(SharedFolder.Path($"reviews/1.0/{job}"), null, null, [], Fresh: false);
-        return (await SimulatedAnalysis.RunAsync(options, default)).Result;
+        return (await Simulated.RunAsync(options, default)).Result;
     }
 }

@@ -67,8 +67,9 @@ internal sealed class NeighbourFuzzer(HonestProgram? program = null)
     {
         var job = file.Read();
         var own = new ValidateKind().ReadSettings(job) with { Prediction = null };
-        if (file.FinishedModel is { } model)
+        if (own.Model.Description is { } description)
         {
+            var model = ModelJson.Parse(description);
             var outline = ModelJson.Describe(model.With(model.Form.WithoutNumbers()));
             own = own with { Model = own.Model with { Description = outline.ToJsonString() } };
         }

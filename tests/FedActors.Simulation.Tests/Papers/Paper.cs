@@ -1,7 +1,6 @@
 using FedActors.Analyses.Questions;
 using FedActors.Core.Results;
 using FedActors.Simulation.Patients;
-using FedActors.Simulation.Runs;
 
 namespace FedActors.Simulation.Tests.Papers;
 
@@ -22,7 +21,7 @@ internal static class Paper
         {
             await File.WriteAllTextAsync(file, job);
             var options = new SimulationOptions(file, data, null, [], Fresh: false);
-            var simulated = await SimulatedAnalysis.RunAsync(options, default);
+            var simulated = await Simulated.RunAsync(options, default);
             Assert.That(simulated.Notes, Has.None.Contain(OwnFinding.ContradictedFit.Text));
             return simulated.Result;
         }

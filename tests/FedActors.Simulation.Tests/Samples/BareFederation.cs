@@ -72,7 +72,7 @@ internal static class BareFederation
     /// <summary>The logistic regression metrics that the reference summaries list, under the same names.</summary>
     public static Dictionary<string, Metrics> Figures(FederatedData data)
     {
-        var baselines = Baselines.Of(data, Job(data));
+        var baselines = Baselines.Of(data, new(Job(data)));
         var figures = baselines.Alone.ToDictionary(
             one => $"LR alone {one.Hospital}", Metrics (one) => one.Metrics!, StringComparer.OrdinalIgnoreCase);
         figures["LR pooled"] = baselines.Pooled!;

@@ -24,7 +24,7 @@ public class BreastSurvivalTests
     {
         var data = Load();
         var job = Job(data, l2);
-        var baselines = Baselines.Of(data, job);
+        var baselines = Baselines.Of(data, new(job));
         var everyone = PatientTable.Concat([.. data.Hospitals.Select(hospital => hospital.Train)]);
         var unstratified = new PatientTable(everyone.FeatureNames, everyone.Values.ToArray(),
             Outcomes.Survival(everyone.Outcomes.Times.ToArray(), everyone.Labels.ToArray()));
@@ -61,7 +61,7 @@ public class BreastSurvivalTests
     {
         var data = Load();
         var job = Job(data, 10);
-        var pooled = Baselines.Of(data, job).PooledParameters;
+        var pooled = Baselines.Of(data, new(job)).PooledParameters;
         Assert.That(BareFederation.FitExactly(data, job), Is.EqualTo(pooled).Within(1e-8));
     }
 

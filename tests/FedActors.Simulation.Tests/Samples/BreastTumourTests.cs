@@ -25,7 +25,7 @@ public class BreastTumourTests
     [Test]
     public void Hospitals_alone_together_and_pooled_give_the_known_figures()
     {
-        var baselines = Baselines.Of(Data, BareFederation.Job(Data));
+        var baselines = Baselines.Of(Data, new(BareFederation.Job(Data)));
         Assert.Multiple(() =>
         {
             foreach (var (hospital, auroc, accuracy, sensitivity, specificity) in new[]
@@ -59,7 +59,7 @@ public class BreastTumourTests
     [Test]
     public void Federated_newton_is_the_pooled_model()
     {
-        var pooled = Baselines.Of(Data, BareFederation.Job(Data)).PooledParameters;
+        var pooled = Baselines.Of(Data, new(BareFederation.Job(Data))).PooledParameters;
         Assert.That(BareFederation.FitExactly(Data), Is.EqualTo(pooled).Within(1e-8));
     }
 

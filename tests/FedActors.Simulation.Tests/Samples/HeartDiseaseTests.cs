@@ -38,7 +38,7 @@ public class HeartDiseaseTests
     {
         var data = Load();
         var reference = SharedFolder.Reference("heart_lr_pooled_weights.csv");
-        var pooled = Baselines.Of(data, BareFederation.Job(data)).PooledParameters;
+        var pooled = Baselines.Of(data, new(BareFederation.Job(data))).PooledParameters;
         Assert.That(pooled, Is.EqualTo(reference.Select(row => SharedFolder.Number(row[1]))).Within(1e-8));
         Assert.That(BareFederation.FitExactly(data), Is.EqualTo(pooled).Within(1e-8));
     }
@@ -56,7 +56,7 @@ public class HeartDiseaseTests
     public void Every_figure_is_the_reference_figure()
     {
         var data = Load();
-        var baselines = Baselines.Of(data, BareFederation.Job(data));
+        var baselines = Baselines.Of(data, new(BareFederation.Job(data)));
         var models = new Dictionary<string, double[]>
         {
             ["LR pooled"] = [.. baselines.PooledParameters],
@@ -97,7 +97,7 @@ public class HeartDiseaseTests
         var data = Load();
         var published = SharedFolder.Reference("flamby_published_heart.csv")
             .Single(row => row[0] == "Pooled Training")[1].Split('±');
-        Assert.That(Baselines.Of(data, BareFederation.Job(data)).Pooled!.Of(Metric.Accuracy),
+        Assert.That(Baselines.Of(data, new(BareFederation.Job(data))).Pooled!.Of(Metric.Accuracy),
             Is.EqualTo(SharedFolder.Number(published[0])).Within(SharedFolder.Number(published[1])));
         Assert.That(
             BareFederation.Judge(BareFederation.Rounds(data, BareFederation.FedAvg(200)).Last(), data.Test).Accuracy,

@@ -31,7 +31,7 @@ public class OtherSplitsTests
     {
         var place = new int[5];
         var data = LoadBiopsies([.. Biopsies.Select(patient => place[patient.Hospital]++ % 3 == 2)]);
-        var baselines = Baselines.Of(data, BareFederation.Job(data));
+        var baselines = Baselines.Of(data, new(BareFederation.Job(data)));
         var rows = SharedFolder.Reference("wdbc_metrics.csv");
         Assert.That(rows, Has.Count.EqualTo(18));
         Assert.Multiple(() =>

@@ -20,7 +20,7 @@ public class PerceptronTests
     public void On_stroke_the_federated_perceptron_matches_the_pooled_one_and_beats_training_alone()
     {
         var (data, job) = Stroke(1);
-        var baselines = Baselines.Of(data, job);
+        var baselines = Baselines.Of(data, new(job));
         var pooled = baselines.Pooled!.Of(Metric.Auroc);
         var alone = baselines.Alone.Average(one => one.Metrics!.Of(Metric.Auroc));
         Assert.Multiple(() =>
@@ -48,7 +48,7 @@ public class PerceptronTests
     {
         var data = load();
         var job = Job(data, 1);
-        var baselines = Baselines.Of(data, job);
+        var baselines = Baselines.Of(data, new(job));
         var federated = Federated(data, job);
         Assert.That(federated, Is.GreaterThanOrEqualTo(baselines.Pooled!.Of(Metric.Auroc) - .010));
         Assert.That(baselines.Alone.Average(one => one.Metrics!.Of(Metric.Auroc)), Is.LessThan(federated - .02));

@@ -46,7 +46,7 @@ public class StrokeTests
     {
         var data = Load();
         var reference = SharedFolder.Reference("ist5k_d14_weights.csv");
-        var pooled = Baselines.Of(data, BareFederation.Job(data)).PooledParameters;
+        var pooled = Baselines.Of(data, new(BareFederation.Job(data))).PooledParameters;
         Assert.That(pooled, Is.EqualTo(reference.Select(row => SharedFolder.Number(row[1]))).Within(1e-8));
         Assert.That(BareFederation.FitExactly(data), Is.EqualTo(pooled).Within(1e-8));
     }
@@ -64,7 +64,7 @@ public class StrokeTests
     public void Every_figure_of_logistic_models_is_the_reference_figure()
     {
         var (data, others) = (Load(), Others());
-        var baselines = Baselines.Of(data, BareFederation.Job(data));
+        var baselines = Baselines.Of(data, new(BareFederation.Job(data)));
         var models = new Dictionary<string, double[]>
         {
             ["LR pooled (= federated IRLS)"] = [.. baselines.PooledParameters],
@@ -89,7 +89,7 @@ public class StrokeTests
     public void The_mean_of_local_probabilities_is_the_reference_ensemble()
     {
         var data = Load();
-        var ensemble = Baselines.Of(data, BareFederation.Job(data)).Ensemble!;
+        var ensemble = Baselines.Of(data, new(BareFederation.Job(data))).Ensemble!;
         var row = SharedFolder.Reference("summary_ist5k_d14.csv")
             .Single(row => row[0] == "ist5k-d14-golden" && row[1] == "LR ensemble-of-alone" && row[2] == "POOLED");
         Assert.That(Math.Round(ensemble.Of(Metric.Auroc), 5), Is.EqualTo(SharedFolder.Number(row[3])));
@@ -103,7 +103,7 @@ public class StrokeTests
             var data = SampleData.StrokeHospitals(seed);
             var others = SampleData.OfNoHospital(SampleData.StrokeHospitals(seed, hasOthers: true));
             Assert.That((data.Hospitals.Length, others.Rows), Is.EqualTo((49, 11257)));
-            var baselines = Baselines.Of(data, BareFederation.Job(data));
+            var baselines = Baselines.Of(data, new(BareFederation.Job(data)));
             var fedAvg = BareFederation.Rounds(data, BareFederation.FedAvg(200)).Last();
             var fedSgd = BareFederation.Rounds(data, BareFederation.FedAvg(1000, localSteps: 1)).Last();
             double[] pooled = [.. baselines.PooledParameters];

@@ -4,14 +4,11 @@ using FedActors.Reports.Wording;
 
 namespace FedActors.Reports.Comparisons;
 
-/// <summary>What a simulation adds to the report. It has all rows, which no hub has.</summary>
+/// <summary>What a simulation adds to the report of a model. It has all rows, which no hub has.</summary>
 /// <param name="Command">The command that repeats the run.</param>
-public sealed record SimulationView(
+public sealed record ComparisonView(
     RunSummary Summary, IReadOnlyList<RoundLine> Rounds, ImmutableArray<HospitalCounts> Hospitals, string Command)
 {
-    /// <summary>What the simulation found in the tables of single hospitals, one sentence each.</summary>
-    public ImmutableArray<string> Notes { get; init; } = [];
-
     /// <summary>The test on all held-out rows, if the hospitals could not make it themselves; else null.</summary>
     public JobResult? Test { get; init; }
 

@@ -1,10 +1,10 @@
 using FedActors.Reports.Comparisons;
 using FedActors.Simulation.Runs;
 
-namespace FedActors.Simulation.Tests;
+namespace FedActors.TestKit;
 
 /// <summary>Ignores the progress of a simulation.</summary>
-internal sealed class Silence : IRunObserver
+public sealed class Silence : IRunObserver
 {
     public void Started(RunHeader header) { }
 

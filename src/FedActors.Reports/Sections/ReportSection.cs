@@ -9,26 +9,29 @@ using Microsoft.AspNetCore.Components;
 
 namespace FedActors.Reports.Sections;
 
-/// <summary>A part of the report of a model.</summary>
-public abstract class ModelSection : ComponentBase
+/// <summary>A part of the report of a job.</summary>
+public abstract class ReportSection : ComponentBase
 {
     /// <summary>Nobody reads a longer list.</summary>
     protected const int LongestList = 30;
 
     [Parameter]
     [EditorRequired]
-    public ModelView View { get; set; } = null!;
+    public ReportView View { get; set; } = null!;
 
     protected JobResult Result => View.Result;
 
-    /// <summary>Null for a real federation.</summary>
-    protected RunSummary? Summary => View.Simulation?.Summary;
+    /// <summary>Null unless a simulation has trained a model.</summary>
+    protected RunSummary? Summary => View.Comparison?.Summary;
 
     protected CaseWords Words => field ??= CaseWords.Choose(View.Story, View.Model);
 
-    protected ShortForm Form => field ??= View.Model.Form;
+    /// <summary>Only for the sections that need a <see cref="ReportView.Model"/>.</summary>
+    protected ModelFacts Model => View.Model!;
 
-    protected OutcomeKind Outcome => View.Model.Outcome;
+    protected ShortForm Form => Model.Form;
+
+    protected OutcomeKind Outcome => View.Model?.Outcome ?? Result.Metrics?.Outcome ?? OutcomeKind.Nothing;
 
     /// <summary>The figures that lead the report. A simulation may have test patients that no hospital has.</summary>
     protected TestedMetrics? Leading => UsesSimulation ? Summary!.Federated : Result.Metrics;

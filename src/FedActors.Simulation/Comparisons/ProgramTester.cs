@@ -1,8 +1,6 @@
 using System.Collections.Immutable;
-using System.Numerics.Tensors;
 using FedActors.Analyses.Models;
 using FedActors.Analyses.Tables;
-using FedActors.Analyses.Trainers;
 using FedActors.Core.VectorCodes;
 using FedActors.Data.Programs;
 using FedActors.Protocol.Faults;
@@ -16,8 +14,8 @@ namespace FedActors.Simulation.Comparisons;
 /// federation, on the patients of one hospital or of all. It tests each model at one hospital after the other. So the
 /// figures of a hospital do not depend on the order in which the program reports its patients.
 /// </summary>
-internal sealed class ProgramComparison(
-    SimulatedJob job, TrainerProgram program, double threshold, string folder) : IComparison
+internal sealed class ProgramTester(
+    SimulatedTraining job, TrainerProgram program, double threshold, string folder) : IModelTester
 {
     // Nobody looks at more.
     private const int MostPictures = 60;
@@ -70,21 +68,10 @@ internal sealed class ProgramComparison(
     private async Task<TestedModel> TrainAsync(string name, Records patients, int home, CancellationToken cancel)
     {
         var tests = job.Data.Hospitals[home].TestRecords!;
-        var plan = job.Plan;
         try
         {
             await using var trainer = await OpenAsync($"compare-{name}", patients, tests, cancel);
-            var model = job.Start?.Parameters.ToArray() ?? [.. plan.Model.Layout.Start(plan.Job.Terms.Seed)];
-            var change = new double[model.Length];
-            var update = new byte[plan.Model.Element.Size() * model.Length];
-            for (var round = 1; round <= plan.Training.Rounds; round++)
-            {
-                var task = new TrainingTask(plan, round, ToBytes(model), (ulong)(plan.Job.Terms.Seed + round));
-                await trainer.TrainAsync(task, update, cancel);
-                plan.Model.Element.Read(update, change);
-                TensorPrimitives.Add(model, change, model);
-            }
-            return new TestedModel([.. model]);
+            return new TestedModel([.. await job.Model.TrainAsync(trainer, job.Opened.Start, cancel)]);
         }
         catch (Exception e) when (e is not OperationCanceledException)
         {
@@ -102,7 +89,8 @@ internal sealed class ProgramComparison(
             {
                 try
                 {
-                    model.Parts.Add(site, await trainer.PredictAsync(ToBytes(model.Parameters.AsSpan()), cancel));
+                    var weights = job.Model.ToBytes(model.Parameters.AsSpan());
+                    model.Parts.Add(site, await trainer.PredictAsync(weights, cancel));
                 }
                 catch (FaultException e)
                 {
@@ -131,8 +119,9 @@ internal sealed class ProgramComparison(
 
     private async Task<ProgramTrainer> OpenAsync(string name, Records patients, Records tests, CancellationToken cancel)
     {
-        var trainer = new ProgramTrainer(program, job.FolderOf(patients, tests), Path.Combine(folder, name), _ => { });
-        if ((await trainer.PrepareAsync(job.Plan, cancel)).Fault is not { } fault)
+        var copy = job.Opened.CreateFolder(job.Model.Weights, patients, tests);
+        var trainer = new ProgramTrainer(program, copy, Path.Combine(folder, name), _ => { });
+        if ((await trainer.PrepareAsync(job.Model.Weights, cancel)).Fault is not { } fault)
             return trainer;
         await trainer.DisposeAsync();
         throw new FaultException(fault);
@@ -170,13 +159,6 @@ internal sealed class ProgramComparison(
         ComparedMetrics.Of(job.Data.Test.Pair(Baselines.MeanOf(alone.ConvertAll(one => one.Answers))), threshold);
 
     private ComparedMetrics? Measure(Trial? trial) => trial is null ? null : ComparedMetrics.Of(trial.All, threshold);
-
-    private byte[] ToBytes(ReadOnlySpan<double> parameters)
-    {
-        var bytes = new byte[job.Plan.Model.Element.Size() * parameters.Length];
-        job.Plan.Model.Element.Write(parameters, bytes);
-        return bytes;
-    }
 
     private sealed class TestedModel(ImmutableArray<double> parameters)
     {

@@ -1,0 +1,109 @@
+using FedActors.Analyses.Models;
+using FedActors.Analyses.Numerics;
+using FedActors.Analyses.Scoring;
+using FedActors.Analyses.Training;
+using FedActors.Core.Results;
+using FedActors.Reports.Plots;
+using FedActors.Reports.Wording;
+
+namespace FedActors.Reports.Papers;
+
+/// <summary>Draws how good predictions are: those of a trained model, of a score, or of a regression.</summary>
+internal static class EvaluationFigures
+{
+    // The class "middle" aligns texts.
+    private static readonly (string Risk, string Style)[] Thirds =
+        [("low", "low"), ("middle", "middle-risk"), ("high", "high")];
+
+    public static IEnumerable<Figure> List(JobResult result, ModelFacts? model = null)
+    {
+        Figure?[] figures =
+            [DrawRoc(result), DrawCalibration(result), DrawNetBenefit(result), DrawRiskGroups(result, model)];
+        return figures.OfType<Figure>();
+    }
+
+    private static Chart? DrawRoc(JobResult result)
+    {
+        if (RocCurvePoint.Curve.Read(result) is not [_, ..] roc)
+            return null;
+        var x = Axis.Between("1 − specificity", 0, 1, isShare: true);
+        var line = new Line(roc.Select(at => new PlotPoint(at.FalseAlarms, at.Sensitivity)), "federated");
+        var chosen = ThresholdRow.Table.Read(result).Take(1).Select(
+            row => new Dot(1 - row.Specificity, row.Sensitivity, Note: $"from {ResultText.Choice(row.Threshold)} on"));
+        const string Caption = "The ROC curve. Each point of the line is a choice: more cases found, or fewer false "
+            + "alarms. A coin toss follows the dashed line.";
+        return new Chart("roc", Caption, x, x with { Name = "Sensitivity" }, [DrawDiagonal(x), line])
+        {
+            Dots = [.. chosen],
+        };
+    }
+
+    private static Chart? DrawCalibration(JobResult result)
+    {
+        if (CalibrationPoint.Curve.Read(result) is not [_, ..] groups)
+            return null;
+        var values = groups.SelectMany(group => (double[])[group.Predicted, group.Observed, group.Low, group.High]);
+        var x = result.Metrics?.ObservedRisk is null
+            ? Axis.Around("Predicted", values)
+            : Axis.Around("Predicted", values.Append(0), 0, 1, isShare: true);
+        return new Chart("calibration", "Each dot is a group of patients with similar predictions, with its 95 % "
+            + "interval. On the dashed line, predictions are right on average.", x, x with { Name = "Observed" },
+                [DrawDiagonal(x)])
+        {
+            Dots = [.. groups.Select(at => new Dot(at.Predicted, at.Observed, new Interval(at.Low, at.High)))],
+        };
+    }
+
+    private static Chart? DrawNetBenefit(JobResult result)
+    {
+        var curve = NetBenefitPoint.Curve.Read(result);
+        if (curve.IsEmpty || result.Metrics?.ObservedRisk is not { } share)
+            return null;
+        var x = Axis.Between("Risk threshold", 0, curve[^1].Threshold, isShare: true);
+        var y = Axis.Between("Net benefit", -share / 5, 1.05 * share);
+        // The net benefit of treating all falls without end.
+        var all = Enumerable.Range(0, 200).Select(k => x.To * k / 200)
+            .Select(risk => new PlotPoint(risk, share - (1 - share) * risk / (1 - risk)));
+        var predicted = curve.Select(point => new PlotPoint(point.Threshold, point.NetBenefit));
+        Line[] lines =
+        [
+            new([new(0, 0), new(x.To, 0)], "guess"),
+            new(all.Where(point => point.Y >= y.From), "alone", "treat all"),
+            new(predicted.Where(point => point.Y >= y.From), "federated", "prediction"),
+        ];
+        return new Chart("net-benefit", "The decision curve. The prediction helps at thresholds where it lies above "
+            + "both treating all and treating nobody (dashed).", x, y, lines);
+    }
+
+    private static Chart? DrawRiskGroups(JobResult result, ModelFacts? model)
+    {
+        var groups = Thirds
+            .Select(third => new RiskGroup(third.Risk, third.Style, RiskGroupPoint.GetCurve(third.Risk).Read(result)))
+            .Where(group => group.Points.Count > 0).ToList();
+        if (groups.Count == 0)
+            return null;
+        var time = (model ?? result.ModelFacts)?.Form.Target.Time ?? "Time";
+        var x = Axis.Between(time, 0, groups.Min(group => group.Points[^1].Time));
+        var y = Axis.Between("Without the event", 0, 1, isShare: true);
+        const string Caption = "Kaplan-Meier curves of the patients in thirds by their predicted risk. Equal risks "
+            + "stay in one group. The further the lines are apart, the better the model tells high risk from low risk.";
+        return new Chart("risk-groups", Caption, x, y, [.. groups.Select(group => group.Trace(x.To))])
+        {
+            AtRisk = [.. groups.Select(group => new RiskLine(group.Style, group.CountAtRisk))],
+        };
+    }
+
+    private static Line DrawDiagonal(Axis axis) => new([new(axis.From, axis.From), new(axis.To, axis.To)], "guess");
+
+    private sealed record RiskGroup(string Risk, string Style, IReadOnlyList<RiskGroupPoint> Points)
+    {
+        public Line Trace(double end)
+        {
+            var points = Points.Where(at => at.Time <= end).Select(at => new PlotPoint(at.Time, at.Survival));
+            return new Line([new(0, 1), .. points], Style, $"{Risk} risk", IsStep: true);
+        }
+
+        public double CountAtRisk(double time) =>
+            Points.FirstOrDefault(at => at.Time >= time - 1e-9)?.AtRisk ?? double.NaN;
+    }
+}

@@ -1,0 +1,59 @@
+using FedActors.Analyses.Scoring;
+using FedActors.Core.Results;
+using FedActors.Reports.Wording;
+
+namespace FedActors.Reports.Papers;
+
+/// <summary>The tables of an evaluation beside its metrics.</summary>
+internal static class EvaluationTables
+{
+    public static IEnumerable<TextTable> List(JobResult result, CaseWords words)
+    {
+        TextTable[] tables = [WriteThresholds(result, words), WriteLabels(result), WriteConfusion(result)];
+        return tables.Where(table => !table.Rows.IsEmpty);
+    }
+
+    private static TextTable WriteThresholds(JobResult result, CaseWords words)
+    {
+        var rows = ThresholdRow.Table.Read(result).Select(string[] (row) =>
+        [
+            $"{ResultText.Choice(row.Threshold)} ({row.Choice})", ResultText.Percent(row.Sensitivity),
+            ResultText.Percent(row.Specificity), ResultText.Percent(row.PositivePredictiveValue),
+        ]);
+        string[] head =
+        [
+            "Probability", $"{ResultText.Capital(words.Plural)} found (sensitivity)", "Others cleared (specificity)",
+            "Right alarms (positive predictive value)",
+        ];
+        return new TextTable("thresholds", "From which probability on is there an alarm?", [.. head], [.. rows])
+        {
+            Note = result.Formula is null ? "Choose another number with evaluation.threshold." : "",
+        };
+    }
+
+    private static TextTable WriteLabels(JobResult result)
+    {
+        var rows = LabelRow.Table.Read(result).Select(string[] (row) =>
+        [
+            row.Label, ResultText.WithInterval(row.Auroc, new(row.Low, row.High), value => ResultText.Score(value)),
+            ResultText.Percent(row.Sensitivity), ResultText.Percent(row.Specificity),
+        ]);
+        return new TextTable(
+            "labels", "Each label", ["Label", "AUROC (95 % CI)", "Sensitivity", "Specificity"], [.. rows])
+        {
+            Note = "A label counts as found from a probability of 50 %. A dash hides a rare label.",
+        };
+    }
+
+    private static TextTable WriteConfusion(JobResult result)
+    {
+        var classes = ConfusionRow.Table.Read(result);
+        var rows = classes.Select(
+            string[] (row) => [row.Truth, .. row.Predicted.Select(count => ResultText.Count(count.Value))]);
+        return new TextTable(
+            "confusion", "The confusion matrix", ["Truth", .. classes.Select(row => row.Truth)], [.. rows])
+        {
+            Note = "Each row is a true class. The columns tell what the model says. A dash hides a small count.",
+        };
+    }
+}

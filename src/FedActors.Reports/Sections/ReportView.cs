@@ -1,0 +1,25 @@
+using System.Collections.Immutable;
+using FedActors.Analyses.Models;
+using FedActors.Analyses.Tables;
+using FedActors.Analyses.Training;
+using FedActors.Core.Results;
+using FedActors.Reports.Comparisons;
+
+namespace FedActors.Reports.Sections;
+
+/// <summary>Everything that the report of a job shows.</summary>
+/// <param name="Story">The job's own words. A hub does not know them.</param>
+public sealed record ReportView(JobResult Result, DataStory Story)
+{
+    /// <summary>The model that the job has trained; null if it has none.</summary>
+    public ModelFacts? Model { get; init; } = Result.ModelFacts;
+
+    /// <summary>Whether all hospitals ran on this computer.</summary>
+    public bool IsSimulation { get; init; }
+
+    /// <summary>What a simulation found in the tables of single hospitals, one sentence each.</summary>
+    public ImmutableArray<string> Notes { get; init; } = [];
+
+    /// <summary>Null unless a simulation has trained the model.</summary>
+    public ComparisonView? Comparison { get; init; }
+}

@@ -1,0 +1,37 @@
+using System.Runtime.CompilerServices;
+using FedActors.Analyses.Inputs;
+using FedActors.Analyses.Tables;
+using FedActors.Analyses.Training;
+using FedActors.Core.Steps;
+
+namespace FedActors.Simulation.Patients;
+
+/// <summary>The model that a simulated job trains, and all patients as its inputs.</summary>
+/// <param name="Run">The job with the number of patients that a hub will add, if it has noise.</param>
+/// <param name="Model">With everything decided that the job leaves open.</param>
+public sealed record SimulatedTraining(OpenedJob Opened, AnalysisRun Run, TrainableModel Model, FederatedData Data)
+{
+    private static readonly ConditionalWeakTable<ShortForm, SimulatedTraining> Refilled = [];
+
+    /// <summary>How many patients take no part, and why; empty if all take part.</summary>
+    public string LeftOut { get; init; } = "";
+
+    /// <inheritdoc cref="OpenedJob.Cohort"/>
+    public Cohort Cohort => Opened.Cohort;
+
+    /// <summary>The hospitals that a round of training invites.</summary>
+    public int Invited => Run.Job.Participation.CountInvited(Cohort.Hospitals.Length);
+
+    /// <summary>The training whose missing values are filled as in this form. It is the same instance if that changes
+    /// no row.</summary>
+    public SimulatedTraining Refill(ShortForm form)
+    {
+        if (Model.Refill(form, Cohort.Table) is not { } model)
+            return this;
+        return Refilled.GetValue(form, _ => this with
+        {
+            Model = model,
+            Data = FederatedData.Of(Cohort, form, Opened.Source.Where) with { LeftOut = Data.LeftOut },
+        });
+    }
+}

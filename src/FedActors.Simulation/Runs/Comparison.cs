@@ -1,0 +1,256 @@
+using FedActors.Analyses.Export;
+using FedActors.Analyses.Inputs;
+using FedActors.Analyses.Models;
+using FedActors.Analyses.Scoring;
+using FedActors.Analyses.Tables;
+using FedActors.Analyses.Training;
+using FedActors.Client.Results;
+using FedActors.Core.Results;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Studies;
+using FedActors.Reports.Comparisons;
+using FedActors.Reports.Sections;
+using FedActors.Reports.TableOne;
+using FedActors.Reports.Wording;
+using FedActors.Simulation.Comparisons;
+using FedActors.Simulation.Federation;
+using FedActors.Simulation.Images;
+using FedActors.Simulation.Patients;
+
+namespace FedActors.Simulation.Runs;
+
+/// <summary>
+/// What a simulation adds to a job that trains a model. It keeps a journal, shows the rounds, and compares the result
+/// with models of each hospital alone and of the pooled data. The results depend only on the job, the data and the
+/// journal, so a restarted run ends like an undisturbed one.
+/// </summary>
+internal sealed class Comparison : IDisposable
+{
+    private readonly SimulationOptions _options;
+    private readonly IRunObserver _observer;
+    private readonly RunIdentity _identity;
+    private readonly ResultFolder _results;
+    private readonly RoundLog _rounds;
+    private readonly double _threshold;
+    private SimulatedTraining _job;
+    private IModelTester _tester;
+    private Task<Baselines>? _others;                                           // null until their training begins
+
+    /// <inheritdoc cref="OutputFolder.Open" path="/exception"/>
+    public Comparison(SimulatedJob job, SimulatedTraining training, SimulationOptions options, IRunObserver observer)
+    {
+        _job = training;
+        _options = options;
+        _observer = observer;
+        _identity = new RunIdentity(training);
+        _threshold = training.Model.ChooseThreshold(training.Data);
+        Folder = OutputFolder.Open(options.FolderOf(job.Run.Job.ShortName), options.Fresh);
+        _results = new ResultFolder(Folder.Path);
+        _rounds = new RoundLog(training, job.Notes, Folder, observer);
+        _tester = IModelTester.Create(training, _threshold, Folder.Trainers);
+    }
+
+    /// <summary>The run holds it until the comparison is disposed.</summary>
+    public OutputFolder Folder { get; }
+
+    /// <inheritdoc cref="RunIdentity.Job"/>
+    public CompiledJob Job => _identity.Job;
+
+    private TrainableModel Model => _job.Model;
+
+    private bool HasProgram => _job.Opened.Program is not null;
+
+    private bool Compares => _options.Compares && Model.CanTrainAlone;
+
+    /// <summary>Call this before the federation starts.</summary>
+    public void Begin(CancellationToken cancel)
+    {
+        if (CanRepeat())
+        {
+            _observer.Note("The finished run here has fewer rounds or another evaluation, so its rounds are repeated.");
+            Folder.Empty();
+        }
+
+        // FedActors trains the other models at the same time. A program would compete with itself, for example for a
+        // GPU.
+        if (Compares && !HasProgram)
+            _others = _tester.TrainOthersAsync(cancel);
+    }
+
+    /// <summary>Gives the federation its journal, and the held-out patients for the figures of each round.</summary>
+    public FederationSetup AddTo(FederationSetup setup) => setup with
+    {
+        Storage = SimulationStorage.In(Folder.Path),
+        Judged = HasProgram ? null : form => _job.Refill(form).Data.Test,
+    };
+
+    public void Follow(FederationNews news) => _rounds.Follow(news);
+
+    public void Note(string text) => _observer.Note(text);
+
+    /// <summary>Gives all models of the comparison the filled values of the federated one.</summary>
+    public void AdoptFills(JobResult result)
+    {
+        var refilled = _job.Refill(result.ModelFacts!.Form);
+        if (ReferenceEquals(refilled, _job))
+            return;
+        _job = refilled;
+        _tester = IModelTester.Create(refilled, _threshold, Folder.Trainers);
+        _others = null;
+    }
+
+    /// <summary>Null unless the folder has all results that this run would write.</summary>
+    public ComparedRun? FindStored(FinishedJob finished)
+    {
+        if (!WasFinished(finished) || _results.Read() is not { Summary: var stored })
+            return null;
+        if (stored.WeightsSha256 != $"{finished.Weights.Hash}" || Compares && !stored.IsCompared)
+            return null;
+        if (stored.TestSha256 != RunIdentity.HashTest(_job, _threshold))
+            return null;
+        foreach (var warning in stored.Warnings)
+            _observer.Note(warning);
+        return Describe(stored, finished);
+    }
+
+    /// <summary>Saves the model and the result, and then waits for the other models.</summary>
+    /// <param name="findings">What the checks found at single hospitals.</param>
+    /// <returns>The report with the comparison.</returns>
+    public async Task<ReportView> CompareAsync(
+        ReportView report, FinishedJob finished, List<string> findings, SimulatedPrivacy privacy,
+        CancellationToken cancel)
+    {
+        var result = finished.Result;
+        var model = TrainedModel.Read(result, finished.Weights.As(Model.Facts.Layout));
+        _results.WriteModel(_rounds.Lines, model);
+        _results.WriteResult(result);
+        if (_others is { IsCompleted: false })
+            _observer.Note("The model is saved. The models for the comparison are not ready yet.");
+
+        var trial = await _tester.TestAsync(model.Weights, cancel);
+
+        // A program may send neither predictions nor metrics. Then there is nothing to compare.
+        var isMeasured = trial.All.Truth.Rows > 0 || trial.All.Own.Any(sums => sums.Patients > 0);
+        var compares = Compares && isMeasured;
+        var others = compares ? await TrainOthersAsync(cancel).WaitAsync(cancel) : Baselines.LeftOut(_job.Data);
+
+        var summary = RunMetrics.SummaryOf(_job, model, trial, _threshold, finished, others, privacy);
+        var remarks = ListRemarks(summary, result, trial, compares).ToList();
+        summary = summary with
+        {
+            Warnings = [.. result.Warnings.Select(warning => $"{warning}"), .. findings, .. remarks],
+            TestSha256 = RunIdentity.HashTest(_job, _threshold),
+            SetupSha256 = _identity.Setup,
+            PlanSha256 = $"{_identity.Job.Hash}",
+        };
+        var untold = result.Warnings.Where(one => !_rounds.Told.Contains(one.Text)).Select(one => $"{one}");
+        foreach (var note in untold.Concat(findings).Concat(remarks))
+            _observer.Note(note);
+        return report with
+        {
+            Notes = report.Notes.AddRange(remarks),
+            Comparison = CreateView(summary, result, model, trial, cancel),
+        };
+    }
+
+    public ComparedRun Describe(RunSummary summary, FinishedJob finished)
+    {
+        var words = CaseWords.Choose(_job.Opened.Source.Story, Model.Facts);
+        return new ComparedRun(summary, [.. _rounds.Lines], words, WasFinished(finished), _rounds.CommittedBefore)
+        {
+            Warning = Model.FindWarning(RoundRecord.ListIterations(finished.Rounds)),
+        };
+    }
+
+    public void Dispose() => Folder.Dispose();
+
+    private static HospitalCounts CountPatients(HospitalData hospital)
+    {
+        var train = hospital.Train;
+        var positives = Enumerable.Range(0, train.Rows).Where(row => train.Labels[row] == 1).Select(train.UnitOf);
+        return new HospitalCounts($"{hospital.Hospital}", train.Units, positives.Distinct().Count());
+    }
+
+    private bool WasFinished(FinishedJob finished) =>
+        _rounds.CommittedBefore == RoundRecord.ListIterations(finished.Rounds).Length;
+
+    // Repeating loses nothing: it gives the same rounds. But noise would cost budget, and a program may take days.
+    private bool CanRepeat()
+    {
+        if (HasProgram || _job.Run.Job.HasNoise)
+            return false;
+        var earlier = _results.Read()?.Summary;
+        if (earlier?.SetupSha256 != _identity.Setup || earlier.Rounds > Model.Schedule.LastRound)
+            return false;
+        return earlier.PlanSha256 != $"{_identity.Job.Hash}";
+    }
+
+    private Task<Baselines> TrainOthersAsync(CancellationToken cancel)
+    {
+        if (_others is not null)
+            return _others;
+        _observer.Note("The model is saved. "
+            + $"For the comparison, the program trains {_job.Data.Hospitals.Length + 1} other models.");
+        return _tester.TrainOthersAsync(cancel);
+    }
+
+    private IEnumerable<string> ListRemarks(RunSummary summary, JobResult result, Trial trial, bool compares)
+    {
+        if (trial.All.Truth.Rows > 0 && double.IsNaN(summary.Federated.Main ?? double.NaN))
+            yield return $"The {RunMetrics.NameMainMetric(Model)} cannot be computed, "
+                + "because no two test patients have outcomes that differ. Hold out more patients, or use --folds.";
+        if (result.KeptRound is { } kept)
+            yield return $"The job keeps the model of round {kept:#,0} of {summary.Rounds:#,0}."
+                + (compares ? " Nobody chose the other models in this way, so the comparison favours it." : "");
+        if (!trial.All.Undeclared.IsEmpty)
+            yield return "The job does not declare these metrics of the program, so they stay at the hospitals: "
+                + $"{PeerText.Safe(string.Join(", ", trial.All.Undeclared))}. Declare them in evaluation.metrics.";
+    }
+
+    private ComparisonView CreateView(
+        RunSummary summary, JobResult result, TrainedModel model, Trial trial, CancellationToken cancel)
+    {
+        var plural = ResultText.Capital(_job.Opened.Source.Story.Plural);
+        var view = new ComparisonView(
+            summary, [.. _rounds.Lines], [.. _job.Data.Hospitals.Select(CountPatients)], WriteCommand())
+        {
+            Pictures = trial.Pictures,
+            PatientsByHospital = HospitalsTable.Write(_job.Cohort, model.Form, plural),
+        };
+        if (trial.All.Truth.Rows == 0)
+            return view;
+        if (!HasProgram)
+            view = view with { Images = FillGallery(trial.All, cancel) };
+        var knowsMore = result.Metrics is null or { Outcome: OutcomeKind.Nothing }
+            || _job.Cohort.OfNoHospital.Count > 0;
+        if (knowsMore && summary.Patients.HeldOut > 0)
+            view = view with { Test = Model.Evaluate(trial.All, _threshold) };
+        return view;
+    }
+
+    private ImageGallery FillGallery(Predictions answers, CancellationToken cancel)
+    {
+        var gallery = new ImageGallery(answers, Model.Facts.Classes, _threshold);
+        var tests = Records.All(_job.Data.TestRecords);
+        if (tests.Table.Files is not { } files)
+            return gallery;
+        string[] names = [.. gallery.Rows.Select(row => files.Text(tests.Rows[row]) ?? "")];
+        var images = ImagePreviews.Create(names, _job.Opened.Source.Folders, cancel);
+        foreach (var (row, name, image) in gallery.Rows.Zip(names, images))
+            gallery.Add(row, name, image);
+        return gallery;
+    }
+
+    private string WriteCommand()
+    {
+        var set = string.Concat(_options.Overrides.Select(pair => $" --set {Quote($"{pair.Key}={pair.Value}")}"));
+        var data = _options.DataDirectory is { } directory ? $" --data {Quote(directory)}" : "";
+        var fold = _options.Fold is var (parts, part) ? $" --folds {parts}  # part {part + 1} is this model" : "";
+        return $"fedactors simulate {Quote(_options.JobFile)}{data}{set}{fold}";
+
+        // A shell would split or expand other characters.
+        static string Quote(string text) => text.All(one => char.IsLetterOrDigit(one) || "=./_-:,".Contains(one))
+            ? text
+            : $"'{text.Replace("'", @"'\''", StringComparison.Ordinal)}'";
+    }
+}
