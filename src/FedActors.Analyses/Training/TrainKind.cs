@@ -88,7 +88,7 @@ public sealed class TrainKind : AnalysisKind<TrainSettings>
             var regression = new TrainedRegression(job, inputs.JobIn);
             yield return regression;
             if (job.IsExactFit)
-                tests = tests.Select(test => new AfterExactFit(regression, inputs.JobIn, test));
+                tests = new Sequence(tests).Parts.Select(test => new AfterExactFit(regression, inputs.JobIn, test));
         }
         yield return new Sequence(tests);
     }

@@ -34,6 +34,10 @@ public sealed class Sequence : IAnalysis
         };
     }
 
+    /// <summary>None of them is a sequence. All sequences of a job share one position, so a part must not hide one.
+    /// </summary>
+    public ImmutableArray<IAnalysis> Parts => _parts;
+
     public Disclosure Limits { get; }
 
     public VectorLengths Longest => _parts.Aggregate(default(VectorLengths), (most, part) => most.Join(part.Longest));
