@@ -32,7 +32,7 @@ internal sealed class OfficerCommands(Terminal terminal, Option<bool> json)
     {
         var job = Optional<string?>("--job", "NAME", "Approve only this job, which waits for you.");
         var version = Optional<int?>("--study-version", "N",
-            "The version that you have read. Nothing is approved if a newer one has arrived.");
+            "The version that you have read. Default: the one of the last 'study show'. No other one is approved.");
         var keys = Optional<string?>(
             "--new-keys", "CODE", "Accept the new keys of the study's members. 'study show' gives the code.");
         var removed = new Option<string?>("--unplanned-jobs") { Hidden = true };
@@ -176,13 +176,13 @@ internal sealed class OfficerCommands(Terminal terminal, Option<bool> json)
     /// <param name="job">Shows this job and its result instead of the page.</param>
     public void Show(string config, string study, string? job, bool isJson)
     {
-        var review = Open(config, officer: "").Review(study);
         if (job is null)
         {
-            var page = ApprovalPage.Write(review);
+            var page = ApprovalPage.Write(Open(config, officer: "").Show(study));
             terminal.Answer(isJson, page, $"{page}");
             return;
         }
+        var review = Open(config, officer: "").Review(study);
         var text = review.FindText(job);
         var kept = new KeptResults(review.Node.Data);
         var result = kept.Find($"{study}.{job}");

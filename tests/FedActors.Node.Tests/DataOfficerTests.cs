@@ -175,6 +175,18 @@ public sealed class DataOfficerTests : IDisposable
     }
 
     [Test]
+    public void An_amendment_cannot_slip_in_between_showing_a_study_and_approving_it()
+    {
+        Officer.Show("trial");
+        Receive("trial", plan => plan with { Version = 2, Reason = "More." });
+
+        Assert.That(FindRefusal(() => Officer.Approve("trial")), Is.EqualTo(HospitalFaults.DecisionImpossible));
+
+        Officer.Show("trial");
+        Assert.That(Officer.Approve("trial").Plan.Version, Is.EqualTo(2));
+    }
+
+    [Test]
     public void A_study_warns_of_later_opt_outs_until_it_is_renewed()
     {
         Officer.Approve("trial");

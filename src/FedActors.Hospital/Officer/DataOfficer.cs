@@ -36,6 +36,7 @@ public sealed class DataOfficer
     private readonly TimeProvider _clock;
     private readonly StudyBookFile _book;
     private readonly SnapshotStore _snapshots;
+    private readonly ShownVersions _shown;
 
     /// <param name="officer">The name that the decisions carry.</param>
     public DataOfficer(HospitalNode node, string officer, TimeProvider clock)
@@ -45,6 +46,7 @@ public sealed class DataOfficer
         _clock = clock;
         _book = new StudyBookFile(node.Data);
         _snapshots = new SnapshotStore(HospitalPatients.LocateSnapshots(node));
+        _shown = new ShownVersions(node.Data);
     }
 
     /// <summary>The <see cref="StudyReview.Stamp"/> of the page that the officer has read; null if there was no page.
@@ -55,14 +57,14 @@ public sealed class DataOfficer
     /// approval needs it if a member has a new key.</summary>
     public string? SeenKeys { get; init; }
 
-    /// <summary>The version that the officer has read; null if she has not said it. An approval is refused if another
-    /// one waits.</summary>
+    /// <summary>The version that the officer has read; null for the one of the last <see cref="Show"/>. An approval
+    /// is refused if another one waits.</summary>
     public int? SeenVersion { get; init; }
 
     /// <summary>Whether the officer uses the console. Its advice then names no option of a command.</summary>
     public bool IsInBrowser { get; init; }
 
-    /// <summary>Receives one sentence for each deletion.</summary>
+    /// <summary>Receives one sentence for each deletion, and for each failure that stops nothing.</summary>
     public Action<string> Log { get; init; } = _ => { };
 
     private StudyReader Reader => Readers.GetValue(_node.Analyses, analyses => new StudyReader(analyses.Create));
@@ -107,6 +109,16 @@ public sealed class DataOfficer
         }
     }
 
+    /// <summary>As <see cref="Review"/>, for a page that has no stamp. The next approval must be of this version.
+    /// </summary>
+    public StudyReview Show(string name)
+    {
+        var review = Review(name);
+        if (review.MayApprove && !_shown.Keep(name, review.Asked.Plan.Version))
+            Log("The node's folder cannot be written. To approve what you read, use the command on this page.");
+        return review;
+    }
+
     /// <summary>Approves a study or its amendment, for the keys that its members have now. It also allows exploring
     /// again. An approved study keeps its snapshot, unless the amendment adds a column.</summary>
     /// <param name="acceptsDifference">Whether the snapshot may differ from an earlier one by only a few
@@ -118,12 +130,22 @@ public sealed class DataOfficer
     public StudyReview Approve(string name, bool acceptsDifference = false)
     {
         var review = Glance(name);
-        var plan = review.Asked.Plan;
-        if (SeenVersion is { } seen && seen != plan.Version)
+        var version = review.Asked.Plan.Version;
+        if (FindSeenVersion(name) is { } seen && seen != version)
             throw new FaultException(new Fault(HospitalFaults.DecisionImpossible,
-                $"Nothing was changed. You have named version {seen}, but version {plan.Version} is to be decided.",
-                name,
+                $"Nothing was changed. You have read version {seen}, but version {version} is to be decided.", name,
                 "Run 'study show', and decide again."));
+        var approved = ApproveAsked(review, acceptsDifference);
+        _shown.Forget(name);
+        return approved;
+    }
+
+    // The stamp of a console's page covers the version.
+    private int? FindSeenVersion(string name) => Seen is null ? SeenVersion ?? _shown.Find(name) : SeenVersion;
+
+    private StudyReview ApproveAsked(StudyReview review, bool acceptsDifference)
+    {
+        var plan = review.Asked.Plan;
         if (review.Verdict != Verdict.Ended)
             RequireAccess(review.Study, review.Asked);
         var keys = AcceptKeys(review);
@@ -144,7 +166,7 @@ public sealed class DataOfficer
                 Keys = keys,
                 UnknownJobs = ListUnshownJobs(review.Study, review.Asked),
             });
-        return Review(name);
+        return Review(plan.Name);
     }
 
     /// <summary>Gives an approved study today's patients. If they differ, the jobs that have begun end, and exploring
