@@ -32,109 +32,68 @@ internal static class EncodeCommand
 
     private static CommandWithExample Create(Terminal terminal, Option<bool> json)
     {
-        var images = new Argument<string>("FOLDER|ZIP")
-        {
-            Description = "JPEG, PNG, TIFF and DICOM files, also in subfolders and in zips.",
-        };
-        var output = new Option<string>("--out")
-        {
-            Description = "The table: a column file, and the encoder's numbers in f1, f2 and so on.",
-            HelpName = "FILE.parquet",
-            Required = true,
-        };
-        var labels = new Option<string?>("--labels")
-        {
-            Description = "The list of labels, with a column file. The command names images without a label, and "
-                + "labels without an image.",
-            HelpName = "FILE.csv",
-        };
-        var model = new Option<string?>("--model")
-        {
-            Description = "The encoder. Default: a ResNet-18 that was trained with photographs.",
-            HelpName = "ENCODER.onnx",
-        };
-        var allowed = new Option<string?>("--allowed-encoders")
-        {
-            Description = "Only encoders with these hashes may run. 'fedactors policy encoders' prints the list of "
-                + "the hospital's policy. An empty list allows no encoder.",
-            HelpName = "SHA256,...",
-        };
-        var window = new Option<string?>("--window")
-        {
-            Description = "The greys to show, for images with more than 8 bits, for example -600,1500 for lungs in CT. "
-                + "Default: each image's own.",
-            HelpName = "CENTRE,WIDTH",
-        };
-        var size = new Option<int?>("--size")
-        {
-            Description = "Width and height for an encoder that takes images of any size. Default: 224.",
-            HelpName = "PIXELS",
-        };
-        var mean = new Option<string?>("--mean")
-        {
-            Description = "What the encoder expects to be subtracted from each pixel. Black is 0 and white is 1. "
-                + "Default with --model: 0.485,0.456,0.406.",
-            HelpName = "NUMBERS",
-        };
-        var deviation = new Option<string?>("--deviation")
-        {
-            Description = "What it expects each pixel to be divided by afterwards. "
-                + "Default with --model: 0.229,0.224,0.225.",
-            HelpName = "NUMBERS",
-        };
+        var options = new Options();
         var command = new CommandWithExample(
             "encode",
             "Turns each image into a row of numbers. An interrupted command continues where it stopped.",
             "fedactors-images encode scans --out scans.parquet")
-        { images, output, labels, model, allowed, window, size, mean, deviation };
+        {
+            options.Images, options.Output, options.Labels, options.Model, options.Allowed, options.Window,
+            options.Size, options.Mean, options.Deviation,
+        };
         command.SetAction((parsed, stop) =>
         {
-            var started = terminal.Clock.GetTimestamp();
-            var path = parsed.GetValue(output)!;
-            var labelled = parsed.GetValue(labels) is { } list ? LabelCheck.FilesIn(list, needsLabel: true) : null;
-            using var files = new ImageFiles(parsed.GetValue(images)!, except: path);
-            using var encoder = new Encoder(
-                parsed.GetValue(model), sha256 => Check(parsed.GetValue(allowed), sha256),
-                own => ScaleOf(own, parsed.GetValue(mean), parsed.GetValue(deviation)), parsed.GetValue(size));
-            var result = ImageEncoding.Run(
-                files, encoder, WindowOf(parsed.GetValue(window)), path, Progress(terminal, files.Names.Length), stop);
-            var isJson = parsed.GetValue(json);
-            if (result.Rows == 0)
-            {
-                Tell(terminal.ProgressText, result);
-                throw new FaultException(new Fault(ImageFaults.NoImageEncoded,
-                    $"None of the {files.Names.Length:#,0} files is an image that can be read.",
-                    parsed.GetValue(images)!, "Give a folder or zip with JPEG, PNG, TIFF or DICOM files."));
-            }
-            var check = labelled is null ? null : LabelCheck.Of(LabelCheck.FilesIn(path), labelled);
-            if (isJson)
-                terminal.OutputText.WriteLine(JsonSerializer.Serialize(
-                    new
-                    {
-                        Out = path,
-                        result.Rows,
-                        encoder.Numbers,
-                        Encoder = new { File = encoder.Name, Sha256 = $"{encoder.Sha256}" },
-                        result.Kept,
-                        BurntIn = result.Encoded.Count(file => file.Facts.HasBurntInText),
-                        Notes = NotesOf(result),
-                        result.Skipped,
-                        Labels = check,
-                        DurationSeconds = terminal.Clock.GetElapsedTime(started).TotalSeconds,
-                    },
-                    ResultJson.Indented));
-            else
-            {
-                terminal.OutputText.WriteLine(
-                    $"{path} has {result.Rows:#,0} images with {encoder.Numbers:#,0} numbers each.");
-                terminal.OutputText.WriteLine($"Encoder: {encoder.Name}, SHA-256 {encoder.Sha256}");
-                Tell(terminal.OutputText, result);
-                if (check is not null)
-                    Tell(terminal.OutputText, check);
-            }
+            Encode(terminal, options, parsed, parsed.GetValue(json), stop);
             return Task.FromResult((int)ExitCode.Done);
         });
         return command;
+    }
+
+    private static void Encode(
+        Terminal terminal, Options options, ParseResult parsed, bool isJson, CancellationToken stop)
+    {
+        var started = terminal.Clock.GetTimestamp();
+        var (images, path) = (parsed.GetValue(options.Images)!, parsed.GetValue(options.Output)!);
+        var labelled = parsed.GetValue(options.Labels) is { } list ? LabelCheck.FilesIn(list, needsLabel: true) : null;
+        using var files = new ImageFiles(images, except: path);
+        using var encoder = new Encoder(
+            parsed.GetValue(options.Model),
+            sha256 => Check(parsed.GetValue(options.Allowed), sha256),
+            own => ScaleOf(own, parsed.GetValue(options.Mean), parsed.GetValue(options.Deviation)),
+            parsed.GetValue(options.Size));
+        var window = WindowOf(parsed.GetValue(options.Window));
+        var result = ImageEncoding.Run(files, encoder, window, path, Progress(terminal, files.Names.Length), stop);
+        if (result.Rows == 0)
+        {
+            Tell(terminal.ProgressText, result);
+            throw new FaultException(new Fault(ImageFaults.NoImageEncoded,
+                $"None of the {files.Names.Length:#,0} files is an image that can be read.", images,
+                "Give a folder or zip with JPEG, PNG, TIFF or DICOM files."));
+        }
+        var check = labelled is null ? null : LabelCheck.Of(LabelCheck.FilesIn(path), labelled);
+        if (isJson)
+        {
+            var document = new
+            {
+                Out = path,
+                result.Rows,
+                encoder.Numbers,
+                Encoder = new { File = encoder.Name, Sha256 = $"{encoder.Sha256}" },
+                result.Kept,
+                BurntIn = result.Encoded.Count(file => file.Facts.HasBurntInText),
+                Notes = NotesOf(result),
+                result.Skipped,
+                Labels = check,
+                DurationSeconds = terminal.Clock.GetElapsedTime(started).TotalSeconds,
+            };
+            terminal.OutputText.WriteLine(JsonSerializer.Serialize(document, ResultJson.Indented));
+            return;
+        }
+        terminal.OutputText.WriteLine($"{path} has {result.Rows:#,0} images with {encoder.Numbers:#,0} numbers each.");
+        terminal.OutputText.WriteLine($"Encoder: {encoder.Name}, SHA-256 {encoder.Sha256}");
+        Tell(terminal.OutputText, result);
+        if (check is not null)
+            Tell(terminal.OutputText, check);
     }
 
     private static void Tell(TextWriter writer, EncodingResult result)
@@ -218,4 +177,66 @@ internal static class EncodeCommand
 
     private static FaultException Wrong(string option, string text, string expected) => new(new Fault(InputFaults.Usage,
         $"'{option} {text}': the value must be {expected}.", "command line", "See 'fedactors-images encode --help'."));
+
+    private sealed class Options
+    {
+        public Argument<string> Images { get; } = new("FOLDER|ZIP")
+        {
+            Description = "JPEG, PNG, TIFF and DICOM files, also in subfolders and in zips.",
+        };
+
+        public Option<string> Output { get; } = new("--out")
+        {
+            Description = "The table: a column file, and the encoder's numbers in f1, f2 and so on.",
+            HelpName = "FILE.parquet",
+            Required = true,
+        };
+
+        public Option<string?> Labels { get; } = new("--labels")
+        {
+            Description = "The list of labels, with a column file. The command names images without a label, and "
+                + "labels without an image.",
+            HelpName = "FILE.csv",
+        };
+
+        public Option<string?> Model { get; } = new("--model")
+        {
+            Description = "The encoder. Default: a ResNet-18 that was trained with photographs.",
+            HelpName = "ENCODER.onnx",
+        };
+
+        public Option<string?> Allowed { get; } = new("--allowed-encoders")
+        {
+            Description = "Only encoders with these hashes may run. 'fedactors policy encoders' prints the list of "
+                + "the hospital's policy. An empty list allows no encoder.",
+            HelpName = "SHA256,...",
+        };
+
+        public Option<string?> Window { get; } = new("--window")
+        {
+            Description = "The greys to show, for images with more than 8 bits, for example -600,1500 for lungs in CT. "
+                + "Default: each image's own.",
+            HelpName = "CENTRE,WIDTH",
+        };
+
+        public Option<int?> Size { get; } = new("--size")
+        {
+            Description = "Width and height for an encoder that takes images of any size. Default: 224.",
+            HelpName = "PIXELS",
+        };
+
+        public Option<string?> Mean { get; } = new("--mean")
+        {
+            Description = "What the encoder expects to be subtracted from each pixel. Black is 0 and white is 1. "
+                + "Default with --model: 0.485,0.456,0.406.",
+            HelpName = "NUMBERS",
+        };
+
+        public Option<string?> Deviation { get; } = new("--deviation")
+        {
+            Description = "What it expects each pixel to be divided by afterwards. "
+                + "Default with --model: 0.229,0.224,0.225.",
+            HelpName = "NUMBERS",
+        };
+    }
 }

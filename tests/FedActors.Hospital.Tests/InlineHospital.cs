@@ -54,7 +54,7 @@ internal sealed class InlineHospital(HospitalSite site) : IDisposable
                     Expected.Add(file);
                 else if (send.To == Peer.Parent)
                     Said.Add((IWireMessage)send.Message);
-                else if (send.Message is StudyProtocol.IQuestion question)
+                else if (send.Message is StudyProtocol.IStudyQuestion question)
                     Answer(question);
                 else
                     inputs.Enqueue((Work(send.Message), send.To == Peer.Self ? send.ReplyTo : send.To));
@@ -63,7 +63,7 @@ internal sealed class InlineHospital(HospitalSite site) : IDisposable
         return Said[known..];
     }
 
-    private void Answer(StudyProtocol.IQuestion question)
+    private void Answer(StudyProtocol.IStudyQuestion question)
     {
         _inbox ??= new StudyInbox(Site, Log.Add);
         if (_inbox.Receive(question) is { } answer)
@@ -74,7 +74,7 @@ internal sealed class InlineHospital(HospitalSite site) : IDisposable
     {
         SessionTask session => session.Run(),
         StepExecutor.Train train => (_trainer ??= new StepExecutor(Site, Log.Add)).RunAsync(train).AsTask().Result,
-        StepExecutor.Close => new Signal.ChildStopped(),
+        StepExecutor.CloseExecutor => new Signal.ChildStopped(),
         _ => task,
     };
 }

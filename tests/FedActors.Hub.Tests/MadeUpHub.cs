@@ -43,14 +43,14 @@ internal sealed class MadeUpHub(ImmutableArray<HospitalId> hospitals) : IHospita
         var offer = new Offer(state.Next, default, default, state.Serial + 1, IsGuarded: false, all, all);
         var made = new FederationEvent.OfferMade(DateTimeOffset.UnixEpoch, offer);
         var sum = new SealedSum(offer, [.. all.Select(Contribute)], vector);
-        var ended = new SupervisionProtocol.RoundEnded(sum, Iteration: 0, [.. stored ?? new int[all.Length]], []);
+        var ended = new SupervisionProtocol.RoundClosed(sum, Iteration: 0, [.. stored ?? new int[all.Length]], []);
         return [made, state.Apply(made).Commit(ended, ledgers: [], all, mostBytes, made.At)];
     }
 
     /// <summary>The first events of the job "job".</summary>
     public static FederationEvent[] Begin(ImmutableArray<HospitalId> hospitals) =>
     [
-        new FederationEvent.JobAccepted(DateTimeOffset.UnixEpoch, "job", Signed: default, hospitals),
+        new FederationEvent.JobOpened(DateTimeOffset.UnixEpoch, "job", Signed: default, hospitals),
         new FederationEvent.GenerationBegun(
             DateTimeOffset.UnixEpoch, new GenerationName(default, default, hospitals, default)),
     ];

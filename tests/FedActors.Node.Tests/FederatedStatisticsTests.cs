@@ -274,8 +274,8 @@ public sealed class FederatedStatisticsTests : IAsyncDisposable
     private static Task<SchedulerProtocol.Ended> EndOf(NodeHost hub) =>
         hub.Scheduler.Ask<SchedulerProtocol.Ended>(new SchedulerProtocol.WhenEnded(), TimeSpan.FromSeconds(60));
 
-    private Task<SchedulerProtocol.Accepted> Submit(NodeHost hub, string job) =>
-        hub.Scheduler.Ask<SchedulerProtocol.Accepted>(
+    private Task<SchedulerProtocol.CommandAccepted> Submit(NodeHost hub, string job) =>
+        hub.Scheduler.Ask<SchedulerProtocol.CommandAccepted>(
         _federation.Study.SignJob(job), TimeSpan.FromSeconds(10));
 
     // The same file is a job of the federation and of a simulation. A simulation also tests its model, here on two

@@ -137,7 +137,7 @@ public sealed class FederationTests : IAsyncDisposable
             await federation.StartHospital(hospital);
 
         var submit = federation.Study.SignJob(further);
-        await hub.Scheduler.Ask<SchedulerProtocol.Accepted>(submit, TimeSpan.FromSeconds(60));
+        await hub.Scheduler.Ask<SchedulerProtocol.CommandAccepted>(submit, TimeSpan.FromSeconds(60));
 
         async Task<string> Jobs() => string.Concat(
             (await hub.Scheduler.Ask<SchedulerProtocol.View>(new SchedulerProtocol.ViewWanted(),
@@ -156,7 +156,7 @@ public sealed class FederationTests : IAsyncDisposable
         await hub.Scheduler.Ask<SchedulerProtocol.Ended>(new SchedulerProtocol.WhenEnded(), TimeSpan.FromSeconds(60));
 
         var submit = _federation.Study.SignJob(further);
-        await hub.Scheduler.Ask<SchedulerProtocol.Accepted>(submit, TimeSpan.FromSeconds(10));
+        await hub.Scheduler.Ask<SchedulerProtocol.CommandAccepted>(submit, TimeSpan.FromSeconds(10));
         await hub.Scheduler.Ask<SchedulerProtocol.Ended>(new SchedulerProtocol.WhenEnded(), TimeSpan.FromSeconds(60));
 
         var whole = _federation.WriteJob("whole", "training.rounds = 5");
@@ -191,7 +191,7 @@ public sealed class FederationTests : IAsyncDisposable
 
         async Task<string> Train(string job, JobStage stage)
         {
-            await hub.Scheduler.Ask<SchedulerProtocol.Accepted>(
+            await hub.Scheduler.Ask<SchedulerProtocol.CommandAccepted>(
                 _federation.Study.SignJob(job), TimeSpan.FromSeconds(10));
             var ended = await hub.Scheduler.Ask<SchedulerProtocol.Ended>(new SchedulerProtocol.WhenEnded(),
                 TimeSpan.FromSeconds(60));
@@ -223,7 +223,7 @@ public sealed class FederationTests : IAsyncDisposable
         var further = _federation.WriteJob("further", "start-from = nobody");
         var hub = await _federation.StartHubWith("small");
 
-        var refused = await hub.Scheduler.Ask<SchedulerProtocol.Refused>(
+        var refused = await hub.Scheduler.Ask<SchedulerProtocol.CommandRefused>(
             _federation.Study.SignJob(further),
             TimeSpan.FromSeconds(10));
 

@@ -134,7 +134,7 @@ public sealed class NewAnalysisTests : IAsyncDisposable
         var outline = PaperStudy.DrawOutline(job, Extended.Create);
         var signed = new SignedJob(_study.Hash, job, outline, NeedsAll: !outline.HasNoise, author.Name)
             .SignedBy(author.SiteKey);
-        await Hub.Scheduler.Ask<SchedulerProtocol.Accepted>(new SchedulerProtocol.Submit(signed, name), Timeout);
+        await Hub.Scheduler.Ask<SchedulerProtocol.CommandAccepted>(new SchedulerProtocol.Submit(signed, name), Timeout);
         await Hub.Scheduler.Ask<SchedulerProtocol.Ended>(new SchedulerProtocol.WhenEnded(), Timeout);
         return (await Hub.Operators!.JobAsync(name, default)).Job;
     }

@@ -217,7 +217,7 @@ public sealed class NewKeyTests : StudyFixture
         Ask($"study show trial --identity {identity}")["hospitals"]!.AsArray().Select(one => $"{one!["answer"]}"));
 
     // Submits test.conf with the hash of its weights, but without the weights.
-    private async Task<SchedulerProtocol.Refused> NameWeightsAsync(NodeHost hub, string person, string name)
+    private async Task<SchedulerProtocol.CommandRefused> NameWeightsAsync(NodeHost hub, string person, string name)
     {
         var study = (await hub.Operators!.ViewAsync(default)).Studies.Single(one => one.Plan.Name == name);
         var job = JobSubmission.Prepare(JobFile.Open(In("test.conf"), []), study.Plan).Job;
@@ -225,6 +225,6 @@ public sealed class NewKeyTests : StudyFixture
         var outline = PaperStudy.DrawOutline(job, AnalysisCatalog.BuiltIn.Create);
         var signed = new SignedJob(study.Hash, job, outline, NeedsAll: !outline.HasNoise, person).SignedBy(author.SiteKey);
         var submit = new SchedulerProtocol.Submit(signed, "test.conf");
-        return await hub.Scheduler.Ask<SchedulerProtocol.Refused>(submit, TimeSpan.FromSeconds(60));
+        return await hub.Scheduler.Ask<SchedulerProtocol.CommandRefused>(submit, TimeSpan.FromSeconds(60));
     }
 }

@@ -252,7 +252,7 @@ public sealed class PrivateNodesTests : IAsyncDisposable
         await StopAll();
         using (var file = PrivacyLedgerFile.Open(_federation.LedgerFile("paris"), "ward", true, out _)!)
             Assert.That(file.Reconcile("Dr. Ode", "restored after a fire", null, 0, default, DateTimeOffset.UnixEpoch),
-                Is.InstanceOf<LedgerDecision.Accepted>());
+                Is.InstanceOf<LedgerDecision.Allowed>());
         Assert.That(_federation.LedgerOf("paris").Spent.Epsilon, Is.EqualTo(spent.Epsilon).Within(1e-9));
         ended = await EndOf(await StartAll("third"));
 

@@ -80,7 +80,7 @@ public sealed class Attacker : IAsyncDisposable
             try
             {
                 await Gateway.Ask<SessionProtocol.Challenge>(
-                    new SessionProtocol.Hello(member, default), TimeSpan.FromMilliseconds(300));
+                    new SessionProtocol.SessionHello(member, default), TimeSpan.FromMilliseconds(300));
                 return;
             }
             catch (AskTimeoutException)

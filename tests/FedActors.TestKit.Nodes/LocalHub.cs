@@ -33,7 +33,7 @@ public sealed class LocalHub(IActorRef gateway, HospitalFiles files, HospitalId 
         return this;
     }
 
-    public async Task<IWireMessage> AskAsync(SessionProtocol.IQuestion question, TimeSpan timeout,
+    public async Task<IWireMessage> AskAsync(SessionProtocol.ISessionQuestion question, TimeSpan timeout,
         CancellationToken stop)
     {
         if (question is SessionProtocol.MailWanted)
@@ -80,7 +80,7 @@ public sealed class LocalHub(IActorRef gateway, HospitalFiles files, HospitalId 
         }
     }
 
-    private async Task<IWireMessage> DisturbedAsync(SessionProtocol.IQuestion question, CancellationToken stop)
+    private async Task<IWireMessage> DisturbedAsync(SessionProtocol.ISessionQuestion question, CancellationToken stop)
     {
         var fate = _random is null ? 100 : (int)(_random.NextUniform() * 100) / 3;
         if (fate < _disturbed.Length)

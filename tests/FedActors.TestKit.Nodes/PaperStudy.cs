@@ -79,7 +79,7 @@ public sealed class PaperStudy
     public static JobProtocol.StartJob Start(Permit permit)
     {
         var hospitals = permit.Study.Plan.Hospitals;
-        var approval = new StudyProtocol.Answer(permit.Job.Hash, Verdict.Approved);
+        var approval = new StudyProtocol.RequestVerdict(permit.Job.Hash, Verdict.Approved);
         var consent = new Consent(hospitals, hospitals.ToImmutableDictionary(hospital => hospital, _ => approval));
         return new JobProtocol.StartJob(permit.Job, hospitals, consent) { SubmittedAt = DateTimeOffset.UtcNow };
     }

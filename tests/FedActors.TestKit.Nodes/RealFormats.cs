@@ -15,7 +15,7 @@ public static class RealFormats
 
     public static (string Manifest, byte[] Bytes) WriteEvent(object @event)
     {
-        JournalSerializer journal = @event is LedgersWitnessed ? AtHospital : AtHub;
+        JournalSerializer journal = @event is LedgerHeadsSeen ? AtHospital : AtHub;
         return (journal.Manifest(@event), journal.ToBinary(@event));
     }
 

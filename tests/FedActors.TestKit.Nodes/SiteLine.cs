@@ -31,7 +31,8 @@ public sealed class SiteLine : IAsyncDisposable
         var (tlsKey, key) = (PrivateFile.Read(office.KeyOf(site)), SiteKey.Own(PrivateFile.Read(office.KeyOf(site))));
         var hub = new HubClient(identity, [identity.HubAddress], new ProxyPlan(null, "", ""), TimeProvider.System);
         var nonce = Digest.Of(Guid.NewGuid().ToByteArray());
-        var challenge = (SessionProtocol.Challenge)await hub.AskAsync(new SessionProtocol.Hello(me, nonce), Timeout,
+        var challenge =
+            (SessionProtocol.Challenge)await hub.AskAsync(new SessionProtocol.SessionHello(me, nonce), Timeout,
             default);
         var session = SessionProtocol.SessionOf(me, nonce, challenge.HubNonce);
         var end = new SessionEndpoint(session, me, isHospital: true, key, identity.Roster.Coordinator, 1 << 20);

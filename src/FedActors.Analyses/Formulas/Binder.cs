@@ -207,6 +207,12 @@ internal sealed class Binder(Source source, DataDictionary dictionary)
         "!" => BindCondition(RequireArguments(call, 1)[0]).Test(value => value == 0),
         "&" => BindLogic(call, decisive: 0),
         "|" => BindLogic(call, decisive: 1),
+        var sign when Mirrored.ContainsKey(sign) => BindComparison(call),
+        _ => BindArithmetic(call),
+    };
+
+    private Expression BindArithmetic(Syntax call) => call.Token.Text switch
+    {
         "+" when call.Arguments.Length == 1 => Compute(call, 1, x => x[0]),
         "-" when call.Arguments.Length == 1 => Compute(call, 1, x => -x[0]),
         "+" => Compute(call, 2, x => x[0] + x[1]),
@@ -216,7 +222,6 @@ internal sealed class Binder(Source source, DataDictionary dictionary)
         "^" => Compute(call, 2, x => Math.Pow(x[0], x[1])),
         "pmin" => Compute(call, 2, x => Math.Min(x[0], x[1]), picks: true),
         "pmax" => Compute(call, 2, x => Math.Max(x[0], x[1]), picks: true),
-        var sign when Mirrored.ContainsKey(sign) => BindComparison(call),
         var name when Functions.TryGetValue(name, out var function) => Compute(call, 1, x => function(x[0])),
         var other => throw source.Refuse(call.Token.At, $"'{other}' cannot be used here.",
             $"Functions of a row are: I, factor, cut, is.na, ifelse, pmin, pmax, {string.Join(", ", Functions.Keys)}. "

@@ -189,17 +189,26 @@ public static partial class ColumnChecks
         var labels = target.Column.Length + target.Event.Length > 0
             ? table.Find(target.Column.Length > 0 ? target.Column : target.Event)
             : null;
+        return RepeatsNumber(column, target, table, labels, rows) ?? RepeatsLabel(column, target, labels, rows);
+    }
+
+    private static string? RepeatsNumber(Column column, TargetPlan target, Table table, Column? labels, int[] rows)
+    {
         var numbers = target.Kind is null or OutcomeKind.Real ? labels : null;
         if (target.Time.Length > 0)
             numbers = table.Find(target.Time);
-        if (numbers is { HoldsWords: false } && !column.HoldsWords)
-        {
-            var pairs = PairsOf(column, numbers, rows);
-            if (IsMultiple(pairs))
-                return $"gives the values of '{numbers.Name}' in other units, so it repeats the target";
-            if (HasSameOrder(pairs))
-                return $"orders the patients exactly as '{numbers.Name}' does, so it probably repeats the target";
-        }
+        if (numbers is not { HoldsWords: false } || column.HoldsWords)
+            return null;
+        var pairs = PairsOf(column, numbers, rows);
+        if (IsMultiple(pairs))
+            return $"gives the values of '{numbers.Name}' in other units, so it repeats the target";
+        if (HasSameOrder(pairs))
+            return $"orders the patients exactly as '{numbers.Name}' does, so it probably repeats the target";
+        return null;
+    }
+
+    private static string? RepeatsLabel(Column column, TargetPlan target, Column? labels, int[] rows)
+    {
         var hasClasses = target.Kind == OutcomeKind.Class || target.Kind is null && labels is { HoldsWords: true };
         if (labels is null || !hasClasses && (labels.IsText || target.Kind == OutcomeKind.Real))
             return null;
@@ -207,10 +216,9 @@ public static partial class ColumnChecks
         var labelled = rows.Where(row => !column.IsMissing(row))
             .Select(row => (Row: row, Label: labels.IsText ? labels.Code(row) : labels.Number(row)))
             .Where(one => hasClasses ? !labels.IsMissing(one.Row) : one.Label is 0 or 1);
-        return !hasClasses && GapsTellTarget(column, labels, rows)
-            || (column.HoldsWords ? WordsTellTarget(column, labelled, rows.Length) : TellsTarget(column, labelled))
-            ? $"alone tells '{labels.Name}' without an error, so it probably repeats the target"
-            : null;
+        var tells = !hasClasses && GapsTellTarget(column, labels, rows)
+            || (column.HoldsWords ? WordsTellTarget(column, labelled, rows.Length) : TellsTarget(column, labelled));
+        return tells ? $"alone tells '{labels.Name}' without an error, so it probably repeats the target" : null;
     }
 
     /// <summary>Why a column with two values seems to be made from a target of yes and no; null if it does not. Unlike

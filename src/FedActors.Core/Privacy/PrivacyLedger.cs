@@ -53,10 +53,10 @@ public abstract record LedgerDecision
 
     /// <param name="Records">The records to append, in this order and in one write. Can be empty.</param>
     /// <param name="Next">The ledger after the records are stored.</param>
-    public sealed record Accepted(ImmutableArray<LedgerRecord> Records, PrivacyLedger Next) : LedgerDecision;
+    public sealed record Allowed(ImmutableArray<LedgerRecord> Records, PrivacyLedger Next) : LedgerDecision;
 
     /// <param name="Reason">The reason, with the numbers that it is based on.</param>
-    public sealed record Refused(PrivacyRefusal Reason) : LedgerDecision;
+    public sealed record Denied(PrivacyRefusal Reason) : LedgerDecision;
 }
 
 /// <summary>A ledger that stores the records of each decision before it answers. All jobs of a hospital
@@ -181,19 +181,19 @@ public sealed class PrivacyLedger
     public LedgerDecision Charge(ChargeRequest request, PrivacyBudget limit, DateTimeOffset now)
     {
         if (Contradiction is { } witnessed)
-            return new LedgerDecision.Refused(new PrivacyRefusal.LedgerRollback(Head, witnessed));
+            return new LedgerDecision.Denied(new PrivacyRefusal.LedgerRollback(Head, witnessed));
         var grant = _newest.TryGetValue((request.Job, request.PlanHash), out var newest) ? _grants[newest] : null;
         if (grant is not null && grant.Terms != request.Terms)
-            return new LedgerDecision.Refused(new PrivacyRefusal.PlanChanged(request.Job));
+            return new LedgerDecision.Denied(new PrivacyRefusal.PlanChanged(request.Job));
         var isAhead = grant is not null && (request.Round, request.Attempt).CompareTo((grant.Round, grant.Attempt)) > 0;
         if (grant is { IsClosed: false } && (grant.Left > 0 ? request.Round >= grant.Round : isAhead))
             return grant.Left >= request.Releases
                 ? Accept(ListCharges(grant.Sequence))
-                : new LedgerDecision.Refused(new PrivacyRefusal.GrantExhausted(request.Job, grant.Terms.Releases));
+                : new LedgerDecision.Denied(new PrivacyRefusal.GrantExhausted(request.Job, grant.Terms.Releases));
         if (request.RunsOnce && Grants.Any(earlier => earlier.Job == request.Job && earlier.Counts))
-            return new LedgerDecision.Refused(new PrivacyRefusal.JobRepeated(request.Job));
+            return new LedgerDecision.Denied(new PrivacyRefusal.JobRepeated(request.Job));
         if (_spent.Admit(request.Terms, limit) is null)
-            return new LedgerDecision.Refused(
+            return new LedgerDecision.Denied(
                 new PrivacyRefusal.BudgetExhausted(Scope, SpentUnder(limit), request.Terms.Cost, limit));
         var granted = new LedgerEvent.Granted(now, request.Job, request.PlanHash, request.Terms, limit);
         return Accept([granted, .. ListCharges(Head.Sequence + 1)]);
@@ -322,10 +322,10 @@ public sealed class PrivacyLedger
             grants ?? _grants, newest ?? _newest, reconciled ?? _reconciled, spent ?? _spent,
             reconciledAt is null ? contradiction ?? Contradiction : null, reconciledAt ?? ReconciledAt);
 
-    private LedgerDecision.Accepted Accept(params ReadOnlySpan<LedgerEvent> events) =>
+    private LedgerDecision.Allowed Accept(params ReadOnlySpan<LedgerEvent> events) =>
         AcceptAt(Head.Sequence + 1, events);
 
-    private LedgerDecision.Accepted AcceptAt(long sequence, params ReadOnlySpan<LedgerEvent> events)
+    private LedgerDecision.Allowed AcceptAt(long sequence, params ReadOnlySpan<LedgerEvent> events)
     {
         var records = ImmutableArray.CreateBuilder<LedgerRecord>(events.Length);
         var next = this;
@@ -335,6 +335,6 @@ public sealed class PrivacyLedger
             records.Add(record);
             next = next.Apply(record);
         }
-        return new LedgerDecision.Accepted(records.ToImmutable(), next);
+        return new LedgerDecision.Allowed(records.ToImmutable(), next);
     }
 }

@@ -41,11 +41,7 @@ internal sealed class CodeColumns(DbConnection connection, ColumnUses uses, Func
         var asText = new List<string>();
         foreach (var (name, type) in SqlStatements.TryTypesOf(connection, $"FROM read_csv({arguments})"))
         {
-            // Other whole numbers keep their spelling anyway. A copied date needs no guess of its format.
-            var isText = mayAddTypes && (type == "BIGINT" && hexadecimal.Contains(name)
-                || type is "DATE" or "TIMESTAMP" && isCopied?.Invoke(name) == true && !uses.IsUsed(name)
-                || type is "DOUBLE" or "BOOLEAN" && (uses.IsOnlyText(name, type == "DOUBLE")
-                    || isCopied?.Invoke(name) == true && uses.IsUntouched(name)));
+            var isText = mayAddTypes && IsCode(name, type, hexadecimal);
             if (isText)
                 asText.Add($"{Sql.Text(name)}: 'VARCHAR'");
             _columns.Add(new CsvColumn(
@@ -56,6 +52,17 @@ internal sealed class CodeColumns(DbConnection connection, ColumnUses uses, Func
         }
         return asText.Count == 0 ? "" : $", types = {{{string.Join(", ", asText)}}}";
     }
+
+    // Other whole numbers keep their spelling anyway. A copied date needs no guess of its format.
+    private bool IsCode(string name, string type, IReadOnlyCollection<string> hexadecimal) => type switch
+    {
+        "BIGINT" => hexadecimal.Contains(name),
+        "DATE" or "TIMESTAMP" => IsCopied(name) && !uses.IsUsed(name),
+        "DOUBLE" or "BOOLEAN" => uses.IsOnlyText(name, type == "DOUBLE") || IsCopied(name) && uses.IsUntouched(name),
+        _ => false,
+    };
+
+    private bool IsCopied(string name) => isCopied?.Invoke(name) == true;
 
     /// <summary>Checks the texts of JSON or Parquet files, and the mixed fields inside other fields.</summary>
     /// <param name="table">The call that reads the files.</param>

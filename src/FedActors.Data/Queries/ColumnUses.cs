@@ -179,7 +179,10 @@ internal sealed class ColumnUses
             _ => use,
         };
         _uses.AddRange(ColumnsIn(part).Select(column => (column, own)));
-        AddNames(part);
+        AddAliases(part);
+        AddRankings(part);
+        AddConversions(part);
+        AddComparisons(part);
         if (IsComparison(part) && OperandsOf(part) is [JsonObject first, .. var others] && others.All(IsWord)
             && IsCastToText(first) && first["child"]!["column_names"] is not null)
         {
@@ -190,6 +193,11 @@ internal sealed class ColumnUses
         if ($"{part["distinct"]}" == "true" || $"{part["function_name"]}" is "hash" or "format" or "printf"
             || part.Items("children").Any(IsCode))
             _uses.AddRange(part.Items("children").SelectMany(ColumnsIn).Select(column => (column, Use.Key)));
+        VisitFields(part, endsAsNumber);
+    }
+
+    private void VisitFields(JsonObject part, bool endsAsNumber)
+    {
         foreach (var (field, child) in part)
         {
             var before = _uses.Count;
@@ -202,7 +210,7 @@ internal sealed class ColumnUses
         }
     }
 
-    private void AddNames(JsonObject part)
+    private void AddAliases(JsonObject part)
     {
         if ($"{part["alias"]}" is { Length: > 0 } alias && part.ContainsKey("class"))
             _aliases.AddRange(ColumnsIn(part).Select(column => (column, alias)));
@@ -218,6 +226,10 @@ internal sealed class ColumnUses
                 from name in ColumnsIn(pair.Second).Append($"{pair.Second!["alias"]}")
                 where name.Length > 0
                 select (column, name));
+    }
+
+    private void AddRankings(JsonObject part)
+    {
         _sortsByPosition |= part.Items("orders").Any(one => $"{one!["expression"]!["class"]}" == "CONSTANT");
         var function = $"{part["function_name"]}";
         _ranked.AddRange((function switch
@@ -227,6 +239,11 @@ internal sealed class ColumnUses
             // Without partitions, a window usually only numbers the rows.
             _ => part.Items("partitions").Count > 0 ? part.Items("orders").Select(one => one!["expression"]) : [],
         }).SelectMany(ColumnsIn));
+    }
+
+    private void AddConversions(JsonObject part)
+    {
+        var function = $"{part["function_name"]}";
         if (part.ContainsKey("cast_type"))
             _converted.AddRange(ColumnsIn(part["child"]));
         else if (function is not ("" or "count" or "least" or "greatest" or "median") && !ColumnsIn(part).Any())
@@ -237,6 +254,10 @@ internal sealed class ColumnUses
             _unquoted.AddRange(ColumnsIn(part.Items("children").FirstOrDefault()));
         else if (part.ContainsKey("cast_type") && !IsCastToText(part))
             _unquoted.AddRange(ColumnsIn(part["child"]));
+    }
+
+    private void AddComparisons(JsonObject part)
+    {
         JsonNode?[] sides = [part["left"], part["right"], part["input"], part["lower"], part["upper"]];
         if (sides.Any(IsCode))
             _comparedWithText.AddRange(sides.SelectMany(ColumnsIn));

@@ -73,42 +73,55 @@ internal static partial class QueryFaults
     private static string FixOf(string message, PatientSource source)
     {
         var isServer = source.Database != PatientSource.Files;
-        var fix = message switch
-        {
-            _ when isServer && Has("byte sequence") => ServerEncoding,
-            _ when isServer && Has("permission denied") => "Ask the database's administrator to GRANT SELECT.",
-            _ when isServer && Has("does not exist") => "Check the name, and the types of the values beside it.",
-            _ when Has("not utf-8", "byte sequence") =>
-                "The file is not in UTF-8. Name its encoding: read_csv('FILE', encoding = 'latin-1').",
-            _ when Has("not latin-1") => "Save the file in UTF-8, and leave out the encoding.",
-            _ when Has("Table with name") =>
-                "Name a file with its ending, in single quotes. For a folder, write: FROM 'FOLDER/**/*.csv'.",
-            _ when Has("Schema mismatch") =>
-                "The files have different columns. If a column has another name in one file, correct the name. "
-                + "If it is missing there, write read_csv('FILES', union_by_name = true).",
-            _ when Has("Conversion Error: Malformed JSON") =>
-                "The query compares a text with a JSON field that has both numbers and texts. Write (FIELD ->> '$').",
-            _ when Has("Conversion Error") && !Has("CSV") && OtherThanCsv().IsMatch(source.Query) =>
-                "A value does not fit the type that the query needs. To treat such values as missing, write: "
-                + "TRY_CAST(COLUMN AS DOUBLE).",
-            _ when Has("Could not convert", "Conversion Error", "Column with name") =>
-                "A value does not fit its column's type. Set the type: read_csv('FILE', types = {'COLUMN': "
-                + "'VARCHAR'}), or name the texts that mean a missing value: nullstr = ['', 'NA', '?'].",
-            _ when Has("CSV Error", "sniffing", "CSV file") =>
-                "Describe the file: read_csv('FILE', delim = ';', quote = '\"', skip = 1, header = true). "
-                + @"If a name has two lines, add new_line = '\r\n' or '\n'. If files differ, add union_by_name = true.",
-            _ when Has("file system operations are disabled", "Permission Error") =>
-                "A query can read only the files that it names in FROM or in read_csv, in single quotes. "
-                + "It cannot write, and it has no network.",
-            _ when Has("Out of Memory") => "Select fewer columns or rows, or raise memory beside the query.",
-            _ when Has("not found in FROM clause", "does not exist") =>
-                "Check the name. 'fedactors data describe FILE' lists the columns of a file.",
-            _ when Has("Expected a single SELECT", "multiple commands") => "Write one SELECT without anything else.",
-            _ => "Correct the query at the place that the message names.",
-        };
+        var fix = (isServer ? FindServerFix(Has) : null) ?? FindQueryFix(Has, source);
         return source.MayQuote ? fix : $"{fix} 'fedactors doctor' shows the whole message on your screen.";
 
-        bool Has(params string[] parts) =>
-            parts.Any(part => message.Contains(part, StringComparison.OrdinalIgnoreCase));
+        bool Has(string[] parts) => parts.Any(part => message.Contains(part, StringComparison.OrdinalIgnoreCase));
     }
+
+    private static string? FindServerFix(Mentions has)
+    {
+        if (has("byte sequence"))
+            return ServerEncoding;
+        if (has("permission denied"))
+            return "Ask the database's administrator to GRANT SELECT.";
+        return has("does not exist") ? "Check the name, and the types of the values beside it." : null;
+    }
+
+    private static string FindQueryFix(Mentions has, PatientSource source)
+    {
+        return has switch
+        {
+            _ when has("not utf-8", "byte sequence") =>
+                "The file is not in UTF-8. Name its encoding: read_csv('FILE', encoding = 'latin-1').",
+            _ when has("not latin-1") => "Save the file in UTF-8, and leave out the encoding.",
+            _ when has("Table with name") =>
+                "Name a file with its ending, in single quotes. For a folder, write: FROM 'FOLDER/**/*.csv'.",
+            _ when has("Schema mismatch") =>
+                "The files have different columns. If a column has another name in one file, correct the name. "
+                + "If it is missing there, write read_csv('FILES', union_by_name = true).",
+            _ when has("Conversion Error: Malformed JSON") =>
+                "The query compares a text with a JSON field that has both numbers and texts. Write (FIELD ->> '$').",
+            _ when has("Conversion Error") && !has("CSV") && OtherThanCsv().IsMatch(source.Query) =>
+                "A value does not fit the type that the query needs. To treat such values as missing, write: "
+                + "TRY_CAST(COLUMN AS DOUBLE).",
+            _ when has("Could not convert", "Conversion Error", "Column with name") =>
+                "A value does not fit its column's type. Set the type: read_csv('FILE', types = {'COLUMN': "
+                + "'VARCHAR'}), or name the texts that mean a missing value: nullstr = ['', 'NA', '?'].",
+            _ when has("CSV Error", "sniffing", "CSV file") =>
+                "Describe the file: read_csv('FILE', delim = ';', quote = '\"', skip = 1, header = true). "
+                + @"If a name has two lines, add new_line = '\r\n' or '\n'. If files differ, add union_by_name = true.",
+            _ when has("file system operations are disabled", "Permission Error") =>
+                "A query can read only the files that it names in FROM or in read_csv, in single quotes. "
+                + "It cannot write, and it has no network.",
+            _ when has("Out of Memory") => "Select fewer columns or rows, or raise memory beside the query.",
+            _ when has("not found in FROM clause", "does not exist") =>
+                "Check the name. 'fedactors data describe FILE' lists the columns of a file.",
+            _ when has("Expected a single SELECT", "multiple commands") => "Write one SELECT without anything else.",
+            _ => "Correct the query at the place that the message names.",
+        };
+    }
+
+    // Whether the database's message has one of these parts.
+    private delegate bool Mentions(params string[] parts);
 }

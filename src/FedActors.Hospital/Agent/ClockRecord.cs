@@ -16,7 +16,7 @@ public sealed record ClockRecord
 
     /// <summary>What the node's clock has shown.</summary>
     /// <param name="Age">The node's running time since then. No change of the clock affects it.</param>
-    public sealed record Reading(DateTimeOffset At, TimeSpan Age);
+    public sealed record ClockReading(DateTimeOffset At, TimeSpan Age);
 
     /// <summary>Whether the clock differed from the hub's at the last comparison.</summary>
     public bool IsWrong { get; init; }
@@ -26,7 +26,7 @@ public sealed record ClockRecord
 
     /// <summary>The first reading of each day, oldest first. Only the first one may have passed its probation.
     /// </summary>
-    public ImmutableArray<Reading> Readings { get; init; } = [];
+    public ImmutableArray<ClockReading> Readings { get; init; } = [];
 
     /// <summary>The latest time that has certainly come; 1970 if none is known.</summary>
     /// <param name="now">By the node's clock.</param>
@@ -57,7 +57,7 @@ public sealed record ClockRecord
         var readings = Readings.Where(reading => reading.At <= now)
             .Select(reading => reading with { Age = reading.Age + elapsed }).ToList();
         if (readings.Count == 0 || readings[^1].At.UtcDateTime.Date < now.UtcDateTime.Date)
-            readings.Add(new Reading(now, TimeSpan.Zero));
+            readings.Add(new ClockReading(now, TimeSpan.Zero));
         var lastProven = readings.FindLastIndex(reading => reading.Age >= Probation);
         return this with { Readings = [.. readings.Skip(lastProven)] };
     }

@@ -12,13 +12,13 @@ public sealed class HospitalJournal(ExtendedActorSystem system) : JournalSeriali
     /// <summary>The events. <see cref="ProtocolRecords"/> describes the parts that nodes also send.</summary>
     public static RecordSchema Records { get; } = new(
     [
-        Message<LedgersWitnessed>("heads-witnessed/1", "Heads"),
+        Message<LedgerHeadsSeen>("heads-witnessed/1", "Heads"),
         .. ProtocolRecords.Parts,
     ]);
 
     /// <summary>Tells Akka to store the events with this serializer.</summary>
     public static Config Config { get; } =
-        Bind<HospitalJournal>(typeof(LedgersWitnessed));
+        Bind<HospitalJournal>(typeof(LedgerHeadsSeen));
 
     public override int Identifier => 4104;
 }

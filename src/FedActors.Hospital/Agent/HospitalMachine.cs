@@ -78,9 +78,9 @@ public sealed class HospitalMachine : StateMachine
     /// <summary>The state of the journal.</summary>
     internal LedgerWitness Witness { get; private set; } = LedgerWitness.Empty;
 
-    public override void Apply(object @event) => Witness = Witness.Remember(((LedgersWitnessed)@event).Heads);
+    public override void Apply(object @event) => Witness = Witness.Remember(((LedgerHeadsSeen)@event).Heads);
 
-    public override object TakeSnapshot() => new LedgersWitnessed(Witness.ListAll());
+    public override object TakeSnapshot() => new LedgerHeadsSeen(Witness.ListAll());
 
     public override void Dispose()
     {
@@ -91,7 +91,7 @@ public sealed class HospitalMachine : StateMachine
 
     protected override void React(object input, Peer sender)
     {
-        if (input is StudyProtocol.IQuestion or WitnessProtocol.LedgersAsked && sender != _scheduler)
+        if (input is StudyProtocol.IStudyQuestion or WitnessProtocol.LedgersAsked && sender != _scheduler)
             AskKeeper(shown: null, sender);
         Dispatch(input, sender);
     }
@@ -101,7 +101,7 @@ public sealed class HospitalMachine : StateMachine
         CheckApprovalsIfOutdated();
         switch (input)
         {
-            case IRoundMessage or StudyProtocol.IQuestion when _awaitsWitnesses:
+            case IRoundMessage or StudyProtocol.IStudyQuestion when _awaitsWitnesses:
                 Hold(input, sender);
                 break;
             case WitnessProtocol.HeadsShown shown:
@@ -137,7 +137,7 @@ public sealed class HospitalMachine : StateMachine
                 LeaveEndedJobs(wanted);
                 AskInbox(wanted, sender);
                 break;
-            case StudyProtocol.IQuestion question when Site.Studies is not null:
+            case StudyProtocol.IStudyQuestion question when Site.Studies is not null:
                 AskInbox(question, sender);
                 break;
             case BookChanged changed:
@@ -314,14 +314,14 @@ public sealed class HospitalMachine : StateMachine
         if (others.Count == 0 || Site.Privacy is not { Ledger.Ledger: var ledger, Policy.Lifetime: var limit })
             return false;
         // The trainer reports what the ledger itself refuses.
-        if (ledger.Charge(request, limit, Now) is LedgerDecision.Refused)
+        if (ledger.Charge(request, limit, Now) is LedgerDecision.Denied)
             return false;
         foreach (var other in others.Where(other => !ledger.HasCharged(other)).ToArray())
         {
-            if (ledger.Charge(other, limit, Now) is LedgerDecision.Accepted accepted)
+            if (ledger.Charge(other, limit, Now) is LedgerDecision.Allowed accepted)
                 ledger = accepted.Next;
         }
-        return ledger.Charge(request, limit, Now) is LedgerDecision.Refused;
+        return ledger.Charge(request, limit, Now) is LedgerDecision.Denied;
     }
 
     internal void Compute(SessionTask task)

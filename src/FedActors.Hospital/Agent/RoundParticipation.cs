@@ -106,7 +106,7 @@ internal sealed class RoundParticipation(HospitalMachine hospital, Permit permit
         turn.Task = null;
         switch (result)
         {
-            case StepExecutor.Ready:
+            case StepExecutor.Prepared:
                 turn.Phase = Phase.Ready;
                 AnswerAgain(turn);
                 break;
@@ -117,7 +117,7 @@ internal sealed class RoundParticipation(HospitalMachine hospital, Permit permit
                 Reservation = null;
                 Enqueue(new SessionRequest.Mask(turn.Offer, turn.Round, trained.Update), turn.Sender);
                 break;
-            case StepExecutor.Refused { Reason: var refusal }:
+            case StepExecutor.PrivacyRefused { Reason: var refusal }:
                 Decline(turn, Objection.Of(refusal));
                 break;
             case StepExecutor.Unapproved unapproved:
@@ -131,7 +131,7 @@ internal sealed class RoundParticipation(HospitalMachine hospital, Permit permit
                 Effects.Error("{Hospital} releases nothing for {RoundId}: {Fault}", hospital.Id, turn.Offer.Id, fault);
                 Decline(turn, SessionCall.DescribeStorage(fault.Number));
                 break;
-            case StepExecutor.Failed failed:
+            case StepExecutor.StepFailed failed:
                 hospital.LogUnexpected(failed.Reason);
                 Decline(turn, new Objection(DropReason.Failed, UnexpectedDetail));
                 break;
@@ -160,7 +160,7 @@ internal sealed class RoundParticipation(HospitalMachine hospital, Permit permit
     {
         EndTurn();
         hospital.Trainers.Close(Name);
-        hospital.Compute(CreateTask(new SessionRequest.Close(), Peer.Nobody));
+        hospital.Compute(CreateTask(new SessionRequest.CloseSession(), Peer.Nobody));
         _task = null;
         // These belong to the job's next start, or somebody waits for their answer.
         while (_waiting.TryDequeue(out var next))
@@ -260,7 +260,7 @@ internal sealed class RoundParticipation(HospitalMachine hospital, Permit permit
             case SessionNews.StepDerived derived:
                 Begin(derived);
                 break;
-            case SessionNews.GenerationBegun:
+            case SessionNews.NewGeneration:
                 EndTurn();
                 break;
             case SessionNews.StorageDue:

@@ -41,7 +41,7 @@ public sealed class StepExecutor(HospitalSite site, Action<Effect.Log> log)
     }
 
     /// <summary>Machine → trainer. Free the job's patients and stop. Not answered.</summary>
-    public sealed record Close;
+    public sealed record CloseExecutor;
 
     /// <summary>Trainer → machine. How training for a round ended.</summary>
     public abstract record Result(Train Task);
@@ -54,13 +54,13 @@ public sealed class StepExecutor(HospitalSite site, Action<Effect.Log> log)
     public sealed record Trained(Train Task, byte[]? Update) : Result(Task);
 
     /// <summary>Data, program and ledger allow the round that the offer asks about.</summary>
-    public sealed record Ready(Train Task) : Result(Task);
+    public sealed record Prepared(Train Task) : Result(Task);
 
     /// <summary>The hospital's ledger does not allow the release. Nothing was computed.</summary>
-    public sealed record Refused(Train Task, PrivacyRefusal Reason) : Result(Task);
+    public sealed record PrivacyRefused(Train Task, PrivacyRefusal Reason) : Result(Task);
 
     /// <summary>The job has lost its approval while it waited. Nothing was computed.</summary>
-    public sealed record Unapproved(Train Task, StudyProtocol.Answer Answer) : Result(Task);
+    public sealed record Unapproved(Train Task, StudyProtocol.RequestVerdict Answer) : Result(Task);
 
     /// <summary>The hospital's data or programs do not fit the job. Nothing was computed.</summary>
     public sealed record Unfit(Train Task, Fault Fault) : Result(Task);
@@ -74,7 +74,7 @@ public sealed class StepExecutor(HospitalSite site, Action<Effect.Log> log)
     /// <summary>An unexpected exception. No update may leave. If a job with noise was reading patients, the book of
     /// studies has an incident now.</summary>
     /// <param name="Reason">Kind and place of the exception.</param>
-    public sealed record Failed(Train Task, string Reason) : Result(Task);
+    public sealed record StepFailed(Train Task, string Reason) : Result(Task);
 
     private readonly HashSet<string> _notes = [];                               // logged for the open job
     private OpenJob? _job;
@@ -105,7 +105,7 @@ public sealed class StepExecutor(HospitalSite site, Action<Effect.Log> log)
             var rules = ReadPrivacy();
             privacy = rules?.ForRound(site.Security.Key.Public);
             if (privacy is null)
-                return new Refused(task, rules?.Unavailable ?? new PrivacyRefusal.PolicyMissing());
+                return new PrivacyRefused(task, rules?.Unavailable ?? new PrivacyRefusal.PolicyMissing());
             privacy = privacy with { RunsOnce = !rules!.AllowsRepeats };
         }
         if (task.AsksOnly)
@@ -113,7 +113,7 @@ public sealed class StepExecutor(HospitalSite site, Action<Effect.Log> log)
         if (BeginJob(task) is { } objection)
             return new Unapproved(task, objection);
         if (privacy is not null && Charge(task, privacy) is { } refusal)
-            return new Refused(task, refusal);
+            return new PrivacyRefused(task, refusal);
         if (task.HasVector)
             return Release(task, update: null);
         if (privacy is null)
@@ -140,14 +140,14 @@ public sealed class StepExecutor(HospitalSite site, Action<Effect.Log> log)
     private SitePrivacy? ReadPrivacy() => site.ReadPrivacy?.Invoke() ?? site.Privacy;
 
     // Binds the job to its plan and its snapshot, and takes its cost from the study. Returns the objection, if any.
-    private StudyProtocol.Answer? BeginJob(Train task)
+    private StudyProtocol.RequestVerdict? BeginJob(Train task)
     {
         if (site.Studies is not { } studies)
             return null;
         // An earlier task may have begun the job with another plan, after the agent had accepted this offer.
         if (studies.Book.Read().FindJob(task.Offer.Id.Job)?.Begun?.Plan == task.Round.Run.Hash)
             return null;
-        StudyProtocol.Answer? answer = null;
+        StudyProtocol.RequestVerdict? answer = null;
         try
         {
             studies.Book.Write(book =>
@@ -171,7 +171,7 @@ public sealed class StepExecutor(HospitalSite site, Action<Effect.Log> log)
     private static Result CheckLedger(Train task, RoundPrivacy? privacy)
     {
         var refusal = privacy?.Try(task.Round.Price(task.Offer.Id));
-        return refusal is null ? new Ready(task) : new Refused(task, refusal);
+        return refusal is null ? new Prepared(task) : new PrivacyRefused(task, refusal);
     }
 
     // A refusal is not remembered: the hospital may have corrected its data before the next attempt.
@@ -214,17 +214,17 @@ public sealed class StepExecutor(HospitalSite site, Action<Effect.Log> log)
     private PrivacyRefusal? Charge(Train task, RoundPrivacy privacy)
     {
         var decision = privacy.Charge(task.Round.Price(task.Offer.Id));
-        if (decision is LedgerDecision.Refused refused)
+        if (decision is LedgerDecision.Denied refused)
             return refused.Reason;
         if (IsVerbose)
-            LogCharge(task.Offer, ((LedgerDecision.Accepted)decision).Next);
+            LogCharge(task.Offer, ((LedgerDecision.Allowed)decision).Next);
         return null;
     }
 
     // The ledger is charged. Only now does a job with noise read its patients.
     private async ValueTask<Result> AnswerWithNoiseAsync(Train task, NoiseSource noise)
     {
-        ReadingWatch.Reading? reading = null;
+        ReadingWatch.WatchedReading? reading = null;
         if (TryRecord(() => reading = site.Readings?.Begin(task.Offer.Id, task.LateFrom, task.Stop)) is { } unusable)
             return new NotRecorded(task, unusable);
         try
@@ -245,7 +245,7 @@ public sealed class StepExecutor(HospitalSite site, Action<Effect.Log> log)
         {
             var cause = e is IncidentException ? e.Message : UnexpectedError.Locate(e);
             reading?.Fail(cause);
-            return new Failed(task, cause);
+            return new StepFailed(task, cause);
         }
         finally
         {

@@ -64,7 +64,7 @@ internal sealed class StepExecutors(HospitalId hospital, int programsAtOnce, Rea
         if (_trainers.GetValueOrDefault(job) is not { IsClosing: false } trainer)
             return;
         trainer.IsClosing = true;
-        effects.Send(trainer.Child, new StepExecutor.Close());
+        effects.Send(trainer.Child, new StepExecutor.CloseExecutor());
     }
 
     public void OnAnswered(StepExecutor.Result result)

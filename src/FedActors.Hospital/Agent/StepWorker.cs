@@ -28,7 +28,7 @@ public sealed class StepWorker : ReceiveActor
             Watch = id => _log.IsInfoEnabled ? new ProgressLog(_log, site.Hospital, id) : null,
         };
         Receive<StepExecutor.Train>(task => Answer(RunAsync(site, task)));
-        Receive<StepExecutor.Close>(_ => Context.Stop(Self));
+        Receive<StepExecutor.CloseExecutor>(_ => Context.Stop(Self));
     }
 
     /// <summary>A failpoint: tests set it to hold a job before a round. No file or message can set it.</summary>
@@ -41,7 +41,7 @@ public sealed class StepWorker : ReceiveActor
     protected override void PreRestart(Exception reason, object message)
     {
         if (message is StepExecutor.Train task)
-            Sender.Tell(new StepExecutor.Failed(task, UnexpectedError.Locate(reason)));
+            Sender.Tell(new StepExecutor.StepFailed(task, UnexpectedError.Locate(reason)));
         base.PreRestart(reason, message);
     }
 

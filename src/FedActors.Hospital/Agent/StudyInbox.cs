@@ -32,7 +32,7 @@ public sealed class StudyInbox(HospitalSite site, Action<Effect.Log> log)
     private readonly HashSet<(Digest Request, FaultNumber? Number)> _logged = [];
 
     /// <summary>The reply to a question; null if it needs none.</summary>
-    public IWireMessage? Receive(StudyProtocol.IQuestion question) => question switch
+    public IWireMessage? Receive(StudyProtocol.IStudyQuestion question) => question switch
     {
         AnswersWanted wanted => new Answered(site.Hospital, wanted.Number, [.. Judge(wanted.Requests)]),
         StudyRelayed { Study: var study } => Sign(Keep(study.Hash, book => AdmitStudy(book, study))),
@@ -44,7 +44,7 @@ public sealed class StudyInbox(HospitalSite site, Action<Effect.Log> log)
 
     // Two jobs can each fit the rest of a budget or an allowance. All hospitals keep it for the earlier one. Otherwise
     // each job could get it at some hospitals, and neither would run.
-    private IEnumerable<Answer> Judge(ImmutableArray<Digest> requests)
+    private IEnumerable<RequestVerdict> Judge(ImmutableArray<Digest> requests)
     {
         var facts = site.GatherFacts();
         var book = _studies.Book.Read();
@@ -58,7 +58,7 @@ public sealed class StudyInbox(HospitalSite site, Action<Effect.Log> log)
                 if (new StudyJudge(_studies.Reader, ifAllBegin, facts).Judge(request).Verdict == Verdict.Approved)
                     ifAllBegin = ifAllBegin.Apply(judge.Begin(job, plan: default));
                 else
-                    answer = new Answer(request, Verdict.Pending,
+                    answer = new RequestVerdict(request, Verdict.Pending,
                         "The rest of the study's budget or allowance is kept for an earlier job.",
                         JobFaults.ApprovalPending);
             }
@@ -78,7 +78,7 @@ public sealed class StudyInbox(HospitalSite site, Action<Effect.Log> log)
         : answered with { Answers = [.. answered.Answers.Select(answer => answer.SignedBy(site.Security.Key))] };
 
     // The researchers should not wait for an officer who cannot approve.
-    private Answer AddObstacle(Answer answer, StudyEntry study)
+    private RequestVerdict AddObstacle(RequestVerdict answer, StudyEntry study)
     {
         if (answer.Verdict != Verdict.Pending || study.Approval is not null && study.Amendment is null)
             return answer;
@@ -98,7 +98,7 @@ public sealed class StudyInbox(HospitalSite site, Action<Effect.Log> log)
             [.. study.Jobs.Where(job => job.Begun is not null).Select(job => job.Name)]);
     }
 
-    private void TellOfficer(StudyBook book, Answer answer)
+    private void TellOfficer(StudyBook book, RequestVerdict answer)
     {
         if (answer.Verdict == Verdict.Pending && book.FindStudy(answer.Request) is { WasApproved: true } waiting
             && IsNews(answer))
@@ -110,7 +110,8 @@ public sealed class StudyInbox(HospitalSite site, Action<Effect.Log> log)
             + "--config NODE.conf'", [job.Name, job.Signed.Author, answer, study]));
     }
 
-    private bool IsNews(Answer answer) => _logged.Count < MostLogged && _logged.Add((answer.Request, answer.Number));
+    private bool IsNews(RequestVerdict answer) =>
+        _logged.Count < MostLogged && _logged.Add((answer.Request, answer.Number));
 
     private Answered? Keep(Digest request, Func<StudyBook, StudyEvent?> admit)
     {
@@ -156,17 +157,17 @@ public sealed class StudyInbox(HospitalSite site, Action<Effect.Log> log)
             _studies.OnEnded();
     }
 
-    private static Answer Explain(Digest request, Fault fault)
+    private static RequestVerdict Explain(Digest request, Fault fault)
     {
         // The fault itself names a path at the hospital.
         if (fault.Number == HospitalFaults.StudyBookUnusable)
-            return new Answer(
+            return new RequestVerdict(
                 request, Verdict.Pending, "This hospital cannot write its book of studies.", fault.Number);
 
         // A new members file may be on its way.
         if (fault.Number.IsAnyOf(JobFaults.SignerUnknown, JobFaults.ApprovalPending))
-            return new Answer(request, Verdict.Pending, fault.What, fault.Number);
-        return new Answer(request, Verdict.Refused, $"{fault.What} {fault.Fix}", fault.Number);
+            return new RequestVerdict(request, Verdict.Pending, fault.What, fault.Number);
+        return new RequestVerdict(request, Verdict.Refused, $"{fault.What} {fault.Fix}", fault.Number);
     }
 
     private StudyEvent.StudyReceived? AdmitStudy(StudyBook book, SignedStudy study)

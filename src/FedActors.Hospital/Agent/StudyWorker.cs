@@ -14,7 +14,7 @@ public sealed class StudyWorker : ReceiveActor
     {
         var log = Context.GetLogger();
         var inbox = new StudyInbox(site, line => MachineHost.Write(log, line));
-        Receive<StudyProtocol.IQuestion>(question =>
+        Receive<StudyProtocol.IStudyQuestion>(question =>
         {
             if (inbox.Receive(question) is { } answer)
                 Sender.Tell(answer);

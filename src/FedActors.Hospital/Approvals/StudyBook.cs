@@ -141,6 +141,12 @@ public sealed record StudyBook
             Put(study with { Snapshots = study.Snapshots.Remove(e.Snapshot) }),
         StudyEvent.JobDecided e when FindJob(e.Job) is { } job => Replace(job, job with { Decision = e }),
         StudyEvent.JobBegun e when FindJob(e.Job) is { Begun: null } job => Replace(job, job with { Begun = e }),
+        _ => FollowNode(@event),
+    };
+
+    // The events that belong to no single study.
+    private StudyBook FollowNode(StudyEvent @event) => @event switch
+    {
         StudyEvent.ReadingFailed e => this with { Incidents = Incidents.Add(e) },
         StudyEvent.IncidentAcknowledged e when Incidents.Find(e.Incident) is { } incident =>
             this with { Incidents = Incidents.Acknowledge(incident, e) },

@@ -17,23 +17,23 @@ namespace FedActors.Hospital.Approvals;
 public sealed class StudyJudge(StudyReader reader, StudyBook book, SiteFacts site)
 {
     /// <summary>The answer about a study or a job, by its hash.</summary>
-    public Answer Judge(Digest request)
+    public RequestVerdict Judge(Digest request)
     {
         if (book.Damage is not null)
-            return new Answer(request, Verdict.Pending,
+            return new RequestVerdict(request, Verdict.Pending,
                 "This hospital cannot read its decisions, so it releases nothing.", HospitalFaults.StudyBookUnusable);
         if (book.FindStudy(request) is { } study)
             return JudgeVersion(study, study.FindVersion(request)!);
         // The hub may have the same job with the signature of a newer key.
         if (book.FindJob(request) is { } job && job.Signed.IsGenuine(site.Roster))
             return JudgeJob(job);
-        return new Answer(request, Verdict.Unknown,
+        return new RequestVerdict(request, Verdict.Unknown,
             "This hospital has no such request from a current researcher.", JobFaults.SignerUnknown);
     }
 
     /// <summary>The answer about a job that is about to read patients.</summary>
     /// <param name="plan">As <see cref="CompiledJob.Hash"/>, with the job's start.</param>
-    public Answer Judge(string name, Digest plan)
+    public RequestVerdict Judge(string name, Digest plan)
     {
         var job = book.FindJob(name);
         var answer = Judge(job?.Hash ?? default);
@@ -43,7 +43,7 @@ public sealed class StudyJudge(StudyReader reader, StudyBook book, SiteFacts sit
     }
 
     /// <summary>Whether the people of a job's study may get its result. This does not need the job's author.</summary>
-    public Answer JudgeRelease(string name)
+    public RequestVerdict JudgeRelease(string name)
     {
         if (book.Damage is not null || book.FindJob(name) is not { } job)
             return Judge(default);
@@ -87,7 +87,7 @@ public sealed class StudyJudge(StudyReader reader, StudyBook book, SiteFacts sit
     }
 
     // A version beyond the one in force has its own answer.
-    private Answer JudgeVersion(StudyEntry study, SignedStudy version)
+    private RequestVerdict JudgeVersion(StudyEntry study, SignedStudy version)
     {
         var answer = JudgeStudy(study);
         answer = answer with { Request = version.Hash, Readers = ListReaders(study) };
@@ -124,34 +124,37 @@ public sealed class StudyJudge(StudyReader reader, StudyBook book, SiteFacts sit
 
     private static string NameOwners(ImmutableArray<MemberKey> keys) => string.Join(", ", keys.Select(key => key.Name));
 
-    private Answer JudgeStudy(StudyEntry study)
+    private RequestVerdict JudgeStudy(StudyEntry study)
     {
         var hash = study.Signed.Hash;
         var verdict = study.FindVerdict(site.Now);
         if (verdict is Verdict.Approved or Verdict.Pending && CheckAccess(study, study.Signed) is { } beyond)
-            return new Answer(hash, Verdict.Refused, $"{beyond.What} {beyond.Fix}", beyond.Number);
+            return new RequestVerdict(hash, Verdict.Refused, $"{beyond.What} {beyond.Fix}", beyond.Number);
         var reason = (study.Decisions.LastOrDefault() as StudyEvent.StudyRefused)?.Reason;
         return verdict switch
         {
-            Verdict.Approved when study.ListNewKeys(site.Roster) is [_, ..] keys => new Answer(hash, Verdict.Pending,
+            Verdict.Approved when study.ListNewKeys(site.Roster) is [_, ..] keys =>
+                new RequestVerdict(hash, Verdict.Pending,
                 $"The study waits for the data officer, because of a new key of {NameOwners(keys)}.",
                 JobFaults.ApprovalPending),
-            Verdict.Approved => new Answer(hash, verdict),
-            Verdict.Pending when study.Decisions.LastOrDefault() is StudyEvent.Restored => new Answer(hash, verdict,
+            Verdict.Approved => new RequestVerdict(hash, verdict),
+            Verdict.Pending when study.Decisions.LastOrDefault() is StudyEvent.Restored =>
+                new RequestVerdict(hash, verdict,
                 $"This hospital {book.Restore!.Describe()}. Its data officer must approve the study again.",
                 JobFaults.ApprovalPending),
             Verdict.Pending =>
-                new Answer(hash, verdict, "The study waits for the data officer.", JobFaults.ApprovalPending),
+                new RequestVerdict(hash, verdict, "The study waits for the data officer.", JobFaults.ApprovalPending),
             Verdict.Refused =>
-                new Answer(
+                new RequestVerdict(
                     hash, verdict, $"The data officer has refused the study. {reason}", StudyFaults.ApprovalRefused),
             Verdict.Withdrawn =>
-                new Answer(hash, verdict, $"The hospital has left the study. {reason}", StudyFaults.ApprovalRefused),
-            _ => new Answer(hash, verdict, study.DescribeEnd(), StudyFaults.StudyEnded),
+                new RequestVerdict(
+                    hash, verdict, $"The hospital has left the study. {reason}", StudyFaults.ApprovalRefused),
+            _ => new RequestVerdict(hash, verdict, study.DescribeEnd(), StudyFaults.StudyEnded),
         };
     }
 
-    private Answer JudgeJob(JobEntry job)
+    private RequestVerdict JudgeJob(JobEntry job)
     {
         var study = book.GetStudy(job);
         if (JudgeStudy(study) is { Verdict: not Verdict.Approved } unapproved)
@@ -168,7 +171,7 @@ public sealed class StudyJudge(StudyReader reader, StudyBook book, SiteFacts sit
         try
         {
             return JudgeOutline(job) ?? JudgeNoise(job, study) ?? JudgeStanding(job, study) ?? JudgeSource(job)
-                ?? new Answer(job.Hash, Verdict.Approved);
+                ?? new RequestVerdict(job.Hash, Verdict.Approved);
         }
         // A newer version may refuse a job that an older one has accepted.
         catch (FaultException e)
@@ -177,17 +180,17 @@ public sealed class StudyJudge(StudyReader reader, StudyBook book, SiteFacts sit
         }
     }
 
-    private Answer? JudgePolicyFile(JobEntry job) => site.PolicyFault is null
+    private RequestVerdict? JudgePolicyFile(JobEntry job) => site.PolicyFault is null
         ? null
         : Wait(job, HospitalFaults.PolicyUnusable, "This hospital's policy file has a fault, so it releases nothing.");
 
     // The hub schedules by the outline, and shows it to operators.
-    private Answer? JudgeOutline(JobEntry job) => job.Signed.Outline == Read(job).Run.Outline
+    private RequestVerdict? JudgeOutline(JobEntry job) => job.Signed.Outline == Read(job).Run.Outline
         ? null
         : Refuse(job, JobFaults.OfferNotSigned, "The job's outline does not follow from its settings. Submit it with "
             + "the version of FedActors that this hospital has.");
 
-    private Answer? JudgeRestore(JobEntry job, StudyEntry study)
+    private RequestVerdict? JudgeRestore(JobEntry job, StudyEntry study)
     {
         if (job.IsInBackup)
             return Refuse(job, StudyFaults.JobRunsOnce, "The job is done. Give a new job another name.");
@@ -199,7 +202,7 @@ public sealed class StudyJudge(StudyReader reader, StudyBook book, SiteFacts sit
         return null;
     }
 
-    private Answer? JudgeNoise(JobEntry job, StudyEntry study)
+    private RequestVerdict? JudgeNoise(JobEntry job, StudyEntry study)
     {
         if (!Read(job).HasNoise)
             return JudgeAccess(job, study);
@@ -216,12 +219,12 @@ public sealed class StudyJudge(StudyReader reader, StudyBook book, SiteFacts sit
         return null;
     }
 
-    private Answer? JudgeAccess(JobEntry job, StudyEntry study) =>
+    private RequestVerdict? JudgeAccess(JobEntry job, StudyEntry study) =>
         CheckAccess(study, study.Signed, Read(job)) is { } beyond
             ? Refuse(job, beyond.Number, $"{beyond.What} {beyond.Fix}")
             : null;
 
-    private Answer? JudgeStanding(JobEntry job, StudyEntry study)
+    private RequestVerdict? JudgeStanding(JobEntry job, StudyEntry study)
     {
         var standing = FindStanding(job);
         var excess = standing.FindExcess();
@@ -243,14 +246,14 @@ public sealed class StudyJudge(StudyReader reader, StudyBook book, SiteFacts sit
         return Wait(job, JobFaults.ApprovalPending, objection + refusal);
     }
 
-    private Answer? JudgeSource(JobEntry job) => FindStanding(job).FindUnseenSource() is { } source
+    private RequestVerdict? JudgeSource(JobEntry job) => FindStanding(job).FindUnseenSource() is { } source
         ? Wait(job, JobFaults.ApprovalPending,
             $"The job has no noise, and its model comes from job {source}. The data officer must approve {source} too.")
         : null;
 
-    private static Answer Wait(JobEntry job, FaultNumber number, string reason) =>
+    private static RequestVerdict Wait(JobEntry job, FaultNumber number, string reason) =>
         new(job.Hash, Verdict.Pending, reason, number);
 
-    private static Answer Refuse(JobEntry job, FaultNumber number, string reason) =>
+    private static RequestVerdict Refuse(JobEntry job, FaultNumber number, string reason) =>
         new(job.Hash, Verdict.Refused, reason.TrimEnd(), number);
 }

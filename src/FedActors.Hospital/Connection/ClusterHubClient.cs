@@ -17,7 +17,7 @@ public sealed class ClusterHubClient(ImmutableArray<IActorRef> gateways, IHubCli
     private int _asked;
 
     public async Task<IWireMessage> AskAsync(
-        SessionProtocol.IQuestion question, TimeSpan timeout, CancellationToken stop)
+        SessionProtocol.ISessionQuestion question, TimeSpan timeout, CancellationToken stop)
     {
         var gateway = gateways[_asked % gateways.Length];
         try

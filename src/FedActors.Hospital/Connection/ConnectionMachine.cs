@@ -22,17 +22,17 @@ public sealed class ConnectionMachine(
     : StateMachine
 {
     /// <summary>Host → machine. The first input.</summary>
-    public sealed record Start;
+    public sealed record StartConnection;
 
     /// <summary>Machine → inbox: a message of the hub. Inbox → machine: the agent's answer.</summary>
     /// <param name="Conversation">Stands for the hub's actor that asked.</param>
     /// <param name="Bytes">The size of the hub's message.</param>
-    public sealed record Letter(long Conversation, IWireMessage Message, int Bytes = 0);
+    public sealed record InboxMessage(long Conversation, IWireMessage Message, int Bytes = 0);
 
     /// <summary>Host → machine. A question has ended.</summary>
     /// <param name="Reply">The hub's message, or a <see cref="NoAnswer"/>.</param>
     /// <param name="Uptime">The time of a clock that nobody can set.</param>
-    public sealed record Answered(SessionProtocol.IQuestion Question, object Reply, TimeSpan Uptime);
+    public sealed record HubAnswered(SessionProtocol.ISessionQuestion Question, object Reply, TimeSpan Uptime);
 
     /// <summary>Why a question has no answer.</summary>
     /// <param name="WasCut">Whether the connection ended without an answer, as after a cut by a proxy.</param>
@@ -41,20 +41,20 @@ public sealed class ConnectionMachine(
     /// <summary>Host → machine. The end of a <see cref="FetchMembers"/>.</summary>
     /// <param name="Waiting">The answer that is read after the fetch, with the uptime of now.</param>
     /// <param name="Failure">Null if the fetch has succeeded.</param>
-    public sealed record Fetched(Answered Waiting, string? Failure);
+    public sealed record Fetched(HubAnswered Waiting, string? Failure);
 
     /// <summary>Host → machine. The hospital has a new members file.</summary>
     public sealed record MembersChanged;
 
-    /// <summary>Asks the hub. The machine gets one <see cref="Answered"/>.</summary>
+    /// <summary>Asks the hub. The machine gets one <see cref="HubAnswered"/>.</summary>
     /// <param name="Timeout">How long the answer may take.</param>
-    public sealed record AskHub(SessionProtocol.IQuestion Question, TimeSpan Timeout) : Effect;
+    public sealed record AskHub(SessionProtocol.ISessionQuestion Question, TimeSpan Timeout) : Effect;
 
     /// <summary>Fetches and accepts the hub's members file. The machine gets <see cref="Fetched"/>.</summary>
-    public sealed record FetchMembers(Answered Waiting) : Effect;
+    public sealed record FetchMembers(HubAnswered Waiting) : Effect;
 
     /// <summary>Starts the inbox for the messages of one lead of the hub.</summary>
-    public sealed record StartInbox(Peer.Child Child) : Effect.StartChild(Child);
+    public sealed record StartHubInbox(Peer.Child Child) : Effect.StartChild(Child);
 
     /// <summary>Says the hub's time, also if the clocks differ.</summary>
     public sealed record ReportHubTime(DateTimeOffset At) : Effect;
@@ -62,7 +62,7 @@ public sealed class ConnectionMachine(
     /// <summary>Lets a monitor see that the hub has answered at this time.</summary>
     public sealed record MarkHeard(DateTimeOffset At) : Effect;
 
-    private sealed record AskAgain(SessionProtocol.IQuestion Question);
+    private sealed record AskAgain(SessionProtocol.ISessionQuestion Question);
 
     /// <param name="Uptime">When the hub said this time.</param>
     private sealed record HubTime(DateTimeOffset At, TimeSpan Uptime);
@@ -100,7 +100,7 @@ public sealed class ConnectionMachine(
     private readonly Outbox _outbox = new(keepsLast: false, OutboxLimit);
     private readonly SessionLosses _losses = new();
     private long _inboxNumber;
-    private SessionProtocol.Hello? _hello;
+    private SessionProtocol.SessionHello? _hello;
     private SessionProtocol.Posted? _posted;
     private SessionProtocol.MailWanted? _wanted;
     private Leader? _leader;
@@ -117,11 +117,11 @@ public sealed class ConnectionMachine(
     {
         switch (input)
         {
-            case Start:
-                Effects.Add(new StartInbox(Inbox));
+            case StartConnection:
+                Effects.Add(new StartHubInbox(Inbox));
                 Connect();
                 break;
-            case Answered answered:
+            case HubAnswered answered:
                 FetchMembersFirst(answered);
                 break;
             case Fetched fetched:
@@ -131,7 +131,7 @@ public sealed class ConnectionMachine(
                 Ask(again.Question);
                 break;
             // A replaced inbox answers a former leader. The new leader gives the same numbers to other conversations.
-            case Letter answer when sender == Inbox:
+            case InboxMessage answer when sender == Inbox:
                 _outbox.Add(answer.Conversation, answer.Message);
                 Post();
                 break;
@@ -143,13 +143,13 @@ public sealed class ConnectionMachine(
 
     private void Connect() => Ask(NewSession());
 
-    private SessionProtocol.Hello NewSession()
+    private SessionProtocol.SessionHello NewSession()
     {
         var nonce = SessionProtocol.NewNonce(random);
         _posted = null;
         _wanted = null;
         _outbox.Restart(null);
-        return _hello = new SessionProtocol.Hello(hospital, nonce) { Version = SoftwareVersion.Text };
+        return _hello = new SessionProtocol.SessionHello(hospital, nonce) { Version = SoftwareVersion.Text };
     }
 
     // The office may have replaced the hub's key because it was stolen. Drop all messages that the old key signed.
@@ -164,7 +164,7 @@ public sealed class ConnectionMachine(
         return true;
     }
 
-    private void Ask(SessionProtocol.IQuestion question)
+    private void Ask(SessionProtocol.ISessionQuestion question)
     {
         if (!IsOpen(question))
             return;
@@ -173,11 +173,11 @@ public sealed class ConnectionMachine(
     }
 
     // Answers to questions of an earlier session no longer count.
-    private bool IsOpen(SessionProtocol.IQuestion question) => ReferenceEquals(question, _hello)
+    private bool IsOpen(SessionProtocol.ISessionQuestion question) => ReferenceEquals(question, _hello)
         || ReferenceEquals(question, _posted) || ReferenceEquals(question, _wanted);
 
     // The hub's next offer may name a hospital that has just joined. So the new file must arrive before the offer.
-    private void FetchMembersFirst(Answered answered)
+    private void FetchMembersFirst(HubAnswered answered)
     {
         if (IsOpen(answered.Question) && HintsAtNewerMembers(answered.Reply) && Now >= _nextFetch)
             Effects.Add(new FetchMembers(answered));
@@ -202,7 +202,7 @@ public sealed class ConnectionMachine(
         OnAnswered(fetched.Waiting);
     }
 
-    private void OnAnswered(Answered answered)
+    private void OnAnswered(HubAnswered answered)
     {
         if (LeaveFormerHub() || !IsOpen(answered.Question))
             return;
@@ -215,10 +215,10 @@ public sealed class ConnectionMachine(
             case (_, NoAnswer failure):
                 Retry(answered.Question, failure.Fault);
                 break;
-            case (SessionProtocol.Hello, _) when ProtocolVersion.CheckAnswer(answered.Reply) is { } mismatch:
+            case (SessionProtocol.SessionHello, _) when ProtocolVersion.CheckAnswer(answered.Reply) is { } mismatch:
                 Retry(answered.Question, mismatch);
                 break;
-            case (SessionProtocol.Hello, SessionProtocol.Challenge challenge):
+            case (SessionProtocol.SessionHello, SessionProtocol.Challenge challenge):
                 // Anybody gets a challenge. Only the next answer shows that the hub accepts this hospital.
                 if (RefusalOf(challenge, answered.Uptime) is { } refusal)
                     Retry(answered.Question, refusal);
@@ -295,7 +295,7 @@ public sealed class ConnectionMachine(
         _logged = null;
     }
 
-    private void Retry(SessionProtocol.IQuestion question, Fault trouble)
+    private void Retry(SessionProtocol.ISessionQuestion question, Fault trouble)
     {
         Log(trouble);
         AskLater(question);
@@ -315,7 +315,7 @@ public sealed class ConnectionMachine(
     }
 
     // Many hospitals lose their hub at the same moment. They must not all return at the same moment.
-    private void AskLater(SessionProtocol.IQuestion question)
+    private void AskLater(SessionProtocol.ISessionQuestion question)
     {
         Span<byte> jitter = stackalloc byte[1];
         random.Fill(jitter);
@@ -387,7 +387,7 @@ public sealed class ConnectionMachine(
         _outbox.Clear();
         Effects.Stop(Inbox);
         _inboxNumber++;
-        Effects.Add(new StartInbox(Inbox));
+        Effects.Add(new StartHubInbox(Inbox));
     }
 
     private void Post()
@@ -413,14 +413,14 @@ public sealed class ConnectionMachine(
         {
             case SessionStep.Whole whole:
                 if (WireSerializer.TryRead(whole.Manifest, whole.Bytes, out var message, out var reason))
-                    Effects.Send(Inbox, new Letter(whole.Conversation, message, whole.Bytes.Length));
+                    Effects.Send(Inbox, new InboxMessage(whole.Conversation, message, whole.Bytes.Length));
                 else
                     Effects.Warn("A message of the hub cannot be read: {Reason}", PeerText.Safe(reason));
                 return true;
-            case SessionStep.Refused refused:
+            case SessionStep.SessionRefused refused:
                 Effects.Warn("A message in the name of the hub is refused: {Reason}", refused.Reason);
                 return false;
-            case SessionStep.Broken broken:
+            case SessionStep.SessionBroken broken:
                 Effects.Warn("{Hospital} starts a new session with its hub: {Reason}", hospital, broken.Reason);
                 return false;
             case SessionStep.Known:

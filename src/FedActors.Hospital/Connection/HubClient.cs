@@ -94,7 +94,7 @@ public sealed class HubClient : IHubClient
     }
 
     public async Task<IWireMessage> AskAsync(
-        SessionProtocol.IQuestion question, TimeSpan timeout, CancellationToken stop)
+        SessionProtocol.ISessionQuestion question, TimeSpan timeout, CancellationToken stop)
     {
         var answer = await ExchangeAsync(question, timeout, stop);
         if (answer is SessionProtocol.NotLeading other
@@ -161,7 +161,7 @@ public sealed class HubClient : IHubClient
     }
 
     private async Task<IWireMessage> ExchangeAsync(
-        SessionProtocol.IQuestion question, TimeSpan timeout, CancellationToken stop, bool isRepeated = false)
+        SessionProtocol.ISessionQuestion question, TimeSpan timeout, CancellationToken stop, bool isRepeated = false)
     {
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(stop);
         limit.CancelAfter(timeout);

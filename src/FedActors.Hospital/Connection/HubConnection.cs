@@ -16,13 +16,13 @@ namespace FedActors.Hospital.Connection;
 /// A hospital's connection to its hub: see <see cref="ConnectionMachine"/>. Parent: the site. Child: the
 /// <see cref="HubInbox"/>.
 /// </summary>
-public sealed class HubConnection(HubConnection.Settings settings, IActorRef agent)
+public sealed class HubConnection(HubConnection.ConnectionSettings settings, IActorRef agent)
     : MachineActor(CreateMachine(settings), settings.Clock, new MachineHost(Context))
 {
     /// <summary>The settings of a connection.</summary>
     /// <param name="Roster">The current list of members.</param>
     /// <param name="Hub">How the hub is reached.</param>
-    public sealed record Settings(
+    public sealed record ConnectionSettings(
         HospitalId Hospital, SiteKey Key, Func<Roster> Roster, IHubClient Hub, IRandomSource Random, TimeProvider Clock)
     {
         /// <summary>A file whose time of change says when the hub last answered; null if nobody asks for it.</summary>
@@ -48,10 +48,10 @@ public sealed class HubConnection(HubConnection.Settings settings, IActorRef age
 
     private TimeSpan Uptime => settings.Clock.GetElapsedTime(_started);
 
-    public static Props Props(Settings settings, IActorRef agent) =>
+    public static Props Props(ConnectionSettings settings, IActorRef agent) =>
         Akka.Actor.Props.Create<HubConnection>(settings, agent);
 
-    protected override void PreStart() => OnReceive(new ConnectionMachine.Start());
+    protected override void PreStart() => OnReceive(new ConnectionMachine.StartConnection());
 
     protected override void PostStop()
     {
@@ -74,15 +74,15 @@ public sealed class HubConnection(HubConnection.Settings settings, IActorRef age
         {
             case ConnectionMachine.AskHub ask:
                 settings.Hub.AskAsync(ask.Question, ask.Timeout, _stopped.Token).PipeTo(Self,
-                    success: reply => new ConnectionMachine.Answered(ask.Question, reply, Uptime),
-                    failure: e => new ConnectionMachine.Answered(ask.Question, Describe(e), Uptime));
+                    success: reply => new ConnectionMachine.HubAnswered(ask.Question, reply, Uptime),
+                    failure: e => new ConnectionMachine.HubAnswered(ask.Question, Describe(e), Uptime));
                 break;
             case ConnectionMachine.FetchMembers fetch:
                 settings.FetchMembers(_stopped.Token).PipeTo(Self,
                     success: () => EndFetch(fetch, failure: null),
                     failure: e => EndFetch(fetch, e.GetBaseException().Message));
                 break;
-            case ConnectionMachine.StartInbox start:
+            case ConnectionMachine.StartHubInbox start:
                 Host.Start(start.Child, Akka.Actor.Props.Create<HubInbox>(settings, agent, _backlog));
                 break;
             case ConnectionMachine.ReportHubTime hub:
@@ -97,7 +97,7 @@ public sealed class HubConnection(HubConnection.Settings settings, IActorRef age
         }
     }
 
-    private static ConnectionMachine CreateMachine(Settings settings) =>
+    private static ConnectionMachine CreateMachine(ConnectionSettings settings) =>
         new(settings.Hospital, settings.Key, settings.Roster, settings.Random, settings.CheckExpiry);
 
     private static ConnectionMachine.NoAnswer Describe(Exception failure)

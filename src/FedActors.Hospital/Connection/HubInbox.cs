@@ -7,7 +7,7 @@ using FedActors.Protocol.Identity;
 using FedActors.Protocol.Messages;
 using FedActors.Protocol.SecureSum;
 using FedActors.Runtime.Transport;
-using Letter = FedActors.Hospital.Connection.ConnectionMachine.Letter;
+using InboxMessage = FedActors.Hospital.Connection.ConnectionMachine.InboxMessage;
 
 namespace FedActors.Hospital.Connection;
 
@@ -19,7 +19,7 @@ namespace FedActors.Hospital.Connection;
 /// </summary>
 internal sealed class HubInbox : ReceiveActor
 {
-    private sealed record Answer(Letter Letter) : INoSerializationVerificationNeeded;
+    private sealed record Answer(InboxMessage Letter) : INoSerializationVerificationNeeded;
 
     /// <param name="Bytes">Null if the file did not arrive.</param>
     private sealed record Fetched(Transfer Transfer, byte[]? Bytes, Exception? Failure)
@@ -30,18 +30,18 @@ internal sealed class HubInbox : ReceiveActor
     private const int PieceBytes = 1 << 18;
 
     private readonly ILoggingAdapter _log = Context.GetLogger();
-    private readonly HubConnection.Settings _settings;
+    private readonly HubConnection.ConnectionSettings _settings;
     private readonly IActorRef _agent;
     private readonly Backlog _backlog;
     private readonly Dictionary<string, Transfer> _downloads = [];
     private readonly Dictionary<string, Transfer> _uploads = [];
 
-    public HubInbox(HubConnection.Settings settings, IActorRef agent, Backlog backlog)
+    public HubInbox(HubConnection.ConnectionSettings settings, IActorRef agent, Backlog backlog)
     {
         _settings = settings;
         _agent = agent;
         _backlog = backlog;
-        Receive<Letter>(Admit);
+        Receive<InboxMessage>(Admit);
         Receive<Transfer>(BeginDownload);
         Receive<Answer>(answer => Send(answer.Letter));
         Receive<Fetched>(OnFetched);
@@ -54,7 +54,7 @@ internal sealed class HubInbox : ReceiveActor
             transfer.Stop.Cancel();
     }
 
-    private void Admit(Letter letter)
+    private void Admit(InboxMessage letter)
     {
         // Answers and the log repeat the job's name.
         if (letter.Message is IRoundMessage { Id.Job: var job } && !HospitalId.IsPlain(job))
@@ -67,7 +67,7 @@ internal sealed class HubInbox : ReceiveActor
             _agent.Tell(receipt);
     }
 
-    private void Route(Letter letter)
+    private void Route(InboxMessage letter)
     {
         switch (letter.Message)
         {
@@ -90,7 +90,7 @@ internal sealed class HubInbox : ReceiveActor
     }
 
     // The hub asks for the file when it has the message.
-    private void Send(Letter answer)
+    private void Send(InboxMessage answer)
     {
         if (answer.Message is not ICarriesPayload message || !message.GetPayload().IsLarge)
         {
@@ -235,7 +235,7 @@ internal sealed class HubInbox : ReceiveActor
             if (message is ExpectedFile file)
                 inbox.Tell(new Transfer(conversation, file.Message) { Length = file.Length }, sender);
             else
-                inbox.Tell(new Answer(new Letter(conversation, (IWireMessage)message)), sender);
+                inbox.Tell(new Answer(new InboxMessage(conversation, (IWireMessage)message)), sender);
         }
     }
 }

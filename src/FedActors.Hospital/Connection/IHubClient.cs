@@ -9,7 +9,7 @@ public interface IHubClient : IDisposable
 {
     /// <summary>Asks the hub a question.</summary>
     /// <param name="timeout">How long the answer may take.</param>
-    Task<IWireMessage> AskAsync(SessionProtocol.IQuestion question, TimeSpan timeout, CancellationToken stop);
+    Task<IWireMessage> AskAsync(SessionProtocol.ISessionQuestion question, TimeSpan timeout, CancellationToken stop);
 
     /// <summary>Reads a file of the hub. After an interruption, continues with the first missing byte.</summary>
     Task FetchAsync(Download file, CancellationToken stop);

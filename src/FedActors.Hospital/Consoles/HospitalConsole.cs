@@ -41,7 +41,7 @@ public sealed class HospitalConsole(IRunningHospital hospital, TimeProvider cloc
     {
         routes.MapGet("/", ShowInbox);
         routes.MapGet("/studies", (Visit visit) =>
-            visit.Show<StudiesPage>("Studies", UseFirstFile(visit).ListStudies()));
+            visit.Show<HospitalStudiesPage>("Studies", UseFirstFile(visit).ListStudies()));
         routes.MapGet("/releases", ShowReleases);
         routes.MapGet("/releases/all.csv", SendReleases);
         routes.MapGet("/datasets", ShowDatasetsAsync);
@@ -171,7 +171,8 @@ public sealed class HospitalConsole(IRunningHospital hospital, TimeProvider cloc
     }
 
     private IResult ShowStudy(Visit visit, string study) =>
-        visit.Show<StudyPage>($"Study {study}", new StudyPage.Model(Look(visit, study), _results, HasFindings));
+        visit.Show<HospitalStudyPage>(
+            $"Study {study}", new HospitalStudyPage.Model(Look(visit, study), _results, HasFindings));
 
     private bool HasFindings(string job) => Snapshots.ListFindings(job).Count > 0;
 
@@ -182,11 +183,12 @@ public sealed class HospitalConsole(IRunningHospital hospital, TimeProvider cloc
         var name = $"{study}.{job}";
         var result = _results.Find(name);
         var test = Snapshots.FindTest(name);
-        var model = new JobPage.Model(review, review.Read(job), text, result, test, Snapshots.ListFindings(name))
+        var model =
+            new HospitalJobPage.Model(review, review.Read(job), text, result, test, Snapshots.ListFindings(name))
         {
             Failure = _results.FindFailure(name),
         };
-        return visit.Show<JobPage>($"Job {job}", model);
+        return visit.Show<HospitalJobPage>($"Job {job}", model);
     }
 
     private IResult ShowReport(Visit visit, string study, string job)
@@ -217,7 +219,8 @@ public sealed class HospitalConsole(IRunningHospital hospital, TimeProvider cloc
         var node = ReadNode();
         var checks = check ? await hospital.CheckDatasetsAsync(node) : hospital.Datasets;
         var studies = CreateOfficer(node, visit).ListStudies();
-        return visit.Show<DatasetsPage>("Datasets", new DatasetsPage.Model(node, checks, check, studies));
+        return visit.Show<HospitalDatasetsPage>(
+            "Datasets", new HospitalDatasetsPage.Model(node, checks, check, studies));
     }
 
     private IResult ShowBudget(Visit visit) =>

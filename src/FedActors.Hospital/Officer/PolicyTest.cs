@@ -125,6 +125,6 @@ public sealed class PolicyTest(HospitalPolicy policy, AnalysisRun job)
             return new PrivacyRefusal.LedgerOfAnotherScope(policy.Scope, ledger.Scope);
         var grant = new CanonicalWriter("FA/policy-test/v2").Digest(job.Hash).Seal();
         var request = new ChargeRequest(job.Job.Name, grant, Round: 1, Attempt: 1, job.Budget!.Terms);
-        return (ledger.Charge(request, policy.Lifetime, now) as LedgerDecision.Refused)?.Reason;
+        return (ledger.Charge(request, policy.Lifetime, now) as LedgerDecision.Denied)?.Reason;
     }
 }

@@ -22,7 +22,7 @@ public sealed record RoundPrivacy(
     {
         foreach (var head in heads.Where(head => head.Hospital == hospital))
         {
-            if (Ledger.Witness(head, OwnKey, Clock.GetUtcNow()) is LedgerDecision.Refused disputed)
+            if (Ledger.Witness(head, OwnKey, Clock.GetUtcNow()) is LedgerDecision.Denied disputed)
                 return disputed.Reason;
         }
         // Otherwise the witnesses would leave the job, and the hospital with the old ledger would stay.
@@ -35,7 +35,7 @@ public sealed record RoundPrivacy(
         if (Ledger.Refusal is { } unusable)
             return unusable;
         var decision = Ledger.Ledger.Charge(Bound(request), Limit, Clock.GetUtcNow());
-        return (decision as LedgerDecision.Refused)?.Reason;
+        return (decision as LedgerDecision.Denied)?.Reason;
     }
 
     /// <summary>Stores the charge, if the ledger accepts it.</summary>

@@ -79,7 +79,7 @@ public sealed class LedgerCare(string path)
             RequireNews(ledger, correction);
         using var file = PrivacyLedgerFile.Open(path, ledger.Scope, isFlushed: true, out var refusal)
             ?? throw Refuse(refusal!);
-        if (file.Reconcile(person, reason, witness, shared, charge, now) is LedgerDecision.Refused refused)
+        if (file.Reconcile(person, reason, witness, shared, charge, now) is LedgerDecision.Denied refused)
             throw Refuse(refused.Reason);
         return file.Ledger;
     }

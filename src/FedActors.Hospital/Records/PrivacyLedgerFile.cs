@@ -155,12 +155,12 @@ public sealed class PrivacyLedgerFile : IStoredLedger
     public LedgerDecision Witness(SignedLedgerHead held, SitePublicKey own, DateTimeOffset now) => Append(ledger =>
     {
         if (held.Scope != ledger.Scope)
-            return new LedgerDecision.Accepted([], ledger);
+            return new LedgerDecision.Allowed([], ledger);
         var sequence = held.Head.Sequence;
         var hash = sequence == ledger.Head.Sequence ? ledger.Head.Hash : LedgerAfter(sequence)?.Head.Hash;
         var decision = ledger.Witness(held.Head, hash, now);
-        return decision is LedgerDecision.Accepted { Records.IsEmpty: false } && !held.IsSignedBy(own)
-            ? new LedgerDecision.Refused(new PrivacyRefusal.LedgerDisputed(held.Head))
+        return decision is LedgerDecision.Allowed { Records.IsEmpty: false } && !held.IsSignedBy(own)
+            ? new LedgerDecision.Denied(new PrivacyRefusal.LedgerDisputed(held.Head))
             : decision;
     });
 
@@ -196,7 +196,7 @@ public sealed class PrivacyLedgerFile : IStoredLedger
         if (reading.Ledger is not { } ledger)
             throw new InvalidDataException("Not even the first record of the ledger is valid.");
         var shared = sharedUpTo is { } record ? LedgerReading.Of(file, record).Ledger!.Head : ledger.Head;
-        var mended = (LedgerDecision.Accepted)ledger.Reconcile(@operator, reason, known, shared, charge, now);
+        var mended = (LedgerDecision.Allowed)ledger.Reconcile(@operator, reason, known, shared, charge, now);
         kept = Enumerable.Range(1, int.MaxValue)
             .Select(number => $"{path}.damaged-{number}").First(name => !File.Exists(name));
         File.Copy(path, kept);
@@ -246,9 +246,9 @@ public sealed class PrivacyLedgerFile : IStoredLedger
         lock (_gate)
         {
             if (_unusable is { } reason)
-                return new LedgerDecision.Refused(reason);
+                return new LedgerDecision.Denied(reason);
             var decision = decide(_ledger);
-            if (decision is not LedgerDecision.Accepted { Records.IsEmpty: false } accepted)
+            if (decision is not LedgerDecision.Allowed { Records.IsEmpty: false } accepted)
                 return decision;
             if (!IsUnchanged(_ledger.Head))
                 return RefuseAll(new PrivacyRefusal.LedgerReplaced());
@@ -300,13 +300,13 @@ public sealed class PrivacyLedgerFile : IStoredLedger
         }
     }
 
-    private LedgerDecision.Refused RefuseAll(PrivacyRefusal reason)
+    private LedgerDecision.Denied RefuseAll(PrivacyRefusal reason)
     {
         _unusable = reason;
-        return new LedgerDecision.Refused(reason);
+        return new LedgerDecision.Denied(reason);
     }
 
-    private LedgerDecision.Refused UndoWrite(long end, string reason)
+    private LedgerDecision.Denied UndoWrite(long end, string reason)
     {
         try
         {
@@ -317,7 +317,7 @@ public sealed class PrivacyLedgerFile : IStoredLedger
         {
             return RefuseAll(new PrivacyRefusal.LedgerUnavailable(reason));
         }
-        return new LedgerDecision.Refused(new PrivacyRefusal.LedgerUnavailable(reason));
+        return new LedgerDecision.Denied(new PrivacyRefusal.LedgerUnavailable(reason));
     }
 
     private static FileStream OpenLocked(string path)

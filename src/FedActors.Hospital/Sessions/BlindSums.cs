@@ -205,7 +205,7 @@ public sealed class BlindSums : ISumProtection
         var generation = greeting.Exchange.Complete(all.Parcels, _keys!, call.Site.ToSigner());
         EndGreeting();
         EndGeneration();
-        call.Tell(new SessionNews.GenerationBegun());
+        call.Tell(new SessionNews.NewGeneration());
         var reviewing = generation.Hellos.Where(hello => hello.Reviews).Select(hello => hello.Hospital);
         _automatic = _automatic.Union(generation.Members).Except(reviewing);
         // Without its key file, the hospital must not upload.
@@ -225,7 +225,7 @@ public sealed class BlindSums : ISumProtection
         ImmutableArray<SignedLedgerHead> heads =
             [.. generation.Hellos.Select(hello => hello.Ledger).OfType<SignedLedgerHead>()];
         if (call.Witness.NewsIn(heads.RemoveAll(head => head.Hospital == call.Hospital), call.Roster) is [_, ..] news)
-            call.Effects.Write(new LedgersWitnessed(news));
+            call.Effects.Write(new LedgerHeadsSeen(news));
     }
 
     private JobKeys LoadKeys(SessionCall call)

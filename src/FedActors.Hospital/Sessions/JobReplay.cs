@@ -130,7 +130,7 @@ internal sealed class JobReplay(ISumProtection protection)
     {
         var others = _heads.Where(head => head.Hospital != call.Hospital);
         if (call.Witness.NewsIn([.. others], call.Roster) is [_, ..] news)
-            call.Effects.Write(new LedgersWitnessed(news));
+            call.Effects.Write(new LedgerHeadsSeen(news));
         _heads.Clear();
         if (!IsStateDue)
             return;

@@ -137,7 +137,7 @@ public sealed class JobSession(ISumProtection protection) : IDisposable
             case SessionRequest.Store:
                 _replay.Store(call);
                 break;
-            case SessionRequest.Close:
+            case SessionRequest.CloseSession:
                 Close(call);
                 break;
         }

@@ -26,7 +26,7 @@ public sealed record Objection(DropReason Reason, string Detail, FaultNumber? Nu
 
     public static Objection Of(Fault fault) => new(DropReason.Refused, $"{fault}", fault.Number);
 
-    public static Objection Unapproved(StudyProtocol.Answer answer)
+    public static Objection Unapproved(StudyProtocol.RequestVerdict answer)
     {
         var reason = answer.Verdict == Verdict.Pending ? DropReason.ApprovalPending : DropReason.NotApproved;
         return new Objection(reason, $"{answer}", answer.Number);

@@ -47,7 +47,7 @@ public sealed class ReadingWatch(IStoredBook book, IJobStore store, TimeProvider
     /// <summary>A job is about to read patients. Dispose the answer when it has finished.</summary>
     /// <param name="lateFrom">A round that is cancelled from this time on has missed its deadline.</param>
     /// <exception cref="FaultException">The marker cannot be written, so the job must not read.</exception>
-    public Reading Begin(RoundId id, DateTimeOffset lateFrom, CancellationToken stop)
+    public WatchedReading Begin(RoundId id, DateTimeOffset lateFrom, CancellationToken stop)
     {
         lock (_writing)
         {
@@ -55,7 +55,7 @@ public sealed class ReadingWatch(IStoredBook book, IJobStore store, TimeProvider
             store.Write(id.Job, KeptFile.Reading, WriteMarker(id));
             _reading.Add(id.Job);
         }
-        return new Reading(this, id, lateFrom, stop);
+        return new WatchedReading(this, id, lateFrom, stop);
     }
 
     /// <summary>Makes a steered fit an incident, unless its job has an open one. A fault goes to the log, because the
@@ -162,14 +162,14 @@ public sealed class ReadingWatch(IStoredBook book, IJobStore store, TimeProvider
     }
 
     /// <summary>The time in which one round reads patients.</summary>
-    public sealed class Reading : IDisposable
+    public sealed class WatchedReading : IDisposable
     {
         private readonly ReadingWatch _watch;
         private readonly RoundId _id;
         private readonly DateTimeOffset _lateFrom;
         private readonly CancellationTokenRegistration _cancellation;
 
-        internal Reading(ReadingWatch watch, RoundId id, DateTimeOffset lateFrom, CancellationToken stop)
+        internal WatchedReading(ReadingWatch watch, RoundId id, DateTimeOffset lateFrom, CancellationToken stop)
         {
             _watch = watch;
             _id = id;

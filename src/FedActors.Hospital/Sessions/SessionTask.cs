@@ -41,7 +41,7 @@ public abstract record SessionRequest
     public sealed record Store : SessionRequest;
 
     /// <summary>Wipe all secrets. This is the session's last request.</summary>
-    public sealed record Close : SessionRequest;
+    public sealed record CloseSession : SessionRequest;
 }
 
 /// <summary>What a session tells its hospital's machine.</summary>
@@ -54,7 +54,7 @@ public abstract record SessionNews
         : SessionNews;
 
     /// <summary>No offer of an earlier key generation can be answered any more.</summary>
-    public sealed record GenerationBegun : SessionNews;
+    public sealed record NewGeneration : SessionNews;
 
     /// <summary>The session has answered, and wants a <see cref="SessionRequest.Store"/>.</summary>
     public sealed record StorageDue : SessionNews;

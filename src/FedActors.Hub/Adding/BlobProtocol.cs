@@ -17,7 +17,7 @@ namespace FedActors.Hub.Adding;
 public static class BlobProtocol
 {
     /// <summary>
-    /// Requester → store. The answer is <see cref="Stored"/> once the bytes are durable, or <see cref="Failed"/>.
+    /// Requester → store. The answer is <see cref="Stored"/> once the bytes are durable, or <see cref="BlobFailed"/>.
     /// </summary>
     public sealed record Put(Digest Name, ByteString Bytes, OwnedBlobs Owner)
     {
@@ -55,7 +55,7 @@ public static class BlobProtocol
     public sealed record Stored(Digest Name);
 
     /// <summary>
-    /// Requester → store. Answered by <see cref="Found"/>, <see cref="Missing"/> or <see cref="Failed"/>.
+    /// Requester → store. Answered by <see cref="Found"/>, <see cref="Missing"/> or <see cref="BlobFailed"/>.
     /// </summary>
     public sealed record Get(Digest Name);
 
@@ -65,5 +65,5 @@ public static class BlobProtocol
     public sealed record Missing(Digest Name);
 
     /// <summary>The database could not be read or written.</summary>
-    public sealed record Failed(Digest Name, string Reason);
+    public sealed record BlobFailed(Digest Name, string Reason);
 }

@@ -145,13 +145,13 @@ public sealed class BlobStore : ReceiveActor
         catch (DbException e)
         {
             _storage.Begin(e);
-            Sender.Tell(new Failed(name, e.Message));
+            Sender.Tell(new BlobFailed(name, e.Message));
             FormerLeader.EndsAt(e, Context.System);
         }
         // The requester closes its file if it has waited too long.
         catch (Exception e) when (e is IOException or ObjectDisposedException)
         {
-            Sender.Tell(new Failed(name, e.Message));
+            Sender.Tell(new BlobFailed(name, e.Message));
         }
     }
 

@@ -37,7 +37,7 @@ public static class GridReport
         return new OperatorReply(grid, view.HidesRounds ? ReviewScreen.Notice : WriteText(grid));
     }
 
-    private static Column Describe(CommittedSum record, ImmutableArray<HospitalId> hospitals)
+    private static Attempt Describe(CommittedSum record, ImmutableArray<HospitalId> hospitals)
     {
         const string NotInvited = "The round did not invite it. It was away or suspended, or it was not drawn.";
         var missing = hospitals.Except(record.Included).ToImmutableDictionary(
@@ -45,10 +45,10 @@ public static class GridReport
             hospital => record.Dropped.FirstOrDefault(drop => drop.Hospital == hospital) is { } drop
                 ? Explain(drop)
                 : NotInvited);
-        return new Column(record.Id.Round, Failure: null, missing);
+        return new Attempt(record.Id.Round, Failure: null, missing);
     }
 
-    private static Column Describe(FederationEvent.AttemptFailed failure) => new(
+    private static Attempt Describe(FederationEvent.AttemptFailed failure) => new(
         failure.Id.Round, failure.Reason,
         failure.Dropped.DistinctBy(drop => drop.Hospital).ToImmutableDictionary(drop => $"{drop.Hospital}", Explain));
 
@@ -70,7 +70,7 @@ public static class GridReport
             + TerminalTable.Of(["HOSPITAL", $"ROUNDS {columns[0].Round} TO {columns[^1].Round}", "LAST REASON"], rows);
     }
 
-    private static char Mark(Column column, string hospital)
+    private static char Mark(Attempt column, string hospital)
     {
         if (column.Missing.ContainsKey(hospital))
             return 'x';

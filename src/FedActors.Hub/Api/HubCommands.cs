@@ -38,6 +38,14 @@ public static class HubCommands
             ResumeJob own => JobCommands.ResumeAsync(hub, own, cancel),
             ExportJob own => JobResults.ExportAsync(hub, own, cancel),
             ListLetters own => JobResults.ListLettersAsync(hub, own, cancel),
+            ShowPrivacy own => JobCommands.PrivacyAsync(hub, own, cancel),
+            _ => AnswerOperatorAsync(hub, request, cancel),
+        };
+
+    // The commands about rounds, nodes and members.
+    private static Task<OperatorReply> AnswerOperatorAsync(
+        OperatorHub hub, OperatorRequest request, CancellationToken cancel) => request switch
+        {
             ListRounds own => RoundCommands.ListAsync(hub, own, cancel),
             ShowGrid own => GridReport.AnswerAsync(hub, own, cancel),
             ShowRound own => RoundCommands.ShowAsync(hub, own, cancel),
@@ -47,7 +55,6 @@ public static class HubCommands
             SuspendHospital own => NodeCommands.SuspendAsync(hub, own, cancel),
             ResumeHospital own => NodeCommands.ResumeAsync(hub, own, cancel),
             ShowCluster own => NodeCommands.ShowClusterAsync(hub, own, cancel),
-            ShowPrivacy own => JobCommands.PrivacyAsync(hub, own, cancel),
             VerifyAudit own => AuditCommands.VerifyAsync(hub, own, cancel),
             ListTrail own => MemberCommands.ListTrailAsync(hub, own, cancel),
             ListMembers own => MemberCommands.ListAsync(hub, own, cancel),

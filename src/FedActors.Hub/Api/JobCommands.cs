@@ -23,7 +23,7 @@ public static class JobCommands
         {
             WithWeights = request.WithWeights,
         };
-        var accepted = await hub.AskAsync<SchedulerProtocol.Accepted>(submit, cancel);
+        var accepted = await hub.AskAsync<SchedulerProtocol.CommandAccepted>(submit, cancel);
         var awaitsWeights = request.WithWeights && (await hub.JobAsync(accepted.Job, cancel)).Job.AwaitsWeights;
         if (accepted is { WasNew: true, Notice: null } && !awaitsWeights)
             await ThrowIfFailedAsync(hub, accepted.Job, cancel);

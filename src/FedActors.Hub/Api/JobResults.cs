@@ -98,7 +98,7 @@ public static class JobResults
             throw new FaultException(new Fault(HubFaults.NothingCommitted,
                 $"Job '{name}' has ended before it had a result.", name, "'job show' says why."));
 
-        await hub.AskAsync<SchedulerProtocol.Accepted>(new SchedulerProtocol.NewestModelWanted(name), cancel);
+        await hub.AskAsync<SchedulerProtocol.CommandAccepted>(new SchedulerProtocol.NewestModelWanted(name), cancel);
         while ((job = await hub.JobAsync(name, cancel)).Job.WantsNewestModel)
             await Task.Delay(JobCommands.PollInterval, hub.Clock, cancel);
         return job;

@@ -150,7 +150,7 @@ public sealed record OperatorHub(IActorRef Scheduler, Func<ImmutableArray<HubNod
             // The store reads the file, so the file must stay open even if the sender leaves.
             var keep = new SchedulerProtocol.KeepStart(job.Name, file);
             await AskAsync<BlobProtocol.Stored>(keep, ModelTimeout, CancellationToken.None);
-            await AskAsync<SchedulerProtocol.Accepted>(new SchedulerProtocol.StartKept(job.Name),
+            await AskAsync<SchedulerProtocol.CommandAccepted>(new SchedulerProtocol.StartKept(job.Name),
                 CancellationToken.None);
         }, cancel);
 
@@ -228,7 +228,7 @@ public sealed record OperatorHub(IActorRef Scheduler, Func<ImmutableArray<HubNod
         try
         {
             answer = Scheduler.IsNobody()
-                ? new SchedulerProtocol.NotLeading(IsBeginning: false)
+                ? new SchedulerProtocol.NoScheduler(IsBeginning: false)
                 : await Scheduler.Ask<object>(
                     question, _last.IsSilent || Storage() is not null ? ShortTimeout : timeout, cancel);
             _last.IsSilent = false;
@@ -240,14 +240,14 @@ public sealed record OperatorHub(IActorRef Scheduler, Func<ImmutableArray<HubNod
         }
         return answer switch
         {
-            SchedulerProtocol.NotLeading { IsBeginning: true } => throw NotReady(),
-            SchedulerProtocol.NotLeading => throw new FaultException(NotLeading()),
+            SchedulerProtocol.NoScheduler { IsBeginning: true } => throw NotReady(),
+            SchedulerProtocol.NoScheduler => throw new FaultException(NotLeading()),
             BlobProtocol.Missing missing => throw new FaultException(new Fault(
                 FileFaults.BlobDamaged, $"The stored part {missing.Name} of a result is missing or damaged.",
                 "", "Restore the hub's database from a backup.")),
-            BlobProtocol.Failed failed => throw new FaultException(new Fault(FileFaults.JournalFailed,
+            BlobProtocol.BlobFailed failed => throw new FaultException(new Fault(FileFaults.JournalFailed,
                 $"A result cannot be read: {failed.Reason}", "", "Check that the hub's database is running.")),
-            SchedulerProtocol.Refused refused => throw new FaultException(refused.Faults),
+            SchedulerProtocol.CommandRefused refused => throw new FaultException(refused.Faults),
             T wanted => wanted,
             _ => throw new InvalidOperationException($"The scheduler answered a {answer.GetType().Name}."),
         };

@@ -13,7 +13,7 @@ internal static class Replies
     public static async Task<OperatorReply> ChangeJobAsync(
         OperatorHub hub, object change, string changed, string unchanged, CancellationToken cancel)
     {
-        var (job, wasNew) = await hub.AskAsync<SchedulerProtocol.Accepted>(change, cancel);
+        var (job, wasNew) = await hub.AskAsync<SchedulerProtocol.CommandAccepted>(change, cancel);
         return new OperatorReply(new JobChanged(job, wasNew), wasNew ? changed : unchanged);
     }
 
@@ -21,7 +21,7 @@ internal static class Replies
     public static async Task<OperatorReply> ChangeHospitalAsync(
         OperatorHub hub, SchedulerProtocol.Suspend change, string changed, string unchanged, CancellationToken cancel)
     {
-        var (hospital, wasNew) = await hub.AskAsync<SchedulerProtocol.Accepted>(change, cancel);
+        var (hospital, wasNew) = await hub.AskAsync<SchedulerProtocol.CommandAccepted>(change, cancel);
         return new OperatorReply(new HospitalChanged(hospital, wasNew), wasNew ? changed : unchanged);
     }
 

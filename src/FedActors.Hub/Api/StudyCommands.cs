@@ -20,7 +20,7 @@ internal static class StudyCommands
         OperatorHub hub, ProposeStudy request, CancellationToken cancel)
     {
         var study = ReadSigned<SignedStudy>(hub, request.Signed, signed => signed.Author);
-        var (name, wasNew) = await hub.AskAsync<SchedulerProtocol.Accepted>(new SchedulerProtocol.Propose(study),
+        var (name, wasNew) = await hub.AskAsync<SchedulerProtocol.CommandAccepted>(new SchedulerProtocol.Propose(study),
             cancel);
         var shown = await ShowAsync(hub, new ShowStudy(name), cancel);
         var details = (StudyDetails)shown.Document with { New = wasNew };
@@ -93,7 +93,7 @@ internal static class StudyCommands
     public static async Task<OperatorReply> ListDatasetsAsync(
         OperatorHub hub, ListDatasets request, CancellationToken cancel)
     {
-        var catalogue = await hub.AskAsync<SchedulerProtocol.Datasets>(new SchedulerProtocol.DatasetsWanted(), cancel);
+        var catalogue = await hub.AskAsync<SchedulerProtocol.Datasets>(new SchedulerProtocol.CatalogWanted(), cancel);
         var names = catalogue.Lists.SelectMany(list => list.Datasets).Select(dataset => dataset.Name).Distinct();
         var versions = names.Order(StringComparer.Ordinal).SelectMany(name => ListVersions(catalogue, name)).ToList();
         var rows = versions.Select(version => (string[])
@@ -117,7 +117,7 @@ internal static class StudyCommands
     public static async Task<OperatorReply> ShowDatasetAsync(
         OperatorHub hub, ShowDataset request, CancellationToken cancel)
     {
-        var catalogue = await hub.AskAsync<SchedulerProtocol.Datasets>(new SchedulerProtocol.DatasetsWanted(), cancel);
+        var catalogue = await hub.AskAsync<SchedulerProtocol.Datasets>(new SchedulerProtocol.CatalogWanted(), cancel);
         catalogue = catalogue with { Lists = [.. catalogue.Lists.Where(list => request.Includes(list.Hospital))] };
         if (ListVersions(catalogue, request.Name) is not [var usual, .. var others])
             throw new FaultException(new Fault(JobFaults.DatasetUnavailable,

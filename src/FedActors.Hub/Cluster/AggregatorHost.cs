@@ -33,7 +33,7 @@ public sealed class AggregatorHost : ReceiveActor
     {
         var nonce = SessionProtocol.NewNonce(SecureRandomSource.Instance);
         var acceptor = new SessionAcceptor(identity.Key, nonce, term: 0);
-        Receive<SessionProtocol.Hello>(hello =>
+        Receive<SessionProtocol.SessionHello>(hello =>
         {
             // Without an answer, the leading node adds the vectors itself.
             if (ProtocolVersion.Check("The leading node", hello.Protocol) is { } mismatch)
@@ -113,10 +113,10 @@ public sealed class AggregatorHost : ReceiveActor
                 case SessionStep.Whole whole:
                     Read(whole);
                     break;
-                case SessionStep.Refused refused:
+                case SessionStep.SessionRefused refused:
                     _log.Warning("A message of the hub's leader is refused: {Reason}", refused.Reason);
                     break;
-                case SessionStep.Broken broken:
+                case SessionStep.SessionBroken broken:
                     _log.Warning("The session with the hub's leader is broken: {Reason}", broken.Reason);
                     Context.Stop(Self);
                     break;

@@ -17,12 +17,12 @@ namespace FedActors.Hub.Cluster;
 /// Runs a hub's jobs while this node leads: see <see cref="LeaderMachine"/>. Parent: the hub. Children: a reader of the
 /// journal for a moment; blob store and job scheduler, only while this node leads.
 /// </summary>
-public sealed class HubLeader(HubLeader.Settings settings)
+public sealed class HubLeader(HubLeader.LeaderSettings settings)
     : MachineActor(new LeaderMachine(OperatorHub.Timeout), settings.Clock, new MachineHost(Context))
 {
     /// <summary>The settings of a leader.</summary>
     /// <param name="Gateway">The gateway for hospitals.</param>
-    public sealed record Settings(
+    public sealed record LeaderSettings(
         StateDatabase Database, IActorRef Gateway, HubIdentity Identity, TimeSpan Timeout, TimeProvider Clock)
     {
         /// <inheritdoc cref="HubServices.Aggregator"/>
@@ -37,9 +37,9 @@ public sealed class HubLeader(HubLeader.Settings settings)
     // The database as the last claim has returned it. Its writes name the term.
     private StateDatabase _database = settings.Database;
 
-    public static Props Props(Settings settings) => Akka.Actor.Props.Create<HubLeader>(settings);
+    public static Props Props(LeaderSettings settings) => Akka.Actor.Props.Create<HubLeader>(settings);
 
-    protected override void PreStart() => OnReceive(new LeaderMachine.Start());
+    protected override void PreStart() => OnReceive(new LeaderMachine.StartLeader());
 
     protected override SupervisorStrategy SupervisorStrategy() => Akka.Actor.SupervisorStrategy.DefaultStrategy;
 
@@ -73,8 +73,8 @@ public sealed class HubLeader(HubLeader.Settings settings)
             case LeaderMachine.Serve serve:
                 Serve(serve.Term);
                 break;
-            case LeaderMachine.CloseGateway:
-                settings.Gateway.Tell(new GatewayMachine.Close());
+            case LeaderMachine.EndGateway:
+                settings.Gateway.Tell(new GatewayMachine.CloseGateway());
                 break;
             case LeaderMachine.StopNode:
                 Context.System.Terminate();

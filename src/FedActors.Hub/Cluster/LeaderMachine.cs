@@ -17,7 +17,7 @@ namespace FedActors.Hub.Cluster;
 public sealed class LeaderMachine(TimeSpan timeout) : StateMachine
 {
     /// <summary>Host → machine. The first input.</summary>
-    public sealed record Start;
+    public sealed record StartLeader;
 
     /// <summary>Host → machine. The database now accepts only this node's writes.</summary>
     /// <param name="Term">0 in a database that only one node can use.</param>
@@ -48,8 +48,8 @@ public sealed class LeaderMachine(TimeSpan timeout) : StateMachine
     /// </summary>
     public sealed record Serve(long Term) : Effect;
 
-    /// <summary>Sends <see cref="GatewayMachine.Close"/> to the gateway.</summary>
-    public sealed record CloseGateway : Effect;
+    /// <summary>Sends <see cref="GatewayMachine.CloseGateway"/> to the gateway.</summary>
+    public sealed record EndGateway : Effect;
 
     /// <summary>Stops the node. Its service manager restarts it.</summary>
     public sealed record StopNode : Effect;
@@ -100,7 +100,7 @@ public sealed class LeaderMachine(TimeSpan timeout) : StateMachine
         switch (input)
         {
             // The first use of a database creates its tables and takes a second. A takeover must not wait for that.
-            case Start:
+            case StartLeader:
                 ReadJournal();
                 break;
             case LeaderProtocol.Lead:
@@ -139,7 +139,7 @@ public sealed class LeaderMachine(TimeSpan timeout) : StateMachine
             case Signal.ChildStopped:
                 OnChildStopped(sender);
                 break;
-            case GatewayMachine.Closed:
+            case GatewayMachine.GatewayClosed:
                 BecomeIdle();
                 ClaimIfPossible();
                 break;
@@ -270,7 +270,7 @@ public sealed class LeaderMachine(TimeSpan timeout) : StateMachine
         if (_phase != Phase.Stopping || _writers.Count > 0)
             return;
         _phase = Phase.Closing;
-        Effects.Add(new CloseGateway());
+        Effects.Add(new EndGateway());
     }
 
     private void BecomeIdle()
@@ -305,6 +305,6 @@ public sealed class LeaderMachine(TimeSpan timeout) : StateMachine
         else if (mayWait)
             _waiting.Add(request);
         else
-            Effects.Send(request.Sender, new SchedulerProtocol.NotLeading(_hasTurn));
+            Effects.Send(request.Sender, new SchedulerProtocol.NoScheduler(_hasTurn));
     }
 }

@@ -54,7 +54,7 @@ public sealed class RemoteAggregator : ReceiveActor, IWithTimers, IWithStash
 
     protected override void PreStart()
     {
-        _node.Host.Tell(new SessionProtocol.Hello(AggregatorHost.LineName, _nonce), Self);
+        _node.Host.Tell(new SessionProtocol.SessionHello(AggregatorHost.LineName, _nonce), Self);
         Timers.StartPeriodicTimer(nameof(Tick), new Tick(), AggregatorHost.Rhythm);
     }
 
@@ -98,10 +98,10 @@ public sealed class RemoteAggregator : ReceiveActor, IWithTimers, IWithStash
             case SessionStep.Whole whole:
                 Read(whole);
                 break;
-            case SessionStep.Refused refused:
+            case SessionStep.SessionRefused refused:
                 _log.Warning("A message of the aggregator is refused: {Reason}", refused.Reason);
                 break;
-            case SessionStep.Broken broken:
+            case SessionStep.SessionBroken broken:
                 Lose(broken.Reason);
                 break;
         }

@@ -22,26 +22,26 @@ public sealed class GatewayMachine(HubIdentity identity, Func<string> leader) : 
     /// </summary>
     public sealed record Say(HospitalId Hospital, IWireMessage Message);
 
-    /// <summary>Hub → gateway. This node leads the hub from now on. Before, and after <see cref="Close"/>, the gateway
-    /// answers every question with <see cref="SessionProtocol.NotLeading"/>.</summary>
+    /// <summary>Hub → gateway. This node leads the hub from now on. Before, and after <see cref="CloseGateway"/>, the
+    /// gateway answers every question with <see cref="SessionProtocol.NotLeading"/>.</summary>
     /// <param name="Hospitals">The gateway notes here when it hears a hospital.</param>
     /// <param name="Nonce">Random, new for each lead.</param>
     /// <param name="Term">The number of the lead.</param>
     public sealed record Open(HospitalPresence Hospitals, Digest Nonce, long Term);
 
-    /// <summary>Hub → gateway. This node no longer leads the hub. The answer is <see cref="Closed"/>.</summary>
-    public sealed record Close;
+    /// <summary>Hub → gateway. This node no longer leads the hub. The answer is <see cref="GatewayClosed"/>.</summary>
+    public sealed record CloseGateway;
 
     /// <summary>Gateway → hub.</summary>
-    public sealed record Closed;
+    public sealed record GatewayClosed;
 
     /// <summary>Hospitals' port → gateway. A connection of this hospital has ended.</summary>
     /// <param name="Question">The question that can no longer be answered; null if there is none.</param>
-    public sealed record Disconnected(HospitalId Hospital, SessionProtocol.IQuestion? Question);
+    public sealed record Disconnected(HospitalId Hospital, SessionProtocol.ISessionQuestion? Question);
 
     /// <summary>Host → machine. The hub has a new members file.</summary>
     /// <param name="Left">The hospitals that are no members any more, or have another key.</param>
-    public sealed record MembersChanged(ImmutableHashSet<HospitalId> Left);
+    public sealed record MembersLeft(ImmutableHashSet<HospitalId> Left);
 
     /// <summary>Host → machine. The answer to <see cref="AwaitFile"/>.</summary>
     /// <param name="IsAllowed">False if the job allows no such file.</param>
@@ -126,10 +126,10 @@ public sealed class GatewayMachine(HubIdentity identity, Func<string> leader) : 
             case Open open:
                 OnOpen(open);
                 break;
-            case Close:
+            case CloseGateway:
                 OnClose(sender);
                 break;
-            case MembersChanged changed:
+            case MembersLeft changed:
                 OnMembersChanged(changed);
                 break;
             case Disconnected ended:
@@ -153,10 +153,10 @@ public sealed class GatewayMachine(HubIdentity identity, Func<string> leader) : 
             case Signal.ChildStopped:
                 End(sender);
                 break;
-            case SessionProtocol.IQuestion when !IsOpen:
+            case SessionProtocol.ISessionQuestion when !IsOpen:
                 Effects.Send(sender, new SessionProtocol.NotLeading(leader()));
                 break;
-            case SessionProtocol.Hello hello:
+            case SessionProtocol.SessionHello hello:
                 Answer(hello, sender);
                 break;
             case SessionProtocol.Posted posted:
@@ -185,10 +185,10 @@ public sealed class GatewayMachine(HubIdentity identity, Func<string> leader) : 
         _hospitals = null;
         _acceptor = null;
         Effects.CancelTimer(new Look());
-        Effects.Send(sender, new Closed());
+        Effects.Send(sender, new GatewayClosed());
     }
 
-    private void Answer(SessionProtocol.Hello hello, Peer sender)
+    private void Answer(SessionProtocol.SessionHello hello, Peer sender)
     {
         if (!identity.Roster.Contains(hello.Hospital))
         {
@@ -243,10 +243,10 @@ public sealed class GatewayMachine(HubIdentity identity, Func<string> leader) : 
                 case SessionStep.Known:
                     Hear(posted.Hospital, box);
                     break;
-                case SessionStep.Refused refused:
+                case SessionStep.SessionRefused refused:
                     LogRefusal(posted.Hospital, refused.Reason);
                     return;
-                case SessionStep.Broken broken:
+                case SessionStep.SessionBroken broken:
                     Log(box.Lines, Severity.Info, "{Hospital} must start a new session: {Reason}",
                         posted.Hospital, broken.Reason);
                     box.Outbox.Restart(null);
@@ -317,7 +317,7 @@ public sealed class GatewayMachine(HubIdentity identity, Func<string> leader) : 
     private void LogFailure(object handled, Exception cause) =>
         Log(_errors, Severity.Error, "{Number}: the hub cannot handle {Message} {Hospital}: {Place}",
             OwnFaults.Unexpected.Code(), handled.GetType().Name,
-            $"{(handled as SessionProtocol.IQuestion)?.Hospital}", UnexpectedError.Locate(cause));
+            $"{(handled as SessionProtocol.ISessionQuestion)?.Hospital}", UnexpectedError.Locate(cause));
 
     // A flood must not fill the disk. The reason can quote the message.
     private void LogRefusal(HospitalId hospital, string reason)
@@ -432,7 +432,7 @@ public sealed class GatewayMachine(HubIdentity identity, Func<string> leader) : 
         }
     }
 
-    private void OnMembersChanged(MembersChanged changed)
+    private void OnMembersChanged(MembersLeft changed)
     {
         foreach (var hospital in changed.Left)
         {

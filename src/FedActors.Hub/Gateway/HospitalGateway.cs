@@ -21,7 +21,7 @@ public sealed class HospitalGateway(HubIdentity identity, TimeProvider clock, Ho
     protected override void OnReceive(object message)
     {
         if (message is MembersWatch.Changed changed)
-            message = new GatewayMachine.MembersChanged(changed.Left);
+            message = new GatewayMachine.MembersLeft(changed.Left);
         base.OnReceive(message);
     }
 

@@ -379,7 +379,7 @@ public sealed class HospitalPort : IAsyncDisposable
         await context.Request.Body.CopyToAsync(bytes, context.RequestAborted);
         var kind = $"{context.Request.Headers[HubHeaders.Kind]}";
         if (!WireSerializer.TryRead(kind, bytes.ToArray(), out var message, out _)
-            || message is not SessionProtocol.IQuestion question || question.Hospital != member.Hospital)
+            || message is not SessionProtocol.ISessionQuestion question || question.Hospital != member.Hospital)
             return StatusCodes.Status400BadRequest;
         try
         {

@@ -20,7 +20,7 @@ internal sealed class SessionAcceptor(SiteKey key, Digest nonce, long term)
     private readonly Dictionary<HospitalId, HashSet<Digest>> _used = [];
     private readonly Dictionary<HospitalId, Digest> _renewed = [];
 
-    public SessionProtocol.Challenge Answer(SessionProtocol.Hello hello)
+    public SessionProtocol.Challenge Answer(SessionProtocol.SessionHello hello)
     {
         var challenge = new SessionProtocol.Challenge(hello.Hospital, hello.Nonce, NonceFor(hello.Hospital), term);
         return challenge with { Signature = key.Sign(challenge.Statement()) };

@@ -14,7 +14,7 @@ namespace FedActors.Hub.Jobs;
 public static class AuditChain
 {
     /// <summary>Link 0.</summary>
-    public static Digest Begin(FederationEvent.JobAccepted job) => new CanonicalWriter("FA/audit-job/v1")
+    public static Digest Begin(FederationEvent.JobOpened job) => new CanonicalWriter("FA/audit-job/v1")
         .Int64(job.At.UtcTicks).Text(job.Job).Digest(job.Signed).Hospitals(job.Roster).Seal();
 
     /// <summary>The link after a change of the hospitals. The next committed round's link covers it.</summary>

@@ -31,7 +31,7 @@ internal sealed record Candidates(
     {
         var willing = Members.RemoveAll(Suspended.Contains).RemoveRange(Consent.Refusing);
         // If these are too few, the other message names the hospitals that are missing.
-        return Invitation.Invite(quorum, Lottery.None, willing, _ => null) is Invitation.Ready
+        return Invitation.Invite(quorum, Lottery.None, willing, _ => null) is Invitation.Complete
             ? Invitation.InviteAll(quorum, willing, Absence)
             : Invitation.InviteAll(quorum, Members, Absence);
     }

@@ -10,7 +10,7 @@ namespace FedActors.Hub.Jobs;
 /// <param name="Hospitals">The study's hospitals, sorted. Some may be revoked.</param>
 /// <param name="Answers">A hospital without an entry has not answered yet.</param>
 public sealed record Consent(
-    ImmutableArray<HospitalId> Hospitals, ImmutableDictionary<HospitalId, StudyProtocol.Answer> Answers)
+    ImmutableArray<HospitalId> Hospitals, ImmutableDictionary<HospitalId, StudyProtocol.RequestVerdict> Answers)
 {
     /// <summary>What a researcher can do about hospitals that refuse.</summary>
     public const string WithoutThem =

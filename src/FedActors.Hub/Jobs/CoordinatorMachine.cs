@@ -63,7 +63,7 @@ public sealed class CoordinatorMachine : StateMachine
             case JobProtocol.StartJob start:
                 Start(start, sender);
                 break;
-            case JobProtocol.AbortJob abort when abort.Job == _name && _job is { AbortReason: null }:
+            case JobProtocol.StopJob abort when abort.Job == _name && _job is { AbortReason: null }:
                 Abort(_job, abort.Reason);
                 break;
             case JobProtocol.Dismiss dismiss:
@@ -130,7 +130,7 @@ public sealed class CoordinatorMachine : StateMachine
             case RoundProtocol.ModelSent sent when _state.Generation is { } generation:
                 _archive.Relay(sent, generation);
                 break;
-            case BlobProtocol.Stored or BlobProtocol.Found or BlobProtocol.Missing or BlobProtocol.Failed:
+            case BlobProtocol.Stored or BlobProtocol.Found or BlobProtocol.Missing or BlobProtocol.BlobFailed:
                 if (_archive.Receive(input) is { } trouble)
                     Fail(FileFaults.JournalFailed, $"A sum or a result could not be saved: {trouble}");
                 break;
@@ -261,7 +261,7 @@ public sealed class CoordinatorMachine : StateMachine
     {
         if (job.IsConcluding)
             Conclude(job);
-        else if (job.Invite(_state, _state.Generation) is var invitation && invitation is Invitation.Ready ready)
+        else if (job.Invite(_state, _state.Generation) is var invitation && invitation is Invitation.Complete ready)
             MakeOffer(job, ready.Participants);
         else
             Wait(job, ((Invitation.Blocked)invitation).Reason);
@@ -294,7 +294,7 @@ public sealed class CoordinatorMachine : StateMachine
         };
         _supervisor = new Peer.Child($"round-{offer.Id.Round}-{offer.Id.Attempt}-{++_supervisors}");
         Effects.Add(new StartSupervisor(_supervisor, offer));
-        Effects.Send(_supervisor, new SupervisionProtocol.OpenRound(offered, job.Signed, ListAbsent(job, offer))
+        Effects.Send(_supervisor, new SupervisionProtocol.BeginRound(offered, job.Signed, ListAbsent(job, offer))
         {
             Previous = previous?.Record.Included ?? [],
             Refusals = [.. _refusals.Values.OrderBy(refusal => refusal.Hospital)],
@@ -344,7 +344,7 @@ public sealed class CoordinatorMachine : StateMachine
     {
         switch (outcome)
         {
-            case SupervisionProtocol.RoundEnded ended:
+            case SupervisionProtocol.RoundClosed ended:
                 _archive.KeepSum(ended.Sum.Vector.Words, _state, () => Commit(job, ended));
                 break;
             case SupervisionProtocol.RoundFailed failed:
@@ -375,7 +375,7 @@ public sealed class CoordinatorMachine : StateMachine
     }
 
     // The next offer is part of the same write.
-    private void Commit(RunningJob job, SupervisionProtocol.RoundEnded ended)
+    private void Commit(RunningJob job, SupervisionProtocol.RoundClosed ended)
     {
         var notes = ended.Sum.Contributions.Select(part => part.Note).OfType<SignedLedgerHead>();
         var heads = job.Witness.NewsIn([.. notes], _hub.Identity.Roster);
@@ -447,7 +447,7 @@ public sealed class CoordinatorMachine : StateMachine
     }
 
     private ImmutableArray<HospitalId> ChooseParticipants(RunningJob job) =>
-        (job.Invite(_state, generation: null) as Invitation.Ready)?.Participants ?? _state.Roster;
+        (job.Invite(_state, generation: null) as Invitation.Complete)?.Participants ?? _state.Roster;
 
     private void Conclude(RunningJob job)
     {

@@ -13,7 +13,7 @@ namespace FedActors.Hub.Jobs;
 public abstract record FederationEvent(DateTimeOffset At)
 {
     /// <param name="Signed">As <see cref="SignedJob.Hash"/>.</param>
-    public sealed record JobAccepted(DateTimeOffset At, string Job, Digest Signed, ImmutableArray<HospitalId> Roster)
+    public sealed record JobOpened(DateTimeOffset At, string Job, Digest Signed, ImmutableArray<HospitalId> Roster)
         : FederationEvent(At);
 
     /// <summary>Hospitals joined or left the federation. The next round invites from this list.</summary>
@@ -27,7 +27,7 @@ public abstract record FederationEvent(DateTimeOffset At)
     public sealed record OfferMade(DateTimeOffset At, Offer Offer) : FederationEvent(At);
 
     /// <summary>The round has its sum. The words of a large one are durable in the blob store.</summary>
-    /// <param name="Stored">As <see cref="SupervisionProtocol.RoundEnded.Stored"/>.</param>
+    /// <param name="Stored">As <see cref="SupervisionProtocol.RoundClosed.Stored"/>.</param>
     /// <param name="KeptFrom">The hub may delete the large sums before this round.</param>
     /// <param name="Ledgers">Those notes of the sum that are new heads, with valid signatures.</param>
     public sealed record RoundCommitted(

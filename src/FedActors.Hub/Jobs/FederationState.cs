@@ -76,7 +76,7 @@ public sealed record FederationState
         string job, Digest signed, ImmutableArray<HospitalId> roster, DateTimeOffset now)
     {
         if (Job is null)
-            return Decision<FederationEvent>.Accept(new FederationEvent.JobAccepted(now, job, signed, roster.Sort()));
+            return Decision<FederationEvent>.Accept(new FederationEvent.JobOpened(now, job, signed, roster.Sort()));
         if (job != Job || signed != Signed)
             return Decision<FederationEvent>.Reject($"This journal holds job '{Job}' with another plan or other data.");
         return roster.Sort().SequenceEqual(Roster)
@@ -107,7 +107,7 @@ public sealed record FederationState
     /// <param name="followers">The hospitals that may still need sums.</param>
     /// <param name="mostBytes">As <see cref="HubContext.KeptSumBytes"/>.</param>
     public FederationEvent.RoundCommitted Commit(
-        SupervisionProtocol.RoundEnded ended, ImmutableArray<SignedLedgerHead> ledgers,
+        SupervisionProtocol.RoundClosed ended, ImmutableArray<SignedLedgerHead> ledgers,
         IEnumerable<HospitalId> followers, long mostBytes, DateTimeOffset now)
     {
         var sum = ended.Sum;
@@ -131,7 +131,7 @@ public sealed record FederationState
     /// <exception cref="InvalidOperationException">The journal holds an event this state cannot follow.</exception>
     public FederationState Apply(FederationEvent @event) => @event switch
     {
-        FederationEvent.JobAccepted e when Job is null =>
+        FederationEvent.JobOpened e when Job is null =>
             this with { Job = e.Job, Signed = e.Signed, Roster = e.Roster, Link = AuditChain.Begin(e) },
         _ when Job is null => throw CannotFollow(@event),
         FederationEvent.RosterChanged e => this with { Roster = e.Roster, Link = AuditChain.After(Link, e) },

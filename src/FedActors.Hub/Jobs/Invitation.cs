@@ -12,7 +12,7 @@ public abstract record Invitation
 {
     /// <summary>The round can begin.</summary>
     /// <param name="Participants">The invited hospitals, sorted.</param>
-    public sealed record Ready(ImmutableArray<HospitalId> Participants) : Invitation;
+    public sealed record Complete(ImmutableArray<HospitalId> Participants) : Invitation;
 
     /// <summary>The job waits. Nothing has failed.</summary>
     /// <param name="Reason">Whole sentences for an operator, with what to do.</param>
@@ -28,7 +28,7 @@ public abstract record Invitation
         var participants = Draw(quorum, lottery, members, present);
         var areEnough = participants.Count(present.Contains) >= quorum.CountNeeded(participants.Length);
         if (areEnough && quorum.Participation.Require.All(present.Contains))
-            return new Ready(participants);
+            return new Complete(participants);
         return new Blocked(JobFaults.TooFewHospitals,
             $"The next round needs {Needed(quorum, participants.Length)}. "
                 + $"{present.Count} of {members.Length} can take part "
@@ -52,7 +52,7 @@ public abstract record Invitation
     public static Invitation InviteStudy(ImmutableArray<HospitalId> study, Func<HospitalId, string?> absence)
     {
         if (NameAbsent(study, absence) is not { Length: > 0 } absent)
-            return new Ready(study);
+            return new Complete(study);
         return new Blocked(JobFaults.SameHospitalsOnly,
             $"{JobFaults.SameHospitalsOnly.Code()}: Without noise, every sum must hold all hospitals of the study. "
                 + $"Not there: {absent}.");

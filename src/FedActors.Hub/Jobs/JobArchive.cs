@@ -116,10 +116,10 @@ internal sealed class JobArchive(string journal, ReactionBuilder effects)
                 _writing = null;
                 writing.Then();
                 break;
-            case BlobProtocol.Failed failed when _writing?.Name == failed.Name:
+            case BlobProtocol.BlobFailed failed when _writing?.Name == failed.Name:
                 return failed.Reason;
             // The hospital's attempt ends at its deadline.
-            case BlobProtocol.Failed failed:
+            case BlobProtocol.BlobFailed failed:
                 TakeFetches(failed.Name);
                 break;
             case BlobProtocol.Found found:

@@ -46,7 +46,7 @@ public static class JobProtocol
 
     /// <summary>Submitter → coordinator. End the job. The coordinator closes the open attempt,
     /// then answers with <see cref="JobFailed"/>.</summary>
-    public sealed record AbortJob(string Job, string Reason) : IJobMessage;
+    public sealed record StopJob(string Job, string Reason) : IJobMessage;
 
     /// <summary>Anyone → coordinator. Asks for the committed rounds.</summary>
     public sealed record RecordsWanted : IJobMessage;

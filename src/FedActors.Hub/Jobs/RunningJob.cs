@@ -92,7 +92,7 @@ internal sealed class RunningJob(JobProtocol.StartJob start, HubContext hub, Dat
             return invitation;
         var members =
             candidates with { Absence = one => ExplainAbsence(one) ?? (generation.Members.Contains(one) ? null : "") };
-        return members.Invite(Signed, draw, []) as Invitation.Ready ?? invitation;
+        return members.Invite(Signed, draw, []) as Invitation.Complete ?? invitation;
     }
 
     /// <summary>The next offer. It may invite too few hospitals.</summary>

@@ -15,7 +15,7 @@ public abstract record RoundEvent(DateTimeOffset At)
 
     /// <summary>U: the sum holds exactly these uploads, still with their masks. A large sum is in the blob store.
     /// </summary>
-    /// <inheritdoc cref="SupervisionProtocol.RoundEnded" path="/param"/>
+    /// <inheritdoc cref="SupervisionProtocol.RoundClosed" path="/param"/>
     public sealed record SurvivorsFixed(
         DateTimeOffset At, SealedSum Sum, int Iteration, ImmutableArray<int> Stored, ImmutableArray<Dropout> Dropped)
         : RoundEvent(At);

@@ -26,7 +26,7 @@ public static class SupervisionProtocol
 
     /// <summary>Coordinator → supervisor. Make the offer, or continue its attempt after a crash.</summary>
     /// <param name="Absent">Why the other participants are not invited.</param>
-    public sealed record OpenRound(RoundProtocol.Offered Offered, SignedJob Job, ImmutableArray<Dropout> Absent)
+    public sealed record BeginRound(RoundProtocol.Offered Offered, SignedJob Job, ImmutableArray<Dropout> Absent)
         : ISupervisionMessage
     {
         public RoundId Id => Offered.Id;
@@ -43,7 +43,7 @@ public static class SupervisionProtocol
 
     /// <summary>Supervisor → coordinator. Only the pads remain on the sum.</summary>
     /// <param name="Stored">For each hospital of the sum, as <see cref="RoundProtocol.Upload.Stored"/>.</param>
-    public sealed record RoundEnded(
+    public sealed record RoundClosed(
         SealedSum Sum, int Iteration, ImmutableArray<int> Stored, ImmutableArray<Dropout> Dropped)
         : ISupervisionMessage
     {

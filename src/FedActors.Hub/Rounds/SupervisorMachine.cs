@@ -29,10 +29,10 @@ public sealed class SupervisorMachine(HubContext hub) : StateMachine
     private readonly HashSet<HospitalId> _queued = [];                          // the log has named them
     private RoundEvent.DealersFixed? _dealers;
     private RoundEvent.SurvivorsFixed? _survivors;
-    private OpenRound _order = null!;
+    private BeginRound _order = null!;
     private RollCall _roll = null!;
     private Recovery? _recovery;
-    private RoundEnded? _collected;                                             // waits for its vector, or for the disk
+    private RoundClosed? _collected;                                            // waits for its vector, or for the disk
     private DateTimeOffset _openedAt;
     private bool _isConfirmed;
     private bool _isOver;
@@ -74,7 +74,7 @@ public sealed class SupervisorMachine(HubContext hub) : StateMachine
 
     protected override void React(object input, Peer sender)
     {
-        if (input is OpenRound order)
+        if (input is BeginRound order)
             Open(order);
         else if (input is Signal.WriteFailed failed)
             Effects.Send(Peer.Parent, new RoundFailed(
@@ -121,7 +121,7 @@ public sealed class SupervisorMachine(HubContext hub) : StateMachine
             case BlobProtocol.Missing missing:
                 Fail(FileFaults.BlobDamaged, $"The running sum {missing.Name} is missing or damaged.");
                 break;
-            case BlobProtocol.Failed failed:
+            case BlobProtocol.BlobFailed failed:
                 Fail(FileFaults.JournalFailed, $"The running sum could not be kept: {failed.Reason}");
                 break;
             case AbortRound asked:
@@ -137,7 +137,7 @@ public sealed class SupervisorMachine(HubContext hub) : StateMachine
     }
 
     // After a restart, the attempt goes on from its last event. The hospitals repeat their answers.
-    private void Open(OpenRound order)
+    private void Open(BeginRound order)
     {
         _order = order;
         _openedAt = Now;
@@ -389,7 +389,7 @@ public sealed class SupervisorMachine(HubContext hub) : StateMachine
         var uploads = group.Answers;
         var sum = new SealedSum(Offer, [.. uploads.Select(upload => upload.Contribution)], uploads[0].Vector);
         var stored = uploads.Select(upload => Math.Clamp(upload.Stored, 0, Id.Round - 1));
-        _collected = new RoundEnded(sum, group.Key.Iteration, [.. stored], _roll.Dropped);
+        _collected = new RoundClosed(sum, group.Key.Iteration, [.. stored], _roll.Dropped);
         Aggregator.Ask(new AggregationProtocol.SumWanted(Id, group.Number));
     }
 
@@ -398,7 +398,7 @@ public sealed class SupervisorMachine(HubContext hub) : StateMachine
         if (_survivors is { } fixedSet)
         {
             var unmasked = fixedSet.Sum with { Vector = vector };
-            Finish(new RoundEnded(unmasked, fixedSet.Iteration, fixedSet.Stored, fixedSet.Dropped));
+            Finish(new RoundClosed(unmasked, fixedSet.Iteration, fixedSet.Stored, fixedSet.Dropped));
             return;
         }
 
@@ -411,7 +411,7 @@ public sealed class SupervisorMachine(HubContext hub) : StateMachine
             FixSurvivors(_collected);
     }
 
-    private void FixSurvivors(RoundEnded collected)
+    private void FixSurvivors(RoundClosed collected)
     {
         var sum = collected.Sum;
         var journaled = sum.With(BlobProtocol.Strip(sum.Vector.Words));
@@ -443,7 +443,7 @@ public sealed class SupervisorMachine(HubContext hub) : StateMachine
             Fail(number, reason);
     }
 
-    private void Finish(RoundEnded ended) =>
+    private void Finish(RoundClosed ended) =>
         End(ended, isOverFor: Offer.Invited.Where(hospital => ended.Dropped.Any(drop => drop.Hospital == hospital)));
 
     private void FailWith(IReadOnlyCollection<HospitalId> present) =>

@@ -13,7 +13,7 @@ public sealed class HubJournal(ExtendedActorSystem system) : JournalSerializer(s
     /// <summary>The events. <see cref="ProtocolRecords"/> describes the parts that nodes also send.</summary>
     public static RecordSchema Records { get; } = new(
     [
-        Message<FederationEvent.JobAccepted>("job-accepted/1", "At", "Job", "Signed", "Roster"),
+        Message<FederationEvent.JobOpened>("job-accepted/1", "At", "Job", "Signed", "Roster"),
         Message<FederationEvent.RosterChanged>("roster-changed/1", "At", "Roster"),
         Message<FederationEvent.GenerationBegun>("generation-begun/1", "At", "Generation"),
         Message<FederationEvent.OfferMade>("offer-made/1", "At", "Offer"),
@@ -40,7 +40,7 @@ public sealed class HubJournal(ExtendedActorSystem system) : JournalSerializer(s
         Message<SchedulerEvent.LedgersWitnessed>("ledgers-seen/1", "At", "Ledgers"),
         Message<SchedulerEvent.RecordsWitnessed>("records-seen/1", "At", "Heads"),
         Message<SchedulerEvent.ReviewAnnounced>("review-announced/1", "At", "Job"),
-        Message<SchedulerEvent.Snapshot>("scheduler-snapshot/1",
+        Message<SchedulerEvent.SchedulerSnapshot>("scheduler-snapshot/1",
             "At", "Jobs", "Suspended", "Ledgers", "LastEnded", "Studies", "Records"),
 
         Message<RoundEvent.DealersFixed>("dealers-fixed/1", "At", "Deals", "Dropped"),

@@ -59,7 +59,7 @@ internal sealed class JobHospitals(SchedulerMachine scheduler, string name)
         if (CheckAuthor() is { } fault)
             return fault;
         var lost = consent.Refusing.Union(consent.Hospitals.Except(Members)).ToHashSet();
-        if (lost.Count == 0 || InviteWithout(hospital => lost.Contains(hospital) ? "" : null) is Invitation.Ready)
+        if (lost.Count == 0 || InviteWithout(hospital => lost.Contains(hospital) ? "" : null) is Invitation.Complete)
             return null;
         var reasons = lost.Order()
             .Select(one => $"{one}: {consent.Answers.GetValueOrDefault(one)?.Reason ?? "It is revoked."}");
@@ -97,7 +97,7 @@ internal sealed class JobHospitals(SchedulerMachine scheduler, string name)
     {
         // Only the coordinator knows the hospitals of an exact job that has begun. It names them when it has to wait.
         if (IsExact && Required is null && !Job.Signed.NeedsAll)
-            return new Invitation.Ready([]);
+            return new Invitation.Complete([]);
         var candidates = new Candidates(Members, Consent, View.Suspended, absence);
         return candidates.Invite(Job.Signed, Job.Signed.DrawsHospitals ? 1 : 0, Required ?? []);
     }

@@ -158,7 +158,7 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
         _awaited.Clear();
         if (_phase == Phase.Running)
         {
-            Effects.Send(Coordinator, new JobProtocol.AbortJob(name, reason));
+            Effects.Send(Coordinator, new JobProtocol.StopJob(name, reason));
             return;
         }
         _phase = Phase.Idle;
@@ -391,7 +391,7 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
 
     private void AnswerSubmitter(string? notice)
     {
-        Effects.Send(_submitter, new SchedulerProtocol.Accepted(name, WasNew: true) { Notice = notice });
+        Effects.Send(_submitter, new SchedulerProtocol.CommandAccepted(name, WasNew: true) { Notice = notice });
         _submitter = Peer.Nobody;
     }
 

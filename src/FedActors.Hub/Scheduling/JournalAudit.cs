@@ -45,7 +45,7 @@ internal sealed class JournalAudit : ReceivePersistentActor
         // The hospitals have rejected the last sum.
         if (@event is FederationEvent.AttemptFailed && _links.Count > _state.Rounds.Count + 1)
             _links.RemoveAt(_links.Count - 1);
-        if (@event is FederationEvent.JobAccepted or FederationEvent.RoundCommitted)
+        if (@event is FederationEvent.JobOpened or FederationEvent.RoundCommitted)
             _links.Add(_state.Link);
     }
 
@@ -56,6 +56,6 @@ internal sealed class JournalAudit : ReceivePersistentActor
                 + $"the events before it: {reason.Message}",
             "Keep a copy of this database for the investigation. Then restore the last good backup."));
 
-    private SchedulerProtocol.Refused Refused(FaultNumber number, string what, string fix) =>
+    private SchedulerProtocol.CommandRefused Refused(FaultNumber number, string what, string fix) =>
         new([new Fault(number, what, $"journal of {PersistenceId}", fix)]);
 }

@@ -75,7 +75,7 @@ public abstract record SchedulerEvent(DateTimeOffset At)
 
     /// <summary>The whole state. A recovery begins with the newest snapshot instead of the first event.</summary>
     /// <param name="LastEnded">The name of the job that ended last; null if none has.</param>
-    public sealed record Snapshot(
+    public sealed record SchedulerSnapshot(
         DateTimeOffset At, ImmutableArray<ScheduledJob> Jobs, ImmutableArray<HospitalSuspended> Suspended,
         ImmutableArray<SignedLedgerHead> Ledgers, string? LastEnded) : SchedulerEvent(At)
     {

@@ -145,12 +145,6 @@ public sealed class SchedulerMachine(HubContext hub) : StateMachine
             case SchedulerProtocol.Propose propose:
                 Propose(propose.Study, sender);
                 break;
-            case SchedulerProtocol.StudiesWanted:
-                Relay.ShowStudies(sender);
-                break;
-            case SchedulerProtocol.DatasetsWanted:
-                Relay.ShowDatasets(sender);
-                break;
             case SchedulerProtocol.Submit submit:
                 Submit(submit, sender);
                 break;
@@ -173,6 +167,33 @@ public sealed class SchedulerMachine(HubContext hub) : StateMachine
             case SchedulerProtocol.Suspend suspend:
                 Suspend(suspend, sender);
                 break;
+            case SchedulerProtocol.NewestModelWanted wanted:
+                if (TryChange(State.DecideNewestModel(wanted.Job, Now), wanted.Job, fix: "", sender))
+                    AddLauncher(wanted.Job, isNew: false).AskHospitals();
+                break;
+            case SchedulerProtocol.Follow:
+                Follower = sender;
+                break;
+            case SchedulerProtocol.WhenEnded:
+                _awaitingEnd.Add(sender);
+                AnswerIfAllEnded();
+                break;
+            default:
+                OnQuery(command, sender);
+                break;
+        }
+    }
+
+    private void OnQuery(object query, Peer sender)
+    {
+        switch (query)
+        {
+            case SchedulerProtocol.StudiesWanted:
+                Relay.ShowStudies(sender);
+                break;
+            case SchedulerProtocol.CatalogWanted:
+                Relay.ShowDatasets(sender);
+                break;
             case SchedulerProtocol.ViewWanted:
                 Effects.Send(sender, Describe());
                 break;
@@ -188,19 +209,8 @@ public sealed class SchedulerMachine(HubContext hub) : StateMachine
             case SchedulerProtocol.BoxesWanted wanted:
                 Releases.Ask(wanted, State.Find(wanted.Job)!.Signers, sender);
                 break;
-            case SchedulerProtocol.NewestModelWanted wanted:
-                if (TryChange(State.DecideNewestModel(wanted.Job, Now), wanted.Job, fix: "", sender))
-                    AddLauncher(wanted.Job, isNew: false).AskHospitals();
-                break;
             case SchedulerProtocol.AuditWanted wanted:
                 Effects.Add(new StartAudit(NameChild("audit"), wanted.Job, sender));
-                break;
-            case SchedulerProtocol.Follow:
-                Follower = sender;
-                break;
-            case SchedulerProtocol.WhenEnded:
-                _awaitingEnd.Add(sender);
-                AnswerIfAllEnded();
                 break;
         }
     }
@@ -285,7 +295,7 @@ public sealed class SchedulerMachine(HubContext hub) : StateMachine
             Effects.Info("Study {Study} of {Person} is proposed, in version {Version}", plan.Name, study.Author,
                 plan.Version);
         }
-        Effects.Send(sender, new SchedulerProtocol.Accepted(plan.Name, isNew));
+        Effects.Send(sender, new SchedulerProtocol.CommandAccepted(plan.Name, isNew));
         Relay.AskAnew(study.Hash, study);
     }
 
@@ -309,7 +319,7 @@ public sealed class SchedulerMachine(HubContext hub) : StateMachine
                     "Give the job another name. The existing job stays unchanged."));
                 break;
             case Decision<SchedulerEvent>.Accepted { Events.IsEmpty: true }:
-                Effects.Send(sender, new SchedulerProtocol.Accepted(submitted.Job, WasNew: false));
+                Effects.Send(sender, new SchedulerProtocol.CommandAccepted(submitted.Job, WasNew: false));
                 break;
             case Decision<SchedulerEvent>.Accepted
                 when new PersonQuota(State, submit.Job.Author, Now).Check(submitted) is { } full:
@@ -367,7 +377,7 @@ public sealed class SchedulerMachine(HubContext hub) : StateMachine
         var events = ((Decision<SchedulerEvent>.Accepted)decision).Events;
         Record(events);
         Effects.Add(new SetSuspended([.. State.Suspended.Keys]));
-        Effects.Send(sender, new SchedulerProtocol.Accepted(asked.Hospital, WasNew: !events.IsEmpty));
+        Effects.Send(sender, new SchedulerProtocol.CommandAccepted(asked.Hospital, WasNew: !events.IsEmpty));
         if (events.IsEmpty)
             return;
         if (asked.Reason is null)
@@ -386,7 +396,7 @@ public sealed class SchedulerMachine(HubContext hub) : StateMachine
         }
         var events = ((Decision<SchedulerEvent>.Accepted)decision).Events;
         Record(events);
-        Effects.Send(sender, new SchedulerProtocol.Accepted(job, WasNew: !events.IsEmpty));
+        Effects.Send(sender, new SchedulerProtocol.CommandAccepted(job, WasNew: !events.IsEmpty));
         return !events.IsEmpty;
     }
 
@@ -394,7 +404,7 @@ public sealed class SchedulerMachine(HubContext hub) : StateMachine
     {
         foreach (var fault in faults)
             Effects.Warn("Refused: {Fault}", fault);
-        Effects.Send(sender, new SchedulerProtocol.Refused(faults));
+        Effects.Send(sender, new SchedulerProtocol.CommandRefused(faults));
     }
 
     private SchedulerProtocol.View Describe()
@@ -518,7 +528,7 @@ public sealed class SchedulerMachine(HubContext hub) : StateMachine
             return;
         }
         Record(new SchedulerEvent.WeightsKept(Now, job.Name));
-        Effects.Send(sender, new SchedulerProtocol.Accepted(job.Name, WasNew: true));
+        Effects.Send(sender, new SchedulerProtocol.CommandAccepted(job.Name, WasNew: true));
     }
 
     private BlobProtocol.OwnedBlobs ListNeededStarts()

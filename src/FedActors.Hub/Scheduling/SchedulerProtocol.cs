@@ -14,13 +14,15 @@ namespace FedActors.Hub.Scheduling;
 /// the process of the leading node.</summary>
 public static class SchedulerProtocol
 {
-    /// <summary>A message about a job that the hub must know. Otherwise the answer is <see cref="Refused"/>.</summary>
+    /// <summary>A message about a job that the hub must know. Otherwise the answer is
+    /// <see cref="CommandRefused"/>.</summary>
     public interface IJobCommand
     {
         string Job { get; }
     }
 
-    /// <summary>Researcher → scheduler. Answered by <see cref="Accepted"/> or <see cref="Refused"/>.</summary>
+    /// <summary>Researcher → scheduler. Answered by <see cref="CommandAccepted"/> or
+    /// <see cref="CommandRefused"/>.</summary>
     public sealed record Propose(SignedStudy Study);
 
     /// <summary>Researcher → scheduler. Submits a job, or continues it. Answered like <see cref="Propose"/>.</summary>
@@ -42,13 +44,13 @@ public static class SchedulerProtocol
     /// <param name="Away">The hospitals that could not be asked now. Their answers may be old.</param>
     public sealed record StudyView(
         ImmutableArray<SchedulerEvent.StudyProposed> Versions,
-        ImmutableDictionary<HospitalId, StudyProtocol.Answer> Answers, ImmutableArray<HospitalId> Away)
+        ImmutableDictionary<HospitalId, StudyProtocol.RequestVerdict> Answers, ImmutableArray<HospitalId> Away)
     {
         public SignedStudy Study => Versions[^1].Study;
     }
 
     /// <summary>Anyone → scheduler. Answered by <see cref="Datasets"/>, once the hospitals were asked.</summary>
-    public sealed record DatasetsWanted;
+    public sealed record CatalogWanted;
 
     /// <summary>Scheduler → requester.</summary>
     /// <param name="Silent">The hospitals that have not listed their datasets since the hub's start.</param>
@@ -56,7 +58,8 @@ public static class SchedulerProtocol
         ImmutableArray<StudyProtocol.DatasetsListed> Lists, ImmutableArray<HospitalId> Silent);
 
     /// <summary>Researcher → scheduler. Stores the weights that a job waits for. Answered by
-    /// <see cref="BlobProtocol.Stored"/>, <see cref="BlobProtocol.Failed"/> or <see cref="Refused"/>.</summary>
+    /// <see cref="BlobProtocol.Stored"/>, <see cref="BlobProtocol.BlobFailed"/> or
+    /// <see cref="CommandRefused"/>.</summary>
     /// <param name="Weights">They have the hash that the job names.</param>
     public sealed record KeepStart(string Job, Stream Weights) : IJobCommand;
 
@@ -86,20 +89,20 @@ public static class SchedulerProtocol
     /// <summary>Scheduler → operator. The journal holds the change.</summary>
     /// <param name="Job">The name of the job, study or hospital.</param>
     /// <param name="WasNew">False if the command changed nothing.</param>
-    public sealed record Accepted(string Job, bool WasNew)
+    public sealed record CommandAccepted(string Job, bool WasNew)
     {
         /// <summary>Why the job cannot begin yet, or which hospitals it leaves out. Else null.</summary>
         public string? Notice { get; init; }
     }
 
     /// <summary>Scheduler → operator. The command was refused and changed nothing.</summary>
-    public sealed record Refused(ImmutableArray<Fault> Faults);
+    public sealed record CommandRefused(ImmutableArray<Fault> Faults);
 
     /// <summary>
     /// Leader → requester. The request was refused and changed nothing, because this node runs no job scheduler.
     /// </summary>
     /// <param name="IsBeginning">This node has the lead, but is still waiting for its database.</param>
-    public sealed record NotLeading(bool IsBeginning);
+    public sealed record NoScheduler(bool IsBeginning);
 
     /// <summary>Anyone → scheduler. Asks for all jobs and hospitals. Answered by <see cref="View"/>.</summary>
     public sealed record ViewWanted;
@@ -130,7 +133,7 @@ public static class SchedulerProtocol
 
     /// <summary>
     /// Anyone → scheduler. Forwards a question to the job's Coordinator, which answers it. Answered by
-    /// <see cref="Refused"/> if there is no such job.
+    /// <see cref="CommandRefused"/> if there is no such job.
     /// </summary>
     public sealed record Ask(string Job, IWireMessage Question) : IJobCommand;
 
@@ -152,7 +155,7 @@ public static class SchedulerProtocol
 
     /// <summary>
     /// Operator → scheduler. Reads the job's journal again from its first event, and checks that it is consistent.
-    /// Answered by <see cref="Audited"/> or <see cref="Refused"/>.
+    /// Answered by <see cref="Audited"/> or <see cref="CommandRefused"/>.
     /// </summary>
     public sealed record AuditWanted(string Job) : IJobCommand;
 

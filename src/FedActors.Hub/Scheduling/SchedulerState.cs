@@ -133,7 +133,7 @@ public sealed record SchedulerState
     /// approved this key. So a hospital that is silent, or that has left, keeps the earlier results closed.</summary>
     /// <param name="answers">What each hospital of the study says about it; null if it has not answered.</param>
     public ImmutableArray<SchedulerEvent> DecideReader(
-        Digest study, Digest key, IEnumerable<StudyProtocol.Answer?> answers, DateTimeOffset now)
+        Digest study, Digest key, IEnumerable<StudyProtocol.RequestVerdict?> answers, DateTimeOffset now)
     {
         // This comes first because it is quick. Each answer of each hospital leads here.
         if (!Jobs.Exists(job => IsClosed(job, study, key)))
@@ -142,9 +142,9 @@ public sealed record SchedulerState
             return [];
         return [new SchedulerEvent.ReaderApproved(now, study, key)];
 
-        bool HasApproved(StudyProtocol.Answer? answer) => answer?.Readers.Contains(key) == true;
+        bool HasApproved(StudyProtocol.RequestVerdict? answer) => answer?.Readers.Contains(key) == true;
 
-        static bool HasNeverApproved(StudyProtocol.Answer? answer) =>
+        static bool HasNeverApproved(StudyProtocol.RequestVerdict? answer) =>
             answer is { Readers.IsEmpty: true, Number: { } number }
             && number.IsAnyOf(JobFaults.ApprovalPending, StudyFaults.ApprovalRefused);
     }
@@ -215,10 +215,11 @@ public sealed record SchedulerState
             .Select(job => new SchedulerEvent.ReviewAnnounced(now, job.Name)),
     ];
 
-    public SchedulerEvent.Snapshot ToSnapshot(DateTimeOffset now)
+    public SchedulerEvent.SchedulerSnapshot ToSnapshot(DateTimeOffset now)
     {
         var suspended = Suspended.Select(pair => new SchedulerEvent.HospitalSuspended(now, pair.Key, pair.Value));
-        var snapshot = new SchedulerEvent.Snapshot(now, [.. Jobs], [.. suspended], Witness.ListAll(), LastEndedName);
+        var snapshot =
+            new SchedulerEvent.SchedulerSnapshot(now, [.. Jobs], [.. suspended], Witness.ListAll(), LastEndedName);
         return snapshot with { Studies = [.. Proposals], Records = Records.ListAll() };
     }
 
@@ -263,12 +264,12 @@ public sealed record SchedulerState
         SchedulerEvent.LedgersWitnessed e => this with { Witness = Witness.Remember(e.Ledgers) },
         SchedulerEvent.RecordsWitnessed e => this with { Records = Records.Remember(e.Heads) },
         SchedulerEvent.ReviewAnnounced e when Find(e.Job) is { } known => Change(known with { IsReviewed = true }),
-        SchedulerEvent.Snapshot e when Jobs.IsEmpty => Restore(e),
+        SchedulerEvent.SchedulerSnapshot e when Jobs.IsEmpty => Restore(e),
         _ => throw new InvalidOperationException(
             $"The scheduler's journal holds a {@event.GetType().Name} that cannot follow."),
     };
 
-    private static SchedulerState Restore(SchedulerEvent.Snapshot snapshot) => new()
+    private static SchedulerState Restore(SchedulerEvent.SchedulerSnapshot snapshot) => new()
     {
         Jobs = [.. snapshot.Jobs],
         Proposals = [.. snapshot.Studies],

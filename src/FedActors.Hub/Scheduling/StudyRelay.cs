@@ -58,7 +58,7 @@ internal sealed class StudyRelay(SchedulerMachine scheduler)
     public Consent GetConsent(ScheduledJob job)
     {
         var study = scheduler.State.FindStudy(job.Signed.Study)!;
-        var answers = ImmutableDictionary.CreateBuilder<HospitalId, Answer>();
+        var answers = ImmutableDictionary.CreateBuilder<HospitalId, RequestVerdict>();
         foreach (var hospital in study.Plan.Hospitals)
         {
             var known = FindPartner(hospital).Answers;
@@ -171,9 +171,9 @@ internal sealed class StudyRelay(SchedulerMachine scheduler)
     }
 
     // The message that relays each request, by the request's hash.
-    private OrderedDictionary<Digest, StudyProtocol.IQuestion> ListRequests(HospitalId hospital)
+    private OrderedDictionary<Digest, StudyProtocol.IStudyQuestion> ListRequests(HospitalId hospital)
     {
-        var requests = new OrderedDictionary<Digest, StudyProtocol.IQuestion>();
+        var requests = new OrderedDictionary<Digest, StudyProtocol.IStudyQuestion>();
         foreach (var study in scheduler.State.Studies.Where(study => ListConcerned(study).Contains(hospital)))
             requests[study.Hash] = new StudyRelayed(study);
         foreach (var job in scheduler.Unfinished.Select(launcher => launcher.Job.Signed))
@@ -194,7 +194,7 @@ internal sealed class StudyRelay(SchedulerMachine scheduler)
     }
 
     // A hospital that does not keep a request says Unknown again. So each request is relayed once between two polls.
-    private bool Relay(HospitalId hospital, Digest request, StudyProtocol.IQuestion relayed)
+    private bool Relay(HospitalId hospital, Digest request, StudyProtocol.IStudyQuestion relayed)
     {
         var partner = FindPartner(hospital);
         if (partner.Unknown.Add(request))
@@ -279,7 +279,7 @@ internal sealed class StudyRelay(SchedulerMachine scheduler)
     /// <summary>What one hospital was asked, and what it has said.</summary>
     private sealed class Partner
     {
-        public Dictionary<Digest, Answer> Answers { get; } = [];
+        public Dictionary<Digest, RequestVerdict> Answers { get; } = [];
 
         /// <summary>The requests that the hospital has not kept.</summary>
         public HashSet<Digest> Unknown { get; } = [];
@@ -301,7 +301,7 @@ internal sealed class StudyRelay(SchedulerMachine scheduler)
         public bool Has(Digest request) =>
             Answers.TryGetValue(request, out var answer) && (answer.IsFinal || !Unknown.Contains(request));
 
-        public void Remember(Answer answer, bool isKept)
+        public void Remember(RequestVerdict answer, bool isKept)
         {
             Answers[answer.Request] = answer with { Reason = PeerText.Safe(answer.Reason) };
             if (isKept)

@@ -373,7 +373,8 @@ public sealed class Doctor(TimeProvider clock, TrainerFactory trainers)
             using var client = new HubClient(identity, [hub], proxy, clock);
             var asked = clock.GetUtcNow();
             var me = new HospitalId(identity.Name);
-            var answer = await client.AskAsync(new SessionProtocol.Hello(me, Digest.Of(Guid.NewGuid().ToByteArray())),
+            var answer =
+                await client.AskAsync(new SessionProtocol.SessionHello(me, Digest.Of(Guid.NewGuid().ToByteArray())),
                 Timeout, CancellationToken.None);
             if (ProtocolVersion.CheckAnswer(answer) is { } mismatch)
             {

@@ -204,7 +204,7 @@ internal sealed class HospitalRole : IRole
         _membership = new MembershipClient(_identity, _hospital.Proxy, _clock);
         if (_hospital.Cluster is { Nodes: var nodes })
             _hub = new ClusterHubClient([.. nodes.Select(node => HubCluster.GatewayOf(node, system))], _hub);
-        var settings = new HubConnection.Settings(
+        var settings = new HubConnection.ConnectionSettings(
             Id, _identity.SiteKey, () => _identity.Roster, _hub, SecureRandomSource.Instance, _clock)
         {
             Mark = HeardMark,

@@ -174,7 +174,7 @@ internal sealed class HubRole : IRole
 
     private IActorRef StartLeader(ActorSystem system, HubIdentity identity, IActorRef gateway)
     {
-        var settings = new HubLeader.Settings(Database!, gateway, identity, _hub.Timeout, _clock)
+        var settings = new HubLeader.LeaderSettings(Database!, gateway, identity, _hub.Timeout, _clock)
         {
             Aggregator = () => _hub.Cluster is null ? null : FindAggregator(system),
             KeptSumBytes = _hub.KeptSumBytes,

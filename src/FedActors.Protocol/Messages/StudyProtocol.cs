@@ -23,26 +23,27 @@ namespace FedActors.Protocol.Messages;
 /// </summary>
 public static class StudyProtocol
 {
-    public interface IQuestion : IWireMessage;
+    public interface IStudyQuestion : IWireMessage;
 
     /// <summary>Scheduler → hospital.</summary>
     /// <param name="Number">The answer repeats it, so that the hub can tell a new answer from an old one.</param>
     /// <param name="Requests">The hashes of studies, and then of unfinished jobs in the order of their
     /// submission. The hospital frees the memory and the reserved budget of all other jobs.</param>
-    public sealed record AnswersWanted(long Number, ImmutableArray<Digest> Requests) : IQuestion;
+    public sealed record AnswersWanted(long Number, ImmutableArray<Digest> Requests) : IStudyQuestion;
 
     /// <summary>Hospital → scheduler.</summary>
     /// <param name="Number">That of the question; 0 in reply to a relayed study or job.</param>
-    public sealed record Answered(HospitalId Hospital, long Number, ImmutableArray<Answer> Answers) : IFromHospital;
+    public sealed record Answered(
+        HospitalId Hospital, long Number, ImmutableArray<RequestVerdict> Answers) : IFromHospital;
 
     /// <summary>Scheduler → hospital. For the data officer's inbox.</summary>
-    public sealed record StudyRelayed(SignedStudy Study) : IQuestion;
+    public sealed record StudyRelayed(SignedStudy Study) : IStudyQuestion;
 
     /// <summary>Scheduler → hospital.</summary>
-    public sealed record JobRelayed(SignedJob Job) : IQuestion;
+    public sealed record JobRelayed(SignedJob Job) : IStudyQuestion;
 
     /// <summary>Scheduler → hospital.</summary>
-    public sealed record DatasetsWanted : IQuestion;
+    public sealed record DatasetsWanted : IStudyQuestion;
 
     /// <summary>Hospital → scheduler. Dictionaries are public within the federation.</summary>
     public sealed record DatasetsListed(HospitalId Hospital, ImmutableArray<OfferedDataset> Datasets) : IFromHospital;
@@ -72,7 +73,7 @@ public static class StudyProtocol
 
     /// <summary>What a hospital says about one study or job.</summary>
     /// <param name="Reason">Whole sentences for the researcher; empty if the request is approved.</param>
-    public sealed record Answer(Digest Request, Verdict Verdict, string Reason = "", FaultNumber? Number = null)
+    public sealed record RequestVerdict(Digest Request, Verdict Verdict, string Reason = "", FaultNumber? Number = null)
     {
         /// <summary>For a study: the keys of its people in the officer's last approval. Empty if there was none.
         /// </summary>
@@ -96,7 +97,7 @@ public static class StudyProtocol
         public bool DeniesBeginning(string job) => IsUnused || Use?.Begun.Contains(job) == false;
 
         /// <summary>The hub shortens the reason and removes its control characters. So this is done first.</summary>
-        public Answer SignedBy(SiteKey key)
+        public RequestVerdict SignedBy(SiteKey key)
         {
             var safe = this with { Reason = PeerText.Safe(Reason) };
             return safe with { Signature = key.Sign(safe.Describe()) };

@@ -5,10 +5,11 @@ namespace FedActors.Runtime.Api;
 /// <summary>The reply to <c>members list</c>: the hub's members file, without its keys.</summary>
 public sealed record MemberListing(
     string Federation, string Fingerprint, int Version, DateTimeOffset Expires, ImmutableArray<string> Hubs,
-    ImmutableArray<MemberListing.Member> Members, ImmutableArray<MemberListing.Revocation> Revoked) : HubReply
+    ImmutableArray<MemberListing.ListedMember> Members,
+        ImmutableArray<MemberListing.ListedRevocation> Revoked) : HubReply
 {
     /// <param name="Until">When the member's certificate expires: together with the file.</param>
-    public sealed record Member(string Name, string Role, DateTimeOffset Until);
+    public sealed record ListedMember(string Name, string Role, DateTimeOffset Until);
 
-    public sealed record Revocation(string Name, DateTimeOffset At);
+    public sealed record ListedRevocation(string Name, DateTimeOffset At);
 }

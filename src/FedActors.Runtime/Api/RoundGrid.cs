@@ -8,7 +8,7 @@ namespace FedActors.Runtime.Api;
 /// <param name="Columns">At most <see cref="Width"/> attempts, oldest first.</param>
 /// <param name="Curves">The hub sends none. A researcher's own program adds them.</param>
 public sealed record RoundGrid(
-    string Job, ImmutableArray<string> Hospitals, int Committed, ImmutableArray<RoundGrid.Column> Columns,
+    string Job, ImmutableArray<string> Hospitals, int Committed, ImmutableArray<RoundGrid.Attempt> Columns,
     ImmutableArray<RoundGrid.Curve> Curves) : HubReply
 {
     public const int Width = 40;
@@ -16,7 +16,7 @@ public sealed record RoundGrid(
     /// <summary>One attempt at a round.</summary>
     /// <param name="Failure">Why the attempt gave no sum; null if it is committed.</param>
     /// <param name="Missing">Why each of these hospitals is not in the sum.</param>
-    public sealed record Column(int Round, string? Failure, ImmutableDictionary<string, string> Missing);
+    public sealed record Attempt(int Round, string? Failure, ImmutableDictionary<string, string> Missing);
 
     public sealed record Curve(string Name, ImmutableArray<Point> Points);
 

@@ -15,7 +15,7 @@ public sealed record StudyEvidence(
     ImmutableArray<SignedStudy> Earlier, ImmutableArray<StudyEvidence.Entry> Answers, ImmutableArray<JobHeader> Jobs)
 {
     /// <summary>One hospital's signed answer.</summary>
-    public sealed record Entry(HospitalId Hospital, StudyProtocol.Answer Answer);
+    public sealed record Entry(HospitalId Hospital, StudyProtocol.RequestVerdict Answer);
 
     /// <summary>The same, with only those answers that a present key of their hospital has signed.</summary>
     public StudyEvidence KeepSignedAnswers(Roster roster) =>

@@ -15,8 +15,8 @@ public static class MembersText
         var document = new MemberListing(
             list.Federation, $"{file.Roster.Federation}", list.Version, list.Expires,
             [.. list.Hubs.Select(address => $"{address}")],
-            [.. list.Members.Select(one => new MemberListing.Member(one.Name, Names.Of(one.Role), list.Expires))],
-            [.. list.Revoked.Select(one => new MemberListing.Revocation(one.Name, one.At))]);
+            [.. list.Members.Select(one => new MemberListing.ListedMember(one.Name, Names.Of(one.Role), list.Expires))],
+            [.. list.Revoked.Select(one => new MemberListing.ListedRevocation(one.Name, one.At))]);
         var rows = list.Members.Select(member =>
             new[] { member.Name, Names.Of(member.Role), NameKey(file.Roster, member.Name) });
         List<string> lines =

@@ -44,116 +44,7 @@ public static partial class HoconStructure
         if (text.Length > MostCharacters)
             return new TextFault(RuntimeFaults.ConfigTooLarge, 1,
                 $"The text has more than {MostCharacters:#,0} characters.", Split);
-        var open = new Stack<(char Mark, int Line, int Dots)>();
-        var line = 1;
-        var keys = 0;
-        var levels = 0;
-        var dots = 0;
-        var at = Place.Start;
-        for (var i = 0; i < text.Length; i++)
-        {
-            var c = text[i];
-            var isInList = open.TryPeek(out var around) && around.Mark == '[';
-            switch (c)
-            {
-                case '\n':
-                    line++;
-                    keys += isInList ? 1 : 0;
-                    at = at is Place.Value or Place.Closed ? Place.Start : at;
-                    break;
-                case '#':
-                case '/' when text.AsSpan(i).StartsWith("//"):
-                    i = EndOf(text, i, "\n") - 1;
-                    break;
-                case '$' when text.AsSpan(i).StartsWith("${"):
-                    return new TextFault(RuntimeFaults.ConfigRefers, line,
-                        "The text refers to another value with '${'.",
-                        "Write the value itself. To write the characters '${' themselves, put the value in quotes.");
-                case 'i' when !isInList && at == Place.Start && IsInclude(text.AsSpan(i)):
-                    return new TextFault(RuntimeFaults.ConfigRefers, line, "The text includes another file.",
-                        "Copy the content of the other file here.");
-                case '[' when !isInList && at != Place.Sign:
-                    return NotHocon(line, "a list does not follow 'key ='", "Write 'key = [ ... ]'.");
-                case '{' when !isInList && (at == Place.Value || (at == Place.Start && open.Count > 0)):
-                    return NotHocon(line, "a section has no key", "Write 'key { ... }'.");
-                case '{' or '[':
-                    // A section may follow its key without '='.
-                    keys += c == '{' ? 1 : 0;
-                    levels += 1 + dots;
-                    open.Push((c, line, dots));
-                    dots = 0;
-                    at = Place.Start;
-                    break;
-                case '}' or ']':
-                    if (!open.TryPop(out var opened))
-                        return Unclosed(line, $"A '{c}' closes nothing.");
-                    if ((opened.Mark == '{') != (c == '}'))
-                        return Unclosed(line, $"A '{c}' cannot close the '{opened.Mark}' of line {opened.Line}.");
-                    if (c == '}' && at == Place.Key)
-                        return WithoutValue(line);
-                    levels -= 1 + opened.Dots;
-                    dots = opened.Dots;
-                    at = c == '}' ? Place.Closed : Place.Value;
-                    break;
-                case ',' when !isInList:
-                    if (at == Place.Key)
-                        return WithoutValue(line);
-                    at = Place.Start;
-                    break;
-                case ',':
-                    keys++;
-                    break;
-                // Akka's parser would hang.
-                case '!' or '$' or '&' or '*' or '?' or '@' or '\\' or '^' or '`' or '=' or ':' when isInList:
-                    return NotHocon(line, $"a list has a '{c}' without quotes", "Put the value in quotes.");
-                case '=' or ':':
-                    if (at != Place.Key)
-                        return NotHocon(line, $"a '{c}' does not follow a key",
-                            $"If the '{c}' belongs to a value, put the value in quotes.");
-                    keys++;
-                    at = Place.Sign;
-                    break;
-                case ' ' or '\t':
-                case '\r' when text.AsSpan(i).StartsWith("\r\n"):
-                    break;
-                case var _ when char.IsWhiteSpace(c) || char.IsControl(c):
-                    return NotHocon(line, $"it has an invisible character (U+{(int)c:X4})",
-                        "Replace the character with a space, or put the value in quotes.");
-                case var _ when isInList:
-                    break;
-                case '.' when at is not (Place.Sign or Place.Value) && IsBesideNoName(text, i):
-                    return NotHocon(line, "a dot in a key has no name before or after it", "Write 'section.key'.");
-                default:
-                    if (at is Place.Start or Place.Closed)
-                        dots = 0;
-                    at = at is Place.Sign or Place.Value ? Place.Value : Place.Key;
-                    // A dot in a value opens no section. It is counted anyway, because Akka's parser is not strict.
-                    dots += c == '.' ? 1 : 0;
-                    break;
-            }
-            if (c == '"')
-            {
-                var mark = text.AsSpan(i).StartsWith("\"\"\"") ? "\"\"\"" : "\"";
-                if (mark.Length == 3 && at == Place.Key && !isInList)
-                    return NotHocon(line, "a key has three quotes", "Write the key with one quote, or none.");
-                var end = mark.Length == 3 ? EndOf(text, i + 3, mark) : EndOfQuoted(text, i + 1);
-                if (end >= text.Length || (mark.Length == 1 && text[end] == '\n'))
-                    return Unclosed(line, "A quote is not closed.");
-                line += text.AsSpan(i, end - i).Count('\n');
-                i = end + mark.Length - 1;
-            }
-            if (levels + dots > mostLevels)
-                return new TextFault(RuntimeFaults.ConfigTooLarge, line,
-                    $"More than {mostLevels} sections or lists are nested.", "Use fewer nested sections.");
-            if (keys > MostKeys)
-                return new TextFault(RuntimeFaults.ConfigTooLarge, line,
-                    $"The text has more than {MostKeys:#,0} keys and list entries.", Split);
-        }
-        if (open.TryPop(out var left))
-            return Unclosed(left.Line, $"A '{left.Mark}' is not closed.");
-        if (at == Place.Key)
-            return WithoutValue(line);
-        return null;
+        return new Scanner(text, mostLevels).FindFault();
     }
 
     /// <summary>Reads a configuration file, but never more than <see cref="FirstFault(string)"/> needs to refuse it.
@@ -214,5 +105,167 @@ public static partial class HoconStructure
         while (at < text.Length && text[at] is not ('"' or '\n'))
             at += text[at] == '\\' ? 2 : 1;
         return Math.Min(at, text.Length);
+    }
+
+    // Reads a text once. Each method takes the character at _index, and returns its fault or null.
+    private sealed class Scanner(string text, int mostLevels)
+    {
+        private readonly Stack<(char Mark, int Line, int Dots)> _open = new();
+        private int _index;
+        private int _line = 1;
+        private int _keys;
+        private int _levels;
+        private int _dots;
+        private Place _at = Place.Start;
+
+        private bool IsInList => _open.TryPeek(out var around) && around.Mark == '[';
+
+        private bool IsInValue => _at is Place.Sign or Place.Value;
+
+        private ReadOnlySpan<char> Rest => text.AsSpan(_index);
+
+        public TextFault? FindFault()
+        {
+            for (; _index < text.Length; _index++)
+            {
+                if ((Take(text[_index]) ?? CheckSize()) is { } fault)
+                    return fault;
+            }
+            if (_open.TryPop(out var left))
+                return Unclosed(left.Line, $"A '{left.Mark}' is not closed.");
+            return _at == Place.Key ? WithoutValue(_line) : null;
+        }
+
+        private TextFault? Take(char c) => c switch
+        {
+            '\n' => TakeNewLine(),
+            '#' => SkipComment(),
+            '/' when Rest.StartsWith("//") => SkipComment(),
+            '$' when Rest.StartsWith("${") => new TextFault(RuntimeFaults.ConfigRefers, _line,
+                "The text refers to another value with '${'.",
+                "Write the value itself. To write the characters '${' themselves, put the value in quotes."),
+            'i' when !IsInList && _at == Place.Start && IsInclude(Rest) => new TextFault(RuntimeFaults.ConfigRefers,
+                _line, "The text includes another file.", "Copy the content of the other file here."),
+            '{' or '[' => Open(c),
+            '}' or ']' => Close(c),
+            ',' => TakeComma(),
+            // Akka's parser would hang.
+            '!' or '$' or '&' or '*' or '?' or '@' or '\\' or '^' or '`' or '=' or ':' when IsInList =>
+                NotHocon(_line, $"a list has a '{c}' without quotes", "Put the value in quotes."),
+            '=' or ':' => TakeSign(c),
+            ' ' or '\t' => null,
+            '\r' when Rest.StartsWith("\r\n") => null,
+            _ when char.IsWhiteSpace(c) || char.IsControl(c) =>
+                NotHocon(_line, $"it has an invisible character (U+{(int)c:X4})",
+                    "Replace the character with a space, or put the value in quotes."),
+            '"' => TakeLetter(c) ?? SkipQuoted(),
+            _ => TakeLetter(c),
+        };
+
+        private TextFault? TakeNewLine()
+        {
+            _line++;
+            if (IsInList)
+                _keys++;
+            if (_at is Place.Value or Place.Closed)
+                _at = Place.Start;
+            return null;
+        }
+
+        private TextFault? SkipComment()
+        {
+            _index = EndOf(text, _index, "\n") - 1;
+            return null;
+        }
+
+        private TextFault? Open(char mark)
+        {
+            if (mark == '[' && !IsInList && _at != Place.Sign)
+                return NotHocon(_line, "a list does not follow 'key ='", "Write 'key = [ ... ]'.");
+            if (mark == '{' && !IsInList && (_at == Place.Value || (_at == Place.Start && _open.Count > 0)))
+                return NotHocon(_line, "a section has no key", "Write 'key { ... }'.");
+            // A section may follow its key without '='.
+            if (mark == '{')
+                _keys++;
+            _levels += 1 + _dots;
+            _open.Push((mark, _line, _dots));
+            _dots = 0;
+            _at = Place.Start;
+            return null;
+        }
+
+        private TextFault? Close(char mark)
+        {
+            if (!_open.TryPop(out var opened))
+                return Unclosed(_line, $"A '{mark}' closes nothing.");
+            if ((opened.Mark == '{') != (mark == '}'))
+                return Unclosed(_line, $"A '{mark}' cannot close the '{opened.Mark}' of line {opened.Line}.");
+            if (mark == '}' && _at == Place.Key)
+                return WithoutValue(_line);
+            _levels -= 1 + opened.Dots;
+            _dots = opened.Dots;
+            _at = mark == '}' ? Place.Closed : Place.Value;
+            return null;
+        }
+
+        private TextFault? TakeComma()
+        {
+            if (IsInList)
+                _keys++;
+            else if (_at == Place.Key)
+                return WithoutValue(_line);
+            else
+                _at = Place.Start;
+            return null;
+        }
+
+        private TextFault? TakeSign(char sign)
+        {
+            if (_at != Place.Key)
+                return NotHocon(_line, $"a '{sign}' does not follow a key",
+                    $"If the '{sign}' belongs to a value, put the value in quotes.");
+            _keys++;
+            _at = Place.Sign;
+            return null;
+        }
+
+        private TextFault? TakeLetter(char letter)
+        {
+            if (IsInList)
+                return null;
+            if (letter == '.' && !IsInValue && IsBesideNoName(text, _index))
+                return NotHocon(_line, "a dot in a key has no name before or after it", "Write 'section.key'.");
+            if (_at is Place.Start or Place.Closed)
+                _dots = 0;
+            _at = IsInValue ? Place.Value : Place.Key;
+            // A dot in a value opens no section. It is counted anyway, because Akka's parser is not strict.
+            if (letter == '.')
+                _dots++;
+            return null;
+        }
+
+        private TextFault? SkipQuoted()
+        {
+            var mark = Rest.StartsWith("\"\"\"") ? "\"\"\"" : "\"";
+            if (mark.Length == 3 && _at == Place.Key && !IsInList)
+                return NotHocon(_line, "a key has three quotes", "Write the key with one quote, or none.");
+            var end = mark.Length == 3 ? EndOf(text, _index + 3, mark) : EndOfQuoted(text, _index + 1);
+            if (end >= text.Length || (mark.Length == 1 && text[end] == '\n'))
+                return Unclosed(_line, "A quote is not closed.");
+            _line += text.AsSpan(_index, end - _index).Count('\n');
+            _index = end + mark.Length - 1;
+            return null;
+        }
+
+        private TextFault? CheckSize()
+        {
+            if (_levels + _dots > mostLevels)
+                return new TextFault(RuntimeFaults.ConfigTooLarge, _line,
+                    $"More than {mostLevels} sections or lists are nested.", "Use fewer nested sections.");
+            if (_keys > MostKeys)
+                return new TextFault(RuntimeFaults.ConfigTooLarge, _line,
+                    $"The text has more than {MostKeys:#,0} keys and list entries.", Split);
+            return null;
+        }
     }
 }

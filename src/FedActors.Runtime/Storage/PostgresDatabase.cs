@@ -44,7 +44,7 @@ public sealed class PostgresDatabase : StateDatabase
             using var command =
                 connection.Command("SELECT current_setting('fsync') || '/' || current_setting('full_page_writes')");
             if (command.ExecuteScalar() is not "on/on")
-                throw Refused(RuntimeFaults.DatabaseNotDurable,
+                throw Refuse(plan, RuntimeFaults.DatabaseNotDurable,
                     "The server does not wait for its disk, because fsync or full_page_writes is off. A power failure "
                         + "could lose committed data.",
                     "host",
@@ -53,60 +53,61 @@ public sealed class PostgresDatabase : StateDatabase
         }
         catch (PostgresException e)
         {
-            throw e.SqlState switch
-            {
-                PostgresErrorCodes.InvalidPassword or PostgresErrorCodes.InvalidAuthorizationSpecification =>
-                    LoginRefused(e.MessageText),
-                PostgresErrorCodes.InvalidCatalogName => Refused(RuntimeFaults.DatabaseMissing,
-                    $"The server has no database '{plan.Database}'.", "database",
-                    $"Create the database with 'createdb --owner={plan.User} {plan.Database}', or correct the name."),
-                PostgresErrorCodes.InsufficientPrivilege =>
-                Refused(RuntimeFaults.DatabaseRightsMissing,
-                    $"User '{plan.User}' may not create or write tables in the database: {e.MessageText}.", "user",
-                    $"Make the user the owner of the database: ALTER DATABASE {plan.Database} OWNER TO {plan.User}."),
-                PostgresErrorCodes.CannotConnectNow => Unreachable(e.MessageText),
-                _ => Refused(RuntimeFaults.DatabaseFailed,
-                $"The database reported an error: {e.MessageText} ({e.SqlState}).", "host",
-                    "Read the server's log. The node needs a database that it may write."),
-            };
-        }
-        catch (NpgsqlException e) when (e.GetBaseException() is SocketException or TimeoutException)
-        {
-            throw Unreachable(e.GetBaseException().Message);
-        }
-        catch (NpgsqlException e) when (e.GetBaseException() is AuthenticationException
-            || e.Message.Contains("SSL", StringComparison.Ordinal))
-        {
-            throw Refused(RuntimeFaults.DatabaseTlsFailed,
-                $"The TLS connection to the server failed: {e.GetBaseException().Message.TrimEnd('.')}.",
-                "tls",
-                "Set root-certificate to the root of the server's certificate. Set host to the name "
-                    + "in that certificate.");
-        }
-        catch (NpgsqlException e) when (e.Message.Contains("password", StringComparison.Ordinal))
-        {
-            throw LoginRefused("the server needs a password, but none is set");
+            throw ExplainAnswer(plan, e);
         }
         catch (NpgsqlException e)
         {
-            throw Refused(RuntimeFaults.DatabaseFailed,
-                $"The database cannot be used: {e.Message.TrimEnd('.')}.", "host",
-                "Read the server's log. The node needs a database that it may write.");
+            throw ExplainFailure(plan, e);
         }
+    }
 
-        FaultException Unreachable(string reason) => Refused(PeerFaults.DatabaseUnreachable,
+    private static FaultException ExplainAnswer(PostgresPlan plan, PostgresException e) => e.SqlState switch
+    {
+        PostgresErrorCodes.InvalidPassword or PostgresErrorCodes.InvalidAuthorizationSpecification =>
+            RefuseLogin(plan, e.MessageText),
+        PostgresErrorCodes.InvalidCatalogName => Refuse(plan, RuntimeFaults.DatabaseMissing,
+            $"The server has no database '{plan.Database}'.", "database",
+            $"Create the database with 'createdb --owner={plan.User} {plan.Database}', or correct the name."),
+        PostgresErrorCodes.InsufficientPrivilege => Refuse(plan, RuntimeFaults.DatabaseRightsMissing,
+            $"User '{plan.User}' may not create or write tables in the database: {e.MessageText}.", "user",
+            $"Make the user the owner of the database: ALTER DATABASE {plan.Database} OWNER TO {plan.User}."),
+        PostgresErrorCodes.CannotConnectNow => RefuseUnreachable(plan, e.MessageText),
+        _ => Refuse(plan, RuntimeFaults.DatabaseFailed,
+            $"The database reported an error: {e.MessageText} ({e.SqlState}).", "host",
+            "Read the server's log. The node needs a database that it may write."),
+    };
+
+    private static FaultException ExplainFailure(PostgresPlan plan, NpgsqlException e)
+    {
+        var cause = e.GetBaseException();
+        if (cause is SocketException or TimeoutException)
+            return RefuseUnreachable(plan, cause.Message);
+        if (cause is AuthenticationException || e.Message.Contains("SSL", StringComparison.Ordinal))
+            return Refuse(plan, RuntimeFaults.DatabaseTlsFailed,
+                $"The TLS connection to the server failed: {cause.Message.TrimEnd('.')}.", "tls",
+                "Set root-certificate to the root of the server's certificate. Set host to the name "
+                    + "in that certificate.");
+        if (e.Message.Contains("password", StringComparison.Ordinal))
+            return RefuseLogin(plan, "the server needs a password, but none is set");
+        return Refuse(plan, RuntimeFaults.DatabaseFailed,
+            $"The database cannot be used: {e.Message.TrimEnd('.')}.", "host",
+            "Read the server's log. The node needs a database that it may write.");
+    }
+
+    private static FaultException RefuseUnreachable(PostgresPlan plan, string reason) =>
+        Refuse(plan, PeerFaults.DatabaseUnreachable,
             $"The database does not answer at {plan.Host}:{plan.Port}: {reason.TrimEnd('.')}.", "host",
             "Check that the server runs, that it listens on this address, and that no firewall blocks the connection.");
 
-        FaultException LoginRefused(string reason) => Refused(RuntimeFaults.DatabaseLoginRefused,
-            $"The server refused the login of '{plan.User}': {reason.TrimEnd('.')}.", plan.PasswordFile.Length > 0
-            ? "password-file" : "user",
+    private static FaultException RefuseLogin(PostgresPlan plan, string reason) =>
+        Refuse(plan, RuntimeFaults.DatabaseLoginRefused,
+            $"The server refused the login of '{plan.User}': {reason.TrimEnd('.')}.",
+            plan.PasswordFile.Length > 0 ? "password-file" : "user",
             "Write the user's password to the file in password-file. Check that pg_hba.conf allows this "
                 + "user from this machine.");
 
-        FaultException Refused(FaultNumber number, string what, string key, string fix) =>
-            new(new Fault(number, what, $"{plan.Place}.{key}", fix));
-    }
+    private static FaultException Refuse(PostgresPlan plan, FaultNumber number, string what, string key, string fix) =>
+        new(new Fault(number, what, $"{plan.Place}.{key}", fix));
 
     /// <summary>Whether the database has no table.</summary>
     /// <exception cref="NpgsqlException">The database cannot be reached.</exception>

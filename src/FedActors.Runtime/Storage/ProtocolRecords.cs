@@ -15,7 +15,7 @@ namespace FedActors.Runtime.Storage;
 /// </summary>
 public static class ProtocolRecords
 {
-    public static ImmutableArray<Line> Lines { get; } =
+    public static ImmutableArray<SchemaLine> Lines { get; } =
     [
         Message<KeyProtocol.HelloWanted>(
             "hello-wanted/1", "Id", "Ticket", "Job", "NominalPatients", "Ledgers", "Submission"),
@@ -71,7 +71,8 @@ public static class ProtocolRecords
         Message<StudyProtocol.JobRelayed>("job-relayed/1", "Job"),
         Message<StudyProtocol.DatasetsWanted>("datasets-wanted/1"),
         Message<StudyProtocol.DatasetsListed>("datasets-listed/1", "Hospital", "Datasets"),
-        Part<StudyProtocol.Answer>("Request", "Verdict", "Reason", "Number", "IsUnused", "Readers", "Use", "Signature"),
+        Part<StudyProtocol.RequestVerdict>(
+            "Request", "Verdict", "Reason", "Number", "IsUnused", "Readers", "Use", "Signature"),
         Part<StudyProtocol.StudyUse>("Snapshot", "JobsLeft", "Reviews", "Outdated", "Held", "Begun"),
         Part<OfferedDataset>("Name", "Columns", "Signature"),
 
@@ -119,5 +120,5 @@ public static class ProtocolRecords
     ];
 
     /// <summary>The same records for a schema that holds a message only as a part of its own records.</summary>
-    public static IEnumerable<Line> Parts => Lines.Select(line => line with { Manifest = "" });
+    public static IEnumerable<SchemaLine> Parts => Lines.Select(line => line with { Manifest = "" });
 }

@@ -11,11 +11,11 @@ namespace FedActors.Runtime.Storage;
 /// </summary>
 public sealed class RecordSchema
 {
-    private readonly ImmutableDictionary<Type, Line> _lines;
+    private readonly ImmutableDictionary<Type, SchemaLine> _lines;
     private readonly ImmutableDictionary<string, Type> _manifests;
     private readonly ConcurrentDictionary<Type, RecordCodec> _codecs = [];
 
-    public RecordSchema(params ImmutableArray<Line> lines)
+    public RecordSchema(params ImmutableArray<SchemaLine> lines)
     {
         _lines = lines.ToImmutableDictionary(line => line.Type);
         _manifests = lines.Where(line => line.Manifest.Length > 0)
@@ -43,10 +43,10 @@ public sealed class RecordSchema
         _manifests.TryGetValue(manifest, out var type) ? CodecOf(type) : null;
 
     /// <summary>A record that is sent or stored by itself.</summary>
-    public static Line Message<T>(string manifest, params string[] names) => new(typeof(T), manifest, names);
+    public static SchemaLine Message<T>(string manifest, params string[] names) => new(typeof(T), manifest, names);
 
     /// <summary>A record within others.</summary>
-    public static Line Part<T>(params string[] names) => new(typeof(T), "", names);
+    public static SchemaLine Part<T>(params string[] names) => new(typeof(T), "", names);
 
     // This recursion ends, because no record is a part of itself.
     private RecordCodec CodecOf(Type type) => _codecs.GetOrAdd(type, type =>
@@ -54,11 +54,11 @@ public sealed class RecordSchema
 
     private ValueCodec PartOf(Type type) => CodecOf(type).AsValue();
 
-    private Line LineOf(Type type) =>
+    private SchemaLine LineOf(Type type) =>
         _lines.GetValueOrDefault(type)
         ?? throw new InvalidOperationException($"{type.Name} has no line in the schema.");
 
     /// <param name="Manifest">Empty if the record is a part of others.</param>
     /// <param name="Names">The properties, in the order of their field numbers.</param>
-    public sealed record Line(Type Type, string Manifest, string[] Names);
+    public sealed record SchemaLine(Type Type, string Manifest, string[] Names);
 }

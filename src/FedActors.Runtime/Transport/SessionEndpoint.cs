@@ -45,18 +45,18 @@ public sealed class SessionEndpoint(
     public SessionStep Open(Envelope piece)
     {
         if (piece.Session != session || piece.Hospital != hospital || piece.IsUp == isHospital)
-            return new SessionStep.Refused("It belongs to another session.");
+            return new SessionStep.SessionRefused("It belongs to another session.");
         if (!peer.Verifies(piece.Statement(), piece.Signature))
-            return new SessionStep.Refused("The other end did not sign it.");
+            return new SessionStep.SessionRefused("The other end did not sign it.");
         if (piece.Number <= Heard)
             return new SessionStep.Known();
         if (piece.Number != Heard + 1)
-            return new SessionStep.Broken($"Pieces {Heard + 1} to {piece.Number - 1} did not arrive.");
+            return new SessionStep.SessionBroken($"Pieces {Heard + 1} to {piece.Number - 1} did not arrive.");
         Heard = piece.Number;
         if (piece.Part != _nextPart || piece.Part >= piece.Parts || piece.Bytes.Length > PieceBytes)
-            return new SessionStep.Broken($"Expected piece {_nextPart}, but got {piece.Part} of {piece.Parts}.");
+            return new SessionStep.SessionBroken($"Expected piece {_nextPart}, but got {piece.Part} of {piece.Parts}.");
         if (_whole.WrittenCount + piece.Bytes.Length > cap)
-            return new SessionStep.Broken($"The message is longer than {cap} bytes.");
+            return new SessionStep.SessionBroken($"The message is longer than {cap} bytes.");
         if (piece.Parts == 1)
             return new SessionStep.Whole(piece.Conversation, piece.Manifest, piece.Bytes.Span.ToArray());
         _whole.Write(piece.Bytes.Span);
@@ -81,8 +81,8 @@ public abstract record SessionStep
     public sealed record Known : SessionStep;
 
     /// <summary>The piece is not from the other end of this session. It is dropped and changes nothing.</summary>
-    public sealed record Refused(string Reason) : SessionStep;
+    public sealed record SessionRefused(string Reason) : SessionStep;
 
     /// <summary>The other end sent a piece out of order, or too many bytes. A new session is needed.</summary>
-    public sealed record Broken(string Reason) : SessionStep;
+    public sealed record SessionBroken(string Reason) : SessionStep;
 }

@@ -29,7 +29,7 @@ public static class SessionProtocol
     public const int PieceBytes = 80_000;
 
     /// <summary>A hospital asks this, and the hub answers it.</summary>
-    public interface IQuestion : IWireMessage
+    public interface ISessionQuestion : IWireMessage
     {
         HospitalId Hospital { get; }
     }
@@ -44,7 +44,7 @@ public static class SessionProtocol
 
     /// <summary>Hospital → hub. Starts a session. Not signed, because the answer gives the sender nothing.</summary>
     /// <param name="Nonce">Random, new for each session.</param>
-    public sealed record Hello(HospitalId Hospital, Digest Nonce) : IQuestion
+    public sealed record SessionHello(HospitalId Hospital, Digest Nonce) : ISessionQuestion
     {
         /// <summary>The version of the hospital's software.</summary>
         public string Version { get; init; } = "";
@@ -53,12 +53,12 @@ public static class SessionProtocol
         public int? Protocol { get; init; } = ProtocolVersion.Current;
     }
 
-    /// <summary>Hub → hospital. The answer to a <see cref="Hello"/> with another protocol version.</summary>
+    /// <summary>Hub → hospital. The answer to a <see cref="SessionHello"/> with another protocol version.</summary>
     /// <param name="Protocol">The hub's <see cref="ProtocolVersion"/>.</param>
     public sealed record VersionRefused(int Protocol) : IWireMessage;
 
     /// <summary>Hospital → hub. Messages, in the order of their numbers.</summary>
-    public sealed record Posted(HospitalId Hospital, ImmutableArray<Envelope> Messages) : IQuestion;
+    public sealed record Posted(HospitalId Hospital, ImmutableArray<Envelope> Messages) : ISessionQuestion;
 
     /// <summary>Hub → hospital. All messages up to this number have arrived.</summary>
     public sealed record Heard(long Number) : IWireMessage;
@@ -68,9 +68,9 @@ public static class SessionProtocol
     /// for them if there are none.
     /// </summary>
     /// <param name="Wait">How long the hub waits at most. The hub may choose a shorter time.</param>
-    public sealed record MailWanted(HospitalId Hospital, Digest Session, long Heard, TimeSpan Wait) : IQuestion
+    public sealed record MailWanted(HospitalId Hospital, Digest Session, long Heard, TimeSpan Wait) : ISessionQuestion
     {
-        /// <summary>The hospital's software. A hub that starts again hears no <see cref="Hello"/>.</summary>
+        /// <summary>The hospital's software. A hub that starts again hears no <see cref="SessionHello"/>.</summary>
         public string Version { get; init; } = "";
 
         /// <summary>The hospital's signature of <see cref="Statement"/>.</summary>

@@ -9,7 +9,7 @@ public static class WireSchema
 {
     public static RecordSchema Records { get; } = new(
     [
-        Message<Hello>("hello/1", "Hospital", "Nonce", "Version", "Protocol"),
+        Message<SessionHello>("hello/1", "Hospital", "Nonce", "Version", "Protocol"),
         Message<VersionRefused>("version-refused/1", "Protocol"),
         Message<Challenge>("challenge/1",
             "Hospital", "Nonce", "HubNonce", "Signature", "Term", "At", "Version", "MembersVersion", "Protocol"),

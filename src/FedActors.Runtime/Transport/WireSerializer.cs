@@ -24,7 +24,7 @@ public sealed class WireSerializer(ExtendedActorSystem system) : SerializerWithS
 
     private static readonly FrozenSet<Type> Bare =
     [
-        typeof(SessionProtocol.Hello), typeof(SessionProtocol.Challenge), typeof(SessionProtocol.Posted),
+        typeof(SessionProtocol.SessionHello), typeof(SessionProtocol.Challenge), typeof(SessionProtocol.Posted),
         typeof(SessionProtocol.Heard), typeof(SessionProtocol.VersionRefused),
         typeof(SessionProtocol.MailWanted), typeof(SessionProtocol.Mail), typeof(SessionProtocol.Broken),
         typeof(SessionProtocol.NotLeading), typeof(SessionProtocol.Envelope), typeof(SessionProtocol.Pulse),

@@ -15,5 +15,5 @@ public abstract record FederationNews
     /// <summary>The hub has committed a round, and the hospitals have folded its sum.</summary>
     public sealed record RoundEnded(RoundRecord Round) : FederationNews;
 
-    public sealed record AttemptFailed(RoundId Id, FaultNumber Number, string Reason) : FederationNews;
+    public sealed record AttemptLost(RoundId Id, FaultNumber Number, string Reason) : FederationNews;
 }

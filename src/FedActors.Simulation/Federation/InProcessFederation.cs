@@ -188,14 +188,14 @@ public sealed class InProcessFederation : IAsyncDisposable
 
     private async Task SubmitAsync()
     {
-        await AskAsync<SchedulerProtocol.Accepted>(new SchedulerProtocol.Propose(_study.Study));
+        await AskAsync<SchedulerProtocol.CommandAccepted>(new SchedulerProtocol.Propose(_study.Study));
         var submit = new SchedulerProtocol.Submit(_study.Job, "job") { WithWeights = _setup.Start is not null };
-        await AskAsync<SchedulerProtocol.Accepted>(submit);
+        await AskAsync<SchedulerProtocol.CommandAccepted>(submit);
         if (await FindJobAsync() is not { AwaitsWeights: true })
             return;
         var weights = ImmutableCollectionsMarshal.AsArray(_setup.Start!.ToBytes())!;
         await AskAsync<BlobProtocol.Stored>(new SchedulerProtocol.KeepStart(_study.JobName, new MemoryStream(weights)));
-        await AskAsync<SchedulerProtocol.Accepted>(new SchedulerProtocol.StartKept(_study.JobName));
+        await AskAsync<SchedulerProtocol.CommandAccepted>(new SchedulerProtocol.StartKept(_study.JobName));
     }
 
     private async Task<ScheduledJob?> FindJobAsync()
@@ -250,7 +250,7 @@ public sealed class InProcessFederation : IAsyncDisposable
         return await asking switch
         {
             TAnswer answer => answer,
-            SchedulerProtocol.Refused refused => throw Explain(refused),
+            SchedulerProtocol.CommandRefused refused => throw Explain(refused),
             _ => throw new FaultException(new Fault(FileFaults.BlobDamaged,
                 "The journal cannot keep or give a model or a result.", "state.db",
                 "See that the disk has room. If the journal is damaged, start over with --fresh.")),
@@ -258,7 +258,7 @@ public sealed class InProcessFederation : IAsyncDisposable
     }
 
     // The user has chosen no name of a study. Hers is taken only if the folder holds another run.
-    private static FaultException Explain(SchedulerProtocol.Refused refused)
+    private static FaultException Explain(SchedulerProtocol.CommandRefused refused)
     {
         if (!refused.Faults[0].Number.IsAnyOf(JobFaults.StudyNameTaken, HubFaults.JobNameTaken))
             return new FaultException(refused.Faults);

@@ -65,7 +65,7 @@ internal sealed class JobFollower : ReceiveActor
                 _committed.Add(reported.Record);
                 break;
             case JobProtocol.AttemptReported attempt:
-                _watch(new FederationNews.AttemptFailed(attempt.Id, attempt.Number, attempt.Reason));
+                _watch(new FederationNews.AttemptLost(attempt.Id, attempt.Number, attempt.Reason));
                 break;
             case JobProtocol.JobFailed failed when failed.Fault.Number == FileFaults.JournalFailed:
                 LoseJournal(failed.Fault.What);

@@ -44,7 +44,7 @@ internal sealed class SimulatedHospitals(
 
     private static StudyProtocol.Answered Approve(HospitalId hospital, StudyProtocol.AnswersWanted wanted)
     {
-        var answers = wanted.Requests.Select(request => new StudyProtocol.Answer(request, Verdict.Approved));
+        var answers = wanted.Requests.Select(request => new StudyProtocol.RequestVerdict(request, Verdict.Approved));
         return new StudyProtocol.Answered(hospital, wanted.Number, [.. answers]);
     }
 }

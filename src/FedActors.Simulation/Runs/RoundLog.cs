@@ -37,10 +37,10 @@ internal sealed class RoundLog(
                 Add(ended.Round);
                 break;
             // Each start of a simulation has new keys.
-            case FederationNews.AttemptFailed attempt when attempt.Number == SumFaults.SecaggSecretsLost:
+            case FederationNews.AttemptLost attempt when attempt.Number == SumFaults.SecaggSecretsLost:
                 observer.Note($"Round {attempt.Id.Round} was interrupted, so it begins again.");
                 break;
-            case FederationNews.AttemptFailed attempt:
+            case FederationNews.AttemptLost attempt:
                 observer.Note($"{attempt.Number.Code()}: round {attempt.Id.Round}, attempt {attempt.Id.Attempt} "
                     + $"ended without a sum: {attempt.Reason}");
                 break;

@@ -63,7 +63,7 @@ public sealed class CheckedStudyTests
     public void A_version_with_a_revoked_key_needs_a_hospital_that_has_kept_it()
     {
         var forged = Sign(_first.Plan with { Version = 2, Reason = "More." }, "gone");
-        var doubt = new StudyProtocol.Answer(forged.Hash, Verdict.Refused, "Who?", JobFaults.SignerUnknown);
+        var doubt = new StudyProtocol.RequestVerdict(forged.Hash, Verdict.Refused, "Who?", JobFaults.SignerUnknown);
         var refusal = new StudyEvidence.Entry(Hospitals[0], doubt.SignedBy(_keys["h1"]));
 
         Assert.Throws<FaultException>(() => Check(forged, [], []));
@@ -130,7 +130,7 @@ public sealed class CheckedStudyTests
     {
         var plan = _first.Plan with { Version = 2, Reason = "One has left.", Hospitals = [.. Hospitals[..3]] };
         var fewer = Sign(plan, "ada");
-        var bare = new StudyProtocol.Answer(fewer.Hash, Verdict.Pending) { IsUnused = isUnused };
+        var bare = new StudyProtocol.RequestVerdict(fewer.Hash, Verdict.Pending) { IsUnused = isUnused };
         var answers = Hospitals[..3].Select(one => new StudyEvidence.Entry(one, bare.SignedBy(_keys[$"{one}"])));
 
         var study = Check(fewer, [.. answers], [Submit(Planned, "ada")]);
@@ -170,7 +170,7 @@ public sealed class CheckedStudyTests
         var use = new StudyProtocol.StudyUse(
             new SignedSnapshot(hospital, SnapshotName.None), JobsLeft: 0, Reviews: false, Outdated: [], Held: [],
             Begun: hasBegun ? [Planned.Terms.FullName] : []);
-        var answer = new StudyProtocol.Answer(study.Hash, Verdict.Approved) { Use = use };
+        var answer = new StudyProtocol.RequestVerdict(study.Hash, Verdict.Approved) { Use = use };
         return new StudyEvidence.Entry(hospital, answer.SignedBy(_keys[$"{hospital}"]));
     }
 

@@ -49,11 +49,11 @@ public sealed class NoiseBudgetTests
         var ledger = PrivacyLedger.From(PrivacyLedger.Open("ward", new(null, 0), Limit, DateTimeOffset.UnixEpoch));
 
         foreach (var (round, attempt, parts) in new[] { (1, 1, 6), (1, 2, 6), (2, 1, 3) })
-            ledger = ((LedgerDecision.Accepted)Charge(round, attempt, parts)).Next;
+            ledger = ((LedgerDecision.Allowed)Charge(round, attempt, parts)).Next;
 
         Assert.That(ledger.Grants.Single().Left, Is.EqualTo(1));
-        Assert.That(((LedgerDecision.Refused)Charge(2, 2, 3)).Reason, Is.TypeOf<PrivacyRefusal.GrantExhausted>());
-        Assert.That(Charge(3, 1, 1), Is.TypeOf<LedgerDecision.Accepted>());
+        Assert.That(((LedgerDecision.Denied)Charge(2, 2, 3)).Reason, Is.TypeOf<PrivacyRefusal.GrantExhausted>());
+        Assert.That(Charge(3, 1, 1), Is.TypeOf<LedgerDecision.Allowed>());
 
         LedgerDecision Charge(int round, int attempt, int parts) => ledger.Charge(
             new ChargeRequest("job", default, round, attempt, budget.Terms) { Releases = parts }, Limit,

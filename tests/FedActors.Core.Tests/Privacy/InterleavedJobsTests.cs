@@ -39,10 +39,10 @@ public sealed class InterleavedJobsTests
                 var decision = Charge(ledger, job, released[job] + 1, limit);
                 if (released[job] > 0)
                 {
-                    Assert.That(decision is LedgerDecision.Accepted, Is.EqualTo(released[job] < Jobs[job].Releases),
+                    Assert.That(decision is LedgerDecision.Allowed, Is.EqualTo(released[job] < Jobs[job].Releases),
                         "an admitted job gets exactly its releases, whatever the other jobs do");
                 }
-                if (decision is not LedgerDecision.Accepted accepted)
+                if (decision is not LedgerDecision.Allowed accepted)
                     continue;
                 ledger = accepted.Next;
                 released[job]++;

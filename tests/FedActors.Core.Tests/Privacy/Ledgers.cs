@@ -27,14 +27,14 @@ internal static class Ledgers
     public static PrivacyLedger Charged(this PrivacyLedger ledger, string job, params int[] rounds) =>
         rounds.Aggregate(ledger, (now, round) => now.Charge(job, round).Next());
 
-    public static PrivacyLedger Next(this LedgerDecision decision) => decision is LedgerDecision.Accepted accepted
+    public static PrivacyLedger Next(this LedgerDecision decision) => decision is LedgerDecision.Allowed accepted
         ? accepted.Next
-        : throw new AssertionException($"Refused: {((LedgerDecision.Refused)decision).Reason}");
+        : throw new AssertionException($"Refused: {((LedgerDecision.Denied)decision).Reason}");
 
-    public static PrivacyRefusal Refusal(this LedgerDecision decision) => decision is LedgerDecision.Refused refused
+    public static PrivacyRefusal Refusal(this LedgerDecision decision) => decision is LedgerDecision.Denied refused
         ? refused.Reason
         : throw new AssertionException("The ledger did not refuse.");
 
     public static IReadOnlyList<LedgerEvent> Events(this LedgerDecision decision) =>
-        [.. ((LedgerDecision.Accepted)decision).Records.Select(record => record.Event)];
+        [.. ((LedgerDecision.Allowed)decision).Records.Select(record => record.Event)];
 }

@@ -74,7 +74,7 @@ public sealed class PrivacyLedgerTests
         var lower = new PrivacyBudget(Terms.Cost.Epsilon / 2, 1e-5);
         Assert.That(ledger.Charge(Request("other", 1), lower, Now).Refusal(),
             Is.InstanceOf<PrivacyRefusal.BudgetExhausted>());
-        Assert.That(ledger.Charge(Request("stroke", 2), lower, Now), Is.InstanceOf<LedgerDecision.Accepted>(),
+        Assert.That(ledger.Charge(Request("stroke", 2), lower, Now), Is.InstanceOf<LedgerDecision.Allowed>(),
             "an existing grant is already paid for");
     }
 
@@ -95,8 +95,8 @@ public sealed class PrivacyLedgerTests
             {
                 var now = Now.AddDays(clock[answers.Count % clock.Length]);
                 var answer = ledger.Charge(Request(job, round), Limit, now);
-                ledger = (answer as LedgerDecision.Accepted)?.Next ?? ledger;
-                answers.Add($"{ledger.Head.Sequence} {ledger.Spent} {(answer as LedgerDecision.Refused)?.Reason}");
+                ledger = (answer as LedgerDecision.Allowed)?.Next ?? ledger;
+                answers.Add($"{ledger.Head.Sequence} {ledger.Spent} {(answer as LedgerDecision.Denied)?.Reason}");
             }
             return [.. answers];
         }
@@ -117,7 +117,7 @@ public sealed class PrivacyLedgerTests
     [Test]
     public void A_grant_that_was_never_charged_is_given_back_when_it_closes()
     {
-        var first = ((LedgerDecision.Accepted)New().Charge("stroke", 1)).Records[0];
+        var first = ((LedgerDecision.Allowed)New().Charge("stroke", 1)).Records[0];
         // the process ended before the charge was written
         var granted = New().Apply(first);
         Assert.That(granted.Spent.Epsilon, Is.EqualTo(Terms.Cost.Epsilon));
@@ -157,7 +157,7 @@ public sealed class PrivacyLedgerTests
 
         Assert.That(Reconciled(lost.Head).Spent, Is.EqualTo(lost.Spent));
         Assert.That(Reconciled(lost.Head).Grants.Single().Left, Is.EqualTo(lost.Grants.Single().Left).And.Positive);
-        Assert.That(Reconciled(lost.Head).Charge("a", 3), Is.InstanceOf<LedgerDecision.Accepted>());
+        Assert.That(Reconciled(lost.Head).Charge("a", 3), Is.InstanceOf<LedgerDecision.Allowed>());
         Assert.That(Reconciled(null).Grants.Single().Left, Is.Zero);
         Assert.That(Reconciled(null).Witness(lost.Charged("a", 3).Head, null, Now).Next().Contradiction, Is.Not.Null,
             "a head that turns up later still counts");
@@ -203,7 +203,7 @@ public sealed class PrivacyLedgerTests
     [Test]
     public void Records_follow_only_in_their_order()
     {
-        var records = ((LedgerDecision.Accepted)New().Charge("a", 1)).Records;
+        var records = ((LedgerDecision.Allowed)New().Charge("a", 1)).Records;
         Assert.Throws<InvalidOperationException>(() => New().Apply(records[1]), "one is missing");
         Assert.Throws<InvalidOperationException>(() => New().Apply(records[0]).Apply(records[0]), "one stands twice");
         Assert.Throws<InvalidOperationException>(() => PrivacyLedger.From(records[0]), "the opening is missing");
@@ -212,7 +212,7 @@ public sealed class PrivacyLedgerTests
     [Test]
     public void A_record_that_was_changed_in_any_bit_is_not_read_as_whole()
     {
-        var frame = LedgerCodec.Frame(((LedgerDecision.Accepted)New().Charge("a", 1)).Records[0]);
+        var frame = LedgerCodec.Frame(((LedgerDecision.Allowed)New().Charge("a", 1)).Records[0]);
         for (var bit = 0; bit < 8 * frame.Length; bit++)
         {
             frame[bit / 8] ^= (byte)(1 << bit % 8);
@@ -262,7 +262,7 @@ public sealed class PrivacyLedgerTests
                     var name = job == 0 ? "a" : "b";
                     if (what == 0)
                         ledger = Closed(ledger, name);
-                    else if (ledger.Charge(name, round, attempt: what) is LedgerDecision.Accepted accepted)
+                    else if (ledger.Charge(name, round, attempt: what) is LedgerDecision.Allowed accepted)
                     {
                         // A process may die after any record, so only a prefix of the records may be durable.
                         ledger = what == 9 ? ledger.Apply(accepted.Records[0]) : accepted.Next;

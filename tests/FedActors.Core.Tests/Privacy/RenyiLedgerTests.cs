@@ -26,7 +26,7 @@ public sealed class RenyiLedgerTests
         var terms = new NoiseBudget(new PrivacyPlan(PrivacyMode.PatientLocal, epsilon)).Terms;
         var ledger = PrivacyLedger.From(PrivacyLedger.Open("ward", CompositionRule.For(Limit), Limit, default));
         for (var job = 0; ledger.Charge(
-            new($"{job}", default, 1, 1, terms), Limit, default) is LedgerDecision.Accepted next; job++)
+            new($"{job}", default, 1, 1, terms), Limit, default) is LedgerDecision.Allowed next; job++)
             yield return ledger = next.Next;
     }
 }

@@ -85,7 +85,7 @@ public sealed class IncidentTests : IDisposable
     {
         _data.OnRead = () => throw new OperationCanceledException();
 
-        Assert.That(Train(), Is.InstanceOf<StepExecutor.Failed>());
+        Assert.That(Train(), Is.InstanceOf<StepExecutor.StepFailed>());
         Assert.That(Incidents.Open, Has.Count.EqualTo(1));
     }
 
@@ -105,7 +105,7 @@ public sealed class IncidentTests : IDisposable
         Assert.That(Train(), Is.InstanceOf<StepExecutor.Trained>());
         _book.IsFull = true;
         _data.OnRead = () => throw new InvalidOperationException();
-        Assert.That(Train(), Is.InstanceOf<StepExecutor.Failed>());
+        Assert.That(Train(), Is.InstanceOf<StepExecutor.StepFailed>());
 
         _data.OnRead = () => { };
         Assert.That(Train(), Is.InstanceOf<StepExecutor.NotRecorded>());

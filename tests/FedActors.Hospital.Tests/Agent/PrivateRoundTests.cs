@@ -82,7 +82,7 @@ public sealed class PrivateRoundTests : IDisposable
 
         var answer = Run(Plan(mode), Site(ledger, SecureRandomSource.Instance) with { Data = new TrainerData(broken) });
 
-        Assert.That(answer, Is.InstanceOf<StepExecutor.Failed>());
+        Assert.That(answer, Is.InstanceOf<StepExecutor.StepFailed>());
         Assert.That(ledger.Ledger.Grants.Single().Charged, Is.EqualTo(1));
     }
 
@@ -106,8 +106,8 @@ public sealed class PrivateRoundTests : IDisposable
         Assert.That(Run(plan, Site(ledger, random), round: 2), Is.InstanceOf<StepExecutor.Trained>());
         random.SeenAtEachDraw.Clear();
         var refused = Run(plan, Site(ledger, random), round: 1);
-        Assert.That(refused, Is.InstanceOf<StepExecutor.Refused>());
-        Assert.That(((StepExecutor.Refused)refused).Reason.Number, Is.EqualTo(PrivacyFaults.BudgetExhausted));
+        Assert.That(refused, Is.InstanceOf<StepExecutor.PrivacyRefused>());
+        Assert.That(((StepExecutor.PrivacyRefused)refused).Reason.Number, Is.EqualTo(PrivacyFaults.BudgetExhausted));
         Assert.That(random.SeenAtEachDraw, Is.Empty, "no noise was drawn");
     }
 
@@ -120,9 +120,11 @@ public sealed class PrivateRoundTests : IDisposable
             Privacy = site.Privacy! with { Ledger = null, Unavailable = new PrivacyRefusal.LedgerLocked() },
         };
         Assert.That(Run(Plan(PrivacyMode.PatientLocal), site),
-            Is.InstanceOf<StepExecutor.Refused>().With.Property("Reason").InstanceOf<PrivacyRefusal.LedgerLocked>());
+            Is.InstanceOf<StepExecutor.PrivacyRefused>().With.Property(
+                "Reason").InstanceOf<PrivacyRefusal.LedgerLocked>());
         Assert.That(Run(Plan(PrivacyMode.PatientLocal), site with { Privacy = null }),
-            Is.InstanceOf<StepExecutor.Refused>().With.Property("Reason").InstanceOf<PrivacyRefusal.PolicyMissing>());
+            Is.InstanceOf<StepExecutor.PrivacyRefused>().With.Property(
+                "Reason").InstanceOf<PrivacyRefusal.PolicyMissing>());
     }
 
     [Test]

@@ -47,7 +47,7 @@ public sealed class ReleaseTests : IDisposable
     {
         var task = CreateTask(Plans.Small());
         task = task with { AsksOnly = true };
-        Assert.That(await RunAsync(task), Is.InstanceOf<StepExecutor.Ready>());
+        Assert.That(await RunAsync(task), Is.InstanceOf<StepExecutor.Prepared>());
         Assert.That(_releases.Entries, Is.Empty);
 
         _releases.IsDamaged = true;

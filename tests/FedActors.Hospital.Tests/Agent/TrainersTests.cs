@@ -27,7 +27,7 @@ public sealed class TrainersTests : IDisposable
     {
         for (var time = 0; time < 100; time++)
             _trainers.Close(Add("job"));
-        _trainers.OnAnswered(new StepExecutor.Ready(Tasks[0]));
+        _trainers.OnAnswered(new StepExecutor.Prepared(Tasks[0]));
         Assert.That(Children, Has.Count.EqualTo(1));
 
         _trainers.OnStopped(Children[0]);
@@ -49,8 +49,8 @@ public sealed class TrainersTests : IDisposable
     {
         for (var time = 0; time < 100; time++)
             Add("job");
-        _trainers.OnAnswered(new StepExecutor.Ready(Tasks[0]));
-        _trainers.OnAnswered(new StepExecutor.Ready(Tasks[1]));
+        _trainers.OnAnswered(new StepExecutor.Prepared(Tasks[0]));
+        _trainers.OnAnswered(new StepExecutor.Prepared(Tasks[1]));
 
         Assert.That(Tasks, Has.Count.EqualTo(2));
     }

@@ -7,7 +7,6 @@ using FedActors.Protocol.Messages;
 using FedActors.Runtime.Faults;
 using static FedActors.Hospital.Connection.ConnectionMachine;
 using static FedActors.Runtime.Transport.SessionProtocol;
-using IQuestion = FedActors.Runtime.Transport.SessionProtocol.IQuestion;
 
 namespace FedActors.Hospital.Tests.Connection;
 
@@ -19,7 +18,8 @@ public sealed class ConnectionMachineTests : IDisposable
     private static readonly MadeUpStudy Members = new([Berlin]);
     private static readonly NoAnswer Silence = new(new Fault(RuntimeFaults.HubUnreachable, "Away.", "", ""), false);
 
-    private static readonly ConnectionMachine.Letter Ready = new(1, new RoundProtocol.Ready(new("job", 1, 1), Berlin));
+    private static readonly ConnectionMachine.InboxMessage Ready =
+        new(1, new RoundProtocol.Ready(new("job", 1, 1), Berlin));
 
     private readonly ConnectionMachine _machine;
     private readonly List<Effect> _effects = [];
@@ -28,10 +28,10 @@ public sealed class ConnectionMachineTests : IDisposable
     public ConnectionMachineTests()
     {
         _machine = new ConnectionMachine(Berlin, Members.Keys[Berlin], () => _roster, new SeededSource(1), () => null);
-        Handle(new Start());
+        Handle(new StartConnection());
     }
 
-    private Peer Inbox => _effects.OfType<StartInbox>().Last().Child;
+    private Peer Inbox => _effects.OfType<StartHubInbox>().Last().Child;
 
     public void Dispose() => _machine.Dispose();
 
@@ -86,7 +86,7 @@ public sealed class ConnectionMachineTests : IDisposable
     {
         var pauses = new List<double>();
         for (var failures = 0; failures < 20; failures++)
-            pauses.Add(Answer<Hello>(Silence).OfType<Effect.StartTimer>().Single().After.TotalSeconds);
+            pauses.Add(Answer<SessionHello>(Silence).OfType<Effect.StartTimer>().Single().After.TotalSeconds);
 
         Assert.That(pauses[0], Is.LessThan(0.2));
         Assert.That(pauses[10..], Is.All.InRange(1, 3));
@@ -103,7 +103,7 @@ public sealed class ConnectionMachineTests : IDisposable
         var effects = Handle(new MembersChanged());
 
         Assert.That(effects, Does.Contain(new Effect.Stop(former)));
-        Assert.That(effects.OfType<AskHub>().Single().Question, Is.InstanceOf<Hello>());
+        Assert.That(effects.OfType<AskHub>().Single().Question, Is.InstanceOf<SessionHello>());
     }
 
     private void AttachTo(int term)
@@ -114,13 +114,14 @@ public sealed class ConnectionMachineTests : IDisposable
 
     private Effect[] Challenge(int term)
     {
-        var challenge = new Challenge(Berlin, Last<Hello>().Nonce, Digest.Of([(byte)term]), term);
-        return Answer<Hello>(challenge with { Signature = Members.HubKey.Sign(challenge.Statement()) });
+        var challenge = new Challenge(Berlin, Last<SessionHello>().Nonce, Digest.Of([(byte)term]), term);
+        return Answer<SessionHello>(challenge with { Signature = Members.HubKey.Sign(challenge.Statement()) });
     }
 
     private T Last<T>() => _effects.OfType<AskHub>().Select(ask => ask.Question).OfType<T>().Last();
 
-    private Effect[] Answer<T>(object reply) where T : IQuestion => Handle(new Answered(Last<T>(), reply, default));
+    private Effect[] Answer<T>(object reply) where T : ISessionQuestion =>
+        Handle(new HubAnswered(Last<T>(), reply, default));
 
     private Effect[] Handle(object input, Peer? sender = null)
     {

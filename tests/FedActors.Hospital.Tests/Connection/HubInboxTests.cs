@@ -9,7 +9,7 @@ using FedActors.Protocol.Numerics;
 using FedActors.Protocol.SecureSum;
 using FedActors.Runtime.Transport;
 using static FedActors.Protocol.Messages.RoundProtocol;
-using Letter = FedActors.Hospital.Connection.ConnectionMachine.Letter;
+using InboxMessage = FedActors.Hospital.Connection.ConnectionMachine.InboxMessage;
 
 namespace FedActors.Hospital.Tests.Connection;
 
@@ -32,8 +32,8 @@ public sealed class HubInboxTests() : VirtualTimeTest("akka.loglevel = ERROR")
 
         for (var file = 0; file < 20; file++)
         {
-            inbox.Tell(new Letter(1, Announced with { Id = Round with { Job = $"invented-{file}" } }));
-            Assert.That(ExpectMsg<Letter>().Message, Is.InstanceOf<Declined>());
+            inbox.Tell(new InboxMessage(1, Announced with { Id = Round with { Job = $"invented-{file}" } }));
+            Assert.That(ExpectMsg<InboxMessage>().Message, Is.InstanceOf<Declined>());
         }
 
         Assert.That(_files.Fetched, Is.Empty);
@@ -43,7 +43,7 @@ public sealed class HubInboxTests() : VirtualTimeTest("akka.loglevel = ERROR")
     public void An_expected_file_is_fetched_at_the_expected_length_and_delivered()
     {
         var agent = CreateTestProbe();
-        Open(agent).Tell(new Letter(1, Announced with { Start = Announced.Start with { Length = 1 << 30 } }));
+        Open(agent).Tell(new InboxMessage(1, Announced with { Start = Announced.Start with { Length = 1 << 30 } }));
 
         var message = agent.ExpectMsg<StartSent>();
         agent.LastSender.Tell(new ExpectedFile(message, Bytes.Length));
@@ -57,11 +57,11 @@ public sealed class HubInboxTests() : VirtualTimeTest("akka.loglevel = ERROR")
         _files.Hangs = true;
         var agent = CreateTestProbe();
         var inbox = Open(agent);
-        inbox.Tell(new Letter(1, Announced));
+        inbox.Tell(new InboxMessage(1, Announced));
         var message = agent.ExpectMsg<StartSent>();
         agent.LastSender.Tell(new ExpectedFile(message, Bytes.Length));
 
-        inbox.Tell(new Letter(1, new AttemptClosed(Round)));
+        inbox.Tell(new InboxMessage(1, new AttemptClosed(Round)));
 
         agent.ExpectMsg<AttemptClosed>();
     }
@@ -72,8 +72,8 @@ public sealed class HubInboxTests() : VirtualTimeTest("akka.loglevel = ERROR")
         var agent = CreateTestProbe();
         var inbox = Open(agent);
 
-        inbox.Tell(new Letter(1, new AttemptClosed(Round with { Job = new string('x', 100_000) })));
-        inbox.Tell(new Letter(1, new AttemptClosed(Round)));
+        inbox.Tell(new InboxMessage(1, new AttemptClosed(Round with { Job = new string('x', 100_000) })));
+        inbox.Tell(new InboxMessage(1, new AttemptClosed(Round)));
 
         Assert.That(agent.ExpectMsg<AttemptClosed>().Id, Is.EqualTo(Round));
     }
@@ -83,7 +83,7 @@ public sealed class HubInboxTests() : VirtualTimeTest("akka.loglevel = ERROR")
     {
         var agent = CreateTestProbe();
         var backlog = new Backlog(Clock);
-        var letter = new Letter(1, new StudyProtocol.DatasetsWanted(), Bytes: 1 << 20);
+        var letter = new InboxMessage(1, new StudyProtocol.DatasetsWanted(), Bytes: 1 << 20);
 
         for (var restart = 0; restart < 3; restart++)
         {
@@ -134,7 +134,8 @@ public sealed class HubInboxTests() : VirtualTimeTest("akka.loglevel = ERROR")
 
     private IActorRef Open(IActorRef agent, Backlog? backlog = null)
     {
-        var settings = new HubConnection.Settings(default, null!, null!, _files, SecureRandomSource.Instance, Clock);
+        var settings =
+            new HubConnection.ConnectionSettings(default, null!, null!, _files, SecureRandomSource.Instance, Clock);
         return ChildActorOf(Props.Create<HubInbox>(settings, agent, backlog ?? new Backlog(Clock)));
     }
 
@@ -154,7 +155,7 @@ public sealed class HubInboxTests() : VirtualTimeTest("akka.loglevel = ERROR")
         }
 
         public Task<IWireMessage> AskAsync(
-            SessionProtocol.IQuestion question, TimeSpan timeout, CancellationToken stop) =>
+            SessionProtocol.ISessionQuestion question, TimeSpan timeout, CancellationToken stop) =>
             throw new NotSupportedException();
 
         public Task SendAsync(Digest name, long total, Func<long, ByteString> pieceAt, CancellationToken stop) =>

@@ -31,8 +31,8 @@ public sealed class PrivacyLedgerFileTests
         LedgerHead head;
         using (var ledger = PrivacyLedgerFile.Create(Path, "ward", Basic, isFlushed: true, Now, Limit))
         {
-            Assert.That(Charge(ledger, "a", 1), Is.InstanceOf<LedgerDecision.Accepted>());
-            Assert.That(Charge(ledger, "a", 2), Is.InstanceOf<LedgerDecision.Accepted>());
+            Assert.That(Charge(ledger, "a", 1), Is.InstanceOf<LedgerDecision.Allowed>());
+            Assert.That(Charge(ledger, "a", 2), Is.InstanceOf<LedgerDecision.Allowed>());
             head = ledger.Ledger.Head;
             Assert.That(LedgerReading.Of(Path).Ledger!.Head, Is.EqualTo(head),
                 "the ledger is readable while it is open for writing");
@@ -275,7 +275,7 @@ public sealed class PrivacyLedgerFileTests
                 var ledger = PrivacyLedgerFile.Begin(
                     disk, disk.FlushToDisk, PrivacyLedger.Open("ward", Basic, Limit, Now));
                 foreach (var step in script)
-                    if (step(ledger) is LedgerDecision.Refused)
+                    if (step(ledger) is LedgerDecision.Denied)
                         break;
                 return ledger.Ledger.Head;
             }
@@ -295,14 +295,14 @@ public sealed class PrivacyLedgerFileTests
         for (var at = 1; at < 200; at += 13)
         {
             disk.FailsAt = disk.Written + at;
-            Assert.That(Charge(ledger, "a", 1), Is.InstanceOf<LedgerDecision.Refused>().With.Property("Reason")
+            Assert.That(Charge(ledger, "a", 1), Is.InstanceOf<LedgerDecision.Denied>().With.Property("Reason")
                 .InstanceOf<PrivacyRefusal.LedgerUnavailable>());
             Assert.That(ledger.Ledger.Head, Is.EqualTo(before));
             Assert.That(Read(disk.ToArray()).Ledger!.Head, Is.EqualTo(before),
                 "the partial write is undone");
         }
         disk.FailsAt = long.MaxValue;
-        Assert.That(Charge(ledger, "a", 1), Is.InstanceOf<LedgerDecision.Accepted>());
+        Assert.That(Charge(ledger, "a", 1), Is.InstanceOf<LedgerDecision.Allowed>());
     }
 
     [TestCase(true, false)]
@@ -315,9 +315,9 @@ public sealed class PrivacyLedgerFileTests
         {
             (disk.FlushFails, disk.CutFails) = (flushFails, cutFails);
             disk.FailsAt = cutFails ? disk.Written + 10 : long.MaxValue;
-            Assert.That(Charge(ledger, "a", 1), Is.InstanceOf<LedgerDecision.Refused>());
+            Assert.That(Charge(ledger, "a", 1), Is.InstanceOf<LedgerDecision.Denied>());
             (disk.FlushFails, disk.CutFails, disk.FailsAt) = (false, false, long.MaxValue);
-            Assert.That(Charge(ledger, "a", 1), Is.InstanceOf<LedgerDecision.Refused>());
+            Assert.That(Charge(ledger, "a", 1), Is.InstanceOf<LedgerDecision.Denied>());
         }
         Assert.That(Read(disk.ToArray()),
             Has.Property("Damage").InstanceOf<PrivacyRefusal.LedgerDamaged>().Or.Property("Ledger").Not.Null);
@@ -338,7 +338,7 @@ public sealed class PrivacyLedgerFileTests
         File.Copy(Path + ".backup", Path, overwrite: true);
 
         using (var restored = Open())
-            Assert.That(restored.Witness(newest, key.Public, Now), Is.InstanceOf<LedgerDecision.Accepted>());
+            Assert.That(restored.Witness(newest, key.Public, Now), Is.InstanceOf<LedgerDecision.Allowed>());
         using (var restarted = Open())
         {
             Assert.That(Refusal(Charge(restarted, "a", 2)), Is.InstanceOf<PrivacyRefusal.LedgerRollback>());
@@ -404,7 +404,7 @@ public sealed class PrivacyLedgerFileTests
         Parallel.For(0, 2, new ParallelOptions { MaxDegreeOfParallelism = 2 }, job =>
         {
             for (var i = 0; i < 500; i++)
-                if (Charge(ledger, $"job-{job}-{i / 10}", 1 + i % 3) is LedgerDecision.Accepted)
+                if (Charge(ledger, $"job-{job}-{i / 10}", 1 + i % 3) is LedgerDecision.Allowed)
                     Interlocked.Increment(ref released);
         });
         Assert.That(ledger.Ledger.Spent.Epsilon, Is.LessThanOrEqualTo(Limit.Epsilon));
@@ -427,7 +427,7 @@ public sealed class PrivacyLedgerFileTests
         PrivacyLedgerFile.Open(Path, "ward", isFlushed: true, out var refusal)
         ?? throw new AssertionException($"{refusal}");
 
-    private static PrivacyRefusal? Refusal(LedgerDecision decision) => (decision as LedgerDecision.Refused)?.Reason;
+    private static PrivacyRefusal? Refusal(LedgerDecision decision) => (decision as LedgerDecision.Denied)?.Reason;
 
     private static long? Damaged(byte[] bytes) => (Read(bytes).Damage as PrivacyRefusal.LedgerDamaged)?.Sequence;
 
@@ -439,7 +439,7 @@ public sealed class PrivacyLedgerFileTests
         var ledger = PrivacyLedgerFile.Open(disk, disk.FlushToDisk, "ward", out _)!;
         var released = new Dictionary<string, long>();
         foreach (var (job, round) in script)
-            if (Charge(ledger, job, round) is LedgerDecision.Accepted)
+            if (Charge(ledger, job, round) is LedgerDecision.Allowed)
                 released[job] = released.GetValueOrDefault(job) + 1;
         return released;
     }
@@ -455,7 +455,7 @@ public sealed class PrivacyLedgerFileTests
         foreach (var (job, round) in new[] { ("a", 1), ("a", 2), ("b", 1) })
         {
             var accepted =
-                (LedgerDecision.Accepted)ledger.Charge(new ChargeRequest(job, Digest.Of([]), round, 1, Terms), Limit,
+                (LedgerDecision.Allowed)ledger.Charge(new ChargeRequest(job, Digest.Of([]), round, 1, Terms), Limit,
                     Now);
             foreach (var record in accepted.Records)
             {

@@ -98,7 +98,8 @@ public sealed class OperatorHubTests : ActorTest
         public Scheduler(SchedulerProtocol.View view)
         {
             Receive<SchedulerProtocol.ViewWanted>(_ => Sender.Tell(view));
-            Receive<SchedulerProtocol.Submit>(_ => Sender.Tell(new SchedulerProtocol.Accepted("small", WasNew: true)));
+            Receive<SchedulerProtocol.Submit>(
+                _ => Sender.Tell(new SchedulerProtocol.CommandAccepted("small", WasNew: true)));
         }
     }
 }

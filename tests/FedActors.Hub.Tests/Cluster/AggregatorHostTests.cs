@@ -56,7 +56,7 @@ public sealed class AggregatorHostTests : ActorTest
 
         other.Send(_host, attach);
 
-        other.Send(_host, new SessionProtocol.Hello(AggregatorHost.LineName, Nonce));
+        other.Send(_host, new SessionProtocol.SessionHello(AggregatorHost.LineName, Nonce));
         other.ExpectMsg<SessionProtocol.Challenge>();
         other.ExpectNoMsg(TimeSpan.FromMilliseconds(20));
     }
@@ -100,8 +100,9 @@ public sealed class AggregatorHostTests : ActorTest
     [Test]
     public void A_leader_of_another_version_gets_no_challenge()
     {
-        _caller.Send(_host, new SessionProtocol.Hello(AggregatorHost.LineName, Digest.Of([9])) { Protocol = null });
-        _caller.Send(_host, new SessionProtocol.Hello(AggregatorHost.LineName, Nonce));
+        _caller.Send(
+            _host, new SessionProtocol.SessionHello(AggregatorHost.LineName, Digest.Of([9])) { Protocol = null });
+        _caller.Send(_host, new SessionProtocol.SessionHello(AggregatorHost.LineName, Nonce));
 
         Assert.That(_caller.ExpectMsg<SessionProtocol.Challenge>().Nonce, Is.EqualTo(Nonce));
     }
@@ -109,14 +110,14 @@ public sealed class AggregatorHostTests : ActorTest
     [Test]
     public void A_greeting_under_the_wrong_name_gets_no_answer()
     {
-        _caller.Send(_host, new SessionProtocol.Hello(new HospitalId("berlin"), Nonce));
+        _caller.Send(_host, new SessionProtocol.SessionHello(new HospitalId("berlin"), Nonce));
 
         ExpectNothing();
     }
 
     private Digest Call()
     {
-        _caller.Send(_host, new SessionProtocol.Hello(AggregatorHost.LineName, Nonce));
+        _caller.Send(_host, new SessionProtocol.SessionHello(AggregatorHost.LineName, Nonce));
         var challenge = _caller.ExpectMsg<SessionProtocol.Challenge>();
         Assert.That(_hub.Key.Public.Verifies(challenge.Statement(), challenge.Signature), Is.True);
         return SessionProtocol.SessionOf(AggregatorHost.LineName, Nonce, challenge.HubNonce);

@@ -21,7 +21,7 @@ public sealed class LeaderMachineTests : IDisposable
     [Test]
     public void A_node_claims_only_when_it_has_the_turn_and_has_read_its_journal()
     {
-        var reader = Handle(new Start()).OfType<StartReader>().Single().Child;
+        var reader = Handle(new StartLeader()).OfType<StartReader>().Single().Child;
 
         Assert.That(Handle(new Lead()), Has.None.InstanceOf<Claim>());
         Assert.That(Handle(new JournalRead(), reader), Has.One.InstanceOf<Claim>());
@@ -45,7 +45,7 @@ public sealed class LeaderMachineTests : IDisposable
         var late = BeginClaim().OfType<Effect.StartTimer>().Single(timer => timer.After == Timeout).Message;
         Handle(Request, Operator);
 
-        Assert.That(ListSent(Handle(late)), Is.EqualTo((object[])[new SchedulerProtocol.NotLeading(true)]));
+        Assert.That(ListSent(Handle(late)), Is.EqualTo((object[])[new SchedulerProtocol.NoScheduler(true)]));
         Assert.That(ListSent(Handle(new Claimed(0))), Is.Empty);
     }
 
@@ -70,10 +70,10 @@ public sealed class LeaderMachineTests : IDisposable
 
         Assert.That(Handle(new Resign(), Singleton),
             Is.EqualTo((Effect[])[new Effect.Stop(Scheduler), new Effect.Stop(Blobs)]));
-        Assert.That(ListSent(Handle(Request, Operator)), Has.One.InstanceOf<SchedulerProtocol.NotLeading>());
+        Assert.That(ListSent(Handle(Request, Operator)), Has.One.InstanceOf<SchedulerProtocol.NoScheduler>());
         Assert.That(Handle(new Signal.ChildStopped(), Blobs), Is.Empty);
-        Assert.That(Handle(new Signal.ChildStopped(), Scheduler), Is.EqualTo((Effect[])[new CloseGateway()]));
-        Assert.That(ListSent(Handle(new GatewayMachine.Closed())), Is.EqualTo((object[])[new Resigned()]));
+        Assert.That(Handle(new Signal.ChildStopped(), Scheduler), Is.EqualTo((Effect[])[new EndGateway()]));
+        Assert.That(ListSent(Handle(new GatewayMachine.GatewayClosed())), Is.EqualTo((object[])[new Resigned()]));
     }
 
     [Test]
@@ -118,7 +118,7 @@ public sealed class LeaderMachineTests : IDisposable
     [Test]
     public void A_journal_that_cannot_be_read_stops_the_node()
     {
-        var reader = Handle(new Start()).OfType<StartReader>().Single().Child;
+        var reader = Handle(new StartLeader()).OfType<StartReader>().Single().Child;
 
         Assert.That(Handle(new Signal.ChildStopped(), reader), Has.One.InstanceOf<StopNode>());
     }
@@ -127,7 +127,7 @@ public sealed class LeaderMachineTests : IDisposable
 
     private Effect[] BeginClaim()
     {
-        var reader = Handle(new Start()).OfType<StartReader>().Single().Child;
+        var reader = Handle(new StartLeader()).OfType<StartReader>().Single().Child;
         Handle(new JournalRead(), reader);
         return Handle(new Lead());
     }

@@ -7,7 +7,6 @@ using FedActors.Protocol.SecureSum;
 using FedActors.Runtime.Transport;
 using static FedActors.Hub.Gateway.GatewayMachine;
 using static FedActors.Runtime.Transport.SessionProtocol;
-using Hello = FedActors.Runtime.Transport.SessionProtocol.Hello;
 
 namespace FedActors.Hub.Tests.Gateway;
 
@@ -67,7 +66,8 @@ public sealed class GatewayMachineTests : IDisposable
     {
         Handle(WantMail(heard: 0));
 
-        Assert.That(ListSent(Handle(new Close())), Is.EqualTo((object[])[new NotLeading("hub2"), new Closed()]));
+        Assert.That(
+            ListSent(Handle(new CloseGateway())), Is.EqualTo((object[])[new NotLeading("hub2"), new GatewayClosed()]));
         Assert.That(ListSent(Handle(WantMail(heard: 0))), Is.EqualTo((object[])[new NotLeading("hub2")]));
     }
 
@@ -122,7 +122,7 @@ public sealed class GatewayMachineTests : IDisposable
     private void BeginSession()
     {
         var nonce = Digest.Of([++_sessions]);
-        var challenge = (Challenge)ListSent(Handle(new Hello(Berlin, nonce))).Single();
+        var challenge = (Challenge)ListSent(Handle(new SessionHello(Berlin, nonce))).Single();
         var session = SessionOf(Berlin, nonce, challenge.HubNonce);
         _berlin = new SessionEndpoint(session, Berlin, isHospital: true, Key, Members.HubKey.Public, PieceBytes);
         Handle(new Posted(Berlin, [.. WireSerializer.Seal(_berlin, 0, new Attach(nonce))]));

@@ -29,7 +29,7 @@ public sealed class HospitalGatewayTests : VirtualTimeTest
         _gateway = Sys.ActorOf(HospitalGateway.Props(hub, Clock, new HospitalFiles(Path.GetTempPath())));
         _hospitals = new RemoteHospitals(() => [Berlin, Paris], TimeSpan.FromMinutes(1), Clock);
         _gateway.Tell(new GatewayMachine.Open(_hospitals, default, 0));
-        var challenge = Ask<Challenge>(new Hello(Berlin, default) { Version = "1.0" });
+        var challenge = Ask<Challenge>(new SessionHello(Berlin, default) { Version = "1.0" });
         var session = SessionOf(Berlin, default, challenge.HubNonce);
         _berlin = new SessionEndpoint(session, Berlin, isHospital: true, Key, Members.HubKey.Public, PieceBytes);
         Ask<Heard>(new Posted(Berlin, [.. WireSerializer.Seal(_berlin, 0, new Attach(default))]));
@@ -53,7 +53,7 @@ public sealed class HospitalGatewayTests : VirtualTimeTest
         _gateway.Tell(
             new Posted(Berlin, [.. _berlin.Seal(0, "kind", []).Select(one => one with { Manifest = null! })]));
 
-        Ask<Challenge>(new Hello(Paris, default));
+        Ask<Challenge>(new SessionHello(Paris, default));
     }
 
     [Test]
@@ -90,7 +90,7 @@ public sealed class HospitalGatewayTests : VirtualTimeTest
     {
         _gateway.Tell(new MembersWatch.Changed(null!));
 
-        Ask<Challenge>(new Hello(Paris, default));
+        Ask<Challenge>(new SessionHello(Paris, default));
     }
 
     [Test]
@@ -117,7 +117,7 @@ public sealed class HospitalGatewayTests : VirtualTimeTest
         var warnings = CreateTestProbe();
         Sys.EventStream.Subscribe(warnings, typeof(Warning));
 
-        var refused = Ask<VersionRefused>(new Hello(Paris, default) { Protocol = protocol });
+        var refused = Ask<VersionRefused>(new SessionHello(Paris, default) { Protocol = protocol });
 
         Assert.That(refused.Protocol, Is.EqualTo(ProtocolVersion.Current));
         Assert.That($"{warnings.ExpectMsg<Warning>().Message}", Does.StartWith("FA-7042: paris runs another version"));
@@ -134,7 +134,7 @@ public sealed class HospitalGatewayTests : VirtualTimeTest
     [Test]
     public void An_unsigned_hello_does_not_change_the_version_of_an_attached_hospital()
     {
-        Ask<Challenge>(new Hello(Berlin, default) { Version = "9.9" });
+        Ask<Challenge>(new SessionHello(Berlin, default) { Version = "9.9" });
 
         Assert.That(_hospitals.VersionOf(Berlin), Is.EqualTo("1.0"));
     }
@@ -146,7 +146,7 @@ public sealed class HospitalGatewayTests : VirtualTimeTest
         Sys.EventStream.Subscribe(warnings, typeof(Warning));
 
         for (var step = 1; step < 3 * GatewayMachine.LinesPerMinute; step++)
-            Ask<VersionRefused>(new Hello(Berlin, default) { Protocol = ProtocolVersion.Current + step });
+            Ask<VersionRefused>(new SessionHello(Berlin, default) { Protocol = ProtocolVersion.Current + step });
 
         // The minute's first line said that berlin is attached.
         var last = (Warning)warnings.ReceiveN(GatewayMachine.LinesPerMinute - 1).Last();
@@ -154,7 +154,7 @@ public sealed class HospitalGatewayTests : VirtualTimeTest
         warnings.ExpectNoMsg(TimeSpan.Zero);
     }
 
-    private TAnswer Ask<TAnswer>(SessionProtocol.IQuestion question)
+    private TAnswer Ask<TAnswer>(SessionProtocol.ISessionQuestion question)
     {
         _gateway.Tell(question, TestActor);
         return ExpectMsg<TAnswer>();

@@ -48,7 +48,7 @@ public sealed class InvitationTests
         var plan = Plan with { Require = [Members[1]] };
 
         Assert.That(Blocked(Ask(plan, "b")).Reason, Does.Contain("among them b"));
-        Assert.That(Ask(plan, "c"), Is.InstanceOf<Invitation.Ready>());
+        Assert.That(Ask(plan, "c"), Is.InstanceOf<Invitation.Complete>());
     }
 
     [Test]
@@ -79,7 +79,7 @@ public sealed class InvitationTests
         new Quorum(rules, Noise: null), new Lottery(Seed: 7, round), Members,
         hospital => away.Contains($"{hospital}", StringComparison.Ordinal) ? "away" : null);
 
-    private static Invitation.Ready Ready(Invitation invitation) => (Invitation.Ready)invitation;
+    private static Invitation.Complete Ready(Invitation invitation) => (Invitation.Complete)invitation;
 
     private static Invitation.Blocked Blocked(Invitation invitation) => (Invitation.Blocked)invitation;
 }

@@ -52,7 +52,7 @@ public sealed class SupervisorMachineTests : IDisposable
         foreach (var id in Ids)
             Handle(CreateUpload(id));
 
-        Assert.That(((SupervisionProtocol.RoundEnded)Outcome!).Sum.Vector.Words.TakeBytes(), Is.All.EqualTo(5));
+        Assert.That(((SupervisionProtocol.RoundClosed)Outcome!).Sum.Vector.Words.TakeBytes(), Is.All.EqualTo(5));
         Assert.That(_effects.OfType<Effect.TellHospital>().Select(told => told.Hospital), Is.EqualTo(Ids));
         Assert.That(_events, Is.Empty);
     }
@@ -152,7 +152,7 @@ public sealed class SupervisorMachineTests : IDisposable
         Handle(CreateUpload(Ids[0]));
 
         if (failures == 1)
-            Assert.That(((SupervisionProtocol.RoundEnded)Outcome!).Sum.Vector.Words.TakeBytes(), Is.All.EqualTo(5));
+            Assert.That(((SupervisionProtocol.RoundClosed)Outcome!).Sum.Vector.Words.TakeBytes(), Is.All.EqualTo(5));
         else
             Assert.That(Failure.Reason, Does.Contain("It is away."));
     }
@@ -181,7 +181,7 @@ public sealed class SupervisorMachineTests : IDisposable
     private void Open(bool isGuarded, ImmutableArray<HospitalId>? previous = null)
     {
         var offer = new Offer(Id, Generation: default, KeyId: default, Serial: 2, isGuarded, Ids, Ids);
-        var order = new SupervisionProtocol.OpenRound(
+        var order = new SupervisionProtocol.BeginRound(
             new Offered(offer, OfferStage.Usual), _study.Permit.Job, Absent: []);
         Handle(order with { Previous = previous ?? Ids });
     }

@@ -95,7 +95,7 @@ public sealed class ChangedJournalTests
             var hub = new HubServices(hospitals, Nobody.Instance, TimeProvider.System, context);
             var scheduler = system.ActorOf(JobScheduler.Props(hub));
             foreach (var (number, reason) in more.Index())
-                await scheduler.Ask<SchedulerProtocol.Accepted>(
+                await scheduler.Ask<SchedulerProtocol.CommandAccepted>(
                     new SchedulerProtocol.Suspend($"{members[number]}", reason), Timeout);
             // The store answers in order. So this answer shows that the scheduler's snapshot is saved.
             await Persistence.Instance.Apply(system).SnapshotStoreFor(DatabaseSnapshots.PluginId)

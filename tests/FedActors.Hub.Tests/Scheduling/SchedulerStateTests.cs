@@ -146,11 +146,11 @@ public sealed class SchedulerStateTests
         string hospitals, bool mayRead)
     {
         var key = Digest.Of("new"u8);
-        var pending = new StudyProtocol.Answer(default, Verdict.Pending, "", JobFaults.ApprovalPending);
+        var pending = new StudyProtocol.RequestVerdict(default, Verdict.Pending, "", JobFaults.ApprovalPending);
         var refused = pending with { Verdict = Verdict.Refused, Number = StudyFaults.ApprovalRefused };
         var answers = hospitals.Split(' ').Select(word => word switch
         {
-            "new" => new StudyProtocol.Answer(default, Verdict.Approved) { Readers = [key] },
+            "new" => new StudyProtocol.RequestVerdict(default, Verdict.Approved) { Readers = [key] },
             "old" => pending with { Readers = [Digest.Of("old"u8)] },
             "undecided" => pending,
             "refused" => refused,

@@ -73,7 +73,8 @@ public sealed class JournalSerializerTests : ActorTest
         IsReviewed = true,
     };
 
-    private static readonly SchedulerEvent.Snapshot Snapshot = new(At, [Scheduled], [new(At, A, "why")], [Head], "job")
+    private static readonly SchedulerEvent.SchedulerSnapshot Snapshot =
+        new(At, [Scheduled], [new(At, A, "why")], [Head], "job")
     {
         Studies = [new(At, Study)],
         Records = [Records],
@@ -81,7 +82,7 @@ public sealed class JournalSerializerTests : ActorTest
 
     private static readonly (object Event, string Manifest)[] Golden =
     [
-        (new FederationEvent.JobAccepted(At, "job", One, [A, B]), "job-accepted/1"),
+        (new FederationEvent.JobOpened(At, "job", One, [A, B]), "job-accepted/1"),
         (new FederationEvent.RosterChanged(At, [A, B]), "roster-changed/1"),
         (new FederationEvent.GenerationBegun(At, new GenerationName(One, Two, [A, B], One)), "generation-begun/1"),
         (new FederationEvent.OfferMade(At, Offer), "offer-made/1"),
@@ -109,7 +110,7 @@ public sealed class JournalSerializerTests : ActorTest
         (new SchedulerEvent.RecordsWitnessed(At, [Records]), "records-seen/1"),
         (new SchedulerEvent.ReviewAnnounced(At, "job"), "review-announced/1"),
         (Snapshot, "scheduler-snapshot/1"),
-        (new LedgersWitnessed([Head]), "heads-witnessed/1"),
+        (new LedgerHeadsSeen([Head]), "heads-witnessed/1"),
     ];
 
     private static IEnumerable<int> Lines => Enumerable.Range(0, Golden.Length);
@@ -185,7 +186,7 @@ public sealed class JournalSerializerTests : ActorTest
     public void Every_kind_of_event_has_a_manifest_and_a_golden_line()
     {
         var kinds = typeof(FederationEvent).GetNestedTypes().Concat(typeof(RoundEvent).GetNestedTypes())
-            .Append(typeof(LedgersWitnessed)).Concat(typeof(SchedulerEvent).GetNestedTypes());
+            .Append(typeof(LedgerHeadsSeen)).Concat(typeof(SchedulerEvent).GetNestedTypes());
 
         var listed = HubJournal.Records.Manifests.Values.Concat(HospitalJournal.Records.Manifests.Values);
 
@@ -198,7 +199,7 @@ public sealed class JournalSerializerTests : ActorTest
     {
         foreach (var (@event, manifest) in Golden)
         {
-            var party = @event is LedgersWitnessed ? typeof(HospitalJournal) : typeof(HubJournal);
+            var party = @event is LedgerHeadsSeen ? typeof(HospitalJournal) : typeof(HubJournal);
             Assert.That(Sys.Serialization.FindSerializerFor(@event), Is.TypeOf(party), manifest);
         }
     }

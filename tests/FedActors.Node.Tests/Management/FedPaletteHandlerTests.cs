@@ -119,7 +119,7 @@ public sealed class FedPaletteHandlerTests : ActorTest
             Receive<SchedulerProtocol.StudiesWanted>(_ => Sender.Tell(new SchedulerProtocol.Studies([])));
             Receive<SchedulerProtocol.Ask>(ask => Sender.Tell(ask.Job == "small"
                 ? new JobProtocol.JobRecords(stage == JobStage.Done ? [record] : [], [])
-                : new SchedulerProtocol.Refused([])));
+                : new SchedulerProtocol.CommandRefused([])));
         }
     }
 }

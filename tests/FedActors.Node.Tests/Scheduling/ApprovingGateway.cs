@@ -9,7 +9,7 @@ namespace FedActors.Node.Tests.Scheduling;
 internal sealed class ApprovingGateway : ReceiveActor
 {
     public ApprovingGateway(
-        IActorRef others, Func<GatewayMachine.Say, StudyProtocol.Answer, StudyProtocol.Answer?> change)
+        IActorRef others, Func<GatewayMachine.Say, StudyProtocol.RequestVerdict, StudyProtocol.RequestVerdict?> change)
     {
         Receive<GatewayMachine.Say>(say =>
         {
@@ -20,12 +20,14 @@ internal sealed class ApprovingGateway : ReceiveActor
             }
             var answers = wanted.Requests.Select(request => change(say, new(request, Verdict.Approved)));
             Sender.Tell(
-                new StudyProtocol.Answered(say.Hospital, wanted.Number, [.. answers.OfType<StudyProtocol.Answer>()]));
+                new StudyProtocol.Answered(
+                    say.Hospital, wanted.Number, [.. answers.OfType<StudyProtocol.RequestVerdict>()]));
         });
     }
 
     /// <param name="change">Gives another answer than the approval; null for none.</param>
     public static Props Props(
-        IActorRef others, Func<GatewayMachine.Say, StudyProtocol.Answer, StudyProtocol.Answer?>? change = null) =>
+        IActorRef others, Func<GatewayMachine.Say, StudyProtocol.RequestVerdict,
+            StudyProtocol.RequestVerdict?>? change = null) =>
         Akka.Actor.Props.Create<ApprovingGateway>(others, change ?? ((_, answer) => answer));
 }

@@ -26,7 +26,7 @@ public sealed class HubLeaderTests : VirtualTimeTest
             Interlocked.Increment(ref _claims);
             _claim();
         });
-        _leader = Sys.ActorOf(HubLeader.Props(new HubLeader.Settings(
+        _leader = Sys.ActorOf(HubLeader.Props(new HubLeader.LeaderSettings(
             database, Sys.ActorOf(HospitalGateway.Props(identity, Clock, new HospitalFiles(Path.GetTempPath()))),
             identity,
             TimeSpan.FromSeconds(30), Clock)));
@@ -36,7 +36,7 @@ public sealed class HubLeaderTests : VirtualTimeTest
     public void A_command_at_a_node_that_does_not_lead_is_refused_at_once_and_never_carried_out()
     {
         _leader.Tell(new SchedulerProtocol.Suspend("a", "new scanner"), TestActor);
-        Assert.That(ExpectMsg<SchedulerProtocol.NotLeading>().IsBeginning, Is.False);
+        Assert.That(ExpectMsg<SchedulerProtocol.NoScheduler>().IsBeginning, Is.False);
 
         _leader.Tell(new LeaderProtocol.Lead());
         _leader.Tell(new SchedulerProtocol.ViewWanted(), TestActor);
@@ -54,7 +54,7 @@ public sealed class HubLeaderTests : VirtualTimeTest
         await Received(_leader);
 
         Advance(OperatorHub.Timeout);
-        Assert.That(ExpectMsg<SchedulerProtocol.NotLeading>().IsBeginning, Is.True);
+        Assert.That(ExpectMsg<SchedulerProtocol.NoScheduler>().IsBeginning, Is.True);
         away.Set();
         await _leader.Ask<LeaderProtocol.Leading>(new LeaderProtocol.WhenLeading(), TimeSpan.FromSeconds(30));
 
@@ -75,7 +75,7 @@ public sealed class HubLeaderTests : VirtualTimeTest
         Advance(TimeSpan.FromMinutes(1));
 
         _leader.Tell(new SchedulerProtocol.ViewWanted(), TestActor);
-        Assert.That(ExpectMsg<SchedulerProtocol.NotLeading>().IsBeginning, Is.False);
+        Assert.That(ExpectMsg<SchedulerProtocol.NoScheduler>().IsBeginning, Is.False);
         Assert.That(_claims, Is.EqualTo(1));
     }
 
@@ -100,7 +100,7 @@ public sealed class HubLeaderTests : VirtualTimeTest
 
         ExpectMsg<LeaderProtocol.Resigned>();
         _leader.Tell(new SchedulerProtocol.ViewWanted(), TestActor);
-        Assert.That(ExpectMsg<SchedulerProtocol.NotLeading>().IsBeginning, Is.False);
+        Assert.That(ExpectMsg<SchedulerProtocol.NoScheduler>().IsBeginning, Is.False);
     }
 
     [Test]

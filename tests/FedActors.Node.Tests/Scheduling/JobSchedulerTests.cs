@@ -93,7 +93,8 @@ public sealed class JobSchedulerTests : ActorTest
         for (var job = 0; job < PersonQuota.MostUnfinished; job++)
             _scheduler.Tell(Sign($"j{job}"), ActorRefs.Nobody);
 
-        Assert.That(Ask<SchedulerProtocol.Refused>(Sign("last")).Faults[0].Number, Is.EqualTo(HubFaults.QuotaReached));
+        Assert.That(
+            Ask<SchedulerProtocol.CommandRefused>(Sign("last")).Faults[0].Number, Is.EqualTo(HubFaults.QuotaReached));
         Accepted(new SchedulerProtocol.Abort("study.j0", "A test."));
         Accepted(Sign("last"));
 
@@ -106,7 +107,8 @@ public sealed class JobSchedulerTests : ActorTest
     private void ExpectBeginning(string job) => _gateway.FishForMessage<GatewayMachine.Say>(
         say => (say.Message as KeyProtocol.HelloWanted)?.Id.Job == $"study.{job}");
 
-    private void Accepted(object command) => Assert.That(Ask<SchedulerProtocol.Accepted>(command).WasNew, Is.True);
+    private void Accepted(object command) =>
+        Assert.That(Ask<SchedulerProtocol.CommandAccepted>(command).WasNew, Is.True);
 
     private ImmutableArray<SchedulerProtocol.JobView> Jobs() =>
         Ask<SchedulerProtocol.View>(new SchedulerProtocol.ViewWanted()).Jobs;

@@ -33,7 +33,7 @@ public sealed class LedgerQuestionTests : VirtualTimeTest
             hospitals.Hear(hospital);
         _scheduler = Sys.ActorOf(JobScheduler.Props(
             new HubServices(hospitals, ActorRefs.Nobody, Clock, new HubContext(hospitals, study.Hub))));
-        await _scheduler.Ask<SchedulerProtocol.Accepted>(new SchedulerProtocol.Propose(study.Signed));
+        await _scheduler.Ask<SchedulerProtocol.CommandAccepted>(new SchedulerProtocol.Propose(study.Signed));
         var job = SmallFederation.JobText(
             "noisy", "privacy { mode = patient-local, epsilon = 2, delta = 1e-6 }");
         _scheduler.Tell(study.Sign(job), TestActor);
@@ -43,7 +43,7 @@ public sealed class LedgerQuestionTests : VirtualTimeTest
         await Received(approving);
         await _scheduler.Ask<SchedulerProtocol.View>(new SchedulerProtocol.ViewWanted(), TimeSpan.FromSeconds(10));
         Advance(TimeSpan.FromSeconds(1));
-        ExpectMsg<SchedulerProtocol.Accepted>();
+        ExpectMsg<SchedulerProtocol.CommandAccepted>();
         foreach (var hospital in Hospitals)
             Assert.That(Told<WitnessProtocol.LedgersAsked>(hospital).Of, Is.EquivalentTo(Hospitals.Remove(hospital)));
     }

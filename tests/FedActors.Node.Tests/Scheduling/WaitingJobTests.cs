@@ -19,7 +19,8 @@ public sealed class WaitingJobTests : VirtualTimeTest
     private ImmutableArray<HospitalId> _members =
         [new("berlin"), new("madrid"), new("milan"), new("paris"), Rome, new("zurich")];
     private RemoteHospitals _hospitals = null!;
-    private Func<HospitalId, StudyProtocol.Answer, StudyProtocol.Answer?> _answer = (_, approval) => approval;
+    private Func<HospitalId, StudyProtocol.RequestVerdict, StudyProtocol.RequestVerdict?> _answer = (_, approval) =>
+        approval;
     private PaperStudy _study = null!;
     private IActorRef _gateway = ActorRefs.Nobody;
     private IActorRef _scheduler = ActorRefs.Nobody;
@@ -36,7 +37,7 @@ public sealed class WaitingJobTests : VirtualTimeTest
         var hub = new HubServices(_hospitals, ActorRefs.Nobody, Clock, new HubContext(_hospitals, _study.Hub));
         _scheduler = Sys.ActorOf(JobScheduler.Props(hub));
         _scheduler.Tell(new SchedulerProtocol.Propose(_study.Signed), TestActor);
-        ExpectMsg<SchedulerProtocol.Accepted>();
+        ExpectMsg<SchedulerProtocol.CommandAccepted>();
     }
 
     [Test]
@@ -144,9 +145,10 @@ public sealed class WaitingJobTests : VirtualTimeTest
             _hospitals.Hear(hospital);
     }
 
-    private async Task<SchedulerProtocol.Accepted> SubmitAsync(string job, string keys = "", bool needsAll = false)
+    private async Task<SchedulerProtocol.CommandAccepted> SubmitAsync(
+        string job, string keys = "", bool needsAll = false)
     {
-        var accepted = _scheduler.Ask<SchedulerProtocol.Accepted>(
+        var accepted = _scheduler.Ask<SchedulerProtocol.CommandAccepted>(
             _study.Sign(SmallFederation.JobText(job, keys), needsAll));
         // The answer waits for the scheduler's timer.
         while (!accepted.IsCompleted)

@@ -229,7 +229,7 @@ public sealed class PostgresDatabaseTests : ActorTest
         NpgsqlConnection.ClearAllPools();
 
         store.Tell(new BlobProtocol.Get(Digest.Of(Bytes(1).AsSpan())), TestActor);
-        ExpectMsg<BlobProtocol.Failed>();
+        ExpectMsg<BlobProtocol.BlobFailed>();
         store.Tell(new BlobProtocol.Get(Digest.Of(Bytes(1).AsSpan())), TestActor);
         ExpectMsg<BlobProtocol.Found>();
     }

@@ -61,7 +61,7 @@ public sealed class DisturbedLineTests() : VirtualTimeTest("fedactors.tests.faul
             var agent = Sys.ActorOf(HospitalAgent.Props(own));
             var line = new LocalHub(gateway, files, site.Hospital).Disturb((ulong)(10 * seed + index), disturbed);
             lines.Add(line);
-            var settings = new HubConnection.Settings(
+            var settings = new HubConnection.ConnectionSettings(
                 site.Hospital, security.Key, () => consortium.Hub.Roster, line, SecureRandomSource.Instance, Clock);
             actors.AddRange([agent, Sys.ActorOf(HubConnection.Props(settings, agent))]);
         }

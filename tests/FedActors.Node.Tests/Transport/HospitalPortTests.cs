@@ -95,10 +95,10 @@ public sealed class HospitalPortTests : ActorTest
         Sys.EventStream.Subscribe(errors, typeof(Error));
         using var identity = _office.Open("berlin");
         using var berlin = new HubClient(identity, [identity.HubAddress], new ProxyPlan(null, "", ""), _clock);
-        var hello = new SessionProtocol.Hello(new HospitalId("berlin"), Digest.Of([1]));
+        var hello = new SessionProtocol.SessionHello(new HospitalId("berlin"), Digest.Of([1]));
 
         var answer = berlin.AskAsync(hello, TimeSpan.FromMinutes(1), CancellationToken.None);
-        await ExpectMsgAsync<SessionProtocol.Hello>();
+        await ExpectMsgAsync<SessionProtocol.SessionHello>();
         LastSender.Tell(new Status.Failure(new InvalidOperationException("secret")), TestActor);
 
         var logged = $"{(await errors.ExpectMsgAsync<Error>()).Message}";
@@ -139,7 +139,7 @@ public sealed class HospitalPortTests : ActorTest
     public async Task A_hospital_cannot_ask_in_the_name_of_another()
     {
         await using var berlin = await Connect("berlin");
-        var hello = WireSerializer.Write(new SessionProtocol.Hello(new HospitalId("paris"), default));
+        var hello = WireSerializer.Write(new SessionProtocol.SessionHello(new HospitalId("paris"), default));
 
         await berlin.WriteAsync(Encoding.ASCII.GetBytes(
             $"POST /v1/messages HTTP/1.1\r\nHost: hub\r\nMessage: hello/1\r\nContent-Length: {hello.Length}\r\n\r\n"));
@@ -207,7 +207,7 @@ public sealed class HospitalPortTests : ActorTest
             try
             {
                 await client.AskAsync(
-                    new SessionProtocol.Hello(new HospitalId("berlin"), default), TimeSpan.FromSeconds(20),
+                    new SessionProtocol.SessionHello(new HospitalId("berlin"), default), TimeSpan.FromSeconds(20),
                     CancellationToken.None);
                 return "";
             }

@@ -28,13 +28,13 @@ public sealed class HubConnectionTests : VirtualTimeTest
     {
         Connect();
         var second = LedBy("second", term: 2);
-        await _hub.Answer<Hello>(hello => second.Answer(hello));
+        await _hub.Answer<SessionHello>(hello => second.Answer(hello));
         await _hub.Answer<Posted, Heard>(posted => new Heard(posted.Messages[^1].Number));
         await _hub.Answer<MailWanted, Broken>(wanted => new Broken(wanted.Session));
 
         // The first leader was cut off. It answers before the second one does.
         await IsRefused(hello => LedBy("first", term: 1).Answer(hello), "led the hub before");
-        var challenge = await _hub.Answer<Hello>(hello => second.Answer(hello));
+        var challenge = await _hub.Answer<SessionHello>(hello => second.Answer(hello));
 
         var posted = await _hub.Next<Posted>();
         Assert.That(posted.Messages[0].Session, Is.EqualTo(SessionOf(Berlin, challenge.Nonce, challenge.HubNonce)));
@@ -47,7 +47,7 @@ public sealed class HubConnectionTests : VirtualTimeTest
 
         await IsRefused(hello => LedBy("first", term: 1).Answer(hello) with { Protocol = null }, "FA-7042");
 
-        await _hub.Next<Hello>();
+        await _hub.Next<SessionHello>();
     }
 
     [Test]
@@ -57,7 +57,7 @@ public sealed class HubConnectionTests : VirtualTimeTest
         var warnings = CreateTestProbe();
         Sys.EventStream.Subscribe(warnings, typeof(Warning));
 
-        await _hub.Answer<Hello, VersionRefused>(_ => new VersionRefused(99));
+        await _hub.Answer<SessionHello, VersionRefused>(_ => new VersionRefused(99));
 
         var warning = await warnings.ExpectMsgAsync<Warning>(Timeout);
         Assert.That($"{warning.Message}", Does.Contain("FA-7042").And.Contain("protocol 99"));
@@ -69,14 +69,14 @@ public sealed class HubConnectionTests : VirtualTimeTest
         Connect();
         var warnings = CreateTestProbe();
         Sys.EventStream.Subscribe(warnings, typeof(Warning));
-        await _hub.Answer<Hello>(LedBy("first", term: 1).Answer);
+        await _hub.Answer<SessionHello>(LedBy("first", term: 1).Answer);
 
         await _hub.Answer<Posted>(posted => new Broken(posted.Messages[0].Session));
 
         await warnings.FishForMessageAsync<Warning>(warning => $"{warning.Message}".Contains("does not accept"),
             Timeout);
         await Received(_connection);
-        var next = _hub.Next<Hello>();
+        var next = _hub.Next<SessionHello>();
         Assert.That(next.IsCompleted, Is.False);
         Advance(TimeSpan.FromSeconds(3));
         await next;
@@ -91,14 +91,14 @@ public sealed class HubConnectionTests : VirtualTimeTest
 
         for (var lost = 0; lost < 5; lost++)
         {
-            await _hub.Answer<Hello>(LedBy("first", term: 1).Answer);
+            await _hub.Answer<SessionHello>(LedBy("first", term: 1).Answer);
             await _hub.Answer<Posted, Heard>(posted => new Heard(posted.Messages[^1].Number));
             await _hub.Answer<MailWanted, Broken>(wanted => new Broken(wanted.Session));
         }
 
         await warnings.FishForMessageAsync<Warning>(warning => $"{warning.Message}".Contains("FA-7041"), Timeout);
         await Received(_connection);
-        var next = _hub.Next<Hello>();
+        var next = _hub.Next<SessionHello>();
         Assert.That(next.IsCompleted, Is.False);
         Advance(TimeSpan.FromSeconds(3));
         await next;
@@ -118,7 +118,7 @@ public sealed class HubConnectionTests : VirtualTimeTest
         await Received(_connection);
         Advance(TimeSpan.FromSeconds(4));
         await Received(_connection);
-        var next = _hub.Next<Hello>();
+        var next = _hub.Next<SessionHello>();
         Assert.That(next.IsCompleted, Is.False);
         Advance(TimeSpan.FromHours(1));
         await next;
@@ -137,7 +137,7 @@ public sealed class HubConnectionTests : VirtualTimeTest
             },
         });
 
-        await _hub.Answer<Hello>(hello => LedBy("first", term: 1).Answer(hello) with { MembersVersion = 2 });
+        await _hub.Answer<SessionHello>(hello => LedBy("first", term: 1).Answer(hello) with { MembersVersion = 2 });
         await ExpectMsgAsync("fetching", Timeout);
         await Received(_connection);
         var attach = _hub.Next<Posted>();
@@ -153,7 +153,7 @@ public sealed class HubConnectionTests : VirtualTimeTest
         Fault? expired = null;
         Connect(settings => settings with { CheckExpiry = () => expired });
         var hub = LedBy("first", term: 1);
-        await _hub.Answer<Hello>(hub.Answer);
+        await _hub.Answer<SessionHello>(hub.Answer);
         await _hub.Answer<Posted, Heard>(posted => new Heard(posted.Messages[^1].Number));
         var (_, reply) = await _hub.Asked();
 
@@ -164,7 +164,7 @@ public sealed class HubConnectionTests : VirtualTimeTest
         await Received(_connection);
         Advance(TimeSpan.FromMinutes(1));
 
-        await _hub.Next<Hello>();
+        await _hub.Next<SessionHello>();
     }
 
     [TestCase(-2)]
@@ -176,7 +176,7 @@ public sealed class HubConnectionTests : VirtualTimeTest
         await IsRefused(hello => hub.Answer(hello) with { At = Clock.GetUtcNow().AddHours(hours) }, "clock");
 
         // The hospital did not attach. Otherwise it would post a message instead of asking again.
-        await _hub.Answer<Hello>(hello => hub.Answer(hello) with { At = Clock.GetUtcNow().AddMinutes(2) });
+        await _hub.Answer<SessionHello>(hello => hub.Answer(hello) with { At = Clock.GetUtcNow().AddMinutes(2) });
         await _hub.Next<Posted>();
     }
 
@@ -186,7 +186,7 @@ public sealed class HubConnectionTests : VirtualTimeTest
         var own = new ShiftedClock(Clock);
         Connect(settings => settings with { Clock = own });
         var hub = LedBy("first", term: 1);
-        await _hub.Answer<Hello>(hello => hub.Answer(hello) with { At = Clock.GetUtcNow() });
+        await _hub.Answer<SessionHello>(hello => hub.Answer(hello) with { At = Clock.GetUtcNow() });
         await _hub.Answer<Posted, Heard>(posted => new Heard(posted.Messages[^1].Number));
 
         own.Ahead = TimeSpan.FromDays(40);
@@ -199,7 +199,7 @@ public sealed class HubConnectionTests : VirtualTimeTest
     public async Task A_hospital_asks_for_shorter_waits_after_a_proxy_cuts_them_and_for_longer_ones_after_an_answer()
     {
         Connect();
-        await _hub.Answer<Hello>(LedBy("first", term: 1).Answer);
+        await _hub.Answer<SessionHello>(LedBy("first", term: 1).Answer);
         await _hub.Answer<Posted, Heard>(posted => new Heard(posted.Messages[^1].Number));
         var waits = new List<double>();
 
@@ -226,7 +226,7 @@ public sealed class HubConnectionTests : VirtualTimeTest
         for (var i = 0; i <= SessionAcceptor.NonceLimit; i++)
         {
             var nonce = Digest.Of(BitConverter.GetBytes(i));
-            var session = SessionOf(Berlin, nonce, hub.Answer(new Hello(Berlin, nonce)).HubNonce);
+            var session = SessionOf(Berlin, nonce, hub.Answer(new SessionHello(Berlin, nonce)).HubNonce);
             var end = new SessionEndpoint(session, Berlin, isHospital: true, key, roster.Coordinator, PieceBytes);
             var piece = WireSerializer.Seal(end, 0, new Attach(nonce)).Single();
             Assert.That(hub.Begin(piece, roster.KeyOf(Berlin)!, PieceBytes), Is.Not.Null);
@@ -236,19 +236,19 @@ public sealed class HubConnectionTests : VirtualTimeTest
 
     // Time moves on only after the hospital has started its timer. Akka's test scheduler can lose a timer that starts
     // while time moves.
-    private async Task IsRefused(Func<Hello, Challenge> answer, string reason)
+    private async Task IsRefused(Func<SessionHello, Challenge> answer, string reason)
     {
         var warnings = CreateTestProbe();
         Sys.EventStream.Subscribe(warnings, typeof(Warning));
-        await _hub.Answer<Hello>(answer);
+        await _hub.Answer<SessionHello>(answer);
         await warnings.FishForMessageAsync<Warning>(warning => $"{warning.Message}".Contains(reason), Timeout);
         await Received(_connection);
         Advance(TimeSpan.FromSeconds(3));
     }
 
-    private void Connect(Func<HubConnection.Settings, HubConnection.Settings>? change = null)
+    private void Connect(Func<HubConnection.ConnectionSettings, HubConnection.ConnectionSettings>? change = null)
     {
-        var settings = new HubConnection.Settings(
+        var settings = new HubConnection.ConnectionSettings(
             Berlin, _consortium.SecurityOf(Berlin).Key, () => _consortium.Hub.Roster, _hub,
             SecureRandomSource.Instance, Clock);
         settings = change?.Invoke(settings) ?? settings;
@@ -261,11 +261,11 @@ public sealed class HubConnectionTests : VirtualTimeTest
     /// <summary>Lets the test answer each question.</summary>
     private sealed class PlayedHub : IHubClient
     {
-        private readonly Channel<(SessionProtocol.IQuestion Question,
+        private readonly Channel<(SessionProtocol.ISessionQuestion Question,
             TaskCompletionSource<IWireMessage> Reply)> _asked =
-            Channel.CreateUnbounded<(SessionProtocol.IQuestion, TaskCompletionSource<IWireMessage>)>();
+            Channel.CreateUnbounded<(SessionProtocol.ISessionQuestion, TaskCompletionSource<IWireMessage>)>();
 
-        public Task<IWireMessage> AskAsync(SessionProtocol.IQuestion question, TimeSpan timeout,
+        public Task<IWireMessage> AskAsync(SessionProtocol.ISessionQuestion question, TimeSpan timeout,
             CancellationToken stop)
         {
             var reply = new TaskCompletionSource<IWireMessage>(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -273,7 +273,7 @@ public sealed class HubConnectionTests : VirtualTimeTest
             return reply.Task;
         }
 
-        public Task<(SessionProtocol.IQuestion Question, TaskCompletionSource<IWireMessage> Reply)> Asked() =>
+        public Task<(SessionProtocol.ISessionQuestion Question, TaskCompletionSource<IWireMessage> Reply)> Asked() =>
             _asked.Reader.ReadAsync().AsTask().WaitAsync(Timeout);
 
         public async Task<TAnswer> Answer<TQuestion, TAnswer>(Func<TQuestion, TAnswer> answer)
@@ -286,11 +286,12 @@ public sealed class HubConnectionTests : VirtualTimeTest
             return said;
         }
 
-        public Task<Challenge> Answer<TQuestion>(Func<Hello, Challenge> answer) => Answer<Hello, Challenge>(answer);
+        public Task<Challenge> Answer<TQuestion>(Func<SessionHello, Challenge> answer) =>
+            Answer<SessionHello, Challenge>(answer);
 
         public Task<Broken> Answer<TQuestion>(Func<Posted, Broken> answer) => Answer<Posted, Broken>(answer);
 
-        public async Task<TQuestion> Next<TQuestion>() where TQuestion : SessionProtocol.IQuestion
+        public async Task<TQuestion> Next<TQuestion>() where TQuestion : SessionProtocol.ISessionQuestion
         {
             TQuestion? asked = default;
             await Answer<TQuestion, NotLeading>(question =>

@@ -68,7 +68,7 @@ public sealed class ProxyTests : IAsyncDisposable
             new ProxyPlan(new Uri($"http://user:secret407@127.0.0.1:{_port}"), "", ""), TimeProvider.System);
 
         var trouble = Assert.ThrowsAsync<HubException>(() => client.AskAsync(
-            new SessionProtocol.Hello(new HospitalId("berlin"), default), TimeSpan.FromMinutes(1), default))!;
+            new SessionProtocol.SessionHello(new HospitalId("berlin"), default), TimeSpan.FromMinutes(1), default))!;
 
         Assert.That($"{trouble.Fault}",
             Does.Contain($"The proxy 127.0.0.1:{_port} ").And.Contain(expected).And.Not.Contain("secret"));
@@ -84,7 +84,7 @@ public sealed class ProxyTests : IAsyncDisposable
             _federation.Office.Open("berlin"), [new HostPort("127.0.0.1", 1)],
             new ProxyPlan(new Uri($"http://127.0.0.1:{_port}"), "bob", ""), TimeProvider.System);
         var asked = client.AskAsync(
-            new SessionProtocol.Hello(new HospitalId("berlin"), default), TimeSpan.FromMinutes(1), default);
+            new SessionProtocol.SessionHello(new HospitalId("berlin"), default), TimeSpan.FromMinutes(1), default);
 
         // The status 502 stands for an accepted login.
         while (proxy.AcceptTcpClientAsync() is var next && await Task.WhenAny(asked, next) == next)
@@ -112,7 +112,7 @@ public sealed class ProxyTests : IAsyncDisposable
             new ProxyPlan(new Uri($"https://127.0.0.1:{_port}"), "", ""), TimeProvider.System);
 
         var trouble = Assert.ThrowsAsync<HubException>(() => client.AskAsync(
-            new SessionProtocol.Hello(new HospitalId("berlin"), default), TimeSpan.FromSeconds(2), default))!;
+            new SessionProtocol.SessionHello(new HospitalId("berlin"), default), TimeSpan.FromSeconds(2), default))!;
 
         Assert.That(trouble.Fault.Fix, Does.Contain("Write http://"));
     }

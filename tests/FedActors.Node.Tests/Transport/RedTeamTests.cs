@@ -83,9 +83,9 @@ public sealed class RedTeamTests : IAsyncDisposable
         {
             attacker.Gateway.Tell(new SessionProtocol.Broken(default));
             attacker.Gateway.Tell(new SessionProtocol.Challenge(Madrid, default, default, 0));
-            attacker.Gateway.Tell(new SessionProtocol.Hello(new HospitalId("nobody"), default));
+            attacker.Gateway.Tell(new SessionProtocol.SessionHello(new HospitalId("nobody"), default));
             // The sender is forged to be the gateway, so the gateway would reply to itself.
-            attacker.Gateway.Tell(new SessionProtocol.Hello(Madrid, default), attacker.Gateway);
+            attacker.Gateway.Tell(new SessionProtocol.SessionHello(Madrid, default), attacker.Gateway);
         }
         );
     }

@@ -28,7 +28,7 @@ internal sealed class TappedHub : IAsyncDisposable
     public string Setting => $"hub = [\"127.0.0.1:{_port}\"]";
 
     /// <summary>Each request, in the order of arrival.</summary>
-    public ConcurrentQueue<SessionProtocol.IQuestion> Requests { get; } = new();
+    public ConcurrentQueue<SessionProtocol.ISessionQuestion> Requests { get; } = new();
 
     /// <summary>Each piece of a message, in both directions.</summary>
     public ConcurrentQueue<Envelope> Pieces { get; } = new();
@@ -55,7 +55,7 @@ internal sealed class TappedHub : IAsyncDisposable
         _identity.Dispose();
     }
 
-    private async Task<object> AskAsync(IActorRef gateway, SessionProtocol.IQuestion question)
+    private async Task<object> AskAsync(IActorRef gateway, SessionProtocol.ISessionQuestion question)
     {
         Requests.Enqueue(question);
         foreach (var piece in (question as Posted)?.Messages ?? [])
@@ -76,6 +76,6 @@ internal sealed class TappedHub : IAsyncDisposable
     private sealed class Relay : ReceiveActor
     {
         public Relay(TappedHub tap, IActorRef gateway) =>
-            Receive<SessionProtocol.IQuestion>(question => { tap.AskAsync(gateway, question).PipeTo(Sender); });
+            Receive<SessionProtocol.ISessionQuestion>(question => { tap.AskAsync(gateway, question).PipeTo(Sender); });
     }
 }

@@ -58,7 +58,7 @@ public sealed class SessionEndpointTests
     {
         _hospital.Seal(1, "kind", [1]);
 
-        Assert.That(_hub.Open(_hospital.Seal(1, "kind", [2]).Single()), Is.InstanceOf<SessionStep.Broken>());
+        Assert.That(_hub.Open(_hospital.Seal(1, "kind", [2]).Single()), Is.InstanceOf<SessionStep.SessionBroken>());
         Assert.That(_hub.Heard, Is.Zero);
     }
 
@@ -79,7 +79,7 @@ public sealed class SessionEndpointTests
             _ => piece with { Signature = default },
         };
 
-        Assert.That(_hub.Open(altered), Is.InstanceOf<SessionStep.Refused>());
+        Assert.That(_hub.Open(altered), Is.InstanceOf<SessionStep.SessionRefused>());
         Assert.That(_hub.Open(piece), Is.InstanceOf<SessionStep.Whole>(), "A forgery must not disturb the session.");
     }
 
@@ -90,12 +90,13 @@ public sealed class SessionEndpointTests
             .Seal(1, "kind", [1])
             .Single();
 
-        Assert.That(_hub.Open(forged), Is.InstanceOf<SessionStep.Refused>());
+        Assert.That(_hub.Open(forged), Is.InstanceOf<SessionStep.SessionRefused>());
     }
 
     [Test]
     public void A_message_reflected_to_its_sender_is_refused() =>
-        Assert.That(_hospital.Open(_hospital.Seal(1, "kind", [1]).Single()), Is.InstanceOf<SessionStep.Refused>());
+        Assert.That(
+            _hospital.Open(_hospital.Seal(1, "kind", [1]).Single()), Is.InstanceOf<SessionStep.SessionRefused>());
 
     [Test]
     public void A_piece_of_an_earlier_session_is_refused_in_the_next()
@@ -104,10 +105,10 @@ public sealed class SessionEndpointTests
         var next = SessionProtocol.SessionOf(Berlin, Digest.Of("c"u8), Digest.Of("b"u8));
 
         Assert.That(new SessionEndpoint(next, Berlin, false, Keys[2], Keys[0].Public, Cap).Open(old),
-            Is.InstanceOf<SessionStep.Refused>());
+            Is.InstanceOf<SessionStep.SessionRefused>());
         Assert.That(
             new SessionEndpoint(next, Berlin, false, Keys[2], Keys[0].Public, Cap).Open(old with { Session = next }),
-            Is.InstanceOf<SessionStep.Refused>());
+            Is.InstanceOf<SessionStep.SessionRefused>());
     }
 
     [Test]
@@ -118,7 +119,7 @@ public sealed class SessionEndpointTests
                 cap: SessionProtocol.PieceBytes);
         var steps = _hospital.Seal(1, "kind", Message(SessionProtocol.PieceBytes + 1)).Select(small.Open).ToArray();
 
-        Assert.That(steps[1], Is.InstanceOf<SessionStep.Broken>());
+        Assert.That(steps[1], Is.InstanceOf<SessionStep.SessionBroken>());
     }
 
     private static byte[] Message(int length) => [.. Enumerable.Range(0, length).Select(i => (byte)(i * 31 >> 3))];

@@ -184,7 +184,7 @@ public sealed class WireSerializerTests : ActorTest
     [Test]
     public void A_hello_that_names_no_protocol_version_does_not_get_ours()
     {
-        var hello = new SessionProtocol.Hello(new HospitalId("a"), default) { Protocol = null };
+        var hello = new SessionProtocol.SessionHello(new HospitalId("a"), default) { Protocol = null };
 
         Assert.That(WireSerializer.Read("hello/1", WireSerializer.Write(hello)), Is.EqualTo(hello));
     }

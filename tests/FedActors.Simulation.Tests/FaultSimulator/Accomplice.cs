@@ -41,7 +41,7 @@ internal sealed class Accomplice(FaultSimulator world)
         foreach (var other in world.Hospitals.Values.Where(other => other != hospital))
             other.Roster = roster;
         foreach (var hub in world.Cluster.Nodes)
-            hub.Gateway.Post(new GatewayMachine.MembersChanged([hospital.Id]), null);
+            hub.Gateway.Post(new GatewayMachine.MembersLeft([hospital.Id]), null);
     }
 
     /// <summary>A forger needs the job's state. It would follow from its own forged sums.</summary>

@@ -35,12 +35,12 @@ internal sealed class SimulatedLedger(FaultSimulator world, string scope) : ISto
 
     private LedgerDecision Store(LedgerDecision decision)
     {
-        if (decision is not LedgerDecision.Accepted { Records.IsEmpty: false } accepted)
+        if (decision is not LedgerDecision.Allowed { Records.IsEmpty: false } accepted)
             return decision;
         if (world.Strikes(world.Faults.WriteFailure))
         {
             world.Time.Note($"FAULT: a write of the ledger of {scope} fails");
-            return new LedgerDecision.Refused(new PrivacyRefusal.LedgerUnavailable("The disk is full."));
+            return new LedgerDecision.Denied(new PrivacyRefusal.LedgerUnavailable("The disk is full."));
         }
         _hashes[Ledger.Head.Sequence] = Ledger.Head.Hash;
         foreach (var record in accepted.Records)

@@ -198,7 +198,7 @@ internal sealed class HospitalNode : Node, IUpdateCache
         var random = new SeededSource(World.Time.DrawSeed());
         Connection = new SimulatedConnection(
             this, () => new ConnectionMachine(Id, _key, () => Roster, random, checkExpiry: () => null));
-        Connection.Post(new ConnectionMachine.Start(), null);
+        Connection.Post(new ConnectionMachine.StartConnection(), null);
     }
 
     protected override void StopActors()
@@ -241,7 +241,7 @@ internal sealed class HospitalNode : Node, IUpdateCache
 
         protected override void Receive(object message, Mailbox? sender)
         {
-            if (message is StepExecutor.Close)
+            if (message is StepExecutor.CloseExecutor)
                 Stop();
             if (message is not StepExecutor.Train task)
             {
@@ -283,7 +283,7 @@ internal sealed class HospitalNode : Node, IUpdateCache
         {
             if (message is RecordKeeper.Turn turn)
                 sender!.Post(hospital._site.Keeper!.Exchange(turn.Shown), this);
-            else if (_inbox.Receive((StudyProtocol.IQuestion)message) is { } answer)
+            else if (_inbox.Receive((StudyProtocol.IStudyQuestion)message) is { } answer)
                 sender!.Post(answer, this);
             Finish();
         });

@@ -124,7 +124,7 @@ internal sealed class HubNode(FaultSimulator world, string name) : Node(world)
     {
         Gateway = new SimulatedGateway(this);
         Leader = new SimulatedLeader(this);
-        Leader.Post(new LeaderMachine.Start(), null);
+        Leader.Post(new LeaderMachine.StartLeader(), null);
     }
 
     protected override void StopActors()
@@ -166,7 +166,7 @@ internal sealed class HubNode(FaultSimulator world, string name) : Node(world)
                     return new BlobProtocol.Missing(get.Name);
                 case BlobProtocol.Put put when !hub.MayWrite || hub.World.Strikes(hub.World.Faults.WriteFailure):
                     Time.Note($"FAULT: a write of {this} fails");
-                    return new BlobProtocol.Failed(put.Name, "The disk is full.");
+                    return new BlobProtocol.BlobFailed(put.Name, "The disk is full.");
                 case BlobProtocol.Put put:
                     Database.Put(put);
                     return new BlobProtocol.Stored(put.Name);

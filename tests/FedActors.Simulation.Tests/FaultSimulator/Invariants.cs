@@ -175,7 +175,7 @@ internal sealed class Invariants(FaultSimulator world)
                 CheckDropouts(failed.Dropped);
                 break;
             case FederationEvent.ResultReleased released:
-                CheckRelease(journal.Events.OfType<FederationEvent.JobAccepted>().Single().Job, released.Result);
+                CheckRelease(journal.Events.OfType<FederationEvent.JobOpened>().Single().Job, released.Result);
                 break;
             case SchedulerEvent.JobSubmitted submitted:
                 Submitted.Add(submitted.Job);

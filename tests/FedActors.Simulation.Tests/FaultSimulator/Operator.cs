@@ -65,9 +65,9 @@ internal sealed class Operator(FaultSimulator world)
         Command(command(), answer =>
         {
             // A job whose earlier job has ended unfinished is submitted again in the last act.
-            var lacksStart = answer is SchedulerProtocol.Refused { Faults: [var fault] }
+            var lacksStart = answer is SchedulerProtocol.CommandRefused { Faults: [var fault] }
                 && fault.Number == JobFaults.NoModelToStartFrom && fault.What.Contains("before it was done");
-            isAccepted = answer is SchedulerProtocol.Accepted || lacksStart;
+            isAccepted = answer is SchedulerProtocol.CommandAccepted || lacksStart;
             if (isAccepted)
                 then();
         });
@@ -85,7 +85,7 @@ internal sealed class Operator(FaultSimulator world)
             hub = world.Cluster.FindOther(hub);
         hub.Leader.Post(command, new Callback(hub, "operator", answer =>
         {
-            if (answer is SchedulerProtocol.Accepted { WasNew: true })
+            if (answer is SchedulerProtocol.CommandAccepted { WasNew: true })
                 world.Invariants.CheckAcknowledged(command);
             then?.Invoke(answer);
         }));

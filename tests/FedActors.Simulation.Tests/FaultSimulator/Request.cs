@@ -89,7 +89,7 @@ internal sealed class Request(SimulatedConnection connection, ConnectionMachine.
     private void End(object reply, Lead? lead)
     {
         HasEnded = true;
-        var answered = new ConnectionMachine.Answered(ask.Question, reply, Time.Elapsed);
+        var answered = new ConnectionMachine.HubAnswered(ask.Question, reply, Time.Elapsed);
         connection.Post(new SimulatedConnection.Reply(answered, lead), null);
     }
 

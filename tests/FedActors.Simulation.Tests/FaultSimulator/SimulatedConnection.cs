@@ -4,7 +4,7 @@ using FedActors.Protocol.Identity;
 using FedActors.Protocol.Machines;
 using FedActors.Protocol.Messages;
 using FedActors.Runtime.Transport;
-using Letter = FedActors.Hospital.Connection.ConnectionMachine.Letter;
+using InboxMessage = FedActors.Hospital.Connection.ConnectionMachine.InboxMessage;
 
 namespace FedActors.Simulation.Tests.FaultSimulator;
 
@@ -14,9 +14,9 @@ internal sealed class SimulatedConnection(HospitalNode hospital, Func<StateMachi
 {
     /// <summary>The end of a question, as the network knows it.</summary>
     /// <param name="From">The lead that has answered; null if none has.</param>
-    public sealed record Reply(ConnectionMachine.Answered Answered, Lead? From);
+    public sealed record Reply(ConnectionMachine.HubAnswered Answered, Lead? From);
 
-    private sealed record Delivery(Letter Letter, Lead From);
+    private sealed record Delivery(InboxMessage Letter, Lead From);
 
     // The reply that the machine handles now.
     private Reply? _reply;
@@ -28,7 +28,7 @@ internal sealed class SimulatedConnection(HospitalNode hospital, Func<StateMachi
     public HubNode Hub { get; set; } = hospital.World.Time.Choose(hospital.World.Cluster.Nodes);
 
     protected override bool IsRoutine(object message) =>
-        message is not ConnectionMachine.Answered { Reply: SessionProtocol.Broken or SessionProtocol.Challenge };
+        message is not ConnectionMachine.HubAnswered { Reply: SessionProtocol.Broken or SessionProtocol.Challenge };
 
     protected override void Receive(object message, Mailbox? sender)
     {
@@ -38,7 +38,7 @@ internal sealed class SimulatedConnection(HospitalNode hospital, Func<StateMachi
 
     protected override void Send(Mailbox receiver, object message, Mailbox? replyTo)
     {
-        var letter = (Letter)message;
+        var letter = (InboxMessage)message;
         var lead = _reply!.From!;
         lead.Down[hospital.Id].CheckArrival(lead.Askers[letter.Conversation], letter.Message);
         base.Send(receiver, new Delivery(letter, lead), replyTo);
@@ -53,7 +53,7 @@ internal sealed class SimulatedConnection(HospitalNode hospital, Func<StateMachi
                     CheckAttachment(_reply.From!);
                 hospital.World.Network.Ask(this, ask);
                 break;
-            case ConnectionMachine.StartInbox start:
+            case ConnectionMachine.StartHubInbox start:
                 Adopt(start.Child, new Inbox(hospital, start.Child.Name, this));
                 break;
             case not (ConnectionMachine.ReportHubTime or ConnectionMachine.MarkHeard):
@@ -80,7 +80,7 @@ internal sealed class SimulatedConnection(HospitalNode hospital, Func<StateMachi
             if (message is Delivery delivery)
                 Route(delivery);
             else
-                Parent!.Post(TakeOutFile((Letter)message), this);
+                Parent!.Post(TakeOutFile((InboxMessage)message), this);
             Finish();
         }
 
@@ -109,7 +109,7 @@ internal sealed class SimulatedConnection(HospitalNode hospital, Func<StateMachi
                 end();
         });
 
-        private Letter TakeOutFile(Letter answer)
+        private InboxMessage TakeOutFile(InboxMessage answer)
         {
             if (answer.Message is not ICarriesPayload carrier || !carrier.GetPayload().IsLarge)
                 return answer;
@@ -145,7 +145,7 @@ internal sealed class SimulatedConnection(HospitalNode hospital, Func<StateMachi
         {
             hospital.World.Invariants.CheckHospitalMessage(answer, hospital);
             lead.Up[hospital.Id].NoteSent(lead.Askers[conversation], answer);
-            Post(new Letter(conversation, answer), null);
+            Post(new InboxMessage(conversation, answer), null);
         }
     }
 }

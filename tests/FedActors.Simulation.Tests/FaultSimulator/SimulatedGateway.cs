@@ -26,7 +26,7 @@ internal sealed class SimulatedGateway(HubNode hub) : SimulatedActor(
     }
 
     protected override bool IsRoutine(object message) =>
-        message is not (GatewayMachine.Open or GatewayMachine.Close or GatewayMachine.Disconnected);
+        message is not (GatewayMachine.Open or GatewayMachine.CloseGateway or GatewayMachine.Disconnected);
 
     protected override void Receive(object message, Mailbox? sender)
     {

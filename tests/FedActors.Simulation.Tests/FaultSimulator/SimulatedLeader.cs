@@ -32,8 +32,8 @@ internal sealed class SimulatedLeader(HubNode hub)
             case LeaderMachine.Serve serve:
                 Serve(serve.Term);
                 break;
-            case LeaderMachine.CloseGateway:
-                hub.Gateway.Post(new GatewayMachine.Close(), this);
+            case LeaderMachine.EndGateway:
+                hub.Gateway.Post(new GatewayMachine.CloseGateway(), this);
                 break;
             case LeaderMachine.StopNode or LeaderMachine.StopFormerLeader:
                 hub.Kill("by itself");

@@ -51,9 +51,9 @@ internal sealed class NeighbourRound(StepExecutor.Train task, WatchedHospital wi
     private static string Describe(StepExecutor.Result result) => result switch
     {
         StepExecutor.Trained trained => $"{trained.Update!.Length} bytes",
-        StepExecutor.Ready => "ready",
+        StepExecutor.Prepared => "ready",
         StepExecutor.Unfit unfit => $"{unfit.Fault}",
-        StepExecutor.Refused refused => $"{refused.Reason}",
+        StepExecutor.PrivacyRefused refused => $"{refused.Reason}",
         _ => throw new InvalidOperationException($"A whole hospital failed: {result with { Task = null! }}"),
     };
 

@@ -793,7 +793,7 @@ public sealed class ApprovalTests : IDisposable
     private static CompiledJob Compile(string text) => JobFile.Of(text, "job.conf", []).Compile().Within("trial");
 
     // Returns why the hospital has not kept the request.
-    private FaultNumber? Relay(StudyProtocol.IQuestion relayed) =>
+    private FaultNumber? Relay(StudyProtocol.IStudyQuestion relayed) =>
         (new StudyInbox(Site, _ => { }).Receive(relayed) as Answered)?.Answers.Single().Number;
 
     // Other rows are a renewal.
@@ -848,7 +848,7 @@ public sealed class ApprovalTests : IDisposable
     private void ApproveJob(string job) =>
         _book.Add(new StudyEvent.JobDecided(_clock.GetUtcNow(), $"trial.{job}", "officer", IsApproved: true, ""));
 
-    private Answer Ask(Digest job) => Judge.Judge(job);
+    private RequestVerdict Ask(Digest job) => Judge.Judge(job);
 
     private void Begin(Digest job) => _book.Add(Judge.Begin(_book.Read().FindJob(job)!, plan: job));
 }

@@ -31,7 +31,7 @@ public sealed class LedgerRollbackTests : PrivateConsortiumTest
         var cost = Ledgers[Participants[0]].Ledger.Grants.First().Terms.Cost.Epsilon;
         var reconciled = Ledgers[Restored]
             .Reconcile("Dr. Ode", "restored after a fire", null, 0, default, DateTimeOffset.UnixEpoch);
-        Assert.That(reconciled, Is.InstanceOf<LedgerDecision.Accepted>());
+        Assert.That(reconciled, Is.InstanceOf<LedgerDecision.Allowed>());
         Assert.That(Committed("fourth").Included, Is.EqualTo(Participants));
         Assert.That(Ledgers[Restored].Ledger.Spent.Epsilon, Is.EqualTo(2 * cost).Within(1e-9),
             "the lost spending is charged");
@@ -46,10 +46,10 @@ public sealed class LedgerRollbackTests : PrivateConsortiumTest
         var head = SignedLedgerHead.By(former, Restored, "ward", lost);
         LedgerDecision Witness() => Ledgers[Restored].Witness(head, present.Public, DateTimeOffset.UnixEpoch);
 
-        Assert.That(((LedgerDecision.Refused)Witness()).Reason.What, Does.Contain($"{lost}"));
+        Assert.That(((LedgerDecision.Denied)Witness()).Reason.What, Does.Contain($"{lost}"));
         Assert.That(Ledgers[Restored].Ledger.Head, Is.EqualTo(before), "a forged head must not stop the ledger");
         Ledgers[Restored].Reconcile("Dr. Ode", "restored after a fire", lost, 0, default, DateTimeOffset.UnixEpoch);
-        Assert.That(Witness(), Is.InstanceOf<LedgerDecision.Accepted>());
+        Assert.That(Witness(), Is.InstanceOf<LedgerDecision.Allowed>());
     }
 
     [Test]
