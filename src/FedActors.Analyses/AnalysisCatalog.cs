@@ -45,6 +45,9 @@ public sealed class AnalysisCatalog
         ? new AnalysisCatalog(Kinds.Add(kind))
         : throw new ArgumentException($"The catalogue already has an analysis '{kind.Name}'.", nameof(kind));
 
+    /// <summary>The catalogue without the analysis of this name.</summary>
+    public AnalysisCatalog Without(string name) => new(Kinds.RemoveAll(kind => kind.Name == name));
+
     /// <inheritdoc cref="AnalysisFactory"/>
     public IAnalysis Create(JobContext job)
     {

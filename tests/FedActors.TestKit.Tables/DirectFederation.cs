@@ -10,13 +10,18 @@ namespace FedActors.TestKit;
 /// <summary>Runs an analysis of exact sums without actors, so that a test of its arithmetic takes no time.</summary>
 public static class DirectFederation
 {
+    public static Task<(State State, JobResult Result)> RunAsync(
+        AnalysisRun run, params IReadOnlyList<IJobData> hospitals) => RunAsync(run, hospitals, watch: _ => { });
+
+    /// <param name="watch">Gets each step.</param>
     public static async Task<(State State, JobResult Result)> RunAsync(
-        AnalysisRun run, params IReadOnlyList<IJobData> hospitals)
+        AnalysisRun run, IReadOnlyList<IJobData> hospitals, Action<Step> watch)
     {
         var cohort = hospitals.Select((_, number) => new HospitalId($"h{number:000}")).ToImmutableArray();
         var state = run.Start(GlobalModel.None);
         while (run.NextStep(state) is { } step)
         {
+            watch(step);
             var question = ((SumStep)step).Question;
             var totals = new long[question.Length];
             foreach (var (hospital, name) in hospitals.Zip(cohort))

@@ -7,7 +7,6 @@ using System.Numerics.Tensors;
 using FedActors.Analyses.Faults;
 using FedActors.Analyses.Fits;
 using FedActors.Analyses.FormulaFits;
-using FedActors.Analyses.Models;
 using FedActors.Analyses.Numerics;
 using FedActors.Analyses.Questions;
 using FedActors.Core.Numerics;
@@ -70,7 +69,7 @@ internal sealed class MarginalEffects(FormulaFit main, Treatment treatment) : IA
     }
 
     private double FindNeeded(Effect effect) =>
-        main.Model.PredictsRisks && effect.Name.StartsWith("difference", StringComparison.Ordinal)
+        main.Model.Form.PredictsRisks && effect.Name.StartsWith("difference", StringComparison.Ordinal)
             ? 1 / effect.Value
             : double.NaN;
 
@@ -84,7 +83,7 @@ internal sealed class MarginalEffects(FormulaFit main, Treatment treatment) : IA
             effect.Name, effect.Value, Math.Sqrt(estimates.ReadVariance(slopes)), estimates.Freedom);
         if (!effect.Name.StartsWith("mean", StringComparison.Ordinal))
             return term;
-        return main.Model.PredictsRisks
+        return main.Model.Form.PredictsRisks
             ? term with { Low = Math.Max(0, term.Low!.Value), High = Math.Min(1, term.High!.Value), P = null }
             : term with { P = null };
     }
@@ -116,14 +115,14 @@ internal sealed class MarginalEffects(FormulaFit main, Treatment treatment) : IA
         var fit = main.Fitting.Read(state);
         var design = main.CreateDesign(state);
         var method = main.Model.CreateMethod(design);
-        var family = method.FindFamily(fit, fit.Search!.Point);
-        var point = fit.Search.Point[..method.Columns];
+        var point = fit.Search!.Point;
+        var distribution = ((GlmLikelihood)method.Likelihood).FindDistribution(point);
         var records = main.Cohort.Selection.Apply(patients);
         var weights = main.Weigh(state, records);
         var rows = method.Prepare(main.Model.Tabulate(design, records, weights), fit, point);
 
         var shape = Measure(state);
-        double[][] parts = [.. Glm.ListScores(family, point, rows).Select(
+        double[][] parts = [.. method.Likelihood.ListScores(rows, point).Select(
             double[] (score) => [.. new double[shape.Arms + 1], .. score])];
         for (var row = 0; row < rows.Rows; row++)
             parts[rows.UnitOf(row)][shape.Arms] += rows.GetWeight(row);
@@ -137,23 +136,15 @@ internal sealed class MarginalEffects(FormulaFit main, Treatment treatment) : IA
             var own = slopes.AsSpan(k * shape.Columns, shape.Columns);
             for (var row = 0; row < rows.Rows; row++)
             {
-                var mean = family.Predict(assigned.Score(row, point));
-                parts[rows.UnitOf(row)][k] += rows.GetWeight(row) * mean;
-                TensorPrimitives.MultiplyAdd(
-                    assigned.Row(row), rows.GetWeight(row) * FindSlope(family, mean), own, own);
+                var score = assigned.Score(row, point.AsSpan(0, shape.Columns));
+                var weight = rows.GetWeight(row);
+                parts[rows.UnitOf(row)][k] += weight * distribution.Predict(score);
+                TensorPrimitives.MultiplyAdd(assigned.Row(row), weight * distribution.Slope(score), own, own);
             }
         }
         var totals = Enumerable.Range(0, shape.Arms + 1).Select(k => parts.Sum(part => part[k]));
         return [.. totals, .. slopes, .. OuterProducts.Sum(parts, shape.Part)];
     }
-
-    // Of the mean, by the linear predictor.
-    private static double FindSlope(Family family, double mean) => family switch
-    {
-        Family.Gaussian => 1,
-        Family.Binomial => mean * (1 - mean),
-        _ => mean,
-    };
 
     /// <param name="Slopes">Of the value, by each arm's mean.</param>
     private sealed record Effect(string Name, double Value, double[] Slopes);

@@ -10,8 +10,8 @@ using FedActors.Analyses.Numerics;
 namespace FedActors.Analyses.Fits;
 
 /// <param name="sums">The covariance is robust if they have products of scores.</param>
-/// <param name="dispersion">The variance of a linear regression's errors; else 1.</param>
-internal sealed class Covariance(Objective objective, FitSums sums, int[] aliased, double dispersion)
+/// <param name="dispersion">The free factor of the outcome's variance; 1 if it has none.</param>
+internal sealed class Covariance(Objective objective, FinalSums sums, int[] aliased, double dispersion)
 {
     public Cholesky Hessian { get; } = objective.Factorise(sums.Derivatives, objective.ListFree(aliased));
 
@@ -21,13 +21,13 @@ internal sealed class Covariance(Objective objective, FitSums sums, int[] aliase
     {
         if (sums.ScoreProducts.Length == 0)
             return RelateByModel(term);
-        var influence = Hessian.Solve(term.ToVector(objective.Layout.Length));
+        var influence = Hessian.Solve(term.ToVector(objective.Parameters));
         var spread = OuterProducts.Multiply(sums.ScoreProducts, influence);
-        return Hessian.Solve(
-            [.. spread.Select((value, i) => value + dispersion * objective.ReadPenalty(i) * influence[i])]);
+        var ofPenalty = objective.Penalty.Multiply(influence);
+        return Hessian.Solve([.. spread.Zip(ofPenalty, (ofScores, prior) => ofScores + dispersion * prior)]);
     }
 
     /// <summary>As <see cref="Relate"/>, if the model is right.</summary>
     public double[] RelateByModel(Contrast term) =>
-        Array.ConvertAll(Hessian.Solve(term.ToVector(objective.Layout.Length)), value => dispersion * value);
+        Array.ConvertAll(Hessian.Solve(term.ToVector(objective.Parameters)), value => dispersion * value);
 }

@@ -1,6 +1,3 @@
-using System.Numerics.Tensors;
-using FedActors.Analyses.Models;
-using FedActors.Analyses.Tables;
 using FedActors.Core.Numerics;
 
 namespace FedActors.Analyses.Fits;
@@ -14,28 +11,6 @@ public sealed record Derivatives(double Rows, double Loss, double[] Gradient, do
 
     /// <summary>The length of <see cref="ToNumbers"/>.</summary>
     public static int Measure(int parameters) => 2 + parameters + MeasureHessian(parameters);
-
-    /// <summary>The sums over one table.</summary>
-    public static Derivatives Compute(SecondOrderModel model, double[] point, PatientTable patients)
-    {
-        var gradient = new double[point.Length];
-        var hessian = new double[MeasureHessian(point.Length)];
-        if (patients.Rows == 0)
-            return new Derivatives(0, 0, gradient, hessian);
-        var loss = model.LossGradientAndHessian(point, PatientBatch.All(patients), gradient, hessian);
-        TensorPrimitives.Multiply(gradient, patients.Rows, gradient);
-        TensorPrimitives.Multiply(hessian, patients.Rows, hessian);
-        return new Derivatives(patients.Rows, loss * patients.Rows, gradient, hessian);
-    }
-
-    /// <summary>The sums over one table, for a generalised linear model.</summary>
-    internal static Derivatives Compute(Family family, double[] point, PatientTable rows)
-    {
-        var gradient = new double[point.Length];
-        var hessian = new double[MeasureHessian(point.Length)];
-        var loss = Glm.AddDerivatives(family, point, PatientBatch.All(rows), gradient, hessian);
-        return new Derivatives(rows.Rows, loss, gradient, hessian);
-    }
 
     /// <summary>The same with a loss that is this many times as large.</summary>
     internal Derivatives Multiply(double factor) => new(Rows, factor * Loss,
@@ -51,6 +26,7 @@ public sealed record Derivatives(double Rows, double Loss, double[] Gradient, do
     public double ReadCurvature(int row, int column) =>
         Hessian[Gradient.Length > MostForHessian ? row : PackedUpper.Locate(Gradient.Length, row, column)];
 
-    private static int MeasureHessian(int parameters) =>
+    /// <summary>The length of <see cref="Hessian"/>.</summary>
+    public static int MeasureHessian(int parameters) =>
         parameters > MostForHessian ? parameters : PackedUpper.Length(parameters);
 }

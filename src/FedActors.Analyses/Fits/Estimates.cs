@@ -20,42 +20,35 @@ internal sealed class Estimates
     // A smaller share in an aliased column is a rounding error.
     private const double SmallestShare = 1e-6;
 
-    private readonly FitMethod _method;
-    private readonly Fit _fit;
     private readonly Objective _objective;
     private readonly Contrast[] _terms;
     private readonly Covariance? _covariance;
     private readonly double[]?[] _relations;
 
-    /// <summary>For a formula.</summary>
     public Estimates(FitMethod method, Fit fit)
-        : this(method, fit, ListTerms(method, fit))
     {
-    }
-
-    /// <param name="terms">Turn the parameters into the coefficients.</param>
-    public Estimates(FitMethod method, Fit fit, Contrast[] terms)
-    {
-        _method = method;
-        _fit = fit;
+        Method = method;
+        Fit = fit;
         _objective = method.Objective;
-        _terms = terms;
-        _relations = new double[]?[terms.Length];
+        _terms = ListTerms(method, fit.Moments!);
+        _relations = new double[]?[_terms.Length];
         if (fit.Final is { } final && !_objective.IsWide)
-            _covariance = new Covariance(_objective, final.Sums, Search.Aliased, Dispersion);
+            _covariance = new Covariance(_objective, final, Search.Aliased, Dispersion);
         if (Search.Status == FitStatus.Given && fit.Final is not null)
             Distance = MeasureDistance();
         Converged = CheckConvergence();
     }
 
-    public Search Search => _fit.Search!;
+    public FitMethod Method { get; }
+    public Fit Fit { get; }
+    public Search Search => Fit.Search!;
 
     /// <summary>Null if nothing has shown it, or the opposite.</summary>
     public bool? Converged { get; }
 
     public bool IsConverged => Converged == true;
 
-    public bool IsPenalised => _objective.L2 > 0;
+    public bool IsPenalised => Method.L2 > 0;
 
     /// <summary>After gradient steps: the most that one of Newton's steps would move a coefficient, in the model's
     /// standard errors. For a wide model, the step moves only one parameter. 0 after an exact fit.</summary>
@@ -76,41 +69,32 @@ internal sealed class Estimates
     }
 
     /// <summary>The estimated parameters, with the hospitals' own intercepts.</summary>
-    public double Rank
-    {
-        get
-        {
-            var ownIntercepts = _method.HasOwnIntercepts ? _fit.Final!.Glm!.Hospitals : 0;
-            return _objective.ListFree(Search.Aliased).Length + ownIntercepts;
-        }
-    }
+    public double Rank => _objective.ListFree(Search.Aliased).Length + Method.Likelihood.CountProfiled(Fit.Final!);
 
     /// <summary>The rows, or the sum of their frequencies.</summary>
-    public double Observations => _method.Weights == WeightKind.Frequency
-        ? Math.Round(_fit.Final!.Sums.Derivatives.Rows * _fit.Moments!.MeanWeight)
-        : _fit.Final!.Sums.Derivatives.Rows;
+    public double Observations => Method.Weights == WeightKind.Frequency
+        ? Math.Round(Fit.Final!.Derivatives.Rows * Fit.Moments!.MeanWeight)
+        : Fit.Final!.Derivatives.Rows;
 
     public double ResidualDf => Observations - Rank;
 
-    public double Deviance => 2 * _fit.Final!.Sums.Derivatives.Loss;
+    public double Deviance => 2 * Fit.Final!.Derivatives.Loss;
 
-    /// <summary>The variance of a linear regression's errors; 1 for other models.</summary>
-    public double Dispersion => _method.IsGaussian ? Deviance / Math.Max(1, ResidualDf) : 1;
+    /// <summary>The free factor of the outcome's variance; 1 if it has none.</summary>
+    public double Dispersion => Method.Likelihood.EstimateDispersion(Fit.Final!, ResidualDf);
 
-    /// <summary>The maximum. With precision weights, a linear regression's lacks a constant.</summary>
-    public double LogLikelihood => _method.IsGaussian
-        ? -Observations / 2 * (Math.Log(2 * Math.PI * Deviance / Observations) + 1)
-        : (_fit.Final!.Glm?.Saturated ?? 0) - Deviance / 2;
+    /// <summary>The maximum.</summary>
+    public double LogLikelihood => Method.Likelihood.ComputeMaximum(Fit.Final!, Observations);
 
     /// <summary>The degrees of freedom of Student's t; null for the normal distribution.</summary>
     public double? Freedom
     {
         get
         {
-            if (!_method.IsGaussian)
+            if (!Method.Likelihood.HasDispersion)
                 return null;
             // A job that asks for robust errors gets R's coeftest, which counts rows. Unasked, the safer count applies.
-            return _method.Errors == StandardErrors.Automatic ? _fit.Counts!.Patients - Rank : ResidualDf;
+            return Method.Errors == StandardErrors.Automatic ? Fit.Counts!.Patients - Rank : ResidualDf;
         }
     }
 
@@ -138,10 +122,10 @@ internal sealed class Estimates
     /// <summary>The coefficients that would move far, if there were no penalty and the fit went on.</summary>
     public int[] ListRestrained()
     {
-        if (_covariance is null || _method.IsGaussian)
+        if (_covariance is null || _objective.IsQuadratic)
             return [];
-        var plain = _objective with { L2 = 0 };
-        var sums = _fit.Final!.Sums.Derivatives;
+        var plain = _objective with { Penalty = Ridge.None };
+        var sums = Fit.Final!.Derivatives;
         var step = plain.Factorise(sums, plain.ListFree(Search.Aliased)).Solve(sums.Gradient);
         return [.. Enumerable.Range(0, _terms.Length).Where(column =>
             !_terms[column].IsIntercept && Math.Abs(step[_terms[column].Parameter]) > RestrainedStep)];
@@ -156,7 +140,7 @@ internal sealed class Estimates
     /// <param name="factors">One for each parameter, of about the size 1.</param>
     public bool IsEstimable(double[] factors) => Array.TrueForAll(Search.Aliased, aliased =>
     {
-        var sums = _fit.Final!.Sums.Derivatives;
+        var sums = Fit.Final!.Derivatives;
         var shares = SolveInformation([.. factors.Select((_, k) => sums.ReadCurvature(k, aliased))]);
         return Math.Abs(EightLanes.Dot(shares, factors) - factors[aliased]) < SmallestShare;
     });
@@ -167,7 +151,7 @@ internal sealed class Estimates
     /// <summary>The variance of a sum of the parameters.</summary>
     public double ReadVariance(double[] factors)
     {
-        var sum = new Contrast("", [.. factors.Select((factor, k) => new Contrast.Part(k, factor))]);
+        var sum = new Contrast([.. factors.Select((factor, k) => new Contrast.Part(k, factor))]);
         return sum.Apply(_covariance!.Relate(sum));
     }
 
@@ -178,7 +162,7 @@ internal sealed class Estimates
         _ => Freedom);
 
     /// <summary>The value; 0 for an aliased column.</summary>
-    public double Read(int column) => _terms[column].Constant + _terms[column].Apply(Search.Point);
+    public double Read(int column) => _terms[column].Apply(Search.Point);
 
     public double ReadCovariance(int first, int second) =>
         _terms[first].Apply(_relations[second] ??= _covariance!.Relate(_terms[second]));
@@ -195,7 +179,7 @@ internal sealed class Estimates
         return isBiased ? term with { P = null } : term;
     }
 
-    /// <summary>Wald's test that all these coefficients are 0. A linear regression has an F test.</summary>
+    /// <summary>Wald's test that all these coefficients are 0. With a dispersion, it is an F test.</summary>
     public ResultTest Test(string name, IEnumerable<int> columns)
     {
         int[] kept = [.. columns.Except(Search.Aliased)];
@@ -213,7 +197,7 @@ internal sealed class Estimates
     {
         if (Search.Status != FitStatus.Given)
             return Search.Status == FitStatus.Converged;
-        if (_fit.Final is null)
+        if (Fit.Final is null)
             return null;
         if (Distance > Reached || (!IsPenalised && ListRestrained().Length > 0))
             return false;
@@ -223,7 +207,7 @@ internal sealed class Estimates
 
     private double MeasureDistance()
     {
-        var sums = _fit.Final!.Sums.Derivatives;
+        var sums = Fit.Final!.Derivatives;
         var gradient = _objective.Differentiate(Search.Point, sums);
         if (_covariance is null)
         {
@@ -239,19 +223,11 @@ internal sealed class Estimates
     private static double CountErrors(double change, double variance) =>
         variance > 0 ? Math.Abs(change) / Math.Sqrt(variance) : 0;
 
-    private static Contrast[] ListTerms(FitMethod method, Fit fit)
+    private static Contrast[] ListTerms(FitMethod method, ColumnMoments moments)
     {
-        Contrast[] columns = [.. Enumerable.Range(0, method.Columns).Select(column => Unscale(method, fit, column))];
-        return method.Likelihood?.ListTerms(columns, fit.Moments!) ?? columns;
-    }
-
-    private static Contrast Unscale(FitMethod method, Fit fit, int column)
-    {
-        var moments = fit.Moments!;
-        var own = new Contrast.Part(column, 1 / moments.Scales[column]);
-        if (!method.HasIntercept || column > 0)
-            return new Contrast("", [own]);
-        var shifts = moments.Centres.Select((centre, k) => new Contrast.Part(k, -centre / moments.Scales[k])).Skip(1);
-        return new Contrast("", [own, .. shifts]) { IsIntercept = true };
+        Contrast[] columns = [.. moments.Scales.Select((scale, k) => new Contrast([new Contrast.Part(k, 1 / scale)]))];
+        if (method.HasIntercept)
+            columns[0] = Contrast.Shift(columns[0].Parts[0], moments, sign: -1);
+        return method.Likelihood.ListTerms(columns, moments);
     }
 }

@@ -4,12 +4,12 @@ using FedActors.Protocol.Faults;
 namespace FedActors.Analyses.Fits;
 
 /// <summary>The sum that a fit needs next.</summary>
-internal enum FitStage { Moments, Newton, FirthInformation, FirthScore, Theta, Errors, Finished }
+internal enum FitStage { Moments, Search, Errors, Finished }
 
 /// <summary>The state of a fit between two sums. Nobody changes its arrays.</summary>
 internal sealed record Fit(FitStage Stage)
 {
-    /// <summary>Null for the model of a training, whose table is scaled already.</summary>
+    /// <summary>Null before the first sum.</summary>
     public ColumnMoments? Moments { get; init; }
 
     /// <summary>Null until a sum has counted the patients with several rows.</summary>
@@ -18,14 +18,11 @@ internal sealed record Fit(FitStage Stage)
     /// <summary>Its parameters belong to the scaled columns.</summary>
     public Search? Search { get; init; }
 
-    /// <summary>For a Cox model: the sums without any effect.</summary>
-    public Derivatives? AtZero { get; init; }
+    /// <summary>The sums at the start, if the likelihood keeps them.</summary>
+    public Derivatives? First { get; init; }
 
-    /// <summary>For Firth's correction: the plain sums at the proposed point.</summary>
-    public Derivatives? Information { get; init; }
-
-    /// <summary>Where the search for theta began; 0 if the fit has no theta.</summary>
-    public double FirstTheta { get; init; }
+    /// <summary>If a step of the search takes two sums: the first of them.</summary>
+    public Derivatives? Pending { get; init; }
 
     /// <summary>The sums at the estimates; null for a fit that has not reached them.</summary>
     public FinalSums? Final { get; init; }

@@ -31,6 +31,9 @@ internal sealed class FitModel(JobContext job, string name, int mostSums, Func<S
 
     public Fit Read(State state) => state.Find<Fits>()?.ByName.GetValueOrDefault(name) ?? new Fit(FitStage.Moments);
 
+    /// <summary>Null if there is nothing to fit.</summary>
+    public FitInput? ReadInput(State state) => inputIn(state);
+
     /// <summary>The state in which <see cref="Read"/> finds this fit.</summary>
     public State Keep(State state, Fit fit)
     {

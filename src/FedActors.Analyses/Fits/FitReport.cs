@@ -5,21 +5,21 @@ namespace FedActors.Analyses.Fits;
 
 /// <summary>What the user can do about the warnings of a fit. The keys depend on the form of the job.</summary>
 /// <param name="Unfinished">For an exact fit that has not converged.</param>
-internal sealed record FitRemedies(string Separation, string Unfinished);
+/// <param name="EntryTimes">For a survival model whose patients have several rows, but no entry times.</param>
+/// <param name="PenaltyKey">The key of the ridge penalty.</param>
+internal sealed record FitRemedies(string Separation, string Unfinished, string EntryTimes, string PenaltyKey);
 
 /// <summary>Publishes the coefficients of any fit, says how their errors were computed, and warns of doubtful ones.
 /// </summary>
 /// <param name="names">One for each coefficient.</param>
-internal sealed class FitReport(FitMethod method, Fit fit, Estimates estimates, string[] names, FitRemedies remedies)
+internal sealed class FitReport(Estimates estimates, string[] names, FitRemedies remedies)
 {
-    /// <summary>Robust errors need this many patients with an indicator, and as many without it.</summary>
-    public const int EnoughPatients = 10;
-
     private const int MostNamed = 12;
 
     /// <summary>Whether a later part replaces the intervals, and says how it has computed them.</summary>
     public bool IsPooled { get; init; }
 
+    private FitMethod Method => estimates.Method;
     private FitStatus Status => estimates.Search.Status;
 
     /// <summary>The first names, in quotes.</summary>
@@ -35,34 +35,42 @@ internal sealed class FitReport(FitMethod method, Fit fit, Estimates estimates, 
         {
             Converged = estimates.Converged,
             Terms = [.. names.Select((name, column) => estimates.Publish(column, name))],
-            Methods = [.. result.Methods, .. DescribeErrors()],
+            Methods = [.. result.Methods, .. DescribePenalty(), .. DescribeErrors()],
         };
         return WarnOfTerms(WarnOfConvergence(result));
+    }
+
+    private IEnumerable<string> DescribePenalty()
+    {
+        if (estimates.IsPenalised)
+            yield return $"A ridge penalty (l2 = {NumberText.Of(Method.L2)}) pulls the coefficients towards 0. So "
+                + "there are no p-values, and intervals are approximate. To turn the penalty off, "
+                + $"set {remedies.PenaltyKey} = 0.";
     }
 
     private IEnumerable<string> DescribeErrors()
     {
         if (estimates.Converged is null)
             yield return "Nothing has shown that the model is the best fit, so the coefficients have no intervals.";
-        else if (method.Objective.IsWide)
+        else if (Method.Objective.IsWide)
             yield return $"A model with more than {Derivatives.MostForHessian} parameters has no standard errors.";
         if (!estimates.HasErrors)
             yield break;
-        yield return method.ChooseErrors(fit) switch
+        yield return Method.ChooseErrors(estimates.Fit) switch
         {
             StandardErrors.Hc0 => "Standard errors are robust (sandwich, HC0), without a small-sample factor.",
             StandardErrors.Cluster =>
                 "Standard errors are robust and clustered by patient, without a small-sample factor.",
-            _ when method.IsFirth => "Standard errors come from the ordinary information at Firth's estimate.",
-            _ => "Standard errors are model-based.",
+            _ => Method.Likelihood.ModelErrors,
         };
-        if (fit.FirstTheta > 0)
-            yield return "They treat the estimated theta as known.";
+        foreach (var sentence in Method.Likelihood.QualifyErrors(estimates.Search.Point))
+            yield return sentence;
         if (IsPooled)
             yield break;
         var hasPValues = Status != FitStatus.Given || estimates.IsConverged;
         var subject = hasPValues && !estimates.IsPenalised ? "intervals and two-sided p-values" : "intervals";
-        yield return $"The 95 % {subject} {(method.IsGaussian ? "use Student's t" : "are Wald's")}.";
+        var reference = Method.Likelihood.HasDispersion ? "use Student's t" : "are Wald's";
+        yield return $"The 95 % {subject} {reference}.";
     }
 
     private JobResult WarnOfConvergence(JobResult result)
@@ -95,17 +103,18 @@ internal sealed class FitReport(FitMethod method, Fit fit, Estimates estimates, 
             result = result.Warn(RegressionFaults.PenaltyDecides,
                 $"The penalty decides the size of {Name(restrained.Contains)}. Possible causes are separation, few "
                 + "patients, or inputs that resemble each other. Do not publish these coefficients as effects.");
-        if (method.Objective.IsWide && !estimates.IsPenalised)
+        if (Method.Objective.IsWide && !estimates.IsPenalised)
             result = result.Warn(RegressionFaults.TooWideToCheck,
                 $"The model has more than {Derivatives.MostForHessian} parameters and no penalty. Nothing has checked "
                 + "whether several inputs together repeat another one or predict the outcome perfectly. Use fewer "
-                + "inputs, or set training.l2 above 0.");
+                + $"inputs, or set {remedies.PenaltyKey} above 0.");
         return result;
     }
 
     private string ExplainAliased()
     {
-        var constant = method.IsCox || method.HasOwnIntercepts ? "varies within no stratum" : "never varies";
+        var hasStrata = Method.Likelihood.Intercept == InterceptKind.EachHospital;
+        var constant = hasStrata ? "varies within no stratum" : "never varies";
         var consequence = estimates.IsPenalised || Status == FitStatus.Given
             ? "Terms that repeat each other share their effect."
             : "The fit leaves such a term out.";

@@ -14,7 +14,7 @@ namespace FedActors.Analyses.Fits;
 
 /// <summary>Finds the minimum of an objective from sums. It does not know where the sums come from.</summary>
 /// <param name="mostSums">The fit is unfinished if it needs more.</param>
-public sealed class Minimiser(Objective objective, int mostSums)
+internal sealed class Minimiser(Objective objective, int mostSums)
 {
     // Squared lengths of the last step, in standard errors.
     private const double NewtonTolerance = 1e-13, FirthTolerance = 1e-15, LbfgsTolerance = 1e-10;
@@ -158,7 +158,7 @@ public sealed class Minimiser(Objective objective, int mostSums)
         var next = Aim(search, hessian.Solve(Array.ConvertAll(search.Gradient, slope => -slope)), sums);
         if (objective.IsQuadratic)
             return next.Decrement < NewtonTolerance || next.Sums >= MostQuadraticSums ? Converge(next) : next;
-        if (objective.IsFirth)
+        if (objective.Shape == LossShape.Bounded)
             return next.Decrement < FirthTolerance ? Converge(next) : next;
         var moving = Array.FindAll(free, i =>
             objective.ReadPenalty(i) == 0 && Math.Abs(next.Step[i]) * Math.Sqrt(next.FirstCurvatures[i]) > LongStep);
@@ -193,7 +193,8 @@ public sealed class Minimiser(Objective objective, int mostSums)
         var gain = Math.Abs(EightLanes.Dot(search.Gradient, step));
         // A perfect linear fit has no errors that could measure a step.
         var least = RoundingError * search.FirstValue / sums.Rows;
-        var dispersion = Math.Max(least, objective.EstimateDispersion(sums, parameters: 0));
+        var variance = objective.IsQuadratic ? 2 * sums.Loss / Math.Max(1, sums.Rows) : 1;
+        var dispersion = Math.Max(least, variance);
         return search with { Step = step, Decrement = gain == 0 ? 0 : gain / dispersion };
     }
 

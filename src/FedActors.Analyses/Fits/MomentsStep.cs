@@ -1,6 +1,4 @@
 using FedActors.Analyses.Faults;
-using FedActors.Analyses.Models;
-using FedActors.Analyses.Numerics;
 using FedActors.Analyses.Tables;
 using FedActors.Core.VectorCodes;
 using FedActors.Protocol.Faults;
@@ -8,8 +6,8 @@ using FedActors.Protocol.Faults;
 namespace FedActors.Analyses.Fits;
 
 /// <summary>The finding that scales the columns of a fit. Only the fit sees the scaled columns.</summary>
-/// <param name="NullMean">The expected outcome in a model of an intercept, at an offset of 0. A binomial model
-/// ignores the offsets here.</param>
+/// <param name="NullMean">The expected outcome in a model of an intercept, at an offset of 0. Some likelihoods
+/// ignore the offsets here.</param>
 internal sealed record ColumnMoments(double[] Centres, double[] Scales, double MeanWeight, double NullMean)
 {
     public bool HasOffsets { get; init; }
@@ -33,7 +31,13 @@ internal sealed class MomentsStep(FitMethod method) : IFitStep
     // A smaller share of the mean square is a rounding error.
     private const double LeastVariance = 1e-15;
 
-    public int Length => ColumnsAt + 2 * (method.Columns + 1);
+    public int Length => OthersAt + (KeepsIndicators ? method.Columns : 0);
+
+    // For each column: the rows with another value than 0 and 1.
+    private int OthersAt => ColumnsAt + 2 * (method.Columns + 1);
+
+    // A penalty depends on the scales. It takes standardised numbers, and columns of 0 and 1 as they are.
+    private bool KeepsIndicators => method is { L2: > 0, Scaled: null };
 
     public double[] Sum(PatientTable rows)
     {
@@ -47,14 +51,17 @@ internal sealed class MomentsStep(FitMethod method) : IFitStep
             sums[WeightAt] += weight;
             sums[OffsetsAt] += offset == 0 ? 0 : 1;
             sums[OffsetSumAt] += offset;
-            sums[ObservedAt] += weight * (method.IsGaussian ? outcome - offset : outcome);
-            sums[ExposureAt] += weight * (method.Family is Family.Poisson ? Math.Exp(offset) : 1);
+            var share = method.Likelihood.ShareNullModel(outcome, offset);
+            sums[ObservedAt] += weight * share.Observed;
+            sums[ExposureAt] += weight * share.Exposure;
             for (var k = 0; k <= method.Columns; k++)
             {
                 var value = k < method.Columns ? rows.Row(row)[k] : outcome;
                 sums[ColumnsAt + 2 * k] += value;
                 sums[ColumnsAt + 2 * k + 1] += value * value;
             }
+            if (KeepsIndicators)
+                CountOthers(rows.Row(row), sums.AsSpan(OthersAt));
         }
         return sums;
     }
@@ -73,11 +80,10 @@ internal sealed class MomentsStep(FitMethod method) : IFitStep
             means[k] = totals[ColumnsAt + 2 * k] / rows;
             squares[k] = totals[ColumnsAt + 2 * k + 1] / rows;
         }
-        if (!method.IsGaussian && (means[^1] == 0 || method.Family is Family.Binomial && means[^1] == 1))
+        if (!method.Likelihood.CanFit(means[^1]))
             throw new FaultException(new Fault(AnalysisFaults.OneClassOnly,
                 "No patient has the outcome, or all patients have it.", "job", "Check the outcome and job.where."));
-        double[] centres = [.. means[..^1].Select((mean, k) => IsCentred(k) ? mean : 0)];
-        double[] scales = [.. centres.Select((centre, k) => ChooseScale(centre, squares[k]))];
+        var (centres, scales) = method.Scaled ?? ChooseScales(means, squares, totals[OthersAt..]);
         var moments = new ColumnMoments(
             centres, scales, totals[WeightAt] / rows, totals[ObservedAt] / totals[ExposureAt])
         {
@@ -86,29 +92,38 @@ internal sealed class MomentsStep(FitMethod method) : IFitStep
             OutcomeMean = means[^1],
             OutcomeDeviation = ChooseScale(means[^1], squares[^1]),
         };
-        var stage = method.IsFirth ? FitStage.FirthInformation : FitStage.Newton;
-        return new Fit(stage) { Moments = moments, Search = Begin(method, moments) };
+        return new Fit(FitStage.Search) { Moments = moments, Search = Search.Begin(method.Likelihood.Begin(moments)) };
     }
 
-    /// <summary>A search that starts with the intercept of a model without terms.</summary>
-    public static Search Begin(FitMethod method, ColumnMoments moments)
+    private static void CountOthers(ReadOnlySpan<double> values, Span<double> counts)
     {
-        var search = Search.Begin(method.Columns);
-        var mean = moments.NullMean;
-        if (method.HasIntercept)
-            search.Point[0] = method.Family switch
-            {
-                Family.Gaussian => mean,
-                Family.Poisson when mean > 0 => PortableMath.Log(mean),
-                Family.Binomial when mean is > 0 and < 1 => PortableMath.Log(mean / (1 - mean)) - moments.MeanOffset,
-                _ => 0,
-            };
-        return method.Likelihood is { } own
-            ? Search.Begin(own.Parameters) with { Point = own.Begin(search.Point, moments) }
-            : search;
+        for (var k = 0; k < values.Length; k++)
+        {
+            if (values[k] is not (0 or 1))
+                counts[k]++;
+        }
     }
 
-    private bool IsCentred(int column) => method.MayCentre && !(method.HasIntercept && column == 0);
+    private ColumnScales ChooseScales(double[] means, double[] squares, double[] others)
+    {
+        var centres = new double[method.Columns];
+        var scales = new double[method.Columns];
+        for (var k = 0; k < method.Columns; k++)
+        {
+            var isIndicator = KeepsIndicators && others[k] == 0;
+            centres[k] = IsCentred(k) ? means[k] : 0;
+            scales[k] = isIndicator ? 1 : ChooseScale(centres[k], squares[k]);
+        }
+        return new ColumnScales(centres, scales);
+    }
+
+    // With any kind of intercept, adding a constant to a column changes no slope.
+    private bool IsCentred(int column) => method.Likelihood.Intercept switch
+    {
+        InterceptKind.None => false,
+        InterceptKind.FirstColumn => column > 0,
+        _ => true,
+    };
 
     private static double ChooseScale(double centre, double meanSquare)
     {

@@ -12,7 +12,7 @@ internal sealed class NewtonStep(FitMethod method, Fit fit) : IFitStep
     public double[] Sum(PatientTable rows)
     {
         var point = fit.Search!.Propose();
-        var derivatives = method.Differentiate(method.Prepare(rows, fit, point), fit, point);
+        var derivatives = method.Differentiate(rows, fit, point);
         var counts = IsFirst ? RowCounts.Count(rows).ToNumbers() : new double[RowCounts.Length];
         return [.. counts, .. derivatives.ToNumbers()];
     }
@@ -20,12 +20,12 @@ internal sealed class NewtonStep(FitMethod method, Fit fit) : IFitStep
     public Fit Update(double[]? totals)
     {
         if (totals is null)
-            return method.Advance(fit, sums: null, FitStage.Newton);
+            return method.Advance(fit, sums: null);
         var sums = Derivatives.Read(totals.AsSpan(RowCounts.Length), method.Parameters);
-        sums = method.Likelihood?.Stabilise(sums, fit.Search!.Propose()) ?? sums;
-        var next = method.Advance(fit, sums, FitStage.Newton);
+        sums = method.Likelihood.Stabilise(sums, fit.Search!.Propose());
+        var next = method.Advance(fit, sums);
         if (!IsFirst)
             return next;
-        return next with { Counts = RowCounts.Read(totals), AtZero = method.IsCox ? sums : null };
+        return next with { Counts = RowCounts.Read(totals), First = method.Likelihood.KeepsFirstSums ? sums : null };
     }
 }

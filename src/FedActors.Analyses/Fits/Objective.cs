@@ -1,12 +1,23 @@
-using FedActors.Analyses.Inputs;
-using FedActors.Analyses.Models;
 using FedActors.Analyses.Numerics;
+using FedActors.Core.Numerics;
 
 namespace FedActors.Analyses.Fits;
 
-/// <summary>What a fit minimises: the sum of the losses, plus (l2/2)|w|². Intercepts have no penalty.</summary>
-/// <param name="Layout">The weights of each output, then the intercepts.</param>
-public sealed record Objective(ModelLayout Layout, double L2)
+/// <summary>What a search can assume about a loss.</summary>
+internal enum LossShape
+{
+    /// <summary>It may fall without end, as under separation.</summary>
+    Convex,
+
+    /// <summary>It is half the squared error.</summary>
+    Quadratic,
+
+    /// <summary>A minimum always exists, as with Firth's penalty. The Hessian is only approximate.</summary>
+    Bounded,
+}
+
+/// <summary>What a fit minimises: the sum of the losses, plus a penalty.</summary>
+internal sealed record Objective(int Parameters, LossShape Shape, Ridge Penalty)
 {
     // An input is aliased if the earlier ones explain all but this share of it. R's coxph uses 2e-12.
     private const double AliasTolerance = 1e-11;
@@ -15,53 +26,39 @@ public sealed record Objective(ModelLayout Layout, double L2)
     private const double PivotTolerance = 1e-13;
 
     /// <summary>Whether hospitals send only the diagonal of the Hessian.</summary>
-    public bool IsWide => Layout.Length > Derivatives.MostForHessian;
+    public bool IsWide => Parameters > Derivatives.MostForHessian;
 
-    /// <summary>Whether the loss is half the squared error.</summary>
-    public bool IsQuadratic => Layout.Outcome == OutcomeKind.Real;
-
-    /// <summary>Whether a minimum always exists, as with Firth's penalty. The Hessian is then only approximate.
-    /// </summary>
-    public bool IsFirth { get; init; }
-
-    private int Weights => Layout.Tensors[0].Length;
+    /// <inheritdoc cref="LossShape.Quadratic"/>
+    public bool IsQuadratic => Shape == LossShape.Quadratic;
 
     /// <summary>The second derivative of the penalty.</summary>
-    public double ReadPenalty(int parameter) => parameter < Weights ? L2 : 0;
+    public double ReadPenalty(int parameter) => Penalty.Read(parameter, parameter);
+
+    /// <summary>One element of the objective's Hessian.</summary>
+    public double ReadCurvature(Derivatives sums, int row, int column) =>
+        sums.ReadCurvature(row, column) + Penalty.Read(row, column);
 
     public double Evaluate(double[] point, Derivatives sums) =>
-        sums.Loss + L2 / 2 * point.Take(Weights).Sum(weight => weight * weight);
+        sums.Loss + EightLanes.Dot(point, Penalty.Multiply(point)) / 2;
 
     public double[] Differentiate(double[] point, Derivatives sums) =>
-        [.. sums.Gradient.Select((slope, i) => slope + ReadPenalty(i) * point[i])];
+        [.. sums.Gradient.Zip(Penalty.Multiply(point), (ofLoss, ofPenalty) => ofLoss + ofPenalty)];
 
     /// <summary>Factorises the Hessian of the objective, for these parameters.</summary>
     public Cholesky Factorise(Derivatives sums, IEnumerable<int> parameters) =>
-        new((i, j) => sums.ReadCurvature(i, j) + (i == j ? ReadPenalty(i) : 0), parameters, PivotTolerance);
-
-    /// <summary>The variance of a linear regression's errors; 1 for other models.</summary>
-    public double EstimateDispersion(Derivatives sums, int parameters) =>
-        IsQuadratic ? 2 * sums.Loss / Math.Max(1, sums.Rows - parameters) : 1;
+        new((i, j) => ReadCurvature(sums, i, j), parameters, PivotTolerance);
 
     /// <summary>The parameters that the patients cannot tell from earlier ones. In a wide model, only those without
     /// any curvature are found.</summary>
     public int[] FindAliased(Derivatives sums)
     {
-        var candidates = ListInOrder().Where(i => !IsOfFirstClass(i)).ToList();
+        var all = Enumerable.Range(0, Parameters).ToList();
         if (IsWide)
-            return [.. candidates.Where(i => sums.ReadCurvature(i, i) <= 0)];
-        return [.. candidates.Except(new Cholesky(sums.ReadCurvature, candidates, AliasTolerance).Kept)];
+            return [.. all.Where(i => sums.ReadCurvature(i, i) <= 0)];
+        return [.. all.Except(new Cholesky(sums.ReadCurvature, all, AliasTolerance).Kept)];
     }
 
-    /// <summary>The parameters that a fit moves. The others stay 0. A penalty makes each weight unique.</summary>
+    /// <summary>The parameters that a fit moves. The others stay 0. A penalty makes each parameter unique.</summary>
     public int[] ListFree(int[] aliased) =>
-        [.. ListInOrder().Where(i => ReadPenalty(i) > 0 || !(IsOfFirstClass(i) || aliased.Contains(i)))];
-
-    // Intercepts come first, as in R.
-    private IEnumerable<int> ListInOrder() =>
-        Enumerable.Range(Weights, Layout.Length - Weights).Concat(Enumerable.Range(0, Weights));
-
-    // Softmax depends only on differences between classes, so the first class is the reference.
-    private bool IsOfFirstClass(int parameter) =>
-        Layout.Outcome == OutcomeKind.Class && (parameter == Weights || parameter < Weights / Layout.Outputs);
+        [.. Enumerable.Range(0, Parameters).Where(i => ReadPenalty(i) > 0 || !aliased.Contains(i))];
 }

@@ -4,7 +4,6 @@
 //  Source:   Frisch, Waugh, Econometrica 1933;1:387; Stammann, "Fast and Feasible Estimation of Generalized Linear
 //            Models with High-Dimensional k-way Fixed Effects", 2018.
 
-using FedActors.Analyses.Models;
 using FedActors.Analyses.Tables;
 using FedActors.Core.Numerics;
 
@@ -18,28 +17,31 @@ internal static class OwnIntercept
 
     /// <summary>The same rows with the intercept in their offsets, and with centred columns. Sums over these rows are
     /// those of the profile likelihood.</summary>
-    public static PatientTable Absorb(Family family, PatientTable rows, double[] point)
+    public static PatientTable Absorb(GlmLikelihood likelihood, PatientTable rows, double[] point)
     {
+        var distribution = likelihood.FindDistribution(point);
+        var slopes = point[..likelihood.Columns];
         var ones = Enumerable.Repeat(1.0, rows.Features).ToArray();
         var centres = new double[rows.Features];
         var outcomes = rows.Labels.ToArray();
         // The intercept of a hospital without events is infinite. Its rows say nothing about the slopes.
-        if (rows.Rows == 0 || !double.IsFinite(family.Link(outcomes.Average())))
+        if (rows.Rows == 0 || !double.IsFinite(distribution.Link(outcomes.Average())))
             return rows.Rescale(centres, ones, weights: new double[rows.Rows], rows.Offsets);
-        double[] scores = [.. outcomes.Select((_, row) => rows.Score(row, point))];
-        var intercept = Solve(family, rows, scores, family.Link(outcomes.Average()) - scores.Average());
-        double[] curvatures =
-            [.. scores.Select(
-                (score, row) => rows.GetWeight(row) * family.Evaluate(outcomes[row], score + intercept).Curvature)];
+        double[] scores = [.. outcomes.Select((_, row) => rows.Score(row, slopes))];
+        var start = distribution.Link(outcomes.Average()) - scores.Average();
+        var intercept = Solve(distribution, likelihood.Shape, rows, scores, start);
+        double[] curvatures = [.. scores.Select((score, row) =>
+            rows.GetWeight(row) * distribution.Evaluate(outcomes[row], score + intercept).Curvature)];
         if (curvatures.Sum() is > 0 and < double.PositiveInfinity)
             centres = Average(rows, curvatures);
-        var shift = intercept + EightLanes.Dot(centres, point);
+        var shift = intercept + EightLanes.Dot(centres, slopes);
         return rows.Rescale(
             centres, ones, rows.Weights, [.. scores.Select((_, row) => (rows.Offsets?[row] ?? 0) + shift)]);
     }
 
     // Newton's method. The slope rises with the intercept, so each value also narrows a bracket.
-    private static double Solve(Family family, PatientTable rows, double[] scores, double intercept)
+    private static double Solve(
+        Distribution distribution, LossShape shape, PatientTable rows, double[] scores, double intercept)
     {
         var low = double.NegativeInfinity;
         var high = double.PositiveInfinity;
@@ -48,12 +50,12 @@ internal static class OwnIntercept
             double slope = 0, curvature = 0;
             for (var row = 0; row < scores.Length; row++)
             {
-                var loss = family.Evaluate(rows.Labels[row], scores[row] + intercept);
+                var loss = distribution.Evaluate(rows.Labels[row], scores[row] + intercept);
                 slope += rows.GetWeight(row) * loss.Residual;
                 curvature += rows.GetWeight(row) * loss.Curvature;
             }
             var step = -slope / curvature;
-            if (family is Family.Gaussian || !(Math.Abs(step) > Tolerance * (1 + Math.Abs(intercept))))
+            if (shape == LossShape.Quadratic || !(Math.Abs(step) > Tolerance * (1 + Math.Abs(intercept))))
                 return intercept + step;
             if (slope > 0)
                 high = intercept;

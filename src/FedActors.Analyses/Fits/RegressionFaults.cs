@@ -16,7 +16,8 @@ public static class RegressionFaults
     /// patient with a sign has cancer. The best coefficient is then infinite. The result gives no estimate for it, and
     /// no p-values at all. A simulation can also show this number beside a hospital that cannot fit a model alone. The
     /// federated model is then not affected.</summary>
-    /// <remedy>Leave the input out, join rare values, or set <c>training.l2</c> above 0.</remedy>
+    /// <remedy>Leave the input out, join rare values, or set <c>training.l2</c> above 0. A regression calls
+    /// this key <c>l2</c>.</remedy>
     public static readonly FaultNumber Separation = new(4060, ExitCode.Failed);
 
     /// <summary>A warning in a result. An input follows from earlier ones, such as <c>female</c> beside <c>sex</c>, or
@@ -29,7 +30,7 @@ public static class RegressionFaults
     /// <summary>A warning in a result. Without the penalty, these coefficients would be far from their values, or
     /// infinite. The causes are separation, few patients, or inputs that resemble each other.</summary>
     /// <remedy>The predictions can be used. Do not publish these coefficients as effects. <c>training.l2 = 0</c> shows
-    /// whether it is separation.</remedy>
+    /// whether it is separation. A regression calls this key <c>l2</c>.</remedy>
     public static readonly FaultNumber PenaltyDecides = new(4062, ExitCode.Done);
 
     /// <summary>A warning in a result. A model with more than 500 parameters is fitted without its Hessian. Without a
@@ -44,10 +45,10 @@ public static class RegressionFaults
     /// <c>training.algorithm = newton</c> without noise.</remedy>
     public static readonly FaultNumber ConvergenceUnknown = new(4088, ExitCode.Done);
 
-    /// <summary>A warning in a regression. Own intercepts for the hospitals would move an estimate by more than its
-    /// standard error. Or the arms still differ by hospital after propensity weights. The estimate then mixes the
-    /// effect with differences between hospitals.</summary>
-    /// <remedy>Add <c>strata(hospital)</c> to the formula, and to the propensity formula. Odds ratios also move if
-    /// hospitals only differ in their risk.</remedy>
+    /// <summary>A warning in a regression or an exact training. Own intercepts for the hospitals would move an estimate
+    /// by more than its standard error. Or the arms still differ by hospital after propensity weights. The estimate
+    /// then mixes the effect with differences between hospitals.</summary>
+    /// <remedy>Add <c>strata(hospital)</c> to the formula, and to the propensity formula. A training has no formula, so
+    /// publish the effects of a regression. Odds ratios also move if hospitals only differ in their risk.</remedy>
     public static readonly FaultNumber HospitalConfounds = new(4120, ExitCode.Done);
 }

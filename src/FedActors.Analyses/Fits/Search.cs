@@ -63,8 +63,8 @@ public sealed record Search(double[] Point, double[] Step)
     /// <summary>The last steps of L-BFGS, the oldest first.</summary>
     public Secant[] History { get; init; } = [];
 
-    /// <summary>Starts with all parameters at 0.</summary>
-    public static Search Begin(int parameters) => new(new double[parameters], new double[parameters]);
+    /// <summary>Starts at this point.</summary>
+    public static Search Begin(double[] point) => new(point, new double[point.Length]);
 
     /// <summary>The parameters of the next sum.</summary>
     public double[] Propose() => [.. Point.Zip(Step, (from, step) => from + step)];

@@ -36,7 +36,8 @@ internal sealed record SurvivalOutcome(Expression? Start, Expression Time, Expre
     private static Expression MergeTies(Expression time) =>
         time with { Bind = Expression.Combine(ValueKind.Number, values => KeepTenDigits(values[0]), time).Bind };
 
-    private static double KeepTenDigits(double time) => double.IsInteger(time)
+    /// <summary>The time that stands for all that differ from it only by rounding.</summary>
+    public static double KeepTenDigits(double time) => double.IsInteger(time)
         ? time
         : double.Parse(time.ToString("E9", CultureInfo.InvariantCulture), CultureInfo.InvariantCulture);
 }

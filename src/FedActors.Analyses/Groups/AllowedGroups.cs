@@ -18,6 +18,9 @@ internal sealed record AllowedGroups(ShortForm Form, long Excluded, long Cohort,
     /// <summary>Whether the hospitals must not test a model.</summary>
     public bool HasSmallTest { get; init; }
 
+    /// <summary>The first column that has a group with too few patients for robust errors; null if none has.</summary>
+    public string? RareColumn { get; init; }
+
     /// <summary>What a description lists without figures.</summary>
     public ImmutableArray<HiddenColumn> Hidden { get; init; } = [];
 

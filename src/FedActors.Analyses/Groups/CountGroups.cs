@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using FedActors.Analyses.Faults;
 using FedActors.Analyses.Formulas;
 using FedActors.Analyses.Inputs;
@@ -29,7 +30,7 @@ public sealed class CountGroups(JobInputs inputs) : IAnalysis
     public VectorLengths Longest => inputs.Job.HasNoise ? default : new(Question.Length);
 
     internal CountCohort Cohort =>
-        field ??= new CountCohort(inputs.Job, CompiledForm.Select(inputs), Limits.Columns) { ImputesValues = true };
+        field ??= new CountCohort(inputs.Job, CompiledForm.Select(inputs), ListChecked()) { ImputesValues = true };
 
     private GroupSizesQuestion Question => field ??= new GroupSizesQuestion(inputs, Cohort.Selection);
 
@@ -66,6 +67,18 @@ public sealed class CountGroups(JobInputs inputs) : IAnalysis
         var filter = RowFilter.Parse(job).Text;
         var label = job.Settings.Population is { Label: not "" and var own } ? $"{own}: " : "";
         return result.Explain($"Patients were selected by: {label}{filter}.") with { Where = job.Where };
+    }
+
+    // The warnings about a model's data name its columns in the order of a regression: filter, outcome, inputs.
+    private ImmutableArray<string> ListChecked()
+    {
+        if (inputs.Use != InputUse.Model)
+            return Limits.Columns;
+        var target = inputs.Form.Target;
+        string?[] outcome = [target.Start, target.Time, target.Name];
+        var first = RowFilter.Parse(inputs.Job).Columns.Concat(outcome.OfType<string>());
+        var names = StringComparer.OrdinalIgnoreCase;
+        return [.. first.Intersect(Limits.Columns, names).Union(Limits.Columns, names)];
     }
 
     // For an open model, the next sum says more about the cause of an empty cohort.

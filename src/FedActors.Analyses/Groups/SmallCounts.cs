@@ -6,6 +6,9 @@ namespace FedActors.Analyses.Groups;
 /// <param name="Minimum">The smallest count that people may see, except 0.</param>
 public sealed record SmallCounts(int Minimum)
 {
+    /// <summary>Robust errors need this many patients in each group of a model.</summary>
+    public const int EnoughForRobustErrors = 10;
+
     public bool IsSmall(double count) => count > 0 && count < Minimum;
 
     public double Hide(double count) => IsSmall(count) ? double.NaN : count;

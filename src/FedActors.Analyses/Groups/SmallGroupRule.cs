@@ -68,6 +68,7 @@ internal sealed class SmallGroupRule(JobInputs asked, GroupSizes sizes)
         {
             HasSmallOutcome = hasSmallOutcome,
             HasSmallTest = hasSmallTest,
+            RareColumn = FindRareColumn(allowed),
             Hidden = [.. _hidden],
             Notes = [.. _notes],
         };
@@ -240,5 +241,16 @@ internal sealed class SmallGroupRule(JobInputs asked, GroupSizes sizes)
         _refusals.Add(Describe($"The input '{input.Column}' {why}.", "job.start-from",
             "The earlier model needs this input. Select more patients, or train a new model."));
         return input;
+    }
+
+    private string? FindRareColumn(ShortForm allowed)
+    {
+        var used = allowed.ListColumns().ToHashSet();
+        var rare = from column in sizes.Outcomes.Concat(sizes.Inputs)
+                   where used.Contains(column.Input.Column)
+                   let marked = MarksGaps(column.Input, column.Gaps, Job.MinimumCount) ? column.Gaps : 0
+                   where column.Levels.Add(marked).Any(count => count is > 0 and < SmallCounts.EnoughForRobustErrors)
+                   select column.Input.Column;
+        return rare.FirstOrDefault();
     }
 }

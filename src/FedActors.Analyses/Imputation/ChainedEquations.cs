@@ -9,8 +9,6 @@ using System.Runtime.CompilerServices;
 using FedActors.Analyses.Faults;
 using FedActors.Analyses.Fits;
 using FedActors.Analyses.FormulaFits;
-using FedActors.Analyses.Inputs;
-using FedActors.Analyses.Models;
 using FedActors.Analyses.Numerics;
 using FedActors.Analyses.Questions;
 using FedActors.Analyses.Tables;
@@ -27,7 +25,7 @@ internal sealed class ChainedEquations(ImputationPlan plan, FormulaFit main, Gap
     private const int MostSumsOfClasses = 15;
 
     // A normal prior with a deviation of about 3. It keeps a model finite if it predicts a class perfectly.
-    private const double Ridge = 0.1;
+    private const double Prior = 0.1;
 
     // The squared length of Newton's last step, in standard errors. That step then leaves no relevant error.
     private const double NearEnough = 0.01;
@@ -110,7 +108,7 @@ internal sealed class ChainedEquations(ImputationPlan plan, FormulaFit main, Gap
         if (chains.Searches.Length > 0)
             return chains.Searches[imputation];
         var last = chains.Draws.LastOrDefault(draw => draw.Column == column);
-        return new Search(last?.Parameters[imputation] ?? new double[parameters], new double[parameters]);
+        return Search.Begin(last?.Parameters[imputation] ?? new double[parameters]);
     }
 
     private static Chains DrawNumbers(Chains chains, int column, double[][] products, int inputs)
@@ -136,7 +134,7 @@ internal sealed class ChainedEquations(ImputationPlan plan, FormulaFit main, Gap
 
     private Chains AdvanceClasses(Chains chains, int column, Derivatives?[] sums, int size)
     {
-        var objective = new Objective(ModelLayout.Linear([size], "bias", 0, OutcomeKind.Binary), Ridge);
+        var objective = new Objective(size, LossShape.Convex, new Ridge([.. Enumerable.Repeat(Prior, size)]));
         var minimiser = new Minimiser(objective, MostSumsOfClasses);
         Search[] searches = [.. sums.Select((own, k) => minimiser.Advance(FindSearch(chains, column, k, size), own))];
         if (Array.TrueForAll(searches, search => search is { Halvings: 0, Decrement: < NearEnough }))

@@ -1,4 +1,4 @@
-using FedActors.Analyses.Classes;
+using FedActors.Analyses.Families;
 using FedActors.Analyses.Fits;
 using FedActors.Analyses.Tables;
 using FedActors.Core.Numerics;
@@ -39,8 +39,9 @@ internal sealed class ImputationModels(List<Predictor> predictors, double[] mome
     public int CountInputs(int column) => CountInputs(predictors, column);
 
     /// <summary>Null for a number.</summary>
-    public MultinomialLikelihood? FindLikelihood(int column) =>
-        predictors[column].Classes is [_, ..] classes ? new MultinomialLikelihood(CountInputs(column), classes) : null;
+    public MultinomialLikelihood? FindLikelihood(int column) => predictors[column].Classes is [_, ..] classes
+        ? new MultinomialLikelihood(CountInputs(column), InterceptKind.FirstColumn, classes)
+        : null;
 
     /// <summary>The inputs of a column's model for one record. A gap counts as the mean, or as the first class.
     /// </summary>

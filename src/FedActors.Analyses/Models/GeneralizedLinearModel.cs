@@ -2,7 +2,7 @@
 //      A score z = w·x + b for each patient, and a link that says what loss the score has. Parameters: w in the order
 //      of the features, then b.
 //  Source:   McCullagh, Nelder, "Generalized Linear Models", 1989, ch. 4: gradient X^T r / n with residuals r =
-//            dloss/dz. These kernels serve local steps. An exact fit uses Glm.cs.
+//            dloss/dz. These kernels serve local steps. An exact fit uses GlmLikelihood.cs.
 //  Speed:    with the library's dot product and a scalar link, a whole secure round takes 1.3 to 1.5 times as long
 //            (160,000 patients, 30 inputs, 5 steps).
 //  Repeats:  sums run over eight lanes in a fixed order with fused multiply-adds, so that a result has the same bits
@@ -23,9 +23,6 @@ public interface ILink
 {
     /// <summary>The kind of outcome that the model learns.</summary>
     static abstract OutcomeKind Outcome { get; }
-
-    /// <summary>The same loss, for an exact fit.</summary>
-    static abstract Family Family { get; }
 
     /// <inheritdoc cref="IModel.Formula" />
     static abstract string Formula { get; }
@@ -51,7 +48,7 @@ public interface ILink
 /// <param name="features">At least 1.</param>
 /// <exception cref="ArgumentOutOfRangeException">Fewer than 1 feature.</exception>
 public abstract class GeneralizedLinearModel<TLink>(int features)
-    : SecondOrderModel(features, ModelLayout.Linear([features], "bias", 1, TLink.Outcome)), IPerPatientModel
+    : CheckedModel(features, ModelLayout.Linear([features], "bias", 1, TLink.Outcome)), IPerPatientModel
     where TLink : struct, ILink
 {
     private const int Lanes = EightLanes.Count;
@@ -80,24 +77,11 @@ public abstract class GeneralizedLinearModel<TLink>(int features)
         }
     }
 
-    private protected override double Pass(
-        ReadOnlySpan<double> parameters, PatientBatch batch, Span<double> gradient, Span<double> hessian)
-    {
-        if (hessian.IsEmpty)
-            return PassWithoutHessian(parameters, batch, gradient);
-        var loss = Glm.AddDerivatives(TLink.Family, parameters, batch, gradient, hessian);
-        TensorPrimitives.Multiply(gradient, 1.0 / batch.Count, gradient);
-        TensorPrimitives.Multiply(hessian, 1.0 / batch.Count, hessian);
-        return loss / batch.Count;
-    }
-
-    private protected override IEnumerable<double[]> ListScores(double[] parameters, PatientTable patients) =>
-        Glm.ListScores(TLink.Family, parameters, patients);
-
     // One pass over the batch: scores, residuals, and the gradient if it has a buffer.
     [SkipLocalsInit]
-    private double PassWithoutHessian(ReadOnlySpan<double> parameters, PatientBatch batch, Span<double> gradient)
+    private protected override double Pass(ReadOnlySpan<double> parameters, PatientBatch batch, Span<double> gradient)
     {
+        gradient.Clear();
         Span<double> scores = stackalloc double[Chunk];
         Span<double> labels = stackalloc double[Chunk];
         var lossSum = Vector512<double>.Zero;

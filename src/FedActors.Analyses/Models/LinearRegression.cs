@@ -21,9 +21,6 @@ public readonly struct SquaredErrorLink : ILink
     public static OutcomeKind Outcome => OutcomeKind.Real;
 
     /// <inheritdoc />
-    public static Family Family { get; } = new Family.Gaussian();
-
-    /// <inheritdoc />
     public static string Formula =>
         "number = centre + scale * (bias + sum of weight * input), with those of the target";
 

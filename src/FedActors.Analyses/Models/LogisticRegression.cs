@@ -20,9 +20,6 @@ public readonly struct LogisticLink : ILink
     public static OutcomeKind Outcome => OutcomeKind.Binary;
 
     /// <inheritdoc />
-    public static Family Family { get; } = new Family.Binomial();
-
-    /// <inheritdoc />
     public static string Formula => "probability = 1 / (1 + exp(-(bias + sum of weight * input)))";
 
     /// <inheritdoc />

@@ -1,6 +1,5 @@
 using System.Numerics.Tensors;
 using FedActors.Analyses.Inputs;
-using FedActors.Analyses.Numerics;
 using FedActors.Analyses.Tables;
 using FedActors.Core.Numerics;
 
@@ -15,7 +14,7 @@ using FedActors.Core.Numerics;
 namespace FedActors.Analyses.Models;
 
 /// <summary>Softmax regression over a fixed number of features and classes.</summary>
-public sealed class SoftmaxRegression : SecondOrderModel, IPerPatientModel
+public sealed class SoftmaxRegression : CheckedModel, IPerPatientModel
 {
     private readonly int _classes;
 
@@ -52,9 +51,9 @@ public sealed class SoftmaxRegression : SecondOrderModel, IPerPatientModel
         }
     }
 
-    private protected override double Pass(
-        ReadOnlySpan<double> parameters, PatientBatch batch, Span<double> gradient, Span<double> hessian)
+    private protected override double Pass(ReadOnlySpan<double> parameters, PatientBatch batch, Span<double> gradient)
     {
+        gradient.Clear();
         var loss = 0.0;
         Span<double> residuals = stackalloc double[_classes];
         for (var i = 0; i < batch.Count; i++)
@@ -65,46 +64,7 @@ public sealed class SoftmaxRegression : SecondOrderModel, IPerPatientModel
                 AddGradient(batch.Patients.Row(row), residuals, gradient);
         }
         TensorPrimitives.Multiply(gradient, 1.0 / batch.Count, gradient);
-        if (!hessian.IsEmpty)
-            AddHessian(parameters, batch, hessian);
         return loss / batch.Count;
-    }
-
-    private protected override IEnumerable<double[]> ListScores(double[] parameters, PatientTable patients)
-    {
-        var write = this.BindSummedGradients(parameters, patients);
-        for (var patient = 0; patient < patients.Units; patient++)
-        {
-            var score = new double[Layout.Length];
-            write(patient, score);
-            yield return score;
-        }
-    }
-
-    // A row adds (diag(p) - p pᵀ) ⊗ x xᵀ, where x ends with a 1 for the bias.
-    private void AddHessian(ReadOnlySpan<double> parameters, PatientBatch batch, Span<double> hessian)
-    {
-        var shares = new double[_classes];
-        var ofClass = new double[Layout.Length];
-        var mean = new double[Layout.Length];
-        var biases = _classes * Features;
-        for (var i = 0; i < batch.Count; i++)
-        {
-            var row = batch.Patients.Row(batch.RowAt(i));
-            Score(parameters, row, shares);
-            StableMath.Softmax(shares);
-            for (var k = 0; k < _classes; k++)
-            {
-                Array.Clear(ofClass);
-                row.CopyTo(ofClass.AsSpan(k * Features));
-                ofClass[biases + k] = 1;
-                OuterProducts.Add(ofClass, shares[k], hessian);
-            }
-            Array.Clear(mean);
-            AddGradient(row, shares, mean);
-            OuterProducts.Add(mean, -1, hessian);
-        }
-        TensorPrimitives.Multiply(hessian, 1.0 / batch.Count, hessian);
     }
 
     private double LossAndResidual(ReadOnlySpan<double> parameters, PatientTable patients, int row,
@@ -118,8 +78,7 @@ public sealed class SoftmaxRegression : SecondOrderModel, IPerPatientModel
         return loss;
     }
 
-    /// <summary>The linear predictor of a row for one class.</summary>
-    internal double Score(ReadOnlySpan<double> parameters, ReadOnlySpan<double> row, int label) =>
+    private double Score(ReadOnlySpan<double> parameters, ReadOnlySpan<double> row, int label) =>
         EightLanes.Dot(parameters.Slice(label * Features, Features), row) + parameters[_classes * Features + label];
 
     private void Score(ReadOnlySpan<double> parameters, ReadOnlySpan<double> row, Span<double> scores)

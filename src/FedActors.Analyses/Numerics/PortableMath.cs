@@ -29,9 +29,12 @@ public static class PortableMath
     }
 
     /// <summary>The natural logarithm, with an absolute error of about 1e-16 times (1 + its size).</summary>
-    /// <param name="x">Finite, above 0.</param>
+    /// <returns>Not finite unless x is finite and above 0.</returns>
     public static double Log(double x)
     {
+        if (x is not (> 0 and < double.PositiveInfinity))
+            return Math.Log(x);
+
         // ln m = 2 artanh((m - 1) / (m + 1)). For m from 1 to 2, each term is a ninth of the one before, or less.
         var exponent = Math.ILogB(x);
         var mantissa = Math.ScaleB(x, -exponent);

@@ -23,20 +23,20 @@ internal sealed class LeaveOneHospitalOut(RegressionJob regression)
     // A smaller share of a column's curvature is a rounding error of the subtraction.
     private const double LeastShare = 1e-9;
 
+    private bool IsLinear { get; } = regression.Plan.Model.WidestMethod.Objective.IsQuadratic;
+
     public IEnumerable<IAnalysis> ListParts()
     {
         yield return new Publication(new Disclosure(MostRounds: 0), (_, result) => Explain(result));
         yield return new EvaluatePredictions(regression.Job, CreateModel, FindObstacle);
-        if (regression.Settings.Family != RegressionFamily.Gaussian)
+        if (!IsLinear)
             yield return new CountLongSteps(regression);
     }
 
     private JobResult Explain(JobResult result) => result.Explain(
         "The metrics come from leave-one-hospital-out validation. Each hospital removed its own part from the total "
         + "derivatives, took one Newton step, and tested that model on its own patients. "
-        + (regression.Settings.Family == RegressionFamily.Gaussian
-            ? "This equals a refit."
-            : "This approximates a refit.")
+        + (IsLinear ? "This equals a refit." : "This approximates a refit.")
         + " The predictions of all hospitals were pooled, without weights.");
 
     private string? FindObstacle(State state, EvaluationSums? sums)
@@ -51,7 +51,7 @@ internal sealed class LeaveOneHospitalOut(RegressionJob regression)
     {
         var fit = regression.Main.Fitting.Read(state);
         var input = regression.Main.CreateInput(state);
-        var kind = input.Method.IsGaussian ? OutcomeKind.Real : OutcomeKind.Binary;
+        var kind = IsLinear ? OutcomeKind.Real : OutcomeKind.Binary;
         var goal = new EvaluationGoal(new TargetPlan { Kind = kind })
         {
             Outcome = new Spread(fit.Moments!.OutcomeMean, fit.Moments.OutcomeDeviation),
@@ -61,14 +61,15 @@ internal sealed class LeaveOneHospitalOut(RegressionJob regression)
             async (patients, stop) => Predict(input.Method, fit, await input.Read(patients, stop)), goal);
     }
 
-    private static Predictions? Predict(FitMethod method, Fit fit, PatientTable rows)
+    private Predictions? Predict(FitMethod method, Fit fit, PatientTable rows)
     {
         rows = method.Prepare(rows, fit, fit.Search!.Point);
         if (LeaveOut(method, fit, rows) is not { } without)
             return null;
         var scores = Enumerable.Range(0, rows.Rows).Select(row => rows.Score(row, without));
-        var truth = method.IsGaussian ? rows.Outcomes : Outcomes.Binary([.. rows.Labels]);
-        return new Predictions(scores.Select(method.Family!.Predict).ToArray(), truth) { Patients = rows.UnitOfRow };
+        var truth = IsLinear ? rows.Outcomes : Outcomes.Binary([.. rows.Labels]);
+        var distribution = ((GlmLikelihood)method.Likelihood).Distribution;
+        return new Predictions(scores.Select(distribution.Predict).ToArray(), truth) { Patients = rows.UnitOfRow };
     }
 
     /// <summary>The coefficients without these prepared rows; null if the other hospitals cannot estimate them.
@@ -76,8 +77,8 @@ internal sealed class LeaveOneHospitalOut(RegressionJob regression)
     public static double[]? LeaveOut(FitMethod method, Fit fit, PatientTable rows)
     {
         var point = fit.Search!.Point;
-        var all = fit.Final!.Sums.Derivatives;
-        var own = method.Differentiate(rows, fit, point);
+        var all = fit.Final!.Derivatives;
+        var own = method.Likelihood.Differentiate(rows, point);
         var others = Derivatives.Read(
             [.. all.ToNumbers().Zip(own.ToNumbers(), (total, part) => total - part)], point.Length);
         var free = method.Objective.ListFree(fit.Search.Aliased);

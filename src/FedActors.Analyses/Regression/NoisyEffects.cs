@@ -3,11 +3,11 @@
 //  Source:   Fieller, J. R. Stat. Soc. B 1954;16:175. Its interval stays valid where Wald's fails, but can lack an end.
 
 using FedActors.Analyses.Effects;
+using FedActors.Analyses.Families;
 using FedActors.Analyses.Faults;
 using FedActors.Analyses.FormulaFits;
 using FedActors.Analyses.Formulas;
 using FedActors.Analyses.Groups;
-using FedActors.Analyses.Models;
 using FedActors.Analyses.NoisySums;
 using FedActors.Analyses.Numerics;
 using FedActors.Analyses.Questions;
@@ -32,10 +32,10 @@ internal sealed class NoisyEffects
     private readonly NoisyCohort _cohort;
 
     /// <exception cref="FaultException">The formula has another form.</exception>
-    public NoisyEffects(RegressionPlan plan, string treatment, JobContext job)
+    public NoisyEffects(RegressionPlan plan, IProvenWithNoise family, string treatment, JobContext job)
     {
         var formula = plan.Model.Formula;
-        if (plan.Model.Family is not Family.Binomial
+        if (family is not BinomialFamily
             || formula is not { Terms: [{ Variables: [var only] }], Offsets: [] })
             throw NoiseFaults.RefuseUnproven("effects", "the effects of an adjusted model, or of another family",
                 "Write family = binomial, and only the arm after the ~. Without effects, a job gives adjusted ratios.");
@@ -45,7 +45,7 @@ internal sealed class NoisyEffects
             throw SettingFault.Forbid("effects", $"'{only.Name}' is a number, and no category");
         _plan = plan;
         _arm = formula.Binder.MakeCategory(only.Value, only.At);
-        var selection = NoisyRegression.SelectRows(plan.Model);
+        var selection = NoisyRegression.SelectRows(plan.Model, family);
         _cohort = new NoisyCohort(job, selection, RepeatedSum.PlanBudget(job), MeasureNeed);
     }
 

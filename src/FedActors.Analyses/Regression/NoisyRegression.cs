@@ -1,10 +1,10 @@
 using FedActors.Analyses.Effects;
+using FedActors.Analyses.Families;
 using FedActors.Analyses.Faults;
 using FedActors.Analyses.Fits;
 using FedActors.Analyses.FormulaFits;
 using FedActors.Analyses.Formulas;
 using FedActors.Analyses.Groups;
-using FedActors.Analyses.Models;
 using FedActors.Analyses.NoisyFits;
 using FedActors.Analyses.NoisySums;
 using FedActors.Analyses.Numerics;
@@ -23,25 +23,27 @@ internal sealed class NoisyRegression
     private const string Key = "formula";
 
     private readonly RegressionPlan _plan;
+    private readonly IProvenWithNoise _family;
     private readonly Design _design;
     private readonly NoisyModel _noisy;
 
     // The design without its intercepts.
     private readonly Design _slopes;
 
-    private NoisyRegression(RegressionPlan plan, JobContext job)
+    private NoisyRegression(RegressionPlan plan, IProvenWithNoise family, JobContext job)
     {
         _plan = plan;
+        _family = family;
         _design = Model.WidestDesign;
         if (_design.Columns.Length > NoisyModel.MostParameters)
             throw Formula.Refuse($"With noise, a formula has at most {NoisyModel.MostParameters} coefficients.",
                 "Use fewer terms, or analysis = train.");
         _slopes = new Design(Formula, hasOtherIntercept: true, FormulaModel.ListAllLevels);
-        var selection = SelectRows(Model);
-        var family = ChooseFamily();
+        var selection = SelectRows(Model, family);
+        var likelihood = family.CreateNoisy(Model);
         var need = NoisyModel.PlanNeed(_design.Columns.Length, hasEvents: selection.Event is not null);
         var cohort = new NoisyCohort(job, selection, NoisyModel.PlanBudget(job), need);
-        _noisy = new NoisyModel(cohort, family, [.. _slopes.Columns.Select(FindRange)], BindRows)
+        _noisy = new NoisyModel(cohort, likelihood, [.. _slopes.Columns.Select(FindRange)], BindRows)
         {
             Offset = Formula.Offsets.IsEmpty ? null : AddRanges(Formula.Offsets),
         };
@@ -52,14 +54,16 @@ internal sealed class NoisyRegression
     private Formula Formula => Model.Formula;
 
     /// <exception cref="FaultException">The job has a fault, or a part that no proof covers.</exception>
-    public static IAnalysis Create(RegressionSettings settings, JobContext job)
+    public static IAnalysis Create(RegressionSettings settings, RegressionFamily family, JobContext job)
     {
+        if (family is not IProvenWithNoise proven)
+            throw family.RefuseNoise();
         RequireProvenKeys(settings);
-        var plan = new RegressionPlan(settings, job.Columns);
+        var plan = new RegressionPlan(settings, family, job.Columns);
         RequireProvenTerms(plan.Model);
         if (settings.Effects is { } treatment)
-            return new NoisyEffects(plan, treatment, job).Compose();
-        var regression = new NoisyRegression(plan, job);
+            return new NoisyEffects(plan, proven, treatment, job).Compose();
+        var regression = new NoisyRegression(plan, proven, job);
         var names = plan.WidestCoefficients.ConvertAll(one => one.Name);
         var contrasts = new Contrasts(settings.Contrasts, names);
         var limits = plan.DescribeLimits(names.Count * names.Count + contrasts.Limits.MostCells);
@@ -68,39 +72,20 @@ internal sealed class NoisyRegression
         return new Sequence(regression._noisy.Cohort, regression._noisy.ListSums(), publication);
     }
 
-    /// <summary>The rows with every value. The outcome needs no rule, because its range is public.</summary>
-    public static Selection SelectRows(FormulaModel model)
+    /// <summary>The rows with every value.</summary>
+    public static Selection SelectRows(FormulaModel model, IProvenWithNoise family)
     {
         var selection = new Selection();
-        if (model.Survival is not null)
-        {
-            model.AddTo(selection);
-            return selection;
-        }
-        selection.Need(Key, model.Outcome);
+        family.SelectOutcome(model, selection);
         selection.Need(model.Formula);
-        if (model.Family is not Family.Binomial)
-            return selection;
-        if (!model.Outcome.Range.IsWithin(ValueRange.YesOrNo))
-            throw model.Formula.Refuse($"The outcome '{model.Outcome.Name}' can have other values than 0 and 1.",
-                "Say which values count, as in I(stage >= 3), or choose another family.");
-        selection.Event = model.Outcome;
         return selection;
     }
 
     private static void RequireProvenKeys(RegressionSettings settings)
     {
         const string Remove = "Remove the key.";
-        if (settings.Family == RegressionFamily.Cox)
-            throw NoiseFaults.RefuseUnproven(
-                "family", "a Cox model, because one patient changes the sums of all others",
-                "For hazard ratios, write family = piecewise-exponential, times = [7, 30, 90, 180].");
-        if (settings.Family == RegressionFamily.NegativeBinomial)
-            throw NoiseFaults.RefuseUnproven("family", "a negative binomial model",
-                "Write family = poisson. With noise, its errors allow for overdispersion.");
-        if (settings.Family is RegressionFamily.Ordinal or RegressionFamily.Multinomial or RegressionFamily.FineGray)
-            throw NoiseFaults.RefuseUnproven("family", $"the family {EnumText.Of(settings.Family)}",
-                "Make the outcome yes or no, and write family = binomial.");
+        if (settings.L2 > 0)
+            throw NoiseFaults.RefuseUnproven("l2", "a ridge penalty", Remove);
         if (settings.Mice is not null)
             throw NoiseFaults.RefuseUnproven("mice", "an imputation", "Remove it. The job then uses complete cases.");
         if (!settings.Subgroups.IsEmpty)
@@ -171,26 +156,6 @@ internal sealed class NoisyRegression
         or { Value.Kind: ValueKind.Boolean }
         or { Spline: null, Value.Column: { Minimum: 0, Maximum: 1, Step: 1 } };
 
-    private INoisyFamily ChooseFamily()
-    {
-        if (Model.Intervals is { } intervals)
-            return new NoisyHazards(intervals.Grid);
-        if (Model.Family is Family.Binomial)
-            return new NoisyGlm(Model.Family, outcomes: null, outcomeStep: 1);
-        var range = NoisyCohort.RequireRange(Model.Outcome, Key);
-        if (Model.Family is Family.Poisson && range.Low < 0)
-            throw Formula.Refuse($"The outcome '{Model.Outcome.Name}' can be below 0, so it is no count.",
-                "Declare its minimum as 0, or choose another family.");
-        return new NoisyGlm(Model.Family!, range, Math.Min(FindOutcomeStep(), range.Width));
-    }
-
-    private double FindOutcomeStep()
-    {
-        if (Model.Family is Family.Poisson || Model.Outcome.Kind != ValueKind.Number)
-            return 1;
-        return (double)(Model.Outcome.Column?.Step ?? 0);
-    }
-
     private Func<int, ModelRow> BindRows(Table table)
     {
         var writeColumns = _slopes.Bind(table);
@@ -225,8 +190,6 @@ internal sealed class NoisyRegression
             result = Test(term, coefficients) is { } test ? result.Add(test) : result;
         if (hidden.Count > 0)
             return result.Warn(NoiseFaults.HiddenByNoise, ExplainHidden(coefficients, hidden));
-        if (Model.Survival is not null)
-            return result;
         var values = named.ConvertAll(one => (double?)one.Estimate.Value);
         return ScoreText.AddTo(result, Model, _design, values, FormulaModel.ListAllLevels, _noisy.Cohort.Job);
     }
@@ -255,7 +218,10 @@ internal sealed class NoisyRegression
     {
         const string More = "Include more patients, use fewer terms, or raise privacy.epsilon.";
         if (coefficients.Objection is { } objection)
-            return $"The noise hides all coefficients. {objection} {AdviseOnFamily()}{More}";
+        {
+            string?[] sentences = ["The noise hides all coefficients.", objection, _family.AdviseOnNoise(Model), More];
+            return string.Join(' ', sentences.OfType<string>());
+        }
         string[] numbers = [.. coefficients.UnresolvedNumbers.Select(k => _design.Columns[k].Name)];
         if (numbers.Length > 0)
             return $"The noise hides all coefficients, because the fit could not adjust for "
@@ -265,18 +231,9 @@ internal sealed class NoisyRegression
             + $"events, or resembles another term. Join or remove rare values. {More}";
     }
 
-    private string AdviseOnFamily()
-    {
-        if (Model.Intervals is not null)
-            return "Each interval needs many events, so list fewer or earlier times. ";
-        if (Model.Family is Family.Poisson && !Formula.Offsets.IsEmpty)
-            return "If a row has at most one event, write family = piecewise-exponential instead of an offset. ";
-        return _noisy.Family.Outcomes is null ? "" : "If the outcome has a long tail, cap it with pmin(). ";
-    }
-
     private IEnumerable<string> DescribeMethod()
     {
-        yield return $"We fitted {Model.NameModel()}, {Formula.Text}, by a noisy Newton method (after Avella-Medina, "
+        yield return $"We fitted {Model.Form.Title}, {Formula.Text}, by a noisy Newton method (after Avella-Medina, "
             + "Bradshaw and Loh 2023). Each patient's score was clipped, at a length that a noisy histogram gave.";
         foreach (var sentence in Model.DescribeTerms(FormulaModel.ListAllLevels))
             yield return sentence;

@@ -3,6 +3,7 @@
 //      t is 1 (ate), e (att) or e (1 - e) (overlap).
 //  Source:   Li, Morgan, Zaslavsky, JASA 2018;113:390; Austin, Stuart, Stat. Med. 2015;34:3661 (balance).
 
+using FedActors.Analyses.Families;
 using FedActors.Analyses.Faults;
 using FedActors.Analyses.Fits;
 using FedActors.Analyses.FormulaFits;
@@ -24,6 +25,8 @@ internal sealed class PropensityWeights : IAnalysis
 {
     // Austin's usual limit for a standardised difference.
     private const double Balanced = 0.1;
+
+    private static readonly BinomialDistribution Logistic = new();
 
     private readonly JobContext _job;
     private readonly FormulaModel _model;
@@ -115,11 +118,11 @@ internal sealed class PropensityWeights : IAnalysis
         var rows = method.Prepare(_model.Tabulate(design, records, weights: null), fit, point);
         var weights = new double[rows.Rows];
         // The own intercept of a hospital with one arm is infinite, so its patients are certain to be in that arm.
-        var isCertain = method.HasOwnIntercepts && HospitalBalance.HasOneArm(rows);
+        var isCertain = _model.Formula.HasHospitalStrata && HospitalBalance.HasOneArm(rows);
         for (var row = 0; row < weights.Length; row++)
         {
-            var treated = isCertain ? rows.Labels[row] : method.Family!.Predict(rows.Score(row, point));
-            var untreated = isCertain ? 1 - treated : method.Family!.Predict(-rows.Score(row, point));
+            var treated = isCertain ? rows.Labels[row] : Logistic.Predict(rows.Score(row, point));
+            var untreated = isCertain ? 1 - treated : Logistic.Predict(-rows.Score(row, point));
             var target = _estimand switch
             {
                 Estimand.Ate => 1,

@@ -1,14 +1,12 @@
 using FedActors.Analyses.Checks;
-using FedActors.Analyses.Classes;
 using FedActors.Analyses.Effects;
+using FedActors.Analyses.Families;
 using FedActors.Analyses.Faults;
-using FedActors.Analyses.FineGray;
 using FedActors.Analyses.Fits;
 using FedActors.Analyses.FormulaFits;
 using FedActors.Analyses.Formulas;
 using FedActors.Analyses.Groups;
 using FedActors.Analyses.Imputation;
-using FedActors.Analyses.Mixed;
 using FedActors.Core.Results;
 using FedActors.Core.Settings;
 using FedActors.Core.Steps;
@@ -26,11 +24,11 @@ internal sealed class RegressionJob
     private readonly CovarianceRule _covariance;
 
     /// <exception cref="FaultException">The job's settings or formulas have a fault.</exception>
-    public RegressionJob(RegressionSettings settings, JobContext job)
+    public RegressionJob(RegressionSettings settings, RegressionFamily family, JobContext job)
     {
         Job = job;
         Settings = settings;
-        Plan = new RegressionPlan(settings, job.Columns);
+        Plan = new RegressionPlan(settings, family, job.Columns);
         var imputation = settings.Mice is { } mice ? new ImputationPlan(Plan.Model, mice) : null;
         _treatment = settings.Effects is { } arms ? new Treatment(Plan.Model, arms) : null;
         _subgroups = settings.Subgroups.IsEmpty ? null : new Subgroups(Plan.Model, _treatment!, settings.Subgroups);
@@ -94,12 +92,17 @@ internal sealed class RegressionJob
 
     private IEnumerable<IAnalysis> ListFits()
     {
-        IAnalysis check = new CheckHospitals(Job, Cohort);
-        if (Plan.Model.Form is RandomIntercept random)
-            return [RandomIntercept.CheckHospitals(Main), check, Main.Fitting, .. random.Refine(Main)];
-        if (Imputation is not null)
-            return [check, .. Imputation.ListParts()];
-        return _propensity is null ? [check, Main.Fitting] : [check, _propensity.Fitting, _propensity, Main.Fitting];
+        var form = Plan.Model.Form;
+        IEnumerable<IAnalysis> weighting = _propensity is null ? [] : [_propensity.Fitting, _propensity];
+        var fits = Imputation?.ListParts() ?? [Main.Fitting];
+        return
+        [
+            .. form.ListPartsBefore(Main),
+            new CheckHospitals(Job, Cohort),
+            .. weighting,
+            .. fits,
+            .. form.ListPartsAfter(Main),
+        ];
     }
 
     private IEnumerable<IAnalysis> ListEffects()
@@ -107,7 +110,7 @@ internal sealed class RegressionJob
         var testsLikelihood = Settings.Test == TestMethod.Lrt;
         if (testsLikelihood)
             yield return new Sequence(new LikelihoodRatios(Main).ListParts());
-        if (_treatment is not null && Plan.PredictsMeans && !Settings.Firth)
+        if (_treatment is not null && Plan.Model.Form.Allows(ModelOptions.Means))
             yield return new MarginalEffects(Main, _treatment);
         if (_subgroups is not null)
             yield return new Sequence(_subgroups.ListParts(Main, testsLikelihood));
@@ -115,9 +118,9 @@ internal sealed class RegressionJob
 
     private IEnumerable<IAnalysis> ListChecks()
     {
-        var hasOneIntercept = Plan.Model is { Form: null, Family: not null, Formula.HasHospitalStrata: false };
-        if (hasOneIntercept && Imputation is null)
-            yield return new CheckIntercepts(this);
+        var keys = Plan.Propensity is null ? "job.formula" : "job.formula and job.propensity.formula";
+        if (CheckIntercepts.Suits(Plan.Model.Form) && Imputation is null)
+            yield return new CheckIntercepts(Job, Main.Fitting, Main.CreateDesign, $"add strata(hospital) to {keys}");
         if (Settings.ByHospital)
             yield return new ByHospital(this);
         if (Settings.LeaveOneHospitalOut)
@@ -134,10 +137,7 @@ internal sealed class RegressionJob
     {
         foreach (var model in Models)
             model.AddTo(Selection);
-        // The checks take an ordered outcome as a number. Its middle classes differ between hospitals by nature.
-        Selection.Outcome = Plan.Model.Form is Ordinal ? Plan.Model.Outcome with { Levels = [] } : Plan.Model.Outcome;
-        if (Settings.Family == RegressionFamily.Binomial)
-            Selection.Event = Plan.Model.Outcome;
+        Plan.Model.Form.DeclareOutcome(Selection);
         if (Plan.Weights is { } weights)
             NeedWeights(weights);
         _treatment?.AddTo(Selection);
@@ -158,8 +158,7 @@ internal sealed class RegressionJob
 
     private void CheckCounts(CohortCounts counts)
     {
-        if (Plan.Model.Form is ClassForm && counts.ListLevels(new Variable(Plan.Model.Outcome)).Length < 2)
-            throw Plan.Model.Formula.Refuse("All patients have the same outcome.", "Select more patients.");
+        Plan.Model.Form.Check(counts);
         foreach (var model in Models)
         {
             var coefficients = model.ListCoefficients(model.CreateDesign(counts)).Count;
@@ -169,8 +168,7 @@ internal sealed class RegressionJob
             var key = $"job.{model.Formula.Binder.Source.Key}";
             CoefficientRule.Check(coefficients, counts.Used, Settings.PatientsPerCoefficient, key);
         }
-        var needsSingleRows = Imputation is not null || _subgroups is not null
-            || Plan.Model.Form is Subdistribution or RandomIntercept;
+        var needsSingleRows = Imputation is not null || _subgroups is not null || Plan.Model.Form.NeedsSingleRows;
         if (needsSingleRows && counts.Rows > counts.Used)
             throw SettingFault.Refuse(AnalysisFaults.ValueNotAllowed, "where",
                 "Some patients have several rows, but this method takes each row for another patient.",

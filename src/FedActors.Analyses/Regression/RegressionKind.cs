@@ -1,3 +1,5 @@
+using System.Collections.Immutable;
+using FedActors.Analyses.Families;
 using FedActors.Core.Settings;
 using FedActors.Core.Steps;
 
@@ -8,11 +10,23 @@ public sealed class RegressionKind : AnalysisKind<RegressionSettings>
 {
     public const string Key = "regression";
 
+    private readonly FamilyCatalog? _families;
+
+    /// <summary>With the families of FedActors.</summary>
+    public RegressionKind()
+    {
+    }
+
+    internal RegressionKind(FamilyCatalog families) => _families = families;
+
     public override string Name => Key;
-
     public override string Summary => "Fits a formula exactly, as R does with pooled data, or with noise.";
-
     protected override bool AllowsNoise => true;
+
+    // The search for the families costs time at a program's start, so only a regression pays for it.
+    private FamilyCatalog Families => _families ?? FamilyCatalog.BuiltIn;
+
+    public override ImmutableArray<string> ListChoices(string key) => key == "family" ? Families.Names : [];
 
     protected override IEnumerable<IdleSetting> ListIdleSettings(RegressionSettings settings, JobContext job)
     {
@@ -23,7 +37,11 @@ public sealed class RegressionKind : AnalysisKind<RegressionSettings>
             "patients-per-coefficient", "no count of patients ends a job with noise", "set privacy.mode = off"));
     }
 
-    protected override IAnalysis Create(RegressionSettings settings, JobContext job) => job.HasNoise
-        ? NoisyRegression.Create(settings, job)
-        : new Sequence(new RegressionJob(settings, job).ListParts());
+    protected override IAnalysis Create(RegressionSettings settings, JobContext job)
+    {
+        var family = Families.Find(settings.Family);
+        if (job.HasNoise)
+            return NoisyRegression.Create(settings, family, job);
+        return new Sequence(new RegressionJob(settings, family, job).ListParts());
+    }
 }

@@ -6,20 +6,6 @@ using FedActors.Protocol.Settings;
 
 namespace FedActors.Analyses.Regression;
 
-/// <summary>The distribution of a regression's outcome.</summary>
-public enum RegressionFamily
-{
-    Gaussian = 1,
-    Binomial = 2,
-    Poisson = 3,
-    NegativeBinomial = 4,
-    Cox = 5,
-    PiecewiseExponential = 6,
-    Ordinal = 7,
-    Multinomial = 8,
-    FineGray = 9,
-}
-
 /// <summary>What the weights of a regression mean.</summary>
 public enum WeightMeaning { Frequency = 1, Sampling = 2, Precision = 3 }
 
@@ -37,9 +23,8 @@ public enum Estimand { Ate = 1, Att = 2, Overlap = 3 }
 
 /// <summary>The keys of <c>analysis = regression</c>. docs/analyses.md explains them.</summary>
 public sealed record RegressionSettings(
-    [Setting("The kind of regression: gaussian, binomial, poisson, negative-binomial, ordinal, multinomial, cox, "
-        + "fine-gray or piecewise-exponential. Required.", Example = "binomial", IsInWords = true)]
-    RegressionFamily Family,
+    [Setting("The kind of regression. Required.", Example = "binomial", IsInWords = true)]
+    string Family,
     [Setting("The model, as R writes it. Required.", Example = "\"died ~ arm + age\"", IsExpression = true)]
     string Formula)
 {
@@ -90,6 +75,11 @@ public sealed record RegressionSettings(
 
     [Setting("binomial: Firth's correction.")]
     public bool Firth { get; init; }
+
+    [Setting("The strength of a ridge penalty, as training.l2 of a training: l2 / 2 times the sum of the squared "
+        + "coefficients. It takes numbers in standard deviations, and columns of 0 and 1 as they are. The intercept "
+        + "has none. A result with a penalty has no p-values of terms.", Key = "l2", Maximum = 1e12)]
+    public double L2 { get; init; }
 
     [Setting("Also publishes each hospital's own estimates under its name, with a forest plot.")]
     public bool ByHospital { get; init; }

@@ -1,7 +1,6 @@
 using System.Collections.Immutable;
 using FedActors.Analyses.FormulaFits;
 using FedActors.Analyses.Formulas;
-using FedActors.Analyses.Models;
 using FedActors.Core.Results;
 using FedActors.Core.Settings;
 using FedActors.Protocol.Numerics;
@@ -20,6 +19,8 @@ internal static class ScoreText
         JobResult result, FormulaModel model, Design design, IReadOnlyList<double?> values,
         Func<Variable, ImmutableArray<int>> levelsOf, JobContext job)
     {
+        if (model.Form.InverseLink is not { } inverse)
+            return result;
         var summands = design.Columns.Index().Where(column => values[column.Index] is not null)
             .Select(column => column.Item.Factors.Select(factor => factor.Code)
                 .Prepend(NumberText.Of(values[column.Index]!.Value)))
@@ -31,23 +32,16 @@ internal static class ScoreText
             .Select(variable => Design.WriteMembership(variable, levelsOf(variable))).ToList();
         var inputs = model.Formula.Inputs.SelectMany(value => value.Columns).Distinct().ToList();
         var declared = inputs.Select(name => job.Columns.Find(name)!);
-        result = result.WithPredictor(new LinearPredictor(Restrict(sum), NameInverseLink(model), [.. declared]));
+        result = result.WithPredictor(new LinearPredictor(Restrict(sum), inverse, [.. declared]));
         if (model.Survival is not null)
             return result;
-        var prediction = Restrict(NameInverseLink(model) is { Length: > 0 } inverse ? $"{inverse}({sum})" : sum);
+        var prediction = Restrict(inverse.Length > 0 ? $"{inverse}({sum})" : sum);
         return result.WithScore(
             Score.Declare(model.Outcome.Name, prediction, model.Outcome.Columns.Concat(inputs), job));
 
         // A level that no patient had must not pass for the reference.
         string Restrict(string value) => known.Count == 0 ? value : $"ifelse({string.Join(" & ", known)}, {value}, NA)";
     }
-
-    private static string NameInverseLink(FormulaModel model) => model.Family switch
-    {
-        Family.Binomial => "plogis",
-        Family.Poisson => "exp",
-        _ => model.Survival is null ? "" : "exp",
-    };
 
     // The levels of factor(number) follow from the declared range, and other patients may have a wider one.
     private static bool CanHaveUnknownLevel(Variable variable, Func<Variable, ImmutableArray<int>> levelsOf)

@@ -102,8 +102,8 @@ internal sealed class RestrictedMeans(SurvivalJob survival, double end) : IAnaly
                 + "compare all groups.");
         if (compared.ThinCurves > 0)
             result = result.Warn(AnalysisFaults.AssumptionDoubtful, $"{compared.ThinCurves} of the hospitals' curves "
-                + $"have fewer than {FitReport.EnoughPatients} patients, but each counts with its whole hospital. So "
-                + "the intervals of the restricted means can be far too narrow. Join some groups.");
+                + $"have fewer than {SmallCounts.EnoughForRobustErrors} patients, but each counts with its whole "
+                + "hospital. So the intervals of the restricted means can be far too narrow. Join some groups.");
         return compared.EarlyEnds == 0 ? result : result.Warn(AnalysisFaults.AssumptionDoubtful,
             $"Follow-up ends before {NumberText.Of(end)} in {compared.EarlyEnds} of the hospitals' curves. Such a "
             + "curve keeps its last value, so the restricted mean is too high. Lower rmean.");
@@ -143,7 +143,7 @@ internal sealed class RestrictedMeans(SurvivalJob survival, double end) : IAnaly
         return
         [
             Math.Min(1, curves.Count), isIncomplete ? 1 : 0, curves.Count(EndsEarly),
-            curves.Count(curve => curve.Count() < FitReport.EnoughPatients),
+            curves.Count(curve => curve.Count() < SmallCounts.EnoughForRobustErrors),
             .. groups.Select(group => curves[group].Count()),
             .. groups.Select(group => curves[group].Count(one => one.HasEvent && one.Time < end)),
         ];

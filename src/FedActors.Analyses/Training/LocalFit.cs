@@ -24,10 +24,10 @@ public static class LocalFit
     {
         if (OneClass(model, patients) is { } constant)
             return constant;
-        if (model is SecondOrderModel secondOrder)
+        if (model is not MultilayerPerceptron)
             return job.IsDpAuto
-                ? MinimiseStandardised(secondOrder, patients)
-                : Minimise(secondOrder, patients, job.Training.Penalty);
+                ? MinimiseStandardised(model, patients)
+                : Minimise(model, patients, job.Training.Penalty);
         double[] parameters = [.. model.Layout.Start(job.Job.Terms.Seed)];
         var update = new double[model.Layout.Length];
         var whole = new FedAvg
@@ -46,19 +46,21 @@ public static class LocalFit
         return parameters;
     }
 
-    /// <summary>The parameters of the exact fit. Those of aliased inputs are 0.</summary>
+    /// <summary>The weights of a regression's exact fit. Those of aliased inputs are 0.</summary>
     /// <exception cref="FaultException">FA-4060 or FA-4033: the fit finds no minimum.</exception>
-    public static double[] Minimise(SecondOrderModel model, PatientTable patients, double l2)
+    public static double[] Minimise(IModel model, PatientTable patients, double l2)
     {
-        var minimiser = new Minimiser(new Objective(model.Layout, l2), mostSums: 10 * Newton.UsualRounds);
-        var search = Search.Begin(model.Layout.Length);
-        while (search.Status == FitStatus.Running)
+        var weights = new RegressionWeights(model.Layout, new TargetPlan());
+        var likelihood = weights.Likelihood;
+        var method = new FitMethod(likelihood)
         {
-            var sums = Derivatives.Compute(model, search.Propose(), patients);
-            search = minimiser.Advance(search, Array.TrueForAll(sums.ToNumbers(), double.IsFinite) ? sums : null);
-        }
+            L2 = l2,
+            Scaled = ColumnScales.Keep(likelihood.Columns),
+            MostInSearch = 10 * Newton.UsualRounds,
+        };
+        var search = method.Run(weights.Tabulate(patients), until: FitStage.Errors).Search!;
         if (search.Status == FitStatus.Converged)
-            return search.Point;
+            return weights.ToWeights(search.Point, isPenalised: l2 > 0);
         var (number, what) = search.Status == FitStatus.Separated
             ? (RegressionFaults.Separation, "The inputs separate the outcomes, so no finite fit exists.")
             : (RegressionFaults.NotConverged, $"The fit has not converged in {search.Sums} steps.");
@@ -67,7 +69,7 @@ public static class LocalFit
 
     // The recipe has no penalty to share. So the fit gets standardised inputs, and a prior that gives a score the
     // deviation 2.
-    private static double[] MinimiseStandardised(SecondOrderModel model, PatientTable patients)
+    private static double[] MinimiseStandardised(IModel model, PatientTable patients)
     {
         var features = patients.Features;
         var centres = new double[features];
@@ -97,6 +99,9 @@ public static class LocalFit
     // predicts the frequency of the labels, (k + 1/2)/(n + classes/2), as Krichevsky and Trofimov (1981) estimate it.
     private static double[]? OneClass(IModel model, PatientTable patients)
     {
+        // Without an event, the partial likelihood is flat.
+        if (model is CoxRegression && patients.Positives == 0)
+            return new double[model.Layout.Length];
         if (patients.Outcomes.Kind is not (OutcomeKind.Binary or OutcomeKind.Class)
             || patients.Labels.IndexOfAnyExcept(patients.Labels[0]) >= 0
             || model is not (LogisticRegression or SoftmaxRegression))

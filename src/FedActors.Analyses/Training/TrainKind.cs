@@ -76,19 +76,18 @@ public sealed class TrainKind : AnalysisKind<TrainSettings>
         yield return inputs;
         // With its inputs and its target, the model of the result can be applied.
         yield return new Publication(new Disclosure(0), (state, result) => result.WithModel(inputs.JobIn(state)));
-        if (job.IsExactFit)
-            yield return new CountCoefficients(patientsPerCoefficient, state => inputs.JobIn(state).Model);
-        else
+        if (!job.IsExactFit)
             yield return new TrainingRounds(job, inputs.JobIn);
         if (job.TrainsWithoutNoise)
             yield return new Publication(new Disclosure(0), (_, result) => Disclosure.WarnOfRows(result));
         var tests = ListExactTests(job, inputs.JobIn);
         if (ModelTraits.Of(job.Model.Kind).HasHessian)
         {
-            var regression = new TrainedRegression(job, inputs.JobIn);
+            var regression = new TrainedRegression(job, inputs.JobIn, job.IsExactFit ? patientsPerCoefficient : null);
             yield return regression;
             if (job.IsExactFit)
-                tests = new Sequence(tests).Parts.Select(test => new AfterExactFit(regression, inputs.JobIn, test));
+                tests = new Sequence(regression.ListChecks().Concat(tests)).Parts
+                    .Select(test => new AfterExactFit(regression, inputs.JobIn, test));
         }
         yield return new Sequence(tests);
     }

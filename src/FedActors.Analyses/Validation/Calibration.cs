@@ -4,6 +4,7 @@
 //  Source:   Cox, Biometrika 1958;45:562; Van Calster et al., BMC Med. 2019;17:230.
 
 using FedActors.Analyses.Evaluation;
+using FedActors.Analyses.Families;
 using FedActors.Analyses.Faults;
 using FedActors.Analyses.Fits;
 using FedActors.Analyses.Groups;
@@ -24,7 +25,7 @@ internal sealed class Calibration
     private const double SmallestRisk = 1e-9;
 
     private readonly CountCohort _cohort;
-    private readonly Family _family;
+    private readonly GlmLikelihood _likelihood;
     private readonly TargetPlan _target;
     private readonly Func<State, EvaluatedModel> _modelIn;
     private readonly FitModel _intercept;
@@ -36,15 +37,18 @@ internal sealed class Calibration
         JobContext job, CountCohort cohort, OutcomeKind outcome, TargetPlan target, Func<State, EvaluatedModel> modelIn)
     {
         _cohort = cohort;
-        _family = outcome == OutcomeKind.Binary ? new Family.Binomial() : new Family.Gaussian();
+        IsBinary = outcome == OutcomeKind.Binary;
+        _likelihood = IsBinary
+            ? new GlmLikelihood(new BinomialDistribution(), Columns: 1, InterceptKind.FirstColumn)
+            : new LeastSquares(Columns: 1, InterceptKind.FirstColumn);
         _target = target;
         _modelIn = modelIn;
-        var mostSums = new FitMethod(_family, 1).MostSums;
+        var mostSums = new FitMethod(_likelihood).MostSums;
         _intercept = new FitModel(job, "calibration intercept", mostSums, state => CreateInput(state, hasSlope: false));
         _slope = new FitModel(job, "calibration slope", mostSums, state => CreateInput(state, hasSlope: true));
     }
 
-    private bool IsBinary => _family is Family.Binomial;
+    private bool IsBinary { get; }
 
     public IEnumerable<IAnalysis> ListParts() => [_intercept, _slope, new Publication(new Disclosure(0), Publish)];
 
@@ -53,9 +57,8 @@ internal sealed class Calibration
         if (state.Find<EvaluationSums>() is not { Failures: 0, Patients: > 0 })
             return null;
         var counts = _cohort.Read(state);
-        var method = new FitMethod(_family, Columns: hasSlope ? 2 : 1)
+        var method = new FitMethod(_likelihood with { Columns = hasSlope ? 2 : 1 })
         {
-            HasIntercept = true,
             Errors = counts.Rows > counts.Used ? StandardErrors.Cluster : StandardErrors.Model,
         };
         var predict = _modelIn(state).Predict;
@@ -65,7 +68,7 @@ internal sealed class Calibration
     private PatientTable Tabulate(Predictions rows, bool hasSlope)
     {
         var scores = Array.ConvertAll(rows.Answers.ToArray(), answer => IsBinary
-            ? _family.Link(Math.Clamp(answer, SmallestRisk, 1 - SmallestRisk))
+            ? _likelihood.Distribution.Link(Math.Clamp(answer, SmallestRisk, 1 - SmallestRisk))
             : Unscale(answer));
         var outcomes = Outcomes.Real(
             Array.ConvertAll(rows.Truth.Labels.ToArray(), label => IsBinary ? label : Unscale(label)));

@@ -44,6 +44,7 @@ internal sealed class OwnSettingsReader
     /// <returns>A record of <see cref="AnalysisKind.SettingsType"/>.</returns>
     public object Read(AnalysisKind analysis, HoconReader job)
     {
+        _records.ListChoices = analysis.ListChoices;
         var settings = _records.Read(analysis.SettingsType, job);
         if (settings is ValidateSettings validation && Finished is not null)
             return Finished.AddTo(validation, job.Section("model"));

@@ -35,6 +35,9 @@ internal sealed class SettingReader
     /// <summary>The keys that only other options of the job's choices have.</summary>
     public List<IdleSetting> KeysOfOtherOptions { get; } = [];
 
+    /// <inheritdoc cref="Core.Steps.AnalysisKind.ListChoices"/>
+    public Func<string, ImmutableArray<string>> ListChoices { get; set; } = _ => [];
+
     /// <summary>The sections that were read. Several records can share one, so the caller reports their unknown keys.
     /// </summary>
     public IEnumerable<HoconReader> Sections => _sections.Distinct();
@@ -156,6 +159,8 @@ internal sealed class SettingReader
         var type = Nullable.GetUnderlyingType(declared) ?? declared;
         if (setting.Only.Length > 0)
             return ReadOneOf(section, key, setting);
+        if (ListChoices(key) is [_, ..] choices)
+            return ReadName(section, key, [.. choices]);
         if (setting.Word is { } word && section.Text(key, otherwise: word) == word)
             return declared.IsValueType ? Activator.CreateInstance(declared) : null;
         if (type.IsGenericType && type.GetGenericTypeDefinition() == typeof(ImmutableArray<>))

@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using FedActors.Core.Settings;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Settings;
@@ -18,6 +19,10 @@ public abstract class AnalysisKind
     /// <summary>The record of the analysis's own settings. Each property with a <see cref="SettingAttribute"/> is a key
     /// of the job file. A property that is such a record itself is a section.</summary>
     public abstract Type SettingsType { get; }
+
+    /// <summary>The words that a text among the analysis's settings can be; empty if it can be any text.</summary>
+    /// <param name="key">The setting's key, without its section.</param>
+    public virtual ImmutableArray<string> ListChoices(string key) => [];
 
     /// <summary>The job's own settings, as a record of <see cref="SettingsType"/>.</summary>
     /// <exception cref="FaultException">The settings are unknown or out of range.</exception>

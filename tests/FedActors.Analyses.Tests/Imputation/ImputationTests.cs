@@ -1,9 +1,8 @@
 using System.Collections.Immutable;
-using FedActors.Analyses.Fits;
+using FedActors.Analyses.Families;
 using FedActors.Analyses.FormulaFits;
 using FedActors.Analyses.Formulas;
 using FedActors.Analyses.Imputation;
-using FedActors.Analyses.Models;
 using FedActors.Analyses.Tables;
 using FedActors.Core.Dictionaries;
 using FedActors.Protocol.Studies;
@@ -63,7 +62,7 @@ public sealed class ImputationTests
         var dictionary =
             new DataDictionary([.. "yab".Select(name => new DeclaredColumn($"{name}", ColumnType.Number))]);
         var formula = Formula.Parse("y ~ a + b", "formula", dictionary);
-        var model = new FormulaModel(formula, new FitMethod(new Family.Gaussian(), Columns: 0));
+        var model = new FormulaModel(formula, new GaussianFamily().Bind(formula, new FamilyKeys()));
         var plan = new ImputationPlan(model, new MiceSettings());
         var table = new Table([new("y", [1, 2, 3, 4]), new("a", [Gap, 1, Gap, 3]), new("b", [Gap, Gap, 2, 5])], 4)
         {

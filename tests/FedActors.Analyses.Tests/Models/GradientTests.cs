@@ -1,8 +1,9 @@
 using CsCheck;
+using FedActors.Analyses.Fits;
 using FedActors.Analyses.Inputs;
 using FedActors.Analyses.Models;
 using FedActors.Analyses.Tables;
-using FedActors.Core.Numerics;
+using FedActors.Analyses.Training;
 
 namespace FedActors.Analyses.Tests.Models;
 
@@ -49,27 +50,32 @@ public class GradientTests
         }, iter: 40, threads: 1);
 
     [Test]
-    public void Hessians_are_the_slopes_of_the_gradient([Values("logistic", "linear", "cox")] string name)
+    public void The_exact_fit_has_the_loss_of_the_model_and_its_derivatives_are_slopes(
+        [Values("logistic", "linear", "softmax", "cox")] string name)
     {
-        const int Features = 5;
+        const int Features = 5, Rows = 70;
         const double Step = 1e-5;
-        var model = (SecondOrderModel)MadeUpOutcomes.Model(name, Features);
-        var patients = MadeUpOutcomes.Patients(model, 70, Features, 3);
-        var at = MadeUpOutcomes.Parameters(model, 3);
-        var d = model.Layout.Length;
-        var (gradient, hessian) = (new double[d], new double[PackedUpper.Length(d)]);
-        model.LossGradientAndHessian(at, PatientBatch.All(patients), gradient, hessian);
-        for (var k = 0; k < d; k++)
+        var model = MadeUpOutcomes.Model(name, Features);
+        var patients = MadeUpOutcomes.Patients(model, Rows, Features, 3);
+        var weights = MadeUpOutcomes.Parameters(model, 3);
+        var translation = new RegressionWeights(model.Layout, new TargetPlan());
+        var rows = translation.Tabulate(patients);
+        var point = translation.ToPoint(weights);
+
+        var sums = translation.Likelihood.Differentiate(rows, point);
+
+        Assert.That(sums.Loss / Rows, Is.EqualTo(model.Loss(weights, PatientBatch.All(patients))).Within(1e-12));
+        for (var k = 0; k < point.Length; k++)
         {
-            var (above, below) = (at.ToArray(), at.ToArray());
-            (above[k], below[k]) = (above[k] + Step, below[k] - Step);
-            var (up, down) = (new double[d], new double[d]);
-            model.LossAndGradient(above, PatientBatch.All(patients), up);
-            model.LossAndGradient(below, PatientBatch.All(patients), down);
-            for (var j = k; j < d; j++)
-                Assert.That(hessian[PackedUpper.RowStart(d, k) + j - k],
-                    Is.EqualTo((up[j] - down[j]) / (2 * Step)).Within(1e-8));
+            var (up, down) = (Move(k, Step), Move(k, -Step));
+            Assert.That(sums.Gradient[k], Is.EqualTo((up.Loss - down.Loss) / (2 * Step)).Within(1e-6));
+            for (var j = 0; j < point.Length; j++)
+                Assert.That(sums.ReadCurvature(k, j),
+                    Is.EqualTo((up.Gradient[j] - down.Gradient[j]) / (2 * Step)).Within(1e-6));
         }
+
+        Derivatives Move(int parameter, double step) => translation.Likelihood.Differentiate(
+            rows, [.. point.Select((value, k) => k == parameter ? value + step : value)]);
     }
 
     // Cox regression builds the risk sets of each batch.

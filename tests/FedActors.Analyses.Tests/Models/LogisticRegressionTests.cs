@@ -1,6 +1,5 @@
 using FedActors.Analyses.Models;
 using FedActors.Analyses.Tables;
-using FedActors.Core.Numerics;
 using FedActors.Protocol.Numerics;
 
 namespace FedActors.Analyses.Tests.Models;
@@ -12,7 +11,7 @@ public class LogisticRegressionTests
     private static readonly int[] Heights = [1, 7, 8, 63, 64, 65, 200];
 
     [Test]
-    public void Loss_gradient_and_hessian_are_those_of_the_plain_sums(
+    public void Loss_and_gradient_are_those_of_the_plain_sums(
         [ValueSource(nameof(Widths))] int features, [ValueSource(nameof(Heights))] int rows, [Values] bool all)
     {
         var patients = MadeUpPatients.Of(rows, features);
@@ -22,49 +21,18 @@ public class LogisticRegressionTests
         var batch = all ? PatientBatch.All(patients) : PatientBatch.Of(patients, chosen);
         var model = new LogisticRegression(features);
         var parameters = MadeUpPatients.Normals(source, features + 1);
-        var (loss, gradient, hessian) = Plain(parameters, patients, chosen);
+        var (loss, gradient) = Plain(parameters, patients, chosen);
 
-        var (g1, g2, h) = (new double[features + 1], new double[features + 1], new double[hessian.Length]);
+        var g1 = new double[features + 1];
         Array.Fill(g1, double.NaN);
-        Array.Fill(g2, double.NaN);
-        Array.Fill(h, double.NaN);
         var loss1 = model.LossAndGradient(parameters, batch, g1);
-        var loss2 = model.LossGradientAndHessian(parameters, batch, g2, h);
         var lossAlone = model.Loss(parameters, batch);
         Assert.Multiple(() =>
         {
             Assert.That(loss1, Is.EqualTo(loss).Within(1e-12));
             Assert.That(g1, Is.EqualTo(gradient).Within(1e-12));
-            Assert.That(h, Is.EqualTo(hessian).Within(1e-12));
             Assert.That(lossAlone, Is.EqualTo(loss1));
-            Assert.That(loss2, Is.EqualTo(loss).Within(1e-12));
-            Assert.That(g2, Is.EqualTo(gradient).Within(1e-12));
         });
-    }
-
-    [Test]
-    public void Gradient_and_hessian_are_the_slopes_of_loss_and_gradient([Values(3, 12)] int features)
-    {
-        const double Step = 1e-5;
-        var patients = MadeUpPatients.Of(90, features);
-        var model = new LogisticRegression(features);
-        var d = model.Layout.Length;
-        var at = MadeUpPatients.Normals(new SplitMix64(3), d);
-        var (gradient, hessian) = (new double[d], new double[PackedUpper.Length(d)]);
-        model.LossGradientAndHessian(at, PatientBatch.All(patients), gradient, hessian);
-        for (var k = 0; k < d; k++)
-        {
-            var (above, below) = (at.ToArray(), at.ToArray());
-            above[k] += Step;
-            below[k] -= Step;
-            var (gradientAbove, gradientBelow) = (new double[d], new double[d]);
-            var slope = (model.LossAndGradient(above, PatientBatch.All(patients), gradientAbove)
-                - model.LossAndGradient(below, PatientBatch.All(patients), gradientBelow)) / (2 * Step);
-            Assert.That(gradient[k], Is.EqualTo(slope).Within(1e-9));
-            for (var j = k; j < d; j++)
-                Assert.That(hessian[PackedUpper.RowStart(d, k) + j - k],
-                    Is.EqualTo((gradientAbove[j] - gradientBelow[j]) / (2 * Step)).Within(1e-9));
-        }
     }
 
     [Test]
@@ -107,9 +75,6 @@ public class LogisticRegressionTests
             Throws.InstanceOf<IndexOutOfRangeException>());
         Assert.That(() => model.LossAndGradient(new double[4], PatientBatch.All(patients), new double[3]),
             Throws.ArgumentException);
-        Assert.That(() =>
-            model.LossGradientAndHessian(new double[4], PatientBatch.All(patients), new double[4], new double[9]),
-            Throws.ArgumentException);
         Assert.That(() => model.Predict(new double[4], patients, new double[4]), Throws.ArgumentException);
     }
 
@@ -129,24 +94,19 @@ public class LogisticRegressionTests
         return z;
     }
 
-    private static (
-        double Loss, double[] Gradient, double[] Hessian) Plain(double[] parameters, PatientTable patients, int[] rows)
+    private static (double Loss, double[] Gradient) Plain(double[] parameters, PatientTable patients, int[] rows)
     {
         var d = parameters.Length;
-        var (loss, gradient, hessian) = (0.0, new double[d], new double[PackedUpper.Length(d)]);
+        var (loss, gradient) = (0.0, new double[d]);
         foreach (var row in rows)
         {
             var (z, y) = (Score(parameters, patients, row), patients.Labels[row]);
             var p = 1 / (1 + Math.Exp(-z));
             loss += (y == 1 ? Math.Log(1 + Math.Exp(-z)) : Math.Log(1 + Math.Exp(z))) / rows.Length;
             double[] x = [.. patients.Row(row), 1];
-            for (int i = 0, at = 0; i < d; i++)
-            {
+            for (var i = 0; i < d; i++)
                 gradient[i] += (p - y) * x[i] / rows.Length;
-                for (var j = i; j < d; j++)
-                    hessian[at++] += p * (1 - p) * x[i] * x[j] / rows.Length;
-            }
         }
-        return (loss, gradient, hessian);
+        return (loss, gradient);
     }
 }

@@ -194,15 +194,6 @@ public sealed class ExactFitTests
     }
 
     [Test]
-    public async Task Robust_errors_warn_of_an_input_that_few_patients_have()
-    {
-        var hospitals = ReferencePatients.Hospitals(OutcomeKind.Real, knowsPatients: true);
-        var result = await FitAsync(AddInput(hospitals, (_, row) => row == 0 ? 1 : 0));
-        Assert.That(result.Warnings.Single().Code, Is.EqualTo("FA-4065"));
-        Assert.That(result.Warnings[0].Text, Does.Contain(": 'extra'."));
-    }
-
-    [Test]
     public void A_sum_keeps_a_tiny_number_between_two_huge_ones()
     {
         var totals = new double[WideNumbers.Measure(1)];
@@ -220,8 +211,10 @@ public sealed class ExactFitTests
     [
         .. from table in hospitals
            let rows = Enumerable.Range(0, table.Rows)
-           let values = rows.SelectMany(row => table.Row(row).ToArray().Concat(Enumerable.Repeat(value(table, row), copies)))
-           select new PatientTable([.. table.FeatureNames, .. Enumerable.Repeat("extra", copies)], [.. values],
+           let values = rows.SelectMany(
+               row => table.Row(row).ToArray().Concat(Enumerable.Repeat(value(table, row), copies)))
+           select new PatientTable([.. table.FeatureNames, .. Enumerable.Range(0, copies).Select(
+               k => copies == 1 ? "extra" : $"copy{k}")], [.. values],
                table.Outcomes, [.. rows.Select(table.UnitOf)]),
     ];
 
@@ -247,6 +240,9 @@ public sealed class ExactFitTests
             Outcome = outcome,
             Classes = outcome == OutcomeKind.Class ? ["0", "1", "2"] : [],
         };
+        model = model.WithPlainForm();
+        if (!hospitals[0].Outcomes.Entries.IsEmpty)
+            model = model.With(model.Form with { Target = model.Form.Target with { Start = "entry" } });
         return Plans.Small(patients: 0).Bind() with { Model = model, Training = training };
     }
 

@@ -1,4 +1,5 @@
 using FedActors.Analyses.Fits;
+using FedActors.Analyses.Inputs;
 using FedActors.Analyses.Models;
 using FedActors.Analyses.Tables;
 using FedActors.Analyses.Training;
@@ -24,7 +25,7 @@ public class LocalFitTests
     [Test]
     public void Small_tables_are_called_separated_exactly_if_their_weights_have_no_limit()
     {
-        var model = new LogisticRegression(3);
+        var weights = new RegressionWeights(new LogisticRegression(3).Layout, new TargetPlan());
         var wrong = new List<string>();
         for (var seed = 1UL; seed <= 300; seed++)
         {
@@ -40,16 +41,12 @@ public class LocalFitTests
 
             Search Fit(double l2)
             {
-                var minimiser = new Minimiser(new Objective(model.Layout, l2), mostSums: 100);
-                var state = Search.Begin(model.Layout.Length);
-                while (state.Status == FitStatus.Running)
-                {
-                    var sums = Derivatives.Compute(model, state.Propose(), patients);
-                    state = minimiser.Advance(state, sums.ToNumbers().All(double.IsFinite) ? sums : null);
-                }
-                return state;
+                var method =
+                    new FitMethod(weights.Likelihood) { L2 = l2, Scaled = ColumnScales.Keep(4), MostInSearch = 100 };
+                return method.Run(weights.Tabulate(patients), until: FitStage.Errors).Search!;
             }
         }
+
         Assert.That(wrong, Is.Empty, string.Join('\n', wrong));
     }
 

@@ -1,4 +1,7 @@
+using FedActors.Analyses.Questions;
+using FedActors.Analyses.Trainers;
 using FedActors.Analyses.Training;
+using FedActors.Core.Steps;
 using FedActors.Core.VectorCodes;
 using FedActors.TestKit.Tables;
 
@@ -7,16 +10,31 @@ namespace FedActors.Analyses.Tests.Training;
 /// <summary>The hospitals remember a trained model only if a step names it.</summary>
 public sealed class TrainingStepTests
 {
-    [TestCase(Algorithm.FedAvg)]
-    [TestCase(Algorithm.Newton)]
-    public void A_step_that_improves_the_model_names_it(Algorithm algorithm)
+    [Test]
+    public void A_round_of_gradient_steps_names_its_model()
     {
-        var small = Plans.Small(algorithm: algorithm);
+        var small = Plans.Small(algorithm: Algorithm.FedAvg);
         var job = small.Bind();
-        var run = small.Open(_ => job.IsExactFit ? new TrainedRegression(job, _ => job) : TrainingRounds.Alone(job));
+        var run = small.Open(_ => TrainingRounds.Alone(job));
 
         var step = run.NextStep(run.Start(GlobalModel.None))!;
 
         Assert.That((step.Iteration, step.Model?.Description), Is.EqualTo((1, job.Description)));
+    }
+
+    [Test]
+    public async Task Each_step_of_an_exact_search_names_its_model()
+    {
+        var small = Plans.Small(algorithm: Algorithm.Newton);
+        var job = small.Bind();
+        var trainer = new TabularTrainer(Plans.Patients(50, job.Model.Features.Length, seed: 1));
+        var steps = new List<Step>();
+
+        await DirectFederation.RunAsync(
+            small.Open(_ => new TrainedRegression(job, _ => job)), [new JobPatients(null!, null!, trainer)], steps.Add);
+
+        var search = steps.FindAll(step => step.Name == "fit");
+        Assert.That(search.Select(step => step.Iteration), Is.Not.Empty.And.EqualTo(Enumerable.Range(1, search.Count)));
+        Assert.That(search.Select(step => step.Model?.Description), Is.All.EqualTo(job.Description));
     }
 }

@@ -34,7 +34,7 @@ internal static class ReferenceFile
     [
         "",
         .. Wrap($"The further keys of analysis = {analysis.Name}. {analysis.Summary}", depth: 0),
-        .. Enclose("job", ListKeys(analysis.SettingsType, depth: 1)),
+        .. Enclose("job", ListKeys(analysis.SettingsType, depth: 1, analysis)),
     ];
 
     private static IEnumerable<string> ListGeneralKeys()
@@ -44,14 +44,16 @@ internal static class ReferenceFile
         return [.. plain, .. sections, "", .. ReferenceTexts.Data.Split('\n')];
     }
 
-    private static IEnumerable<string> ListKeys(Type record, int depth)
+    private static IEnumerable<string> ListKeys(Type record, int depth, AnalysisKind? analysis = null)
     {
         var further = ReferenceTexts.FurtherKeys.GetValueOrDefault(record)?.Split('\n') ?? [];
-        List<string> lines = [.. ListPlain(record, depth), .. further, .. ListSections(record, depth)];
+        List<string> lines =
+            [.. ListPlain(record, depth, analysis: analysis), .. further, .. ListSections(record, depth)];
         return lines.SkipWhile(line => line.Length == 0);
     }
 
-    private static IEnumerable<string> ListPlain(Type record, int depth, string? section = null)
+    private static IEnumerable<string> ListPlain(
+        Type record, int depth, string? section = null, AnalysisKind? analysis = null)
     {
         var constructor = SettingFields.ConstructorOf(record);
         var declared = constructor.Invoke(
@@ -60,7 +62,9 @@ internal static class ReferenceFile
         {
             if (field.Setting is not { } setting || setting.Section != section || IsSection(field))
                 continue;
-            foreach (var line in Wrap(setting.Meaning, depth))
+            var choices =
+                analysis?.ListChoices(field.Key) is [_, ..] names ? $" One of: {string.Join(", ", names)}." : "";
+            foreach (var line in Wrap(setting.Meaning + choices, depth))
                 yield return line;
             // A key that applies to only some models or columns is commented out. Other jobs would reject it.
             var isComment = setting.Example is not null || setting.OnlyFor is not null || declared is InputSettings;

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Text.RegularExpressions;
+using FedActors.Analyses.Families;
 using FedActors.Analyses.Formulas;
 
 namespace FedActors.Simulation.Tests.Neighbours;
@@ -16,8 +17,9 @@ internal sealed partial class FuzzCoverage
         "train: model.kind = external", "train: model.trainer", "train: model.sha256", "train: model.tensors",
         "train: model.statistics", "train: evaluation.metrics",
         "describe: target.time", "describe: target.event", "describe: target.start",
-        "regression: family = negative-binomial", "regression: family = cox", "regression: family = ordinal",
-        "regression: family = multinomial", "regression: family = fine-gray", "regression: subgroups",
+        .. FamilyCatalog.BuiltIn.Names.Where(name => FamilyCatalog.BuiltIn.Find(name) is not IProvenWithNoise)
+            .Select(name => $"regression: family = {name}"),
+        "regression: l2", "regression: subgroups",
         "regression: test = lrt", "regression: etype", "regression: nAGQ", "regression: REML", "regression: weights",
         "regression: errors = hc0", "regression: errors = cluster", "regression: ties", "regression: firth = on",
         "regression: by-hospital = on", "regression: leave-one-hospital-out = on",

@@ -46,6 +46,8 @@ internal sealed record JobSetting(string? Analysis, string Key, string? Value, S
     private static IEnumerable<JobSetting> List(string? analysis, SettingField field, string key)
     {
         var type = RemoveNull(field.Property.PropertyType);
+        if (AnalysisCatalog.BuiltIn.Find(analysis ?? "")?.ListChoices(key) is [_, ..] names)
+            return names.Select(name => new JobSetting(analysis, key, name, field));
         if (field.Setting is not null)
             return ListNames(type).Select(value => new JobSetting(analysis, key, value, field));
         if (SettingChoice.Find(type) is { } choice)

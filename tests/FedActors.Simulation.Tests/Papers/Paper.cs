@@ -1,3 +1,4 @@
+using FedActors.Analyses;
 using FedActors.Analyses.Questions;
 using FedActors.Core.Results;
 using FedActors.Simulation.Patients;
@@ -11,16 +12,20 @@ internal static class Paper
     public static string Folder { get; } = Path.Combine(Checkout.Root, "tests", "FedActors.Simulation.Tests", "Papers");
 
     /// <summary>Runs a job with these keys on the ward.</summary>
-    public static Task<JobResult> RunAsync(string keys, string query = "SELECT * FROM 'ward.csv'") =>
-        RunTextAsync($"job {{\nname = paper\n{keys}\ndata.query = \"{query}\"\n}}", Folder);
+    public static Task<JobResult> RunAsync(
+        string keys, string query = "SELECT * FROM 'ward.csv'", AnalysisCatalog? catalog = null) =>
+        RunTextAsync($"job {{\nname = paper\n{keys}\ndata.query = \"{query}\"\n}}", Folder, catalog);
 
-    public static async Task<JobResult> RunTextAsync(string job, string data)
+    public static async Task<JobResult> RunTextAsync(string job, string data, AnalysisCatalog? catalog = null)
     {
         var file = Path.GetTempFileName();
         try
         {
             await File.WriteAllTextAsync(file, job);
-            var options = new SimulationOptions(file, data, null, [], Fresh: false);
+            var options = new SimulationOptions(file, data, null, [], Fresh: false)
+            {
+                Catalog = catalog ?? AnalysisCatalog.BuiltIn,
+            };
             var simulated = await Simulated.RunAsync(options, default);
             Assert.That(simulated.Notes, Has.None.Contain(OwnFinding.ContradictedFit.Text));
             return simulated.Result;

@@ -24,6 +24,8 @@ internal static class BareFederation
     {
         job ??= Job(data);
         job = job with { Training = new Newton { Rounds = 12, L2 = job.Training.Penalty } };
+        if (job.Model.Form.Inputs.IsEmpty)
+            job = job with { Model = job.Model.WithPlainForm() };
         var hospitals = data.Hospitals.Select(one =>
             new JobPatients(one.TrainRecords!, one.TestRecords!, new TabularTrainer(one.Train)));
         var run = Plans.Small().Open(_ => new TrainedRegression(job, _ => job));

@@ -55,9 +55,6 @@ internal sealed class RowReader(Func<RowReader, double[]> aim) : Partner
     {
         if (step.Question is not FitQuestion question || _fit.Stage == FitStage.Finished)
             return others;
-        // The fit of a training has no sum of moments.
-        if (_fit.Search is null && question.Step is NewtonStep)
-            _fit = new Fit(FitStage.Newton) { Search = Search.Begin(question.Input.Method.Parameters) };
         var totals = question.Step switch
         {
             MomentsStep when ShrinksScales => ShrinkScales(Read(others)!, question.Input.Method.Columns),

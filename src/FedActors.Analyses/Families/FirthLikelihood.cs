@@ -5,35 +5,47 @@
 //  Source:   Firth, Biometrika 1993;80:27; Heinze, Schemper, Stat. Med. 2002;21:2409.
 
 using System.Numerics.Tensors;
+using FedActors.Analyses.Fits;
 using FedActors.Analyses.Numerics;
 using FedActors.Analyses.Tables;
 using FedActors.Core.Numerics;
 
-namespace FedActors.Analyses.Fits;
+namespace FedActors.Analyses.Families;
+
+/// <summary>The likelihood of a logistic regression with Firth's penalty.</summary>
+internal sealed record FirthLikelihood(int Columns, InterceptKind Intercept)
+    : GlmLikelihood(new BinomialDistribution(), Columns, Intercept)
+{
+    public override LossShape Shape => LossShape.Bounded;
+    public override string ModelErrors => "Standard errors come from the ordinary information at Firth's estimate.";
+
+    public override IFitStep PlanSearch(FitMethod method, Fit fit) =>
+        fit.Pending is null ? new FirthInformationStep(method, fit) : new FirthScoreStep(method, fit);
+
+    public override int CountMostSums(int mostInSearch) => 2 * base.CountMostSums(mostInSearch);
+}
 
 /// <summary>The first of the two sums of a step: the plain derivatives.</summary>
 internal sealed class FirthInformationStep(FitMethod method, Fit fit) : IFitStep
 {
     public int Length => Derivatives.Measure(method.Columns);
 
-    public double[] Sum(PatientTable rows)
-    {
-        var point = fit.Search!.Propose();
-        return method.Differentiate(method.Prepare(rows, fit, point), fit, point).ToNumbers();
-    }
+    public double[] Sum(PatientTable rows) => method.Differentiate(rows, fit, fit.Search!.Propose()).ToNumbers();
 
     public Fit Update(double[]? totals)
     {
-        var next = totals is null ? null : fit with { Information = Derivatives.Read(totals, method.Columns) };
+        var next = totals is null ? null : fit with { Pending = Derivatives.Read(totals, method.Columns) };
         if (next is not null && FirthScoreStep.Factorise(method, next) is not null)
-            return next with { Stage = FitStage.FirthScore };
-        return method.Advance(fit, sums: null, FitStage.FirthInformation);
+            return next;
+        return method.Advance(fit, sums: null);
     }
 }
 
 /// <summary>The second of the two sums of a step: what the penalty adds to the derivatives.</summary>
 internal sealed class FirthScoreStep(FitMethod method, Fit fit) : IFitStep
 {
+    private static readonly BinomialDistribution Logistic = new();
+
     public int Length => Derivatives.Measure(method.Columns);
 
     /// <summary>The information without its aliased columns; null if rounding hides the curvature of another.
@@ -41,9 +53,9 @@ internal sealed class FirthScoreStep(FitMethod method, Fit fit) : IFitStep
     public static Cholesky? Factorise(FitMethod method, Fit fit)
     {
         var objective = method.Objective;
-        var aliased = fit.Search!.Sums == 0 ? objective.FindAliased(fit.Information!) : fit.Search.Aliased;
+        var aliased = fit.Search!.Sums == 0 ? objective.FindAliased(fit.Pending!) : fit.Search.Aliased;
         var free = objective.ListFree(aliased);
-        var information = objective.Factorise(fit.Information!, free);
+        var information = objective.Factorise(fit.Pending!, free);
         return information.Kept.Count == free.Length ? information : null;
     }
 
@@ -57,7 +69,7 @@ internal sealed class FirthScoreStep(FitMethod method, Fit fit) : IFitStep
         for (var row = 0; row < rows.Rows; row++)
         {
             var inputs = rows.Row(row).ToArray();
-            var (_, risk, variance) = method.Family!.Evaluate(0, rows.Score(row, point));
+            var (_, risk, variance) = Logistic.Evaluate(0, rows.Score(row, point));
             var leverage = rows.GetWeight(row) * variance * EightLanes.Dot(inputs, information.Solve(inputs));
             TensorPrimitives.FusedMultiplyAdd(inputs, leverage * (risk - 0.5), gradient, gradient);
             OuterProducts.Add(inputs, leverage * variance, hessian);
@@ -68,10 +80,10 @@ internal sealed class FirthScoreStep(FitMethod method, Fit fit) : IFitStep
     public Fit Update(double[]? totals)
     {
         if (totals is null)
-            return method.Advance(fit, sums: null, FitStage.FirthInformation);
-        TensorPrimitives.Add<double>(totals, fit.Information!.ToNumbers(), totals);
+            return method.Advance(fit, sums: null);
+        TensorPrimitives.Add<double>(totals, fit.Pending!.ToNumbers(), totals);
         var sums = Derivatives.Read(totals, method.Columns);
         var penalised = sums with { Loss = sums.Loss - Factorise(method, fit)!.LogDeterminant / 2 };
-        return method.Advance(fit with { Information = null }, penalised, FitStage.FirthInformation);
+        return method.Advance(fit, penalised);
     }
 }

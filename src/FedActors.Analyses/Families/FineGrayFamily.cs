@@ -6,65 +6,81 @@
 //  Size:     one row for each competing event and each later stretch between two censored times that has an event.
 
 using FedActors.Analyses.Faults;
+using FedActors.Analyses.Fits;
 using FedActors.Analyses.FormulaFits;
 using FedActors.Analyses.Formulas;
 using FedActors.Analyses.Groups;
 using FedActors.Analyses.Tables;
+using FedActors.Core.Results;
 using FedActors.Protocol.Faults;
 
-namespace FedActors.Analyses.FineGray;
+namespace FedActors.Analyses.Families;
 
-/// <summary><c>family = fine-gray</c>: turns patients into the rows of a weighted Cox model.</summary>
-internal sealed class Subdistribution : ModelForm
+/// <summary><c>family = fine-gray</c>.</summary>
+internal sealed class FineGrayFamily : RegressionFamily
+{
+    public override string Name => "fine-gray";
+
+    public override ModelForm Bind(Formula formula, FamilyKeys keys)
+    {
+        var outcome = SurvivalOutcome.Bind(formula);
+        var status = outcome.Event;
+        if (outcome.Start is not null)
+            throw formula.Refuse("A Fine-Gray model cannot have entry times.", "Write Surv(days, status).");
+        if (status.Levels.Length < 3)
+            throw formula.Refuse($"'{status.Name}' has no competing cause.", "Set family = cox.");
+        var cause = status.Levels.IndexOf(keys.Etype ?? "");
+        if (cause < 1)
+            throw SettingFault.Refuse(keys.Etype is null ? InputFaults.MissingKey : InputFaults.UnknownName, "etype",
+                $"The job names no cause of '{status.Name}'. Its first value means censored.",
+                $"Write etype with one of: {string.Join(", ", status.Levels.Skip(1))}.");
+        var name = $"{status.Name} == {Syntax.QuoteText(keys.Etype!)}";
+        var ofCause = outcome with { Event = status.Test(level => level == cause) with { Name = name } };
+        return new Subdistribution(formula, ofCause, status, cause, keys.IsBreslow);
+    }
+}
+
+/// <summary>Turns patients into the rows of a weighted Cox model.</summary>
+/// <param name="outcome">Its event is the cause.</param>
+/// <param name="cause">A level of the status.</param>
+internal sealed class Subdistribution(
+    Formula formula, SurvivalOutcome outcome, Expression status, int cause, bool isBreslow)
+    : CoxForm(formula, outcome, isBreslow)
 {
     // Every time is at least 0.
     private const double Beginning = -1;
 
-    private readonly Expression _status;
-    private readonly int _cause;
-
-    /// <param name="cause">The value of <c>etype</c>.</param>
-    /// <exception cref="FaultException">The outcome has no such cause, or has entry times.</exception>
-    public Subdistribution(Formula formula, string? cause)
-    {
-        var outcome = SurvivalOutcome.Bind(formula);
-        _status = outcome.Event;
-        if (outcome.Start is not null)
-            throw formula.Refuse("A Fine-Gray model cannot have entry times.", "Write Surv(days, status).");
-        if (_status.Levels.Length < 3)
-            throw formula.Refuse($"'{_status.Name}' has no competing cause.", "Set family = cox.");
-        _cause = _status.Levels.IndexOf(cause ?? "");
-        if (_cause < 1)
-            throw SettingFault.Refuse(cause is null ? InputFaults.MissingKey : InputFaults.UnknownName, "etype",
-                $"The job names no cause of '{_status.Name}'. Its first value means censored.",
-                $"Write etype with one of: {string.Join(", ", _status.Levels.Skip(1))}.");
-        var name = $"{_status.Name} == {Syntax.QuoteText(cause!)}";
-        Survival = outcome with { Event = _status.Test(level => level == _cause) with { Name = name } };
-    }
-
-    public override string Name => "a Fine-Gray model";
-
+    public override string Title => "a Fine-Gray model";
     public override string Ratio => "subdistribution hazard ratio";
+    public override string? InverseLink => null;
+    public override StandardErrors RobustErrors => StandardErrors.Cluster;
+    public override bool NeedsSingleRows => true;
 
-    public override SurvivalOutcome Survival { get; }
+    public override ModelOptions Options => ModelOptions.Offsets | ModelOptions.Strata | ModelOptions.HospitalStrata
+        | ModelOptions.RobustErrors | ModelOptions.Subgroups | ModelOptions.Ties | ModelOptions.Cause;
 
-    public override string NameOutcome(Labels labels) => labels.NameGroup(_status, _cause);
+    public override string NameOutcome(Design design, Labels labels) => labels.NameGroup(status, cause);
 
     public override void AddTo(Selection selection)
     {
-        selection.Need("formula", _status);
-        selection.Count(new Grouping("formula", new Variable(_status)));
+        base.AddTo(selection);
+        selection.Need("formula", status);
+        selection.Count(new Grouping("formula", new Variable(status)));
     }
 
     public override IEnumerable<string> Describe(Design design) =>
     [
-        $"The event is the value {_status.Levels[_cause]} of '{_status.Name}'. The value {_status.Levels[0]} means "
+        $"The event is the value {status.Levels[cause]} of '{status.Name}'. The value {status.Levels[0]} means "
             + "censored, and all other values compete. Each hospital estimated its own distribution of censoring.",
+        .. base.Describe(design),
     ];
 
-    public override PatientTable Expand(PatientTable rows, Records records)
+    // The likelihood of split rows depends on how they are split.
+    public override JobResult AddStatistics(JobResult result, FinishedFit finished) => result;
+
+    public override PatientTable Expand(PatientTable rows, Records records, Design design, StandardErrors errors)
     {
-        var pieces = ListPieces(rows.Outcomes.Times.ToArray(), _status.Evaluate(records)).ToList();
+        var pieces = ListPieces(rows.Outcomes.Times.ToArray(), status.Evaluate(records)).ToList();
         var values = new double[checked(pieces.Count * rows.Features)];
         foreach (var (place, piece) in pieces.Index())
             rows.Row(piece.Record).CopyTo(values.AsSpan(place * rows.Features));
@@ -90,7 +106,7 @@ internal sealed class Subdistribution : ModelForm
         {
             before[tie.Key] = share;
             later -= tie.Count();
-            var censored = tie.Count(cause => cause == 0);
+            var censored = tie.Count(level => level == 0);
             share *= censored == 0 ? 1 : (double)later / (later + censored);
         }
         return before;
@@ -100,12 +116,12 @@ internal sealed class Subdistribution : ModelForm
     {
         var followed = EstimateFollowUp(times, causes);
         // A weight only matters at the times of events, and stays the same until somebody is censored.
-        double[] ends = [.. times.Where((_, i) => causes[i] == _cause).GroupBy(
+        double[] ends = [.. times.Where((_, i) => causes[i] == cause).GroupBy(
             time => followed[time], (_, same) => same.Max()).Order()];
         foreach (var (record, time) in times.Index())
         {
             yield return new Piece(record, Beginning, time, Weight: 1);
-            if (causes[record] == 0 || causes[record] == _cause)
+            if (causes[record] == 0 || causes[record] == cause)
                 continue;
             var start = time;
             foreach (var end in ends.Where(end => end > time))

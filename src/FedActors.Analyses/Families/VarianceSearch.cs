@@ -14,7 +14,7 @@ using FedActors.Core.Results;
 using FedActors.Core.Steps;
 using FedActors.Core.VectorCodes;
 
-namespace FedActors.Analyses.Mixed;
+namespace FedActors.Analyses.Families;
 
 /// <summary>Follows the plain fit of a linear regression, and replaces its estimates.</summary>
 internal sealed class VarianceSearch(FormulaFit main, bool isRestricted) : IAnalysis
@@ -108,7 +108,7 @@ internal sealed class VarianceSearch(FormulaFit main, bool isRestricted) : IAnal
         {
             _fit = fit;
             _columns = fit.Search!.Point.Length;
-            _rows = fit.Final!.Sums.Derivatives.Rows;
+            _rows = fit.Final!.Derivatives.Rows;
             var triangle = PackedUpper.Length(_columns + 1);
             _products = totals[2..(2 + triangle)];
             var falls = totals[(2 + triangle)..];                               // minus their slopes
@@ -168,14 +168,11 @@ internal sealed class VarianceSearch(FormulaFit main, bool isRestricted) : IAnal
                 .SelectMany(i => Enumerable.Range(i, _columns - i).Select(j => Read(i, j)));
             var sums = new Derivatives(
                 _rows, _squares / 2 * (_rows - _rank) / _freedom, new double[_columns], [.. hessian]);
+            double[] point = [.. _fit.Search!.Point.Zip(_change, (plain, change) => plain + change)];
             return _fit with
             {
-                Search = _fit.Search! with
-                {
-                    Point = [.. _fit.Search.Point.Zip(
-                    _change, (plain, change) => plain + change)]
-                },
-                Final = _fit.Final! with { Sums = new FitSums(sums, ScoreProducts: []) },
+                Search = _fit.Search with { Point = point },
+                Final = _fit.Final! with { Derivatives = sums },
             };
         }
 

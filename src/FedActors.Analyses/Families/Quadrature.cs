@@ -8,18 +8,20 @@
 using System.Collections.Immutable;
 using System.Numerics.Tensors;
 using FedActors.Analyses.Fits;
-using FedActors.Analyses.Models;
 using FedActors.Analyses.Numerics;
 using FedActors.Analyses.Tables;
 using FedActors.Core.Numerics;
 using MathNet.Numerics.LinearAlgebra;
 
-namespace FedActors.Analyses.Mixed;
+namespace FedActors.Analyses.Families;
 
 /// <summary>The likelihood of a binomial or Poisson model with a random intercept. The rows of one call are those of
 /// one hospital. The last parameter is the deviation of the intercepts, and its sign means nothing.</summary>
-/// <param name="points">Of the quadrature. One point gives Laplace's approximation.</param>
-internal sealed class Quadrature(Family family, int columns, int points) : ILikelihood
+/// <param name="Plain">The model without a random intercept. Its link is canonical.</param>
+/// <param name="VarianceSlope">The derivative of the variance by the mean.</param>
+/// <param name="Points">Of the quadrature. One point gives Laplace's approximation.</param>
+internal sealed record Quadrature(GlmLikelihood Plain, Func<double, double> VarianceSlope, int Points)
+    : Likelihood(Plain.Columns, Plain.Intercept)
 {
     private const double FirstDeviation = 0.5;
 
@@ -28,17 +30,21 @@ internal sealed class Quadrature(Family family, int columns, int points) : ILike
 
     private const double LeastPivot = 1e-9;
 
-    public int Parameters => columns + 1;
+    public override int Parameters => Columns + 1;
 
-    public double[] Begin(double[] start, ColumnMoments moments) => [.. start, FirstDeviation];
+    public override NullShare ShareNullModel(double outcome, double offset) => Plain.ShareNullModel(outcome, offset);
 
-    public Derivatives Differentiate(PatientTable rows, double[] point)
+    public override bool CanFit(double outcomeMean) => Plain.CanFit(outcomeMean);
+
+    public override double[] Begin(ColumnMoments moments) => [.. Plain.Begin(moments), FirstDeviation];
+
+    public override Derivatives Differentiate(PatientTable rows, double[] point)
     {
         var nodes = ListNodes();
         var hessian = new double[PackedUpper.Length(Parameters)];
         if (rows.Rows == 0)
             return new Derivatives(0, 0, new double[Parameters], hessian);
-        double[] scores = [.. Enumerable.Range(0, rows.Rows).Select(row => rows.Score(row, point.AsSpan(0, columns)))];
+        double[] scores = [.. Enumerable.Range(0, rows.Rows).Select(row => rows.Score(row, point.AsSpan(0, Columns)))];
         var outcomes = rows.Labels.ToArray();
         for (var k = 0; k < Parameters; k++)
         {
@@ -46,26 +52,27 @@ internal sealed class Quadrature(Family family, int columns, int points) : ILike
             foreach (var (j, value) in Project(rows, [.. change]).Index())
                 hessian[PackedUpper.Locate(Parameters, j, k)] += value / (j == k ? 2 * Nudge : 4 * Nudge);
         }
-        var (loss, slopes) = Integrate(columns, 0);
-        return new Derivatives(rows.Rows, loss - outcomes.Sum(family.Saturate), Project(rows, slopes), hessian);
+        var (loss, slopes) = Integrate(Columns, 0);
+        var saturated = outcomes.Sum(Plain.Distribution.Saturate);
+        return new Derivatives(rows.Rows, loss - saturated, Project(rows, slopes), hessian);
 
         Integral Integrate(int parameter, double change)
         {
-            if (parameter == columns)
-                return new Hospital(family, outcomes, scores, point[^1] + change).Integrate(nodes);
+            if (parameter == Columns)
+                return new Hospital(this, outcomes, scores, point[^1] + change).Integrate(nodes);
             double[] moved = [.. scores.Select((score, row) => score + change * rows.Row(row)[parameter])];
-            return new Hospital(family, outcomes, moved, point[^1]).Integrate(nodes);
+            return new Hospital(this, outcomes, moved, point[^1]).Integrate(nodes);
         }
     }
 
     // The loss is convex in the slopes, but not in the deviation. That then moves by half its size, or a little.
-    public Derivatives Stabilise(Derivatives totals, double[] point)
+    public override Derivatives Stabilise(Derivatives totals, double[] point)
     {
-        if (new Cholesky(totals.ReadCurvature, Enumerable.Range(0, Parameters), LeastPivot).Kept.Contains(columns))
+        if (new Cholesky(totals.ReadCurvature, Enumerable.Range(0, Parameters), LeastPivot).Kept.Contains(Columns))
             return totals;
         double[] hessian = [.. totals.Hessian];
-        for (var k = 0; k < columns; k++)
-            hessian[PackedUpper.Locate(Parameters, k, columns)] = 0;
+        for (var k = 0; k < Columns; k++)
+            hessian[PackedUpper.Locate(Parameters, k, Columns)] = 0;
         var step = Math.Max(Math.Abs(point[^1]) / 2, FirstDeviation / 100);
         hessian[^1] = Math.Max(Math.Abs(totals.Gradient[^1]) / step, LeastPivot);
         return totals with { Hessian = hessian };
@@ -74,7 +81,7 @@ internal sealed class Quadrature(Family family, int columns, int points) : ILike
     // From the slopes by each row's score, and then by the deviation, to those by the parameters.
     private double[] Project(PatientTable rows, double[] slopes)
     {
-        var gradient = new double[columns];
+        var gradient = new double[Columns];
         for (var row = 0; row < rows.Rows; row++)
             TensorPrimitives.MultiplyAdd(rows.Row(row), slopes[row], gradient, gradient);
         return [.. gradient, slopes[^1]];
@@ -84,7 +91,7 @@ internal sealed class Quadrature(Family family, int columns, int points) : ILike
     private Node[] ListNodes()
     {
         var jacobi = Matrix<double>.Build.Dense(
-            points, points, (i, j) => Math.Abs(i - j) == 1 ? Math.Sqrt(Math.Max(i, j)) : 0);
+            Points, Points, (i, j) => Math.Abs(i - j) == 1 ? Math.Sqrt(Math.Max(i, j)) : 0);
         var parts = jacobi.Evd(Symmetricity.Symmetric);
         return [.. parts.EigenValues.Select((value, k) => new Node(value.Real, Math.Pow(parts.EigenVectors[0, k], 2)))];
     }
@@ -99,7 +106,7 @@ internal sealed class Quadrature(Family family, int columns, int points) : ILike
     /// <param name="Bends">The slope of each row's curvature.</param>
     private sealed record Slice(double Value, double[] Residuals, double[] Curvatures, double[] Bends);
 
-    private sealed class Hospital(Family family, double[] outcomes, double[] scores, double deviation)
+    private sealed class Hospital(Quadrature model, double[] outcomes, double[] scores, double deviation)
     {
         private const int MostSteps = 200;
         private const double Tolerance = 1e-12;
@@ -165,13 +172,12 @@ internal sealed class Quadrature(Family family, int columns, int points) : ILike
             var value = intercept * intercept / 2;
             for (var row = 0; row < scores.Length; row++)
             {
-                var (loss, residual, curvature) = family.Evaluate(outcomes[row], scores[row] + deviation * intercept);
+                var score = scores[row] + deviation * intercept;
+                var (loss, residual, curvature) = model.Plain.Distribution.Evaluate(outcomes[row], score);
                 value += loss;
                 slice.Residuals[row] = residual;
                 slice.Curvatures[row] = curvature;
-                slice.Bends[row] = family is Family.Binomial
-                    ? curvature * (1 - 2 * (outcomes[row] + residual))
-                    : curvature;
+                slice.Bends[row] = curvature * model.VarianceSlope(outcomes[row] + residual);
             }
             return slice with { Value = value };
         }

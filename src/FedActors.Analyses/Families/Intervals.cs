@@ -10,7 +10,7 @@ using FedActors.Analyses.Groups;
 using FedActors.Analyses.Tables;
 using FedActors.Protocol.Faults;
 
-namespace FedActors.Analyses.FormulaFits;
+namespace FedActors.Analyses.Families;
 
 /// <summary>The term that gives each interval of time its own hazard. Follow-up ends at the last time.</summary>
 internal sealed class Intervals

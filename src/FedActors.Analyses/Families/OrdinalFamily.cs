@@ -7,30 +7,41 @@ using System.Numerics.Tensors;
 using FedActors.Analyses.Fits;
 using FedActors.Analyses.FormulaFits;
 using FedActors.Analyses.Formulas;
-using FedActors.Analyses.Models;
+using FedActors.Analyses.Groups;
 using FedActors.Analyses.Numerics;
 using FedActors.Analyses.Tables;
 using FedActors.Core.Numerics;
 
-namespace FedActors.Analyses.Classes;
+namespace FedActors.Analyses.Families;
 
 /// <summary><c>family = ordinal</c>.</summary>
-internal sealed class Ordinal : ClassForm
+internal sealed class OrdinalFamily : RegressionFamily
 {
-    /// <inheritdoc cref="ClassForm(Formula)"/>
-    public Ordinal(Formula formula)
-        : base(formula)
+    public override string Name => "ordinal";
+
+    public override ModelForm Bind(Formula formula, FamilyKeys keys)
     {
         if (!formula.HasIntercept)
             throw formula.Refuse("The thresholds take the place of the intercept.", "Remove the -1 or the 0.");
+        return new OrdinalForm(formula);
     }
+}
 
-    public override string Name => "a proportional-odds logistic regression";
+/// <summary>A proportional-odds model, bound to a formula.</summary>
+internal sealed class OrdinalForm(Formula formula) : ClassForm(formula)
+{
+    public override string Title => "a proportional-odds logistic regression";
+    public override ModelOptions Options => ModelOptions.Usual | ModelOptions.Penalty;
+    public override InterceptKind Intercept => InterceptKind.Thresholds;
 
-    public override string Ratio => "odds ratio";
+    public override Likelihood CreateLikelihood(Design design) =>
+        new ProportionalOdds(design.Columns.Length, ListClasses(design));
 
-    public override ILikelihood CreateLikelihood(Design design) =>
-        new Likelihood(design.Columns.Length, ListClasses(design));
+    // The checks take an ordered outcome as a number. Its middle classes differ between hospitals by nature.
+    public override void DeclareOutcome(Selection selection) => selection.Outcome = Outcome with { Levels = [] };
+
+    public override string NameOutcome(Design design, Labels labels) =>
+        $"{labels.Name(Outcome)} (towards {labels.NameLevel(Outcome, ListClasses(design)[^1])})";
 
     public override IEnumerable<Coefficient> ListCoefficients(Design design, List<Coefficient> columns, Labels labels)
     {
@@ -50,36 +61,36 @@ internal sealed class Ordinal : ClassForm
     ];
 
     /// <summary>The slopes come first, and then the thresholds.</summary>
-    private sealed class Likelihood(int columns, ImmutableArray<int> classes) : RowLikelihood
+    private sealed record ProportionalOdds(int Columns, ImmutableArray<int> Classes)
+        : RowLikelihood(Columns, InterceptKind.Thresholds)
     {
-        private static readonly Family.Binomial Logistic = new();
+        private static readonly BinomialDistribution Logistic = new();
 
-        public override int Parameters => columns + Thresholds;
+        public override int Parameters => Columns + Thresholds;
 
-        private int Thresholds => classes.Length - 1;
+        private int Thresholds => Classes.Length - 1;
 
         // All classes are equally likely at the mean offset.
-        public override double[] Begin(double[] start, ColumnMoments moments) =>
-            [.. start, .. Enumerable.Range(1, Thresholds).Select(
-                k => PortableMath.Log((double)k / (classes.Length - k)) + moments.MeanOffset)];
+        public override double[] Begin(ColumnMoments moments) =>
+            [.. new double[Columns], .. Enumerable.Range(1, Thresholds).Select(
+                k => PortableMath.Log((double)k / (Classes.Length - k)) + moments.MeanOffset)];
 
-        public override Contrast[] ListTerms(Contrast[] slopes, ColumnMoments moments)
+        public override Contrast[] ListTerms(Contrast[] ofColumns, ColumnMoments moments)
         {
-            var shifts = moments.Centres.Select((centre, k) => new Contrast.Part(k, centre / moments.Scales[k]));
-            var thresholds = Enumerable.Range(columns, Thresholds)
-                .Select(own => new Contrast("", [new(own, 1), .. shifts]) { IsIntercept = true });
-            return [.. slopes, .. thresholds];
+            var thresholds = Enumerable.Range(Columns, Thresholds)
+                .Select(own => Contrast.Shift(new Contrast.Part(own, 1), moments, sign: 1));
+            return [.. ofColumns, .. thresholds];
         }
 
         // Thresholds in the wrong order give no finite loss, so the search halves its step.
         protected override double AddRow(
             PatientTable rows, int row, double[] point, double[] gradient, double[] hessian)
         {
-            var rank = classes.IndexOf((int)rows.Labels[row]);
+            var rank = Classes.IndexOf((int)rows.Labels[row]);
             var weight = rows.GetWeight(row);
-            var score = rows.Score(row, point.AsSpan(0, columns));
-            var upper = rank < Thresholds ? point[columns + rank] - score : double.PositiveInfinity;
-            var lower = rank > 0 ? point[columns + rank - 1] - score : double.NegativeInfinity;
+            var score = rows.Score(row, point.AsSpan(0, Columns));
+            var upper = rank < Thresholds ? point[Columns + rank] - score : double.PositiveInfinity;
+            var lower = rank > 0 ? point[Columns + rank - 1] - score : double.NegativeInfinity;
 
             // The chance is F(upper) (1 - F(lower)) (1 - exp(lower - upper)). Each factor keeps its digits.
             var loss = 0.0;
@@ -90,9 +101,9 @@ internal sealed class Ordinal : ClassForm
             if (rank > 0 && rank < Thresholds)
             {
                 var widening = new double[Parameters];
-                widening[columns + rank] = 1;
-                widening[columns + rank - 1] = -1;
-                loss += AddPart(EvaluateWidth(point[columns + rank] - point[columns + rank - 1]), widening);
+                widening[Columns + rank] = 1;
+                widening[Columns + rank - 1] = -1;
+                loss += AddPart(EvaluateWidth(point[Columns + rank] - point[Columns + rank - 1]), widening);
             }
             return loss;
 
@@ -115,7 +126,7 @@ internal sealed class Ordinal : ClassForm
         {
             var slopes = new double[Parameters];
             TensorPrimitives.Negate(inputs, slopes);
-            slopes[columns + threshold] = 1;
+            slopes[Columns + threshold] = 1;
             return slopes;
         }
     }

@@ -1,0 +1,50 @@
+using System.Collections.Immutable;
+using FedActors.Analyses.FormulaFits;
+using FedActors.Analyses.Formulas;
+using FedActors.Analyses.Groups;
+using FedActors.Analyses.NoisyFits;
+using FedActors.Analyses.NoisySums;
+using FedActors.Protocol.Faults;
+
+namespace FedActors.Analyses.Families;
+
+/// <summary>The keys of a job that only some families read. A key that the job leaves out is null, or empty.</summary>
+internal sealed record FamilyKeys
+{
+    public ImmutableArray<double> Times { get; init; } = [];
+    public string? Etype { get; init; }
+    public bool IsBreslow { get; init; }
+    public bool Firth { get; init; }
+    public int? Nagq { get; init; }
+    public bool? Reml { get; init; }
+}
+
+/// <summary>A value of the key <c>family</c>. <see cref="FamilyCatalog"/> finds each class that derives from this one.
+/// For a generalised linear model, derive from <see cref="GlmFamily"/>.</summary>
+internal abstract class RegressionFamily
+{
+    /// <summary>The name in job files, in lower case.</summary>
+    public abstract string Name { get; }
+
+    /// <summary>The family for one formula.</summary>
+    /// <exception cref="FaultException">FA-1070: the outcome does not suit the family.</exception>
+    public abstract ModelForm Bind(Formula formula, FamilyKeys keys);
+
+    /// <summary>The fault of a job with noise, unless the family is an <see cref="IProvenWithNoise"/>.</summary>
+    public virtual FaultException RefuseNoise() => NoiseFaults.RefuseUnproven(
+        "family", $"the family {Name}", "Make the outcome yes or no, and write family = binomial.");
+}
+
+/// <summary>A family whose fit with noise has a proof. See NoisyFits.md.</summary>
+internal interface IProvenWithNoise
+{
+    /// <summary>Adds the values and rules of the outcome. No rule may end the job.</summary>
+    /// <exception cref="FaultException">FA-1070: the declared range of the outcome does not suit.</exception>
+    void SelectOutcome(FormulaModel model, Selection selection) => selection.Need("formula", model.Outcome);
+
+    /// <inheritdoc cref="SelectOutcome" path="/exception"/>
+    INoisyFamily CreateNoisy(FormulaModel model);
+
+    /// <summary>What may help if the noise hides all coefficients; null if the family knows nothing.</summary>
+    string? AdviseOnNoise(FormulaModel model) => "If the outcome has a long tail, cap it with pmin().";
+}
