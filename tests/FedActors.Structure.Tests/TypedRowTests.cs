@@ -73,7 +73,7 @@ public sealed class TypedRowTests
             BaseObjectCreationExpressionSyntax => IsUntyped(model.GetTypeInfo(node).Type),
             SimpleNameSyntax { Identifier.Text: "FindTable" or "FindCurve" or "Rows" or "Points" } =>
                 IsUntypedMember(model.GetSymbolInfo(node).Symbol),
-            VarPatternSyntax { Designation: ParenthesizedVariableDesignationSyntax }
+            ParenthesizedVariableDesignationSyntax { Parent: VarPatternSyntax }
                 or RecursivePatternSyntax { PositionalPatternClause: not null } =>
                 IsUntyped((model.GetOperation(node) as IPatternOperation)?.NarrowedType),
             AssignmentExpressionSyntax { Left: DeclarationExpressionSyntax or TupleExpressionSyntax } assignment =>
