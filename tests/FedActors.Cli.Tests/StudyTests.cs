@@ -226,7 +226,7 @@ public sealed class StudyTests
     {
         Simulate("--set", $"job.data.query=SELECT range // 8 AS patient, 'h' || patient % 3 AS hospital, patient % 41 AS age, "
             + $"patient < {treated} AS drug, hash(range) % 2 = 0 AS ill, patient > 150 AS held_out FROM range(1600)");
-        Assert.That(Summary("")["warnings"]!.ToJsonString().Contains("Fewer than 10 patients"), Is.EqualTo(warns));
+        Assert.That(Summary("")["warnings"]!.ToJsonString().Contains("FA-4065"), Is.EqualTo(warns));
     }
 
     private (int Exit, string Output, string Error) Further(params string[] options) => Fedactors.RunHere(
