@@ -33,7 +33,14 @@ internal sealed class TimeGrid
     public int Intervals => Times.Length;
 
     /// <summary>The interval that holds a time; <see cref="Intervals"/> beyond the last one.</summary>
-    public int Find(double time) => Times.BinarySearch(time) is var place and < 0 ? ~place : Times.IndexOf(time);
+    public int Find(double time) => Find(Times, time);
+
+    /// <summary>The first of ascending ends that is not before a time.</summary>
+    public static int Find(ImmutableArray<double> ends, double time)
+    {
+        var place = ends.BinarySearch(time);
+        return place < 0 ? ~place : place;
+    }
 
     public double GetStart(int interval) => interval == 0 ? 0 : Times[interval - 1];
 

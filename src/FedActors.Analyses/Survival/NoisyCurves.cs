@@ -4,6 +4,7 @@
 //  Error:    the delta method. A cell's variance is its count plus that of the noise. Without noise, this is
 //            Greenwood's formula.
 
+using FedActors.Analyses.Faults;
 using FedActors.Analyses.Formulas;
 using FedActors.Analyses.Groups;
 using FedActors.Analyses.NoisySums;
@@ -30,7 +31,8 @@ internal sealed class NoisyCurves
     public NoisyCurves(SurvivalJob survival)
     {
         _survival = survival;
-        _grid = survival.Grid ?? throw NoiseFaults.RefuseUnproven("times", "the log-rank test",
+        _grid = survival.Grid ?? throw NoiseFaults.RefuseUnproven(
+            "times", "times that the job chooses, or the log-rank test",
             "Write times = [30, 90, 180] for curves. A regression with family = piecewise-exponential tests a ratio.");
         if (survival.Formula.HasHospitalStrata || !survival.Formula.Strata.IsEmpty)
             throw NoiseFaults.RefuseUnproven("formula", "strata(), which only the log-rank test reads", "Remove it.");
@@ -47,7 +49,7 @@ internal sealed class NoisyCurves
     {
         var cells = new NoisyCells(_survival.Groups * GroupLength, _cohort.Read(Bind));
         var counts = new RepeatedSum(_cohort, "curves", CurvesOnGrid.Sums, _ => cells) { Longest = new(cells.Length) };
-        var limits = CurvesOnGrid.DescribeLimits(_survival);
+        var limits = CurvesOnGrid.DescribeLimits(_survival, _grid.Intervals);
         return
         [
             _cohort, _survival.Description, counts, new Publication(limits, Publish),
@@ -82,6 +84,12 @@ internal sealed class NoisyCurves
     // Noise can make a curve rise. Each point becomes the middle of the highest later value and the lowest earlier one.
     private static double Smooth(List<NoisyEstimate> curve, int k) =>
         (curve[k..].Max(point => point.Value) + curve[..(k + 1)].Min(point => point.Value)) / 2;
+
+    private static JobResult WarnOfRounding(JobResult result, double bias) => bias > CurvesOnGrid.VisibleBias
+        ? result.Warn(AnalysisFaults.AssumptionDoubtful, "Many patients are censored between two times of the grid. So "
+            + $"the survival can be too high by up to {NumberText.Above(100 * bias, 2)} percentage points. List more "
+            + "times.")
+        : result;
 
     private PatientNeed MeasureNeed(double noise) => new(
         "for a noise that is smaller than the sampling error at the last time",
@@ -125,7 +133,7 @@ internal sealed class NoisyCurves
                     + $"{NameTime(curve.Count)} on. Too few of its patients were observed for so long. List fewer or "
                     + "earlier times, include more patients, or raise privacy.epsilon.");
         }
-        return CurvesOnGrid.WarnOfRounding(NoisyEstimate.AddShares(result, named), bias).Explain(
+        return WarnOfRounding(NoisyEstimate.AddShares(result, named), bias).Explain(
             $"Survival was estimated by Kaplan-Meier from noisy counts. Each time was rounded up to a grid of "
             + $"{_grid.Intervals} times, and the curves were made monotone. The pointwise 95 % intervals (delta "
             + "method) include the noise. The numbers at risk contain noise, and the groups were not tested.");

@@ -1,4 +1,3 @@
-using System.Collections.Immutable;
 using FedActors.Analyses.Checks;
 using FedActors.Analyses.Faults;
 using FedActors.Analyses.Formulas;
@@ -12,8 +11,7 @@ using FedActors.Protocol.Faults;
 
 namespace FedActors.Analyses.Survival;
 
-/// <summary>The analysis <c>survival</c>: curves by group on a declared grid, and the log-rank test. See Survival.md.
-/// </summary>
+/// <summary>The analysis <c>survival</c>: curves by group, and the log-rank test. See Survival.md.</summary>
 internal sealed class SurvivalJob
 {
     private const int MostGroups = 50;
@@ -40,7 +38,7 @@ internal sealed class SurvivalJob
             throw NoiseFaults.RefuseUnproven("rmean", "a restricted mean", "Remove the key, and compare the curves.");
         if (_rmean is not null && Causes > 1)
             throw SettingFault.Forbid("rmean", "it needs one event, and no competing causes");
-        if (!settings.Times.IsEmpty || (_grouping.Variables.Length == 0 && _rmean is null))
+        if (!settings.Times.IsEmpty)
             Grid = new TimeGrid(settings.Times, Outcome.Time, Formula.Binder);
         Selection.Need("formula", Outcome);
         Selection.Need("formula", _grouping.Variables.Concat(Formula.Strata).Select(variable => variable.Value));
@@ -56,11 +54,8 @@ internal sealed class SurvivalJob
 
     public SurvivalOutcome Outcome { get; }
 
-    /// <summary>Null if the job asks only for the test.</summary>
+    /// <summary>The times to print. Null if the job chooses them.</summary>
     public TimeGrid? Grid { get; }
-
-    /// <summary>Ascending. Empty without a <see cref="Grid"/>.</summary>
-    public ImmutableArray<double> Times => Grid?.Times ?? [];
 
     public Selection Selection { get; } = new();
 
@@ -81,8 +76,7 @@ internal sealed class SurvivalJob
         yield return Cohort;
         yield return new CheckHospitals(Job, Cohort);
         yield return Description;
-        if (!Times.IsEmpty)
-            yield return new CurvesOnGrid(this);
+        yield return new CurvesOnGrid(this);
         if (Groups > 1)
             yield return new LogRank(this);
         if (_rmean is { } end)
@@ -170,8 +164,6 @@ internal sealed class SurvivalJob
         result = AddNames(result) with { Formula = Formula.Text };
         result = result.Explain(
             $"The time was '{Outcome.Time.Name}'. Patients with {NameCause(0)} counted as censored.");
-        if (Times.IsEmpty)
-            result = result.Explain("The job names no times, so it has no curves.");
         if (Groups == 1 && (Formula.HasHospitalStrata || !Formula.Strata.IsEmpty))
             result = result.Warn(AnalysisFaults.EstimateMissing,
                 "strata() only affects the test between groups, and this "

@@ -1,5 +1,6 @@
 using System.Xml.Linq;
 using FedActors.Analyses.Scoring;
+using FedActors.Core.Results;
 using FedActors.Protocol.Faults;
 using FedActors.Reports;
 using FedActors.Reports.Papers;
@@ -157,17 +158,25 @@ public sealed class PaperRulesTests
     }
 
     [Test]
-    public async Task A_coarse_grid_warns_and_a_daily_grid_does_not()
+    public async Task The_times_only_say_where_the_curve_is_printed()
     {
         const string Keys = "analysis = survival, formula = \"Surv(days, died) ~ 1\"";
 
         var coarse = await Paper.RunAsync($"{Keys}, times = [150, 300]");
         var daily = await Paper.RunAsync($"{Keys}, times = [{string.Join(", ", Enumerable.Range(1, 300))}]");
+        var chosen = await Paper.RunAsync(Keys);
 
-        var bias = coarse.Curves[0].Points[^1][1] - daily.Curves[0].Points[^1][1];
-        Assert.That(bias, Is.GreaterThan(0.01));
-        Assert.That(coarse.Warnings.Single().Text, Does.Contain("can be too high"));
-        Assert.That(daily.Warnings, Is.Empty);
+        static double[] Read(JobResult result) => [.. result.Curves[0].Points.Single(point => point[0] == 300).Take(5)];
+        Assert.That(Read(coarse), Is.EqualTo(Read(daily)).And.EqualTo(Read(chosen)));
+        Assert.That(coarse.Warnings.Concat(daily.Warnings).Concat(chosen.Warnings), Is.Empty);
+    }
+
+    [Test]
+    public async Task A_curve_warns_if_many_patients_are_censored_within_its_steps()
+    {
+        var result = await Paper.RunAsync("analysis = survival, formula = \"Surv(days / 200, died) ~ 1\", times = [1]");
+
+        Assert.That(result.Warnings.Single().Text, Does.Contain("can be off"));
     }
 
     [Test]

@@ -112,16 +112,18 @@ add("cox by hospital", 'analysis = regression, family = cox, formula = "Surv(day
   c(named(own[1, ], "by-hospital/armB", colnames(own), "estimate"), named(own[2, ], "by-hospital/armB", colnames(own), "standardError")))
 
 grid <- c(30, 90, 200, 300); d$rounded <- c(grid, 999)[findInterval(d$days, grid, left.open = TRUE) + 1]
-s <- summary(survfit(Surv(rounded, died) ~ arm + smokes, d), times = grid); group <- trimws(as.character(s$strata))
+s <- summary(survfit(Surv(days, died) ~ arm + smokes, d), times = grid, extend = TRUE); group <- trimws(as.character(s$strata))
+# At risk are those who enter the interval that ends at a printed time.
+s$n.risk <- summary(survfit(Surv(rounded, died) ~ arm + smokes, d), times = grid, extend = TRUE)$n.risk
 t <- survdiff(Surv(days, died) ~ arm + smokes + strata(hospital, sex), d)
-# A point needs five patients who are observed until its time.
-is_seen <- mapply(function(g, time) sum(paste0("arm=", d$arm, ", smokes=", d$smokes) == g & d$days >= time) >= 5, group, s$time)
+# A point needs a patient who is observed until its time.
+is_seen <- mapply(function(g, time) sum(paste0("arm=", d$arm, ", smokes=", d$smokes) == g & d$days >= time) >= 1, group, s$time)
 s <- lapply(unclass(s)[c("surv", "lower", "upper", "n.risk", "time")], `[`, is_seen); group <- group[is_seen]
 add("curves of six groups", 'analysis = survival, formula = "Surv(days, died) ~ arm + smokes + strata(sex)", times = [30, 90, 200, 300]',
   c(named(s$surv, "survival", group, s$time, "survival"), named(s$lower, "survival", group, s$time, "low"),
     named(s$upper, "survival", group, s$time, "high"), named(s$n.risk, "survival", group, s$time, "atRisk"),
     named(c(t$chisq, t$pvalue), "tests/log-rank", c("statistic", "p"))))
-s <- summary(survfit(Surv(rounded, factor(cause)) ~ 1, d), times = grid)
+s <- summary(survfit(Surv(days, factor(cause)) ~ 1, d), times = grid)
 add("incidence of all patients", 'analysis = survival, formula = "Surv(days, cause) ~ 1", times = [30, 90, 200, 300]',
   c(named(s$pstate[, 3], "incidence/all; cause=2", grid, "incidence"), named(s$lower[, 3], "incidence/all; cause=2", grid, "low")))
 add("test of one cause", 'analysis = survival, formula = "Surv(days, cause) ~ I(age >= 70)"',
