@@ -34,7 +34,7 @@ class Analyses(ABC):
         return self.glm(formula, "cox", **keys)
 
     def survfit(self, formula: str, times: Optional[Sequence[float]] = None, **keys: Any) -> Result:
-        """Gives Kaplan-Meier curves at these times, and the log-rank test. Without times, it gives only the test."""
+        """Gives Kaplan-Meier curves at these times, and the log-rank test. Without times, the job chooses them."""
         return self._ask({"analysis": "survival", "formula": formula, "times": times}, keys)
 
     def table_one(self, inputs: Optional[Sequence[str]] = None, by: Optional[str] = None, **keys: Any) -> Result:

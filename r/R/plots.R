@@ -3,8 +3,7 @@
 plot.fa_result <- function(x, which = 1, ...) {
   figures <- stats::setNames(x$figures, vapply(x$figures, `[[`, "", "name"))
   if (length(figures) == 0) {
-    hint <- if (x$json$analysis == "survival") "Give the curves their times." else "See report.html in its folder."
-    refuse("This result has no figure. ", hint)
+    refuse("This result has no figure. See report.html in its folder.")
   }
   figure <- figures[which][[1]] %||% refuse("The figures are: ", paste(names(figures), collapse = ", "), ".")
   if (is.null(figure$rows)) draw_chart(figure, ...) else draw_forest(figure, ...)

@@ -28,7 +28,7 @@ fa_run(job, study)
     \code{privacy = list(mode = "patient-distributed", epsilon = 1)}.}
   \item{weights}{A column. Also give \code{weights_are}: \code{"frequency"}, \code{"sampling"} or \code{"precision"}.}
   \item{subset}{A condition on the columns, such as \code{age >= 80}.}
-  \item{times}{The times of the curves. Without them, the job gives only the log-rank test.}
+  \item{times}{The times at which the curves are printed. Without them, the job chooses its own.}
   \item{inputs}{The names of the columns, or a formula such as \code{~ age + sex | arm}. Default: all columns.}
   \item{by}{The column whose values are the groups.}
   \item{model}{The result whose model is tested. Or give \code{target} and \code{prediction} to test a score.}

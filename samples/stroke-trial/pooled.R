@@ -21,9 +21,6 @@ ratios <- function(formula, rows = d) {
 ratios(dependent ~ aspirin + heparin + I(age / 10) + sex + I(sbp / 10) + conscious + hospital)
 ratios(ischaemic14 ~ heparin * fibrillation)
 ratios(I(ischaemic14 | haemorrhagic14) ~ aspirin + I(age >= 80) + cut(delay, c(0, 12, 24, 48), include.lowest = TRUE), subset(d, conscious != "U"))
-grid <- c(7, 14, 21, 30, 45, 60, 75, 90, 105, 120, 135, 150, 165, 180)
-d$rounded <- c(grid, Inf)[findInterval(d$days, grid, left.open = TRUE) + 1]
-print(summary(survfit(Surv(pmin(rounded, 181), died) ~ aspirin, d), times = 180)$surv)
 print(summary(survfit(Surv(days, died) ~ aspirin, d), times = 180)$surv)
 print(survdiff(Surv(days, died) ~ aspirin + strata(hospital), d)$chisq)
 known <- d[!is.na(d$dependent), ]

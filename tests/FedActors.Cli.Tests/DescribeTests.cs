@@ -1,6 +1,4 @@
-using System.Text.Json;
 using System.Text.Json.Nodes;
-using FedActors.Analyses.Describe;
 
 namespace FedActors.Cli.Tests;
 
@@ -72,41 +70,15 @@ public sealed class DescribeTests
         Assert.That(Described("analysis = describe", "40 + range % 9 * 7 AS x", 12)["columns"]![0]!["quantiles"]!
             .AsArray().Select(quantile => quantile is null), Is.EqualTo((bool[])[true, false, false, false, true]));
 
-    // In each year, 20 patients die and 20 leave.
-    [TestCase("")]
-    [TestCase(", inputs = [years]")]
-    public void Survival_in_whole_years_is_that_of_Kaplan_and_Meier(string inputs)
-    {
-        var curve = Described(Survival + inputs, "1 + range % 5 AS years, range % 2 = 0 AS died", 200)["survival"]!;
-        var after = curve["times"]!.AsArray().Zip(curve["survival"]!.AsArray(), (time, share) => ((double)time!, (double)share!));
-        Assert.That(after.Last(step => step.Item1 <= 2).Item2, Is.EqualTo(180 / 200.0 * 140 / 160).Within(1e-12));
-    }
-
     [Test]
-    public void Survival_with_times_that_are_tied_at_visits_is_that_of_Kaplan_and_Meier([Values(42, 90, 365)] int days)
+    public void A_time_and_an_event_are_refused_with_the_job_that_gives_their_curve()
     {
-        var curve = Described(Survival, $"{days} * (1 + range % 5) AS years, range % 2 = 0 AS died", 200)["survival"]!
-            .Deserialize<SurvivalCurve>(JsonSerializerOptions.Web)!;
-        Assert.That(curve.ShareAt(2 * days - 1), Is.EqualTo(180 / 200.0).Within(1e-12));
-        Assert.That(curve.ShareAt(2 * days), Is.EqualTo(180 / 200.0 * 140 / 160).Within(1e-12));
+        var (exit, output, error) = DescribeMadeUp(
+            "analysis = describe, target { time = years, event = died }", "range AS years, range % 2 AS died", 200);
+
+        Assert.That(exit, Is.EqualTo(2));
+        Assert.That(output + error, Does.Contain("analysis = survival").And.Contain("Surv(years, died) ~ 1"));
     }
-
-    [Test]
-    public void Patients_with_the_time_0_count_exactly_and_a_patient_is_observed_until_the_own_time()
-    {
-        var curve = Described(Survival, "range % 5 AS years, range % 2 = 0 AS died", 200)["survival"]!
-            .Deserialize<SurvivalCurve>(JsonSerializerOptions.Web)!;
-        Assert.That(curve.ShareAt(0), Is.EqualTo(0.9).Within(1e-12));
-        Assert.That((curve.AtRiskAt(0), curve.AtRiskAt(2)), Is.EqualTo((200, 120)));
-    }
-
-    [TestCase("1 + range AS years, 1 + range % 2 AS died", "other values than true and false")]
-    [TestCase("1 + range AS years, if(range % 2 = 0, 'dead', 'alive') AS died", "other values than true and false")]
-    [TestCase("0 AS years, range % 2 AS died", "is 0 for all patients")]
-    public void A_survival_curve_needs_an_event_of_yes_or_no_and_a_time(string columns, string why) =>
-        Assert.That(DescribeMadeUp(Survival, columns, 200).Output, Does.Contain(why));
-
-    private const string Survival = "analysis = describe, target { time = years, event = died }";
 
     private (int Exit, string Output, string Error) Describe(string job, params string[] options) =>
         Fedactors.RunHere(["simulate", job, "--set", "job.analysis=describe", "--out", _folder, .. options]);

@@ -29,7 +29,7 @@ public sealed class PatientsPageTests
             {
                 KnownByTarget = [110, 90],
             },
-        ], null)
+        ])
     {
         Target = "malignant",
     };

@@ -32,7 +32,8 @@ test_that("curves have the figures of survfit, and can be drawn", {
 
   fit <- fa_survfit(survival::Surv(days, died) ~ smoker, study, times = 1:20)
 
-  same(broom::tidy(fit)$estimate, pooled$surv)
+  # A step holds five patients, so it can span several days.
+  expect_equal(broom::tidy(fit)$estimate, pooled$surv, tolerance = 1e-3)
   grDevices::pdf(NULL)
   on.exit(grDevices::dev.off())
   expect_silent(plot(fit, main = "Survival"))

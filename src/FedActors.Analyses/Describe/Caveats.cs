@@ -1,4 +1,3 @@
-using FedActors.Analyses.Faults;
 using FedActors.Core.Results;
 
 namespace FedActors.Analyses.Describe;
@@ -7,11 +6,16 @@ namespace FedActors.Analyses.Describe;
 /// </summary>
 internal static class Caveats
 {
+    private const string SeveralRecords =
+        "Some patients have several records. In a column of numbers, each patient counts once, with the mean of the "
+        + "records. In another column, a patient counts once for each value that the patient has, so shares can add up "
+        + "to more than 100 %.";
+
     /// <param name="shown">The statistics without their small counts.</param>
     public static JobResult AddTo(JobResult result, PatientStatistics shown)
     {
         if (shown.Records != shown.Patients)
-            result = result.Warn(DescribeFaults.DescriptionCaveat, DescribeRecords(shown));
+            result = result.Warn(DescribeFaults.DescriptionCaveat, SeveralRecords);
         if (shown.GroupsOverlap)
             result = result.Warn(DescribeFaults.DescriptionCaveat, $"'{shown.Target}' changes between the records of a "
                 + "patient, so a patient can be in several groups. A group with more records for each patient gets "
@@ -20,14 +24,6 @@ internal static class Caveats
             result = result.Warn(DescribeFaults.DescriptionCaveat,
                 $"{(shown.LeftOut < 0 ? "A few" : $"{shown.LeftOut:#,0}")} patients are not counted, because they "
                 + $"have no usable value in '{string.Join("' or '", shown.Needed)}'.");
-        if (shown.HidesSurvival)
-            result = result.Warn(AnalysisFaults.GroupHidden, "The survival curve is hidden, because it has fewer than "
-                + $"{result.MinimumCount:#,0} events or patients.");
         return result;
     }
-
-    private static string DescribeRecords(PatientStatistics shown) =>
-        "Some patients have several records. In a column of numbers, each patient counts once, with the mean of the "
-        + "records. In another column, a patient counts once for each value that the patient has, so shares can add up "
-        + $"to more than 100 %.{(shown.Survival is null ? "" : " Survival ends at a patient's first event.")}";
 }

@@ -1,9 +1,8 @@
 using FedActors.Core.Results;
-using FedActors.Protocol.Studies;
 
 namespace FedActors.Analyses.Describe;
 
-/// <summary>The key <c>units</c> in the result of a description with noise.</summary>
+/// <summary>The key <c>units</c> in a result with a Table 1.</summary>
 public static class ColumnUnits
 {
     private const string Key = "units";
@@ -14,8 +13,7 @@ public static class ColumnUnits
         public string FindUnit(string column) =>
             result.Find<Dictionary<string, string>>(Key)?.GetValueOrDefault(column) ?? "";
 
-        internal JobResult WithUnits(IEnumerable<DeclaredColumn> columns) => result.With(Key, columns
-            .Where(column => column.Unit.Length > 0).DistinctBy(column => column.Name)
-            .ToDictionary(column => column.Name, column => column.Unit));
+        internal JobResult WithUnits(IEnumerable<KeyValuePair<string, string>> units) =>
+            result.With(Key, units.Where(unit => unit.Value.Length > 0).DistinctBy(unit => unit.Key).ToDictionary());
     }
 }

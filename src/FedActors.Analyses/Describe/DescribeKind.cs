@@ -34,6 +34,7 @@ public sealed class DescribeKind : AnalysisKind<DescribeSettings>
         if (job.HasNoise)
             return new NoisyDescription(inputs).Compose();
         var groups = new CountGroups(inputs);
-        return new Sequence(groups, new CheckHospitals(job, groups.Cohort), new DescribePatients(inputs));
+        var cohort = groups.Cohort;
+        return new Sequence(groups, new CheckHospitals(job, cohort), new DescribePatients(inputs, cohort));
     }
 }

@@ -1,22 +1,21 @@
 using System.Collections.Immutable;
 using FedActors.Analyses.Groups;
 using FedActors.Analyses.Inputs;
+using FedActors.Analyses.Questions;
+using FedActors.Analyses.Tables;
 using FedActors.Core.Results;
-using FedActors.Core.Settings;
 using FedActors.Core.Steps;
 
 namespace FedActors.Analyses.Describe;
 
 /// <summary>
-/// The analysis <c>describe</c>. The first sum gives means and deviations. The second counts patients in ranges that
-/// follow from them. The third gives the moments and the quartiles of each group.
+/// The analysis <c>describe</c>. The first sum gives counts, means and deviations. The second counts patients in ranges
+/// that follow from them. The third gives the moments and the quartiles of each group.
 /// </summary>
-public sealed class DescribePatients(JobInputs inputs) : IAnalysis
+internal sealed class DescribePatients(JobInputs inputs, CountCohort cohort) : IAnalysis
 {
     /// <inheritdoc cref="Disclosure.Work"/>
     internal const string Work = "describes the patients in a table";
-
-    private const int YesNoMissing = 3;
 
     public Disclosure Limits => new(MostRounds: 3)
     {
@@ -26,120 +25,89 @@ public sealed class DescribePatients(JobInputs inputs) : IAnalysis
         IsExact = true,
     };
 
-    // A number's quartiles are longer than its histogram. A target that divides nobody is described like an input.
-    public VectorLengths Longest
-    {
-        get
-        {
-            var target = inputs.Form.Target;
-            var lines = target.Column.Length == 0 ? 1 : CountMostLines(target);
-            var columns = inputs.Form.Inputs.Sum(input => MeasureLongest(input, lines));
-            var ofTarget = target.Column.Length == 0 ? 0 : MeasureLongest(target.AsInput(), lines: 1);
-            var curve = target.Time.Length == 0 ? 0 : YesNoMissing * (Histogram.MostTimeEdges + 2);
-            var moments = InputStatistics.Before(inputs).Length + PatientsQuestion.Everybody.Length;
-            return new VectorLengths(moments + columns + ofTarget + curve);
-        }
-    }
-
-    private JobContext Job => inputs.Job;
+    public VectorLengths Longest =>
+        new(Math.Max(MeasureLongest(divides: false), MeasureLongest(MayDivide(inputs.Form.Target))));
 
     public Step? NextStep(State state)
     {
-        if (state.Find<Counts>() is not null)
-            return state.Find<Quartiles>() is not null ? null : PlanQuartiles(state);
         if (state.Sums == 0)
-            return new SumStep("summarise", Job, InputStatistics.Before(FindAllowed(state)));
-        return PlanCounts(state);
+        {
+            var table = PlanTable(state);
+            return Ask("summarise", table.Length, table.Count);
+        }
+        var quantiles = PlanQuantiles(state);
+        if (state.Sums == 1)
+            return Ask("count", quantiles.HistogramsLength, quantiles.CountHistograms);
+        if (state.Sums > 2)
+            return null;
+        var histograms = quantiles.ReadHistograms(ReadTotals(state, sum: 1));
+        return Ask("quartiles", quantiles.MeasureQuartiles(histograms),
+            records => quantiles.CountQuartiles(histograms, records));
     }
 
-    public State Update(State state, OpenSum sum)
-    {
-        if (state.Sums == 0)
-            return state.With(new Moments(sum.Totals));
-        return state.Find<Counts>() is null
-            ? state.With(new Counts(sum.Totals))
-            : state.With(new Quartiles(sum.Totals));
-    }
+    public State Update(State state, OpenSum sum) =>
+        state.With(new Sums([.. state.Find<Sums>()?.Totals ?? [], sum.Totals]));
 
     public JobResult Finish(State state, JobResult result)
     {
-        var step = PlanCounts(state);
-        var questions = ((Questionnaire)step.Question).Questions;
-        var statistics = PatientStatistics.Of(questions, state.Find<Counts>()!.Totals.AsSpan());
-        var allowed = state.Find<AllowedGroups>();
-        statistics = statistics with { Excluded = allowed?.Excluded ?? 0 };
+        var quantiles = PlanQuantiles(state);
+        var histograms = quantiles.ReadHistograms(ReadTotals(state, sum: 1));
+        var counts = cohort.Read(state);
+        var statistics = quantiles.Describe(histograms) with
+        {
+            Excluded = (long)counts.Excluded,
+            LeftOut = (long)(counts.Candidates - counts.Used),
+            Needed = [.. inputs.Form.Needed],
+        };
         var shown = statistics.WithoutSmallCounts(result.MinimumCount);
-        if (allowed is not null)
-            shown = HiddenGroups.AddTo(shown, inputs, allowed);
-        return PublishedStatistics.Add(statistics, shown, ReadQuartiles(state), inputs.Form.Target, result);
+        shown = HiddenGroups.AddTo(shown, inputs, state.Find<AllowedGroups>()!);
+        return PublishedStatistics.Add(
+            statistics, shown, quantiles.ReadQuartiles(histograms, ReadTotals(state, sum: 2)), result);
     }
 
-    // The groups of the target's axis. Quartiles have a line for all patients instead of the one for missing values.
-    private static int CountMostLines(TargetPlan target) =>
-        Math.Max(YesNoMissing, Math.Min(target.Classes.Length, PatientStatistics.FindMostClasses(target.Column)) + 2);
-
-    // Patients with several records add a cross table, which has one more line and one more column.
-    private static long MeasureLongest(InputPlan input, int lines)
+    // A target that does not divide the patients into groups is described like an input.
+    private static TableCounts PlanTable(ShortForm form, bool divides)
     {
-        if (input.Kind != ColumnKind.Category && !input.IsBoolean)
-            return (long)lines * QuartileQuestion.MostLength;
-        return (2L * lines + 1) * (Math.Max(1, input.Values.Length) + 3);
+        if (form.Target.Column.Length == 0)
+            return new TableCounts(form.Inputs, by: null);
+        var target = form.Target.AsInput();
+        return divides ? new TableCounts(form.Inputs, target) : new TableCounts([target, .. form.Inputs], by: null);
     }
+
+    private static bool MayDivide(TargetPlan target) => target.AsInput().Kind != ColumnKind.Category
+        || target.Classes.Length >= 2 && target.Classes.Length <= PatientStatistics.FindMostClasses(target.Column);
+
+    // Empty for a sum that had nothing to ask.
+    private static ImmutableArray<double> ReadTotals(State state, int sum) =>
+        state.Find<Sums>()!.Totals.Skip(sum).FirstOrDefault([]);
 
     // The columns without their small groups.
-    private JobInputs FindAllowed(State state) =>
-        inputs with { Form = state.Find<AllowedGroups>()!.Form };
-
-    private SumStep PlanCounts(State state)
+    private static TableCounts PlanTable(State state)
     {
-        var moments = state.Find<Moments>()!.Totals.AsSpan();
         var allowed = state.Find<AllowedGroups>()!;
-        return new SumStep("count", Job, CountingJob.Of(allowed.Form, moments, !allowed.HasSmallOutcome));
+        return PlanTable(allowed.Form, allowed.OutcomeMakesGroups && MayDivide(allowed.Form.Target));
     }
 
-    // Null if no column of numbers has enough patients.
-    private SumStep? PlanQuartiles(State state)
+    private long MeasureLongest(bool divides)
     {
-        var lines = ListHistograms(state).SelectMany(column => column.PlanQuartiles(Job.MinimumCount))
-            .OfType<Question>().ToList();
-        var described = new PatientsQuestion(FindAllowed(state).Form, AlsoTests: true);
-        var counts = (Questionnaire)PlanCounts(state).Question;
-        var quartiles = new Questionnaire([described, .. lines]) { Averaged = counts.Averaged };
-        return lines.Count == 0 ? null : new SumStep("quartiles", Job, quartiles);
+        var table = PlanTable(inputs.Form, divides);
+        return Math.Max(table.Length, TableQuantiles.MeasureLongest(table));
     }
 
-    private List<RefinedColumn> ReadQuartiles(State state)
+    private TableQuantiles PlanQuantiles(State state)
     {
-        if (state.Find<Quartiles>() is not { Totals: var totals })
-            return [];
-        var at = PatientsQuestion.Everybody.Length;
-        var columns = new List<RefinedColumn>();
-        foreach (var histogram in ListHistograms(state))
-        {
-            var summaries = new List<NumberSummary?>();
-            foreach (var question in histogram.PlanQuartiles(Job.MinimumCount))
-            {
-                summaries.Add(question?.Read(totals.AsSpan()[at..]));
-                at += question?.Length ?? 0;
-            }
-            columns.Add(new RefinedColumn(histogram, [.. summaries[..^1]], summaries[^1]));
-        }
-        return columns;
+        var table = PlanTable(state);
+        return new TableQuantiles(table, table.Read(ReadTotals(state, sum: 0).AsSpan()), inputs.Job.MinimumCount);
     }
 
-    private IEnumerable<ColumnHistogram> ListHistograms(State state)
+    private SumStep? Ask(string name, int length, Func<Records, double[]> count)
     {
-        var questions = ((Questionnaire)PlanCounts(state).Question).Questions;
-        var totals = state.Find<Counts>()!.Totals;
-        return ColumnHistogram.List(questions, totals, PatientStatistics.Of(questions, totals.AsSpan()));
+        if (length == 0)
+            return null;
+        var question = TableQuestion.AskForCounts(length, patients => count(cohort.Selection.Apply(patients)));
+        return new SumStep(name, inputs.Job, question with { Columns = [.. inputs.Form.ListColumns()] });
     }
 
-    [StatePart("described-quartiles")]
-    private sealed record Quartiles(ImmutableArray<double> Totals);
-
-    [StatePart("described-moments")]
-    private sealed record Moments(ImmutableArray<double> Totals);
-
-    [StatePart("described-counts")]
-    private sealed record Counts(ImmutableArray<double> Totals);
+    [StatePart("described-sums")]
+    private sealed record Sums(ImmutableArray<ImmutableArray<double>> Totals);
 }

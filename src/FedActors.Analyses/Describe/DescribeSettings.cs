@@ -16,7 +16,7 @@ public sealed record DescribeSettings : IShortFormSettings
         + "hospital. Give either this or target.", Example = "arm")]
     public string? By { get; init; }
 
-    /// <summary>As in a training. With a time and an event, the result has a survival curve.</summary>
+    /// <summary>As in a training. A time and an event are refused.</summary>
     public TargetSettings Target { get; init; } = new();
 
     public ShortForm ToShortForm()
@@ -26,12 +26,18 @@ public sealed record DescribeSettings : IShortFormSettings
         return new ShortForm([.. inputs], ReadTarget());
     }
 
+    private static TargetPlan RefuseSurvival(TargetPlan target) => target.Time.Length == 0
+        ? target
+        : throw SettingFault.Refuse(InputFaults.NotAllowedTogether, "target", "A description has no survival curve.",
+            $"Write a job with analysis = survival, formula = \"Surv({target.Time}, {target.Event}) ~ 1\". "
+            + "It needs no times.");
+
     private TargetPlan ReadTarget()
     {
         if (!Target.Labels.IsEmpty)
             throw SettingFault.Forbid("target", "a description cannot divide its patients by several labels");
         if (By is not { } by)
-            return Target.ToPlan(usualKind: null);
+            return RefuseSurvival(Target.ToPlan(usualKind: null));
         if (!Target.IsEmpty)
             throw SettingFault.Refuse(InputFaults.NotAllowedTogether, "by", "A description takes either by or target.",
                 "Remove one of them.");

@@ -9,13 +9,11 @@ namespace FedActors.Analyses.Describe;
 /// <summary>Lists the columns and values that no sum has described, so that a reader sees what is hidden.</summary>
 internal static class HiddenGroups
 {
-    private const int Quantiles = 5;
-
     /// <param name="shown">Without small counts.</param>
     /// <param name="job">As it was submitted.</param>
     public static PatientStatistics AddTo(PatientStatistics shown, JobInputs job, AllowedGroups allowed)
     {
-        var (inputs, target) = job.Form;
+        var inputs = job.Form.Inputs;
         var hidden = allowed.Hidden.ToDictionary(column => column.Column);
         var dictionary = job.Job.Columns;
         // The target comes first if it is described like an input.
@@ -30,8 +28,7 @@ internal static class HiddenGroups
             else
                 columns.Add(column);
         }
-        var hidesSurvival = shown.HidesSurvival || allowed.HasSmallOutcome && target.Time.Length > 0;
-        return shown with { Columns = [.. columns], HidesSurvival = hidesSurvival };
+        return shown with { Columns = [.. columns] };
     }
 
     private static ColumnDescription HideColumn(InputPlan input, ColumnType? type, int groups)
@@ -42,7 +39,7 @@ internal static class HiddenGroups
         column = column with { MediansByTarget = [.. Enumerable.Repeat(double.NaN, groups)] };
         if (type == ColumnType.Boolean)
             return column with { IsBinary = true };
-        return column with { Quantiles = [.. Enumerable.Repeat(double.NaN, Quantiles)] };
+        return column with { Quantiles = [.. Histogram.Shares.Select(_ => double.NaN)] };
     }
 
     // The sum has counted the pooled values as "other". That row becomes one hidden row for each of them.

@@ -13,7 +13,6 @@ using FedActors.Protocol.Faults;
 //      category:  the values that SmallGroupRule has left. The model compares each with the first.
 //      missing:   the mean stands for the value. An input marks the gap if enough patients have one.
 
-
 namespace FedActors.Analyses.Describe;
 
 /// <summary>Asks for the statistics that a job's inputs need, and completes the job with them.</summary>
@@ -33,15 +32,13 @@ public static class InputStatistics
     public static Questionnaire Before(JobInputs job)
     {
         var form = job.Form;
-        var patients = new PatientsQuestion(form, AlsoTests: job.Use == InputUse.Description);
-        var gaps = patients.AlsoTests ? [] : form.Inputs
-            .Select(input => new PatientsQuestion(PatientsQuestion.Everybody.Who) { GapsIn = input });
-        return new Questionnaire([patients, .. ColumnsOf(form), .. gaps]);
+        var gaps = form.Inputs.Select(input => new PatientsQuestion(form with { Inputs = [] }) { GapsIn = input });
+        return new Questionnaire([new PatientsQuestion(form), .. ColumnsOf(form), .. gaps]);
     }
 
     /// <summary>The summaries of all columns, by name.</summary>
     /// <param name="form">The one that <see cref="Before"/> asked about.</param>
-    internal static Dictionary<string, ColumnSummary> SummariesOf(ShortForm form, ReadOnlySpan<double> sums)
+    private static Dictionary<string, ColumnSummary> SummariesOf(ShortForm form, ReadOnlySpan<double> sums)
     {
         var at = new PatientsQuestion(form).Length;
         var summaries = new Dictionary<string, ColumnSummary>();
@@ -65,7 +62,7 @@ public static class InputStatistics
         var target = TargetOf(form.Target, summaries);
         if (target.Kind == OutcomeKind.Binary)
             target = target with { Share = Metric.ChooseThreshold(summaries[target.Column].Mean) };
-        var length = PatientsQuestion.Everybody.Length;
+        var length = new PatientsQuestion(form).Length;
         var counts = sums[(length + ColumnsOf(form).Sum(question => question.Length))..].ToArray()
             .Chunk(length).Select(answer => PatientsQuestion.Read(answer)).ToList();
         var repeated = counts.ConvertAll(gaps => gaps.Rows - gaps.Patients);
@@ -91,7 +88,7 @@ public static class InputStatistics
     private static bool IsConstant(ColumnSummary numbers) => numbers.Deviation <= Rounding * Math.Abs(numbers.Mean);
 
     // The target is summarised like an input.
-    internal static IEnumerable<ColumnQuestion> ColumnsOf(ShortForm form)
+    private static IEnumerable<ColumnQuestion> ColumnsOf(ShortForm form)
     {
         var target = form.Target;
         if (target.Time.Length > 0)
@@ -167,7 +164,7 @@ public static class InputStatistics
 
     private static double RoundShare(double share) => Math.Round(share, 2);
 
-    internal static Fault EventFault(string column) => new(AnalysisFaults.OneClassOnly,
+    private static Fault EventFault(string column) => new(AnalysisFaults.OneClassOnly,
         $"'{column}' does not tell who had the event: it is never true, or has other values than true and false.",
         "job.target.event",
         "Write a condition in the query, for example: "

@@ -16,6 +16,20 @@ internal static class MomentSums
     public static void Write(LongSum sum, LongSum squares, Span<double> into) =>
         WideNumbers.Write([sum.High, sum.Low, squares.High, squares.Low], into);
 
+    /// <summary>Of the distances from a centre.</summary>
+    public static double[] Sum(double[] values, double centre)
+    {
+        LongSum sum = default, squares = default;
+        foreach (var value in values)
+        {
+            sum.Add(value - centre);
+            squares.AddSquare(value - centre);
+        }
+        var answer = new double[Length];
+        Write(sum, squares, answer);
+        return answer;
+    }
+
     /// <summary>The mean, and the variance with the divisor <paramref name="count"/>. The variance is the small
     /// difference of two large numbers, so everything before the last step is exact.</summary>
     /// <exception cref="FaultException">FA-4063: a hospital's sums were too large.</exception>

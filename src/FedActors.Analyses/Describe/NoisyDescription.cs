@@ -34,8 +34,6 @@ internal sealed class NoisyDescription
     {
         var (listed, target) = inputs.Form;
         var dictionary = inputs.Job.Columns;
-        if (target.Time.Length > 0)
-            throw NoiseFaults.RefuseUnproven("target", "a survival curve in a description", "Use analysis = survival.");
         _columns = [.. listed.Select(input => Bind(dictionary, input.Column))];
         if (_columns.IsEmpty)
             throw SettingFault.Refuse(InputFaults.MissingKey, "inputs", "The job describes no column.", "List one.");
@@ -121,7 +119,7 @@ internal sealed class NoisyDescription
             .Explain("Means, standard deviations and shares come from noisy sums, without rounding any value. Shares "
                 + "are of the patients with a value. Their 95 % intervals (delta method) include the noise. With "
                 + "noise, there are no quartiles, and the groups were not tested.")
-            .WithUnits(_columns.Select(column => column.Value.Column!));
+            .WithUnits(_columns.Select(one => KeyValuePair.Create(one.Value.Column!.Name, one.Value.Column.Unit)));
         if (table.Hidden.Count > 0)
             result = result.Warn(NoiseFaults.HiddenByNoise,
                 $"The noise hides figures of {HospitalChecks.Some(table.Hidden)}. "

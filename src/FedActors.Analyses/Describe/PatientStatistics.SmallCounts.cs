@@ -6,22 +6,18 @@ public sealed partial record PatientStatistics
     private const int EnoughForTails = 60;
 
     /// <summary>The same without numbers that describe only a few patients. A hidden count is -1. A hidden share, mean
-    /// or quantile is NaN. The survival curve ends where too few are left, and is null if it has too few events.
-    /// </summary>
+    /// or quantile is NaN.</summary>
     /// <param name="minimum">The smallest count that people may see, except 0.</param>
     public PatientStatistics WithoutSmallCounts(int minimum)
     {
         if (IsSmall(Patients))
-            return new PatientStatistics(0, -1, -1, [], [], null);
+            return new PatientStatistics(0, -1, -1, [], []);
         var smallGroups = SmallOf(Groups.Select(group => group.Patients), Patients);
-        var survival = Survival is null || IsSmall(Survival.Events) ? null : Survival.Until(minimum);
         return this with
         {
             Groups = [.. Groups.Select((group, g) => smallGroups.Contains(g) ? group with { Patients = -1 } : group)],
             LeftOut = IsSmall(LeftOut) ? -1 : LeftOut,
             Columns = [.. Columns.Select(Shown)],
-            Survival = survival,
-            HidesSurvival = Survival is not null && survival is null,
             GroupsOverlap = Records > Patients && Groups.Sum(group => group.Patients) > Patients,
         };
 

@@ -1,6 +1,5 @@
 using System.Text.Json;
 using System.Text.Json.Serialization;
-using FedActors.Analyses.Faults;
 using FedActors.Analyses.Groups;
 using FedActors.Analyses.Inputs;
 using FedActors.Core.Results;
@@ -13,12 +12,11 @@ public static class PublishedStatistics
     private static readonly JsonSerializerOptions Json = new(ResultJson.Compact) { Converters = { new CountOrNull() } };
 
     public static JobResult Add(PatientStatistics statistics, JobResult result) =>
-        Add(statistics, statistics.WithoutSmallCounts(result.MinimumCount), [], new TargetPlan(), result);
+        Add(statistics, statistics.WithoutSmallCounts(result.MinimumCount), [], result);
 
     /// <param name="shown">The statistics without their small counts.</param>
     internal static JobResult Add(
-        PatientStatistics statistics, PatientStatistics shown, IReadOnlyList<RefinedColumn> refined,
-        TargetPlan target, JobResult result)
+        PatientStatistics statistics, PatientStatistics shown, IReadOnlyList<RefinedColumn> refined, JobResult result)
     {
         shown = TableOne.Refine(shown, refined);
         LeftOutPatients[] leftOut =
@@ -26,19 +24,11 @@ public static class PublishedStatistics
             new("where", statistics.Excluded),
             new($"no value in '{string.Join("' or '", statistics.Needed)}'", statistics.LeftOut),
         ];
-        var events = statistics.Positives ?? statistics.Survival?.Events;
+        var events = statistics.Positives;
         var patients = new SmallCounts(result.MinimumCount).Publish(statistics.Patients, 0, events, leftOut);
         patients = patients with { Hospitals = result.Patients?.Hospitals };
         result = result with { Patients = patients, Description = JsonSerializer.SerializeToNode(shown, Json) };
         result = new TableOne(statistics, shown, refined, result.MinimumCount).AddTo(result);
-        if (shown.Survival is { } curve)
-        {
-            var points = curve.Times.Select((time, k) => new Point(time, curve.Survival[k], curve.AtRisk[k]));
-            result = result.Add(new CurveSchema<Point>("survival").Write(points));
-            if (target.Start is { } start)
-                result = result.Warn(AnalysisFaults.EntryTimesMissing, "The survival curve ignores the entry times in "
-                    + $"'{start}'. If patients enter late, it is too high. A Cox regression uses the entry times.");
-        }
         return Caveats.AddTo(result, shown);
     }
 
@@ -79,6 +69,4 @@ public static class PublishedStatistics
                 writer.WriteNumberValue(value);
         }
     }
-
-    private sealed record Point(double Time, double Survival, double AtRisk);
 }

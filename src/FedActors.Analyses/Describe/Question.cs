@@ -15,8 +15,6 @@ namespace FedActors.Analyses.Describe;
 [JsonPolymorphic(TypeDiscriminatorPropertyName = "ask")]
 [JsonDerivedType(typeof(PatientsQuestion), "patients")]
 [JsonDerivedType(typeof(ColumnQuestion), "column")]
-[JsonDerivedType(typeof(GroupsQuestion), "groups")]
-[JsonDerivedType(typeof(CrossTableQuestion), "cross-table")]
 public abstract record Question
 {
     /// <summary>How many numbers answer the question.</summary>
@@ -26,9 +24,6 @@ public abstract record Question
     /// <summary>The columns that a hospital's table needs.</summary>
     internal abstract IEnumerable<string> Columns { get; }
 
-    /// <summary>The column that the question describes, and what divides its records; null if there is none.</summary>
-    internal virtual (InputPlan Input, CountAxis? By)? Subject => null;
-
     /// <summary>Counts a hospital's patients.</summary>
     /// <param name="records">The patients that count.</param>
     /// <param name="into">Length <see cref="Length"/>, all zeros; overwritten.</param>
@@ -37,28 +32,19 @@ public abstract record Question
     /// <summary>Answers all questions of a plan.</summary>
     /// <param name="records">The patients that train.</param>
     /// <param name="answers">As long as the plan says; overwritten.</param>
-    /// <param name="tests">The patients that only test; null if there are none.</param>
-    /// <param name="averaged">Columns in which a patient counts once, with the mean of the records.</param>
-    public static void Answer(
-        ImmutableArray<Question> questions, Records records, Span<double> answers, Records? tests = null,
-        IReadOnlyCollection<string>? averaged = null)
+    public static void Answer(ImmutableArray<Question> questions, Records records, Span<double> answers)
     {
         var asked = new List<(Question Question, Records Records)>();
-        var train = records;
         foreach (var question in questions)
         {
             if (question is PatientsQuestion { GapsIn: null } who)
-            {
-                if (who.AlsoTests)
-                    records = tests is null ? train : Records.All([train, tests]);
                 records = records.Usable(who.Who);
-            }
             asked.Add((question, records));
         }
         var counts = asked.ConvertAll(one => new double[one.Question.Length]);
         // Some questions take much longer than others, so a thread takes only one at a time.
         Parallel.ForEach(Partitioner.Create(asked, EnumerablePartitionerOptions.NoBuffering), (one, _, k) =>
-            one.Question.Count(one.Question.Weigh(one.Records, averaged ?? []), counts[(int)k]));
+            one.Question.Count(one.Records, counts[(int)k]));
         var at = 0;
         foreach (var count in counts)
         {
@@ -66,24 +52,14 @@ public abstract record Question
             at += count.Length;
         }
     }
-
-    private Records Weigh(Records records, IReadOnlyCollection<string> averaged) =>
-        records.HasSeveralRows && Subject is var (input, by) && averaged.Contains(input.Column)
-            ? PatientMeans.Average(records, input, by)
-            : records;
 }
 
 /// <summary>
 /// How many hospitals, patients and records take part. The questions after it count the same records.
 /// </summary>
 /// <param name="Who">Records without the target, or without an input that may not be missing, do not count.</param>
-/// <param name="AlsoTests">Whether patients that only test count too. A description needs everybody. What a model
-/// learns from must not depend on those who test it.</param>
-public sealed record PatientsQuestion(ShortForm Who, bool AlsoTests = false) : Question
+public sealed record PatientsQuestion(ShortForm Who) : Question
 {
-    /// <summary>Counts all patients, also those without a target.</summary>
-    internal static PatientsQuestion Everybody { get; } = new(new ShortForm([], new TargetPlan()), AlsoTests: true);
-
     /// <summary>If given, the question asks how many records without this input repeat a patient: the records minus
     /// the patients of its answer. The questions after it count the same records as before.</summary>
     /// <remarks>A hospital whose version does not know this member counts all its records. So the answer is never too
@@ -126,8 +102,6 @@ public sealed record ColumnQuestion(InputPlan Input) : Question
     private static int WordsAt => MomentsAt + MomentSums.Length;
 
     internal override IEnumerable<string> Columns => [Input.Column];
-
-    internal override (InputPlan Input, CountAxis? By)? Subject => (Input, null);
 
     public override void Count(Records records, Span<double> into)
     {

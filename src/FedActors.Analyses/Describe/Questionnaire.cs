@@ -10,23 +10,12 @@ public sealed record Questionnaire(ImmutableArray<Question> Questions) : ITableQ
 {
     public int Length { get; } = Questions.Sum(question => question.Length);
 
-    /// <summary>Columns in which a patient counts once, with the mean of the records.</summary>
-    public ImmutableArray<string> Averaged { get; init; } = [];
-
-    public Readiness Check(JobPatients patients)
-    {
-        if (TableRules.FindMissing(Questions.SelectMany(one => one.Columns), patients.Train.Table) is { } fault)
-            return new Readiness(fault, 1);
-        return new Readiness(null, 1) { Notes = patients.WantsAdvice ? [.. Advise(patients)] : [] };
-    }
+    public Readiness Check(JobPatients patients) =>
+        new(TableRules.FindMissing(Questions.SelectMany(one => one.Columns), patients.Train.Table), 1);
 
     public ValueTask AnswerAsync(JobPatients patients, Memory<double> answer, CancellationToken stop)
     {
-        Question.Answer(Questions, patients.Train, answer.Span, patients.Test, Averaged);
+        Question.Answer(Questions, patients.Train, answer.Span);
         return ValueTask.CompletedTask;
     }
-
-    private IEnumerable<string> Advise(JobPatients patients) => Questions is [_, PatientsQuestion described, ..]
-        ? ColumnChecks.OutOfRange(described.Who, patients.Train.Table)
-        : [];
 }

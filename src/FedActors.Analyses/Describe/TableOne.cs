@@ -8,7 +8,7 @@ namespace FedActors.Analyses.Describe;
 /// <param name="ByGroup">Null for a group without such figures.</param>
 internal sealed record RefinedColumn(ColumnHistogram Histogram, NumberSummary?[] ByGroup, NumberSummary? All);
 
-/// <summary>Publishes the table of a description, with its tests. It shows no figure of a group that
+/// <summary>Publishes the Table 1 of a description or a training. It shows no figure of a group that
 /// <see cref="PatientStatistics.WithoutSmallCounts"/> hides. Use each object once.</summary>
 /// <param name="all">With its small counts.</param>
 /// <param name="shown">Without them.</param>
@@ -52,12 +52,23 @@ internal sealed class TableOne(
         static double Keep(double value, double? better) => double.IsNaN(value) ? value : better ?? value;
     }
 
-    public JobResult AddTo(JobResult result)
+    /// <summary>Whether a column of numbers has rows for its quartiles. One sum gives none.</summary>
+    public bool HasQuartiles { get; init; } = true;
+
+    /// <summary>Adds only the table and its units.</summary>
+    public JobResult AddRowsTo(JobResult result)
     {
         AddRow("", "", "patients", Show(shown.Patients), shown.Groups.Select(group => Show(group.Patients)));
         foreach (var column in shown.Columns)
             AddColumn(column, all.Columns.FirstOrDefault(one => one.Column == column.Column));
-        result = result.Add(PatientsRow.Table.Write(_rows));
+        return result.Add(PatientsRow.Table.Write(_rows))
+            .WithUnits(shown.Columns.Select(column => KeyValuePair.Create(column.Column, column.Unit)));
+    }
+
+    /// <summary>Adds the table, its tests and their explanation.</summary>
+    public JobResult AddTo(JobResult result)
+    {
+        result = AddRowsTo(result);
         result = result.Explain("Counts, means and standard deviations are exact. Shares are of the patients with a "
             + $"value. {DescribeQuartiles()}");
         if (shown.Records != shown.Patients)
@@ -148,6 +159,8 @@ internal sealed class TableOne(
             && !better.Histogram.ByGroup.Any(bins => _small.IsSmall(bins.Sum() - bins.Max()));
         AddRow(name, "", "mean", column.Mean, Read(group => hasMoments ? group.Mean : double.NaN));
         AddRow(name, "", "deviation", column.Deviation, Read(group => hasMoments ? group.Deviation : double.NaN));
+        if (!HasQuartiles)
+            return;
         AddRow(name, "", "lower quartile", column.Quantiles[1], Read(group => group.Quartiles[0]));
         AddRow(name, "", "median", column.Quantiles[2], medians);
         AddRow(name, "", "upper quartile", column.Quantiles[3], Read(group => group.Quartiles[2]));

@@ -1,3 +1,4 @@
+using FedActors.Analyses.Describe;
 using FedActors.Analyses.Groups;
 using FedActors.Analyses.Inputs;
 using FedActors.Analyses.Questions;
@@ -16,11 +17,10 @@ internal sealed class PatientTableQuestion : ITableQuestion
     // Nobody reads a longer table.
     public const int MostInputs = 100;
 
-    private const int ColumnsAt = 4;
+    private const int FilledAt = 4;
 
     private readonly ShortForm _form;
     private readonly bool _isOfProgram;
-    private readonly int _counts = ColumnsAt;
 
     /// <inheritdoc cref="FilledValues(TrainingJob, TrainingJob)"/>
     public PatientTableQuestion(TrainingJob job, TrainingJob decided)
@@ -28,36 +28,46 @@ internal sealed class PatientTableQuestion : ITableQuestion
         _form = decided.Model.Form;
         _isOfProgram = decided.Model.IsProgram;
         HasEvents = decided.Model.Outcome is OutcomeKind.Binary or OutcomeKind.Survival;
-        foreach (var input in ListColumns())
-        {
-            Columns.Add(new ColumnTally(input, _counts, 2 * Columns.Count));
-            _counts += Columns[^1].Counts;
-        }
+        Table = new TableCounts(ListColumns(), by: null);
         Filled = new FilledValues(job, decided);
-        _counts += Filled.Length;
     }
+
+    /// <summary>Its counts follow the tally. Its first column is the outcome, or the time of survival.</summary>
+    public TableCounts Table { get; }
 
     /// <summary>Their counts are the last ones of the tally.</summary>
     public FilledValues Filled { get; }
 
     public bool HasEvents { get; }
 
-    /// <summary>The first one is the outcome, or the time of survival.</summary>
-    public List<ColumnTally> Columns { get; } = [];
-
     public int InputsLeftOut => Math.Max(0, _form.Inputs.Length - MostInputs);
 
-    public int Length => CreateTally().Length;
+    public int Length => CreateTally().Length + Table.Length;
+
+    // Sums of distances from the centre lose fewer digits.
+    private double Centre => _form.Target.Centre ?? 0;
 
     /// <summary>The most <see cref="Length"/>. If sums remove inputs, later ones with more values enter the table.
     /// </summary>
     public static long MeasureLongest(TrainingJob job)
     {
         var later = job.Model.IsProgram ? [] : job.Model.Form.Inputs.Skip(MostInputs);
-        return new PatientTableQuestion(job, job).Length + later.Sum(input => input.Values.Length + 1L);
+        var ofLater = later.Sum(input => input.Values.Length + 1L + MomentSums.Length);
+        return new PatientTableQuestion(job, job).Length + ofLater;
     }
 
-    public Tally CreateTally() => Tally.Create(_counts, 2 * Columns.Count);
+    public Tally CreateTally() => Tally.Create(FilledAt + Filled.Length, reals: 2);
+
+    /// <summary>Of the first column, over rows: the tests of a model count rows too.</summary>
+    public Spread ReadOutcome(Tally tally)
+    {
+        if (Table.Columns.IsEmpty)
+            return new Spread(0, 1);
+        var rows = Math.Max(1, tally.Counts[RowsAt]);
+        var distance = tally.Reals[0] / rows;
+        var squares = Math.Max(0, tally.Reals[1] - rows * distance * distance);
+        return new Spread(Centre + distance, Math.Sqrt(squares / Math.Max(1, rows - 1)));
+    }
 
     public Readiness Check(JobPatients patients) =>
         new(TableRules.FindMissing(ListNeededColumns(), patients.Train.Table), 1);
@@ -72,12 +82,21 @@ internal sealed class PatientTableQuestion : ITableQuestion
         tally.Counts[RowsAt] = used.Rows.Length;
         if (HasEvents && used.Table.Find(_form.Target.Name) is { } outcome)
             tally.Counts[EventRowsAt] = used.Rows.Count(row => outcome.Number(row) == 1);
-        var values = new double[used.Rows.Length];
-        foreach (var column in Columns)
-            column.Count(used, values, tally);
+        if (Table.Columns is [{ IsCategory: false } first, ..])
+            AddOutcomes(used.Map(used.Table.Find(first.Input.Column)!.Number), tally);
         Filled.Count(Records.All([used, heldOut]), tally.Counts.AsSpan(^Filled.Length));
         tally.Write(answer.Span);
+        Table.Count(used).CopyTo(answer[tally.Length..]);
         return ValueTask.CompletedTask;
+    }
+
+    private void AddOutcomes(double[] values, Tally tally)
+    {
+        foreach (var value in values.Where(double.IsFinite))
+        {
+            tally.Reals[0] += value - Centre;
+            tally.Reals[1] += (value - Centre) * (value - Centre);
+        }
     }
 
     private IEnumerable<string> ListNeededColumns() =>
@@ -93,11 +112,11 @@ internal sealed class PatientTableQuestion : ITableQuestion
         if (target.Kind == OutcomeKind.Class)
             yield return new InputPlan(target.Name) { Kind = ColumnKind.Category, Values = target.Classes };
         else if (target.Name.Length > 0)
-            yield return new InputPlan(target.Name) { Centre = target.Centre };
+            yield return new InputPlan(target.Name);
         // Only a program knows what its columns mean.
         if (_isOfProgram)
             yield break;
         foreach (var input in _form.Inputs.Take(MostInputs))
-            yield return input with { Transform = Transform.None };
+            yield return input;
     }
 }

@@ -31,12 +31,12 @@ public sealed class TabulatePatients(TrainingJob job, Func<State, TrainingJob> j
         var decided = jobIn(state);
         var question = Ask(state);
         var tally = question.CreateTally().Read(sum.Totals.AsSpan());
-        var outcome = question.Columns.FirstOrDefault()?.ReadSpread(tally) ?? new Spread(0, 1);
+        var outcome = question.ReadOutcome(tally);
         if (decided.Model.Form.Target is { Kind: OutcomeKind.Real, Centre: { } centre, Scale: { } scale })
             outcome = new Spread((outcome.Mean - centre) / scale, outcome.Deviation / scale);
         var share = tally.Counts[PatientTableQuestion.EventRowsAt] / tally.Counts[PatientTableQuestion.RowsAt];
         var threshold = decided.Evaluation.Threshold ?? Metric.ChooseThreshold(share);
-        return state.With(new TrainingCohort(tally, outcome, threshold));
+        return state.With(new TrainingCohort(tally, outcome, threshold, [.. sum.Totals[tally.Length..]]));
     }
 
     public JobResult Finish(State state, JobResult result)
@@ -61,10 +61,14 @@ public sealed class TabulatePatients(TrainingJob job, Func<State, TrainingJob> j
         if (question.InputsLeftOut > 0)
             result = result.Explain(
                 $"The table of patients has only the first {PatientTableQuestion.MostInputs} inputs.");
-        if (question.Columns.Count == 0)
+        if (question.Table.Columns.IsEmpty)
             return result;
-        var rows = question.Columns.SelectMany(column => column.ListRows(cohort.Tally, cohort.Used, small));
-        return result.Add(TrainedPatientsRow.Table.Write(rows));
+        var statistics = question.Table.Read(cohort.Table);
+        var table = new TableOne(statistics, statistics.WithoutSmallCounts(small.Minimum), [], small.Minimum)
+        {
+            HasQuartiles = false,
+        };
+        return table.AddRowsTo(result);
     }
 
     private PatientTableQuestion Ask(State state) => _questions.GetValue(jobIn(state), decided => new(job, decided));
@@ -73,8 +77,9 @@ public sealed class TabulatePatients(TrainingJob job, Func<State, TrainingJob> j
 /// <summary>The finding of <see cref="TabulatePatients"/>.</summary>
 /// <param name="Outcome">Of the labels as the model sees them, or of the times of survival.</param>
 /// <param name="Threshold">The probability from which a case counts as positive.</param>
+/// <param name="Table">The totals of <see cref="TableCounts"/>.</param>
 [StatePart("training-cohort")]
-internal sealed record TrainingCohort(Tally Tally, Spread Outcome, double Threshold)
+internal sealed record TrainingCohort(Tally Tally, Spread Outcome, double Threshold, double[] Table)
 {
     public double Used => Tally.Counts[PatientTableQuestion.UsedAt];
 

@@ -12,8 +12,8 @@ namespace FedActors.Analyses.Groups;
 [StatePart("allowed-groups")]
 internal sealed record AllowedGroups(ShortForm Form, long Excluded, long Cohort, long Rows)
 {
-    /// <summary>Whether a description must not divide its patients by the target.</summary>
-    public bool HasSmallOutcome { get; init; }
+    /// <summary>Whether the target has only yes and no, or classes, and none of them is small.</summary>
+    public bool OutcomeMakesGroups { get; init; }
 
     /// <summary>Whether the hospitals must not test a model.</summary>
     public bool HasSmallTest { get; init; }

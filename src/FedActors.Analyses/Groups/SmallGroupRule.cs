@@ -66,7 +66,7 @@ internal sealed class SmallGroupRule(JobInputs asked, GroupSizes sizes)
         var allowed = isChanged ? _form with { Inputs = inputs } : _form;
         return new AllowedGroups(allowed, sizes.Excluded, sizes.Cohort, sizes.Rows)
         {
-            HasSmallOutcome = hasSmallOutcome,
+            OutcomeMakesGroups = !hasSmallOutcome && sizes.Outcomes is [{ Others: 0 }],
             HasSmallTest = hasSmallTest,
             RareColumn = FindRareColumn(allowed),
             Hidden = [.. _hidden],

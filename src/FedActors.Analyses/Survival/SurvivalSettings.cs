@@ -9,10 +9,10 @@ public sealed record SurvivalSettings(
         Example = "\"Surv(days, died) ~ arm\"", IsExpression = true)]
     string Formula)
 {
-            [Setting("The times at which the result prints the curves, the smallest first. They are multiples of the "
+    [Setting("The times at which the result prints the curves, the smallest first. They are multiples of the "
         + "column's step. Left out: the job chooses them. With noise they are required, and are also the curves' "
         + "steps.", Example = "[30, 90, 180]")]
-public ImmutableArray<double> Times { get; init; } = [];
+    public ImmutableArray<double> Times { get; init; } = [];
 
     [Setting("The time up to which the job compares the groups' mean survival (the restricted mean).", Example = "180",
         Minimum = 1e-9, Maximum = 1e9)]

@@ -47,8 +47,9 @@ internal sealed class TimeSteps
     /// <param name="counts">The sum of <see cref="Count"/>.</param>
     public List<double> ChooseEnds(double[] counts, int minimum)
     {
-        var size = Math.Max(minimum, Math.Ceiling(counts.Sum() / MostSteps));
-        return KeepApart(_times.Where((_, k) => counts[k] > 0), counts, size);
+        var occupied = _times.Where((_, k) => counts[k] > 0).ToList();
+        var ends = KeepApart(occupied, counts, minimum);
+        return ends.Count <= MostSteps ? ends : KeepApart(occupied, counts, Math.Ceiling(counts.Sum() / MostSteps));
     }
 
     /// <summary>The times to print for a job that names none: those of the patients if enough of them share each, and

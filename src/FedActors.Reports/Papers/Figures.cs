@@ -150,8 +150,8 @@ public static class Figures
             : new Axis(NameTime(result), 0, end, [.. even.Select(tick => (tick, ResultText.Short(tick, 6)))]);
         var atRisk = curves.DistinctBy(curve => curve.Group).Select(
             curve => new RiskLine(NameStyle(result, curves, curve), curve.CountRemaining, result.Label(curve.Group)));
-        var caption = $"{y.Name}. The shaded bands are pointwise 95 % intervals. The curves step at the times of the "
-            + "grid. The numbers below count the patients who are still observed after each time.";
+        var caption = $"{y.Name}. The shaded bands are pointwise 95 % intervals. The curves step at the printed "
+            + "times. The numbers below count the patients who are still observed after each time.";
         return new Chart(curves[0].Kind, caption, x, y, [.. curves.Select(Trace)])
         {
             Width = 680,

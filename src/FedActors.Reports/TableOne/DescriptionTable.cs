@@ -4,7 +4,7 @@ using FedActors.Reports.Wording;
 
 namespace FedActors.Reports.TableOne;
 
-/// <summary>The Table 1 of the analysis <c>describe</c>: all patients, each group, and the tests.</summary>
+/// <summary>The Table 1 of a description or a training: all patients, each group, and the tests.</summary>
 internal sealed class DescriptionTable
 {
     private readonly JobResult _result;
@@ -28,8 +28,8 @@ internal sealed class DescriptionTable
 
     private TextTable Write()
     {
-        foreach (var column in PublishedStatistics.Read(_result).Columns)
-            AddColumn(column);
+        foreach (var column in _byColumn.Where(rows => rows.Key.Length > 0))
+            AddColumn(column.Key, column.First().Statistic);
         var groups = TableOneRows.NameGroups(_result, _patients).Zip(Sizes, TableOneRows.NameGroup);
         string[] tests = HasTests ? ["p", "Test", "SMD"] : [];
         return _rows.ToTable(
@@ -47,17 +47,19 @@ internal sealed class DescriptionTable
         return string.Join(' ', sentences);
     }
 
-    private void AddColumn(ColumnDescription column)
+    // The first row of a column tells its kind.
+    private void AddColumn(string column, string statistic)
     {
-        var title = TableOneRows.NameWithUnit(_result.Label(column.Column), column.Unit);
-        if (column.IsBinary)
-            AddYesOrNo(column.Column, title);
-        else if (column.Quantiles.IsEmpty)
-            AddCategory(column, title);
-        else
+        var title = TableOneRows.NameWithUnit(_result.Label(column), _result.FindUnit(column));
+        if (statistic == "share")
+            AddYesOrNo(column, title);
+        else if (statistic == "mean")
             AddNumbers(column, title);
-        if (column.Missing != 0)
-            _rows.AddMissing(Read(column.Column, "missing"));
+        else
+            AddCategory(column, title);
+        var missing = Read(column, "missing");
+        if (missing[0] != 0)
+            _rows.AddMissing(missing);
     }
 
     private void AddYesOrNo(string column, string title)
@@ -67,23 +69,24 @@ internal sealed class DescriptionTable
         AddTest(column, FindDifference(column), "Fisher", "chi-square");
     }
 
-    private void AddCategory(ColumnDescription column, string title)
+    private void AddCategory(string column, string title)
     {
         _rows.AddCategory(title);
-        AddTest(column.Column, FindDifference(column.Column), "Fisher", "chi-square");
-        foreach (var word in column.Words)
-            _rows.AddValue(_result.NameValue(column.Column, word.Word), ReadShares(column.Column, word.Word));
+        AddTest(column, FindDifference(column), "Fisher", "chi-square");
+        foreach (var row in _byColumn[column].Where(row => row.Statistic == "patients"))
+            _rows.AddValue(_result.NameValue(column, row.Value), ReadShares(column, row.Value));
     }
 
-    private void AddNumbers(ColumnDescription column, string title)
+    private void AddNumbers(string name, string title)
     {
-        var name = column.Column;
         var means = Read(name, "mean").Zip(Read(name, "deviation"), (mean, sd) => new MeanAndDeviation(mean, sd));
         _rows.AddMeans(title, [.. means]);
         AddTest(name, FindDifference(name), "Welch");
+        if (!_byColumn[name].Any(row => row.Statistic == "median"))
+            return;
         var quartiles = Read(name, "lower quartile").Zip(Read(name, "median"), Read(name, "upper quartile"))
             .Select(one => new Quartiles(one.First, one.Second, one.Third));
-        _rows.AddMedians(quartiles, column.Deviation);
+        _rows.AddMedians(quartiles, Read(name, "deviation")[0]);
         AddTest(name, difference: "", "Kruskal-Wallis");
     }
 

@@ -132,24 +132,6 @@ public class InputStatisticsTests
         Assert.That(notes.Single(), Is.EqualTo("'x' has the same value for all patients. It is not an input."));
     }
 
-    [Test]
-    public void Counts_of_groups_are_those_of_the_pooled_table() =>
-        Gen.Int[0, 9].Array[1, 30].Array[1, 5].Sample(hospitals =>
-        {
-            var number = new CountAxis(new InputPlan("x") { Kind = ColumnKind.Number }, [2, 5]);
-            var ill = new CountAxis(new InputPlan("ill") { Kind = ColumnKind.Number }, [1]);
-            var question = new GroupsQuestion([number, ill]);
-            var sums = SumOf(new Questionnaire([question]),
-                [.. hospitals.Select(values =>
-                    RecordsOf([.. values.Select(value => value == 9 ? double.NaN : value)]))]);
-            int[] all = [.. hospitals.SelectMany(values => values)];
-            var expected = new long[question.Read(sums).Length];
-            foreach (var own in hospitals)
-                for (var i = 0; i < own.Length; i++)
-                    expected[3 * (own[i] == 9 ? 3 : own[i] < 2 ? 0 : own[i] < 5 ? 1 : 2) + i % 2]++;
-            return question.Read(sums).SequenceEqual(expected) && all.Length == expected.Sum();
-        });
-
     [TestCase("x", "true and false")]
     [TestCase("same", "the same value for all patients")]
     public void A_target_that_the_model_cannot_learn_is_refused(string column, string says)
@@ -204,13 +186,6 @@ public class InputStatisticsTests
     {
         double[] values = [.. Enumerable.Range(0, 1000).Select(i => i < 100 ? 5.0 : i < 400 ? 35 : 100)];
         Assert.That(Describe(values).Columns.Single().Quantiles, Is.EqualTo(new double[] { 5, 35, 100, 100, 100 }));
-    }
-
-    [Test]
-    public void Patients_without_a_target_are_left_out_and_counted()
-    {
-        var described = Describe([.. Enumerable.Range(0, 90).Select(i => (double)i)], ill: i => i < 20 ? double.NaN : i % 2);
-        Assert.That((described.Patients, described.LeftOut, described.Needed.Single()), Is.EqualTo((70, 20, "ill")));
     }
 
     [Test]
@@ -278,40 +253,6 @@ public class InputStatisticsTests
         Assert.That(column.MediansByTarget, Is.EqualTo([34.0, 35]).Within(1));
     }
 
-    [TestCase(9, false)]
-    [TestCase(10, true)]
-    public void A_survival_curve_with_few_events_is_hidden(int events, bool isShown)
-    {
-        double[] days = [.. Enumerable.Range(1, 100).Select(day => (double)day)];
-        var described = Describe(new TargetPlan { Time = "day", Event = "died", Kind = OutcomeKind.Survival }, MadeUpColumns.RecordsOf(
-            100, new Column("x", days), new Column("day", days), new Column("died", [.. days.Select(day => day <= events ? 1.0 : 0)])));
-        Assert.That(described.WithoutSmallCounts(10).Survival is not null, Is.EqualTo(isShown));
-    }
-
-    [Test]
-    public void A_survival_curve_follows_each_patient_to_the_first_event_or_the_latest_visit()
-    {
-        // 100 patients come on days 10, 50 and 90. Every fourth has an event on day 50, and another one on day 90.
-        var visits = Enumerable.Range(0, 300).ToList();
-        var curve = Describe(new TargetPlan { Time = "day", Event = "fell", Kind = OutcomeKind.Survival }, Visits(
-            [.. visits.Select(i => i / 3)], new Column("x", [.. visits.Select(i => (double)i)]),
-            new Column("day", [.. visits.Select(i => 10.0 + 40 * (i % 3))]),
-            new Column("fell", [.. visits.Select(i => i / 3 % 4 == 0 && i % 3 > 0 ? 1.0 : 0)]))).Survival!;
-        Assert.That((curve.AtRiskAt(30), curve.AtRiskAt(70)), Is.EqualTo((100, 75)));
-        Assert.That((curve.ShareAt(30), curve.ShareAt(99)), Is.EqualTo((1, 0.75)));
-    }
-
-    // A hospital can restart with other patients between the two sums.
-    [Test]
-    public void Statistics_that_count_only_records_are_refused_if_a_patient_has_several()
-    {
-        var single = RecordsOf(1, 2, 3, 4);
-        var first = ForDescription(new ShortForm([new InputPlan("x")], Ill));
-        var second = CountingJob.Of(first.Form, SumOf(InputStatistics.Before(first), [single]));
-        Assert.That(() => PatientStatistics.Of(second.Questions, SumOf(second, [single with { Patients = [0, 0, 1, 2] }])),
-            Throws.TypeOf<FaultException>().With.Message.Contain("count only records"));
-    }
-
     [Test]
     public void The_sum_tells_how_many_patients_its_records_belong_to()
     {
@@ -336,9 +277,9 @@ public class InputStatisticsTests
     {
         var words = records.Table.Find("x")!.Words;
         var input = new InputPlan("x") { Kind = words.IsEmpty ? ColumnKind.Number : ColumnKind.Category, Values = words };
-        var first = ForDescription(new ShortForm([input], target));
-        var second = CountingJob.Of(first.Form, SumOf(InputStatistics.Before(first), [records]));
-        return PatientStatistics.Of(second.Questions, SumOf(second, [records]));
+        var table = new TableCounts([input], target.AsInput());
+        var quantiles = new TableQuantiles(table, table.Read(table.Count(records)), minimum: 10);
+        return quantiles.Describe(quantiles.ReadHistograms([.. quantiles.CountHistograms(records)]));
     }
 
     private static ShortForm Complete(InputPlan[] inputs, params Records[] hospitals) =>
@@ -359,8 +300,6 @@ public class InputStatisticsTests
 
     private static JobInputs ForModel(ShortForm form) => new(Plan.Job, form, InputUse.Model);
 
-    private static JobInputs ForDescription(ShortForm form) => new(Plan.Job, form, InputUse.Description);
-
     // Mimics a secure sum, which adds whole numbers up to a limit.
     private static double[] SumOf(Questionnaire job, Records[] hospitals)
     {
@@ -368,7 +307,7 @@ public class InputStatisticsTests
         foreach (var records in hospitals)
         {
             var own = new double[sums.Length];
-            Question.Answer(job.Questions, records, own, averaged: job.Averaged);
+            Question.Answer(job.Questions, records, own);
             Assert.That(own, Is.All.InRange(0, SumStep.LargestNumber));
             Assert.That(own, Is.All.Matches<double>(double.IsInteger));
             Add(own, sums);

@@ -67,17 +67,6 @@ public sealed class SmallCountsTests
                     .All(count => count is <= 0 or >= 10));
             });
 
-    [Test]
-    public void A_survival_curve_ends_where_few_are_left_and_is_straight_between_its_times()
-    {
-        var curve = new SurvivalCurve([10, 20, 30], [0.9, 0.7, 0.5], [100, 60, 4]).Until(10)!;
-        Assert.That(curve.Times, Is.EqualTo((double[])[10, 20]));
-        Assert.That(((double[])[0, 5, 10, 15, 20, 99]).Select(curve.ShareAt),
-            Is.EqualTo((double[])[1, 0.95, 0.9, 0.8, 0.7, 0.7]).Within(1e-12));
-        Assert.That(((double[])[0, 5, 10, 20]).Select(curve.AtRiskAt), Is.EqualTo((double[])[100, 80, 60, double.NaN]));
-        Assert.That(curve.Until(101), Is.Null);
-    }
-
     // One array of counts for each group.
     private static PatientStatistics CrossTable(long[][] cells)
     {
@@ -87,14 +76,15 @@ public sealed class SmallCountsTests
         {
             KnownByTarget = sizes,
         };
-        return new PatientStatistics(3, sizes.Sum(), sizes.Sum(), [.. sizes.Select((size, g) => new TargetGroup($"{g}", size))], [column], null)
+        return new PatientStatistics(
+                3, sizes.Sum(), sizes.Sum(), [.. sizes.Select((size, g) => new TargetGroup($"{g}", size))], [column])
             .WithoutSmallCounts(10);
     }
 
     [Test]
     public void Nothing_is_shown_of_fewer_patients_than_the_minimum()
     {
-        var shown = new PatientStatistics(1, 1, 1, [new("no", 0), new("yes", 1)], [Words(1)], null).WithoutSmallCounts(10);
+        var shown = new PatientStatistics(1, 1, 1, [new("no", 0), new("yes", 1)], [Words(1)]).WithoutSmallCounts(10);
         Assert.That((shown.Hospitals, shown.Patients, shown.Groups.Length, shown.Columns.Length), Is.EqualTo((0, -1, 0, 0)));
     }
 
@@ -105,5 +95,5 @@ public sealed class SmallCountsTests
         "x", "", counts.Sum(), 0, double.NaN, double.NaN, [], [], [.. counts.Select((count, i) => new WordCount($"{i}", count, []))]);
 
     private static ColumnDescription Shown(ColumnDescription column) =>
-        new PatientStatistics(3, 200, 200, [], [column], null).WithoutSmallCounts(10).Columns.Single();
+        new PatientStatistics(3, 200, 200, [], [column]).WithoutSmallCounts(10).Columns.Single();
 }

@@ -32,7 +32,7 @@ public sealed class JobResultTests
         Assert.That(result.Warnings.Select(warning => warning.Code), Is.EqualTo(["FA-4081"]));
         // The odds ratio of a table of four counts, with Woolf's interval.
         Assert.That(ReadReport(job), Does.Contain("4.003.57 to 4.49").And.Contain("6,000 training patients"));
-        Assert.That(File.ReadAllLines(job.PathOf("out", "patients.csv")), Does.Contain("treated,yes,,3000,0.5,,"));
+        Assert.That(File.ReadAllLines(job.PathOf("out", "patients.csv")), Does.Contain("treated,yes,patients,3000"));
     }
 
     [Test]

@@ -166,8 +166,12 @@ public sealed class PaperRulesTests
         var daily = await Paper.RunAsync($"{Keys}, times = [{string.Join(", ", Enumerable.Range(1, 300))}]");
         var chosen = await Paper.RunAsync(Keys);
 
-        static double[] Read(JobResult result) => [.. result.Curves[0].Points.Single(point => point[0] == 300).Take(5)];
-        Assert.That(Read(coarse), Is.EqualTo(Read(daily)).And.EqualTo(Read(chosen)));
+        // The time, the survival, its error and its interval.
+        static List<double[]> List(JobResult result) =>
+            [.. result.Curves[0].Points.Where(point => point[0] <= 300).Select(point => point.Take(5).ToArray())];
+        Assert.That(List(chosen), Has.Count.GreaterThan(20));
+        foreach (var point in List(coarse).Concat(List(chosen)))
+            Assert.That(point, Is.EqualTo(List(daily)[(int)point[0] - 1]));
         Assert.That(coarse.Warnings.Concat(daily.Warnings).Concat(chosen.Warnings), Is.Empty);
     }
 

@@ -123,11 +123,11 @@ public sealed class MethodCase(string name)
     };
 
     private IEnumerable<ExpectedNumber> ListCurve(string curve, string group, JsonNode columns) =>
-                columns.AsObject().Where(column => column.Key is "exactTimes" or "atRisk").SelectMany(column =>
+        columns.AsObject().Where(column => column.Key is "exactTimes" or "atRisk").SelectMany(column =>
             Pair(Options["grid"], column.Value!, time =>
                 $"{curve}/{group}/{time}/{column.Key.Replace("exactTimes", curve)}"));
 
-private static IEnumerable<ExpectedNumber> Pair(JsonNode? labels, JsonNode values, Func<JsonNode, string> nameOf) =>
+    private static IEnumerable<ExpectedNumber> Pair(JsonNode? labels, JsonNode values, Func<JsonNode, string> nameOf) =>
         labels!.AsArray().Zip(values.AsArray(), (label, value) => Expect(nameOf(label!), value));
 
     private static ExpectedNumber Expect(string number, JsonNode? value, double share = Tolerance) =>

@@ -5,9 +5,7 @@
 //            which is a hundredth of a standard deviation near the mean. The result states the bound.
 
 using System.Collections.Immutable;
-using FedActors.Analyses.Inputs;
 using FedActors.Analyses.Numerics;
-using FedActors.Analyses.Tables;
 
 namespace FedActors.Analyses.Describe;
 
@@ -18,11 +16,9 @@ namespace FedActors.Analyses.Describe;
 internal sealed record NumberSummary(
     double Known, double Mean, double Deviation, double[] Quartiles, double QuartileError);
 
-/// <summary>Asks for the moments of one group, and for fine counts around its quartiles.</summary>
-/// <param name="Target">Divides the records into groups; null to count all of them.</param>
-/// <param name="Group">The place of the group in <paramref name="Target"/>.</param>
+/// <summary>The moments of one group, and fine counts around its quartiles.</summary>
 /// <param name="Centre">Near the mean.</param>
-internal sealed record QuartileQuestion(CountAxis? Target, int Group, CountAxis Column, double Centre) : Question
+internal sealed record QuartileCounts(Histogram Bins, double Centre)
 {
     private const int MostParts = 100;
 
@@ -31,45 +27,26 @@ internal sealed record QuartileQuestion(CountAxis? Target, int Group, CountAxis 
     /// <summary>Each quartile lies between two ranks, and each rank's bin is divided.</summary>
     public static int MostLength => CountsAt + 2 * Shares.Length * (2 * (MostParts + 2) + 2) + 3;
 
-    public override int Length => CountsAt + Column.Groups;
+    public int Length => CountsAt + Bins.Length;
 
     private static int CountsAt => MomentSums.Length;
 
-    internal override IEnumerable<string> Columns => [Column.Input.Column];
-
-    internal override (InputPlan Input, CountAxis? By)? Subject => (Column.Input, Target);
-
-    /// <summary>An axis that divides the bins of the quartiles further.</summary>
-    /// <param name="counts">The group's records in each bin of the axis, without the missing ones.</param>
-    public static CountAxis Refine(CountAxis axis, ImmutableArray<long> counts)
+    /// <summary>Divides the bins of the quartiles further.</summary>
+    /// <param name="counts">The group's patients in each bin.</param>
+    public static QuartileCounts Refine(Histogram coarse, ImmutableArray<long> counts, double centre)
     {
         var ranks = Shares.Select(share => share * (counts.Sum() - 1)).SelectMany(ListNeighbours);
         var bins = ranks.Select(rank => FindBin([.. counts.Select(count => (double)count)], rank).Bin).Distinct();
-        var edges = bins.Where(bin => bin > 0 && bin < axis.Edges.Length)
-            .SelectMany(bin => Divide(axis.Edges[bin - 1], axis.Edges[bin]));
-        return axis with { Edges = [.. edges.Append(axis.Edges[0]).Distinct().Order()] };
+        var edges = bins.Where(bin => bin > 0 && bin < coarse.Edges.Length)
+            .SelectMany(bin => Divide(coarse.Edges[bin - 1], coarse.Edges[bin]));
+        return new QuartileCounts(new Histogram([.. edges.Append(coarse.Edges[0]).Distinct().Order()]), centre);
     }
 
-    public override void Count(Records records, Span<double> into)
-    {
-        var column = records.Table.Find(Column.Input.Column)!;
-        var target = Target is null ? null : records.Table.Find(Target.Input.Column)!;
-        LongSum sum = default, squares = default;
-        foreach (var row in records.Rows.Where(row => Target is null || Target.GroupOf(target!, row) == Group))
-        {
-            var bin = Column.GroupOf(column, row);
-            into[CountsAt + bin]++;
-            if (bin == Column.Groups - 1)
-                continue;
-            sum.Add(column.Number(row) - Centre);
-            squares.AddSquare(column.Number(row) - Centre);
-        }
-        MomentSums.Write(sum, squares, into);
-    }
+    public double[] Count(double[] values) => [.. MomentSums.Sum(values, Centre), .. Bins.Count(values)];
 
     public NumberSummary Read(ReadOnlySpan<double> sums)
     {
-        var counts = sums[CountsAt..(Length - 1)].ToArray();
+        var counts = sums[CountsAt..Length].ToArray();
         var known = counts.Sum();
         var (distance, variance) = MomentSums.Read((long)known, sums);
         var deviation = Math.Sqrt(variance * known / (known - 1));
@@ -114,10 +91,10 @@ internal sealed record QuartileQuestion(CountAxis? Target, int Group, CountAxis 
     private (double Value, double Error) Estimate(double[] counts, double rank)
     {
         var (bin, place) = FindBin(counts, rank);
-        if (bin == 0 || bin == Column.Edges.Length)
+        if (bin == 0 || bin == Bins.Edges.Length)
             return (double.NaN, 0);
-        var from = Column.Edges[bin - 1];
-        var to = Column.Edges[bin];
+        var from = Bins.Edges[bin - 1];
+        var to = Bins.Edges[bin];
         if (to == Math.BitIncrement(from))
             return (from, 0);
         return (from + place * (to - from), Math.Max(place, 1 - place) * (to - from));
