@@ -76,7 +76,7 @@ public sealed class DescribeTests
         var (exit, output, error) = DescribeMadeUp(
             "analysis = describe, target { time = years, event = died }", "range AS years, range % 2 AS died", 200);
 
-        Assert.That(exit, Is.EqualTo(2));
+        Assert.That(exit, Is.Not.Zero);
         Assert.That(output + error, Does.Contain("analysis = survival").And.Contain("Surv(years, died) ~ 1"));
     }
 

@@ -68,7 +68,7 @@ internal sealed class CurvesOnGrid(SurvivalJob survival) : IAnalysis
         var times = state.Find<ChosenTimes>()!;
         var curves = state.Find<GridCounts>()!.Numbers.Chunk(MeasureGroup(times.ListCuts().Length))
             .Select((counts, group) => Follow(group, new LifeTable(counts, survival.Causes), times))
-            .Where(curve => curve.Printed.AtRisk[0] > 0).ToList();
+            .Where(curve => curve.Printed.CountAtRisk(0) > 0).ToList();
         foreach (var cause in survival.ListCauses(state))
         {
             foreach (var curve in curves)
@@ -149,14 +149,14 @@ internal sealed class CurvesOnGrid(SurvivalJob survival) : IAnalysis
     private ResultCurve Trace(GroupCurve curve, int cause)
     {
         var isSurvival = survival.Causes == 1;
-        var atRisk = curve.Printed.AtRisk;
         var points = new List<SurvivalPoint>();
         foreach (var (k, (time, until)) in curve.Points.Index())
         {
             var (incidence, error) = until.EstimateIncidence(cause);
             var share = isSurvival ? until.EstimateSurvival() : incidence;
             var (low, high) = LifeTable.Bound(share, error);
-            points.Add(new SurvivalPoint(time, share, error, low, high, atRisk[k], Small.Hide(atRisk[k + 1])));
+            var remaining = Small.Hide(curve.Printed.CountAtRisk(k + 1));
+            points.Add(new SurvivalPoint(time, share, error, low, high, curve.Printed.CountAtRisk(k), remaining));
         }
         var schema = isSurvival ? SurvivalPoint.Survival : SurvivalPoint.Incidence;
         return schema.Write(points);

@@ -16,7 +16,7 @@ public sealed class OneTableAndCurveTests
     {
         const string Inputs = "inputs = [age, crp, sex, smokes]";
 
-        var trained = await Paper.RunAsync($"{Inputs}, target = sick, evaluation.holdout = 0");
+        var trained = await Paper.RunAsync($"{Inputs}, target = sick, evaluation.held-out = 0");
         var described = await Paper.RunAsync($"analysis = describe, {Inputs}");
 
         static IEnumerable<(string, string, string, double)> List(IEnumerable<PatientsRow> rows) =>

@@ -178,7 +178,7 @@ public sealed class PaperRulesTests
     [Test]
     public async Task A_curve_warns_if_many_patients_are_censored_within_its_steps()
     {
-        var result = await Paper.RunAsync("analysis = survival, formula = \"Surv(days / 200, died) ~ 1\", times = [1]");
+        var result = await Paper.RunAsync("analysis = survival, formula = \"Surv(days / 300, died) ~ 1\", times = [1]");
 
         Assert.That(result.Warnings.Single().Text, Does.Contain("can be off"));
     }
