@@ -10,8 +10,8 @@ namespace FedActors.Analyses.Algorithms;
 /// model.</summary>
 public abstract record LocalSgd() : TrainingAlgorithm(Rounds: 60)
 {
-    [Setting("Gradient steps that a hospital takes in a round. In mode patient-distributed, the defaults are 1 step "
-        + "and 300 rounds.", Minimum = 1, Maximum = 1_000_000)]
+    [Setting("Gradient steps that a hospital takes in a round. auto: 5, and 1 in mode patient-distributed.",
+        IsAutomatic = true, Minimum = 1, Maximum = 1_000_000)]
     public int LocalSteps { get; init; } = 5;
 
     [Setting("Length of a gradient step, above 0. auto: 0.5, or less with many inputs, because inputs that repeat "

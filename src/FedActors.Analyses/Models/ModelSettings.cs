@@ -8,7 +8,7 @@ using FedActors.Protocol.Settings;
 namespace FedActors.Analyses.Models;
 
 /// <summary>What a job says about its model: <c>job.model</c>.</summary>
-public sealed record ModelSettings
+public sealed record ModelSettings : IStartSection
 {
     /// <summary>The size of the one hidden layer of a perceptron that lists none.</summary>
     public const int UsualNeurons = 16;
@@ -48,6 +48,15 @@ public sealed record ModelSettings
 
     /// <inheritdoc cref="ModelPlan.Settings"/>
     public ImmutableArray<string> Settings { get; init; } = [];
+
+    public string? FindProgram() => Kind == ModelKind.External ? Trainer : null;
+
+    public bool ListsTensors() => !Tensors.IsEmpty;
+
+    public IProgramSection WithSettings(ImmutableArray<string> settings) => this with { Settings = settings };
+
+    public IStartSection WithTensors(ImmutableArray<string> tensors, ElementType numbers) =>
+        this with { Tensors = tensors, Numbers = numbers };
 
     /// <summary>The model without inputs and target.</summary>
     /// <exception cref="FaultException">A key belongs to another kind of model.</exception>

@@ -14,8 +14,8 @@ public sealed record EvaluationPlan
 {
     public const int UsualMinimumPatients = 10;
 
-    [Setting("Number of rounds between two evaluations. The last model is always evaluated. newton has the default 1.",
-        Minimum = 1, Maximum = 1_000_000)]
+    [Setting("Number of rounds between two evaluations. The last model is always evaluated. auto: 5, and 1 for newton.",
+        IsAutomatic = true, Minimum = 1, Maximum = 1_000_000)]
     public int Every { get; init; } = 5;
 
     [Setting("The metric that tables and plots show, and by which the best model is chosen. For yes or no: auroc, "

@@ -33,7 +33,7 @@ public sealed record ValidateSettings
 }
 
 /// <summary>The section <c>model</c> of a validation. The job's terms name the weights.</summary>
-public sealed record FinishedModelSettings
+public sealed record FinishedModelSettings : IFinishedSection
 {
     /// <summary>The key <c>model</c> of the training's result, as JSON; null if the job tests an expression. Hospitals
     /// accept it only if they know the <see cref="ModelHash"/> of this description with these weights. If the job names
@@ -47,6 +47,8 @@ public sealed record FinishedModelSettings
 
     /// <inheritdoc cref="ModelPlan.Settings"/>
     public ImmutableArray<string> Settings { get; init; } = [];
+
+    public IProgramSection WithSettings(ImmutableArray<string> settings) => this with { Settings = settings };
 }
 
 /// <summary>The section <c>evaluation</c> of a validation.</summary>

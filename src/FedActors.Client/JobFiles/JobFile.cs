@@ -1,7 +1,6 @@
 using System.Text.Json.Nodes;
 using FedActors.Analyses;
 using FedActors.Analyses.Models;
-using FedActors.Analyses.Training;
 using FedActors.Core.Settings;
 using FedActors.Core.Steps;
 using FedActors.Core.VectorCodes;
@@ -43,16 +42,16 @@ public sealed class JobFile
     public IReadOnlyList<Fault> Faults => _faults;
 
     /// <summary>Whether the job trains a model. This is known even if its keys have faults.</summary>
-    public bool Trains => _text.Peek("analysis") is "" or TrainKind.Key;
+    public bool Trains => _reader.Analysis?.TrainsWeights == true;
 
     /// <summary>The weights that the job brings; null if it names no file with weights.</summary>
     public GlobalModel? Start => _reader.Own.Weights;
 
     /// <summary>The trained model that the job tests; null if <c>model.from</c> names none.</summary>
-    public ModelFacts? FinishedModel => _reader.Own.Finished?.Model?.ToFacts();
+    public ModelFacts? FinishedModel => _reader.Own.Finished?.Model.Facts;
 
     /// <summary>What <c>model.from</c> names; null if the job has no such key.</summary>
-    internal FinishedModel? Finished => _reader.Own.Finished;
+    internal ModelFolder? Finished => _reader.Own.Finished;
 
     /// <summary>Whether the job has a data section, which a simulation needs.</summary>
     public bool HasData => _text.Given.HasPath("job.data");
@@ -148,12 +147,7 @@ public sealed class JobFile
     }
 
     /// <summary>The name of the hospitals' program that the job runs; null if it runs none.</summary>
-    public string? FindProgram()
-    {
-        if (FinishedModel?.Program is { } program)
-            return program.Name;
-        return _text.Peek("model.kind") == EnumText.Of(ModelKind.External) ? _text.Peek("model.trainer") : null;
-    }
+    public string? FindProgram() => _reader.Own.Program;
 
     /// <summary>The program as <c>data.trainer</c> describes it; null if the job runs or describes none.</summary>
     /// <param name="faults">Receives the faults.</param>

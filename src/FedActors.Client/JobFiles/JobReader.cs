@@ -30,6 +30,9 @@ internal sealed class JobReader(JobText text, AnalysisCatalog catalog, List<Faul
     /// <summary>The keys below <c>job</c> that the file has, and that the command line has made useless.</summary>
     public List<string> ReplacedKeys { get; } = [];
 
+    /// <summary>Null if the job names an unknown analysis.</summary>
+    public AnalysisKind? Analysis { get; private set; }
+
     private List<IdleSetting> Idle { get; set; } = [];
 
     /// <summary>Reads everything except the data section.</summary>
@@ -37,7 +40,8 @@ internal sealed class JobReader(JobText text, AnalysisCatalog catalog, List<Faul
     public JobContext? Read()
     {
         var known = faults.Count;
-        if (ReadAnalysis() is not { } analysis)
+        Analysis = ReadAnalysis();
+        if (Analysis is not { } analysis)
             return null;
         var config = text.Given;
         var job = HoconReader.Of(config, "job", text.Path, faults);
@@ -70,15 +74,17 @@ internal sealed class JobReader(JobText text, AnalysisCatalog catalog, List<Faul
             CheckIdle(job, idle);
         if (faults.Count > known)
             return null;
-        return AddVariables(analysis.AddDefaults(context, key => config.HasPath($"job.{key}")));
+        return AddVariables(analysis.AddDefaults(context, IsGiven));
     }
+
+    private bool IsGiven(string key) => text.Given.HasPath($"job.{key}") && text.Peek(key) != SettingAttribute.Auto;
 
     private JobContext AddVariables(JobContext job)
     {
         try
         {
             var variables =
-                UsedVariables.List(job, catalog, [.. study?.Variables ?? [], .. Own.Finished?.Variables ?? []]);
+                UsedVariables.List(job, catalog, [.. study?.Variables ?? [], .. Own.Finished?.Model.Variables ?? []]);
             return job with { Settings = job.Settings with { Variables = variables } };
         }
         // The job's analysis reports this fault.
@@ -122,10 +128,10 @@ internal sealed class JobReader(JobText text, AnalysisCatalog catalog, List<Faul
                 "name", "Use 1 to 64 letters, digits, '-', '_' or '.'.");
     }
 
-    private static PrivacyPlan CompletePrivacy(
+    private PrivacyPlan CompletePrivacy(
         PrivacyPlan privacy, HoconReader section, ParticipationRules participation)
     {
-        if (privacy.IsDistributed && !section.Has("minimum-survivors"))
+        if (privacy.IsDistributed && !IsGiven("privacy.minimum-survivors"))
             privacy =
                 privacy with { MinimumSurvivors = Math.Max(privacy.MinimumSurvivors, participation.CountLeast()) };
         if (!section.IsFaulty("clip") && section.Text("clip", "auto") == "auto")

@@ -2,7 +2,6 @@ using System.Collections.Immutable;
 using FedActors.Analyses.Effects;
 using FedActors.Analyses.Inputs;
 using FedActors.Analyses.Models;
-using FedActors.Analyses.Validation;
 using FedActors.Core.Steps;
 using FedActors.Core.VectorCodes;
 using FedActors.Protocol.Faults;
@@ -25,10 +24,14 @@ internal sealed class OwnSettingsReader
         var columns = new InputSection(records);
         records.ByHand[typeof(ImmutableArray<InputSettings>)] = (job, key) => columns.ReadInputs(job, key);
         records.ByHand[typeof(TargetSettings)] = (job, key) => columns.ReadTarget(job, key);
-        records.ByHand[typeof(ModelSettings)] = (job, key) => ReadModel(job.Section(key));
-        records.ByHand[typeof(FinishedModelSettings)] = (job, key) => ReadFinishedModel(job.Section(key));
         records.ByHand[typeof(ImmutableArray<Metric>)] = (evaluation, key) => ReadMetrics(evaluation.Section(key));
         records.ByHand[typeof(ImmutableArray<NamedContrast>)] = (job, key) => ReadContrasts(job.Section(key));
+        records.Complete = (record, section) => record switch
+        {
+            IStartSection model => ReadProgram(model, section),
+            IFinishedSection model => ReadFinishedModel(model, section),
+            _ => record,
+        };
     }
 
     /// <summary>SHA-256 of the weights that the job names; null if it names none.</summary>
@@ -38,7 +41,10 @@ internal sealed class OwnSettingsReader
     public GlobalModel? Weights { get; private set; }
 
     /// <summary>What <c>model.from</c> names; null if the job has no such key.</summary>
-    public FinishedModel? Finished { get; private set; }
+    public ModelFolder? Finished { get; private set; }
+
+    /// <summary>The name of the hospitals' program that the job runs; null if it runs none.</summary>
+    public string? Program { get; private set; }
 
     /// <param name="job">Receives the faults.</param>
     /// <returns>A record of <see cref="AnalysisKind.SettingsType"/>.</returns>
@@ -46,9 +52,7 @@ internal sealed class OwnSettingsReader
     {
         _records.ListChoices = analysis.ListChoices;
         var settings = _records.Read(analysis.SettingsType, job);
-        if (settings is ValidateSettings validation && Finished is not null)
-            return Finished.AddTo(validation, job.Section("model"));
-        return settings;
+        return Finished?.AddTo(settings, job.Section("model")) ?? settings;
     }
 
     private static ImmutableArray<NamedContrast> ReadContrasts(HoconReader section) =>
@@ -66,24 +70,25 @@ internal sealed class OwnSettingsReader
         return new Metric(name, minimum, maximum, IsHigherBetter: better == "higher");
     }
 
-    private ModelSettings ReadModel(HoconReader section)
+    private IStartSection ReadProgram(IStartSection model, HoconReader section)
     {
-        var model = _records.Read<ModelSettings>(section);
-        if (section.Keys.Contains(FinishedModel.Key) && section.Has(FinishedModel.Key))
+        if (section.Keys.Contains(ModelFolder.Key) && section.Has(ModelFolder.Key))
             section.Report(InputFaults.NotAllowedTogether, "Only a validation reads a finished model.",
-                FinishedModel.Key, "Set analysis = validate. To train a model further, write start-from.");
-        if (model.Kind != ModelKind.External)
-            return model;
-        return ReadStart(section, model with { Settings = ProgramSettingsSection.Read(section.Section("settings")) });
+                ModelFolder.Key, "Set analysis = validate. To train a model further, write start-from.");
+        Program = model.FindProgram();
+        return Program is null ? model : ReadStart(section, (IStartSection)ReadProgramSettings(model, section));
     }
 
+    private static IProgramSection ReadProgramSettings(IProgramSection model, HoconReader section) =>
+        model.WithSettings(ProgramSettingsSection.Read(section.Section("settings")));
+
     // The start weights are a file beside the job. The job gets their SHA-256 and their tensors.
-    private ModelSettings ReadStart(HoconReader section, ModelSettings model)
+    private IStartSection ReadStart(HoconReader section, IStartSection model)
     {
         var text = section.Text(StartKey);
         if (text.Length == 0)
             return model;
-        if (Digest.TryParse(text, out var hash) && !model.Tensors.IsEmpty)
+        if (Digest.TryParse(text, out var hash) && model.ListsTensors())
         {
             WeightsHash = hash;
             return model;
@@ -92,7 +97,7 @@ internal sealed class OwnSettingsReader
         {
             var start = StartWeights.Read(Path.Combine(section.Folder, text));
             Keep(start.Model);
-            return model with { Tensors = start.Tensors, Numbers = start.Model.Element };
+            return model.WithTensors(start.Tensors, start.Model.Element);
         }
         catch (FaultException e)
         {
@@ -101,16 +106,14 @@ internal sealed class OwnSettingsReader
         }
     }
 
-    private FinishedModelSettings ReadFinishedModel(HoconReader section)
+    private IProgramSection ReadFinishedModel(IFinishedSection declared, HoconReader section)
     {
-        var model = _records.Read<FinishedModelSettings>(section) with
-        {
-            Settings = ProgramSettingsSection.Read(section.Section("settings")),
-        };
-        if (!section.Has(FinishedModel.Key))
+        var model = ReadProgramSettings(declared, section);
+        if (!section.Has(ModelFolder.Key))
             return model;
-        Finished = FinishedModel.Read(section);
-        if (Finished.Weights is { } weights)
+        Finished = ModelFolder.Read(section);
+        Program = Finished.Model.Facts?.Program?.Name;
+        if (Finished.Model.Weights is { } weights)
             Keep(weights);
         return model;
     }

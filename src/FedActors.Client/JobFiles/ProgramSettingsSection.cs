@@ -12,7 +12,7 @@ internal static class ProgramSettingsSection
         $"begins with a letter, and has at most {ProgramSetting.Longest} letters, digits, '-', '_' or '.'.";
 
     /// <param name="reader">The section. Receives the faults.</param>
-    /// <returns>The entries of <see cref="ModelPlan.Settings"/>.</returns>
+    /// <returns>The texts of the settings, sorted by key.</returns>
     public static ImmutableArray<string> Read(HoconReader reader)
     {
         if (reader.Keys.Count > ProgramSetting.MostSettings)

@@ -32,6 +32,9 @@ internal sealed class SettingReader
 
     public ChooseDefaults? DefaultsOfChoice { get; set; }
 
+    /// <summary>Adds to each record the keys of its section that it cannot declare, such as files.</summary>
+    public Func<object, HoconReader, object> Complete { get; set; } = (record, _) => record;
+
     /// <summary>The keys that only other options of the job's choices have.</summary>
     public List<IdleSetting> KeysOfOtherOptions { get; } = [];
 
@@ -66,7 +69,7 @@ internal sealed class SettingReader
             else if (IsRead(section, field))
                 field.Property.SetValue(record, ReadValue(section, field));
         }
-        return record;
+        return Complete(record, section);
     }
 
     private static string? FindKind(ImmutableArray<SettingField> fields, object record)
@@ -88,7 +91,7 @@ internal sealed class SettingReader
         var named = section.Has(choice.Key) ? choice.FindOption(ReadName(section, choice.Key, names))!.Create() : null;
         var record = DefaultsOfChoice!(named, before);
         var fields = SettingFields.Of(record.GetType());
-        foreach (var field in fields.Where(field => section.Has(field.Key)))
+        foreach (var field in fields.Where(field => IsGiven(section, field)))
             field.Property.SetValue(record, ReadPlain(section, field));
 
         var others = choice.Options.SelectMany(option => SettingFields.Of(option.Type)).DistinctBy(field => field.Key);
@@ -96,7 +99,7 @@ internal sealed class SettingReader
         foreach (var field in others.ExceptBy(fields.Select(own => own.Key), other => other.Key))
         {
             // A command line can replace the option. The value must be sound all the same.
-            if (section.Has(field.Key))
+            if (IsGiven(section, field))
                 ReadPlain(section, field);
             var owners = string.Join(" or ", choice.ListOwners(field.Key));
             KeysOfOtherOptions.Add(new IdleSetting(
@@ -114,13 +117,16 @@ internal sealed class SettingReader
         return section.Section(other);
     }
 
+    private static bool IsGiven(HoconReader section, SettingField field) =>
+        section.Has(field.Key) && !(field.Setting!.IsAutomatic && section.Text(field.Key) == SettingAttribute.Auto);
+
     private bool IsRead(HoconReader section, SettingField field)
     {
         var type = field.Property.PropertyType;
         if (ByHand.ContainsKey(type))
             return true;
         if (!SettingRanges.HasSettings(type))
-            return field.Setting is not null && Locate(section, field).Has(field.Key);
+            return field.Setting is not null && IsGiven(Locate(section, field), field);
         var isOptional = _nullability.Create(field.Property).WriteState == NullabilityState.Nullable;
         return section.Has(field.Key) || !isOptional;
     }

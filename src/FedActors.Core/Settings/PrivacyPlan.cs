@@ -56,8 +56,8 @@ public sealed record PrivacyPlan(
     [Setting("Reserve in the privacy budget for failed attempts, as a share of the planned sums: 0 to 10. Above 0, it "
         + "is at least the dearest sum. The noise is calculated for all of it.", Maximum = 10)]
     double Spare = 0.1,
-    [Setting("Shared noise: minimum number of hospitals in a sum. The default follows participation.minimum.",
-        Minimum = 1, Maximum = 100_000)]
+    [Setting("Shared noise: minimum number of hospitals in a sum. auto: participation.minimum, and at least 3.",
+        IsAutomatic = true, Minimum = 1, Maximum = 100_000)]
     int MinimumSurvivors = 3,
     [Setting("Shared noise: hospitals that may reveal their share. The noise of the others must be enough.",
         Maximum = 100_000)]
@@ -67,15 +67,16 @@ public sealed record PrivacyPlan(
         + "each row is a patient.", Example = "patient")]
     string? PatientId = null,
     [Setting("Shared noise: smallest share of the invited hospitals in a sum, 0 to 1. The number is rounded up. The "
-        + "larger of the two limits applies.", Maximum = 1)]
+        + "larger of the two limits applies. auto: 0 for a training, or if participation.minimum is a number. "
+        + "Else 1.", IsAutomatic = true, Maximum = 1)]
     double MinimumSurvivorShare = 0)
 {
     /// <summary>Whether the job leaves the clip to its analysis.</summary>
     public bool DerivesClip { get; init; }
 
     [Setting("Share of the budget that pays for a test of the final model. If too few patients are held out, the "
-        + "training gets it. 0: no test. A training that gives epsilon and protects patients has the default 0.1.",
-        Maximum = 0.9)]
+        + "training gets it. 0: no test. auto: 0.1 for a training that gives epsilon and protects patients, else 0.",
+        IsAutomatic = true, Maximum = 0.9)]
     public double EvaluationShare { get; init; }
 
     [Setting("describe, regression, survival and validate: the most rows that a patient may have. She counts once, "

@@ -16,6 +16,9 @@ public abstract class AnalysisKind
     /// <summary>One sentence for <c>reference.conf</c>.</summary>
     public abstract string Summary { get; }
 
+    /// <summary>Whether the analysis learns weights from some patients, and evaluates them on the others.</summary>
+    public virtual bool TrainsWeights => false;
+
     /// <summary>The record of the analysis's own settings. Each property with a <see cref="SettingAttribute"/> is a key
     /// of the job file. A property that is such a record itself is a section.</summary>
     public abstract Type SettingsType { get; }
@@ -93,8 +96,7 @@ public abstract class AnalysisKind<TSettings> : AnalysisKind where TSettings : n
     protected virtual JobContext AddDefaults(TSettings settings, JobContext job, Func<string, bool> isGiven)
     {
         // A paper wants all invited hospitals in every sum. Each one then needs the smallest share of the noise.
-        var allowsDropouts = job.Participation.Minimum is not null || isGiven("privacy.minimum-survivors")
-            || isGiven("privacy.minimum-survivor-share");
+        var allowsDropouts = job.Participation.Minimum is not null || isGiven("privacy.minimum-survivor-share");
         if (job.Privacy.Mode != PrivacyMode.PatientDistributed || allowsDropouts)
             return job;
         return job.With(job.Privacy with { MinimumSurvivorShare = 1 });

@@ -14,6 +14,9 @@ public sealed class SettingAttribute(string meaning) : Attribute
     /// <summary>The largest weight of earlier rounds. With a weight of 1, their effect would never fade.</summary>
     public const double BelowOne = 1 - 1e-9;
 
+    /// <summary>The word for the default of a setting that <see cref="IsAutomatic"/>.</summary>
+    public const string Auto = "auto";
+
     public string Meaning { get; } = meaning;
 
     /// <summary>The key, if it differs from the property's name. By default <c>LocalSteps</c> has the key
@@ -22,6 +25,9 @@ public sealed class SettingAttribute(string meaning) : Attribute
 
     /// <summary>The default, as a job file writes it. Null: the property declares its default.</summary>
     public string? Default { get; init; }
+
+    /// <summary>Whether the default follows from other settings. A file may write <see cref="Auto"/> for it.</summary>
+    public bool IsAutomatic { get; init; }
 
     /// <summary>A value for the documentation, if the setting has no default.</summary>
     public string? Example { get; init; }

@@ -123,6 +123,7 @@ internal static class ReferenceFile
 
     private static string Write(object? value, SettingAttribute setting) => value switch
     {
+        _ when setting.IsAutomatic => SettingAttribute.Auto,
         null or 0 or 0.0 when setting.Word is { } word => word,
         bool isOn => isOn ? "on" : "off",
         Enum name => EnumText.Of(name),

@@ -1,0 +1,78 @@
+using System.Text.Json;
+using FedActors.Analyses.Validation;
+using FedActors.Client.Results;
+using FedActors.Core.Results;
+using FedActors.Core.Settings;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.Studies;
+using FedActors.Runtime.Hocon;
+
+namespace FedActors.Client.JobFiles;
+
+/// <summary>What <c>job.model.from</c> names: the folder with the result of a regression, or of a training. No node
+/// reads that folder, so the job's settings get its content. A result of the job's own study is only named.</summary>
+/// <param name="Origin">Null unless hospitals have signed the result.</param>
+internal sealed record ModelFolder(FinishedModel Model, ResultClaim? Origin)
+{
+    public const string Key = "from";
+
+    /// <param name="model">The section <c>job.model</c>.</param>
+    /// <exception cref="FaultException">FA-4008: there is no such result, or it has no model.</exception>
+    public static ModelFolder Read(HoconReader model)
+    {
+        var folder = model.FilePath(Key);
+        try
+        {
+            var result = JobResult.Parse(File.ReadAllBytes(Path.Combine(folder, "result.json")));
+            var finished = NameKey(model,
+                () => new FinishedModel(result, () => File.OpenRead(Path.Combine(folder, "model.safetensors"))));
+            return new ModelFolder(finished, ReadOrigin(folder));
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException || IsDamage(e))
+        {
+            throw new FaultException(new Fault(JobFaults.NoModelToStartFrom,
+                $"'{folder}' holds no result that can be read.", Locate(model),
+                "Name the folder that 'simulate' or 'job run' wrote. A relative path begins at the job file."));
+        }
+    }
+
+    /// <inheritdoc cref="FinishedModel.AddTo"/>
+    public object AddTo(object own, HoconReader model) => NameKey(model, () => Model.AddTo(own));
+
+    /// <summary>The job without this model's numbers, if the hospitals have them. Else null.</summary>
+    /// <remarks>Only files of this machine decide it. If a reply of the hub did, a lie would get the model.</remarks>
+    /// <param name="federation">The fingerprint of the federation of the job's study.</param>
+    public JobContext? Conceal(JobContext job, Digest federation)
+    {
+        if (Origin is null || Origin.Study.Federation != federation || Origin.Study.Plan.Name != job.Terms.Study)
+            return null;
+        return Model.Conceal(job, Origin.Job.Job.Terms.Name);
+    }
+
+    // Null for a simulation's result, and for a folder whose result is not the signed one.
+    private static ResultClaim? ReadOrigin(string folder)
+    {
+        if (!File.Exists(Path.Combine(folder, SignatureFile.Name)))
+            return null;
+        var claim = new SignedFolder(folder).ReadSignatures().Evidence.Claim;
+        return claim.Result == Digest.Of(File.ReadAllBytes(Path.Combine(folder, "result.json"))) ? claim : null;
+    }
+
+    private static bool IsDamage(Exception e) => e is JsonException or FormatException or NullReferenceException
+        or OverflowException or InvalidOperationException or ArgumentException;
+
+    private static T NameKey<T>(HoconReader model, Func<T> read)
+    {
+        try
+        {
+            return read();
+        }
+        catch (FaultException e)
+        {
+            throw new FaultException(e.Faults.Select(fault => fault with { Where = Locate(model) }));
+        }
+    }
+
+    private static string Locate(HoconReader model) => $"{model.File}: {model.PathOf(Key)}";
+}
