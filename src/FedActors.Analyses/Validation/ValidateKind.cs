@@ -18,6 +18,8 @@ public sealed class ValidateKind : AnalysisKind<ValidateSettings>
     protected override JobContext AddDefaults(ValidateSettings settings, JobContext job, Func<string, bool> isGiven)
     {
         job = base.AddDefaults(settings, job, isGiven);
+        if (settings.Thresholds?.Order().SequenceEqual(ValidateSettings.UsualThresholds) == true)
+            job = job.WithOwn(settings with { Thresholds = null });
         return settings.Model.Description is null ? job : job.AllowLongRounds(isGiven);
     }
 

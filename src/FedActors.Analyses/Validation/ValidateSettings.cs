@@ -11,6 +11,10 @@ namespace FedActors.Analyses.Validation;
 /// <summary>The keys of <c>analysis = validate</c>. docs/analyses.md explains them.</summary>
 public sealed record ValidateSettings
 {
+    /// <summary>The <see cref="Thresholds"/> of a job that lists none.</summary>
+    public static readonly ImmutableArray<double> UsualThresholds =
+        [0.01, 0.02, .. Enumerable.Range(1, 19).Select(k => k / 20.0)];
+
     [Setting("The outcome: a column or an expression. A model from model.from brings its own.", Example = "died",
         IsExpression = true)]
     public string? Target { get; init; }

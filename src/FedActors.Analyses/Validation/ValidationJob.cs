@@ -92,7 +92,7 @@ internal sealed class ValidationJob
     private static double[] ReadDecisions(ImmutableArray<double>? thresholds)
     {
         if (thresholds is not { } given)
-            return [0.01, 0.02, .. Enumerable.Range(1, 19).Select(k => k / 20.0)];
+            return [.. ValidateSettings.UsualThresholds];
 
         double[] risks = [.. given.Distinct().Order()];
         // A finer threshold could aim at one patient's risk.

@@ -314,7 +314,9 @@ public sealed class HoconReader : ISectionReader
         if (!Find(key, otherwise is not null, out var value))
             return otherwise ?? minimum;
         var fix = $"Write {kind} from {minimum} to {maximum}.";
-        if (!IsText(value) || !T.TryParse(value.GetString(), null, out var number) || !T.IsFinite(number))
+        // A whole number may be spelled 5.0 or 1e6.
+        var text = IsText(value) ? value.GetString() : "";
+        if (!T.TryParse(text, NumberStyles.Float, CultureInfo.InvariantCulture, out var number) || !T.IsFinite(number))
         {
             Report(InputFaults.WrongType, $"'{Show(value)}' is not {kind}.", key, fix);
             return otherwise ?? minimum;
