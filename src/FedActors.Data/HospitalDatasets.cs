@@ -93,12 +93,12 @@ internal sealed class HospitalDatasets(HospitalTrainers trainers, SnapshotStore 
         var own = snapshot.HoldOut(run.Limits.HeldOut).Select(records => records, all)
             .Select(filter.Apply, all.Keep(columns).AddVariables(run));
         var tables = new TabularTrainer(own.Train, own.Test, snapshot.Source.Query);
-        return new JobPatients(own.Train, own.Test, tables)
+        return new ModelPatients(own.Train, own.Test, tables)
         {
             Excluded = own.Excluded,
             WantsAdvice = true,
             OnFinding = finding => KeepFinding(job, finding),
-            OnTested = (tested, weights, rows) =>
+            OnEvaluated = (tested, weights, rows) =>
                 KeepTest(tested, weights, rows, isHeldOut: tested.OnlyTests || own.Test.Count > 0),
         };
     }

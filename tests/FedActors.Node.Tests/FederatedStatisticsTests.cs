@@ -2,7 +2,6 @@ using System.Text.Json;
 using Akka.Actor;
 using FedActors.Analyses.Describe;
 using FedActors.Analyses.Export;
-using FedActors.Analyses.Questions;
 using FedActors.Analyses.Survival;
 using FedActors.Analyses.Trainers;
 using FedActors.Analyses.Training;
@@ -265,7 +264,7 @@ public sealed class FederatedStatisticsTests : IAsyncDisposable
     {
         var simulated = SimulatedJob.Load(OptionsOf(job), CancellationToken.None);
         var hospitals = simulated.Cohort.Hospitals.ToDictionary(one => one.Hospital,
-            IHospitalData (one) => new JobPatients(one.Train, one.Test, new TabularTrainer(one.Train, one.Test)));
+            IHospitalData (one) => new ModelPatients(one.Train, one.Test, new TabularTrainer(one.Train, one.Test)));
         return InProcessFederation.AnalyseAsync(simulated.Run.Compiled, hospitals);
     }
 

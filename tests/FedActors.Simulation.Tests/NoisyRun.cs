@@ -27,7 +27,7 @@ internal class NoisyRun
     {
         Run = run;
         _roster = [.. cohort.Hospitals.Select(own => own.Hospital).Order()];
-        Hospitals = [.. cohort.Hospitals.Select(own => new JobPatients(own.Train, own.Test, trainers[own.Hospital]))];
+        Hospitals = [.. cohort.Hospitals.Select(own => new ModelPatients(own.Train, own.Test, trainers[own.Hospital]))];
     }
 
     public ImmutableArray<JobPatients> Hospitals { get; set; }

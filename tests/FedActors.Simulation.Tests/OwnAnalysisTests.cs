@@ -113,6 +113,6 @@ public sealed class OwnAnalysisTests
         var table = new Table([new Column("age", ages)], ages.Length);
         int[] rows = [.. Enumerable.Range(0, ages.Length)];
         var (train, test) = (new Records(table, rows, rows), new Records(table, [], []));
-        return new JobPatients(train, test, new TabularTrainer(train, test));
+        return new ModelPatients(train, test, new TabularTrainer(train, test));
     }
 }

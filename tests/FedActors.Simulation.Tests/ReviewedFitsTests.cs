@@ -1,5 +1,4 @@
 using System.Text.Json.Nodes;
-using FedActors.Analyses.Questions;
 using FedActors.Analyses.Trainers;
 using FedActors.Core.Results;
 using FedActors.Protocol.Faults;
@@ -109,7 +108,7 @@ public sealed class ReviewedFitsTests
             var options = new SimulationOptions(file, SharedFolder.Path($"reviews/{folder}"), null, [], Fresh: true);
             var job = SimulatedJob.Load(options, CancellationToken.None);
             var hospitals = job.Cohort.Hospitals.Select(one =>
-                new JobPatients(one.Train, one.Test, new TabularTrainer(one.Train, one.Test)));
+                new ModelPatients(one.Train, one.Test, new TabularTrainer(one.Train, one.Test)));
             return (await DirectFederation.RunAsync(job.Run, [.. hospitals])).Result;
         }
         finally

@@ -47,6 +47,6 @@ public sealed class ShareAboveTests
         var table = new Table([new Column("age", [.. rows.Select(row => 4.0 * row + hospital)])], rows.Length);
         var train = new Records(table, rows, rows);
         var test = new Records(table, [], []);
-        return new JobPatients(train, test, new TabularTrainer(train, test));
+        return new ModelPatients(train, test, new TabularTrainer(train, test));
     }
 }

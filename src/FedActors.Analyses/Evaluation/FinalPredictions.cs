@@ -40,7 +40,7 @@ internal static class FinalPredictions
         var rows = await PredictAsync(patients.Trainer, job, weights, stop);
         Known.AddOrUpdate(patients, new Predicted(job.Hash, weights.Hash, rows));
         if (rows is not null)
-            patients.OnTested?.Invoke(job, weights, rows);
+            ((ModelPatients)patients).OnEvaluated?.Invoke(job, weights, rows);
         return rows;
     }
 

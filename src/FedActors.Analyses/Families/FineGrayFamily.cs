@@ -21,6 +21,8 @@ internal sealed class FineGrayFamily : RegressionFamily
 {
     public override string Name => "fine-gray";
 
+    public override bool NeedsRobustErrors => true;
+
     public override ModelForm Bind(Formula formula, FamilyKeys keys)
     {
         var outcome = SurvivalOutcome.Bind(formula);

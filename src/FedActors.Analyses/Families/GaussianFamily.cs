@@ -18,7 +18,7 @@ internal sealed class GaussianFamily : GlmFamily, IProvenWithNoise
     public override ModelForm Bind(Formula formula, FamilyKeys keys)
     {
         if (formula.HasRandomIntercept)
-            return new LinearMixedForm(this, formula, isRestricted: keys.Reml ?? true);
+            return new LinearMixedForm(this, formula, isRestricted: keys.Reml);
         return new Form(this, formula);
     }
 

@@ -24,6 +24,8 @@ internal abstract class GlmFamily : RegressionFamily
 
     public abstract Distribution Distribution { get; }
 
+    public sealed override bool HasDispersion => Distribution.HasDispersion;
+
     /// <summary>Null if the outcome can be any number.</summary>
     public virtual OutcomeRule? Outcomes => null;
 

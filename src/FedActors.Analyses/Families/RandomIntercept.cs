@@ -120,11 +120,9 @@ internal sealed class QuadratureForm(
     GlmFamily family, Formula formula, FamilyKeys keys, Func<double, double> varianceSlope)
     : RandomIntercept(family, formula)
 {
-    private const int UsualPoints = 11;
-
     protected override ModelOptions OwnOptions => ModelOptions.Quadrature;
 
-    private int Points => keys.Nagq ?? UsualPoints;
+    private int Points => keys.Nagq;
 
     public override Likelihood CreateLikelihood(Design design) =>
         new Quadrature(new GlmLikelihood(Distribution, design.Columns.Length, Intercept), varianceSlope, Points);

@@ -8,15 +8,18 @@ using FedActors.Protocol.Faults;
 
 namespace FedActors.Analyses.Families;
 
-/// <summary>The keys of a job that only some families read. A key that the job leaves out is null, or empty.</summary>
+/// <summary>The keys of a job that only some families read.</summary>
 internal sealed record FamilyKeys
 {
+    /// <summary>The points of a quadrature, unless the job gives <c>nAGQ</c>.</summary>
+    public const int UsualPoints = 11;
+
     public ImmutableArray<double> Times { get; init; } = [];
     public string? Etype { get; init; }
     public bool IsBreslow { get; init; }
     public bool Firth { get; init; }
-    public int? Nagq { get; init; }
-    public bool? Reml { get; init; }
+    public int Nagq { get; init; } = UsualPoints;
+    public bool Reml { get; init; } = true;
 }
 
 /// <summary>A value of the key <c>family</c>. <see cref="FamilyCatalog"/> finds each class that derives from this one.
@@ -25,6 +28,12 @@ internal abstract class RegressionFamily
 {
     /// <summary>The name in job files, in lower case.</summary>
     public abstract string Name { get; }
+
+    /// <summary>Whether the fit estimates the variance of the outcome, beside its mean.</summary>
+    public virtual bool HasDispersion => false;
+
+    /// <summary>Whether its likelihood is no true one, so that only robust standard errors hold.</summary>
+    public virtual bool NeedsRobustErrors => false;
 
     /// <summary>The family for one formula.</summary>
     /// <exception cref="FaultException">FA-1070: the outcome does not suit the family.</exception>

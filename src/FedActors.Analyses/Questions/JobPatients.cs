@@ -1,9 +1,6 @@
-using FedActors.Analyses.Models;
 using FedActors.Analyses.Tables;
-using FedActors.Analyses.Trainers;
 using FedActors.Core.Privacy;
 using FedActors.Core.Steps;
-using FedActors.Core.VectorCodes;
 using FedActors.Protocol.Identity;
 
 namespace FedActors.Analyses.Questions;
@@ -11,17 +8,13 @@ namespace FedActors.Analyses.Questions;
 /// <summary>The rows that one job may use at one hospital. Each question brings the code that answers it.</summary>
 /// <param name="Train">The patients that a model learns from.</param>
 /// <param name="Test">The held-out patients, of the same table; may be empty.</param>
-/// <param name="Trainer">Trains on these patients. Prepare it for the job's model before it predicts.</param>
-public sealed record JobPatients(Records Train, Records Test, ITrainer Trainer) : ITrainingData, IHospitalData
+public record JobPatients(Records Train, Records Test) : IJobData, IHospitalData
 {
     /// <summary>The patients of the dataset that the job's <c>where</c> excludes.</summary>
     public int Excluded { get; init; }
 
     /// <summary>Whether the hospital has a log of its own for advice about its data. A simulation has none.</summary>
     public bool WantsAdvice { get; init; }
-
-    /// <summary>Hears what the final model predicts here. It never throws. Null in a simulation.</summary>
-    public Action<ITableModel, GlobalModel, Predictions>? OnTested { get; init; }
 
     /// <summary>Hears what a check has found here, perhaps more than once. It never throws.</summary>
     public Action<OwnFinding> OnFinding { get; init; } = _ => { };
@@ -58,7 +51,11 @@ public sealed record JobPatients(Records Train, Records Test, ITrainer Trainer) 
     public ValueTask<IJobData> OpenAsync(
         HospitalId hospital, AnalysisRun job, Digest snapshot, CancellationToken stop) => new(this);
 
-    public ValueTask DisposeAsync() => Trainer.DisposeAsync();
+    public virtual ValueTask DisposeAsync()
+    {
+        GC.SuppressFinalize(this);
+        return ValueTask.CompletedTask;
+    }
 }
 
 /// <summary>The hospital's half of an analysis of a table.</summary>

@@ -1,3 +1,4 @@
+using FedActors.Analyses.Families;
 using FedActors.Analyses.Faults;
 using FedActors.Analyses.Fits;
 using FedActors.Analyses.FormulaFits;
@@ -14,13 +15,13 @@ internal static class OptionRules
     [
         new("times", ModelOptions.Times, job => !job.Times.IsEmpty,
             "only family = piecewise-exponential has intervals"),
-        new("ties", ModelOptions.Ties, job => job.Ties is not null, "only a Cox model has tied times"),
+        new("ties", ModelOptions.Ties, job => job.Ties != TieMethod.Efron, "only a Cox model has tied times"),
         new("firth", ModelOptions.Firth, job => job.Firth,
             $"it needs family = binomial, and no strata(hospital) or {Formula.RandomIntercept}"),
         new("etype", ModelOptions.Cause, job => job.Etype is not null, "only family = fine-gray has a cause"),
-        new("nAGQ", ModelOptions.Quadrature, job => job.Nagq is not null,
+        new("nAGQ", ModelOptions.Quadrature, job => job.Nagq != FamilyKeys.UsualPoints,
             $"it needs {Formula.RandomIntercept}, and family = binomial or poisson"),
-        new("REML", ModelOptions.Reml, job => job.Reml is not null,
+        new("REML", ModelOptions.Reml, job => !job.Reml,
             $"it needs {Formula.RandomIntercept}, and family = gaussian"),
         new("effects", ModelOptions.Means, job => job is { Effects: not null, Subgroups.IsEmpty: true },
             "only a generalised linear model predicts each arm's mean, and only without firth, strata(hospital) and a "

@@ -28,6 +28,15 @@ public sealed class RegressionKind : AnalysisKind<RegressionSettings>
 
     public override ImmutableArray<string> ListChoices(string key) => key == "family" ? Families.Names : [];
 
+    protected override JobContext AddDefaults(RegressionSettings settings, JobContext job, Func<string, bool> isGiven)
+    {
+        job = base.AddDefaults(settings, job, isGiven);
+        if (settings.Errors is null || !Families.Names.Contains(settings.Family))
+            return job;
+        var isDefault = settings.Errors == settings.ChooseErrors(Families.Find(settings.Family));
+        return isDefault ? job.WithOwn(settings with { Errors = null }) : job;
+    }
+
     protected override IEnumerable<IdleSetting> ListIdleSettings(RegressionSettings settings, JobContext job)
     {
         var idle = base.ListIdleSettings(settings, job);

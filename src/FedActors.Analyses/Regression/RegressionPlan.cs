@@ -24,7 +24,7 @@ internal sealed class RegressionPlan
         var weights = ReadWeightKind();
         var formula = Formula.Parse(settings.Formula, "formula", dictionary);
         var form = family.Bind(formula, ReadFamilyKeys());
-        var errors = ChooseErrors(new FormulaModel(formula, form) { Weights = weights });
+        var errors = ChooseErrors(family, form);
         Model = new FormulaModel(formula, form) { Errors = errors, Weights = weights, L2 = settings.L2 };
         if (settings.Weights is { } text)
             Weights = ExpressionText.Read(text, "weights", dictionary);
@@ -69,23 +69,13 @@ internal sealed class RegressionPlan
         Reml = _settings.Reml,
     };
 
-    private StandardErrors ChooseErrors(FormulaModel model) => _settings.Errors switch
-    {
-        ErrorMethod.Model => StandardErrors.Model,
-        ErrorMethod.Hc0 => model.Form.RobustErrors,
-        ErrorMethod.Cluster => StandardErrors.Cluster,
-        _ => NeedsRobustErrors(model) ? model.Form.RobustErrors : StandardErrors.Model,
-    };
-
-    // The errors of the model take weights for numbers of patients. Only a dispersion frees them of their unit.
-    private bool NeedsRobustErrors(FormulaModel model)
-    {
-        if (_settings.Propensity is not null || !model.Form.Allows(ModelOptions.ModelErrors))
-            return true;
-        if (model.Weights == WeightKind.Precision)
-            return !model.WidestMethod.Likelihood.HasDispersion;
-        return model.Weights == WeightKind.Sampling;
-    }
+    private StandardErrors ChooseErrors(RegressionFamily family, ModelForm form) =>
+        (_settings.Errors ?? _settings.ChooseErrors(family)) switch
+        {
+            ErrorMethod.Hc0 => form.RobustErrors,
+            ErrorMethod.Cluster => StandardErrors.Cluster,
+            _ => StandardErrors.Model,
+        };
 
     private WeightKind ReadWeightKind()
     {

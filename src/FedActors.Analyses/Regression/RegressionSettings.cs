@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using FedActors.Analyses.Effects;
+using FedActors.Analyses.Families;
 using FedActors.Analyses.Fits;
 using FedActors.Analyses.Imputation;
 using FedActors.Protocol.Settings;
@@ -49,13 +50,12 @@ public sealed record RegressionSettings(
     [Setting("fine-gray: the cause whose incidence the model describes.", Example = "relapse")]
     public string? Etype { get; init; }
 
-    [Setting("binomial or poisson with (1 | hospital): the points of the quadrature. Left out: 11.", Key = "nAGQ",
-        Example = "15", Minimum = 1, Maximum = 25)]
-    public int? Nagq { get; init; }
+    [Setting("binomial or poisson with (1 | hospital): the points of the quadrature.", Key = "nAGQ", Minimum = 1,
+        Maximum = 25)]
+    public int Nagq { get; init; } = FamilyKeys.UsualPoints;
 
-    [Setting("gaussian with (1 | hospital): restricted maximum likelihood. Left out: on.", Key = "REML",
-        Example = "off")]
-    public bool? Reml { get; init; }
+    [Setting("gaussian with (1 | hospital): restricted maximum likelihood.", Key = "REML")]
+    public bool Reml { get; init; } = true;
 
     [Setting("A column or an expression that weighs each row. It needs weights-are.", Example = "weight",
         IsExpression = true)]
@@ -65,13 +65,13 @@ public sealed record RegressionSettings(
         + "with a known probability. precision: its outcome is measured more or less exactly.", Example = "sampling")]
     public WeightMeaning? WeightsAre { get; init; }
 
-    [Setting("The standard errors: model, hc0, or cluster by the dataset's column patient. Left out: hc0 with "
-        + "propensity, with sampling weights, and with precision weights outside gaussian. Else model.",
-        Example = "hc0")]
+    [Setting("The standard errors: model, hc0, or cluster by the dataset's column patient. auto: hc0 for fine-gray, "
+        + "with propensity, with sampling weights, and with precision weights outside gaussian. Else model.",
+        IsAutomatic = true)]
     public ErrorMethod? Errors { get; init; }
 
-    [Setting("cox, fine-gray: the method for tied times, efron or breslow. Left out: efron.", Example = "breslow")]
-    public TieMethod? Ties { get; init; }
+    [Setting("cox, fine-gray: the method for tied times, efron or breslow.")]
+    public TieMethod Ties { get; init; } = TieMethod.Efron;
 
     [Setting("binomial: Firth's correction.")]
     public bool Firth { get; init; }
@@ -96,6 +96,15 @@ public sealed record RegressionSettings(
 
     /// <summary>Null if the job uses complete cases.</summary>
     public MiceSettings? Mice { get; init; }
+
+    /// <summary>The <see cref="Errors"/> of a job that leaves them out.</summary>
+    internal ErrorMethod ChooseErrors(RegressionFamily family)
+    {
+        // The errors of the model take weights for numbers of patients. Only a dispersion frees them of their unit.
+        var hasOtherWeights = Propensity is not null || WeightsAre == WeightMeaning.Sampling
+            || WeightsAre == WeightMeaning.Precision && !family.HasDispersion;
+        return hasOtherWeights || family.NeedsRobustErrors ? ErrorMethod.Hc0 : ErrorMethod.Model;
+    }
 }
 
 /// <summary>The section <c>propensity</c> of a regression.</summary>

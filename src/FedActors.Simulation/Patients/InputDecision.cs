@@ -1,6 +1,5 @@
 using System.Collections.Concurrent;
 using FedActors.Analyses.Faults;
-using FedActors.Analyses.Questions;
 using FedActors.Analyses.Tables;
 using FedActors.Analyses.Trainers;
 using FedActors.Core.Steps;
@@ -44,7 +43,7 @@ internal static class InputDecision
 
     private static IJobData Open(HospitalRecords own, AnalysisRun run)
     {
-        var patients = new JobPatients(own.Train, own.Test, new TabularTrainer(own.Train, own.Test))
+        var patients = new ModelPatients(own.Train, own.Test, new TabularTrainer(own.Train, own.Test))
         {
             Excluded = own.Excluded,
         };

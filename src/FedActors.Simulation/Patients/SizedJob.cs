@@ -1,4 +1,3 @@
-using FedActors.Analyses.Questions;
 using FedActors.Analyses.Trainers;
 using FedActors.Analyses.Training;
 using FedActors.Core.Results;
@@ -63,7 +62,7 @@ public sealed record SizedJob(AnalysisRun Run)
         IJobData[] data =
         [
             .. job.Cohort.Hospitals.Select(own =>
-                new JobPatients(own.Train, own.Test, new TabularTrainer(own.Train, own.Test))),
+                new ModelPatients(own.Train, own.Test, new TabularTrainer(own.Train, own.Test))),
         ];
         return new SizedJob(job.Run) { Hospitals = data.Length, Need = job.Run.MeasureNeed(data.Length, data) };
     }

@@ -1,7 +1,6 @@
 using FedActors.Analyses.Algorithms;
 using FedActors.Analyses.Inputs;
 using FedActors.Analyses.Models;
-using FedActors.Analyses.Questions;
 using FedActors.Analyses.Tables;
 using FedActors.Analyses.Trainers;
 using FedActors.Analyses.Training;
@@ -227,7 +226,7 @@ public sealed class ExactFitTests
     // The tables are prepared already, so no question reads records.
     private static async Task<JobResult> RunAsync(IAnalysis fit, PatientTable[] hospitals)
     {
-        var patients = Array.ConvertAll(hospitals, table => new JobPatients(null!, null!, new TabularTrainer(table)));
+        var patients = Array.ConvertAll(hospitals, table => new ModelPatients(null!, null!, new TabularTrainer(table)));
         return (await DirectFederation.RunAsync(Plans.Small().Open(_ => fit), patients)).Result;
     }
 

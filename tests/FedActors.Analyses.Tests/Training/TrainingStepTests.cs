@@ -1,4 +1,3 @@
-using FedActors.Analyses.Questions;
 using FedActors.Analyses.Trainers;
 using FedActors.Analyses.Training;
 using FedActors.Core.Steps;
@@ -31,7 +30,8 @@ public sealed class TrainingStepTests
         var steps = new List<Step>();
 
         await DirectFederation.RunAsync(
-            small.Open(_ => new TrainedRegression(job, _ => job)), [new JobPatients(null!, null!, trainer)], steps.Add);
+            small.Open(
+                _ => new TrainedRegression(job, _ => job)), [new ModelPatients(null!, null!, trainer)], steps.Add);
 
         var search = steps.FindAll(step => step.Name == "fit");
         Assert.That(search.Select(step => step.Iteration), Is.Not.Empty.And.EqualTo(Enumerable.Range(1, search.Count)));

@@ -2,6 +2,7 @@ using System.Text.Json;
 using System.Text.Json.Nodes;
 using FedActors.Analyses;
 using FedActors.Analyses.Questions;
+using FedActors.Analyses.Trainers;
 using FedActors.Client.JobFiles;
 using FedActors.Core.Steps;
 using FedActors.Data;

@@ -58,7 +58,7 @@ public sealed class DealtPatients(CompiledJob job, Table table)
         var all = new Records(table, rows, [.. Enumerable.Range(0, rows.Length)]);
         var selected = filter.Apply(all);
         var none = new Records(table, [], []);
-        return new JobPatients(selected, none, new TabularTrainer(selected, none))
+        return new ModelPatients(selected, none, new TabularTrainer(selected, none))
         {
             Excluded = all.Count - selected.Count,
             OnFinding = finding => Findings.Add((hospital, finding)),

@@ -60,7 +60,7 @@ public sealed class PaperRulesTests
     [TestCase($"{Logistic}, formula = \"sick ~ age\", weights-are = sampling", "has no weights")]
     [TestCase($"{Logistic}, formula = \"sick ~ age\", weights = w, weights-are = frequency", "not a whole number")]
     [TestCase($"{Logistic}, formula = \"sick ~ age\", weights = w, weights-are = sampling, errors = model", "robust")]
-    [TestCase($"{Logistic}, formula = \"sick ~ age\", ties = efron", "only a Cox model")]
+    [TestCase($"{Logistic}, formula = \"sick ~ age\", ties = breslow", "only a Cox model")]
     [TestCase($"{Logistic}, formula = \"sick ~ age\", frith = on", "Did you mean 'firth'?")]
     [TestCase($"{Logistic}, formula = \"sick ~ age\", inputs = [age]", "'inputs' is not a key of")]
     [TestCase($"{Logistic}, formula = \"sick ~ age\", training.l2 = 1", "'training' is not a key of")]

@@ -57,7 +57,7 @@ internal sealed record Resampling(string Family, string Formula, string Table, i
         int[] numbers = [.. Enumerable.Range(0, count)];
         var records = new Records(new Table([.. columns], count), numbers, numbers);
         var none = records.Where(_ => false);
-        return new JobPatients(records, none, new TabularTrainer(records, none));
+        return new ModelPatients(records, none, new TabularTrainer(records, none));
     }
 }
 

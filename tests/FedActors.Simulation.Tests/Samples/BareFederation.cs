@@ -2,7 +2,6 @@ using System.Numerics.Tensors;
 using FedActors.Analyses.Algorithms;
 using FedActors.Analyses.Models;
 using FedActors.Analyses.Optimisers;
-using FedActors.Analyses.Questions;
 using FedActors.Analyses.Scoring;
 using FedActors.Analyses.Tables;
 using FedActors.Analyses.Trainers;
@@ -27,7 +26,7 @@ internal static class BareFederation
         if (job.Model.Form.Inputs.IsEmpty)
             job = job with { Model = job.Model.WithPlainForm() };
         var hospitals = data.Hospitals.Select(one =>
-            new JobPatients(one.TrainRecords!, one.TestRecords!, new TabularTrainer(one.Train)));
+            new ModelPatients(one.TrainRecords!, one.TestRecords!, new TabularTrainer(one.Train)));
         var run = Plans.Small().Open(_ => new TrainedRegression(job, _ => job));
         var (state, _) = DirectFederation.RunAsync(run, [.. hospitals]).GetAwaiter().GetResult();
         return [.. state.Weights.Parameters];
