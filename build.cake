@@ -128,9 +128,9 @@ Task("FalseAlarms").IsDependentOn("Build").Does(() => DotNetTest("tests/FedActor
     EnvironmentVariables = { ["FEDACTORS_DEALS"] = "200" },
 }));
 
-// Measures the recipe for noise on real patients, and attacks it with 1,000 runs in each of two worlds. --features=DIR names a
+// Measures dp-auto on real patients, and attacks it with 1,000 runs in each of two worlds. --features=DIR names a
 // folder with skin/ and xray/. Each holds the encoder's features.parquet and the index.csv of its images.
-Task("Recipe").IsDependentOn("Build").Does(() => DotNetTest("tests/FedActors.Simulation.Tests", new DotNetTestSettings
+Task("DpAuto").IsDependentOn("Build").Does(() => DotNetTest("tests/FedActors.Simulation.Tests", new DotNetTestSettings
 {
     Configuration = configuration,
     NoBuild = true,

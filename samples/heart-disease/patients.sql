@@ -1,5 +1,5 @@
 -- Four hospitals, a file each. num counts narrowed vessels: any of them is heart disease. A hash of hospital and line
--- holds out a third. Patients with a gap are left out, which leaves 740 of 920.
+-- holds out a third. Patients with a missing value are left out, which leaves 740 of 920.
 WITH
   patients AS (
     SELECT parse_filename(filename).split('.')[2] AS center, row_number() OVER () AS line, *

@@ -52,7 +52,7 @@ internal sealed class HospitalDatasets(HospitalTrainers trainers, SnapshotStore 
 
     public ValueTask DisposeAsync() => trainers.DisposeAsync();
 
-    private JobPatients Open(HospitalId hospital, AnalysisRun run, Snapshot snapshot)
+    private ModelPatients Open(HospitalId hospital, AnalysisRun run, Snapshot snapshot)
     {
         var own = Read(hospital, run, snapshot);
         var trainer = trainers.Open(run, (TabularTrainer)own.Trainer,
@@ -61,7 +61,7 @@ internal sealed class HospitalDatasets(HospitalTrainers trainers, SnapshotStore 
     }
 
     // Everything that can refuse a job with noise gets this view, so no refusal depends on a row.
-    private JobPatients OpenWithoutPatients(HospitalId hospital, AnalysisRun run, Snapshot snapshot)
+    private ModelPatients OpenWithoutPatients(HospitalId hospital, AnalysisRun run, Snapshot snapshot)
     {
         var nobody = Open(hospital, run, snapshot.WithoutPatients());
         return nobody with { ReadLater = ReadAfterCharge };
@@ -77,7 +77,7 @@ internal sealed class HospitalDatasets(HospitalTrainers trainers, SnapshotStore 
         }
     }
 
-    private JobPatients Read(HospitalId hospital, AnalysisRun run, Snapshot snapshot)
+    private ModelPatients Read(HospitalId hospital, AnalysisRun run, Snapshot snapshot)
     {
         var job = run.Job;
         var columns = JobColumns.Admit(run, snapshot.Dictionary);
@@ -99,7 +99,7 @@ internal sealed class HospitalDatasets(HospitalTrainers trainers, SnapshotStore 
             WantsAdvice = true,
             OnFinding = finding => KeepFinding(job, finding),
             OnEvaluated = (tested, weights, rows) =>
-                KeepTest(tested, weights, rows, isHeldOut: tested.OnlyTests || own.Test.Count > 0),
+                KeepEvaluation(tested, weights, rows, isHeldOut: tested.OnlyEvaluates || own.Test.Count > 0),
         };
     }
 
@@ -118,12 +118,12 @@ internal sealed class HospitalDatasets(HospitalTrainers trainers, SnapshotStore 
     }
 
     // A failure here may depend on the patients. So it must change nothing that the hub can see.
-    private void KeepTest(ITableModel job, GlobalModel weights, Predictions rows, bool isHeldOut)
+    private void KeepEvaluation(ITableModel job, GlobalModel weights, Predictions rows, bool isHeldOut)
     {
         try
         {
             var model = $"{weights.As(job.Facts.Layout).ParametersHash}";
-            snapshots.KeepTest(job.Job.Name, OwnTest.Measure(model, rows, isHeldOut));
+            snapshots.KeepEvaluation(job.Job.Name, OwnEvaluation.Measure(model, rows, isHeldOut));
         }
         catch (Exception e) when (e is not OutOfMemoryException)
         {

@@ -66,10 +66,10 @@ public sealed class SnapshotStore(SnapshotFolder folder)
 
     /// <summary>Keeps how a job's final model does on this hospital's patients.</summary>
     /// <exception cref="IOException">The folder cannot be written.</exception>
-    public void KeepTest(string job, OwnTest test) => WriteJson(NameTest(job), test);
+    public void KeepEvaluation(string job, OwnEvaluation test) => WriteJson(NameEvaluation(job), test);
 
     /// <summary>Null if the job has tested no model here, or if the file is damaged.</summary>
-    public OwnTest? FindTest(string job) => ReadJson<OwnTest>(NameTest(job));
+    public OwnEvaluation? FindEvaluation(string job) => ReadJson<OwnEvaluation>(NameEvaluation(job));
 
     /// <summary>Keeps what a job's checks have found in this hospital's data.</summary>
     /// <returns>Whether the finding is new.</returns>
@@ -149,7 +149,7 @@ public sealed class SnapshotStore(SnapshotFolder folder)
 
     private string Name(Digest hash, string kind) => Path.Combine(folder.Path, $"{hash}.{kind}");
 
-    private string NameTest(string job) => Path.Combine(folder.Path, $"{job}.test.json");
+    private string NameEvaluation(string job) => Path.Combine(folder.Path, $"{job}.test.json");
 
     private string NameFindings(string job) => Path.Combine(folder.Path, $"{job}.findings.json");
 

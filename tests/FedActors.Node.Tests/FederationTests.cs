@@ -246,7 +246,7 @@ public sealed class FederationTests : IAsyncDisposable
         var rounds = await _federation.Study.FetchRoundsAsync("small");
         var kept = SmallFederation.Hospitals
             .SelectMany(hospital => SmallFederation.Rows(hospital).Where((_, row) => row % 2 == 0)).ToArray();
-        var initial = RoundRecord.ListIterations(rounds)[0].FindTest()!;
+        var initial = RoundRecord.ListIterations(rounds)[0].FindEvaluation()!;
         Assert.That((initial.Hospitals, initial.N), Is.EqualTo((3, (long)kept.Length)));
         Assert.That(initial.LogLoss, Is.EqualTo(Math.Log(2)).Within(1e-3), "the initial model predicts 0.5");
         Assert.That(RoundRecord.ListIterations(rounds).Select(record => record.TotalWeight),

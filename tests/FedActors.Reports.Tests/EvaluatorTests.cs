@@ -80,7 +80,7 @@ public sealed class EvaluatorTests
             changes[other] += (right - index) / pairs.Count;
         }
         var interval = Interval.OfPairs(index, Math.Sqrt(changes.Sum(change => change * change)), Rows);
-        AssertAgree(Metric.CIndex, metrics, new TestedMetrics { CIndex = index, CIndexInterval = interval }, 1e-9);
+        AssertAgree(Metric.CIndex, metrics, new EvaluatedMetrics { CIndex = index, CIndexInterval = interval }, 1e-9);
     }
 
     [Test]

@@ -45,7 +45,7 @@ public static class MadeUpRun
         new TrafficSummary(123_456, 654_321),
         new ParticipationSummary(5, 3, 3),
         WeightsSha256,
-        new TestSummary(369, 122),
+        new HeldOutSummary(369, 122),
         101.5,
         ModelRound: 60, StoppedEarly: false,
         new HospitalsEvaluation(55,
@@ -79,7 +79,7 @@ public static class MadeUpRun
 
     public static JobResult Result { get; } = TestModel()
         .WithTraining(new TrainingSummary("fedavg", 60, 1, 1))
-        .WithEvaluation(new TestedPatients(HeldOut: true, 369)) with
+        .WithEvaluation(new EvaluatedPatients(HeldOut: true, 369)) with
     {
         Hospitals = Hospitals,
         Model = ModelJson.Describe(Model.Model),

@@ -109,13 +109,13 @@ public sealed class InProcessFederationTests
         var sites = Plans.Sites();
         var records = await Run(Plans.Small(rounds: 4).WithEvaluation(_ => ByHospitals), sites, masks: masks);
 
-        Assert.That(records.Select(record => record.FindTest()?.Hospitals),
+        Assert.That(records.Select(record => record.FindEvaluation()?.Hospitals),
             Is.EqualTo(new int?[] { 5, null, 5, null }));
-        Assert.That(records[0].FindTest()!.Of(Metric.LogLoss), Is.EqualTo(Math.Log(2)).Within(1e-3),
+        Assert.That(records[0].FindEvaluation()!.Of(Metric.LogLoss), Is.EqualTo(Math.Log(2)).Within(1e-3),
             "the initial model predicts 0.5");
         // The evaluation pools all hospitals, including the one with fewer patients than the minimum.
         var judged = BareRecount(sites, await ModelAfter(sites, round: 2));
-        var counted = records[2].FindTest()!;
+        var counted = records[2].FindEvaluation()!;
         Assert.That(counted.N, Is.EqualTo(judged.N));
         Assert.That(counted.Accuracy, Is.EqualTo(judged.Accuracy));
         Assert.That(counted.LogLoss, Is.EqualTo(judged.LogLoss).Within(1e-3));
@@ -184,7 +184,7 @@ public sealed class InProcessFederationTests
 
         var records = await Run(plan, sites);
 
-        var best = records.MinBy(record => record.FindTest()!.LogLoss)!.Id.Round - 1;
+        var best = records.MinBy(record => record.FindEvaluation()!.LogLoss)!.Id.Round - 1;
         Assert.That(records, Has.Length.EqualTo(best + 1 + 3));
         Assert.That(_finished!.Result.KeptRound, Is.EqualTo(best));
         Assert.That(_finished.Weights.Hash, Is.EqualTo(GlobalModel.Of(FinalWeights.AsSpan()).Hash));
@@ -219,9 +219,9 @@ public sealed class InProcessFederationTests
 
         // The next round's record evaluates the kept model. It must match a direct evaluation on all patients.
         var sign = plan.Metric.IsHigherBetter ? 1 : -1;
-        var best = records.MaxBy(record => sign * record.FindTest()!.Of(plan.Metric))!.Id.Round - 1;
+        var best = records.MaxBy(record => sign * record.FindEvaluation()!.Of(plan.Metric))!.Id.Round - 1;
         Assert.That(_finished!.Result.KeptRound, Is.EqualTo(best));
-        var counted = records[best].FindTest()!;
+        var counted = records[best].FindEvaluation()!;
         Assert.That((counted.Hospitals, counted.N),
             Is.EqualTo((sites.Length, sites.Sum(site => (long)site.Patients.Rows))));
         var model = ModelCatalog.Create(plan.Model);

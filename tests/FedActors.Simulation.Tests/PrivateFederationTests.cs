@@ -95,7 +95,7 @@ public sealed class PrivateFederationTests
 
         Assert.That(records, Has.Length.EqualTo(4));
         Assert.That(records.Select(record => record.Loss), Is.All.NaN, "no hospital reports its loss");
-        Assert.That(records.Select(record => record.FindTest()), Is.All.Null, "no hospital reports its metrics");
+        Assert.That(records.Select(record => record.FindEvaluation()), Is.All.Null, "no hospital reports its metrics");
         var cost = plan.Open().Budget!.Terms.Cost.Epsilon;
         Assert.That(privacy.Spent.Select(one => one.Spent.Epsilon), Is.All.EqualTo(cost).Within(1e-12));
         Assert.That(privacy.Spent.Select(one => privacy.Of(one.Hospital)!.Ledger!.Ledger.Grants.Single().Charged),

@@ -59,8 +59,8 @@ internal sealed class CheckedColumn
     /// <param name="others">The total of <see cref="Sum"/>, without this hospital's part.</param>
     public Finding? Compare(OwnData data, WatchedCounts own, ReadOnlySpan<double> others)
     {
-        var given = new Share(own.Given, data.Counts.Candidates);
-        var givenByOthers = new Share(_all.Given, data.Totals.Candidates).Without(given);
+        var given = new Proportion(own.Given, data.Counts.Candidates);
+        var givenByOthers = new Proportion(_all.Given, data.Totals.Candidates).Without(given);
         if (IsEmpty(given, givenByOthers, data.Chance))
             return new Finding(Difference.Empty,
                 $"{given} of the patients here have a value, and {givenByOthers} at the other hospitals.");
@@ -74,7 +74,7 @@ internal sealed class CheckedColumn
         return ofProfile ?? ofDefaults ?? FindOutliers(data.Used, values);
     }
 
-    private static bool IsEmpty(Share own, Share others, SignificanceLevel chance) => own.Total > 0
+    private static bool IsEmpty(Proportion own, Proportion others, SignificanceLevel chance) => own.Total > 0
         && (chance.IsAbsent(own, others) || chance.BoundAbove(own) < NearlyEmpty * chance.BoundBelow(others));
 
     private Expression Indicate(int level) => _expression.Test(value => value == level);

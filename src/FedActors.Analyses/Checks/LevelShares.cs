@@ -29,8 +29,8 @@ internal sealed class LevelShares
 
         Level CompareLevel(string name, int k)
         {
-            var here = new Share(own.Levels[k], own.Known);
-            return new Level(name, here, new Share(all.Levels[k], all.Known).Without(here));
+            var here = new Proportion(own.Levels[k], own.Known);
+            return new Level(name, here, new Proportion(all.Levels[k], all.Known).Without(here));
         }
     }
 
@@ -63,12 +63,12 @@ internal sealed class LevelShares
 
         Level CompareValue(string name, int unequal)
         {
-            var here = new Share(own.Levels[unequal], own.Known).Rest;
-            return new Level(name, here, new Share(all.Levels[unequal], all.Known).Rest.Without(here));
+            var here = new Proportion(own.Levels[unequal], own.Known).Rest;
+            return new Level(name, here, new Proportion(all.Levels[unequal], all.Known).Rest.Without(here));
         }
     }
 
-    private static bool IsRare(Share rare, Share frequent, SignificanceLevel chance) =>
+    private static bool IsRare(Proportion rare, Proportion frequent, SignificanceLevel chance) =>
         rare.Total > 0 && chance.BoundBelow(frequent) > Math.Max(Frequent, RareFactor * chance.BoundAbove(rare));
 
     private static bool IsSwapped(Level first, Level second, SignificanceLevel chance)
@@ -86,7 +86,7 @@ internal sealed class LevelShares
         return distance > Math.Max(LeastSwap, chance.Errors * error) && distanceIfSwapped < distance / 2;
     }
 
-    private sealed record Level(string Name, Share Own, Share Others)
+    private sealed record Level(string Name, Proportion Own, Proportion Others)
     {
         public override string ToString() =>
             $"{Own} of the patients here have '{Name}', and {Others} at the other hospitals.";

@@ -12,7 +12,7 @@ namespace FedActors.Analyses.Checks;
 /// <param name="Mode">The patients with a hospital's most frequent value. A constant hospital adds nothing, so that it
 /// hides no other hospital's heap.</param>
 /// <param name="Excess">How many more patients have that value than the next most frequent one.</param>
-internal sealed record NumberProfile(PowerSums Values, PowerSums Logarithms, Share Mode, double Excess)
+internal sealed record NumberProfile(PowerSums Values, PowerSums Logarithms, Proportion Mode, double Excess)
 {
     /// <summary>The length of <see cref="ToNumbers"/>.</summary>
     public const int Length = 2 * PowerSums.Length + 3;
@@ -35,7 +35,7 @@ internal sealed record NumberProfile(PowerSums Values, PowerSums Logarithms, Sha
     // An officer reads the others' mean. That of fewer patients would tell too much, and prove nothing.
     private const int EnoughOthers = 20;
 
-    private Share Heap => new(Excess, Mode.Total);
+    private Proportion Heap => new(Excess, Mode.Total);
 
     /// <summary>The most frequent value. Only a hospital's own profile has it.</summary>
     private double MostFrequent { get; init; }
@@ -52,13 +52,13 @@ internal sealed record NumberProfile(PowerSums Values, PowerSums Logarithms, Sha
             MostFrequent = frequent.FirstOrDefault().Key,
         };
         return frequent is [var first, var second]
-            ? profile with { Mode = new Share(first.Value, sums.Patients), Excess = first.Value - second.Value }
+            ? profile with { Mode = new Proportion(first.Value, sums.Patients), Excess = first.Value - second.Value }
             : profile;
     }
 
     public static NumberProfile Read(ReadOnlySpan<double> numbers) => new(
         PowerSums.Read(numbers), PowerSums.Read(numbers[PowerSums.Length..]),
-        new Share(numbers[Length - 3], numbers[Length - 2]), numbers[Length - 1]);
+        new Proportion(numbers[Length - 3], numbers[Length - 2]), numbers[Length - 1]);
 
     public double[] ToNumbers() => [.. Values.ToNumbers(), .. Logarithms.ToNumbers(), Mode.Count, Mode.Total, Excess];
 
@@ -66,7 +66,7 @@ internal sealed record NumberProfile(PowerSums Values, PowerSums Logarithms, Sha
     public Finding? Compare(NumberProfile others, SignificanceLevel chance)
     {
         var isConstant = Mode.Total == 0;
-        if (isConstant && chance.IsAbsent(new Share(0, Values.Patients), others.Mode.Rest))
+        if (isConstant && chance.IsAbsent(new Proportion(0, Values.Patients), others.Mode.Rest))
             return new Finding(Difference.Constant, $"All patients here have the value {Write(MostFrequent)}.");
         if (HasHeap(others, chance))
             return new Finding(Difference.Heap, $"{Mode} of the patients here have the value {Write(MostFrequent)}.");

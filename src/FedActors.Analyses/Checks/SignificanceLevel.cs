@@ -3,17 +3,17 @@ using FedActors.Protocol.Numerics;
 namespace FedActors.Analyses.Checks;
 
 /// <summary>So many patients of a total have something.</summary>
-internal readonly record struct Share(double Count, double Total)
+internal readonly record struct Proportion(double Count, double Total)
 {
     private const int Few = 10;
 
     public double Value => Total > 0 ? Count / Total : 0;
 
     /// <summary>The patients of the total who lack it.</summary>
-    public Share Rest => new(Math.Max(0, Total - Count), Total);
+    public Proportion Rest => new(Math.Max(0, Total - Count), Total);
 
     /// <summary>The share among the other hospitals, if this is the share among all.</summary>
-    public Share Without(Share own) => new(Math.Max(0, Count - own.Count), Math.Max(0, Total - own.Total));
+    public Proportion Without(Proportion own) => new(Math.Max(0, Count - own.Count), Math.Max(0, Total - own.Total));
 
     /// <summary>A percentage. It tells no small count, because an officer also reads the other hospitals' shares.
     /// </summary>
@@ -43,16 +43,16 @@ internal sealed class SignificanceLevel(double comparisons)
     private double Margin => ErrorsOfEach / 2;
 
     /// <summary>The least that the true share can be.</summary>
-    public double BoundBelow(Share share) =>
+    public double BoundBelow(Proportion share) =>
         Math.Pow(Math.Max(0, Math.Sqrt(share.Count) - Margin), 2) / Math.Max(1, share.Total);
 
     /// <summary>The most that the true share can be.</summary>
-    public double BoundAbove(Share share) =>
+    public double BoundAbove(Proportion share) =>
         Math.Pow(Math.Sqrt(share.Count + 1) + Margin, 2) / Math.Max(1, share.Total);
 
     /// <summary>Whether none of this hospital's patients has something, although some should, judging by the others.
     /// </summary>
-    public bool IsAbsent(Share own, Share others)
+    public bool IsAbsent(Proportion own, Proportion others)
     {
         if (own.Count > 0 || own.Total == 0 || others.Count == 0)
             return false;

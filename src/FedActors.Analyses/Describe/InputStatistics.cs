@@ -11,7 +11,7 @@ using FedActors.Protocol.Faults;
 //      number:    centre = mean, scale = standard deviation over all hospitals. Columns of 0 and 1 stay as they are. A
 //                 column with one value is left out, or is an error if the job lists it.
 //      category:  the values that SmallGroupRule has left. The model compares each with the first.
-//      missing:   the mean stands for the value. An input marks the gap if enough patients have one.
+//      missing:   the mean stands for the value. An input marks the missing value if enough patients have one.
 
 namespace FedActors.Analyses.Describe;
 
@@ -32,8 +32,9 @@ public static class InputStatistics
     public static Questionnaire Before(JobInputs job)
     {
         var form = job.Form;
-        var gaps = form.Inputs.Select(input => new PatientsQuestion(form with { Inputs = [] }) { GapsIn = input });
-        return new Questionnaire([new PatientsQuestion(form), .. ColumnsOf(form), .. gaps]);
+        var missing =
+            form.Inputs.Select(input => new PatientsQuestion(form with { Inputs = [] }) { MissingIn = input });
+        return new Questionnaire([new PatientsQuestion(form), .. ColumnsOf(form), .. missing]);
     }
 
     /// <summary>The summaries of all columns, by name.</summary>
@@ -65,7 +66,7 @@ public static class InputStatistics
         var length = new PatientsQuestion(form).Length;
         var counts = sums[(length + ColumnsOf(form).Sum(question => question.Length))..].ToArray()
             .Chunk(length).Select(answer => PatientsQuestion.Read(answer)).ToList();
-        var repeated = counts.ConvertAll(gaps => gaps.Rows - gaps.Patients);
+        var repeated = counts.ConvertAll(missing => missing.Rows - missing.Patients);
         var inputs = form.Inputs.Select((input, k) => InputOf(input, summaries[input.Column],
                 rows - summaries[input.Column].Known - repeated.ElementAtOrDefault(k), job.Job.MinimumCount, notes))
             .OfType<InputPlan>().ToImmutableArray();
@@ -102,11 +103,11 @@ public static class InputStatistics
             yield return new ColumnQuestion(input);
     }
 
-    // gaps: the patients who lack the input in at least one record.
+    // missing values: the patients who lack the input in at least one record.
     private static InputPlan? InputOf(
-        InputPlan input, ColumnSummary summary, long gaps, int minimumCount, List<string> notes)
+        InputPlan input, ColumnSummary summary, long missing, int minimumCount, List<string> notes)
     {
-        if (ExplainUseless(input, summary, gaps) is var (why, advice))
+        if (ExplainUseless(input, summary, missing) is var (why, advice))
         {
             // Without the column, the patients whom missing = drop has left out would silently return.
             if (!input.IsOptional || input.Missing == MissingRule.Drop)
@@ -118,7 +119,7 @@ public static class InputStatistics
         }
         input = input with
         {
-            MarksMissing = SmallGroupRule.MarksGaps(input, gaps, minimumCount),
+            MarksMissing = SmallGroupRule.MarksMissing(input, missing, minimumCount),
             IsOptional = false,
         };
         if (input.Kind == ColumnKind.Category)
@@ -134,7 +135,7 @@ public static class InputStatistics
         };
     }
 
-    private static (string Why, string Advice)? ExplainUseless(InputPlan input, ColumnSummary summary, long gaps)
+    private static (string Why, string Advice)? ExplainUseless(InputPlan input, ColumnSummary summary, long missing)
     {
         if (summary.Known == 0)
             return ("has no value in the rows that have a target", $" {OneRowAdvice}");
@@ -142,7 +143,7 @@ public static class InputStatistics
         var isConstant = isCategory
             ? summary.Words.Count(one => one.Patients > 0) == 1
             : IsConstant(summary);
-        if (isConstant && gaps >= SmallGroupRule.EnoughGaps)
+        if (isConstant && missing >= SmallGroupRule.EnoughMissing)
             return ("has one value for some patients, and is empty for the others",
                 $" {ColumnChecks.TickAdvice(input.Column)}");
         if (isConstant && input.Missing == MissingRule.Drop)

@@ -37,7 +37,7 @@ public abstract record Question
         var asked = new List<(Question Question, Records Records)>();
         foreach (var question in questions)
         {
-            if (question is PatientsQuestion { GapsIn: null } who)
+            if (question is PatientsQuestion { MissingIn: null } who)
                 records = records.Usable(who.Who);
             asked.Add((question, records));
         }
@@ -64,7 +64,7 @@ public sealed record PatientsQuestion(ShortForm Who) : Question
     /// the patients of its answer. The questions after it count the same records as before.</summary>
     /// <remarks>A hospital whose version does not know this member counts all its records. So the answer is never too
     /// small.</remarks>
-    public InputPlan? GapsIn { get; init; }
+    public InputPlan? MissingIn { get; init; }
 
     public override int Length => 3;
 
@@ -73,10 +73,10 @@ public sealed record PatientsQuestion(ShortForm Who) : Question
 
     public override void Count(Records records, Span<double> into)
     {
-        if (GapsIn is not null && !records.HasSeveralRows)
+        if (MissingIn is not null && !records.HasSeveralRows)
             return;
-        if (GapsIn is not null)
-            records = records.Where(new ColumnQuestion(GapsIn).GapsIn(records.Table));
+        if (MissingIn is not null)
+            records = records.Where(new ColumnQuestion(MissingIn).MissingIn(records.Table));
         into[0] = Math.Min(1, records.Count);
         into[1] = records.Count;
         into[2] = records.Rows.Length;
@@ -141,7 +141,7 @@ public sealed record ColumnQuestion(InputPlan Input) : Question
     }
 
     /// <summary>Finds the rows that the summary does not count as known.</summary>
-    internal Func<int, bool> GapsIn(Table table) =>
+    internal Func<int, bool> MissingIn(Table table) =>
         table.Find(Input.Column) is var column && Input.Kind != ColumnKind.Category
         ? row => double.IsNaN(Input.ReadNumber(column!, row))
         : column!.IsMissing;

@@ -9,15 +9,16 @@ using FedActors.Core.Steps;
 
 namespace FedActors.Analyses.Evaluation;
 
-/// <summary>The first sum of a training with noise counts its patients. The recipe takes the length of its steps from
+/// <summary>The first sum of a training with noise counts its patients. dp-auto takes the length of its steps from
 /// the count, and the test decides whether it is worth its cost.</summary>
 public sealed class CountWithNoise(TrainingJob job) : IAnalysis
 {
     // A count is believed if it is this many times as large as its noise.
     private const double Clear = 4;
 
-    // The counts: training patients without gaps, held-out ones by outcome, and training patients with gaps.
-    private const int GapsAt = 3;
+    // The counts: training patients without missing values, held-out ones by outcome, and training patients with
+    // missing values.
+    private const int MissingAt = 3;
 
     public Disclosure Limits => field ??= DescribeLimits();
 
@@ -31,11 +32,11 @@ public sealed class CountWithNoise(TrainingJob job) : IAnalysis
     {
         var totals = sum.Totals;
         var noiseOfPart = sum.Noise * Math.Sqrt(Parts);
-        // Most tables have no gaps. That count would only add its noise.
-        var withGaps = totals[GapsAt] > Clear * sum.Noise ? totals[GapsAt] : 0;
+        // Most tables have no missing values. That count would only add its noise.
+        var withMissing = totals[MissingAt] > Clear * sum.Noise ? totals[MissingAt] : 0;
         var counts = new NoisyCounts(
-            totals[0] + withGaps, [.. totals[1..GapsAt]], sum.Noise, noiseOfPart, sum.Decoded.TotalWeight);
-        return state.With(counts with { WithGaps = withGaps });
+            totals[0] + withMissing, [.. totals[1..MissingAt]], sum.Noise, noiseOfPart, sum.Decoded.TotalWeight);
+        return state.With(counts with { WithMissing = withMissing });
     }
 
     public JobResult Finish(State state, JobResult result)
@@ -62,24 +63,24 @@ public sealed class CountWithNoise(TrainingJob job) : IAnalysis
     {
         var form = job.Model.Form;
         var training = ((IPatientGradients)patients.Trainer).Patients;
-        var canTest = job.MayTestWithNoise && patients.Trainer is not IPatientGradients { CanPredict: false };
+        var canTest = job.MayEvaluateWithNoise && patients.Trainer is not IPatientGradients { CanPredict: false };
         var heldOut = canTest ? patients.Test.Usable(form, onlyLearnable: true).FirstRows : [];
         var outcomes = job.Model.Outcome == OutcomeKind.Binary
             ? patients.Test.Table.Find(form.Target.Column)
             : null;
-        var hasGap = BindGaps(patients);
+        var hasMissing = BindMissing(patients);
         return new(new PatientVectors(training + heldOut.Length, (patient, counts) => counts[FindCell(patient)] = 1));
 
         int FindCell(int patient)
         {
             if (patient < training)
-                return hasGap(patient) ? GapsAt : 0;
+                return hasMissing(patient) ? MissingAt : 0;
             return outcomes?.Number(heldOut[patient - training]) == 1 ? 2 : 1;
         }
     }
 
-    // Reads the first row of a training patient. Only the recipe fills gaps, and a program treats them itself.
-    private Func<int, bool> BindGaps(JobPatients patients)
+    // Reads the first row of a training patient. Only dp-auto fills missing values, and a program treats them itself.
+    private Func<int, bool> BindMissing(JobPatients patients)
     {
         if (!job.IsDpAuto || job.Model.IsProgram)
             return _ => false;

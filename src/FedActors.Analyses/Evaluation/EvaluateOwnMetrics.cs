@@ -69,8 +69,8 @@ public sealed class EvaluateOwnMetrics(TrainingJob asSigned, Func<State, Trainin
             result = result.Warn(AnalysisFaults.MetricIncomplete,
                 $"The range of '{name}' is so wide that its values were "
                 + $"rounded to steps of {NumberText.Of(sums.Step, 2)}. Declare a narrower range.");
-        var metrics = result.Metrics ?? new TestedMetrics { N = sums.Tested };
-        var tested = result.Evaluation ?? new TestedPatients(HeldOut: true, sums.Tested);
+        var metrics = result.Metrics ?? new EvaluatedMetrics { N = sums.Tested };
+        var tested = result.Evaluation ?? new EvaluatedPatients(HeldOut: true, sums.Tested);
         return result.WithMetrics(metrics with { Own = metrics.Own.Add(own) }).WithEvaluation(tested);
     }
 
@@ -86,7 +86,7 @@ public sealed class EvaluateOwnMetrics(TrainingJob asSigned, Func<State, Trainin
         public async ValueTask AnswerAsync(JobPatients patients, Memory<double> answer, CancellationToken stop)
         {
             // A job that only tests a finished model holds nobody out, and tests everybody.
-            if ((Job.OnlyTests ? patients.Train : patients.Test).Usable(Job.Model.Form).Count == 0)
+            if ((Job.OnlyEvaluates ? patients.Train : patients.Test).Usable(Job.Model.Form).Count == 0)
                 return;
             var counts = new long[Length];
             var predictions = await FinalPredictions.GetAsync(patients, Job, Weights, stop);

@@ -67,7 +67,7 @@ internal sealed class EvaluatePredictions(
             return result.Warn(AnalysisFaults.NotEvaluated, "The evaluation has no metrics, because fewer than "
                 + $"{job.MinimumCount} test patients have one of the outcomes. {MorePatients}");
 
-        result = result.WithEvaluation(new TestedPatients(model.IsHeldOut, sums.Patients));
+        result = result.WithEvaluation(new EvaluatedPatients(model.IsHeldOut, sums.Patients));
         if (!model.IsHeldOut)
             result = result.Warn(AnalysisFaults.MetricsTooGood, "No hospital holds patients out. "
                 + "The hospitals' own test uses training patients, so it looks too good.");

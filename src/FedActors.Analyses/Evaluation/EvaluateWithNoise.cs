@@ -15,7 +15,7 @@ namespace FedActors.Analyses.Evaluation;
 /// for its noise, there is no such sum. <see cref="CountWithNoise"/> must come first.</summary>
 public sealed class EvaluateWithNoise(TrainingJob job) : IAnalysis
 {
-    private const string NotTested = "The final model is not tested by the hospitals.";
+    private const string NotEvaluated = "The final model is not tested by the hospitals.";
     private const double MostOfThem = 0.9;
 
     public Disclosure Limits => field ??= DescribeLimits();
@@ -26,7 +26,7 @@ public sealed class EvaluateWithNoise(TrainingJob job) : IAnalysis
     /// <summary>The parts of the budget that the test will take; 0 if there will be none.</summary>
     internal static int CountParts(TrainingJob job, State state)
     {
-        var parts = job.Budget!.TestParts;
+        var parts = job.Budget!.EvaluationParts;
         if (parts == 0)
             return 0;
         var test = Plan(job, state);
@@ -42,25 +42,26 @@ public sealed class EvaluateWithNoise(TrainingJob job) : IAnalysis
         return question.ToStep("evaluate", parts);
     }
 
-    public State Update(State state, OpenSum sum) => state.With(new TestTotals([.. sum.Totals], sum.Noise));
+    public State Update(State state, OpenSum sum) => state.With(new EvaluationTotals([.. sum.Totals], sum.Noise));
 
     public JobResult Finish(State state, JobResult result)
     {
         if (!job.Evaluation.Metrics.IsEmpty)
             result = result.Warn(AnalysisFaults.NotEvaluated,
                 "The job has noise, so the metrics of the hospitals' program stay at each hospital.");
-        if (state.Find<TestTotals>() is not { } found)
-            return ExplainMissingTest(state, result);
+        if (state.Find<EvaluationTotals>() is not { } found)
+            return ExplainMissingEvaluation(state, result);
         result = Plan(job, state).Publish(found.Totals, found.Noise, result);
-        result = WarnOfUntested(result, state.Find<NoisyCounts>()!, found.Noise * Math.Sqrt(found.Totals.Length));
-        return result.WithEvaluation(new TestedPatients(HeldOut: true, result.Metrics!.N));
+        result = WarnOfUnevaluated(result, state.Find<NoisyCounts>()!, found.Noise * Math.Sqrt(found.Totals.Length));
+        return result.WithEvaluation(new EvaluatedPatients(HeldOut: true, result.Metrics!.N));
     }
 
     private static NoisyEvaluation Plan(TrainingJob job, State state)
     {
         var counts = state.Find<NoisyCounts>()!;
         var (low, high) = job.FindTargetRange() ?? (-1, 1);
-        var outcome = new NoisyOutcome(counts.HeldOut, counts.MeasureNoise(job.Budget!.TestParts)).Within(low, high);
+        var outcome =
+            new NoisyOutcome(counts.HeldOut, counts.MeasureNoise(job.Budget!.EvaluationParts)).Within(low, high);
         if (state.Find<TargetScale>() is { } scale)
             outcome =
                 outcome with { Centre = scale.Centre, LargestError = NoisyNumberEvaluation.Spreads * scale.Spread };
@@ -69,24 +70,24 @@ public sealed class EvaluateWithNoise(TrainingJob job) : IAnalysis
 
     private static double CountNeeded(TrainingJob job, State state, NoisyEvaluation test)
     {
-        var noise = state.Find<NoisyCounts>()!.MeasureNoise(job.Budget!.TestParts);
+        var noise = state.Find<NoisyCounts>()!.MeasureNoise(job.Budget!.EvaluationParts);
         return Math.Max(test.PatientsPerNoise * noise, job.Evaluation.MinimumPatients);
     }
 
-    private Disclosure DescribeLimits() => job.Budget!.TestParts == 0
+    private Disclosure DescribeLimits() => job.Budget!.EvaluationParts == 0
         ? new Disclosure(MostRounds: 0)
         : new Disclosure(MostRounds: 1)
         {
             Sums = ["counts and errors of the test patients, with noise"],
-            Noise = [job.Budget.PlanNoise(job.Budget.TestParts)],
+            Noise = [job.Budget.PlanNoise(job.Budget.EvaluationParts)],
         };
 
-    private JobResult ExplainMissingTest(State state, JobResult result)
+    private JobResult ExplainMissingEvaluation(State state, JobResult result)
     {
         var canPay = job.Privacy is { ClipsPatients: true, Epsilon: not null };
         if (canPay && job.Privacy.EvaluationShare == 0)
-            return result.Explain($"{NotTested} The job has privacy.evaluation-share = 0.");
-        var text = $"{NotTested} {FindObstacle(state)}";
+            return result.Explain($"{NotEvaluated} The job has privacy.evaluation-share = 0.");
+        var text = $"{NotEvaluated} {FindObstacle(state)}";
         if (job.Model is { IsProgram: true, Outcome: OutcomeKind.Binary } && job.Privacy.ClipsPatients)
             text += " Clipping often makes a script's risks too low, and nothing has checked or corrected them.";
         return result.Warn(AnalysisFaults.NotEvaluated, text);
@@ -94,7 +95,7 @@ public sealed class EvaluateWithNoise(TrainingJob job) : IAnalysis
 
     private string FindObstacle(State state)
     {
-        if (job.FindObstacleToNoisyTest() is { } obstacle)
+        if (job.FindObstacleToNoisyEvaluation() is { } obstacle)
             return obstacle;
         var test = Plan(job, state);
         var counts = state.Find<NoisyCounts>()!;
@@ -115,7 +116,7 @@ public sealed class EvaluateWithNoise(TrainingJob job) : IAnalysis
     }
 
     // A script can fail for some patients, and a hospital can miss the sum.
-    private static JobResult WarnOfUntested(JobResult result, NoisyCounts counts, double noiseOfTested)
+    private static JobResult WarnOfUnevaluated(JobResult result, NoisyCounts counts, double noiseOfTested)
     {
         var counted = counts.HeldOut.Sum();
         var tested = result.Metrics!.N;
@@ -127,5 +128,5 @@ public sealed class EvaluateWithNoise(TrainingJob job) : IAnalysis
     }
 
     [StatePart("noisy-test")]
-    private sealed record TestTotals(double[] Totals, double Noise);
+    private sealed record EvaluationTotals(double[] Totals, double Noise);
 }

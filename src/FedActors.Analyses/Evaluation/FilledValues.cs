@@ -12,7 +12,7 @@ namespace FedActors.Analyses.Evaluation;
 /// </summary>
 internal sealed class FilledValues
 {
-    private const int GapAt = 0, NoLogarithmAt = 1, CountsOfColumn = 2;
+    private const int FilledAt = 0, NoLogarithmAt = 1, CountsOfColumn = 2;
 
     private readonly List<InputPlan> _columns;
     private readonly string _fill;
@@ -34,9 +34,10 @@ internal sealed class FilledValues
         foreach (var (k, input) in _columns.Index())
         {
             var column = records.Table.Find(input.Column)!;
-            var gaps = Array.FindAll(records.InTableOrder.Rows, row => input.IsMissing(column, row));
-            var lacksLogarithm = input.Transform == Transform.Log && Array.Exists(gaps, row => column.Number(row) <= 0);
-            into[k * CountsOfColumn + GapAt] = Math.Min(1, gaps.Length);
+            var missing = Array.FindAll(records.InTableOrder.Rows, row => input.IsMissing(column, row));
+            var lacksLogarithm =
+                input.Transform == Transform.Log && Array.Exists(missing, row => column.Number(row) <= 0);
+            into[k * CountsOfColumn + FilledAt] = Math.Min(1, missing.Length);
             into[k * CountsOfColumn + NoLogarithmAt] = lacksLogarithm ? 1 : 0;
         }
     }
@@ -48,17 +49,17 @@ internal sealed class FilledValues
         if (Find(NoLogarithmAt) is [_, ..] logarithms)
             result = result.Warn(EvaluationFaults.ValuesFilledIn, $"Values of 0 or less in {Name(logarithms)} have no "
                 + "logarithm, so they count as missing. Add a constant in the query, or remove the transform.");
-        var gaps = Find(GapAt);
-        if (gaps.FindAll(input => input.Kind != ColumnKind.Category) is [_, ..] numbers)
+        var missing = Find(FilledAt);
+        if (missing.FindAll(input => input.Kind != ColumnKind.Category) is [_, ..] numbers)
         {
             var filled = $"Missing values of {Name(numbers)} were replaced by {_fill}";
             result = result.Warn(EvaluationFaults.ValuesFilledIn, $"{filled}. This can bias coefficients. {Drop}")
                 .Explain($"{filled} (single imputation).");
         }
-        foreach (var input in gaps.Where(input => input is { Kind: ColumnKind.Category, MarksMissing: false }))
+        foreach (var input in missing.Where(input => input is { Kind: ColumnKind.Category, MarksMissing: false }))
             result = result.Warn(EvaluationFaults.ValuesFilledIn,
                 $"Missing values of '{input.Column}' count as the reference '{input.Values[0]}'. {Drop}");
-        if (gaps.FindAll(input => input.MarksMissing) is [_, ..] marked)
+        if (missing.FindAll(input => input.MarksMissing) is [_, ..] marked)
             result = result.Explain($"Further inputs mark the missing values of {Name(marked)}.");
         return result;
 

@@ -13,7 +13,7 @@ namespace FedActors.Analyses.Evaluation;
 internal sealed record NoisyCounts(double Training, double[] HeldOut, double Noise, double NoiseOfPart, long Weight)
 {
     /// <summary>The training patients that lack a number; 0 unless they stand out from the noise.</summary>
-    public double WithGaps { get; init; }
+    public double WithMissing { get; init; }
 
     /// <summary>The divisor of a mean. A count near 0 says nothing, so it is at least twice its noise.</summary>
     public double Patients => Math.Max(Training, 2 * Noise);

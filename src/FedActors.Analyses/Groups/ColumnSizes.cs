@@ -6,17 +6,18 @@ using FedActors.Analyses.Tables;
 namespace FedActors.Analyses.Groups;
 
 /// <summary>The groups that one column makes. A patient with several rows can be in several groups.</summary>
-/// <param name="Gaps">Patients without a value in a row. With <c>missing = drop</c>, these rows are left out.</param>
+/// <param name="Missing">Patients without a value in a row. With <c>missing = drop</c>, these rows are left
+/// out.</param>
 /// <param name="Others">Patients with another number than 0 and 1.</param>
 /// <param name="Levels">The patients of each value of a category. A number has two levels: not 1, and not 0. For yes
 /// and no, these are its two sides. For other numbers, they show if only a few patients have a value, or differ from 0.
 /// </param>
-internal sealed record ColumnSizes(InputPlan Input, long Gaps, long Others, ImmutableArray<long> Levels)
+internal sealed record ColumnSizes(InputPlan Input, long Missing, long Others, ImmutableArray<long> Levels)
 {
     public const int No = 0, Yes = 1;
 
-    /// <summary>The place of <see cref="Gaps"/> among the counts of one column.</summary>
-    public const int GapsAt = 0;
+    /// <summary>The place of <see cref="Missing"/> among the counts of one column.</summary>
+    public const int MissingAt = 0;
 
     private const int KnownAt = 1, OthersAt = 2, LevelsAt = 3;
 
@@ -33,7 +34,7 @@ internal sealed record ColumnSizes(InputPlan Input, long Gaps, long Others, Immu
     public static ColumnSizes Read(InputPlan input, ReadOnlySpan<double> counts)
     {
         ImmutableArray<long> levels = [.. counts[LevelsAt..Measure(input)].ToArray().Select(count => (long)count)];
-        return new ColumnSizes(input, (long)counts[GapsAt], (long)counts[OthersAt], levels)
+        return new ColumnSizes(input, (long)counts[MissingAt], (long)counts[OthersAt], levels)
         {
             Known = (long)counts[KnownAt],
         };
@@ -63,7 +64,7 @@ internal sealed record ColumnSizes(InputPlan Input, long Gaps, long Others, Immu
 
     private static void AddWord(PatientCounter groups, string? word, Dictionary<string, int> levels, int patient)
     {
-        groups.Add(word is null ? GapsAt : KnownAt, patient);
+        groups.Add(word is null ? MissingAt : KnownAt, patient);
         if (word is not null && levels.TryGetValue(word, out var level))
             groups.Add(LevelsAt + level, patient);
     }
@@ -72,7 +73,7 @@ internal sealed record ColumnSizes(InputPlan Input, long Gaps, long Others, Immu
     {
         if (double.IsNaN(number))
         {
-            groups.Add(GapsAt, patient);
+            groups.Add(MissingAt, patient);
             return;
         }
         groups.Add(KnownAt, patient);

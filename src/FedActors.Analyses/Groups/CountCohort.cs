@@ -69,7 +69,7 @@ internal sealed class CountCohort : IAnalysis
         if (counts.Used < _job.MinimumCount)
             throw SmallGroupRule.Refuse(new Fault(AnalysisFaults.GroupTooSmall,
                 $"The job can use fewer than {_job.MinimumCount} patients. {ListReasons(counts)}".TrimEnd(), "job",
-                "Select more patients, or leave out a column with many gaps."));
+                "Select more patients, or leave out a column with many missing values."));
         if (Array.FindIndex(counts.Wrong, patients => patients > 0) is >= 0 and var broken)
             throw new FaultException(Selection.ValueRules[broken].Fault);
         // Without the removed hospitals, groups are often small. So their cause comes first.

@@ -51,8 +51,8 @@ internal sealed class GroupSizesQuestion : ITableQuestion
         foreach (var (input, at) in _inputs.Where(column => column.Input.Missing == MissingRule.Drop))
         {
             var values = candidates.Table.Find(input.Column)!;
-            var gaps = candidates.Where(row => input.IsMissing(values, row));
-            answer.Span[at + ColumnSizes.GapsAt] = gaps.Count;
+            var missing = candidates.Where(row => input.IsMissing(values, row));
+            answer.Span[at + ColumnSizes.MissingAt] = missing.Count;
         }
         return ValueTask.CompletedTask;
 

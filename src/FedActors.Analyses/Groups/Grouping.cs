@@ -26,7 +26,8 @@ internal sealed record Grouping(string Key, params Variable[] Variables)
         return counter.Counts;
     }
 
-    /// <summary>Gives a function that finds the groups of a record. A record with a gap is in no group.</summary>
+    /// <summary>Gives a function that finds the groups of a record. A record with a missing value is in no
+    /// group.</summary>
     /// <param name="found">Gets the place of the record, and one of its groups.</param>
     public Action<int> Bind(Records records, Action<int, int> found)
     {

@@ -12,7 +12,7 @@ using FedActors.Protocol.Studies;
 namespace FedActors.Analyses.Groups;
 
 /// <summary>A row is left out unless the condition is true.</summary>
-/// <param name="Warns">Whether the rule finds faults in the data, and not only gaps.</param>
+/// <param name="Warns">Whether the rule finds faults in the data, and not only missing ones.</param>
 internal sealed record RowRule(string Reason, Expression Keeps, bool Warns = false);
 
 /// <summary>The job ends if the condition is true for a row that it uses.</summary>
@@ -55,7 +55,7 @@ internal sealed class Selection
     /// <summary>Pairs of groups that the first sum counts. A small one does not end the job.</summary>
     public JointGroups Joint { get; set; } = JointGroups.None;
 
-    /// <summary>The columns whose gaps the job fills. A row stays if it only lacks one of these.</summary>
+    /// <summary>The columns whose missing values the job fills. A row stays if it only lacks one of these.</summary>
     public ImmutableArray<DeclaredColumn> Imputed { get; init; } = [];
 
     /// <summary>Whether held-out patients count like all others, as in a description.</summary>
@@ -196,13 +196,13 @@ internal sealed class Selection
         };
     }
 
-    // A value that arithmetic has lost is no gap.
+    // A value that arithmetic has lost is no missing value.
     private Expression TestPresence(Expression value)
     {
-        var gaps = Imputed.Where(column => value.Columns.Contains(column.Name)).Select(Expression.Read);
-        return Expression.Combine(ValueKind.Condition, HasValueOrGap, [value, .. gaps]);
+        var missing = Imputed.Where(column => value.Columns.Contains(column.Name)).Select(Expression.Read);
+        return Expression.Combine(ValueKind.Condition, HasValueOrIsMissing, [value, .. missing]);
 
-        static double HasValueOrGap(double[] parts) =>
+        static double HasValueOrIsMissing(double[] parts) =>
             !double.IsNaN(parts[0]) || Array.FindIndex(parts, startIndex: 1, double.IsNaN) > 0 ? 1 : double.NaN;
     }
 }

@@ -19,7 +19,7 @@ namespace FedActors.Analyses.Groups;
 internal sealed class SmallGroupRule(JobInputs asked, GroupSizes sizes)
 {
     /// <summary>An input marks the missing values of a column only if at least this many patients have one.</summary>
-    public const int EnoughGaps = 10;
+    public const int EnoughMissing = 10;
 
     // A fault travels with its place and its remedy, in at most PeerText.Longest characters.
     private const int LongestList = 1500;
@@ -37,9 +37,9 @@ internal sealed class SmallGroupRule(JobInputs asked, GroupSizes sizes)
     private string Few => $"fewer than {Job.MinimumCount}";
 
     /// <summary>Whether a further input marks the missing values.</summary>
-    /// <param name="gaps">The patients who lack the input in at least one row.</param>
-    public static bool MarksGaps(InputPlan input, long gaps, int minimumCount) =>
-        input.Missing == MissingRule.Mean && gaps >= Math.Max(EnoughGaps, minimumCount);
+    /// <param name="missing">The patients who lack the input in at least one row.</param>
+    public static bool MarksMissing(InputPlan input, long missing, int minimumCount) =>
+        input.Missing == MissingRule.Mean && missing >= Math.Max(EnoughMissing, minimumCount);
 
     /// <summary>Call this first. If the whole cohort is small, its groups say nothing more.</summary>
     /// <exception cref="FaultException">FA-2076: the job has only a few patients.</exception>
@@ -48,7 +48,8 @@ internal sealed class SmallGroupRule(JobInputs asked, GroupSizes sizes)
         CheckSelected(Job, sizes.Selected);
         if (_small.IsSmall(sizes.Cohort))
             throw Refuse(Describe($"The job can use {Few} patients.", "job.inputs",
-                "Select more patients, hold fewer out, or remove missing = drop from an input with many gaps."));
+                "Select more patients, hold fewer out, or remove missing = drop from an input "
+                    + "with many missing values."));
     }
 
     /// <exception cref="FaultException">FA-2076: small groups end the job. The fault names all of them.</exception>
@@ -150,7 +151,7 @@ internal sealed class SmallGroupRule(JobInputs asked, GroupSizes sizes)
     private InputPlan? Screen(ColumnSizes column)
     {
         var input = column.Input;
-        if (input.MarksMissing && _small.IsSmall(column.Gaps))
+        if (input.MarksMissing && _small.IsSmall(column.Missing))
             return RefuseFixedInput(input, $"is missing for {Few} patients");
         if (!HasSmallLevel(column))
             return column.IsCategory && !IsDescription && !asked.AreFixed ? KeepLargeLevels(column) : input;
@@ -171,7 +172,7 @@ internal sealed class SmallGroupRule(JobInputs asked, GroupSizes sizes)
         // The next sum explains a column that has one value or none.
         if (large.Length < 2 || large.Length == input.Values.Length)
             return input;
-        var isMarked = MarksGaps(input, column.Gaps, Job.MinimumCount);
+        var isMarked = MarksMissing(input, column.Missing, Job.MinimumCount);
         if (rare.Count > 0)
             _notes.Add($"Values of '{input.Column}' with {Few} patients get no input: {Name(rare)}. "
                 + $"They count as {(isMarked ? "missing" : $"'{large[0]}'")}.");
@@ -207,7 +208,7 @@ internal sealed class SmallGroupRule(JobInputs asked, GroupSizes sizes)
     {
         var input = column.Input;
         // The column selects patients, as a filter does. Without it, they would silently return.
-        if (input.Missing == MissingRule.Drop && column.Gaps > 0)
+        if (input.Missing == MissingRule.Drop && column.Missing > 0)
         {
             _refusals.Add(
                 Describe($"The input '{input.Column}' {why}.", "job.inputs", "Remove it, or its missing = drop."));
@@ -248,7 +249,7 @@ internal sealed class SmallGroupRule(JobInputs asked, GroupSizes sizes)
         var used = allowed.ListColumns().ToHashSet();
         var rare = from column in sizes.Outcomes.Concat(sizes.Inputs)
                    where used.Contains(column.Input.Column)
-                   let marked = MarksGaps(column.Input, column.Gaps, Job.MinimumCount) ? column.Gaps : 0
+                   let marked = MarksMissing(column.Input, column.Missing, Job.MinimumCount) ? column.Missing : 0
                    where column.Levels.Add(marked).Any(count => count is > 0 and < SmallCounts.EnoughForRobustErrors)
                    select column.Input.Column;
         return rare.FirstOrDefault();

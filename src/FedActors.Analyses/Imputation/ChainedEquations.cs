@@ -20,7 +20,7 @@ using FedActors.Core.VectorCodes;
 namespace FedActors.Analyses.Imputation;
 
 /// <summary>The sums that impute. See Imputation.md.</summary>
-internal sealed class ChainedEquations(ImputationPlan plan, FormulaFit main, GapPatterns gaps) : IAnalysis
+internal sealed class ChainedEquations(ImputationPlan plan, FormulaFit main, MissingPatterns missing) : IAnalysis
 {
     private const int MostSumsOfClasses = 15;
 
@@ -57,7 +57,7 @@ internal sealed class ChainedEquations(ImputationPlan plan, FormulaFit main, Gap
     /// <summary>The column of each draw, in order.</summary>
     public int[] Schedule(State state)
     {
-        int[] cycle = [.. gaps.CountGaps(state).Index().Where(one => one.Item > 0).Select(one => one.Index)];
+        int[] cycle = [.. missing.CountMissing(state).Index().Where(one => one.Item > 0).Select(one => one.Index)];
         return [.. Enumerable.Repeat(cycle, cycle.Length > 1 ? plan.Settings.Maxit : 1).SelectMany(columns => columns)];
     }
 

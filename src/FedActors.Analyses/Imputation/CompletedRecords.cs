@@ -22,10 +22,10 @@ internal sealed class CompletedRecords
     private readonly Design _design;
     private readonly byte[] _secret;
     private readonly double[][] _observed;                                      // by predictor and record
-    private readonly int[][] _gaps;                                             // by imputed column
+    private readonly int[][] _missing;                                             // by imputed column
     private readonly List<(DeclaredColumn Column, double[] Values)> _others;
 
-    // By imputation and column: one value for each gap.
+    // By imputation and column: one value for each missing value.
     private readonly Dictionary<(int Imputation, int Column), double[]> _filled = [];
     private ImmutableArray<Draw> _applied = [];
 
@@ -39,7 +39,7 @@ internal sealed class CompletedRecords
         _secret = HMACSHA256.HashData(
             MemoryMarshal.AsBytes(lots.AsSpan()), Encoding.UTF8.GetBytes($"imputation of {job}"));
         _observed = [.. models.Predictors.Select(predictor => predictor.Read(records))];
-        _gaps = [.. plan.Imputed.Select(
+        _missing = [.. plan.Imputed.Select(
             (_, k) => Enumerable.Range(0, lots.Length).Where(i => double.IsNaN(_observed[k][i])).ToArray())];
         var read = plan.ListColumns(
             [.. plan.Model.Formula.Inputs, .. plan.Model.Survival?.Values ?? [plan.Model.Outcome]]);
@@ -94,7 +94,7 @@ internal sealed class CompletedRecords
         if (!_filled.TryGetValue((imputation, column), out var imputed))
             return observed;
         double[] values = [.. observed];
-        foreach (var (record, value) in _gaps[column].Zip(imputed))
+        foreach (var (record, value) in _missing[column].Zip(imputed))
             values[record] = value;
         return values;
     })];
@@ -114,7 +114,7 @@ internal sealed class CompletedRecords
             var values = Fill(imputation);
             _models.Judge(column, ListKnown(values, column), parameters);
             values[column] = [.. values[column]];
-            var open = _gaps[column];
+            var open = _missing[column];
             for (var tries = 0; tries < MostTries && open.Length > 0; tries++)
             {
                 foreach (var record in open)
@@ -129,11 +129,12 @@ internal sealed class CompletedRecords
             // An unusable value must not count as the reference of its category.
             foreach (var record in open)
                 values[column][record] = double.NaN;
-            _filled[(imputation, column)] = Array.ConvertAll(_gaps[column], record => values[column][record]);
+            _filled[(imputation, column)] = Array.ConvertAll(_missing[column], record => values[column][record]);
         }
     }
 
-    // Such as a number below 0 in a logarithm, or a level that no patient has. A term waits for its other gaps.
+    // Such as a number below 0 in a logarithm, or a level that no patient has. A term waits for its other missing
+    // values.
     private int[] ListUnusable(List<Variable> readers, double[][] values, int[] records)
     {
         var table = Tabulate(values, records);

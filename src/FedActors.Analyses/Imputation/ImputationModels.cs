@@ -43,7 +43,8 @@ internal sealed class ImputationModels(List<Predictor> predictors, double[] mome
         ? new MultinomialLikelihood(CountInputs(column), InterceptKind.FirstColumn, classes)
         : null;
 
-    /// <summary>The inputs of a column's model for one record. A gap counts as the mean, or as the first class.
+    /// <summary>The inputs of a column's model for one record. A missing value counts as the mean, or as the first
+    /// class.
     /// </summary>
     /// <param name="values">For each predictor, one value for each record.</param>
     public double[] Encode(double[][] values, int record, int column)

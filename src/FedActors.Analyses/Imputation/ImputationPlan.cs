@@ -10,7 +10,7 @@ using FedActors.Protocol.Studies;
 namespace FedActors.Analyses.Imputation;
 
 /// <summary>One input of the imputation models.</summary>
-/// <param name="Read">One value for each record. NaN is a gap.</param>
+/// <param name="Read">One value for each record. NaN is a missing value.</param>
 /// <param name="Classes">The values of a category, or of yes and no. Empty for a number.</param>
 internal sealed record Predictor(Func<Records, double[]> Read, ImmutableArray<int> Classes)
 {
@@ -46,15 +46,17 @@ internal sealed class ImputationPlan
         _given = [.. _given.DistinctBy(value => value.Name)];
         if (Imputed.IsEmpty)
             throw SettingFault.Forbid(Key, "the formula has no column to impute");
-        if (formula.Variables.FirstOrDefault(variable => FillsGaps(variable.Value)) is { } filling)
-            throw SettingFault.Forbid(Key, $"'{filling.Name}' gives gaps a value of its own, as is.na() does");
+        if (formula.Variables.FirstOrDefault(variable => FillsMissing(variable.Value)) is { } filling)
+            throw SettingFault.Forbid(
+                Key, $"'{filling.Name}' gives missing values a value of its own, as is.na() does");
     }
 
     public FormulaModel Model { get; }
 
     public MiceSettings Settings { get; }
 
-    /// <summary>The columns whose gaps the job fills, if they have any. They are the first predictors.</summary>
+    /// <summary>The columns whose missing values the job fills, if they have any. They are the first
+    /// predictors.</summary>
     public ImmutableArray<DeclaredColumn> Imputed { get; }
 
     private IEnumerable<Expression> Values => Imputed.Select(Expression.Read).Concat(_given);
@@ -105,10 +107,10 @@ internal sealed class ImputationPlan
         return Array.ConvertAll(times, time => hazards[time]);
     }
 
-    private bool FillsGaps(Expression value)
+    private bool FillsMissing(Expression value)
     {
-        var gaps = new Table([.. value.Columns.Select(name => new Column(name, [double.NaN]))], Rows: 1);
-        return Imputed.Any(column => value.Columns.Contains(column.Name)) && !double.IsNaN(value.Bind(gaps)(0));
+        var missing = new Table([.. value.Columns.Select(name => new Column(name, [double.NaN]))], Rows: 1);
+        return Imputed.Any(column => value.Columns.Contains(column.Name)) && !double.IsNaN(value.Bind(missing)(0));
     }
 
     private IEnumerable<Expression> Bind(ImmutableArray<string> texts, string key) =>

@@ -9,7 +9,8 @@ using FedActors.Protocol.Faults;
 
 namespace FedActors.Analyses.Imputation;
 
-/// <summary>The section <c>mice</c>: count the gaps, impute, fit each imputation, and pool. See Imputation.md.
+/// <summary>The section <c>mice</c>: count the missing values, impute, fit each imputation, and pool. See
+/// Imputation.md.
 /// </summary>
 internal sealed class MultipleImputation
 {
@@ -20,7 +21,7 @@ internal sealed class MultipleImputation
 
     private readonly ImputationPlan _plan;
     private readonly FormulaFit _main;
-    private readonly GapPatterns _gaps;
+    private readonly MissingPatterns _missing;
     private readonly ChainedEquations _chains;
     private readonly FitSeveral _fits;
 
@@ -32,8 +33,8 @@ internal sealed class MultipleImputation
         FitSeveral.CheckSize(plan.Settings.M, Math.Max(widest, plan.Model.WidestDesign.Columns.Length), "mice");
         _plan = plan;
         _main = main;
-        _gaps = new GapPatterns(plan, main.Cohort, main.Job, patientsPerCoefficient);
-        _chains = new ChainedEquations(plan, main, _gaps);
+        _missing = new MissingPatterns(plan, main.Cohort, main.Job, patientsPerCoefficient);
+        _chains = new ChainedEquations(plan, main, _missing);
         _fits = new FitSeveral(main.Job, "fit", main.MostSums, ListInputs)
         {
             Widest = Enumerable.Repeat(plan.Model.WidestMethod, plan.Settings.M),
@@ -43,7 +44,7 @@ internal sealed class MultipleImputation
     private int Imputations => _plan.Settings.M;
 
     /// <summary>They take the place of the main fit.</summary>
-    public IEnumerable<IAnalysis> ListParts() => [_gaps, _chains, _fits];
+    public IEnumerable<IAnalysis> ListParts() => [_missing, _chains, _fits];
 
     /// <summary>The fit whose warnings count: one that has failed, if there is any.</summary>
     public Fit ChooseFit(State state) =>
@@ -62,7 +63,7 @@ internal sealed class MultipleImputation
         foreach (var term in _plan.Model.Formula.Terms)
             result = result.Add(rules.Test(term.Name, [.. places.Where(k => design.Columns[k].Term == term)]));
         var shares = places.ConvertAll(own => rules.MeasureShare(Coefficients.Pick(own, places.Count)));
-        var incomplete = _plan.Imputed.Zip(_gaps.CountGaps(state)).Where(one => one.Second > 0).ToList();
+        var incomplete = _plan.Imputed.Zip(_missing.CountMissing(state)).Where(one => one.Second > 0).ToList();
         result = result
             .Add(ImputedRow.Table.Write(incomplete.Select(one => new ImputedRow(one.First.Name, one.Second))))
             .Add(ImputationRow.Table.Write(
@@ -90,13 +91,13 @@ internal sealed class MultipleImputation
             new(Tabulate(design, _chains.Complete(state, patients, imputation)))))];
     }
 
-    // A gap that no draw could fill makes the sum unusable, so the job ends.
+    // A missing value that no draw could fill makes the sum unusable, so the job ends.
     private PatientTable Tabulate(Design design, Records completed)
     {
         var rows = _plan.Model.TabulateOnce(design, completed, weights: null);
-        var hasGap =
+        var hasMissing =
             _plan.Model.Formula.Variables.Any(one => Array.Exists(one.Value.Evaluate(completed), double.IsNaN));
-        return hasGap ? throw new FaultException(new Fault(AnalysisFaults.ValueNotAllowed,
+        return hasMissing ? throw new FaultException(new Fault(AnalysisFaults.ValueNotAllowed,
             "The imputation found no value that the formula can use.", "job.mice",
             "Guard the term, as in log(pmax(crp, 0.1)), or add its column to the list mice.complete.")) : rows;
     }
@@ -105,7 +106,7 @@ internal sealed class MultipleImputation
     {
         if (columns == 0)
         {
-            yield return "No analysed patient had a gap, so nothing was imputed.";
+            yield return "No analysed patient had a missing value, so nothing was imputed.";
             yield break;
         }
         var cycles = _chains.Schedule(state).Length / columns;
@@ -134,11 +135,12 @@ internal sealed class MultipleImputation
                 + "the result.";
         if (ChainedEquations.ListAliased(state).Select(k => _plan.Imputed[k].Name).ToArray() is [_, ..] aliased)
             yield return $"Among the patients who have {FitReport.Quote(aliased)}, a predictor never varies or repeats "
-                + "others. If that is not so for those with a gap, nothing in the data says what their values are.";
+                + "others. If that is not so for those with a missing value, nothing in the data says "
+                + "what it is.";
         if (incomplete.Length > 1 && _plan.Settings.Maxit < EnoughCycles)
             yield return $"The imputation may not have settled. Raise mice.maxit to at least {EnoughCycles}.";
         if (Imputations < ImputationsForAll * largestShare)
-            yield return $"The gaps cause up to {100 * largestShare:0} % of a coefficient's variance, so chance "
+            yield return $"Missing values cause up to {100 * largestShare:0} % of a coefficient's variance, so chance "
                 + $"affects the result. Raise mice.m to at least {Math.Ceiling(ImputationsForAll * largestShare)}.";
 
         bool SharesColumn(Variable variable) =>

@@ -10,7 +10,7 @@ namespace FedActors.Analyses.Imputation;
 
 /// <summary>Pools the fits of all imputations.</summary>
 /// <param name="fits">At least two.</param>
-/// <param name="completeFreedom">The residual degrees of freedom without any gap.</param>
+/// <param name="completeFreedom">The residual degrees of freedom without any missing value.</param>
 internal sealed class RubinsRules(List<Coefficients> fits, double completeFreedom)
 {
     // As R's mice limits it.
@@ -20,7 +20,7 @@ internal sealed class RubinsRules(List<Coefficients> fits, double completeFreedo
 
     public Coefficients Pool() => new(_means, ReadTotal, factors => CountFreedom(factors));
 
-    /// <summary>The share of the variance of a sum of coefficients that comes from the gaps.</summary>
+    /// <summary>The share of the variance of a sum of coefficients that comes from the missing values.</summary>
     public double MeasureShare(double[] factors) =>
         Coefficients.ReadVariance(factors, ReadBetween) / Coefficients.ReadVariance(factors, ReadTotal);
 

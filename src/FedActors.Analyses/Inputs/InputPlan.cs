@@ -29,7 +29,7 @@ public enum Transform
 public enum MissingRule
 {
     /// <summary>The mean of all hospitals stands for the value. If enough values are missing, a further input marks the
-    /// gaps.</summary>
+    /// missing values.</summary>
     Mean = 0,
 
     /// <summary>The patient's record is left out.</summary>

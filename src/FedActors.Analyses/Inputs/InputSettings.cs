@@ -13,7 +13,7 @@ public sealed record InputSettings(string Column)
     public Transform Transform { get; init; }
 
     [Setting("What to do if a value is missing: mean or drop. mean: the mean of all hospitals stands for the "
-        + "value, and a further input marks the gaps if at least 10 patients have one. drop: the record is left "
+        + "value, and a further input marks them if at least 10 patients have one. drop: the record is left "
         + "out.")]
     public MissingRule Missing { get; init; }
 

@@ -1,7 +1,7 @@
 //  The constants of a job with noise
 //      Means over patients would reveal more than epsilon says. So the constants follow from the public dictionary.
 //  Scale:    a number's declared range becomes -1.5 to 1.5. Booleans and categories stay 0 or 1.
-//  Clip:     only for a job that does not follow the recipe. In a logistic regression, a row's gradient is
+//  Clip:     not for dp-auto, which finds its own. In a logistic regression, a row's gradient is
 //            (risk - outcome) times its inputs and a 1 for the intercept.
 //            Patients with a rare outcome have the longest gradients, so a small clip makes all risks too low. The
 //            default is the length of the longest possible inputs. It shortens no gradient of a single row.

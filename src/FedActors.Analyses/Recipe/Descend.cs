@@ -1,4 +1,4 @@
-//  The recipe's steps
+//  dp-auto's steps
 //      Full-batch gradient descent with Nesterov's momentum, on clipped and preconditioned gradients. The result is the
 //      mean of the last models.
 //  Length:   all steps together add noise of a fixed size to a typical patient's score. So few patients or a small

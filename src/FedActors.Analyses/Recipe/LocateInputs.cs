@@ -10,7 +10,7 @@ using FedActors.Core.Steps;
 
 namespace FedActors.Analyses.Recipe;
 
-/// <summary>The recipe's preparation of a table. Noisy sums centre and scale the inputs, and then a numeric target.
+/// <summary>dp-auto's preparation of a table. Noisy sums centre and scale the inputs, and then a numeric target.
 /// </summary>
 internal sealed class LocateInputs(TrainingJob job) : IAnalysis
 {
@@ -37,7 +37,7 @@ internal sealed class LocateInputs(TrainingJob job) : IAnalysis
         var constants = new PublicConstants(job.Job.Columns);
         var inputs = Location.Begin(Spread(constants.ChooseGain), constants.BoundLength(form), mayWiden) with
         {
-            Known = Spread(input => CountGaps.ReadKnown(before, input)),
+            Known = Spread(input => CountMissing.ReadKnown(before, input)),
         };
         var target = HasNumericTarget ? Location.Begin([1], PublicConstants.Reach, [false]) : null;
         return before.With(new Locations(inputs, target));

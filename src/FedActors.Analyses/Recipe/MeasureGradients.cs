@@ -7,7 +7,7 @@ using FedActors.Core.Steps;
 
 namespace FedActors.Analyses.Recipe;
 
-/// <summary>The recipe's preparation of a program. Noisy sums measure the gradients at the start weights.</summary>
+/// <summary>dp-auto's preparation of a program. Noisy sums measure the gradients at the start weights.</summary>
 internal sealed class MeasureGradients(TrainingJob job) : IAnalysis
 {
     // The findings of every round hold the direction.

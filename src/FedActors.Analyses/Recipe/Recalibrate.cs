@@ -1,4 +1,4 @@
-//  The recipe's recalibration
+//  dp-auto's recalibration
 //      The clip shortens the gradients of surprising patients, so a rare outcome gets too low a risk. One noisy
 //      histogram of the training patients gives each score a new slope and shift.
 //  Classes:  each class is compared with the reference, among the patients of these two classes. A patient of the

@@ -4,7 +4,7 @@ using FedActors.Core.Steps;
 
 namespace FedActors.Analyses.Recipe;
 
-/// <summary>How much of the budget a sum of the recipe's preparation gets. With many patients, it needs little.
+/// <summary>How much of the budget a sum of dp-auto's preparation gets. With many patients, it needs little.
 /// </summary>
 /// <param name="Precision">The length of the noise that the mean of the patients' vectors should have.</param>
 /// <param name="LargestShare">The most that the sum may take of the training's parts.</param>

@@ -37,7 +37,7 @@ internal sealed class BinaryEvaluator(EvaluationGoal goal) : RiskEvaluator(outpu
         MeasureDecision(rows, output: 0, goal.Threshold, tally, Thresholds);
     }
 
-    internal override TestedMetrics ReadMetrics(Tally tally, Ranks[] ranks)
+    internal override EvaluatedMetrics ReadMetrics(Tally tally, Ranks[] ranks)
     {
         var auroc = ranks[0].Auroc;
         var found = RatioSums.Read(tally, Thresholds);
@@ -53,7 +53,7 @@ internal sealed class BinaryEvaluator(EvaluationGoal goal) : RiskEvaluator(outpu
         };
     }
 
-    internal override TestedMetrics AddCounts(TestedMetrics metrics, Tally tally) => metrics with
+    internal override EvaluatedMetrics AddCounts(EvaluatedMetrics metrics, Tally tally) => metrics with
     {
         Missed = CountMistakes(RatioSums.Read(tally, Thresholds)),
         FalseAlarms = CountMistakes(RatioSums.Read(tally, Thresholds + 1)),

@@ -21,7 +21,7 @@ internal sealed class ClassEvaluator(ImmutableArray<string> names)
     {
     }
 
-    internal override TestedMetrics ReadMetrics(Tally tally, Ranks[] ranks)
+    internal override EvaluatedMetrics ReadMetrics(Tally tally, Ranks[] ranks)
     {
         var accuracy = ReadAccuracy(tally);
         var sizes = ranks.Where(rank => double.IsFinite(rank.Auroc)).Select(rank => rank.Positives);

@@ -54,7 +54,7 @@ public abstract class Evaluator
     /// <param name="threshold">For yes or no: the probability from which a case counts as positive.</param>
     /// <exception cref="ArgumentException">There are no cases, or an answer is not a probability.</exception>
     /// <exception cref="FaultException">FA-4004: an answer is not finite. Large weights can cause that too.</exception>
-    public static TestedMetrics Estimate(Predictions rows, double threshold = 0.5)
+    public static EvaluatedMetrics Estimate(Predictions rows, double threshold = 0.5)
     {
         if (rows.Truth.Rows == 0)
             throw new ArgumentException("There are no cases to evaluate a model on.", nameof(rows));
@@ -92,10 +92,10 @@ public abstract class Evaluator
     internal abstract void MeasureMetrics(Predictions rows, Ranking ranking, Tally tally);
 
     /// <param name="ranks">One for each of the <see cref="RankedOutputs"/>.</param>
-    internal abstract TestedMetrics ReadMetrics(Tally tally, Ranks[] ranks);
+    internal abstract EvaluatedMetrics ReadMetrics(Tally tally, Ranks[] ranks);
 
     /// <summary>The metrics with counts of cases. A published result has none, because they can be small.</summary>
-    internal virtual TestedMetrics AddCounts(TestedMetrics metrics, Tally tally) => metrics;
+    internal virtual EvaluatedMetrics AddCounts(EvaluatedMetrics metrics, Tally tally) => metrics;
 
     /// <summary>The metrics of a round. They give the same bits on every platform.</summary>
     internal virtual Metrics ReadRound(Tally tally, Ranks[] ranks) => ReadMetrics(tally, ranks).ToPlain();

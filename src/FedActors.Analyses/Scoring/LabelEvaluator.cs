@@ -27,7 +27,7 @@ internal sealed class LabelEvaluator(ImmutableArray<string> names) : RiskEvaluat
         }
     }
 
-    internal override TestedMetrics ReadMetrics(Tally tally, Ranks[] ranks) =>
+    internal override EvaluatedMetrics ReadMetrics(Tally tally, Ranks[] ranks) =>
         ReadSeveral(tally, ranks, ListRanked(ranks).Select(k => CountRarer(tally, k)).DefaultIfEmpty().Min());
 
     internal override Tally CreateTally() => Tally.Create(0, RatioSums.Length * MetricRatios);

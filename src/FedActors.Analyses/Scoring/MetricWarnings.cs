@@ -20,7 +20,7 @@ internal static class MetricWarnings
 
     /// <summary>Warns if all risks are too high or too low. The AUROC does not show that.</summary>
     /// <param name="blur">How far noise can move the two risks apart; 0 for exact sums.</param>
-    public static JobResult WarnOfBias(JobResult result, TestedMetrics metrics, double patients, double blur = 0)
+    public static JobResult WarnOfBias(JobResult result, EvaluatedMetrics metrics, double patients, double blur = 0)
     {
         if (metrics is not { PredictedRisk: { } predicted, ObservedRisk: { } observed })
             return result;

@@ -37,7 +37,7 @@ internal sealed class NoisyClassEvaluation(double heldOut, int classes) : NoisyE
         var chance = observed.Zip(predicted, (one, other) => one * other).Sum();
 
         var error = MeasureError(totals, noise, (truth, answer) => CountHit(truth, answer) - accuracy);
-        result = result.WithMetrics(new TestedMetrics
+        result = result.WithMetrics(new EvaluatedMetrics
         {
             N = (long)Math.Round(patients),
             Accuracy = ToShare(accuracy),

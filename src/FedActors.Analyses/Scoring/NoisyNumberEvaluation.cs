@@ -49,7 +49,7 @@ internal sealed class NoisyNumberEvaluation(double heldOut, double centre, doubl
         var variance = noiseOfMean * noiseOfMean + ToShare(ofModel) / patients + 2 * noiseOfCount * noiseOfCount;
         var squares = Interval.Around(ofModel, Math.Sqrt(variance));
         var largest = NumberText.Of(cap * unit, 3);
-        result = result.WithMetrics(new TestedMetrics
+        result = result.WithMetrics(new EvaluatedMetrics
         {
             N = (long)Math.Round(patients),
             Rmse = ToError(ofModel),

@@ -69,7 +69,7 @@ internal sealed class NoisyRiskEvaluation(double[] heldOut, double? threshold, d
         var found = cells[(Bins + cut)..].Sum();
         var auroc = MeasureAuroc(cells, ranks, cellNoise);
         var interval = auroc.Interval with { High = auroc.Interval.High + Math.Max(0, ranks.LargestError) };
-        var metrics = new TestedMetrics
+        var metrics = new EvaluatedMetrics
         {
             N = (long)Math.Round(patients),
             Auroc = ToShare(ranks.Auroc),

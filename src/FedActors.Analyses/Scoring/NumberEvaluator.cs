@@ -54,13 +54,13 @@ internal sealed class NumberEvaluator(EvaluationGoal goal) : Evaluator
         RatioSums.AddMean(tally, Squares, rows, row => Square(rows.Truth.Labels[row] - centre));
     }
 
-    internal override TestedMetrics ReadMetrics(Tally tally, Ranks[] ranks)
+    internal override EvaluatedMetrics ReadMetrics(Tally tally, Ranks[] ranks)
     {
         var unit = Math.Abs(_target.Scale ?? 1);
         var errors = RatioSums.Read(tally, Errors);
         var (low, high) = errors.BoundMean();
         var variance = RatioSums.Read(tally, Squares).Value - Square(RatioSums.Read(tally, Distances).Value);
-        return new TestedMetrics
+        return new EvaluatedMetrics
         {
             N = (long)errors.Denominator,
             Rmse = unit * Math.Sqrt(errors.Value),

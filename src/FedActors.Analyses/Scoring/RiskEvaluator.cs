@@ -81,7 +81,7 @@ internal abstract class RiskEvaluator(int outputs, int bins, double threshold = 
 
     /// <summary>For classes or labels. The macro AUROC leaves out those that no row or every row has.</summary>
     /// <param name="smallestGroup">The patients of the rarest outcome that counts.</param>
-    protected static TestedMetrics ReadSeveral(Tally tally, Ranks[] ranks, double smallestGroup)
+    protected static EvaluatedMetrics ReadSeveral(Tally tally, Ranks[] ranks, double smallestGroup)
     {
         var areas = ranks.Select(one => one.Auroc).Where(double.IsFinite).ToList();
         var auroc = areas.Sum() / areas.Count;
@@ -95,10 +95,10 @@ internal abstract class RiskEvaluator(int outputs, int bins, double threshold = 
         };
     }
 
-    protected static TestedMetrics ReadAccuracyAndLoss(Tally tally)
+    protected static EvaluatedMetrics ReadAccuracyAndLoss(Tally tally)
     {
         var accuracy = ReadAccuracy(tally);
-        return new TestedMetrics
+        return new EvaluatedMetrics
         {
             N = (long)accuracy.Denominator,
             Accuracy = accuracy.Value,

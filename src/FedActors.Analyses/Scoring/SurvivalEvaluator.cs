@@ -80,16 +80,16 @@ internal sealed class SurvivalEvaluator(Spread times) : Evaluator
         RatioSums.AddShare(tally, Events, rows, _ => true, row => rows.Truth.Labels[row] == 1);
     }
 
-    internal override TestedMetrics ReadMetrics(Tally tally, Ranks[] ranks)
+    internal override EvaluatedMetrics ReadMetrics(Tally tally, Ranks[] ranks)
     {
         var rows = (long)RatioSums.Read(tally, Loss).Denominator;
         var pairs = RatioSums.Read(tally, Pairs);
         // A pair counts for both rows, which doubles the error.
         var interval = Interval.OfPairs(pairs.Value, 2 * pairs.Error, RatioSums.Read(tally, Events).Patients);
-        return new TestedMetrics { N = rows, CIndex = pairs.Value, CIndexInterval = interval };
+        return new EvaluatedMetrics { N = rows, CIndex = pairs.Value, CIndexInterval = interval };
     }
 
-    internal override TestedMetrics AddCounts(TestedMetrics metrics, Tally tally) =>
+    internal override EvaluatedMetrics AddCounts(EvaluatedMetrics metrics, Tally tally) =>
         metrics with { Events = RatioSums.Read(tally, Events).Denominator };
 
     internal override Metrics ReadRound(Tally tally, Ranks[] ranks) =>

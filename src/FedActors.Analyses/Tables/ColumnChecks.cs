@@ -80,7 +80,7 @@ public static partial class ColumnChecks
 
     /// <summary>Whether a word stands for a missing value in a column of numbers. Elsewhere, a dash can mean no.
     /// </summary>
-    public static bool IsGapAmongNumbers(string word) =>
+    public static bool IsMissingAmongNumbers(string word) =>
         IsMissingMark(word) || word.ToUpperInvariant() is "-" or "--" or "–" or "N.A." or "K.A." or @"\N";
 
     /// <summary>What to do about a column whose points may separate thousands, so that its numbers are far too small.
@@ -216,7 +216,7 @@ public static partial class ColumnChecks
         var labelled = rows.Where(row => !column.IsMissing(row))
             .Select(row => (Row: row, Label: labels.IsText ? labels.Code(row) : labels.Number(row)))
             .Where(one => hasClasses ? !labels.IsMissing(one.Row) : one.Label is 0 or 1);
-        var tells = !hasClasses && GapsTellTarget(column, labels, rows)
+        var tells = !hasClasses && MissingTellsTarget(column, labels, rows)
             || (column.HoldsWords ? WordsTellTarget(column, labelled, rows.Length) : TellsTarget(column, labelled));
         return tells ? $"alone tells '{labels.Name}' without an error, so it probably repeats the target" : null;
     }
@@ -433,7 +433,7 @@ public static partial class ColumnChecks
         && steps.TrueForAll(step => step == steps[0]);
 
     // Whether only the patients with one label have a value, such as a cause of death.
-    private static bool GapsTellTarget(Column column, Column labels, int[] rows)
+    private static bool MissingTellsTarget(Column column, Column labels, int[] rows)
     {
         var known = new int[2];
         var missing = new int[2];

@@ -145,7 +145,8 @@ public sealed partial class Column
             if (Declared is not null)
                 return true;
             var words = Words.Where((word, k) => double.IsNaN(NumbersOfWords[k]) && !HasUnclearComma(word)).Count();
-            if (_isGuessedText && (words > 0 || PaddedRows.Count > 0) && words < Words.Length && HasOnlyNumbersAndGaps)
+            if (_isGuessedText && (words > 0 || PaddedRows.Count > 0) && words < Words.Length
+                && HasOnlyNumbersOrMissing)
                 return false;
             return words > 0
                 ? words > Words.Length / 10 || Words.Length <= FewWords
@@ -154,9 +155,9 @@ public sealed partial class Column
     }
 
     // Beside a short scale, a dash can mean no. Zeros at the front, or a few large numbers, suggest codes.
-    private bool HasOnlyNumbersAndGaps => Words.Zip(NumbersOfWords).All(one => double.IsNaN(one.Second)
+    private bool HasOnlyNumbersOrMissing => Words.Zip(NumbersOfWords).All(one => double.IsNaN(one.Second)
         ? ColumnChecks.IsMissingMark(one.First)
-            || ColumnChecks.IsGapAmongNumbers(one.First) && Words.Length > ShortScale
+            || ColumnChecks.IsMissingAmongNumbers(one.First) && Words.Length > ShortScale
         : !HasZeroInFront(one.First) && (Words.Length > FewWords || Math.Abs(one.Second) <= 100));
 
     /// <summary>Whether each word spells another number, and none has a zero at the front.</summary>

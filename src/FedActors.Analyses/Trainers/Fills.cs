@@ -3,7 +3,7 @@ using FedActors.Core.Steps;
 
 namespace FedActors.Analyses.Trainers;
 
-/// <summary>The finding of the recipe for noise that says which numbers stand for missing ones.</summary>
+/// <summary>The finding of dp-auto that says which numbers stand for missing ones.</summary>
 /// <param name="Values">One for each input, after its transform and before its scaling.</param>
 [StatePart("fills")]
 internal sealed record Fills(double[] Values)

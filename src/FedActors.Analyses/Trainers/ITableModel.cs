@@ -18,7 +18,7 @@ public interface ITableModel : IJobModel
     ModelFacts Facts { get; }
 
     /// <summary>Whether the job evaluates a finished model on all its patients.</summary>
-    bool OnlyTests { get; }
+    bool OnlyEvaluates { get; }
 
     /// <summary>The metrics that the hospitals' program may report.</summary>
     ImmutableArray<Metric> OwnMetrics { get; }

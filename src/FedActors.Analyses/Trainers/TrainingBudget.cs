@@ -7,7 +7,7 @@ namespace FedActors.Analyses.Trainers;
 /// <summary>Divides the privacy budget of a training among its count of patients, its own sums and its test.</summary>
 public sealed class TrainingBudget
 {
-    /// <summary>No sum of the recipe's preparation takes more of the training's parts. So the usual reserve can repeat
+    /// <summary>No sum of dp-auto's preparation takes more of the training's parts. So the usual reserve can repeat
     /// any of them.</summary>
     public const double LargestShare = 0.1;
 
@@ -23,7 +23,7 @@ public sealed class TrainingBudget
         _job = job.Job;
         var privacy = job.Privacy;
         var rounds = Math.Max(1, job.Training.Rounds);
-        var testShare = job.MayTestWithNoise ? privacy.EvaluationShare : 0;
+        var testShare = job.MayEvaluateWithNoise ? privacy.EvaluationShare : 0;
         var needsCount = job.IsDpAuto || testShare > 0;
 
         PartsPerRound = needsCount && privacy.SamplingRate == 1 ? (FewestParts + rounds - 1) / rounds : 1;
@@ -31,16 +31,16 @@ public sealed class TrainingBudget
             PartsPerRound = Math.Max(PartsPerRound, PartsPerStep);
         TrainingParts = rounds * PartsPerRound;
         CountParts = needsCount ? ToParts(ShareOfCount) : 0;
-        TestParts = testShare > 0 ? ToParts(testShare / (1 - testShare)) : 0;
+        EvaluationParts = testShare > 0 ? ToParts(testShare / (1 - testShare)) : 0;
 
-        // The recipe gives the parts of a skipped test to its steps.
+        // dp-auto gives the parts of a skipped test to its steps.
         if (job.IsDpAuto)
-            PartsPerRound += (TestParts + rounds - 1) / rounds;
+            PartsPerRound += (EvaluationParts + rounds - 1) / rounds;
         var ofPreparation = job.IsDpAuto ? ToParts(LargestShare) : CountParts;
         Whole = new NoiseBudget(privacy)
         {
-            Parts = CountParts + TrainingParts + TestParts,
-            DearestSum = Math.Max(PartsPerRound, Math.Max(ofPreparation, TestParts)),
+            Parts = CountParts + TrainingParts + EvaluationParts,
+            DearestSum = Math.Max(PartsPerRound, Math.Max(ofPreparation, EvaluationParts)),
             // Mode hospital releases the whole update at once.
             SumsPerPart = privacy.Mode == PrivacyMode.Hospital ? 1 : (job.Training as LocalSgd)?.LocalSteps ?? 1,
         };
@@ -48,17 +48,17 @@ public sealed class TrainingBudget
 
     public NoiseBudget Whole { get; }
 
-    /// <summary>The parts of all rounds of training. The recipe also pays its other sums with them.</summary>
+    /// <summary>The parts of all rounds of training. dp-auto also pays its other sums with them.</summary>
     public int TrainingParts { get; }
 
-    /// <summary>The parts of one round of training. A step of the recipe takes at most so many.</summary>
+    /// <summary>The parts of one round of training. A step of dp-auto takes at most so many.</summary>
     public int PartsPerRound { get; }
 
     /// <summary>The parts of the count of patients; 0 if nothing needs one.</summary>
     public int CountParts { get; }
 
     /// <summary>The parts of the final test; 0 if the job has none.</summary>
-    public int TestParts { get; }
+    public int EvaluationParts { get; }
 
     /// <summary>A share of <see cref="TrainingParts"/>, at least one part.</summary>
     public int ToParts(double share) => Math.Max(1, (int)Math.Round(share * TrainingParts));

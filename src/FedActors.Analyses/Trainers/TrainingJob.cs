@@ -59,12 +59,12 @@ public sealed record TrainingJob(
     public LocalSgd Steps => (LocalSgd)Training;
 
     /// <summary>Whether the job tests its final model with noise, if enough patients are held out.</summary>
-    public bool MayTestWithNoise => Privacy.EvaluationShare > 0 && FindObstacleToNoisyTest() is null;
+    public bool MayEvaluateWithNoise => Privacy.EvaluationShare > 0 && FindObstacleToNoisyEvaluation() is null;
 
     /// <summary>How the job divides its privacy budget; null if it has no noise.</summary>
     public TrainingBudget? Budget => HasNoise ? Budgets.GetValue(this, job => new TrainingBudget(job)) : null;
 
-    /// <summary>The noise of the rounds of training; null if the job has none. A step of the recipe can have more.
+    /// <summary>The noise of the rounds of training; null if the job has none. A step of dp-auto can have more.
     /// </summary>
     public StepNoise? Noise => HasNoise ? Noises.GetValue(this, job => job.PlanNoise()) : null;
 
@@ -72,14 +72,14 @@ public sealed record TrainingJob(
     public Digest Hash => Compiled.GetValue(Job, job => job.Compile()).Hash;
 
     /// <summary>Whether the job tests a finished model, and does not train it.</summary>
-    public bool OnlyTests => Training == TrainingAlgorithm.None;
+    public bool OnlyEvaluates => Training == TrainingAlgorithm.None;
 
     /// <summary>Whether exact sums fit the model, instead of rounds of local training.</summary>
     public bool IsExactFit => Training is Newton;
 
     /// <summary>Whether the job trains by gradient steps, or by a program, and adds no noise. A few such steps can
     /// carry every row, whatever the model's size and settings are.</summary>
-    public bool TrainsWithoutNoise => !HasNoise && !OnlyTests && !IsExactFit;
+    public bool TrainsWithoutNoise => !HasNoise && !OnlyEvaluates && !IsExactFit;
 
     /// <summary>Whether hospitals evaluate models during the training. With noise they do not, because the counts
     /// would have none.</summary>
@@ -170,7 +170,7 @@ public sealed record TrainingJob(
         stored.IsEmpty ? [.. Model.Layout.Start(Job.Terms.Seed)] : [.. stored.As(Model.Layout).Parameters];
 
     /// <summary>Why no sum with noise can test the final model, in a sentence; null if one can.</summary>
-    public string? FindObstacleToNoisyTest()
+    public string? FindObstacleToNoisyEvaluation()
     {
         if (Privacy is not { ClipsPatients: true, Epsilon: not null })
             return "A test with noise needs a mode that protects patients, and epsilon instead of noise-multiplier.";
@@ -210,8 +210,8 @@ public sealed record TrainingJob(
     /// <summary>What officers must know of the model and its training.</summary>
     public Disclosure Disclose(int mostRounds) => new(mostRounds)
     {
-        Method = OnlyTests ? null : Training.Name,
-        Work = OnlyTests ? [] : [DescribeWork()],
+        Method = OnlyEvaluates ? null : Training.Name,
+        Work = OnlyEvaluates ? [] : [DescribeWork()],
         Noise = Noise is { } noise ? [noise] : [],
         Trusted = Model.IsProgram && Privacy.ClipsPatients ? [TrustInScript] : [],
         CanHoldRows = TrainsWithoutNoise,
@@ -260,7 +260,7 @@ public sealed record TrainingJob(
     // Does not print all properties, because the layout of an untrusted job can be too large.
     public override string ToString() => $"{Job}";
 
-    // The recipe finds its fills anew, so those of an earlier model do not matter.
+    // dp-auto finds its fills anew, so those of an earlier model do not matter.
     private ModelPlan RestoreFills(ModelPlan trained)
     {
         var form = trained.Form;

@@ -67,7 +67,7 @@ public static class LocalFit
         throw new FaultException(new Fault(number, what, "job.training.l2", "Raise job.training.l2."));
     }
 
-    // The recipe has no penalty to share. So the fit gets standardised inputs, and a prior that gives a score the
+    // dp-auto has no penalty to share. So the fit gets standardised inputs, and a prior that gives a score the
     // deviation 2.
     private static double[] MinimiseStandardised(IModel model, PatientTable patients)
     {

@@ -95,7 +95,8 @@ public static class PlanRules
         foreach (var fault in ofMode)
             yield return fault;
         if (job.Privacy is { EvaluationShare: > 0 } and not { ClipsPatients: true, Epsilon: not null })
-            yield return NeedOthers("evaluation-share", job.FindObstacleToNoisyTest()!, "Remove evaluation-share.");
+            yield return NeedOthers(
+                "evaluation-share", job.FindObstacleToNoisyEvaluation()!, "Remove evaluation-share.");
         if (job.IsExactFit)
             yield return RefuseMode("Newton sends second derivatives, and nothing clips what one patient adds to them.",
                 "Remove job.training.algorithm, or set mode = off.");

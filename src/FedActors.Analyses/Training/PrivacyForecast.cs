@@ -30,7 +30,7 @@ public readonly record struct DropoutForecast(double Share, int Hospitals, doubl
 /// <param name="Enforced">The cost that a ledger is charged.</param>
 /// <param name="Shown">Epsilon by privacy-loss distributions at the same delta, for continuous noise.</param>
 /// <param name="Course">The enforced epsilon after some numbers of rounds, including the first and the last.
-/// Empty for the recipe, and for other analyses.</param>
+/// Empty for dp-auto, and for other analyses.</param>
 /// <param name="SignalToNoise">An upper bound: the length of one step's sum of gradients, divided by the length of its
 /// noise. It assumes that all gradients have the length of the clip and the same direction. Null if the job's size is
 /// unknown.</param>
@@ -81,9 +81,9 @@ public sealed record PrivacyForecast(
 
         var found = MembershipBound.Found(accountant, FalseAlarms);
         // Only a tuned training has equal rounds.
-        var course = run.Model is TrainingJob { IsDpAuto: false, OnlyTests: false } ? TraceCourse(noise) : [];
+        var course = run.Model is TrainingJob { IsDpAuto: false, OnlyEvaluates: false } ? TraceCourse(noise) : [];
         var forecast = new PrivacyForecast(noise.Multiplier, enforced, shown, course, null, [], found);
-        if (run.Model is TrainingJob { OnlyTests: false } training)
+        if (run.Model is TrainingJob { OnlyEvaluates: false } training)
         {
             var counted = size is { } given ? training with { Patients = given.Patients } : training;
             var hospitals =

@@ -64,7 +64,7 @@ public sealed class TrainKind : AnalysisKind<TrainSettings>
     {
         yield return new Publication(new Disclosure(0), (_, result) => result.WithModel(job));
         yield return new CountWithNoise(job);
-        yield return job.IsDpAuto ? RecipeTraining.Compose(job) : TrainingRounds.Alone(job);
+        yield return job.IsDpAuto ? DpAutoTraining.Compose(job) : TrainingRounds.Alone(job);
         if (!job.IsDpAuto && ModelTraits.Of(job.Model.Kind).HasHessian)
             yield return new TrainedRegression(job, _ => job);
         yield return new EvaluateWithNoise(job);
@@ -82,7 +82,7 @@ public sealed class TrainKind : AnalysisKind<TrainSettings>
             yield return new TrainingRounds(job, inputs.JobIn);
         if (job.TrainsWithoutNoise)
             yield return new Publication(new Disclosure(0), (_, result) => Disclosure.WarnOfRows(result));
-        var tests = ListExactTests(job, inputs.JobIn);
+        var tests = ListExactEvaluations(job, inputs.JobIn);
         if (ModelTraits.Of(job.Model.Kind).HasHessian)
         {
             var regression = new TrainedRegression(job, inputs.JobIn, job.IsExactFit ? patientsPerCoefficient : null);
@@ -94,7 +94,7 @@ public sealed class TrainKind : AnalysisKind<TrainSettings>
         yield return new Sequence(tests);
     }
 
-    private static IEnumerable<IAnalysis> ListExactTests(TrainingJob job, Func<State, TrainingJob> jobIn)
+    private static IEnumerable<IAnalysis> ListExactEvaluations(TrainingJob job, Func<State, TrainingJob> jobIn)
     {
         if (job.Model.Kind == ModelKind.Cox)
             yield return new CoxBaseline(jobIn);

@@ -49,7 +49,7 @@ public sealed class TrainableModel(TrainingJob plan)
 
     /// <summary>Null unless the job trains these weights.</summary>
     public static TrainableModel? Find(IJobModel? model) =>
-        model is TrainingJob { OnlyTests: false } job ? new TrainableModel(job) : null;
+        model is TrainingJob { OnlyEvaluates: false } job ? new TrainableModel(job) : null;
 
     /// <summary>The job without the settings that decide only where it ends, and how it is evaluated.</summary>
     public static JobContext WithoutEnding(JobContext job)

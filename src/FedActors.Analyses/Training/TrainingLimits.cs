@@ -62,7 +62,7 @@ public sealed record TrainingLimits(
     public ImmutableArray<RuleVerdict> Check(IJobModel? model)
     {
         // Sums have no steps, and each hospital's numbers count once.
-        if (model is not TrainingJob { OnlyTests: false } job)
+        if (model is not TrainingJob { OnlyEvaluates: false } job)
             return [CheckAlgorithm(TrainingAlgorithm.OnlySums)];
 
         var algorithm = CheckAlgorithm(job.Training.Name);

@@ -39,7 +39,7 @@ public static class TrainingReview
     // a value, under its own name, or else the first metric of the target.
     private static ResultCurve TraceTraining(TrainingJob job, ImmutableArray<RoundRecord> rounds)
     {
-        var tests = rounds.Select(round => round.FindTest()).ToList();
+        var tests = rounds.Select(round => round.FindEvaluation()).ToList();
         var declared = job.Evaluation.Metrics
             .FirstOrDefault(metric => tests.Exists(test => test?.FindOwn(metric) is not null));
         var shown = declared ?? Metric.ListFor(job.Model.Outcome).FirstOrDefault(Metric.Auto);

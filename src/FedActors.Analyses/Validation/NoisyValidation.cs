@@ -52,7 +52,7 @@ internal sealed class NoisyValidation : IAnalysis
 
     public IEnumerable<IAnalysis> ListParts() =>
         [_cohort, _validated, this,
-            new RepeatedSum(_cohort, "evaluate", "counts and errors of the patients", PlanTest)];
+            new RepeatedSum(_cohort, "evaluate", "counts and errors of the patients", PlanEvaluation)];
 
     public Step? NextStep(State state) =>
         state.Sums == 0 ? _cohort.Ask("count", length: 2, CountParts, Read(state, Count)) : null;
@@ -65,28 +65,29 @@ internal sealed class NoisyValidation : IAnalysis
         var outcomes = counted.Outcomes;
         result = _cohort.AddPatients(
             result, outcomes.Sum(), IsBinary ? outcomes[1] : null, Math.Sqrt(2) * counted.Noise);
-        var test = ChooseTest(outcomes, counted.NoiseOfTest);
+        var test = ChooseEvaluation(outcomes, counted.NoiseOfEvaluation);
         if (RepeatedSum.Read(state) is { } totals)
             return test.Publish(totals.Values, totals.Noise, result);
         return result.Warn(AnalysisFaults.NotEvaluated, "The prediction is not tested. With this noise, a test needs "
-            + $"about {test.PatientsPerNoise * counted.NoiseOfTest:#,0} {test.NameOfPatients}, but the noisy count is "
+            + $"about {test.PatientsPerNoise * counted.NoiseOfEvaluation:#,0} {test.NameOfPatients}, "
+            + "but the noisy count is "
             + $"{Math.Max(0, test.Patients):#,0}. Include more patients, or raise privacy.epsilon.");
     }
 
     private PatientNeed MeasureNeed(double noise)
     {
-        var needed = ChooseTest([1, 1], noise).PatientsPerNoise * noise;
+        var needed = ChooseEvaluation([1, 1], noise).PatientsPerNoise * noise;
         return IsBinary ? new PatientNeed("for a test", 2 * needed, needed) : new PatientNeed("for a test", needed, 0);
     }
 
     private RowVectors Count(Predictions? rows) => NoisyEvaluation.Split(
         rows, (row, cells) => cells[IsBinary ? (int)rows!.Truth.Labels[row] : 0] += 1);
 
-    private NoisyCells? PlanTest(State state)
+    private NoisyCells? PlanEvaluation(State state)
     {
         var counted = state.Find<Counted>()!;
-        var test = ChooseTest(counted.Outcomes, counted.NoiseOfTest);
-        var least = Math.Max(_cohort.Job.MinimumCount, test.PatientsPerNoise * counted.NoiseOfTest);
+        var test = ChooseEvaluation(counted.Outcomes, counted.NoiseOfEvaluation);
+        var least = Math.Max(_cohort.Job.MinimumCount, test.PatientsPerNoise * counted.NoiseOfEvaluation);
         return test.Patients < least ? null : new NoisyCells(test.Length, Read(state, test.Split));
     }
 
@@ -96,7 +97,7 @@ internal sealed class NoisyValidation : IAnalysis
         return async (patients, stop) => split(await predict(patients, stop));
     }
 
-    private NoisyEvaluation ChooseTest(double[] outcomes, double noise)
+    private NoisyEvaluation ChooseEvaluation(double[] outcomes, double noise)
     {
         var range = _validated.RequireRanges();
         var outcome = new NoisyOutcome(outcomes, noise) { Threshold = _threshold }.Within(range.Low, range.High);
@@ -107,6 +108,6 @@ internal sealed class NoisyValidation : IAnalysis
     [StatePart("validated-counts")]
     private sealed record Counted(double[] Outcomes, double Noise)
     {
-        public double NoiseOfTest => Noise * Math.Sqrt((double)CountParts / RepeatedSum.Parts);
+        public double NoiseOfEvaluation => Noise * Math.Sqrt((double)CountParts / RepeatedSum.Parts);
     }
 }

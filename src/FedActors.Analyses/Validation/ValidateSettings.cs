@@ -33,7 +33,7 @@ public sealed record ValidateSettings
 
     public FinishedModelSettings Model { get; init; } = new();
 
-    public TestSettings Evaluation { get; init; } = new();
+    public ValidationGoal Evaluation { get; init; } = new();
 }
 
 /// <summary>The section <c>model</c> of a validation. The job's terms name the weights.</summary>
@@ -56,7 +56,7 @@ public sealed record FinishedModelSettings : IFinishedSection
 }
 
 /// <summary>The section <c>evaluation</c> of a validation.</summary>
-public sealed record TestSettings
+public sealed record ValidationGoal
 {
     [Setting("Probability from which a case counts as positive. auto: the share of positive patients.",
         Maximum = 1, Word = "auto")]

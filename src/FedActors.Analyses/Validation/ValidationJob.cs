@@ -22,7 +22,7 @@ internal sealed class ValidationJob
 
     private readonly JobContext _job;
     private readonly ValidateSettings _settings;
-    private readonly TestSettings _test;
+    private readonly ValidationGoal _test;
     private readonly IValidated _validated;
     private readonly Selection _selection = new();
     private readonly double[] _decisions;

@@ -137,7 +137,8 @@ internal sealed class ReplyOpener(HubEndpoint hub)
         }
 
         // A round tests the model that it starts from.
-        var tests = rounds.Where(round => round.Iteration <= details.ModelRound + 1).Select(RoundFigures.DescribeTest);
+        var tests =
+            rounds.Where(round => round.Iteration <= details.ModelRound + 1).Select(RoundFigures.DescribeEvaluation);
         if (tests.LastOrDefault(test => test is not null) is { } tested)
             lines.Add($"Tested by the hospitals: {tested}");
 

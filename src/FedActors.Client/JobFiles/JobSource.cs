@@ -35,7 +35,7 @@ public sealed record JobSource(string Text, string Path)
     public bool Has(string key) => Parse().Given.HasPath($"job.{key}");
 
     /// <summary>The job that <c>model.from</c> names; null if it names a folder, or if there is no such key.</summary>
-    public string? FindTestedJob()
+    public string? FindEvaluatedJob()
     {
         var name = Parse().Peek("model.from");
         var folder = System.IO.Path.Combine(System.IO.Path.GetDirectoryName(Path) ?? "", name);

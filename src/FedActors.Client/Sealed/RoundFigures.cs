@@ -25,8 +25,8 @@ public static class RoundFigures
             // A hospital whose training failed sends the largest loss, which would distort the mean.
             Loss = double.IsFinite(record.Loss) && record.Failed == 0 ? record.Loss : null,
             Failed = record.Failed,
-            ByHospitals = FindTest(record) is { } test ? ParseDetails(test) : null,
-            Tested = DescribeTest(record),
+            ByHospitals = FindEvaluation(record) is { } test ? ParseDetails(test) : null,
+            Tested = DescribeEvaluation(record),
             Records = record.TotalWeight,
             WeightsSha256 = record.Model == default ? null : $"{record.Model}",
         };
@@ -34,9 +34,9 @@ public static class RoundFigures
 
     /// <summary>The hospitals' evaluation in a round; null if they made none. They test the model that the round
     /// starts from.</summary>
-    public static string? DescribeTest(RoundRecord record)
+    public static string? DescribeEvaluation(RoundRecord record)
     {
-        if (FindTest(record) is not { } figure || !double.IsFinite(figure.Value))
+        if (FindEvaluation(record) is not { } figure || !double.IsFinite(figure.Value))
             return null;
         var model = record.Iteration switch
         {
@@ -70,14 +70,14 @@ public static class RoundFigures
         List<RoundGrid.Curve> curves = [Thin("Training loss", losses)];
 
         // A round tests the model that it starts from.
-        if (rounds.FindAll(round => FindTest(round) is not null) is [var first, ..] tested)
+        if (rounds.FindAll(round => FindEvaluation(round) is not null) is [var first, ..] tested)
             curves.Add(Thin(
-                $"{FindTest(first)!.Name} at the hospitals",
-                tested.Select(round => new RoundGrid.Point(round.Iteration - 1, FindTest(round)!.Value))));
+                $"{FindEvaluation(first)!.Name} at the hospitals",
+                tested.Select(round => new RoundGrid.Point(round.Iteration - 1, FindEvaluation(round)!.Value))));
         return [.. curves.Where(curve => curve.Points.Length > 0)];
     }
 
-    private static RoundFigure? FindTest(RoundRecord round) => round.FindFigure(RoundFigure.ByHospitals);
+    private static RoundFigure? FindEvaluation(RoundRecord round) => round.FindFigure(RoundFigure.ByHospitals);
 
     private static JsonElement? ParseDetails(RoundFigure figure)
     {

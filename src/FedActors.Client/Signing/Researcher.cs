@@ -193,7 +193,7 @@ public sealed class Researcher(HubEndpoint hub, ProgressLog progress)
     // If model.from names a job of the study instead of a folder, the checks need that job's result.
     private async Task<JobFile> OpenJobAsync(JobSource source, StudyPlan study, CancellationToken cancel)
     {
-        if (source.FindTestedJob() is not { } earlier)
+        if (source.FindEvaluatedJob() is not { } earlier)
             return source.Open(study);
         var folder = Directory.CreateTempSubdirectory("fedactors-model-").FullName;
         try

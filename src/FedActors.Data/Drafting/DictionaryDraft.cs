@@ -76,7 +76,7 @@ public static class DictionaryDraft
     {
         var entry = new DeclaredColumn(column.Name, ColumnType.Number)
         {
-            Missing = ListWords(column, ColumnChecks.IsGapAmongNumbers),
+            Missing = ListWords(column, ColumnChecks.IsMissingAmongNumbers),
         };
         var (least, most) = column.Range(rows);
         var isWhole = Enumerable.Range(0, rows).Select(column.Number)

@@ -108,7 +108,7 @@ internal sealed class IndependenceCheck(TaskRunner runner, ProgramJob job, Progr
             return plain.Exists(IsUsable) ? null : faults.DescribeEmptyGradients(error);
         if (plain.Exists(answer => answer.Numbers is null))
             return faults.DescribeUnfitPredictions("Its function predict failed.", error);
-        var test = new ProgramTest(job, madeUp.HeldOut);
+        var test = new ProgramEvaluation(job, madeUp.HeldOut);
         var objection = plain.Select(answer => test.FindFault(answer.Numbers!)).OfType<string>().FirstOrDefault();
         return objection is null ? null : faults.DescribeUnfitPredictions(objection, error: null);
     }

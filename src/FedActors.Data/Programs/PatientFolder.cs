@@ -49,11 +49,11 @@ public sealed class PatientFolder
     }
 
     /// <summary>The patients for a job. If it only tests a finished model, all patients are held out. They also appear
-    /// as training patients, because most programs fail without any. <see cref="TestedWeights"/> refuses a program
+    /// as training patients, because most programs fail without any. <see cref="EvaluatedWeights"/> refuses a program
     /// that learns from them. With noise, a name that leaves the folder costs only its row.</summary>
     public static PatientFolder Create(ITableModel job, Records train, Records heldOut, PatientSource source)
     {
-        var tested = job.OnlyTests ? train : heldOut;
+        var tested = job.OnlyEvaluates ? train : heldOut;
         return job.Job.HasNoise ? CreateInsideFolder(train, tested, source) : new(train, tested, source);
     }
 

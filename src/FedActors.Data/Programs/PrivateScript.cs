@@ -35,7 +35,7 @@ internal sealed class PrivateScript(
     public async Task<Predictions> PredictAsync(
         PatientFolder folder, ReadOnlyMemory<byte> model, CancellationToken stop)
     {
-        var test = new ProgramTest(job, folder.HeldOut);
+        var test = new ProgramEvaluation(job, folder.HeldOut);
         if (folder.HeldOut.Count == 0 || job.Model.Outcome == OutcomeKind.Nothing)
             return test.Read(null, null);
         var layout = job.Model.Layout;
@@ -43,13 +43,13 @@ internal sealed class PrivateScript(
         layout.Element.Read(model.Span, weights);
         var patients = SinglePatient.List(folder, folder.HeldOut);
         var answers = await AskAsync(new PatientQuestion(PatientPart.Predictions, weights), patients, stop);
-        var predictions = test.ReadEach([.. answers.Zip(patients, FillGap).SelectMany(numbers => numbers)]);
+        var predictions = test.ReadEach([.. answers.Zip(patients, FillMissing).SelectMany(numbers => numbers)]);
         var untested = patients.Length - predictions.PatientsOf(predictions.Truth.Rows);
         if (answers.Count > 0)
             TellOfErrors(PatientPart.Predictions, untested, error: null);
         return predictions;
 
-        IEnumerable<double> FillGap(double[]? numbers, SinglePatient patient) =>
+        IEnumerable<double> FillMissing(double[]? numbers, SinglePatient patient) =>
             numbers ?? Enumerable.Repeat(double.NaN, layout.Outputs * patient.Rows);
     }
 

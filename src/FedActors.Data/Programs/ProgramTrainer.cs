@@ -9,7 +9,7 @@ namespace FedActors.Data.Programs;
 
 /// <summary>
 /// Trains and tests models with a hospital's own program. One call at a time. A task either trains or tests. A program
-/// that trains gets no held-out patient. A program that tests must not train: see <see cref="TestedWeights"/>.
+/// that trains gets no held-out patient. A program that tests must not train: see <see cref="EvaluatedWeights"/>.
 /// With noise for patients, it gets one patient at a time: see <see cref="PrivateScript"/>.
 /// </summary>
 public sealed class ProgramTrainer : IPatientGradients
@@ -149,17 +149,17 @@ public sealed class ProgramTrainer : IPatientGradients
         if (Job.ClipsPatients)
             return await Script.PredictAsync(_patients, model, stop);
         if (HasNobody(Job))
-            return new ProgramTest(Job, _patients.HeldOut).Read(null, null);
-        var test = await TestAsync(PlanTest(model), stop);
+            return new ProgramEvaluation(Job, _patients.HeldOut).Read(null, null);
+        var test = await EvaluateAsync(PlanEvaluation(model), stop);
         return test.Predictions;
     }
 
     /// <summary>Tests a model, and asks the program for pictures of held-out patients. Only a simulation calls this.
     /// </summary>
-    public async Task<DrawnTest> TestAndDrawAsync(ReadOnlyMemory<byte> model, CancellationToken stop) =>
+    public async Task<DrawnEvaluation> EvaluateAndDrawAsync(ReadOnlyMemory<byte> model, CancellationToken stop) =>
         Job.ClipsPatients
-            ? new DrawnTest(await PredictAsync(model, stop), [])
-            : await TestAsync(PlanTest(model) with { WantsPictures = true }, stop);
+            ? new DrawnEvaluation(await PredictAsync(model, stop), [])
+            : await EvaluateAsync(PlanEvaluation(model) with { WantsPictures = true }, stop);
 
     /// <summary>Ends the program until there is a task again. Deletes its patients, tasks and results.</summary>
     public Task RestAsync() => Tasks.RestAsync();
@@ -232,15 +232,16 @@ public sealed class ProgramTrainer : IPatientGradients
     // the sum holds no such count.
     private bool HasNobody(ProgramJob job) => _patients.Trained == 0 && !job.HasNoise;
 
-    private ProgramTask PlanTest(ReadOnlyMemory<byte> model) => new(Job, TaskKind.Test, Round: 0, Seed: 0, model);
+    private ProgramTask PlanEvaluation(ReadOnlyMemory<byte> model) => new(Job, TaskKind.Test, Round: 0, Seed: 0, model);
 
-    private async Task<DrawnTest> TestAsync(ProgramTask task, CancellationToken stop)
+    private async Task<DrawnEvaluation> EvaluateAsync(ProgramTask task, CancellationToken stop)
     {
         if (_hasPassedControl)
-            return await RunTestAsync(task, stop);
-        var control = await RunTestAsync(task with { Kind = TaskKind.Control, Seed = 1, WantsPictures = false }, stop);
-        var test = await RunTestAsync(task, stop);
-        if (TestedWeights.CheckControl(Choice.Program, test.Predictions, control.Predictions) is { } difference)
+            return await RunEvaluationAsync(task, stop);
+        var control =
+            await RunEvaluationAsync(task with { Kind = TaskKind.Control, Seed = 1, WantsPictures = false }, stop);
+        var test = await RunEvaluationAsync(task, stop);
+        if (EvaluatedWeights.CheckControl(Choice.Program, test.Predictions, control.Predictions) is { } difference)
         {
             var fault = new FaultException(difference);
             _site.Log(fault.Message);
@@ -251,19 +252,19 @@ public sealed class ProgramTrainer : IPatientGradients
         return test;
     }
 
-    private Task<DrawnTest> RunTestAsync(ProgramTask task, CancellationToken stop) =>
-        Tasks.RunAsync(task, _patients, files => ReadTest(task, files), stop);
+    private Task<DrawnEvaluation> RunEvaluationAsync(ProgramTask task, CancellationToken stop) =>
+        Tasks.RunAsync(task, _patients, files => ReadEvaluation(task, files), stop);
 
-    private DrawnTest ReadTest(ProgramTask task, TaskFiles files)
+    private DrawnEvaluation ReadEvaluation(ProgramTask task, TaskFiles files)
     {
         var predictions = files.ReadPredictions(task.Job, _patients);
-        if (TestedWeights.HasFigures(predictions))
+        if (EvaluatedWeights.HasFigures(predictions))
         {
             var layout = task.Job.Model.Layout;
             var returned = files.ReadWeights(layout);
-            if (TestedWeights.CheckReturned(Choice.Program, layout, task.Model.Span, returned) is { } change)
+            if (EvaluatedWeights.CheckReturned(Choice.Program, layout, task.Model.Span, returned) is { } change)
                 throw new FaultException(change);
         }
-        return new DrawnTest(predictions, task.WantsPictures ? files.ReadImages() : []);
+        return new DrawnEvaluation(predictions, task.WantsPictures ? files.ReadImages() : []);
     }
 }

@@ -99,7 +99,7 @@ internal sealed record TaskFiles(string Root, string Id)
     {
         using var predictions = File.Exists(ResultOf(Tested)) ? Open(Tested) : null;
         using var metrics = File.Exists(ResultOf(Measured)) ? Open(Measured) : null;
-        return new ProgramTest(job, patients.HeldOut).Read(predictions, metrics);
+        return new ProgramEvaluation(job, patients.HeldOut).Read(predictions, metrics);
     }
 
     /// <summary>Deletes the task and its result.</summary>

@@ -9,7 +9,7 @@ internal enum TaskKind
     /// <summary>The task has the held-out patients. Only its predictions, metrics and pictures count.</summary>
     Test,
 
-    /// <summary>A test in which the training patients have each other's outcomes. See <see cref="TestedWeights"/>.
+    /// <summary>A test in which the training patients have each other's outcomes. See <see cref="EvaluatedWeights"/>.
     /// </summary>
     Control,
 }

@@ -14,7 +14,7 @@ namespace FedActors.Data.Queries;
 /// <param name="source">Is named in faults, and says whether they may quote a value.</param>
 public sealed class DictionaryCheck(Table table, PatientSource source)
 {
-    private const int Gap = -1;
+    private const int MissingCode = -1;
     private const int Undeclared = -2;
     private const int MostComparedWords = 100;
 
@@ -141,7 +141,7 @@ public sealed class DictionaryCheck(Table table, PatientSource source)
         int FindRow(int row)
         {
             if (isGap(row))
-                return Gap;
+                return MissingCode;
             if (column.IsText)
                 return ofWords[column.Code(row)];
             return byNumber.GetValueOrDefault(column.Number(row), Undeclared);
@@ -153,7 +153,7 @@ public sealed class DictionaryCheck(Table table, PatientSource source)
         var isGap = MissingCodes.FindGaps(column, declared.Missing);
         var names = new OrderedDictionary<string, int>();
         var codes = new int[table.Rows];
-        Array.Fill(codes, Gap);
+        Array.Fill(codes, MissingCode);
         foreach (var row in Enumerable.Range(0, table.Rows).Where(row => !isGap(row)))
             names.TryAdd(column.Text(row)!, row, out codes[row]);
         return new Checked(new Column(column.Name, codes, [.. names.Keys]) { Declared = declared.Type }, null);

@@ -444,9 +444,9 @@ internal static class QueryReader
             Span<char> letters = stackalloc char[64];
             var starts = words.ValueOffsets;
             var all = words.Values;
-            for (var (i, hasGaps) = (0, words.NullCount > 0); i < words.Length; i++)
+            for (var (i, hasMissing) = (0, words.NullCount > 0); i < words.Length; i++)
             {
-                var bytes = hasGaps && words.IsNull(i) ? [] : all[starts[i]..starts[i + 1]];
+                var bytes = hasMissing && words.IsNull(i) ? [] : all[starts[i]..starts[i + 1]];
                 // Most words of a column of ids are new.
                 if (2 * _words.Count < _rows.Count && Encoding.UTF8.TryGetChars(bytes, letters, out var length)
                     && known.TryGetValue(letters[..length], out var code))

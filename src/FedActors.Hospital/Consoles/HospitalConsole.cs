@@ -182,7 +182,7 @@ public sealed class HospitalConsole(IRunningHospital hospital, TimeProvider cloc
         var text = review.FindText(job);
         var name = $"{study}.{job}";
         var result = _results.Find(name);
-        var test = Snapshots.FindTest(name);
+        var test = Snapshots.FindEvaluation(name);
         var model =
             new HospitalJobPage.Model(review, review.Read(job), text, result, test, Snapshots.ListFindings(name))
         {

@@ -7,7 +7,7 @@ using FedActors.Protocol.Faults;
 namespace FedActors.Reports.Comparisons;
 
 /// <summary>The metrics of a model on held-out patients, with intervals of 95 %.</summary>
-public sealed record ComparedMetrics : TestedMetrics
+public sealed record ComparedMetrics : EvaluatedMetrics
 {
     [JsonConstructor]
     public ComparedMetrics()
@@ -18,7 +18,7 @@ public sealed record ComparedMetrics : TestedMetrics
     {
     }
 
-    private ComparedMetrics(TestedMetrics withIntervals) : base(withIntervals)
+    private ComparedMetrics(EvaluatedMetrics withIntervals) : base(withIntervals)
     {
     }
 

@@ -43,7 +43,7 @@ public sealed record RunSummary(
     TrafficSummary Traffic,
     ParticipationSummary Participation,
     string WeightsSha256,
-    TestSummary Test,
+    HeldOutSummary Test,
     double PeakMemoryMb,
     int ModelRound = 0,
     bool StoppedEarly = false,
@@ -212,7 +212,7 @@ public sealed record ParticipationSummary(int Invited, int IncludedEveryRound, i
 
 /// <param name="N">The number of held-out records. Most queries return one for each patient.</param>
 /// <param name="Positives">The number of these records with label 1.</param>
-public sealed record TestSummary(int N, int Positives)
+public sealed record HeldOutSummary(int N, int Positives)
 {
     /// <summary>The numbers of positive and other cases, in brackets; empty unless cases are positive or
     /// negative.</summary>

@@ -34,7 +34,7 @@ public abstract class ReportSection : ComponentBase
     protected OutcomeKind Outcome => View.Model?.Outcome ?? Result.Metrics?.Outcome ?? OutcomeKind.Nothing;
 
     /// <summary>The figures that lead the report. A simulation may have test patients that no hospital has.</summary>
-    protected TestedMetrics? Leading => UsesSimulation ? Summary!.Federated : Result.Metrics;
+    protected EvaluatedMetrics? Leading => UsesSimulation ? Summary!.Federated : Result.Metrics;
 
     protected bool UsesSimulation => Summary is { Federated.Failed: null, Patients.HeldOut: > 0 };
 
@@ -56,7 +56,7 @@ public abstract class ReportSection : ComponentBase
     protected string FormatMain(double value) => ResultText.Brief(MainMetric, value);
 
     /// <summary>An axis with room for the main metric of these models.</summary>
-    protected Axis ChooseAxis(IEnumerable<TestedMetrics> models)
+    protected Axis ChooseAxis(IEnumerable<EvaluatedMetrics> models)
     {
         var values = models.SelectMany(IEnumerable<double> (one) =>
             one.FindInterval(MainMetric) is var (low, high) ? [one.Of(MainMetric), low, high] : [one.Of(MainMetric)]);

@@ -14,7 +14,7 @@ internal sealed class FindingNotes
     private readonly ConcurrentDictionary<string, bool> _notes = [];
 
     /// <summary>The patients of one simulated hospital, whose findings come here.</summary>
-    public JobPatients Watch(HospitalRecords own, ITrainer trainer) => new(own.Train, own.Test, trainer)
+    public JobPatients Watch(HospitalRecords own, ITrainer trainer) => new ModelPatients(own.Train, own.Test, trainer)
     {
         Excluded = own.Excluded,
         OnFinding = finding => _notes.TryAdd($"{own.Hospital}: {finding.Text} {finding.Details}", true),

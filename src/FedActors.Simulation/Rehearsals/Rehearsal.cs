@@ -186,7 +186,7 @@ public sealed class Rehearsal : IAsyncDisposable
             [.. warnings, .. _dropouts.Values], _progress.Clock.GetElapsedTime(began).TotalSeconds, _folder, Endpoint,
             [.. nodes])
         {
-            Tested = single is null ? null : FinalTest.Describe(single),
+            Tested = single is null ? null : FinalEvaluation.Describe(single),
             ModelSha256 = single?.ModelSha256,
             Rounds = _roundSeconds.Count,
             MedianRoundSeconds = _roundSeconds.Values.Order().ElementAtOrDefault(_roundSeconds.Count / 2),

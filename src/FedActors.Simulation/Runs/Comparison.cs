@@ -33,7 +33,7 @@ internal sealed class Comparison : IDisposable
     private readonly RoundLog _rounds;
     private readonly double _threshold;
     private SimulatedTraining _job;
-    private IModelTester _tester;
+    private IModelEvaluator _evaluator;
     private Task<Baselines>? _others;                                           // null until their training begins
 
     /// <inheritdoc cref="OutputFolder.Open" path="/exception"/>
@@ -47,7 +47,7 @@ internal sealed class Comparison : IDisposable
         Folder = OutputFolder.Open(options.FolderOf(job.Run.Job.ShortName), options.Fresh);
         _results = new ResultFolder(Folder.Path);
         _rounds = new RoundLog(training, job.Notes, Folder, observer);
-        _tester = IModelTester.Create(training, _threshold, Folder.Trainers);
+        _evaluator = IModelEvaluator.Create(training, _threshold, Folder.Trainers);
     }
 
     /// <summary>The run holds it until the comparison is disposed.</summary>
@@ -74,7 +74,7 @@ internal sealed class Comparison : IDisposable
         // FedActors trains the other models at the same time. A program would compete with itself, for example for a
         // GPU.
         if (Compares && !HasProgram)
-            _others = _tester.TrainOthersAsync(cancel);
+            _others = _evaluator.TrainOthersAsync(cancel);
     }
 
     /// <summary>Gives the federation its journal, and the held-out patients for the figures of each round.</summary>
@@ -95,7 +95,7 @@ internal sealed class Comparison : IDisposable
         if (ReferenceEquals(refilled, _job))
             return;
         _job = refilled;
-        _tester = IModelTester.Create(refilled, _threshold, Folder.Trainers);
+        _evaluator = IModelEvaluator.Create(refilled, _threshold, Folder.Trainers);
         _others = null;
     }
 
@@ -106,7 +106,7 @@ internal sealed class Comparison : IDisposable
             return null;
         if (stored.WeightsSha256 != $"{finished.Weights.Hash}" || Compares && !stored.IsCompared)
             return null;
-        if (stored.TestSha256 != RunIdentity.HashTest(_job, _threshold))
+        if (stored.TestSha256 != RunIdentity.HashEvaluation(_job, _threshold))
             return null;
         foreach (var warning in stored.Warnings)
             _observer.Note(warning);
@@ -127,7 +127,7 @@ internal sealed class Comparison : IDisposable
         if (_others is { IsCompleted: false })
             _observer.Note("The model is saved. The models for the comparison are not ready yet.");
 
-        var trial = await _tester.TestAsync(model.Weights, cancel);
+        var trial = await _evaluator.EvaluateAsync(model.Weights, cancel);
 
         // A program may send neither predictions nor metrics. Then there is nothing to compare.
         var isMeasured = trial.All.Truth.Rows > 0 || trial.All.Own.Any(sums => sums.Patients > 0);
@@ -139,7 +139,7 @@ internal sealed class Comparison : IDisposable
         summary = summary with
         {
             Warnings = [.. result.Warnings.Select(warning => $"{warning}"), .. findings, .. remarks],
-            TestSha256 = RunIdentity.HashTest(_job, _threshold),
+            TestSha256 = RunIdentity.HashEvaluation(_job, _threshold),
             SetupSha256 = _identity.Setup,
             PlanSha256 = $"{_identity.Job.Hash}",
         };
@@ -191,7 +191,7 @@ internal sealed class Comparison : IDisposable
             return _others;
         _observer.Note("The model is saved. "
             + $"For the comparison, the program trains {_job.Data.Hospitals.Length + 1} other models.");
-        return _tester.TrainOthersAsync(cancel);
+        return _evaluator.TrainOthersAsync(cancel);
     }
 
     private IEnumerable<string> ListRemarks(RunSummary summary, JobResult result, Trial trial, bool compares)

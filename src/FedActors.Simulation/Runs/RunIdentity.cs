@@ -28,7 +28,7 @@ internal sealed class RunIdentity
     public string Setup { get; }
 
     /// <summary>With other patients of no hospital, a finished run keeps its model and gets new figures.</summary>
-    public static string HashTest(SimulatedTraining job, double threshold)
+    public static string HashEvaluation(SimulatedTraining job, double threshold)
     {
         using var hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
         double[] settings = [threshold, job.Model.Specificity, .. job.Data.Hospitals.Select(one => one.Test.Rows)];

@@ -46,7 +46,7 @@ internal static class RunMetrics
         });
         // The record of a round holds the hospitals' evaluation of the previous model.
         var evaluated = records.LastOrDefault(record =>
-            record.FindTest() is not null && record.Id.Round <= (model.Result.KeptRound ?? records.Length) + 1);
+            record.FindEvaluation() is not null && record.Id.Round <= (model.Result.KeptRound ?? records.Length) + 1);
         return new RunSummary(
             job.Run.Job.ShortName, job.Run.Job.Terms.Seed, schedule.Algorithm, hospitals.Length,
             records.Length, file.Weights.Length,
@@ -63,11 +63,11 @@ internal static class RunMetrics
             new TrafficSummary(records.Sum(record => record.BytesUp), records.Sum(record => record.BytesDown)),
             ParticipationOf(hospitals, records),
             $"{model.Weights.Hash}",
-            new TestSummary(truth.Rows, truth.Labels.Count(1.0)),
+            new HeldOutSummary(truth.Rows, truth.Labels.Count(1.0)),
             PeakMemoryMb(),
             model.Result.KeptRound ?? records.Length,
             StoppedEarly: !schedule.EndsAtConvergence && records.Length < schedule.LastRound,
-            evaluated is null ? null : new HospitalsEvaluation(evaluated.Id.Round - 1, evaluated.FindTest()!))
+            evaluated is null ? null : new HospitalsEvaluation(evaluated.Id.Round - 1, evaluated.FindEvaluation()!))
         {
             Patients = PatientsOf(job, file.Form),
             ModelSha256 = model.Result.ModelSha256!,
@@ -90,7 +90,7 @@ internal static class RunMetrics
             record.Loss, metrics?.Auroc ?? double.NaN, record.BytesUp, record.BytesDown,
             record.Duration.TotalMilliseconds, $"{record.Model}",
             job.Run.Budget?.ComputeEpsilon(parts) ?? 0, metrics?.LogLoss ?? double.NaN,
-            record.FindTest())
+            record.FindEvaluation())
         {
             MacroAuroc = metrics?.MacroAuroc,
             Rmse = metrics?.Rmse,

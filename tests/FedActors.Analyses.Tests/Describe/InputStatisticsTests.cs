@@ -93,14 +93,15 @@ public class InputStatisticsTests
     [TestCase(2, 15, false)]
     [TestCase(9, 3, false)]
     [TestCase(10, 3, true)]
-    public void A_gap_in_several_records_of_a_patient_counts_once(int patients, int gapsOfEach, bool isMarked)
+    public void A_gap_in_several_records_of_a_patient_counts_once(int patients, int missingOfEach, bool isMarked)
     {
         // All other patients have one record. The last patient with gaps is at a hospital of its own.
-        var repeated = (patients - 1) * gapsOfEach;
+        var repeated = (patients - 1) * missingOfEach;
         var first = RecordsOf([.. Enumerable.Repeat(double.NaN, repeated), 1, 2, 3, 4]);
         first = first with
         {
-            Patients = [.. first.Rows.Select(row => row < repeated ? row / gapsOfEach : row - repeated + patients - 1)],
+            Patients =
+                [.. first.Rows.Select(row => row < repeated ? row / missingOfEach : row - repeated + patients - 1)],
         };
         Assert.That(Complete([new InputPlan("x")], first, RecordsOf(double.NaN, 5, 6)).Inputs.Single().MarksMissing,
             Is.EqualTo(isMarked));

@@ -42,7 +42,7 @@ public sealed class ImputationTests
     {
         int[][] patterns = [.. ends.Chunk(2), [0, 100]];
 
-        var isolating = GapPatterns.FindIsolating(CountBoth, patterns.Length, minimum: 5);
+        var isolating = MissingPatterns.FindIsolating(CountBoth, patterns.Length, minimum: 5);
 
         Assert.That(isolating.Any(), Is.EqualTo(isFound));
 

@@ -73,7 +73,7 @@ public sealed class MetricSumsTests
     [Test]
     public void A_file_has_a_declared_metric_under_its_name_even_if_a_built_in_one_has_that_name()
     {
-        var metrics = new TestedMetrics
+        var metrics = new EvaluatedMetrics
         {
             Auroc = 0.8,
             Accuracy = 0.1,
@@ -86,14 +86,15 @@ public sealed class MetricSumsTests
         var file = JsonNode.Parse(text)!;
         Assert.That(((double)file["dice"]!, (double)file["accuracy"]!, (double)file["auroc"]!), Is.EqualTo((0.5, 0.777, 0.8)));
         Assert.That((file["diceInterval"]!.ToJsonString(), file["accuracyInterval"]), Is.EqualTo(("[0.4,0.6]", (JsonNode?)null)));
-        var again = JsonSerializer.Deserialize<TestedMetrics>(text, MetricsJson.Compact);
+        var again = JsonSerializer.Deserialize<EvaluatedMetrics>(text, MetricsJson.Compact);
         Assert.That(JsonSerializer.Serialize(again, MetricsJson.Compact), Is.EqualTo(text));
     }
 
     [Test]
     public void No_key_of_a_file_can_be_declared_as_a_metric_unless_it_is_one()
     {
-        var keys = MetricsJson.Compact.GetTypeInfo(typeof(TestedMetrics)).Properties.Select(property => property.Name);
+        var keys =
+            MetricsJson.Compact.GetTypeInfo(typeof(EvaluatedMetrics)).Properties.Select(property => property.Name);
         var written = keys.Except(["outcome", "main", "positives"]).Except(Metric.BuiltIn.Select(metric => metric.Name));
 
         Assert.That(written.Where(key => (Dice with { Name = key }).CheckDeclaration() is null), Is.Empty);

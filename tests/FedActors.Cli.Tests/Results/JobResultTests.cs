@@ -27,7 +27,7 @@ public sealed class JobResultTests
 
         Assert.That(ReadCounts(job),
             Is.EqualTo("""{"total":6000,"used":6000,"heldOut":0,"events":2100,"leftOut":[],"hospitals":3}"""));
-        Assert.That(result.Evaluation, Is.EqualTo(new TestedPatients(HeldOut: false, 6000)));
+        Assert.That(result.Evaluation, Is.EqualTo(new EvaluatedPatients(HeldOut: false, 6000)));
         Assert.That(result.Metrics!.Auroc, Is.EqualTo((5 / 7.0 + 8 / 13.0) / 2).Within(1e-12));
         Assert.That(result.Warnings.Select(warning => warning.Code), Is.EqualTo(["FA-4081"]));
         // The odds ratio of a table of four counts, with Woolf's interval.
@@ -133,7 +133,7 @@ public sealed class JobResultTests
     {
         using var job = Write($"SELECT * REPLACE (held_out AND hospital = 'b' AS held_out) FROM ({Large})");
 
-        Assert.That(Simulate(job).Evaluation, Is.EqualTo(new TestedPatients(HeldOut: true, 120)));
+        Assert.That(Simulate(job).Evaluation, Is.EqualTo(new EvaluatedPatients(HeldOut: true, 120)));
     }
 
     [Test]

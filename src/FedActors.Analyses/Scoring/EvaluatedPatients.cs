@@ -2,4 +2,4 @@ namespace FedActors.Analyses.Scoring;
 
 /// <summary>The patients that tested the final model.</summary>
 /// <param name="HeldOut">False if they also trained it.</param>
-public sealed record TestedPatients(bool HeldOut, double Patients);
+public sealed record EvaluatedPatients(bool HeldOut, double Patients);

@@ -6,7 +6,7 @@ using FedActors.Protocol.Numerics;
 namespace FedActors.Client.Results;
 
 /// <summary>Words the hospitals' test of a job's final model.</summary>
-public static class FinalTest
+public static class FinalEvaluation
 {
     /// <summary>One phrase; null if the result has no such test.</summary>
     public static string? Describe(JobResult result)
@@ -25,7 +25,7 @@ public static class FinalTest
     }
 
     // A test with noise has one metric with an interval.
-    private static string? DescribeInterval(TestedMetrics metrics) =>
+    private static string? DescribeInterval(EvaluatedMetrics metrics) =>
         (metrics.AurocInterval ?? metrics.AccuracyInterval ?? metrics.RmseInterval) is var (low, high)
             ? $"{NumberText.Of(low, 3)} to {NumberText.Of(high, 3)}"
             : null;

@@ -10,10 +10,11 @@ using FedActors.Core.Steps;
 
 namespace FedActors.Analyses.Recipe;
 
-/// <summary>Measures how often each number is missing. A gap stands for the centre so far, so the mean of the known
-/// values needs their share. There is no such sum unless the first count has clearly found patients with gaps.
+/// <summary>Measures how often each number is missing. A missing value stands for the centre so far, so the mean of the
+/// known values needs their share. There is no such sum unless the first count has clearly found patients with missing
+/// values.
 /// </summary>
-internal sealed class CountGaps(TrainingJob job) : IAnalysis
+internal sealed class CountMissing(TrainingJob job) : IAnalysis
 {
     // A column that is nearly empty must not get a long step.
     private const double LeastKnown = 0.2;
@@ -35,13 +36,13 @@ internal sealed class CountGaps(TrainingJob job) : IAnalysis
     /// <summary>The share of the patients with a value in this column.</summary>
     public static double ReadKnown(State state, InputPlan input)
     {
-        var gap = state.Find<Gaps>()?.Columns.FirstOrDefault(gap => gap.Column == input.Column);
-        return Math.Max(LeastKnown, 1 - (gap?.Share ?? 0));
+        var column = state.Find<MissingShares>()?.Columns.FirstOrDefault(column => column.Column == input.Column);
+        return Math.Max(LeastKnown, 1 - (column?.Share ?? 0));
     }
 
     public Step? NextStep(State state)
     {
-        if (state.Sums > 0 || state.Find<NoisyCounts>()!.WithGaps == 0 || Inputs.Length == 0)
+        if (state.Sums > 0 || state.Find<NoisyCounts>()!.WithMissing == 0 || Inputs.Length == 0)
             return null;
         var question = new NoisyQuestion(job, state, Inputs.Length, (own, _) => new(Split(own)));
         return question.ToStep("prepare", Aim.ChooseParts(job, state, Inputs.Length));
@@ -51,18 +52,19 @@ internal sealed class CountGaps(TrainingJob job) : IAnalysis
     {
         var means = state.Find<NoisyCounts>()!.Divide(sum);
         var clear = Inputs.Zip(means.Values).Where(one => one.Second > 2 * means.Noise);
-        return state.With(new Gaps([.. clear.Select(one => new Gap(one.First.Column, one.Second / Weight))]));
+        return state.With(
+            new MissingShares([.. clear.Select(one => new MissingShare(one.First.Column, one.Second / Weight))]));
     }
 
     public JobResult Finish(State state, JobResult result)
     {
-        if (state.Find<Gaps>() is not { Columns: var gaps })
+        if (state.Find<MissingShares>() is not { } shares)
             return result;
         var counts = state.Find<NoisyCounts>()!;
-        var named = gaps.Select(gap => $"'{gap.Column}'").ToList();
+        var named = shares.Columns.Select(column => $"'{column.Column}'").ToList();
         var columns = named.Count == 0 ? "" : $", above all in {HospitalChecks.Some(named)}";
         return result.Warn(EvaluationFaults.ValuesFilledIn,
-            $"About {100 * counts.WithGaps / counts.Patients:0} % of the patients lack a value{columns}. The noisy "
+            $"About {100 * counts.WithMissing / counts.Patients:0} % of the patients lack a value{columns}. The noisy "
             + "mean of a column stands for its missing values.");
     }
 
@@ -77,8 +79,8 @@ internal sealed class CountGaps(TrainingJob job) : IAnalysis
         }).AverageByPatient();
     }
 
-    private sealed record Gap(string Column, double Share);
+    private sealed record MissingShare(string Column, double Share);
 
-    [StatePart("gaps")]
-    private sealed record Gaps(Gap[] Columns);
+    [StatePart("missing")]
+    private sealed record MissingShares(MissingShare[] Columns);
 }

@@ -14,8 +14,8 @@ namespace FedActors.Simulation.Comparisons;
 /// federation, on the patients of one hospital or of all. It tests each model at one hospital after the other. So the
 /// figures of a hospital do not depend on the order in which the program reports its patients.
 /// </summary>
-internal sealed class ProgramTester(
-    SimulatedTraining job, TrainerProgram program, double threshold, string folder) : IModelTester
+internal sealed class ProgramEvaluator(
+    SimulatedTraining job, TrainerProgram program, double threshold, string folder) : IModelEvaluator
 {
     // Nobody looks at more.
     private const int MostPictures = 60;
@@ -25,7 +25,7 @@ internal sealed class ProgramTester(
     public async Task<Baselines> TrainOthersAsync(CancellationToken cancel)
     {
         var hospitals = job.Data.Hospitals;
-        var models = new List<TestedModel>();
+        var models = new List<KnownModel>();
         foreach (var (at, one) in hospitals.Index())
             models.Add(await TrainAsync(one.Hospital.FileName, one.TrainRecords!, at, cancel));
         var everybody = Records.All(hospitals.Select(one => one.TrainRecords!));
@@ -43,9 +43,9 @@ internal sealed class ProgramTester(
         };
     }
 
-    public async Task<Trial> TestAsync(GlobalModel federated, CancellationToken cancel)
+    public async Task<Trial> EvaluateAsync(GlobalModel federated, CancellationToken cancel)
     {
-        var model = new TestedModel([]);
+        var model = new KnownModel([]);
         var weights = federated.ParameterBytes();
         var pictures = new List<DrawnPicture>();
         foreach (var site in ListSites())
@@ -56,7 +56,7 @@ internal sealed class ProgramTester(
                 model.Parts.Add(site, await trainer.PredictAsync(weights, cancel));
                 continue;
             }
-            var (predictions, drawn) = await trainer.TestAndDrawAsync(weights, cancel);
+            var (predictions, drawn) = await trainer.EvaluateAndDrawAsync(weights, cancel);
             model.Parts.Add(site, predictions);
             pictures.AddRange(drawn.Select(one => new DrawnPicture(NameSite(site), one.Caption, one.Image)));
         }
@@ -65,22 +65,22 @@ internal sealed class ProgramTester(
 
     /// <param name="home">A script may expect held-out patients in every round. It gets stand-ins for this hospital's.
     /// </param>
-    private async Task<TestedModel> TrainAsync(string name, Records patients, int home, CancellationToken cancel)
+    private async Task<KnownModel> TrainAsync(string name, Records patients, int home, CancellationToken cancel)
     {
         var tests = job.Data.Hospitals[home].TestRecords!;
         try
         {
             await using var trainer = await OpenAsync($"compare-{name}", patients, tests, cancel);
-            return new TestedModel([.. await job.Model.TrainAsync(trainer, job.Opened.Start, cancel)]);
+            return new KnownModel([.. await job.Model.TrainAsync(trainer, job.Opened.Start, cancel)]);
         }
         catch (Exception e) when (e is not OperationCanceledException)
         {
-            return new TestedModel([]) { Failed = e.Message };
+            return new KnownModel([]) { Failed = e.Message };
         }
     }
 
     // One process of the program tests all models at a site.
-    private async Task TestOthersAsync(List<TestedModel> models, CancellationToken cancel)
+    private async Task TestOthersAsync(List<KnownModel> models, CancellationToken cancel)
     {
         foreach (var site in ListSites())
         {
@@ -127,14 +127,14 @@ internal sealed class ProgramTester(
         throw new FaultException(fault);
     }
 
-    private static Trial? Join(TestedModel model)
+    private static Trial? Join(KnownModel model)
     {
         if (model.Failed.Length > 0)
             return null;
         return new Trial(Predictions.Concat([.. model.Parts.Values]), hospital => model.Parts[hospital]);
     }
 
-    private AloneModel Describe(HospitalData hospital, TestedModel model)
+    private AloneModel Describe(HospitalData hospital, KnownModel model)
     {
         var trial = Join(model);
         return new AloneModel(hospital.Hospital, hospital.Train.Units, model.Parameters, Measure(trial))
@@ -160,7 +160,7 @@ internal sealed class ProgramTester(
 
     private ComparedMetrics? Measure(Trial? trial) => trial is null ? null : ComparedMetrics.Of(trial.All, threshold);
 
-    private sealed class TestedModel(ImmutableArray<double> parameters)
+    private sealed class KnownModel(ImmutableArray<double> parameters)
     {
         public ImmutableArray<double> Parameters => parameters;
 

@@ -4,7 +4,7 @@ using FedActors.Core.Privacy;
 using FedActors.Core.Steps;
 using FedActors.Protocol.Numerics;
 
-namespace FedActors.Simulation.Tests.Recipe;
+namespace FedActors.Simulation.Tests.TuningFree;
 
 /// <summary>
 /// Two files differ in one extreme patient. An attacker knows both files, and sees every opened sum. For each sum she

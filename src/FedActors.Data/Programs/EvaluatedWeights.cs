@@ -13,7 +13,7 @@ using FedActors.Protocol.Faults;
 namespace FedActors.Data.Programs;
 
 /// <summary>Checks that a program's figures belong to the task's model. No fault holds a patient's value.</summary>
-internal static class TestedWeights
+internal static class EvaluatedWeights
 {
     // A program may hold its weights in bfloat16, which keeps 8 bits. Float16 has steps of 2^-24 near 0.
     private const double RelativeRounding = 1.0 / (1 << 8);

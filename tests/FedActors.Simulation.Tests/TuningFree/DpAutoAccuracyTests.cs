@@ -1,11 +1,11 @@
-namespace FedActors.Simulation.Tests.Recipe;
+namespace FedActors.Simulation.Tests.TuningFree;
 
 /// <summary>
 /// The means of ten runs on real patients, with five hospitals in every sum and no noisy test. The images need their
 /// features: FEDACTORS_FEATURES names a folder with <c>skin</c> and <c>xray</c>, each with <c>features.parquet</c> and
-/// <c>index.csv</c>. The Cake target <c>Recipe</c> runs all cases.
+/// <c>index.csv</c>. The Cake target <c>DpAuto</c> runs all cases.
 /// </summary>
-public sealed class RecipeAccuracyTests
+public sealed class DpAutoAccuracyTests
 {
     private const int Runs = 10;
 

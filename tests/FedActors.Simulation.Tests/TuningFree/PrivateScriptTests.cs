@@ -7,7 +7,7 @@ using FedActors.Protocol.Faults;
 using FedActors.Simulation.Patients;
 using FedActors.Simulation.Runs;
 
-namespace FedActors.Simulation.Tests.Recipe;
+namespace FedActors.Simulation.Tests.TuningFree;
 
 /// <summary>Scripts that call <c>train_privately</c>, at three hospitals with 600 training patients each.</summary>
 [Category(Needs.Programs)]

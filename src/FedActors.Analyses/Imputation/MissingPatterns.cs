@@ -14,7 +14,8 @@ namespace FedActors.Analyses.Imputation;
 
 /// <summary>Counts the patients who lack each pair of columns. The model of a column sums over those who have it, so
 /// differences between sums tell of those who lack it. This part ends the job if they are too few.</summary>
-internal sealed class GapPatterns(ImputationPlan plan, CountCohort cohort, JobContext job, int patientsPerCoefficient)
+internal sealed class MissingPatterns(
+    ImputationPlan plan, CountCohort cohort, JobContext job, int patientsPerCoefficient)
     : IAnalysis
 {
     private const double Rounding = 1e-9;
@@ -27,7 +28,7 @@ internal sealed class GapPatterns(ImputationPlan plan, CountCohort cohort, JobCo
     private int Patterns => plan.Imputed.Length + 1;
 
     /// <summary>The patients who lack each of the plan's columns.</summary>
-    public double[] CountGaps(State state) =>
+    public double[] CountMissing(State state) =>
         [.. plan.Imputed.Select((_, k) => Read(state.Find<Overlaps>()!.Counts, k, k))];
 
     /// <summary>The patterns from which sums and differences can isolate fewer patients than the minimum.</summary>
@@ -47,7 +48,7 @@ internal sealed class GapPatterns(ImputationPlan plan, CountCohort cohort, JobCo
 
     public Step? NextStep(State state) => state.Sums > 0
         ? null
-        : new SumStep("gaps", job, TableQuestion.AskForCounts(PackedUpper.Length(Patterns), Count));
+        : new SumStep("missing", job, TableQuestion.AskForCounts(PackedUpper.Length(Patterns), Count));
 
     public State Update(State state, OpenSum sum)
     {
@@ -73,14 +74,15 @@ internal sealed class GapPatterns(ImputationPlan plan, CountCohort cohort, JobCo
         return OuterProducts.Sum(rows, Patterns);
     }
 
-    // The column with the fewest gaps is the cheapest to give up.
+    // The column with the fewest missing values is the cheapest to give up.
     private FaultException RefuseIsolating(double[] counts, List<int> isolating)
     {
         var incomplete = Enumerable.Range(0, plan.Imputed.Length).Where(k => Read(counts, k, k) > 0).ToList();
         var suspects = incomplete.Intersect(isolating).ToList() is [_, ..] named ? named : incomplete;
         var name = plan.Imputed[suspects.DefaultIfEmpty().MinBy(k => Read(counts, k, k))].Name;
         return SmallGroupRule.Refuse(new Fault(AnalysisFaults.GroupTooSmall,
-            $"The gaps of '{name}' set fewer than {job.MinimumCount} patients apart from the others, so the sums of "
+            $"The missing values of '{name}' set fewer than {job.MinimumCount} patients apart from the others, "
+                + "so the sums of "
                 + "the imputation would reveal them.", "job.mice",
             $"Add {name} to the list mice.complete. The job then leaves out the patients who lack it."));
     }
@@ -89,18 +91,18 @@ internal sealed class GapPatterns(ImputationPlan plan, CountCohort cohort, JobCo
     {
         var counts = cohort.Read(state);
         var predictors = plan.ListPredictors(counts.ListLevels);
-        foreach (var (column, gaps) in CountGaps(state).Index().Where(one => one.Item > 0))
+        foreach (var (column, missing) in CountMissing(state).Index().Where(one => one.Item > 0))
         {
-            var known = counts.Used - gaps;
+            var known = counts.Used - missing;
             if (known == 0 || predictors[column].Width == 0)
                 throw SettingFault.Refuse(AnalysisFaults.ValueNotAllowed, "mice",
-                    $"'{plan.Imputed[column].Name}' has at most one value, so nothing can predict its gaps.",
+                    $"'{plan.Imputed[column].Name}' has at most one value, so nothing can predict its missing values.",
                     "Leave it out of the job.");
             CoefficientRule.Check(ImputationModels.CountParameters(predictors, column), known, patientsPerCoefficient,
                 "job.mice");
         }
     }
 
-    [StatePart("gap-overlaps")]
+    [StatePart("missing-overlaps")]
     private sealed record Overlaps(double[] Counts);
 }

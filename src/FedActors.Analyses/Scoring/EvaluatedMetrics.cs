@@ -5,14 +5,14 @@ using FedActors.Analyses.Numerics;
 namespace FedActors.Analyses.Scoring;
 
 /// <summary>The metrics of a model, with intervals of 95 %.</summary>
-public record TestedMetrics : Metrics
+public record EvaluatedMetrics : Metrics
 {
     [JsonConstructor]
-    public TestedMetrics()
+    public EvaluatedMetrics()
     {
     }
 
-    protected TestedMetrics(Metrics metrics) : base(metrics)
+    protected EvaluatedMetrics(Metrics metrics) : base(metrics)
     {
     }
 

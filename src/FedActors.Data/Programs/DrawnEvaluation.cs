@@ -3,4 +3,4 @@ using FedActors.Analyses.Models;
 namespace FedActors.Data.Programs;
 
 /// <summary>A program's test of a model, with the pictures that the program has drawn.</summary>
-public sealed record DrawnTest(Predictions Predictions, IReadOnlyList<ProgramPicture> Pictures);
+public sealed record DrawnEvaluation(Predictions Predictions, IReadOnlyList<ProgramPicture> Pictures);

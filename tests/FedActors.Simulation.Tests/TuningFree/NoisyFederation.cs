@@ -6,7 +6,7 @@ using FedActors.Analyses.Training;
 using FedActors.Core.Results;
 using FedActors.Simulation.Patients;
 
-namespace FedActors.Simulation.Tests.Recipe;
+namespace FedActors.Simulation.Tests.TuningFree;
 
 /// <summary>A <see cref="NoisyRun"/> of a training, from its files.</summary>
 internal sealed class NoisyFederation : NoisyRun

@@ -5,23 +5,23 @@ using FedActors.Core.Results;
 namespace FedActors.Analyses.Scoring;
 
 /// <summary>Where results and the records of rounds hold the figures of a test.</summary>
-public static class TestResults
+public static class EvaluationResults
 {
     extension(JobResult result)
     {
         /// <summary>How the final model did in the hospitals' test; null if they made none.</summary>
-        public TestedMetrics? Metrics => result.Find<TestedMetrics>("metrics", MetricsJson.Compact);
+        public EvaluatedMetrics? Metrics => result.Find<EvaluatedMetrics>("metrics", MetricsJson.Compact);
 
         /// <summary>Who the metrics come from.</summary>
-        public TestedPatients? Evaluation => result.Find<TestedPatients>("evaluation");
+        public EvaluatedPatients? Evaluation => result.Find<EvaluatedPatients>("evaluation");
 
-        public JobResult WithMetrics(TestedMetrics metrics) => result.With("metrics", metrics, MetricsJson.Compact);
+        public JobResult WithMetrics(EvaluatedMetrics metrics) => result.With("metrics", metrics, MetricsJson.Compact);
 
-        public JobResult WithEvaluation(TestedPatients patients) => result.With("evaluation", patients);
+        public JobResult WithEvaluation(EvaluatedPatients patients) => result.With("evaluation", patients);
     }
 
     /// <summary>The hospitals' own test of the model that the round started from; null if they made none.</summary>
-    public static Metrics? FindTest(this RoundRecord round)
+    public static Metrics? FindEvaluation(this RoundRecord round)
     {
         if (round.FindFigure(RoundFigure.ByHospitals) is not { } figure)
             return null;

@@ -7,18 +7,19 @@ using FedActors.Protocol.Faults;
 
 namespace FedActors.Analyses.Training;
 
-/// <summary>The last part of the recipe. It asks nothing, and publishes the model. See Recipe/Recipe.md.</summary>
-internal sealed class RecipeTraining(TrainingJob job) : IAnalysis
+/// <summary>The last part of dp-auto. It asks nothing, and publishes the model. See Recipe/DpAuto.md.</summary>
+internal sealed class DpAutoTraining(TrainingJob job) : IAnalysis
 {
     public Disclosure Limits => field ??= job.Disclose(mostRounds: 0);
 
     public IJobModel Model => job;
 
-    /// <summary>All parts of the recipe after the count of the patients.</summary>
+    /// <summary>All parts of dp-auto after the count of the patients.</summary>
     public static Sequence Compose(TrainingJob job) => job.Model.IsProgram
-        ? new Sequence(new MeasureGradients(job), new Descend(job), new RecipeTraining(job))
+        ? new Sequence(new MeasureGradients(job), new Descend(job), new DpAutoTraining(job))
         : new Sequence(
-            new CountGaps(job), new LocateInputs(job), new Descend(job), new RecipeTraining(job), new Recalibrate(job));
+            new CountMissing(job), new LocateInputs(job), new Descend(job), new DpAutoTraining(job), new Recalibrate(
+                job));
 
     public IEnumerable<Fault> FindFaults(int hospitals) => ModelRules.CheckVersion(job.Model);
 
@@ -31,7 +32,7 @@ internal sealed class RecipeTraining(TrainingJob job) : IAnalysis
         var preparation = job.Model.IsProgram ? "measured the gradients" : "centred and scaled the inputs";
         var completed = Fills.Complete(job, state);
         return result.WithModel(completed).WithWeights(completed, state.Weights)
-            .Explain($"The model was trained with the recipe for noise. Noisy sums {preparation}. Then "
+            .Explain($"The model was trained with dp-auto. Noisy sums {preparation}. Then "
                 + $"{job.Training.Rounds} steps followed, whose length depends on the budget. The model is the mean of "
                 + "the last ones.")
             .Explain("A patient with several rows has the same weight as a patient with one row. The weights serve for "

@@ -4,18 +4,18 @@ using FedActors.Analyses.Scoring;
 using FedActors.Analyses.Training;
 using FedActors.Protocol.Numerics;
 
-namespace FedActors.Simulation.Tests.Recipe;
+namespace FedActors.Simulation.Tests.TuningFree;
 
-/// <summary>The recipe on made-up patients of five hospitals. A third of them is held out.</summary>
-public sealed class RecipeTests
+/// <summary>dp-auto on made-up patients of five hospitals. A third of them is held out.</summary>
+public sealed class DpAutoTests
 {
     private const string Useless = "FA-4089";
-    private const string NotTested = "FA-4082";
+    private const string NotEvaluated = "FA-4082";
 
     // The range of crp is twenty times too wide, and that of weight ten times.
     private const string Job = """
         job {
-          name = recipe, participation.minimum = 5
+          name = dp-auto, participation.minimum = 5
           privacy { mode = patient-distributed, epsilon = 3 }
           inputs = [age, crp, sex]
           dictionary {
@@ -33,7 +33,7 @@ public sealed class RecipeTests
         }
         """;
 
-    private readonly string _folder = Directory.CreateTempSubdirectory("fedactors-recipe-").FullName;
+    private readonly string _folder = Directory.CreateTempSubdirectory("fedactors-dp-auto-").FullName;
 
     [OneTimeSetUp]
     public void WritePatients()
@@ -164,7 +164,7 @@ public sealed class RecipeTests
 
         var trained = await federation.TrainAsync(seed: 6);
 
-        Assert.That(trained.Result.Warnings.Single(one => one.Code == NotTested).Text, Does.Contain("not tested"));
+        Assert.That(trained.Result.Warnings.Single(one => one.Code == NotEvaluated).Text, Does.Contain("not tested"));
         Assert.That(trained.Result.Metrics, Is.Null);
         Assert.That(trained.Rounds.Select(round => round.Step), Has.None.EqualTo("evaluate"));
         Assert.That(trained.Rounds.Sum(round => round.BudgetParts), Is.EqualTo(federation.Run.Budget!.Parts));

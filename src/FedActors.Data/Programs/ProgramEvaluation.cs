@@ -16,7 +16,7 @@ using FedActors.Core.VectorCodes;
 namespace FedActors.Data.Programs;
 
 /// <summary>Checks a program's test of a model against the job and the held-out rows.</summary>
-internal sealed class ProgramTest(ProgramJob job, Records heldOut)
+internal sealed class ProgramEvaluation(ProgramJob job, Records heldOut)
 {
     // A program may compute in 16 bits.
     private const double SumSlack = 0.02;
