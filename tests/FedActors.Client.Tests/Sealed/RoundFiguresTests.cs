@@ -47,7 +47,7 @@ public sealed class RoundFiguresTests
         var points = RoundFigures.ListCurves(Enumerable.Range(1, 2000).Select(Record)).Single().Points;
 
         Assert.That(points, Has.Length.AtMost(201));
-        Assert.That(points[^1], Is.EqualTo((double[])[2000, 1.0 / 2000]));
+        Assert.That(points[^1], Is.EqualTo(new RoundGrid.Point(2000, 1.0 / 2000)));
     }
 
     private static RoundRecord Record(int round) =>
