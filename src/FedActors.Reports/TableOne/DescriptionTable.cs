@@ -19,7 +19,8 @@ internal sealed class DescriptionTable
         _patients = _byColumn[""].Single();
     }
 
-    private bool HasTests => _result.Tests is not null;
+    // The tests of a trained model belong to its fit, and not to this table.
+    private bool HasTests => _result.Tests is not null && DifferenceRow.Table.IsIn(_result);
 
     // Of all patients, and of each group.
     private double[] Sizes => [.. _patients.Figures];

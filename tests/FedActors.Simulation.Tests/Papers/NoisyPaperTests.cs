@@ -329,9 +329,9 @@ public sealed class NoisyPaperTests
     }
 
     [TestCase("analysis = regression, family = cox, formula = \"Surv(days, died) ~ age\"", "piecewise-exponential")]
-    [TestCase($"{Logistic}, formula = \"died ~ age + strata(hospital)\"", "declared column")]
+    [TestCase($"{Logistic}, formula = \"died ~ age + strata(hospital)\"", "hospital as a term")]
     [TestCase($"{Logistic}, formula = \"died ~ age\", firth = on", "join rare values")]
-    [TestCase($"{Logistic}, formula = \"died ~ age\", by-hospital = on", "single hospitals")]
+    [TestCase($"{Logistic}, formula = \"died ~ age\", by-hospital = on", "interaction with")]
     [TestCase($"{Logistic}, formula = \"died ~ aspirin + age\", effects = aspirin", "only the arm")]
     [TestCase($"{Logistic}, formula = \"visits ~ age\"", "other values than 0 and 1")]
     [TestCase($"{Logistic}, formula = \"died ~ log(visits)\"", "no range of 'log(visits)'")]
