@@ -70,5 +70,16 @@ internal readonly record struct Correlation(double Patients, double Weighted)
             && Math.Abs(others.Value) - aligned > LeastDifference;
     }
 
+    /// <summary>Null unless the outcomes contradict the scores.</summary>
+    /// <param name="patients">The patients of these rows.</param>
+    public static Finding? FindContradiction(
+        double[] scores, double[] outcomes, int patients, SignificanceLevel chance)
+    {
+        var correlation = Measure(scores, outcomes, patients);
+        return correlation.IsNegative(chance)
+            ? new Finding(Difference.Contradiction, $"Here, its correlation with the model's score is {correlation}.")
+            : null;
+    }
+
     public override string ToString() => NumberText.Of(Math.Round(Value, 2));
 }

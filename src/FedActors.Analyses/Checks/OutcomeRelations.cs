@@ -67,7 +67,8 @@ internal sealed class OutcomeRelations
             if (!model.Exists(term => term.Second.IsReal(data.Chance)))
                 continue;
             var scores = Score(data.Sample, model);
-            if (ScoreCheck.Compare(scores, read(data.Sample), data.Sample.Records.Count, data.Chance) is { } finding)
+            if (Correlation.FindContradiction(
+                scores, read(data.Sample), data.Sample.Records.Count, data.Chance) is { } finding)
                 return finding;
         }
         return null;

@@ -12,16 +12,6 @@ internal static class ScoreCheck
     // The test of a model does not know the number of hospitals. So it allows for this many comparisons.
     private const int ManyComparisons = 1000;
 
-    /// <summary>Null unless the outcomes contradict the scores.</summary>
-    /// <param name="patients">The patients of these rows.</param>
-    public static Finding? Compare(double[] scores, double[] outcomes, int patients, SignificanceLevel chance)
-    {
-        var correlation = Correlation.Measure(scores, outcomes, patients);
-        return correlation.IsNegative(chance)
-            ? new Finding(Difference.Contradiction, $"Here, its correlation with the model's score is {correlation}.")
-            : null;
-    }
-
     /// <summary>Checks the predictions of a finished model, and tells the hospital what it finds. This also covers
     /// programs, whose inputs no other check knows.</summary>
     /// <returns>1 if the outcomes contradict the model; else 0.</returns>
@@ -58,6 +48,7 @@ internal static class ScoreCheck
             scores[row] = rows.Answers.Span[row * rows.Outputs + output];
             outcomes[row] = hasClasses ? Convert.ToDouble(rows.Truth.Has(row, output)) : rows.Truth.Labels[row];
         }
-        return Compare(scores, outcomes, rows.PatientsOf(scores.Length), new SignificanceLevel(ManyComparisons));
+        var chance = new SignificanceLevel(ManyComparisons);
+        return Correlation.FindContradiction(scores, outcomes, rows.PatientsOf(scores.Length), chance);
     }
 }
