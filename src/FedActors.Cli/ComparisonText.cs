@@ -1,7 +1,7 @@
-using FedActors.Analyses.Scoring;
 using FedActors.Reports.Comparisons;
 using FedActors.Reports.Wording;
 using FedActors.Simulation.Runs;
+using FedActors.Statistics.Evaluation;
 using Spectre.Console;
 
 namespace FedActors.Cli;

@@ -1,15 +1,15 @@
 using System.Collections.Immutable;
 using System.CommandLine;
 using System.Text.Json;
-using FedActors.Analyses.Export;
-using FedActors.Analyses.Inputs;
 using FedActors.Client.Drafts;
 using FedActors.Client.Files;
 using FedActors.Client.Results;
 using FedActors.Core.Results;
 using FedActors.Data.Drafting;
+using FedActors.Learning.Export;
 using FedActors.Protocol.Faults;
 using FedActors.Simulation.Images;
+using FedActors.Tables.Inputs;
 using Spectre.Console;
 using static FedActors.CommandLine.CommandOptions;
 

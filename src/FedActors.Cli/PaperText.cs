@@ -1,8 +1,8 @@
-using FedActors.Analyses.Describe;
 using FedActors.Core.Results;
 using FedActors.Protocol.Faults;
 using FedActors.Reports.Papers;
 using FedActors.Reports.Wording;
+using FedActors.Statistics.Describe;
 using Spectre.Console;
 
 namespace FedActors.Cli;
@@ -33,7 +33,7 @@ internal static class PaperText
         {
             var printed = new Table().Border(TableBorder.Simple);
             foreach (var head in table.Head)
-                printed.AddColumn(new TableColumn(new Text(PeerText.Safe(head))));
+                printed.AddColumn(new Spectre.Console.TableColumn(new Text(PeerText.Safe(head))));
             foreach (var row in table.Rows)
                 printed.AddRow(row.Select(cell => new Text(PeerText.Safe(cell))));
             console.WriteLine();

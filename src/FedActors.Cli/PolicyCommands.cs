@@ -1,11 +1,11 @@
 using System.CommandLine;
 using System.Text.Json.Nodes;
-using FedActors.Analyses;
 using FedActors.Client.JobFiles;
 using FedActors.Core.Steps;
 using FedActors.Core.Studies;
 using FedActors.Hospital.Officer;
 using FedActors.Hospital.Policy;
+using FedActors.Learning;
 using FedActors.Protocol.Faults;
 using static FedActors.CommandLine.CommandOptions;
 

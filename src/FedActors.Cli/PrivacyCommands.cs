@@ -3,13 +3,13 @@ using System.Globalization;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using CsvHelper;
-using FedActors.Analyses.Faults;
 using FedActors.Cli.Faults;
 using FedActors.Core.Privacy;
 using FedActors.Core.Results;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Numerics;
 using FedActors.Reports.Wording;
+using FedActors.Tables.Faults;
 using static FedActors.CommandLine.CommandOptions;
 
 namespace FedActors.Cli;

@@ -1,9 +1,9 @@
 using System.CommandLine;
 using System.Text.Json.Nodes;
-using FedActors.Analyses.Training;
 using FedActors.Core.Noise;
 using FedActors.Core.Settings;
 using FedActors.Core.Steps;
+using FedActors.Learning.Training;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Numerics;
 using FedActors.Reports.Wording;

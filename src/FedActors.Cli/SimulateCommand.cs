@@ -3,12 +3,12 @@ using System.CommandLine;
 using System.Globalization;
 using System.Text.Json;
 using System.Text.Json.Nodes;
-using FedActors.Analyses.Scoring;
 using FedActors.Client.JobFiles;
 using FedActors.Protocol.Faults;
 using FedActors.Simulation.Patients;
 using FedActors.Simulation.Runs;
 using FedActors.Simulation.Sweeps;
+using FedActors.Statistics.Evaluation;
 using Spectre.Console;
 using static FedActors.CommandLine.CommandOptions;
 

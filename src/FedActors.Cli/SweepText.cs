@@ -1,9 +1,8 @@
 using System.Text.Json.Nodes;
-using FedActors.Analyses.Models;
-using FedActors.Analyses.Scoring;
 using FedActors.Reports.Comparisons;
 using FedActors.Reports.Wording;
 using FedActors.Simulation.Sweeps;
+using FedActors.Statistics.Evaluation;
 using Spectre.Console;
 
 namespace FedActors.Cli;

@@ -1,5 +1,3 @@
-using FedActors.Analyses.Faults;
-using FedActors.Analyses.Tables;
 using FedActors.Core.Dictionaries;
 using FedActors.Core.Privacy;
 using FedActors.Data.Faults;
@@ -7,6 +5,8 @@ using FedActors.Data.Queries;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Studies;
+using FedActors.Tables.Faults;
+using FedActors.Tables.Patients;
 
 namespace FedActors.Data;
 

@@ -1,17 +1,17 @@
-using FedActors.Analyses.Checks;
-using FedActors.Analyses.Faults;
-using FedActors.Analyses.Formulas;
-using FedActors.Analyses.Models;
-using FedActors.Analyses.Questions;
-using FedActors.Analyses.Scoring;
-using FedActors.Analyses.Tables;
-using FedActors.Analyses.Trainers;
 using FedActors.Core.Settings;
 using FedActors.Core.Steps;
 using FedActors.Core.VectorCodes;
 using FedActors.Data.Programs;
+using FedActors.Learning.Models;
+using FedActors.Learning.Trainers;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
+using FedActors.Statistics.Evaluation;
+using FedActors.Tables.Checks;
+using FedActors.Tables.Faults;
+using FedActors.Tables.Formulas;
+using FedActors.Tables.Patients;
+using FedActors.Tables.Questions;
 
 namespace FedActors.Data;
 

@@ -1,8 +1,8 @@
 using System.Collections.Immutable;
-using FedActors.Analyses.Trainers;
 using FedActors.Core.Steps;
 using FedActors.Data.Processes;
 using FedActors.Data.Programs;
+using FedActors.Learning.Trainers;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 

@@ -1,10 +1,10 @@
-using FedActors.Analyses.Formulas;
-using FedActors.Analyses.Inputs;
-using FedActors.Analyses.Trainers;
 using FedActors.Core.Dictionaries;
 using FedActors.Core.Steps;
+using FedActors.Learning.Trainers;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Studies;
+using FedActors.Tables.Formulas;
+using FedActors.Tables.Inputs;
 
 namespace FedActors.Data;
 

@@ -1,6 +1,6 @@
 
-using FedActors.Analyses.Trainers;
 using FedActors.Data.Programs;
+using FedActors.Learning.Trainers;
 
 namespace FedActors.Data;
 

@@ -1,8 +1,8 @@
 using System.Collections.Concurrent;
-using FedActors.Analyses.Trainers;
 using FedActors.Core.Steps;
 using FedActors.Data.Processes;
 using FedActors.Data.Programs;
+using FedActors.Learning.Trainers;
 
 namespace FedActors.Data;
 

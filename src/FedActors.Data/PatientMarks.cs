@@ -1,7 +1,7 @@
 using System.Text;
-using FedActors.Analyses.Tables;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Numerics;
+using FedActors.Tables.Patients;
 
 namespace FedActors.Data;
 

@@ -1,11 +1,11 @@
 using System.Security.Cryptography;
 using System.Text.Json;
-using FedActors.Analyses.Questions;
-using FedActors.Analyses.Scoring;
 using FedActors.Core.Results;
 using FedActors.Data.Faults;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
+using FedActors.Statistics.Evaluation;
+using FedActors.Tables.Questions;
 
 namespace FedActors.Data;
 

@@ -1,8 +1,8 @@
 using DuckDB.NET.Data;
-using FedActors.Analyses.Tables;
 using FedActors.Data.Faults;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
+using FedActors.Tables.Patients;
 
 namespace FedActors.Images;
 

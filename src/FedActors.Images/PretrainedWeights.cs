@@ -9,9 +9,9 @@
 //  Source:   onnx.proto3 of github.com/onnx/onnx for the numbers of the fields.
 
 using System.Runtime.InteropServices;
-using FedActors.Analyses.Inputs;
-using FedActors.Analyses.Models;
 using FedActors.Core.VectorCodes;
+using FedActors.Learning.Models;
+using FedActors.Tables.Inputs;
 using Google.Protobuf;
 
 namespace FedActors.Images;

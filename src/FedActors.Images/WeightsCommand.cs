@@ -1,9 +1,9 @@
 using System.CommandLine;
 using System.Runtime.InteropServices;
 using System.Text.Json;
-using FedActors.Analyses.Export;
 using FedActors.CommandLine;
 using FedActors.Core.Results;
+using FedActors.Learning.Export;
 using FedActors.Protocol.Faults;
 
 namespace FedActors.Images;

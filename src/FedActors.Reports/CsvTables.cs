@@ -1,10 +1,10 @@
 using System.Buffers;
 using System.Globalization;
 using System.Text.RegularExpressions;
-using FedActors.Analyses.Inputs;
-using FedActors.Analyses.Training;
 using FedActors.Core.Results;
+using FedActors.Learning.Training;
 using FedActors.Reports.Papers;
+using FedActors.Tables.Inputs;
 
 namespace FedActors.Reports;
 

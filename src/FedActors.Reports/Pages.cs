@@ -1,13 +1,13 @@
 using System.Text.Encodings.Web;
 using System.Text.Unicode;
-using FedActors.Analyses.Models;
-using FedActors.Analyses.Tables;
 using FedActors.Core.Results;
+using FedActors.Learning.Models;
 using FedActors.Reports.Comparisons;
 using FedActors.Reports.Consoles;
 using FedActors.Reports.Layout;
 using FedActors.Reports.Papers;
 using FedActors.Reports.Sections;
+using FedActors.Tables.Patients;
 using Microsoft.AspNetCore.Components;
 using Microsoft.AspNetCore.Components.Web;
 using Microsoft.Extensions.Logging.Abstractions;

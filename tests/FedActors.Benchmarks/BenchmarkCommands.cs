@@ -1,6 +1,6 @@
 using System.CommandLine;
-using FedActors.Analyses.Models;
 using FedActors.CommandLine;
+using FedActors.Learning.Models;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.SecureSum;
 using FedActors.Runtime.Hocon;

@@ -1,19 +1,19 @@
 using System.Diagnostics;
 using DuckDB.NET.Data;
-using FedActors.Analyses;
-using FedActors.Analyses.Describe;
-using FedActors.Analyses.Inputs;
-using FedActors.Analyses.Trainers;
-using FedActors.Analyses.Training;
 using FedActors.Core.Dictionaries;
 using FedActors.Core.Settings;
 using FedActors.Core.Steps;
 using FedActors.Data;
 using FedActors.Data.Programs;
 using FedActors.Data.Queries;
+using FedActors.Learning;
+using FedActors.Learning.Trainers;
+using FedActors.Learning.Training;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Studies;
+using FedActors.Statistics.Describe;
+using FedActors.Tables.Inputs;
 
 namespace FedActors.Benchmarks;
 

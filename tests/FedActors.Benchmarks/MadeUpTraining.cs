@@ -1,13 +1,13 @@
 using System.Collections.Immutable;
-using FedActors.Analyses.Algorithms;
-using FedActors.Analyses.Inputs;
-using FedActors.Analyses.Models;
-using FedActors.Analyses.Tables;
-using FedActors.Analyses.Trainers;
-using FedActors.Analyses.Training;
 using FedActors.Core.Settings;
 using FedActors.Core.Steps;
+using FedActors.Learning.Algorithms;
+using FedActors.Learning.Models;
+using FedActors.Learning.Trainers;
+using FedActors.Learning.Training;
 using FedActors.Protocol.Studies;
+using FedActors.Tables.Inputs;
+using FedActors.Tables.Patients;
 
 namespace FedActors.Benchmarks;
 

@@ -1,12 +1,12 @@
 using System.Collections.Immutable;
 using System.Diagnostics;
-using FedActors.Analyses.Models;
-using FedActors.Analyses.Numerics;
-using FedActors.Analyses.Tables;
+using FedActors.Learning.Models;
+using FedActors.Learning.Numerics;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Numerics;
 using FedActors.Runtime.Hocon;
 using FedActors.Simulation.Federation;
+using FedActors.Tables.Patients;
 
 namespace FedActors.Benchmarks;
 

@@ -1,12 +1,12 @@
 using System.Diagnostics;
 using System.Globalization;
-using FedActors.Analyses.Algorithms;
-using FedActors.Analyses.Models;
-using FedActors.Analyses.Tables;
-using FedActors.Analyses.Trainers;
 using FedActors.Core.VectorCodes;
 using FedActors.Data.Programs;
 using FedActors.Data.Queries;
+using FedActors.Learning.Algorithms;
+using FedActors.Learning.Models;
+using FedActors.Learning.Trainers;
+using FedActors.Tables.Patients;
 
 namespace FedActors.Benchmarks;
 

@@ -1,15 +1,15 @@
 using System.Collections.Immutable;
-using FedActors.Analyses.Algorithms;
-using FedActors.Analyses.Inputs;
-using FedActors.Analyses.Models;
-using FedActors.Analyses.Numerics;
-using FedActors.Analyses.Tables;
-using FedActors.Analyses.Trainers;
-using FedActors.Analyses.Training;
 using FedActors.Core.Noise;
 using FedActors.Core.Settings;
+using FedActors.Learning.Algorithms;
+using FedActors.Learning.Models;
+using FedActors.Learning.Numerics;
+using FedActors.Learning.Trainers;
+using FedActors.Learning.Training;
 using FedActors.Protocol.Numerics;
 using FedActors.Runtime.Hocon;
+using FedActors.Tables.Inputs;
+using FedActors.Tables.Patients;
 
 namespace FedActors.Benchmarks;
 

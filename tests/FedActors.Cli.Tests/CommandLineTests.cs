@@ -1,15 +1,15 @@
 using System.Collections.Immutable;
 using System.Text.Json;
 using System.Text.Json.Nodes;
-using FedActors.Analyses.Scoring;
-using FedActors.Analyses.Tables;
-using FedActors.Analyses.Training;
 using FedActors.CommandLine;
 using FedActors.Core.Results;
+using FedActors.Learning.Training;
 using FedActors.Protocol.Faults;
 using FedActors.Reports.Comparisons;
 using FedActors.Simulation.Patients;
 using FedActors.Simulation.Runs;
+using FedActors.Statistics.Evaluation;
+using FedActors.Tables.Patients;
 using Microsoft.Extensions.Time.Testing;
 using Spectre.Console;
 

@@ -1,5 +1,5 @@
-using FedActors.Analyses.Models;
 using FedActors.Data.Sections;
+using FedActors.Learning.Models;
 using FedActors.Protocol.Studies;
 using FedActors.Runtime.Hocon;
 using FedActors.Simulation.Patients;

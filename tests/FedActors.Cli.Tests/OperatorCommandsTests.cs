@@ -2,10 +2,10 @@ using System.Diagnostics;
 using System.Net;
 using System.Text.Json.Nodes;
 using Akka.Actor;
-using FedActors.Analyses.Training;
 using FedActors.Client.JobFiles;
 using FedActors.Core.Settings;
 using FedActors.Hub.Scheduling;
+using FedActors.Learning.Training;
 using FedActors.Simulation.Rehearsals;
 
 namespace FedActors.Cli.Tests;

@@ -1,17 +1,17 @@
 using System.Collections.Immutable;
 using System.Text;
 using System.Text.Json.Nodes;
-using FedActors.Analyses.Inputs;
-using FedActors.Analyses.Trainers;
-using FedActors.Analyses.Training;
 using FedActors.Client.Connection;
 using FedActors.Client.Results;
 using FedActors.Core.Results;
 using FedActors.Core.VectorCodes;
+using FedActors.Learning.Trainers;
+using FedActors.Learning.Training;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Studies;
 using FedActors.Simulation.Rehearsals;
+using FedActors.Tables.Inputs;
 
 namespace FedActors.Cli.Tests;
 

@@ -2,7 +2,7 @@ using System.Diagnostics;
 using System.Globalization;
 using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
-using FedActors.Analyses.Export;
+using FedActors.Learning.Export;
 using Microsoft.ML.OnnxRuntime;
 
 namespace FedActors.Images.Tests;

@@ -1,6 +1,6 @@
 using Akka.Actor;
-using FedActors.Analyses.Training;
 using FedActors.Hub.Scheduling;
+using FedActors.Learning.Training;
 
 namespace FedActors.Node.Tests;
 

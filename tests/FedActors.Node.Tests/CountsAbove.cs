@@ -1,10 +1,10 @@
-using FedActors.Analyses.Groups;
-using FedActors.Analyses.Questions;
 using FedActors.Core.Privacy;
 using FedActors.Core.Results;
 using FedActors.Core.Settings;
 using FedActors.Core.Steps;
 using FedActors.Protocol.Settings;
+using FedActors.Tables.Groups;
+using FedActors.Tables.Questions;
 
 namespace FedActors.Node.Tests;
 

@@ -1,4 +1,3 @@
-using FedActors.Analyses;
 using FedActors.Client.JobFiles;
 using FedActors.Data.Faults;
 using FedActors.Hospital.Approvals;
@@ -6,6 +5,7 @@ using FedActors.Hospital.Faults;
 using FedActors.Hospital.Officer;
 using FedActors.Hospital.Records;
 using FedActors.Hospital.Setup;
+using FedActors.Learning;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.SecureSum;

@@ -1,22 +1,22 @@
 using System.Text.Json;
 using Akka.Actor;
-using FedActors.Analyses.Describe;
-using FedActors.Analyses.Export;
-using FedActors.Analyses.Survival;
-using FedActors.Analyses.Trainers;
-using FedActors.Analyses.Training;
 using FedActors.Core.Faults;
 using FedActors.Core.Results;
 using FedActors.Core.Steps;
 using FedActors.Hub.Api;
 using FedActors.Hub.Faults;
 using FedActors.Hub.Scheduling;
+using FedActors.Learning.Export;
+using FedActors.Learning.Models;
+using FedActors.Learning.Trainers;
+using FedActors.Learning.Training;
 using FedActors.Node.Hosting;
 using FedActors.Protocol.Faults;
 using FedActors.Runtime.Commands;
 using FedActors.Simulation.Federation;
 using FedActors.Simulation.Patients;
 using FedActors.Simulation.Rehearsals;
+using FedActors.Statistics.Describe;
 
 namespace FedActors.Node.Tests;
 

@@ -1,6 +1,5 @@
 using System.Runtime.Versioning;
 using Akka.Actor;
-using FedActors.Analyses.Scoring;
 using FedActors.Core.Results;
 using FedActors.Hub.Faults;
 using FedActors.Hub.Scheduling;
@@ -10,6 +9,7 @@ using FedActors.Node.Hosting;
 using FedActors.Protocol.Faults;
 using FedActors.Runtime.Faults;
 using FedActors.Runtime.Storage;
+using FedActors.Statistics.Evaluation;
 using Microsoft.Data.Sqlite;
 using Microsoft.Extensions.Time.Testing;
 

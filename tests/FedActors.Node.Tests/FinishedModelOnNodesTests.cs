@@ -1,5 +1,5 @@
-using FedActors.Analyses.Models;
 using FedActors.Core.Results;
+using FedActors.Learning.Models;
 using FedActors.Protocol.Identity;
 
 namespace FedActors.Node.Tests;

@@ -1,7 +1,6 @@
 using System.Collections.Immutable;
 using System.Text;
 using Akka.Actor;
-using FedActors.Analyses;
 using FedActors.Core.Privacy;
 using FedActors.Core.Steps;
 using FedActors.Data;
@@ -10,6 +9,7 @@ using FedActors.Hospital.Officer;
 using FedActors.Hospital.Records;
 using FedActors.Hospital.Setup;
 using FedActors.Hub.Scheduling;
+using FedActors.Learning;
 using FedActors.Node.Hosting;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.SecureSum;

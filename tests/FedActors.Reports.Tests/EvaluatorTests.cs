@@ -1,8 +1,7 @@
-using FedActors.Analyses.Models;
-using FedActors.Analyses.Numerics;
-using FedActors.Analyses.Scoring;
-using FedActors.Analyses.Tables;
 using FedActors.Core.Results;
+using FedActors.Statistics.Evaluation;
+using FedActors.Statistics.Numerics;
+using FedActors.Tables.Patients;
 
 namespace FedActors.Reports.Tests;
 

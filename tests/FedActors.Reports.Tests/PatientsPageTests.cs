@@ -1,8 +1,8 @@
 using System.Text.RegularExpressions;
-using FedActors.Analyses.Describe;
-using FedActors.Analyses.Tables;
 using FedActors.Core.Results;
 using FedActors.Reports.Sections;
+using FedActors.Statistics.Describe;
+using FedActors.Tables.Patients;
 
 namespace FedActors.Reports.Tests;
 

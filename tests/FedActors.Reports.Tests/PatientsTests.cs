@@ -1,7 +1,7 @@
-using FedActors.Analyses.Inputs;
-using FedActors.Analyses.Tables;
 using FedActors.Core.Privacy;
 using FedActors.Reports.TableOne;
+using FedActors.Tables.Inputs;
+using FedActors.Tables.Patients;
 
 namespace FedActors.Reports.Tests;
 

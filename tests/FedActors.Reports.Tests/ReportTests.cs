@@ -2,13 +2,13 @@ using System.Collections.Immutable;
 using System.Globalization;
 using System.Text.RegularExpressions;
 using System.Xml.Linq;
-using FedActors.Analyses.Fits;
-using FedActors.Analyses.Numerics;
-using FedActors.Analyses.Scoring;
-using FedActors.Analyses.Tables;
-using FedActors.Analyses.Training;
 using FedActors.Core.Results;
+using FedActors.Learning.Training;
 using FedActors.Reports.Comparisons;
+using FedActors.Statistics.Evaluation;
+using FedActors.Statistics.Fits;
+using FedActors.Statistics.Numerics;
+using FedActors.Tables.Patients;
 
 namespace FedActors.Reports.Tests;
 

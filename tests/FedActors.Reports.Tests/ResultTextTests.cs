@@ -1,6 +1,6 @@
 using CsCheck;
-using FedActors.Analyses.Scoring;
 using FedActors.Reports.Wording;
+using FedActors.Statistics.Evaluation;
 
 namespace FedActors.Reports.Tests;
 

@@ -1,6 +1,4 @@
 using System.Collections.Concurrent;
-using FedActors.Analyses.Questions;
-using FedActors.Analyses.Trainers;
 using FedActors.Client.JobFiles;
 using FedActors.Core.Dictionaries;
 using FedActors.Core.Privacy;
@@ -12,10 +10,12 @@ using FedActors.Data;
 using FedActors.Data.Programs;
 using FedActors.Data.Queries;
 using FedActors.Hospital.Policy;
+using FedActors.Learning.Trainers;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Studies;
 using FedActors.Simulation.Federation;
 using FedActors.Simulation.Patients;
+using FedActors.Tables.Questions;
 
 namespace FedActors.Simulation.Tests;
 

@@ -1,4 +1,4 @@
-using FedActors.Analyses.Export;
+using FedActors.Learning.Export;
 using FedActors.Protocol.Faults;
 using FedActors.Simulation.Patients;
 using FedActors.Simulation.Runs;

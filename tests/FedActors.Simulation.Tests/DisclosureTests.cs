@@ -1,22 +1,22 @@
 using System.Text;
-using FedActors.Analyses;
-using FedActors.Analyses.Describe;
-using FedActors.Analyses.Export;
-using FedActors.Analyses.Faults;
-using FedActors.Analyses.Groups;
-using FedActors.Analyses.Inputs;
-using FedActors.Analyses.Scoring;
-using FedActors.Analyses.Training;
 using FedActors.Core.Dictionaries;
 using FedActors.Core.Results;
 using FedActors.Core.Settings;
 using FedActors.Core.Steps;
 using FedActors.Core.Studies;
 using FedActors.Data;
+using FedActors.Learning;
+using FedActors.Learning.Export;
+using FedActors.Learning.Training;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Studies;
 using FedActors.Simulation.Patients;
 using FedActors.Simulation.Runs;
+using FedActors.Statistics.Describe;
+using FedActors.Statistics.Evaluation;
+using FedActors.Tables.Faults;
+using FedActors.Tables.Groups;
+using FedActors.Tables.Inputs;
 
 namespace FedActors.Simulation.Tests;
 

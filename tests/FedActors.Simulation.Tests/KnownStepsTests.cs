@@ -1,15 +1,15 @@
 using System.Collections.Immutable;
 using System.Runtime.InteropServices;
 using Akka.Actor;
-using FedActors.Analyses.Export;
-using FedActors.Analyses.Inputs;
-using FedActors.Analyses.Models;
-using FedActors.Analyses.Training;
 using FedActors.Core.Results;
 using FedActors.Core.VectorCodes;
 using FedActors.Hub.Scheduling;
+using FedActors.Learning.Export;
+using FedActors.Learning.Models;
+using FedActors.Learning.Training;
 using FedActors.Simulation.Patients;
 using FedActors.Simulation.Runs;
+using FedActors.Tables.Inputs;
 
 namespace FedActors.Simulation.Tests;
 

@@ -1,8 +1,8 @@
 using System.Collections.Immutable;
 using System.Text;
-using FedActors.Analyses;
 using FedActors.Core.Steps;
 using FedActors.Core.VectorCodes;
+using FedActors.Learning;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.SecureSum;
 

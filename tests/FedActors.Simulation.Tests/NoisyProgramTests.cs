@@ -1,10 +1,10 @@
 using Akka.Actor;
-using FedActors.Analyses.Export;
-using FedActors.Analyses.Inputs;
-using FedActors.Analyses.Models;
 using FedActors.Hub.Scheduling;
+using FedActors.Learning.Export;
+using FedActors.Learning.Models;
 using FedActors.Simulation.Patients;
 using FedActors.Simulation.Runs;
+using FedActors.Tables.Inputs;
 
 namespace FedActors.Simulation.Tests;
 

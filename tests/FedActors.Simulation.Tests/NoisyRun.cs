@@ -1,13 +1,13 @@
 using System.Collections.Immutable;
-using FedActors.Analyses.Questions;
-using FedActors.Analyses.Tables;
-using FedActors.Analyses.Trainers;
 using FedActors.Core.Results;
 using FedActors.Core.Steps;
 using FedActors.Core.VectorCodes;
+using FedActors.Learning.Trainers;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.SecureSum;
 using FedActors.Simulation.Patients;
+using FedActors.Tables.Patients;
+using FedActors.Tables.Questions;
 
 namespace FedActors.Simulation.Tests;
 

@@ -1,9 +1,9 @@
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
-using FedActors.Analyses.Describe;
 using FedActors.Protocol.Faults;
 using FedActors.Simulation.Patients;
 using FedActors.Simulation.Runs;
+using FedActors.Statistics.Describe;
 using static FedActors.Simulation.Tests.MadeUpWards;
 
 namespace FedActors.Simulation.Tests;

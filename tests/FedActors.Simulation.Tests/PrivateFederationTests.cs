@@ -1,17 +1,17 @@
 using System.Collections.Immutable;
 using System.Numerics.Tensors;
-using FedActors.Analyses.Models;
-using FedActors.Analyses.Scoring;
-using FedActors.Analyses.Tables;
 using FedActors.Core.Faults;
 using FedActors.Core.Results;
 using FedActors.Core.Settings;
 using FedActors.Hospital.Policy;
 using FedActors.Hospital.Records;
+using FedActors.Learning.Models;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Messages;
 using FedActors.Simulation.Federation;
+using FedActors.Statistics.Evaluation;
+using FedActors.Tables.Patients;
 
 namespace FedActors.Simulation.Tests;
 

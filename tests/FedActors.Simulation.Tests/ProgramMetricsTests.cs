@@ -1,13 +1,13 @@
 using System.Text.Json.Nodes;
-using FedActors.Analyses.Export;
-using FedActors.Analyses.Inputs;
-using FedActors.Analyses.Models;
-using FedActors.Analyses.Scoring;
-using FedActors.Analyses.Training;
 using FedActors.Core.Results;
+using FedActors.Learning.Export;
+using FedActors.Learning.Models;
+using FedActors.Learning.Training;
 using FedActors.Protocol.Faults;
 using FedActors.Simulation.Patients;
 using FedActors.Simulation.Runs;
+using FedActors.Statistics.Evaluation;
+using FedActors.Tables.Inputs;
 
 namespace FedActors.Simulation.Tests;
 

@@ -1,9 +1,9 @@
 using System.Runtime.InteropServices;
 using Akka.Actor;
-using FedActors.Analyses.Export;
-using FedActors.Analyses.Inputs;
-using FedActors.Analyses.Models;
 using FedActors.Hub.Scheduling;
+using FedActors.Learning.Export;
+using FedActors.Learning.Models;
+using FedActors.Tables.Inputs;
 
 namespace FedActors.Simulation.Tests;
 

@@ -1,6 +1,6 @@
 using System.Text.Json.Nodes;
-using FedActors.Analyses.Trainers;
 using FedActors.Core.Results;
+using FedActors.Learning.Trainers;
 using FedActors.Protocol.Faults;
 using FedActors.Simulation.Patients;
 

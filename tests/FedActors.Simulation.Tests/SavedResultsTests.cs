@@ -1,4 +1,4 @@
-using FedActors.Analyses.Training;
+using FedActors.Learning.Training;
 using FedActors.Simulation.Patients;
 using FedActors.Simulation.Runs;
 using static FedActors.Simulation.Tests.MadeUpWards;

@@ -1,14 +1,14 @@
-using FedActors.Analyses.Checks;
-using FedActors.Analyses.Faults;
-using FedActors.Analyses.Formulas;
-using FedActors.Analyses.Groups;
-using FedActors.Analyses.Questions;
 using FedActors.Core.Dictionaries;
 using FedActors.Core.Results;
 using FedActors.Core.Settings;
 using FedActors.Core.Steps;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Settings;
+using FedActors.Tables.Checks;
+using FedActors.Tables.Faults;
+using FedActors.Tables.Formulas;
+using FedActors.Tables.Groups;
+using FedActors.Tables.Questions;
 
 namespace FedActors.Simulation.Tests;
 

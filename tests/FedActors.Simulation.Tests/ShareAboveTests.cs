@@ -1,12 +1,12 @@
-using FedActors.Analyses;
-using FedActors.Analyses.Questions;
-using FedActors.Analyses.Tables;
-using FedActors.Analyses.Trainers;
 using FedActors.Client.JobFiles;
 using FedActors.Core.Steps;
+using FedActors.Learning;
+using FedActors.Learning.Trainers;
 using FedActors.Reports.Papers;
 using FedActors.Reports.Wording;
 using FedActors.Simulation.Federation;
+using FedActors.Tables.Patients;
+using FedActors.Tables.Questions;
 
 namespace FedActors.Simulation.Tests;
 

@@ -1,11 +1,11 @@
-using FedActors.Analyses.Export;
-using FedActors.Analyses.Inputs;
-using FedActors.Analyses.Models;
-using FedActors.Analyses.Scoring;
 using FedActors.Core.Results;
+using FedActors.Learning.Export;
+using FedActors.Learning.Models;
 using FedActors.Protocol.Faults;
 using FedActors.Simulation.Patients;
 using FedActors.Simulation.Runs;
+using FedActors.Statistics.Evaluation;
+using FedActors.Tables.Inputs;
 
 namespace FedActors.Simulation.Tests;
 

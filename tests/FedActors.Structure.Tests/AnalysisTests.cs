@@ -1,12 +1,12 @@
 using System.Reflection;
-using FedActors.Analyses;
-using FedActors.Analyses.Export;
-using FedActors.Analyses.Models;
-using FedActors.Analyses.Trainers;
-using FedActors.Analyses.Training;
 using FedActors.Core.Results;
 using FedActors.Core.Settings;
 using FedActors.Core.Steps;
+using FedActors.Learning;
+using FedActors.Learning.Export;
+using FedActors.Learning.Models;
+using FedActors.Learning.Trainers;
+using FedActors.Learning.Training;
 using Microsoft.CodeAnalysis;
 using Microsoft.CodeAnalysis.CSharp;
 using Microsoft.CodeAnalysis.CSharp.Syntax;

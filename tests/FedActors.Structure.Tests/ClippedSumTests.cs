@@ -23,7 +23,8 @@ public sealed class ClippedSumTests
     [TestCase("EncodeWhole", "FixedPointCode.cs HospitalRound.cs SumStep.cs")]
     [TestCase("ReadPatients", "IJobData.cs JobPatients.cs StepExecutor.cs")]
     public void No_other_code_clips_draws_noise_encodes_a_noisy_sum_or_opens_its_patients(string name, string files) =>
-        Assert.That(FindUsers(name, "Core", "Analyses", "Data", "Hospital"), Is.EquivalentTo(files.Split(' ')));
+        Assert.That(FindUsers(name, "Core", "Tables", "Statistics", "Learning", "Data", "Hospital"),
+            Is.EquivalentTo(files.Split(' ')));
 
     private static IEnumerable<string> FindUsers(string name, params string[] projects) =>
         projects.SelectMany(project => Source.Of(project).ListNames())

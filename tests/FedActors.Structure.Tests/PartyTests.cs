@@ -1,9 +1,11 @@
 using System.Reflection;
 using System.Text.RegularExpressions;
-using FedActors.Analyses;
 using FedActors.Core.Steps;
 using FedActors.Hub.Jobs;
 using FedActors.Hub.Scheduling;
+using FedActors.Learning;
+using FedActors.Statistics.Regression;
+using FedActors.Tables.Formulas;
 
 namespace FedActors.Structure.Tests;
 
@@ -55,7 +57,8 @@ public sealed class PartyTests
     [Test]
     public void Each_finding_declares_a_key_of_its_own()
     {
-        var types = typeof(State).Assembly.GetTypes().Concat(typeof(AnalysisCatalog).Assembly.GetTypes());
+        Type[] ofProjects = [typeof(State), typeof(Formula), typeof(RegressionKind), typeof(AnalysisCatalog)];
+        var types = ofProjects.SelectMany(type => type.Assembly.GetTypes());
         var keys = types.Select(type => type.GetCustomAttribute<StatePartAttribute>()?.Key).OfType<string>().ToList();
 
         Assert.That(keys, Has.Count.GreaterThan(10));

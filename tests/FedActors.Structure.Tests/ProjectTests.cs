@@ -12,9 +12,11 @@ public sealed class ProjectTests
     {
         ["Protocol"] = [],
         ["Core"] = ["Protocol"],
-        ["Analyses"] = ["Core"],
-        ["Data"] = ["Analyses"],
-        ["Reports"] = ["Analyses"],
+        ["Tables"] = ["Core"],
+        ["Statistics"] = ["Tables"],
+        ["Learning"] = ["Statistics"],
+        ["Data"] = ["Learning"],
+        ["Reports"] = ["Learning"],
         ["Runtime"] = ["Protocol"],
         ["Hub"] = ["Runtime"],
         ["Hospital"] = ["Core", "Runtime", "Data", "Reports"],
@@ -50,12 +52,14 @@ public sealed class ProjectTests
     }
 
     // A lock file also lists the projects and packages that come through others.
-    [TestCase("src/FedActors.Hub", "^fedactors[.](core|analyses|data|reports)$")]
+    [TestCase("src/FedActors.Hub", "^fedactors[.](core|tables|statistics|learning|data|reports)$")]
     [TestCase("src/FedActors.Node", "^fedactors[.](client|simulation)$")]
     [TestCase("src/FedActors.Images", "^(akka|npgsql)")]
     [TestCase("tests/FedActors.Protocol.Tests", "^(akka|fedactors[.]core$)")]
-    [TestCase("tests/FedActors.Core.Tests", "^(akka|fedactors[.]analyses$)")]
-    [TestCase("tests/FedActors.Analyses.Tests", "^akka")]
+    [TestCase("tests/FedActors.Core.Tests", "^(akka|fedactors[.]tables$)")]
+    [TestCase("tests/FedActors.Tables.Tests", "^akka")]
+    [TestCase("tests/FedActors.Statistics.Tests", "^akka")]
+    [TestCase("tests/FedActors.Learning.Tests", "^akka")]
     [TestCase("tests/FedActors.Data.Tests", "^akka")]
     [TestCase("tests/FedActors.Reports.Tests", "^akka")]
     [TestCase("tests/FedActors.Runtime.Tests", "^fedactors[.](core|hub|hospital|client)$")]
@@ -73,12 +77,24 @@ public sealed class ProjectTests
 
     [TestCase("Protocol")]
     [TestCase("Core")]
-    [TestCase("Analyses")]
+    [TestCase("Tables")]
+    [TestCase("Statistics")]
+    [TestCase("Learning")]
     public void A_pure_project_uses_only_the_base_library_MathNet_and_BouncyCastle(string project)
     {
         var used = Assembly.Load($"FedActors.{project}").GetReferencedAssemblies().Select(assembly => assembly.Name);
 
         Assert.That(used, Has.All.Match("^(System|MathNet|BouncyCastle|FedActors)"));
+    }
+
+    [TestCase("Tables")]
+    [TestCase("Statistics")]
+    [TestCase("Learning")]
+    public void A_project_of_analyses_has_at_most_a_dozen_folders_at_its_top(string project)
+    {
+        var folders = Source.Of(project).Files.Select(Source.FindFolder).Distinct().Except(["."]).ToList();
+
+        Assert.That(folders, Has.Count.InRange(1, 12));
     }
 
     // The SDK compiles the files in a project's folder by itself. So only other files need a Compile item.

@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
 using System.Text.Json;
-using FedActors.Analyses;
 using FedActors.Client.Connection;
 using FedActors.Client.JobFiles;
 using FedActors.Core.Results;
@@ -11,6 +10,7 @@ using FedActors.Hospital.Officer;
 using FedActors.Hospital.Records;
 using FedActors.Hospital.Setup;
 using FedActors.Hub.Scheduling;
+using FedActors.Learning;
 using FedActors.Node.Configuration;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;

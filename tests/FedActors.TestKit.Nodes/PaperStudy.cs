@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using FedActors.Analyses;
 using FedActors.Client.JobFiles;
 using FedActors.Core.Dictionaries;
 using FedActors.Core.Steps;
@@ -8,6 +7,7 @@ using FedActors.Data.Queries;
 using FedActors.Hub.Adding;
 using FedActors.Hub.Jobs;
 using FedActors.Hub.Scheduling;
+using FedActors.Learning;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Keys;

@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
-using FedActors.Analyses.Tables;
-using FedActors.Analyses.Trainers;
+using FedActors.Learning.Trainers;
 using FedActors.Protocol.Faults;
 using FedActors.Reports.Comparisons;
 using FedActors.Simulation.Patients;

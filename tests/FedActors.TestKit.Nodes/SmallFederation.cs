@@ -1,8 +1,6 @@
 using System.Collections.Immutable;
 using System.Data;
 using Akka.Actor;
-using FedActors.Analyses.Tables;
-using FedActors.Analyses.Trainers;
 using FedActors.Client.JobFiles;
 using FedActors.Core.Privacy;
 using FedActors.Core.Results;
@@ -10,6 +8,7 @@ using FedActors.Core.Steps;
 using FedActors.Data;
 using FedActors.Hospital.Records;
 using FedActors.Hub.Cluster;
+using FedActors.Learning.Trainers;
 using FedActors.Node.Configuration;
 using FedActors.Node.Hosting;
 using FedActors.Protocol.Identity;
@@ -17,6 +16,7 @@ using FedActors.Protocol.Studies;
 using FedActors.Runtime.Hocon;
 using FedActors.Simulation.Federation;
 using FedActors.Simulation.Rehearsals;
+using FedActors.Tables.Patients;
 
 namespace FedActors.TestKit;
 

@@ -1,4 +1,4 @@
-using FedActors.Analyses.Tables;
+using FedActors.Tables.Patients;
 
 namespace FedActors.TestKit;
 

@@ -1,10 +1,10 @@
-using FedActors.Analyses.Models;
-using FedActors.Analyses.Trainers;
 using FedActors.Core.Privacy;
 using FedActors.Core.Steps;
 using FedActors.Core.VectorCodes;
+using FedActors.Learning.Trainers;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Numerics;
+using FedActors.Statistics.Evaluation;
 
 namespace FedActors.TestKit;
 

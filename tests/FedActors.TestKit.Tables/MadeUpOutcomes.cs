@@ -1,8 +1,8 @@
-using FedActors.Analyses.Inputs;
-using FedActors.Analyses.Models;
-using FedActors.Analyses.Numerics;
-using FedActors.Analyses.Tables;
+using FedActors.Learning.Models;
+using FedActors.Learning.Numerics;
 using FedActors.Protocol.Numerics;
+using FedActors.Tables.Inputs;
+using FedActors.Tables.Patients;
 
 namespace FedActors.TestKit;
 

@@ -1,5 +1,5 @@
-using FedActors.Analyses.Tables;
 using FedActors.Protocol.Numerics;
+using FedActors.Tables.Patients;
 
 namespace FedActors.TestKit;
 

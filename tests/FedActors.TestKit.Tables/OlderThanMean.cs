@@ -1,8 +1,8 @@
-using FedActors.Analyses.Questions;
 using FedActors.Core.Results;
 using FedActors.Core.Settings;
 using FedActors.Core.Steps;
 using FedActors.Protocol.Settings;
+using FedActors.Tables.Questions;
 
 namespace FedActors.TestKit;
 

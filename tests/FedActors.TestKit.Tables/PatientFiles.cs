@@ -1,6 +1,6 @@
 using System.Text;
-using FedActors.Analyses.Tables;
 using FedActors.Data.Queries;
+using FedActors.Tables.Patients;
 
 namespace FedActors.TestKit;
 

@@ -1,5 +1,5 @@
-using FedActors.Analyses.Inputs;
-using FedActors.Analyses.Models;
+using FedActors.Learning.Models;
+using FedActors.Tables.Inputs;
 
 namespace FedActors.TestKit.Tables;
 

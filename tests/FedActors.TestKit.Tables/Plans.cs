@@ -1,14 +1,14 @@
-using FedActors.Analyses.Inputs;
-using FedActors.Analyses.Models;
-using FedActors.Analyses.Tables;
-using FedActors.Analyses.Trainers;
-using FedActors.Analyses.Training;
 using FedActors.Core.Settings;
 using FedActors.Core.Steps;
 using FedActors.Core.VectorCodes;
+using FedActors.Learning.Models;
+using FedActors.Learning.Trainers;
+using FedActors.Learning.Training;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Numerics;
 using FedActors.Protocol.Studies;
+using FedActors.Tables.Inputs;
+using FedActors.Tables.Patients;
 using FedActors.TestKit.Tables;
 
 namespace FedActors.TestKit;

@@ -1,10 +1,10 @@
-using FedActors.Analyses.Models;
-using FedActors.Analyses.Tables;
-using FedActors.Analyses.Trainers;
-using FedActors.Analyses.Training;
 using FedActors.Core.Noise;
 using FedActors.Core.Privacy;
+using FedActors.Learning.Models;
+using FedActors.Learning.Trainers;
+using FedActors.Learning.Training;
 using FedActors.Protocol.Numerics;
+using FedActors.Tables.Patients;
 
 namespace FedActors.TestKit;
 

@@ -1,4 +1,4 @@
-using FedActors.Analyses.Algorithms;
+using FedActors.Learning.Algorithms;
 
 namespace FedActors.TestKit.Tables;
 

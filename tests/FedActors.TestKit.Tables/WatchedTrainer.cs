@@ -1,6 +1,6 @@
-using FedActors.Analyses.Models;
-using FedActors.Analyses.Trainers;
 using FedActors.Core.Steps;
+using FedActors.Learning.Trainers;
+using FedActors.Statistics.Evaluation;
 
 namespace FedActors.TestKit;
 

@@ -1,13 +1,13 @@
-using FedActors.Analyses;
-using FedActors.Analyses.Formulas;
 using FedActors.Client.JobFiles;
 using FedActors.Client.Results;
 using FedActors.Core.Dictionaries;
 using FedActors.Data.Sections;
+using FedActors.Learning;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Studies;
 using FedActors.Reports.Studies;
 using FedActors.Runtime.Hocon;
+using FedActors.Tables.Formulas;
 
 namespace FedActors.Client.Documents;
 

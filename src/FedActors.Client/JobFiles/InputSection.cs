@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
-using FedActors.Analyses.Inputs;
 using FedActors.Protocol.Faults;
 using FedActors.Runtime.Hocon;
+using FedActors.Tables.Inputs;
 
 namespace FedActors.Client.JobFiles;
 

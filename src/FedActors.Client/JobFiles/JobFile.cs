@@ -1,12 +1,12 @@
 using System.Text.Json.Nodes;
-using FedActors.Analyses;
-using FedActors.Analyses.Models;
 using FedActors.Core.Settings;
 using FedActors.Core.Steps;
 using FedActors.Core.VectorCodes;
 using FedActors.Data.Programs;
 using FedActors.Data.Queries;
 using FedActors.Data.Sections;
+using FedActors.Learning;
+using FedActors.Learning.Models;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Studies;
 using FedActors.Runtime.Hocon;

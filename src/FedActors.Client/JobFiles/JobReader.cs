@@ -1,8 +1,8 @@
 using System.Collections.Immutable;
-using FedActors.Analyses;
 using FedActors.Core.Settings;
 using FedActors.Core.Steps;
 using FedActors.Data.Sections;
+using FedActors.Learning;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Numerics;

@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
-using FedActors.Analyses;
 using FedActors.Client.Faults;
+using FedActors.Learning;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Studies;

@@ -1,8 +1,8 @@
 using System.Text.Json;
-using FedActors.Analyses.Validation;
 using FedActors.Client.Results;
 using FedActors.Core.Results;
 using FedActors.Core.Settings;
+using FedActors.Learning.Validation;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Studies;

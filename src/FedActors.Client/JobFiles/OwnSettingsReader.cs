@@ -1,12 +1,13 @@
 using System.Collections.Immutable;
-using FedActors.Analyses.Effects;
-using FedActors.Analyses.Inputs;
-using FedActors.Analyses.Models;
 using FedActors.Core.Steps;
 using FedActors.Core.VectorCodes;
+using FedActors.Learning.Models;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Runtime.Hocon;
+using FedActors.Statistics.Effects;
+using FedActors.Statistics.Evaluation;
+using FedActors.Tables.Inputs;
 
 namespace FedActors.Client.JobFiles;
 

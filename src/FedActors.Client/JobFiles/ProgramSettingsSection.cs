@@ -1,5 +1,5 @@
 using System.Collections.Immutable;
-using FedActors.Analyses.Models;
+using FedActors.Learning.Models;
 using FedActors.Protocol.Faults;
 using FedActors.Runtime.Hocon;
 

@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
-using FedActors.Analyses.Export;
-using FedActors.Analyses.Models;
 using FedActors.Core.VectorCodes;
+using FedActors.Learning.Export;
+using FedActors.Learning.Models;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 

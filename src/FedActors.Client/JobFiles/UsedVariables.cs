@@ -1,11 +1,11 @@
 using System.Collections.Immutable;
 using System.Text.Json;
 using System.Text.RegularExpressions;
-using FedActors.Analyses;
-using FedActors.Analyses.Formulas;
 using FedActors.Core.Dictionaries;
 using FedActors.Core.Settings;
+using FedActors.Learning;
 using FedActors.Protocol.Studies;
+using FedActors.Tables.Formulas;
 
 namespace FedActors.Client.JobFiles;
 

@@ -1,11 +1,11 @@
 using System.Text.Json.Nodes;
-using FedActors.Analyses;
-using FedActors.Analyses.Formulas;
 using FedActors.Core.Dictionaries;
 using FedActors.Core.Settings;
 using FedActors.Core.Steps;
+using FedActors.Learning;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Studies;
+using FedActors.Tables.Formulas;
 
 namespace FedActors.Client.Notebooks;
 

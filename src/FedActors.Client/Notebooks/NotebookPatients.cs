@@ -1,17 +1,17 @@
 using System.Globalization;
-using FedActors.Analyses.Export;
-using FedActors.Analyses.Formulas;
-using FedActors.Analyses.Regression;
-using FedActors.Analyses.Tables;
 using FedActors.Client.Connection;
 using FedActors.Client.Results;
 using FedActors.Core.Dictionaries;
 using FedActors.Core.Results;
 using FedActors.Data.Drafting;
 using FedActors.Data.Queries;
+using FedActors.Learning.Export;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Numerics;
 using FedActors.Protocol.Studies;
+using FedActors.Statistics.Regression;
+using FedActors.Tables.Formulas;
+using FedActors.Tables.Patients;
 
 namespace FedActors.Client.Notebooks;
 

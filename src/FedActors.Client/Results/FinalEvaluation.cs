@@ -1,7 +1,6 @@
-using FedActors.Analyses.Models;
-using FedActors.Analyses.Scoring;
 using FedActors.Core.Results;
 using FedActors.Protocol.Numerics;
+using FedActors.Statistics.Evaluation;
 
 namespace FedActors.Client.Results;
 

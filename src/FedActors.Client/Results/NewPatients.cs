@@ -1,15 +1,15 @@
 using System.Collections.Immutable;
 using System.Globalization;
-using FedActors.Analyses.Export;
-using FedActors.Analyses.Inputs;
-using FedActors.Analyses.Models;
-using FedActors.Analyses.Tables;
 using FedActors.Client.Files;
 using FedActors.Data.Drafting;
 using FedActors.Data.Queries;
+using FedActors.Learning.Export;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Numerics;
 using FedActors.Protocol.Studies;
+using FedActors.Statistics.Evaluation;
+using FedActors.Tables.Inputs;
+using FedActors.Tables.Patients;
 
 namespace FedActors.Client.Results;
 

@@ -1,13 +1,10 @@
 using System.Collections.Immutable;
 using System.Text;
 using System.Text.Json;
-using FedActors.Analyses.Describe;
-using FedActors.Analyses.Export;
-using FedActors.Analyses.Scoring;
-using FedActors.Analyses.Tables;
 using FedActors.Client.Faults;
 using FedActors.Core.Results;
 using FedActors.Core.VectorCodes;
+using FedActors.Learning.Export;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Studies;
 using FedActors.Reports;
@@ -15,6 +12,9 @@ using FedActors.Reports.Comparisons;
 using FedActors.Reports.Papers;
 using FedActors.Reports.Sections;
 using FedActors.Reports.Studies;
+using FedActors.Statistics.Describe;
+using FedActors.Statistics.Evaluation;
+using FedActors.Tables.Patients;
 
 namespace FedActors.Client.Results;
 

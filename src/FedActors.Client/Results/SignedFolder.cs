@@ -1,10 +1,10 @@
 using System.Collections.Immutable;
 using System.Security.Cryptography;
 using System.Text.Json;
-using FedActors.Analyses.Export;
 using FedActors.Client.Faults;
 using FedActors.Core.Results;
 using FedActors.Core.VectorCodes;
+using FedActors.Learning.Export;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Studies;

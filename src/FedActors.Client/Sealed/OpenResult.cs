@@ -1,7 +1,7 @@
-using FedActors.Analyses.Models;
-using FedActors.Analyses.Training;
 using FedActors.Core.Results;
 using FedActors.Core.VectorCodes;
+using FedActors.Learning.Models;
+using FedActors.Learning.Training;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Keys;

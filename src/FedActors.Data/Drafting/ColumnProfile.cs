@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Text.RegularExpressions;
-using FedActors.Analyses.Tables;
 using FedActors.Protocol.Numerics;
+using FedActors.Tables.Patients;
 
 namespace FedActors.Data.Drafting;
 

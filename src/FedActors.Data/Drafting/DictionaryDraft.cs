@@ -7,9 +7,9 @@
 
 using System.Collections.Immutable;
 using System.Globalization;
-using FedActors.Analyses.Tables;
 using FedActors.Core.Dictionaries;
 using FedActors.Protocol.Studies;
+using FedActors.Tables.Patients;
 
 namespace FedActors.Data.Drafting;
 

@@ -1,7 +1,7 @@
-using FedActors.Analyses.Tables;
 using FedActors.Core.Dictionaries;
 using FedActors.Protocol.Numerics;
 using FedActors.Protocol.Studies;
+using FedActors.Tables.Patients;
 
 namespace FedActors.Data.Drafting;
 

@@ -1,5 +1,5 @@
 using System.Text.RegularExpressions;
-using FedActors.Analyses.Tables;
+using FedActors.Tables.Patients;
 
 namespace FedActors.Data.Drafting;
 

@@ -1,7 +1,7 @@
 using System.Text.RegularExpressions;
-using FedActors.Analyses.Tables;
 using FedActors.Data.Queries;
 using FedActors.Protocol.Faults;
+using FedActors.Tables.Patients;
 
 namespace FedActors.Data.Drafting;
 

@@ -1,6 +1,6 @@
-using FedActors.Analyses.Tables;
 using FedActors.Data.Queries;
 using FedActors.Protocol.Faults;
+using FedActors.Tables.Patients;
 
 namespace FedActors.Data.Drafting;
 

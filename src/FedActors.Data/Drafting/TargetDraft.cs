@@ -1,8 +1,8 @@
-using FedActors.Analyses.Inputs;
-using FedActors.Analyses.Tables;
 using FedActors.Data.Faults;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Studies;
+using FedActors.Tables.Inputs;
+using FedActors.Tables.Patients;
 
 namespace FedActors.Data.Drafting;
 

@@ -1,4 +1,4 @@
-using FedActors.Analyses.Models;
+using FedActors.Statistics.Evaluation;
 
 namespace FedActors.Data.Programs;
 

@@ -5,10 +5,11 @@
 //                  dropout on, or fits something that it does not send.
 //  Limit:      these checks find mistakes. A program that wants to deceive can send any figures.
 
-using FedActors.Analyses.Models;
 using FedActors.Core.VectorCodes;
 using FedActors.Data.Faults;
+using FedActors.Learning.Models;
 using FedActors.Protocol.Faults;
+using FedActors.Statistics.Evaluation;
 
 namespace FedActors.Data.Programs;
 

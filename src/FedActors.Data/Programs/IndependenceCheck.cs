@@ -6,9 +6,9 @@
 //            that has no effect within these patients.
 //  Privacy:  no real patient takes part, so the hub may read the verdict.
 
-using FedActors.Analyses.Inputs;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Numerics;
+using FedActors.Tables.Inputs;
 
 namespace FedActors.Data.Programs;
 

@@ -5,8 +5,8 @@
 //  Privacy:  the name has the whole hash of the job. So a job without noise never gets the files of a job with noise.
 //  Deletion: 30 days after the job's last task, by the confirmed time. Until then, the job can continue.
 
-using FedActors.Analyses.Trainers;
 using FedActors.Data.Processes;
+using FedActors.Learning.Trainers;
 using FedActors.Protocol.Identity;
 
 namespace FedActors.Data.Programs;

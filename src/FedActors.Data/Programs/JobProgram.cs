@@ -1,9 +1,9 @@
-using FedActors.Analyses.Faults;
-using FedActors.Analyses.Models;
-using FedActors.Analyses.Trainers;
 using FedActors.Core.Privacy;
 using FedActors.Core.Steps;
+using FedActors.Learning.Trainers;
 using FedActors.Protocol.Faults;
+using FedActors.Statistics.Evaluation;
+using FedActors.Tables.Faults;
 
 namespace FedActors.Data.Programs;
 

@@ -7,14 +7,14 @@
 //  Files:    from the trainer's folder made-up. With several columns of files, each has a folder of its own there.
 
 using System.Collections.Immutable;
-using FedActors.Analyses.Inputs;
-using FedActors.Analyses.Tables;
 using FedActors.Core.Dictionaries;
 using FedActors.Data.Faults;
 using FedActors.Data.Queries;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Numerics;
 using FedActors.Protocol.Studies;
+using FedActors.Tables.Inputs;
+using FedActors.Tables.Patients;
 
 namespace FedActors.Data.Programs;
 

@@ -10,14 +10,14 @@
 using System.Collections.Immutable;
 using System.Runtime.InteropServices;
 using System.Security.Cryptography;
-using FedActors.Analyses.Faults;
-using FedActors.Analyses.Groups;
-using FedActors.Analyses.Models;
-using FedActors.Analyses.Tables;
-using FedActors.Analyses.Trainers;
 using FedActors.Data.Queries;
+using FedActors.Learning.Models;
+using FedActors.Learning.Trainers;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
+using FedActors.Tables.Faults;
+using FedActors.Tables.Groups;
+using FedActors.Tables.Patients;
 
 namespace FedActors.Data.Programs;
 

@@ -6,8 +6,8 @@
 //  Protocol: docs/trainers.md
 
 using System.Runtime.InteropServices;
-using FedActors.Analyses.Models;
 using FedActors.Data.Faults;
+using FedActors.Learning.Models;
 using FedActors.Protocol.Faults;
 
 namespace FedActors.Data.Programs;

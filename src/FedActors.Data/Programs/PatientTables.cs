@@ -1,4 +1,4 @@
-using FedActors.Analyses.Models;
+using FedActors.Learning.Models;
 using FedActors.Protocol.Identity;
 
 namespace FedActors.Data.Programs;

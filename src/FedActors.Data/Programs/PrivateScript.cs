@@ -6,11 +6,11 @@
 //            depends on other patients.
 
 using System.Security.Cryptography;
-using FedActors.Analyses.Inputs;
-using FedActors.Analyses.Models;
 using FedActors.Core.Privacy;
 using FedActors.Core.VectorCodes;
 using FedActors.Protocol.Faults;
+using FedActors.Statistics.Evaluation;
+using FedActors.Tables.Inputs;
 
 namespace FedActors.Data.Programs;
 

@@ -1,6 +1,6 @@
 using System.Globalization;
-using FedActors.Analyses.Tables;
 using FedActors.Data.Queries;
+using FedActors.Tables.Patients;
 
 namespace FedActors.Data.Programs;
 

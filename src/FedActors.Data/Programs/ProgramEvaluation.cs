@@ -6,12 +6,12 @@
 
 using System.Collections.Immutable;
 using System.Runtime.InteropServices;
-using FedActors.Analyses.Export;
-using FedActors.Analyses.Groups;
-using FedActors.Analyses.Inputs;
-using FedActors.Analyses.Models;
-using FedActors.Analyses.Tables;
 using FedActors.Core.VectorCodes;
+using FedActors.Learning.Export;
+using FedActors.Statistics.Evaluation;
+using FedActors.Tables.Groups;
+using FedActors.Tables.Inputs;
+using FedActors.Tables.Patients;
 
 namespace FedActors.Data.Programs;
 

@@ -1,6 +1,6 @@
-using FedActors.Analyses.Faults;
 using FedActors.Data.Faults;
 using FedActors.Protocol.Faults;
+using FedActors.Tables.Faults;
 
 namespace FedActors.Data.Programs;
 

@@ -1,9 +1,9 @@
 using System.Security.Cryptography;
 using System.Text;
-using FedActors.Analyses.Export;
-using FedActors.Analyses.Faults;
+using FedActors.Learning.Export;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
+using FedActors.Tables.Faults;
 
 namespace FedActors.Data.Programs;
 

@@ -1,9 +1,10 @@
 using System.Collections.Immutable;
-using FedActors.Analyses.Formulas;
-using FedActors.Analyses.Models;
-using FedActors.Analyses.Trainers;
+using FedActors.Learning.Models;
+using FedActors.Learning.Trainers;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Studies;
+using FedActors.Statistics.Evaluation;
+using FedActors.Tables.Formulas;
 
 namespace FedActors.Data.Programs;
 

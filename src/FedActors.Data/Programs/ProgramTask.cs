@@ -1,6 +1,6 @@
-using FedActors.Analyses.Models;
-using FedActors.Analyses.Trainers;
 using FedActors.Core.Steps;
+using FedActors.Learning.Models;
+using FedActors.Learning.Trainers;
 using FedActors.Protocol.Identity;
 
 namespace FedActors.Data.Programs;

@@ -1,9 +1,9 @@
-using FedActors.Analyses.Models;
-using FedActors.Analyses.Trainers;
 using FedActors.Core.Dictionaries;
 using FedActors.Core.Privacy;
 using FedActors.Core.Steps;
+using FedActors.Learning.Trainers;
 using FedActors.Protocol.Faults;
+using FedActors.Statistics.Evaluation;
 
 namespace FedActors.Data.Programs;
 

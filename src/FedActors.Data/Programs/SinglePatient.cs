@@ -1,7 +1,7 @@
 using System.Buffers;
 using System.Text.Json;
-using FedActors.Analyses.Tables;
 using FedActors.Protocol.Identity;
+using FedActors.Tables.Patients;
 
 namespace FedActors.Data.Programs;
 

@@ -9,11 +9,12 @@ using System.Numerics;
 using System.Numerics.Tensors;
 using System.Runtime.InteropServices;
 using System.Text.Json;
-using FedActors.Analyses.Export;
-using FedActors.Analyses.Models;
-using FedActors.Analyses.Trainers;
 using FedActors.Core.VectorCodes;
 using FedActors.Data.Processes;
+using FedActors.Learning.Export;
+using FedActors.Learning.Models;
+using FedActors.Learning.Trainers;
+using FedActors.Statistics.Evaluation;
 
 namespace FedActors.Data.Programs;
 

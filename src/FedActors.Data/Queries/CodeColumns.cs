@@ -11,9 +11,9 @@
 
 using System.Data.Common;
 using System.Text.RegularExpressions;
-using FedActors.Analyses.Faults;
-using FedActors.Analyses.Tables;
 using FedActors.Protocol.Faults;
+using FedActors.Tables.Faults;
+using FedActors.Tables.Patients;
 
 namespace FedActors.Data.Queries;
 

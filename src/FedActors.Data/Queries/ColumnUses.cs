@@ -1,6 +1,6 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
-using FedActors.Analyses.Tables;
+using FedActors.Tables.Patients;
 using static FedActors.Data.Queries.SyntaxTree;
 
 namespace FedActors.Data.Queries;

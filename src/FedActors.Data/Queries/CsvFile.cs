@@ -7,7 +7,7 @@ using System.Collections.Immutable;
 using System.IO.Compression;
 using System.Text;
 using System.Text.RegularExpressions;
-using FedActors.Analyses.Tables;
+using FedActors.Tables.Patients;
 
 namespace FedActors.Data.Queries;
 

@@ -5,9 +5,9 @@
 
 using System.Collections.Immutable;
 using System.Text.RegularExpressions;
-using FedActors.Analyses.Tables;
 using FedActors.Data.Faults;
 using FedActors.Protocol.Faults;
+using FedActors.Tables.Patients;
 
 namespace FedActors.Data.Queries;
 

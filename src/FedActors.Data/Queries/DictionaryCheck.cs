@@ -1,8 +1,8 @@
-using FedActors.Analyses.Faults;
-using FedActors.Analyses.Tables;
 using FedActors.Core.Dictionaries;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Studies;
+using FedActors.Tables.Faults;
+using FedActors.Tables.Patients;
 
 namespace FedActors.Data.Queries;
 

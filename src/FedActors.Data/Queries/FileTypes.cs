@@ -6,9 +6,9 @@
 
 using System.Collections.Immutable;
 using System.Data.Common;
-using FedActors.Analyses.Tables;
 using FedActors.Data.Faults;
 using FedActors.Protocol.Faults;
+using FedActors.Tables.Patients;
 
 namespace FedActors.Data.Queries;
 

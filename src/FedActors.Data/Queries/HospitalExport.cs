@@ -1,5 +1,5 @@
 using DuckDB.NET.Data;
-using FedActors.Analyses.Tables;
+using FedActors.Tables.Patients;
 
 namespace FedActors.Data.Queries;
 

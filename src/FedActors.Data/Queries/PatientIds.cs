@@ -5,7 +5,7 @@
 //  Names:    inside this file, "2.id" is the column id of the third table after FROM.
 
 using System.Text.Json.Nodes;
-using FedActors.Analyses.Tables;
+using FedActors.Tables.Patients;
 using static FedActors.Data.Queries.SyntaxTree;
 
 namespace FedActors.Data.Queries;

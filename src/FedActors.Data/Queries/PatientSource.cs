@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
-using FedActors.Analyses.Tables;
 using FedActors.Protocol.Identity;
+using FedActors.Tables.Patients;
 
 namespace FedActors.Data.Queries;
 

@@ -9,11 +9,11 @@ using System.Text;
 using Apache.Arrow;
 using Apache.Arrow.Types;
 using DuckDB.NET.Data;
-using FedActors.Analyses.Faults;
 using FedActors.Data.Faults;
 using FedActors.Protocol.Faults;
-using Column = FedActors.Analyses.Tables.Column;
-using Table = FedActors.Analyses.Tables.Table;
+using FedActors.Tables.Faults;
+using Column = FedActors.Tables.Patients.Column;
+using Table = FedActors.Tables.Patients.Table;
 
 namespace FedActors.Data.Queries;
 

@@ -7,9 +7,9 @@
 
 using System.Text.RegularExpressions;
 using DuckDB.NET.Data;
-using FedActors.Analyses.Tables;
 using FedActors.Data.Faults;
 using FedActors.Protocol.Faults;
+using FedActors.Tables.Patients;
 
 namespace FedActors.Data.Queries;
 

@@ -6,9 +6,9 @@
 using System.Data;
 using System.Data.Common;
 using System.Text.RegularExpressions;
-using FedActors.Analyses.Tables;
 using FedActors.Data.Faults;
 using FedActors.Protocol.Faults;
+using FedActors.Tables.Patients;
 
 namespace FedActors.Data.Queries;
 

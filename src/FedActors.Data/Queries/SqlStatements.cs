@@ -1,7 +1,7 @@
 using System.Data.Common;
 using System.Text.Json;
 using System.Text.Json.Nodes;
-using FedActors.Analyses.Tables;
+using FedActors.Tables.Patients;
 
 namespace FedActors.Data.Queries;
 

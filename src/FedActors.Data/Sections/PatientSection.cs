@@ -1,9 +1,9 @@
 using System.Collections.Immutable;
-using FedActors.Analyses.Tables;
 using FedActors.Data.Queries;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Settings;
+using FedActors.Tables.Patients;
 
 namespace FedActors.Data.Sections;
 

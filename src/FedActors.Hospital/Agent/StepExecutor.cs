@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using FedActors.Analyses.Training;
 using FedActors.Core.Privacy;
 using FedActors.Core.Steps;
 using FedActors.Core.VectorCodes;
@@ -8,6 +7,7 @@ using FedActors.Hospital.Faults;
 using FedActors.Hospital.Policy;
 using FedActors.Hospital.Releases;
 using FedActors.Hospital.Sessions;
+using FedActors.Learning.Training;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Machines;

@@ -1,7 +1,6 @@
 using System.Collections.Immutable;
 using System.Globalization;
 using System.Runtime.CompilerServices;
-using FedActors.Analyses;
 using FedActors.Core.Studies;
 using FedActors.Data;
 using FedActors.Hospital.Approvals;
@@ -10,6 +9,7 @@ using FedActors.Hospital.Policy;
 using FedActors.Hospital.Records;
 using FedActors.Hospital.Sessions;
 using FedActors.Hospital.Setup;
+using FedActors.Learning;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Keys;

@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using FedActors.Analyses.Formulas;
 using FedActors.Core.Dictionaries;
 using FedActors.Data;
 using FedActors.Data.Faults;
@@ -11,6 +10,7 @@ using FedActors.Hospital.Setup;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Studies;
+using FedActors.Tables.Formulas;
 
 namespace FedActors.Hospital.Officer;
 

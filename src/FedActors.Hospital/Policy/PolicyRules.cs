@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using FedActors.Analyses.Faults;
 using FedActors.Core.Faults;
 using FedActors.Core.Noise;
 using FedActors.Core.Privacy;
@@ -8,6 +7,7 @@ using FedActors.Hospital.Faults;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Numerics;
 using FedActors.Protocol.Studies;
+using FedActors.Tables.Faults;
 
 namespace FedActors.Hospital.Policy;
 

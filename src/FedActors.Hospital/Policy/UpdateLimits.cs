@@ -1,6 +1,6 @@
-using FedActors.Analyses.Training;
 using FedActors.Core.Steps;
 using FedActors.Core.Studies;
+using FedActors.Learning.Training;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Studies;
 

@@ -1,6 +1,6 @@
-using FedActors.Analyses;
 using FedActors.Hospital.Setup;
 using FedActors.Hub.Adding;
+using FedActors.Learning;
 using FedActors.Node.Faults;
 using FedActors.Protocol.Faults;
 using FedActors.Runtime.Hocon;

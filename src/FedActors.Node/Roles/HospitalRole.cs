@@ -3,7 +3,6 @@ using Akka.Actor;
 using Akka.Event;
 using Akka.Hosting;
 using Akka.Pattern;
-using FedActors.Analyses.Formulas;
 using FedActors.Core.Privacy;
 using FedActors.Core.Results;
 using FedActors.Core.Studies;
@@ -27,6 +26,7 @@ using FedActors.Runtime.Logs;
 using FedActors.Runtime.Membership;
 using FedActors.Runtime.Storage;
 using FedActors.Runtime.Transport;
+using FedActors.Tables.Formulas;
 using Microsoft.Extensions.Hosting;
 
 namespace FedActors.Node.Roles;

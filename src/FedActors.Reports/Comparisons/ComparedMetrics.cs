@@ -1,8 +1,7 @@
 using System.Collections.Immutable;
 using System.Text.Json.Serialization;
-using FedActors.Analyses.Models;
-using FedActors.Analyses.Scoring;
 using FedActors.Protocol.Faults;
+using FedActors.Statistics.Evaluation;
 
 namespace FedActors.Reports.Comparisons;
 

@@ -1,7 +1,6 @@
 using System.Collections.Immutable;
-using FedActors.Analyses.Models;
-using FedActors.Analyses.Scoring;
 using FedActors.Reports.Wording;
+using FedActors.Statistics.Evaluation;
 
 namespace FedActors.Reports.Comparisons;
 

@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
-using FedActors.Analyses.Inputs;
-using FedActors.Analyses.Models;
 using FedActors.Reports.Wording;
+using FedActors.Statistics.Evaluation;
+using FedActors.Tables.Inputs;
 
 namespace FedActors.Reports.Comparisons;
 

@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
 using System.Text.Json.Serialization;
-using FedActors.Analyses.Scoring;
+using FedActors.Statistics.Evaluation;
 
 namespace FedActors.Reports.Comparisons;
 

@@ -1,9 +1,9 @@
 using System.Collections.Immutable;
 using System.Text.Json.Serialization;
-using FedActors.Analyses.Inputs;
-using FedActors.Analyses.Tables;
 using FedActors.Core.Results;
+using FedActors.Learning.Trainers;
 using FedActors.Reports.Wording;
+using FedActors.Tables.Inputs;
 
 namespace FedActors.Reports.Comparisons;
 

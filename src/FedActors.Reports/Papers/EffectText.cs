@@ -1,6 +1,6 @@
-using FedActors.Analyses.Numerics;
 using FedActors.Core.Results;
 using FedActors.Reports.Wording;
+using FedActors.Statistics.Numerics;
 
 namespace FedActors.Reports.Papers;
 

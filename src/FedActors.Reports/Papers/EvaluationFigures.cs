@@ -1,10 +1,10 @@
-using FedActors.Analyses.Models;
-using FedActors.Analyses.Numerics;
-using FedActors.Analyses.Scoring;
-using FedActors.Analyses.Training;
 using FedActors.Core.Results;
+using FedActors.Learning.Models;
+using FedActors.Learning.Training;
 using FedActors.Reports.Plots;
 using FedActors.Reports.Wording;
+using FedActors.Statistics.Evaluation;
+using FedActors.Statistics.Numerics;
 
 namespace FedActors.Reports.Papers;
 

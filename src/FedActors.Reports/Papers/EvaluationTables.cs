@@ -1,6 +1,6 @@
-using FedActors.Analyses.Scoring;
 using FedActors.Core.Results;
 using FedActors.Reports.Wording;
+using FedActors.Statistics.Evaluation;
 
 namespace FedActors.Reports.Papers;
 

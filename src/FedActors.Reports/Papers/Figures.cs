@@ -1,9 +1,9 @@
-using FedActors.Analyses.Formulas;
-using FedActors.Analyses.Numerics;
-using FedActors.Analyses.Regression;
 using FedActors.Core.Results;
 using FedActors.Reports.Plots;
 using FedActors.Reports.Wording;
+using FedActors.Statistics.Numerics;
+using FedActors.Statistics.Regression;
+using FedActors.Tables.Formulas;
 
 namespace FedActors.Reports.Papers;
 

@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
-using FedActors.Analyses.Survival;
 using FedActors.Core.Results;
+using FedActors.Statistics.Survival;
 
 namespace FedActors.Reports.Papers;
 

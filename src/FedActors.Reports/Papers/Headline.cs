@@ -1,10 +1,10 @@
-using FedActors.Analyses.Describe;
-using FedActors.Analyses.Formulas;
-using FedActors.Analyses.Scoring;
-using FedActors.Analyses.Survival;
-using FedActors.Analyses.Tables;
 using FedActors.Core.Results;
 using FedActors.Reports.Wording;
+using FedActors.Statistics.Describe;
+using FedActors.Statistics.Evaluation;
+using FedActors.Statistics.Survival;
+using FedActors.Tables.Formulas;
+using FedActors.Tables.Patients;
 
 namespace FedActors.Reports.Papers;
 

@@ -1,18 +1,17 @@
 using System.Collections.Immutable;
-using FedActors.Analyses.Describe;
-using FedActors.Analyses.Effects;
-using FedActors.Analyses.Fits;
-using FedActors.Analyses.Formulas;
-using FedActors.Analyses.Imputation;
-using FedActors.Analyses.Models;
-using FedActors.Analyses.NoisySums;
-using FedActors.Analyses.Numerics;
-using FedActors.Analyses.Regression;
-using FedActors.Analyses.Scoring;
-using FedActors.Analyses.Survival;
 using FedActors.Core.Results;
 using FedActors.Reports.TableOne;
 using FedActors.Reports.Wording;
+using FedActors.Statistics.Describe;
+using FedActors.Statistics.Effects;
+using FedActors.Statistics.Evaluation;
+using FedActors.Statistics.Fits;
+using FedActors.Statistics.Imputation;
+using FedActors.Statistics.NoisySums;
+using FedActors.Statistics.Numerics;
+using FedActors.Statistics.Regression;
+using FedActors.Statistics.Survival;
+using FedActors.Tables.Formulas;
 
 namespace FedActors.Reports.Papers;
 

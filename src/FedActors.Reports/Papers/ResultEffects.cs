@@ -1,8 +1,8 @@
 using System.Collections.Immutable;
-using FedActors.Analyses.Effects;
-using FedActors.Analyses.Formulas;
 using FedActors.Core.Results;
 using FedActors.Reports.Wording;
+using FedActors.Statistics.Effects;
+using FedActors.Tables.Formulas;
 
 namespace FedActors.Reports.Papers;
 

@@ -1,4 +1,4 @@
-using FedActors.Analyses.Numerics;
+using FedActors.Statistics.Numerics;
 
 namespace FedActors.Reports.Plots;
 

@@ -1,6 +1,6 @@
-using FedActors.Analyses.Inputs;
 using FedActors.Core.Results;
 using FedActors.Reports.Wording;
+using FedActors.Tables.Inputs;
 
 namespace FedActors.Reports.Sections;
 

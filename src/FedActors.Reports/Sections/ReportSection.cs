@@ -1,10 +1,10 @@
-using FedActors.Analyses.Inputs;
-using FedActors.Analyses.Models;
-using FedActors.Analyses.Scoring;
 using FedActors.Core.Results;
+using FedActors.Learning.Models;
 using FedActors.Reports.Comparisons;
 using FedActors.Reports.Plots;
 using FedActors.Reports.Wording;
+using FedActors.Statistics.Evaluation;
+using FedActors.Tables.Inputs;
 using Microsoft.AspNetCore.Components;
 
 namespace FedActors.Reports.Sections;

@@ -1,9 +1,9 @@
 using System.Collections.Immutable;
-using FedActors.Analyses.Models;
-using FedActors.Analyses.Tables;
-using FedActors.Analyses.Training;
 using FedActors.Core.Results;
+using FedActors.Learning.Models;
+using FedActors.Learning.Training;
 using FedActors.Reports.Comparisons;
+using FedActors.Tables.Patients;
 
 namespace FedActors.Reports.Sections;
 

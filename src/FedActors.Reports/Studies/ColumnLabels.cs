@@ -1,6 +1,6 @@
-using FedActors.Analyses.Formulas;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Studies;
+using FedActors.Tables.Formulas;
 
 namespace FedActors.Reports.Studies;
 

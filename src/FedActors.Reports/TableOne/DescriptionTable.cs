@@ -1,6 +1,6 @@
-using FedActors.Analyses.Describe;
 using FedActors.Core.Results;
 using FedActors.Reports.Wording;
+using FedActors.Statistics.Describe;
 
 namespace FedActors.Reports.TableOne;
 

@@ -1,8 +1,8 @@
 using System.Globalization;
-using FedActors.Analyses.Groups;
-using FedActors.Analyses.Inputs;
-using FedActors.Analyses.Tables;
 using FedActors.Reports.Wording;
+using FedActors.Tables.Groups;
+using FedActors.Tables.Inputs;
+using FedActors.Tables.Patients;
 
 namespace FedActors.Reports.TableOne;
 

@@ -1,7 +1,7 @@
-using FedActors.Analyses.Describe;
-using FedActors.Analyses.Numerics;
 using FedActors.Core.Results;
 using FedActors.Reports.Wording;
+using FedActors.Statistics.Describe;
+using FedActors.Statistics.Numerics;
 
 namespace FedActors.Reports.TableOne;
 

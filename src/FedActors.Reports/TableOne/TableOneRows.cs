@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
-using FedActors.Analyses.Describe;
 using FedActors.Core.Results;
 using FedActors.Reports.Wording;
+using FedActors.Statistics.Describe;
 
 namespace FedActors.Reports.TableOne;
 

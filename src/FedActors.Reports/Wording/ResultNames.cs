@@ -1,6 +1,6 @@
 using System.Text.RegularExpressions;
-using FedActors.Analyses.Formulas;
 using FedActors.Core.Results;
+using FedActors.Tables.Formulas;
 
 namespace FedActors.Reports.Wording;
 

@@ -1,9 +1,8 @@
 using System.Globalization;
-using FedActors.Analyses.Models;
-using FedActors.Analyses.Numerics;
-using FedActors.Analyses.Scoring;
 using FedActors.Core.Results;
 using FedActors.Protocol.Numerics;
+using FedActors.Statistics.Evaluation;
+using FedActors.Statistics.Numerics;
 
 namespace FedActors.Reports.Wording;
 

@@ -1,11 +1,12 @@
 using System.Collections.Immutable;
 using System.Numerics.Tensors;
-using FedActors.Analyses.Models;
-using FedActors.Analyses.Tables;
-using FedActors.Analyses.Training;
+using FedActors.Learning.Models;
+using FedActors.Learning.Trainers;
+using FedActors.Learning.Training;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Reports.Comparisons;
+using FedActors.Tables.Patients;
 
 namespace FedActors.Simulation.Comparisons;
 

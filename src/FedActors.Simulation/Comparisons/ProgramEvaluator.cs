@@ -1,11 +1,13 @@
 using System.Collections.Immutable;
-using FedActors.Analyses.Models;
-using FedActors.Analyses.Tables;
 using FedActors.Core.VectorCodes;
 using FedActors.Data.Programs;
+using FedActors.Learning.Models;
+using FedActors.Learning.Trainers;
 using FedActors.Protocol.Faults;
 using FedActors.Reports.Comparisons;
 using FedActors.Simulation.Patients;
+using FedActors.Statistics.Evaluation;
+using FedActors.Tables.Patients;
 
 namespace FedActors.Simulation.Comparisons;
 

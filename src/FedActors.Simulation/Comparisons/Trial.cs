@@ -1,7 +1,8 @@
 using System.Collections.Immutable;
-using FedActors.Analyses.Models;
-using FedActors.Analyses.Tables;
+using FedActors.Learning.Models;
+using FedActors.Learning.Trainers;
 using FedActors.Reports.Comparisons;
+using FedActors.Statistics.Evaluation;
 
 namespace FedActors.Simulation.Comparisons;
 

@@ -1,10 +1,10 @@
 using System.Text.Json;
-using FedActors.Analyses.Inputs;
-using FedActors.Analyses.Scoring;
-using FedActors.Analyses.Tables;
-using FedActors.Analyses.Training;
 using FedActors.Core.Results;
 using FedActors.Core.Steps;
+using FedActors.Learning.Training;
+using FedActors.Statistics.Evaluation;
+using FedActors.Tables.Inputs;
+using FedActors.Tables.Patients;
 
 namespace FedActors.Simulation.Federation;
 

@@ -1,13 +1,14 @@
 using System.Collections.Immutable;
-using FedActors.Analyses.Export;
-using FedActors.Analyses.Groups;
-using FedActors.Analyses.Models;
-using FedActors.Analyses.Tables;
 using FedActors.Data.Faults;
 using FedActors.Data.Queries;
+using FedActors.Learning.Export;
+using FedActors.Learning.Models;
 using FedActors.Protocol.Faults;
 using FedActors.Reports;
 using FedActors.Reports.Comparisons;
+using FedActors.Statistics.Evaluation;
+using FedActors.Tables.Groups;
+using FedActors.Tables.Patients;
 
 namespace FedActors.Simulation.Images;
 

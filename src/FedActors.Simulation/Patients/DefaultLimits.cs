@@ -1,7 +1,7 @@
-using FedActors.Analyses.Faults;
 using FedActors.Core.Studies;
 using FedActors.Hospital.Policy;
 using FedActors.Protocol.Faults;
+using FedActors.Tables.Faults;
 
 namespace FedActors.Simulation.Patients;
 

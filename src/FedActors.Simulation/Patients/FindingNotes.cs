@@ -1,7 +1,7 @@
 using System.Collections.Concurrent;
-using FedActors.Analyses.Questions;
-using FedActors.Analyses.Tables;
-using FedActors.Analyses.Trainers;
+using FedActors.Learning.Trainers;
+using FedActors.Tables.Patients;
+using FedActors.Tables.Questions;
 
 namespace FedActors.Simulation.Patients;
 

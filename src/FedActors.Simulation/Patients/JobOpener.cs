@@ -1,9 +1,3 @@
-using FedActors.Analyses;
-using FedActors.Analyses.Export;
-using FedActors.Analyses.Formulas;
-using FedActors.Analyses.Inputs;
-using FedActors.Analyses.Tables;
-using FedActors.Analyses.Training;
 using FedActors.Client.JobFiles;
 using FedActors.Client.Results;
 using FedActors.Core.Privacy;
@@ -13,8 +7,14 @@ using FedActors.Core.VectorCodes;
 using FedActors.Data;
 using FedActors.Data.Programs;
 using FedActors.Data.Queries;
+using FedActors.Learning;
+using FedActors.Learning.Export;
+using FedActors.Learning.Training;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Studies;
+using FedActors.Tables.Formulas;
+using FedActors.Tables.Inputs;
+using FedActors.Tables.Patients;
 
 namespace FedActors.Simulation.Patients;
 

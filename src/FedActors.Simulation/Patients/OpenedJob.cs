@@ -1,6 +1,4 @@
 using System.Collections.Immutable;
-using FedActors.Analyses.Tables;
-using FedActors.Analyses.Trainers;
 using FedActors.Client.JobFiles;
 using FedActors.Core.Settings;
 using FedActors.Core.Steps;
@@ -8,11 +6,13 @@ using FedActors.Core.Studies;
 using FedActors.Core.VectorCodes;
 using FedActors.Data.Programs;
 using FedActors.Data.Queries;
+using FedActors.Learning.Trainers;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.SecureSum;
 using FedActors.Protocol.Studies;
 using FedActors.Simulation.Federation;
+using FedActors.Tables.Patients;
 
 namespace FedActors.Simulation.Patients;
 

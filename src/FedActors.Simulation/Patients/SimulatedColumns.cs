@@ -1,18 +1,18 @@
 using System.Collections.Immutable;
-using FedActors.Analyses;
-using FedActors.Analyses.Faults;
-using FedActors.Analyses.Formulas;
-using FedActors.Analyses.Inputs;
-using FedActors.Analyses.Tables;
 using FedActors.Client.JobFiles;
 using FedActors.Core.Dictionaries;
 using FedActors.Core.Settings;
 using FedActors.Data.Drafting;
 using FedActors.Data.Faults;
 using FedActors.Data.Queries;
+using FedActors.Learning;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Numerics;
 using FedActors.Protocol.Studies;
+using FedActors.Tables.Faults;
+using FedActors.Tables.Formulas;
+using FedActors.Tables.Inputs;
+using FedActors.Tables.Patients;
 
 namespace FedActors.Simulation.Patients;
 

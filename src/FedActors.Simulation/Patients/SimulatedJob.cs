@@ -1,15 +1,15 @@
 using System.Collections.Immutable;
-using FedActors.Analyses.Groups;
-using FedActors.Analyses.Tables;
-using FedActors.Analyses.Trainers;
-using FedActors.Analyses.Training;
 using FedActors.Client.JobFiles;
 using FedActors.Core.Steps;
 using FedActors.Core.VectorCodes;
 using FedActors.Data.Programs;
 using FedActors.Data.Queries;
+using FedActors.Learning.Trainers;
+using FedActors.Learning.Training;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
+using FedActors.Tables.Groups;
+using FedActors.Tables.Patients;
 
 namespace FedActors.Simulation.Patients;
 

@@ -1,8 +1,9 @@
 using System.Runtime.CompilerServices;
-using FedActors.Analyses.Inputs;
-using FedActors.Analyses.Tables;
-using FedActors.Analyses.Training;
 using FedActors.Core.Steps;
+using FedActors.Learning.Trainers;
+using FedActors.Learning.Training;
+using FedActors.Tables.Inputs;
+using FedActors.Tables.Patients;
 
 namespace FedActors.Simulation.Patients;
 

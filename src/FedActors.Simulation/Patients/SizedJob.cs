@@ -1,8 +1,8 @@
-using FedActors.Analyses.Trainers;
-using FedActors.Analyses.Training;
 using FedActors.Core.Results;
 using FedActors.Core.Steps;
 using FedActors.Data.Faults;
+using FedActors.Learning.Trainers;
+using FedActors.Learning.Training;
 using FedActors.Protocol.Faults;
 
 namespace FedActors.Simulation.Patients;

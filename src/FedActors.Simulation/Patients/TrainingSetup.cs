@@ -1,14 +1,14 @@
 using System.Numerics;
-using FedActors.Analyses.Checks;
-using FedActors.Analyses.Faults;
-using FedActors.Analyses.Groups;
-using FedActors.Analyses.Inputs;
-using FedActors.Analyses.Tables;
-using FedActors.Analyses.Trainers;
-using FedActors.Analyses.Training;
 using FedActors.Core.Settings;
 using FedActors.Core.Steps;
+using FedActors.Learning.Trainers;
+using FedActors.Learning.Training;
 using FedActors.Protocol.Faults;
+using FedActors.Tables.Checks;
+using FedActors.Tables.Faults;
+using FedActors.Tables.Groups;
+using FedActors.Tables.Inputs;
+using FedActors.Tables.Patients;
 
 namespace FedActors.Simulation.Patients;
 

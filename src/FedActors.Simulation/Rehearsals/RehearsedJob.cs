@@ -1,15 +1,15 @@
 using System.Collections.Immutable;
 using System.Text.Json.Nodes;
-using FedActors.Analyses.Tables;
-using FedActors.Analyses.Trainers;
-using FedActors.Analyses.Training;
 using FedActors.Client.JobFiles;
 using FedActors.Core.Settings;
 using FedActors.Hospital.Policy;
+using FedActors.Learning.Trainers;
+using FedActors.Learning.Training;
 using FedActors.Protocol.Faults;
 using FedActors.Runtime.Hocon;
 using FedActors.Simulation.Faults;
 using FedActors.Simulation.Patients;
+using FedActors.Tables.Patients;
 
 namespace FedActors.Simulation.Rehearsals;
 

@@ -1,11 +1,9 @@
-using FedActors.Analyses.Export;
-using FedActors.Analyses.Inputs;
-using FedActors.Analyses.Models;
-using FedActors.Analyses.Scoring;
-using FedActors.Analyses.Tables;
-using FedActors.Analyses.Training;
 using FedActors.Client.Results;
 using FedActors.Core.Results;
+using FedActors.Learning.Export;
+using FedActors.Learning.Models;
+using FedActors.Learning.Trainers;
+using FedActors.Learning.Training;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Studies;
 using FedActors.Reports.Comparisons;
@@ -16,6 +14,9 @@ using FedActors.Simulation.Comparisons;
 using FedActors.Simulation.Federation;
 using FedActors.Simulation.Images;
 using FedActors.Simulation.Patients;
+using FedActors.Statistics.Evaluation;
+using FedActors.Tables.Inputs;
+using FedActors.Tables.Patients;
 
 namespace FedActors.Simulation.Runs;
 

@@ -1,9 +1,9 @@
 using System.Collections.Immutable;
-using FedActors.Analyses.Tables;
 using FedActors.Core.Results;
 using FedActors.Protocol.Faults;
 using FedActors.Reports.Comparisons;
 using FedActors.Reports.Wording;
+using FedActors.Tables.Patients;
 
 namespace FedActors.Simulation.Runs;
 

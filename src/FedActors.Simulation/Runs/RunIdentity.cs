@@ -1,11 +1,11 @@
 using System.Runtime.InteropServices;
 using System.Security.Cryptography;
 using System.Text;
-using FedActors.Analyses.Tables;
-using FedActors.Analyses.Training;
+using FedActors.Learning.Training;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Studies;
 using FedActors.Simulation.Patients;
+using FedActors.Tables.Patients;
 
 namespace FedActors.Simulation.Runs;
 

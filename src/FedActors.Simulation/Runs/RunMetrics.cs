@@ -1,19 +1,18 @@
 using System.Collections.Immutable;
-using FedActors.Analyses.Export;
-using FedActors.Analyses.Groups;
-using FedActors.Analyses.Inputs;
-using FedActors.Analyses.Models;
-using FedActors.Analyses.Scoring;
-using FedActors.Analyses.Tables;
-using FedActors.Analyses.Training;
 using FedActors.Core.Results;
 using FedActors.Core.Settings;
+using FedActors.Learning.Export;
+using FedActors.Learning.Trainers;
+using FedActors.Learning.Training;
 using FedActors.Protocol.Identity;
 using FedActors.Reports.Comparisons;
 using FedActors.Runtime.Hocon;
 using FedActors.Simulation.Comparisons;
 using FedActors.Simulation.Federation;
 using FedActors.Simulation.Patients;
+using FedActors.Statistics.Evaluation;
+using FedActors.Tables.Groups;
+using FedActors.Tables.Inputs;
 
 namespace FedActors.Simulation.Runs;
 

@@ -1,7 +1,7 @@
-using FedActors.Analyses.Scoring;
 using FedActors.Protocol.Numerics;
 using FedActors.Reports.Comparisons;
 using FedActors.Reports.Wording;
+using FedActors.Statistics.Evaluation;
 
 namespace FedActors.Simulation.Runs;
 

@@ -1,8 +1,7 @@
 using System.Collections.Immutable;
-using FedActors.Analyses.Models;
-using FedActors.Analyses.Scoring;
 using FedActors.Protocol.Faults;
 using FedActors.Reports.Comparisons;
+using FedActors.Statistics.Evaluation;
 using MathNet.Numerics.Distributions;
 
 namespace FedActors.Simulation.Sweeps;

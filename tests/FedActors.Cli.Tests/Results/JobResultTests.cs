@@ -1,9 +1,9 @@
 using System.Text.Json.Nodes;
-using FedActors.Analyses.Groups;
-using FedActors.Analyses.Scoring;
 using FedActors.Client.JobFiles;
 using FedActors.Core.Results;
 using FedActors.Hospital.Records;
+using FedActors.Statistics.Evaluation;
+using FedActors.Tables.Groups;
 
 namespace FedActors.Cli.Tests.Results;
 

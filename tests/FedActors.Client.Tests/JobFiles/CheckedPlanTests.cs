@@ -1,7 +1,7 @@
-using FedActors.Analyses.Training;
 using FedActors.Client.JobFiles;
 using FedActors.Core.Steps;
 using FedActors.Core.VectorCodes;
+using FedActors.Learning.Training;
 using FedActors.Protocol.Faults;
 
 namespace FedActors.Client.Tests.JobFiles;

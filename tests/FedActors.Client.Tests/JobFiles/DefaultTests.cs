@@ -1,8 +1,8 @@
 using System.Collections;
 using System.Globalization;
-using FedActors.Analyses;
 using FedActors.Client.JobFiles;
 using FedActors.Core.Settings;
+using FedActors.Learning;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Settings;
 

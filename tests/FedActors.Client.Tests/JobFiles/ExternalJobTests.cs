@@ -1,12 +1,12 @@
-using FedActors.Analyses.Export;
-using FedActors.Analyses.Inputs;
-using FedActors.Analyses.Models;
-using FedActors.Analyses.Trainers;
-using FedActors.Analyses.Training;
 using FedActors.Client.JobFiles;
 using FedActors.Core.Settings;
 using FedActors.Core.VectorCodes;
+using FedActors.Learning.Export;
+using FedActors.Learning.Models;
+using FedActors.Learning.Trainers;
+using FedActors.Learning.Training;
 using FedActors.Protocol.Faults;
+using FedActors.Tables.Inputs;
 
 namespace FedActors.Client.Tests.JobFiles;
 

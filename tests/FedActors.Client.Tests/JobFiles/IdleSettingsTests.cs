@@ -1,6 +1,6 @@
 using System.Text.Json.Nodes;
-using FedActors.Analyses.Training;
 using FedActors.Client.JobFiles;
+using FedActors.Learning.Training;
 using FedActors.Protocol.Faults;
 using FedActors.Runtime.Hocon;
 

@@ -1,12 +1,12 @@
 using System.Collections.Immutable;
-using FedActors.Analyses.Algorithms;
-using FedActors.Analyses.Inputs;
-using FedActors.Analyses.Models;
-using FedActors.Analyses.Numerics;
-using FedActors.Analyses.Training;
 using FedActors.Client.JobFiles;
 using FedActors.Core.Settings;
+using FedActors.Learning.Algorithms;
+using FedActors.Learning.Models;
+using FedActors.Learning.Numerics;
+using FedActors.Learning.Training;
 using FedActors.Protocol.Faults;
+using FedActors.Tables.Inputs;
 
 namespace FedActors.Client.Tests.JobFiles;
 

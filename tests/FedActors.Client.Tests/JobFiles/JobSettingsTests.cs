@@ -1,9 +1,9 @@
-using FedActors.Analyses;
-using FedActors.Analyses.Inputs;
 using FedActors.Core.Settings;
+using FedActors.Learning;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Settings;
 using FedActors.Protocol.Studies;
+using FedActors.Tables.Inputs;
 
 namespace FedActors.Client.Tests.JobFiles;
 

@@ -1,10 +1,10 @@
 using System.Collections.Immutable;
 using System.Text.Json;
-using FedActors.Analyses.Inputs;
-using FedActors.Analyses.Models;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Settings;
 using FedActors.Protocol.Studies;
+using FedActors.Statistics.Evaluation;
+using FedActors.Tables.Inputs;
 
 namespace FedActors.Client.Tests.JobFiles;
 

@@ -1,13 +1,13 @@
 using System.Collections;
 using System.Collections.Immutable;
 using System.Reflection;
-using FedActors.Analyses;
-using FedActors.Analyses.Inputs;
 using FedActors.Core.Settings;
 using FedActors.Core.Steps;
+using FedActors.Learning;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Settings;
 using FedActors.Protocol.Studies;
+using FedActors.Tables.Inputs;
 
 namespace FedActors.Client.Tests.JobFiles;
 

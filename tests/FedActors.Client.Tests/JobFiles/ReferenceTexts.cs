@@ -1,6 +1,6 @@
-using FedActors.Analyses.Models;
-using FedActors.Analyses.Validation;
 using FedActors.Core.Settings;
+using FedActors.Learning.Models;
+using FedActors.Learning.Validation;
 
 namespace FedActors.Client.Tests.JobFiles;
 

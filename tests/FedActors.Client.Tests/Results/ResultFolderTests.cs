@@ -2,12 +2,12 @@ using System.Buffers.Binary;
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
-using FedActors.Analyses.Describe;
-using FedActors.Analyses.Export;
 using FedActors.Client.Results;
 using FedActors.Core.Results;
+using FedActors.Learning.Export;
 using FedActors.Protocol.Faults;
 using FedActors.Reports.Comparisons;
+using FedActors.Statistics.Describe;
 
 namespace FedActors.Client.Tests.Results;
 

@@ -1,16 +1,16 @@
 using System.IO.Compression;
-using FedActors.Analyses;
-using FedActors.Analyses.Inputs;
-using FedActors.Analyses.Questions;
-using FedActors.Analyses.Trainers;
 using FedActors.Core.Dictionaries;
 using FedActors.Core.Privacy;
 using FedActors.Core.Settings;
 using FedActors.Data.Faults;
 using FedActors.Data.Programs;
+using FedActors.Learning;
+using FedActors.Learning.Trainers;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Studies;
+using FedActors.Tables.Inputs;
+using FedActors.Tables.Questions;
 
 namespace FedActors.Data.Tests.Programs;
 

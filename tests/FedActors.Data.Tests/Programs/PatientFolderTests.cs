@@ -1,14 +1,14 @@
 using System.IO.Compression;
-using FedActors.Analyses.Faults;
-using FedActors.Analyses.Inputs;
-using FedActors.Analyses.Models;
-using FedActors.Analyses.Tables;
 using FedActors.Core.Dictionaries;
 using FedActors.Data.Drafting;
 using FedActors.Data.Programs;
 using FedActors.Data.Queries;
+using FedActors.Learning.Models;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Studies;
+using FedActors.Tables.Faults;
+using FedActors.Tables.Inputs;
+using FedActors.Tables.Patients;
 
 namespace FedActors.Data.Tests.Programs;
 

@@ -1,11 +1,11 @@
 using System.Runtime.InteropServices;
-using FedActors.Analyses.Inputs;
-using FedActors.Analyses.Tables;
-using FedActors.Analyses.Trainers;
 using FedActors.Data.Faults;
 using FedActors.Data.Programs;
+using FedActors.Learning.Trainers;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
+using FedActors.Tables.Inputs;
+using FedActors.Tables.Patients;
 using Microsoft.Extensions.Time.Testing;
 
 namespace FedActors.Data.Tests.Programs;

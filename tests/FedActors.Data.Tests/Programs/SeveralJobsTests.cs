@@ -1,15 +1,15 @@
 using System.Diagnostics;
 using System.Runtime.InteropServices;
-using FedActors.Analyses;
-using FedActors.Analyses.Inputs;
-using FedActors.Analyses.Questions;
-using FedActors.Analyses.Trainers;
 using FedActors.Core.Dictionaries;
 using FedActors.Core.Steps;
 using FedActors.Data.Processes;
 using FedActors.Data.Programs;
+using FedActors.Learning;
+using FedActors.Learning.Trainers;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Studies;
+using FedActors.Tables.Inputs;
+using FedActors.Tables.Questions;
 using Microsoft.Extensions.Time.Testing;
 
 namespace FedActors.Data.Tests.Programs;

@@ -1,9 +1,9 @@
-using FedActors.Analyses.Tables;
 using FedActors.Core.Dictionaries;
 using FedActors.Data.Faults;
 using FedActors.Data.Queries;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Studies;
+using FedActors.Tables.Patients;
 
 namespace FedActors.Data.Tests.Queries;
 

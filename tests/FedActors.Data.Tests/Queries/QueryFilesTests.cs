@@ -2,12 +2,12 @@ using System.Collections.Immutable;
 using System.IO.Compression;
 using System.Text;
 using DuckDB.NET.Data;
-using FedActors.Analyses.Faults;
-using FedActors.Analyses.Tables;
 using FedActors.Data.Faults;
 using FedActors.Data.Queries;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
+using FedActors.Tables.Faults;
+using FedActors.Tables.Patients;
 
 namespace FedActors.Data.Tests.Queries;
 

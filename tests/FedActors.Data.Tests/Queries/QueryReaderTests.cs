@@ -1,8 +1,8 @@
 using System.Text.RegularExpressions;
-using FedActors.Analyses.Faults;
-using FedActors.Analyses.Tables;
 using FedActors.Data.Queries;
 using FedActors.Protocol.Faults;
+using FedActors.Tables.Faults;
+using FedActors.Tables.Patients;
 
 namespace FedActors.Data.Tests.Queries;
 

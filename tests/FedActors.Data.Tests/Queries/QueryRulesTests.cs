@@ -1,11 +1,11 @@
-using FedActors.Analyses.Groups;
-using FedActors.Analyses.Inputs;
-using FedActors.Analyses.Tables;
-using FedActors.Analyses.Trainers;
 using FedActors.Data.Faults;
 using FedActors.Data.Queries;
+using FedActors.Learning.Trainers;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Studies;
+using FedActors.Tables.Groups;
+using FedActors.Tables.Inputs;
+using FedActors.Tables.Patients;
 
 namespace FedActors.Data.Tests.Queries;
 

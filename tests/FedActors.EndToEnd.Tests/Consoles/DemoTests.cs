@@ -1,7 +1,7 @@
 using System.Diagnostics;
 using System.IO.Compression;
-using FedActors.Analyses.Scoring;
 using FedActors.Core.Results;
+using FedActors.Statistics.Evaluation;
 using Microsoft.Playwright;
 
 namespace FedActors.EndToEnd.Tests.Consoles;

@@ -1,8 +1,8 @@
-using FedActors.Analyses.Export;
-using FedActors.Analyses.Inputs;
-using FedActors.Analyses.Models;
-using FedActors.Analyses.Scoring;
 using FedActors.Core.Results;
+using FedActors.Learning.Export;
+using FedActors.Learning.Models;
+using FedActors.Statistics.Evaluation;
+using FedActors.Tables.Inputs;
 using FedActors.TestKit.Reference;
 
 namespace FedActors.EndToEnd.Tests.Rehearsals;

@@ -4,12 +4,12 @@ using System.Net;
 using System.Net.Sockets;
 using System.Runtime.InteropServices;
 using System.Text.Json.Nodes;
-using FedActors.Analyses.Export;
-using FedActors.Analyses.Inputs;
-using FedActors.Analyses.Models;
 using FedActors.Core.VectorCodes;
 using FedActors.Hospital.Records;
+using FedActors.Learning.Export;
+using FedActors.Learning.Models;
 using FedActors.Simulation.Rehearsals;
+using FedActors.Tables.Inputs;
 
 namespace FedActors.EndToEnd.Tests.Rehearsals;
 

@@ -1,10 +1,10 @@
-using FedActors.Analyses.Trainers;
-using FedActors.Analyses.Training;
 using FedActors.Client.Faults;
 using FedActors.Client.JobFiles;
 using FedActors.Core.Settings;
 using FedActors.Data.Faults;
 using FedActors.Data.Queries;
+using FedActors.Learning.Trainers;
+using FedActors.Learning.Training;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Studies;

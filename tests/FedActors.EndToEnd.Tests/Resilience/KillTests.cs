@@ -1,11 +1,11 @@
 using System.Runtime.InteropServices;
 using System.Runtime.Versioning;
-using FedActors.Analyses.Export;
-using FedActors.Analyses.Inputs;
-using FedActors.Analyses.Models;
 using FedActors.Core.VectorCodes;
 using FedActors.Hospital.Records;
 using FedActors.Hospital.Releases;
+using FedActors.Learning.Export;
+using FedActors.Learning.Models;
+using FedActors.Tables.Inputs;
 
 namespace FedActors.EndToEnd.Tests.Resilience;
 

@@ -1,6 +1,3 @@
-using FedActors.Analyses.Models;
-using FedActors.Analyses.Trainers;
-using FedActors.Analyses.Training;
 using FedActors.Core.Faults;
 using FedActors.Core.Privacy;
 using FedActors.Core.Settings;
@@ -9,8 +6,11 @@ using FedActors.Core.VectorCodes;
 using FedActors.Hospital.Agent;
 using FedActors.Hospital.Records;
 using FedActors.Hospital.Sessions;
+using FedActors.Learning.Trainers;
+using FedActors.Learning.Training;
 using FedActors.Protocol.Machines;
 using FedActors.Protocol.Numerics;
+using FedActors.Statistics.Evaluation;
 
 namespace FedActors.Hospital.Tests.Agent;
 

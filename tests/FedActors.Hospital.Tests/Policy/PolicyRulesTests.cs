@@ -1,6 +1,3 @@
-using FedActors.Analyses.Algorithms;
-using FedActors.Analyses.Models;
-using FedActors.Analyses.Training;
 using FedActors.Core.Faults;
 using FedActors.Core.Privacy;
 using FedActors.Core.Settings;
@@ -9,6 +6,9 @@ using FedActors.Hospital.Agent;
 using FedActors.Hospital.Faults;
 using FedActors.Hospital.Policy;
 using FedActors.Hospital.Sessions;
+using FedActors.Learning.Algorithms;
+using FedActors.Learning.Models;
+using FedActors.Learning.Training;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Messages;
 using FedActors.Protocol.Numerics;

@@ -121,7 +121,7 @@ public sealed class HospitalPatientsTests
     // The rows that the hospital trains on.
     private static HashSet<string> Trained(HospitalNode plan)
     {
-        Analyses.Tables.Records? trained = null;
+        FedActors.Tables.Patients.Records? trained = null;
         HospitalPatients.Load(plan, (datasets, programs, key, snapshots) =>
         {
             var rows = DatasetRows.Read(datasets[0].Source, datasets[0].ReadDictionary());

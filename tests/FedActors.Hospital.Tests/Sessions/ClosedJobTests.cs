@@ -1,6 +1,6 @@
 using System.Numerics;
-using FedActors.Analyses.Trainers;
 using FedActors.Hospital.Sessions;
+using FedActors.Learning.Trainers;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Messages;

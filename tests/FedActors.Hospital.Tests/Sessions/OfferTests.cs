@@ -1,12 +1,12 @@
-using FedActors.Analyses.Models;
-using FedActors.Analyses.Tables;
-using FedActors.Analyses.Trainers;
 using FedActors.Core.Settings;
+using FedActors.Learning.Models;
+using FedActors.Learning.Trainers;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Keys;
 using FedActors.Protocol.Machines;
 using FedActors.Protocol.Messages;
+using FedActors.Tables.Patients;
 using static FedActors.Protocol.Messages.RoundProtocol;
 
 namespace FedActors.Hospital.Tests.Sessions;

@@ -1,9 +1,9 @@
-using FedActors.Analyses;
-using FedActors.Analyses.Training;
 using FedActors.Client.JobFiles;
 using FedActors.Core.Steps;
 using FedActors.Core.Studies;
 using FedActors.Hospital.Policy;
+using FedActors.Learning;
+using FedActors.Learning.Training;
 using FedActors.Protocol.Faults;
 
 namespace FedActors.Node.Tests.Configuration;

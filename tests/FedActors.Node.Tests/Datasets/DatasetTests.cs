@@ -1,15 +1,15 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
-using FedActors.Analyses;
-using FedActors.Analyses.Questions;
-using FedActors.Analyses.Trainers;
 using FedActors.Client.JobFiles;
 using FedActors.Core.Steps;
 using FedActors.Data;
 using FedActors.Hospital.Records;
 using FedActors.Hospital.Setup;
+using FedActors.Learning;
+using FedActors.Learning.Trainers;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
+using FedActors.Tables.Questions;
 
 namespace FedActors.Node.Tests.Datasets;
 

@@ -1,8 +1,8 @@
 using System.Runtime.Versioning;
-using FedActors.Analyses.Tables;
 using FedActors.Data.Faults;
 using FedActors.Data.Queries;
 using FedActors.Protocol.Faults;
+using FedActors.Tables.Patients;
 
 namespace FedActors.Node.Tests.Datasets;
 

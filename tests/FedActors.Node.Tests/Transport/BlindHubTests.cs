@@ -1,7 +1,6 @@
 using System.Collections.Concurrent;
 using System.Text;
 using Akka.Actor;
-using FedActors.Analyses;
 using FedActors.Core.Results;
 using FedActors.Core.Steps;
 using FedActors.Core.VectorCodes;
@@ -9,6 +8,7 @@ using FedActors.Hospital.Records;
 using FedActors.Hospital.Releases;
 using FedActors.Hospital.Sessions;
 using FedActors.Hub.Scheduling;
+using FedActors.Learning;
 using FedActors.Node.Hosting;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Messages;

@@ -1,13 +1,13 @@
 using System.Collections.Concurrent;
 using System.Collections.Immutable;
 using Akka.Actor;
-using FedActors.Analyses.Models;
 using FedActors.Hospital.Agent;
 using FedActors.Hospital.Connection;
 using FedActors.Hospital.Sessions;
 using FedActors.Hub.Adding;
 using FedActors.Hub.Gateway;
 using FedActors.Hub.Jobs;
+using FedActors.Learning.Models;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Numerics;
 using FedActors.Simulation.Federation;

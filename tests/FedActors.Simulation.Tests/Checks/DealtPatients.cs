@@ -1,13 +1,13 @@
 using System.Collections.Concurrent;
-using FedActors.Analyses;
-using FedActors.Analyses.Formulas;
-using FedActors.Analyses.Questions;
-using FedActors.Analyses.Tables;
-using FedActors.Analyses.Trainers;
 using FedActors.Core.Results;
 using FedActors.Core.Steps;
+using FedActors.Learning;
+using FedActors.Learning.Trainers;
 using FedActors.Protocol.Studies;
 using FedActors.Simulation.Patients;
+using FedActors.Tables.Formulas;
+using FedActors.Tables.Patients;
+using FedActors.Tables.Questions;
 
 namespace FedActors.Simulation.Tests.Checks;
 

@@ -1,6 +1,6 @@
-using FedActors.Analyses.Tables;
 using FedActors.Client.JobFiles;
 using FedActors.Core.Results;
+using FedActors.Tables.Patients;
 
 namespace FedActors.Simulation.Tests.Checks;
 

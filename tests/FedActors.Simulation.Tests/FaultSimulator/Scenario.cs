@@ -1,13 +1,13 @@
 using System.Collections.Immutable;
-using FedActors.Analyses;
-using FedActors.Analyses.Groups;
-using FedActors.Analyses.Training;
 using FedActors.Client.JobFiles;
 using FedActors.Core.Settings;
 using FedActors.Core.Steps;
+using FedActors.Learning;
+using FedActors.Learning.Training;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.SecureSum;
 using FedActors.Protocol.Studies;
+using FedActors.Tables.Groups;
 
 namespace FedActors.Simulation.Tests.FaultSimulator;
 

@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using System.Text.RegularExpressions;
-using FedActors.Analyses.Families;
-using FedActors.Analyses.Formulas;
+using FedActors.Statistics.Families;
+using FedActors.Tables.Formulas;
 
 namespace FedActors.Simulation.Tests.Neighbours;
 
@@ -95,7 +95,7 @@ internal sealed partial class FuzzCoverage
 
     private static IEnumerable<string> ListTexts(string file)
     {
-        var lines = File.ReadLines(Path.Combine(Checkout.Root, "src", "FedActors.Analyses", "Formulas", $"{file}.cs"));
+        var lines = File.ReadLines(Path.Combine(Checkout.Root, "src", "FedActors.Tables", "Formulas", $"{file}.cs"));
         var code = lines.Where(line => !line.TrimStart().StartsWith("//", StringComparison.Ordinal));
         return code.SelectMany(line => ShortText().Matches(line)).Select(match => match.Groups["text"].Value);
     }

@@ -1,7 +1,7 @@
-using FedActors.Analyses.Export;
-using FedActors.Analyses.Inputs;
-using FedActors.Analyses.Models;
 using FedActors.Data.Programs;
+using FedActors.Learning.Export;
+using FedActors.Learning.Models;
+using FedActors.Tables.Inputs;
 
 namespace FedActors.Simulation.Tests.Neighbours;
 

@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
-using FedActors.Analyses;
 using FedActors.Data.Programs;
+using FedActors.Learning;
 
 namespace FedActors.Simulation.Tests.Neighbours;
 

@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
-using FedActors.Analyses;
 using FedActors.Core.Settings;
+using FedActors.Learning;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Settings;
 

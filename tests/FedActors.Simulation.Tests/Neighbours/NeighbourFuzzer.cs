@@ -1,7 +1,7 @@
-using FedActors.Analyses.Models;
-using FedActors.Analyses.Validation;
 using FedActors.Client.JobFiles;
 using FedActors.Core.Settings;
+using FedActors.Learning.Models;
+using FedActors.Learning.Validation;
 using FedActors.Protocol.Faults;
 
 namespace FedActors.Simulation.Tests.Neighbours;

@@ -1,18 +1,18 @@
 using System.Collections.Immutable;
-using FedActors.Analyses;
-using FedActors.Analyses.Export;
-using FedActors.Analyses.Regression;
-using FedActors.Analyses.Trainers;
 using FedActors.Core.Results;
 using FedActors.Core.Settings;
 using FedActors.Core.Steps;
 using FedActors.Core.VectorCodes;
 using FedActors.Hospital.Agent;
+using FedActors.Learning;
+using FedActors.Learning.Export;
+using FedActors.Learning.Trainers;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.SecureSum;
 using FedActors.Protocol.Studies;
 using FedActors.Simulation.Federation;
+using FedActors.Statistics.Regression;
 
 namespace FedActors.Simulation.Tests.Neighbours;
 

@@ -1,10 +1,10 @@
 using System.Numerics.Tensors;
 using System.Runtime.InteropServices;
-using FedActors.Analyses.Training;
 using FedActors.Core.Noise;
 using FedActors.Core.Steps;
 using FedActors.Core.VectorCodes;
 using FedActors.Hospital.Agent;
+using FedActors.Learning.Training;
 
 namespace FedActors.Simulation.Tests.Neighbours;
 

@@ -1,11 +1,11 @@
 using System.Collections.Immutable;
-using FedActors.Analyses.Tables;
 using FedActors.Core.Dictionaries;
 using FedActors.Core.Privacy;
 using FedActors.Core.Settings;
 using FedActors.Data;
 using FedActors.Data.Queries;
 using FedActors.Protocol.Studies;
+using FedActors.Tables.Patients;
 
 namespace FedActors.Simulation.Tests.Neighbours;
 

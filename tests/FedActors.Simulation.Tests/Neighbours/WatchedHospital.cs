@@ -1,8 +1,4 @@
 using System.Text.Json;
-using FedActors.Analyses;
-using FedActors.Analyses.Questions;
-using FedActors.Analyses.Trainers;
-using FedActors.Analyses.Training;
 using FedActors.Core.Privacy;
 using FedActors.Core.Steps;
 using FedActors.Data;
@@ -10,8 +6,12 @@ using FedActors.Data.Programs;
 using FedActors.Hospital.Agent;
 using FedActors.Hospital.Records;
 using FedActors.Hospital.Sessions;
+using FedActors.Learning;
+using FedActors.Learning.Trainers;
+using FedActors.Learning.Training;
 using FedActors.Protocol.Identity;
 using FedActors.Simulation.Federation;
+using FedActors.Tables.Questions;
 using Microsoft.Extensions.Time.Testing;
 
 namespace FedActors.Simulation.Tests.Neighbours;

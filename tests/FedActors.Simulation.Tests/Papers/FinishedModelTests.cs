@@ -1,7 +1,7 @@
-using FedActors.Analyses.Faults;
-using FedActors.Analyses.Scoring;
 using FedActors.Core.Results;
 using FedActors.Protocol.Faults;
+using FedActors.Statistics.Evaluation;
+using FedActors.Tables.Faults;
 
 namespace FedActors.Simulation.Tests.Papers;
 

@@ -1,6 +1,6 @@
-using FedActors.Analyses.Families;
-using FedActors.Analyses.Fits;
-using FedActors.Analyses.Numerics;
+using FedActors.Statistics.Families;
+using FedActors.Statistics.Fits;
+using FedActors.Tables.Numerics;
 
 namespace FedActors.Simulation.Tests.Papers;
 

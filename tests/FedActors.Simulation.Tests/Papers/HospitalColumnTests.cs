@@ -1,6 +1,6 @@
-using FedActors.Analyses.Fits;
 using FedActors.Core.Faults;
 using FedActors.Protocol.Faults;
+using FedActors.Statistics.Fits;
 
 namespace FedActors.Simulation.Tests.Papers;
 

@@ -1,9 +1,9 @@
 using System.Numerics.Tensors;
-using FedActors.Analyses.Questions;
-using FedActors.Analyses.Scoring;
 using FedActors.Core.Results;
 using FedActors.Protocol.Faults;
 using FedActors.Reports;
+using FedActors.Statistics.Evaluation;
+using FedActors.Tables.Questions;
 
 namespace FedActors.Simulation.Tests.Papers;
 

@@ -1,8 +1,8 @@
-using FedActors.Analyses.Describe;
-using FedActors.Analyses.Formulas;
-using FedActors.Analyses.Survival;
 using FedActors.Core.Dictionaries;
 using FedActors.Protocol.Studies;
+using FedActors.Statistics.Describe;
+using FedActors.Statistics.Survival;
+using FedActors.Tables.Formulas;
 
 namespace FedActors.Simulation.Tests.Papers;
 

@@ -1,7 +1,7 @@
-using FedActors.Analyses;
-using FedActors.Analyses.Questions;
 using FedActors.Core.Results;
+using FedActors.Learning;
 using FedActors.Simulation.Patients;
+using FedActors.Tables.Questions;
 
 namespace FedActors.Simulation.Tests.Papers;
 

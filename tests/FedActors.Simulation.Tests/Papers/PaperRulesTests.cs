@@ -1,9 +1,9 @@
 using System.Xml.Linq;
-using FedActors.Analyses.Scoring;
 using FedActors.Core.Results;
 using FedActors.Protocol.Faults;
 using FedActors.Reports;
 using FedActors.Reports.Papers;
+using FedActors.Statistics.Evaluation;
 
 namespace FedActors.Simulation.Tests.Papers;
 

@@ -1,9 +1,9 @@
 using System.Collections.Immutable;
-using FedActors.Analyses.Questions;
-using FedActors.Analyses.Tables;
-using FedActors.Analyses.Trainers;
 using FedActors.Core.Results;
+using FedActors.Learning.Trainers;
 using FedActors.Protocol.Numerics;
+using FedActors.Tables.Patients;
+using FedActors.Tables.Questions;
 
 namespace FedActors.Simulation.Tests.Papers;
 

@@ -1,8 +1,8 @@
-using FedActors.Analyses.Faults;
-using FedActors.Analyses.Fits;
 using FedActors.Core.Results;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Numerics;
+using FedActors.Statistics.Fits;
+using FedActors.Tables.Faults;
 
 namespace FedActors.Simulation.Tests.Papers;
 

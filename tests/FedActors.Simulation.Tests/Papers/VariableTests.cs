@@ -1,7 +1,7 @@
 using System.Text.Json.Nodes;
-using FedActors.Analyses.Scoring;
 using FedActors.Core.Results;
 using FedActors.Protocol.Faults;
+using FedActors.Statistics.Evaluation;
 
 namespace FedActors.Simulation.Tests.Papers;
 

@@ -1,8 +1,8 @@
-using FedActors.Analyses.Training;
 using FedActors.Core.Privacy;
 using FedActors.Core.VectorCodes;
 using FedActors.Hospital.Agent;
 using FedActors.Hospital.Records;
+using FedActors.Learning.Training;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Numerics;
 using FedActors.Protocol.SecureSum;

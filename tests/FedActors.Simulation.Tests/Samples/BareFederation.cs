@@ -1,12 +1,12 @@
 using System.Numerics.Tensors;
-using FedActors.Analyses.Algorithms;
-using FedActors.Analyses.Models;
-using FedActors.Analyses.Optimisers;
-using FedActors.Analyses.Scoring;
-using FedActors.Analyses.Tables;
-using FedActors.Analyses.Trainers;
-using FedActors.Analyses.Training;
+using FedActors.Learning.Algorithms;
+using FedActors.Learning.Models;
+using FedActors.Learning.Optimisers;
+using FedActors.Learning.Trainers;
+using FedActors.Learning.Training;
 using FedActors.Simulation.Comparisons;
+using FedActors.Statistics.Evaluation;
+using FedActors.Tables.Patients;
 using FedActors.TestKit.Tables;
 
 namespace FedActors.Simulation.Tests.Samples;

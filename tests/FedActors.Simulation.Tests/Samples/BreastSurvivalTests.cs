@@ -1,12 +1,12 @@
 using System.Globalization;
-using FedActors.Analyses.Algorithms;
-using FedActors.Analyses.Inputs;
-using FedActors.Analyses.Models;
-using FedActors.Analyses.Scoring;
-using FedActors.Analyses.Tables;
-using FedActors.Analyses.Trainers;
-using FedActors.Analyses.Training;
+using FedActors.Learning.Algorithms;
+using FedActors.Learning.Models;
+using FedActors.Learning.Trainers;
+using FedActors.Learning.Training;
 using FedActors.Simulation.Comparisons;
+using FedActors.Statistics.Evaluation;
+using FedActors.Tables.Inputs;
+using FedActors.Tables.Patients;
 
 namespace FedActors.Simulation.Tests.Samples;
 

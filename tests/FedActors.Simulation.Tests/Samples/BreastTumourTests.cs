@@ -1,6 +1,6 @@
-using FedActors.Analyses.Scoring;
-using FedActors.Analyses.Tables;
+using FedActors.Learning.Trainers;
 using FedActors.Simulation.Comparisons;
+using FedActors.Statistics.Evaluation;
 
 namespace FedActors.Simulation.Tests.Samples;
 

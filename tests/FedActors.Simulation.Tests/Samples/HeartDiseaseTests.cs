@@ -1,8 +1,9 @@
-using FedActors.Analyses.Algorithms;
-using FedActors.Analyses.Models;
-using FedActors.Analyses.Optimisers;
-using FedActors.Analyses.Tables;
+using FedActors.Learning.Algorithms;
+using FedActors.Learning.Optimisers;
+using FedActors.Learning.Trainers;
 using FedActors.Simulation.Comparisons;
+using FedActors.Statistics.Evaluation;
+using FedActors.Tables.Patients;
 using FedActors.TestKit.Tables;
 using MathNet.Numerics.Random;
 using MathNet.Numerics.Statistics;

@@ -1,7 +1,7 @@
-using FedActors.Analyses.Scoring;
-using FedActors.Analyses.Tables;
+using FedActors.Learning.Trainers;
 using FedActors.Protocol.Numerics;
 using FedActors.Simulation.Comparisons;
+using FedActors.Statistics.Evaluation;
 
 namespace FedActors.Simulation.Tests.Samples;
 

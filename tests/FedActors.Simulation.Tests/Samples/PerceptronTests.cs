@@ -1,9 +1,9 @@
-using FedActors.Analyses.Models;
-using FedActors.Analyses.Scoring;
-using FedActors.Analyses.Tables;
-using FedActors.Analyses.Trainers;
-using FedActors.Analyses.Training;
+using FedActors.Learning.Models;
+using FedActors.Learning.Trainers;
+using FedActors.Learning.Training;
 using FedActors.Simulation.Comparisons;
+using FedActors.Statistics.Evaluation;
+using FedActors.Tables.Patients;
 using MathNet.Numerics.Statistics;
 
 namespace FedActors.Simulation.Tests.Samples;

@@ -1,11 +1,12 @@
 using System.Collections.Concurrent;
-using FedActors.Analyses.Inputs;
-using FedActors.Analyses.Tables;
 using FedActors.Client.JobFiles;
 using FedActors.Core.Privacy;
 using FedActors.Data.Queries;
+using FedActors.Learning.Trainers;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Numerics;
+using FedActors.Tables.Inputs;
+using FedActors.Tables.Patients;
 
 namespace FedActors.Simulation.Tests.Samples;
 

@@ -1,7 +1,7 @@
-using FedActors.Analyses.Models;
-using FedActors.Analyses.Scoring;
-using FedActors.Analyses.Tables;
+using FedActors.Learning.Trainers;
 using FedActors.Simulation.Comparisons;
+using FedActors.Statistics.Evaluation;
+using FedActors.Tables.Patients;
 
 namespace FedActors.Simulation.Tests.Samples;
 

@@ -1,7 +1,7 @@
-using FedActors.Analyses.Fits;
 using FedActors.Core.Numerics;
 using FedActors.Core.Steps;
 using FedActors.Core.VectorCodes;
+using FedActors.Statistics.Fits;
 
 namespace FedActors.Simulation.Tests.Steering;
 

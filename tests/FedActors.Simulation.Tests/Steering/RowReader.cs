@@ -1,6 +1,6 @@
-using FedActors.Analyses.Fits;
 using FedActors.Core.Steps;
 using FedActors.Protocol.Numerics;
+using FedActors.Statistics.Fits;
 
 namespace FedActors.Simulation.Tests.Steering;
 

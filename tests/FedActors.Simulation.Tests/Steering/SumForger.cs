@@ -1,8 +1,8 @@
-using FedActors.Analyses.Fits;
-using FedActors.Analyses.Numerics;
 using FedActors.Core.Steps;
 using FedActors.Core.VectorCodes;
 using FedActors.Protocol.Numerics;
+using FedActors.Statistics.Fits;
+using FedActors.Tables.Numerics;
 
 namespace FedActors.Simulation.Tests.Steering;
 

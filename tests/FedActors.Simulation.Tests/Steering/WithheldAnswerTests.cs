@@ -1,6 +1,6 @@
-using FedActors.Analyses.Questions;
 using FedActors.Core.Steps;
 using FedActors.Protocol.Identity;
+using FedActors.Tables.Questions;
 
 namespace FedActors.Simulation.Tests.Steering;
 

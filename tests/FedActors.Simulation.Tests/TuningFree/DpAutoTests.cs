@@ -1,8 +1,7 @@
-using FedActors.Analyses.Export;
-using FedActors.Analyses.Models;
-using FedActors.Analyses.Scoring;
-using FedActors.Analyses.Training;
+using FedActors.Learning.Export;
+using FedActors.Learning.Training;
 using FedActors.Protocol.Numerics;
+using FedActors.Statistics.Evaluation;
 
 namespace FedActors.Simulation.Tests.TuningFree;
 

@@ -1,10 +1,10 @@
-using FedActors.Analyses.Export;
-using FedActors.Analyses.Models;
-using FedActors.Analyses.Scoring;
-using FedActors.Analyses.Tables;
-using FedActors.Analyses.Training;
 using FedActors.Core.Results;
+using FedActors.Learning.Export;
+using FedActors.Learning.Models;
+using FedActors.Learning.Training;
 using FedActors.Simulation.Patients;
+using FedActors.Statistics.Evaluation;
+using FedActors.Tables.Patients;
 
 namespace FedActors.Simulation.Tests.TuningFree;
 

@@ -1,11 +1,11 @@
 using System.Diagnostics;
-using FedActors.Analyses.Export;
-using FedActors.Analyses.Scoring;
 using FedActors.Core.Results;
 using FedActors.Hospital.Records;
+using FedActors.Learning.Export;
 using FedActors.Protocol.Faults;
 using FedActors.Simulation.Patients;
 using FedActors.Simulation.Runs;
+using FedActors.Statistics.Evaluation;
 
 namespace FedActors.Simulation.Tests.TuningFree;
 

@@ -1,7 +1,7 @@
 using System.Text.Json;
-using FedActors.Analyses.Scoring;
 using FedActors.Core.Results;
 using FedActors.Reports;
+using FedActors.Statistics.Evaluation;
 
 namespace FedActors.TestKit;
 

@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using System.Globalization;
-using FedActors.Analyses.Inputs;
-using FedActors.Analyses.Tables;
+using FedActors.Tables.Inputs;
+using FedActors.Tables.Patients;
 
 namespace FedActors.TestKit;
 

@@ -1,8 +1,0 @@
-using FedActors.Protocol.Settings;
-
-namespace FedActors.Analyses.Algorithms;
-
-/// <summary>Preconditioned gradient descent with differential privacy. Noisy sums choose its clip and its steps, so it
-/// needs no tuning. DpAuto.md has the proof.</summary>
-[Setting("Gradient descent with differential privacy that needs no tuning: noisy sums choose its clip and its steps.")]
-public sealed record DpAuto() : TrainingAlgorithm(Rounds: 20);

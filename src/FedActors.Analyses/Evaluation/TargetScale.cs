@@ -1,8 +1,0 @@
-using FedActors.Core.Steps;
-
-namespace FedActors.Analyses.Evaluation;
-
-/// <summary>Where sums with noise have found a numeric target, in the units of the model.</summary>
-/// <param name="Spread">The mean distance from the centre, above 0.</param>
-[StatePart("target-scale")]
-internal sealed record TargetScale(double Centre, double Spread);

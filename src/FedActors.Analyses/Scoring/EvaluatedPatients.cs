@@ -1,5 +1,0 @@
-namespace FedActors.Analyses.Scoring;
-
-/// <summary>The patients that tested the final model.</summary>
-/// <param name="HeldOut">False if they also trained it.</param>
-public sealed record EvaluatedPatients(bool HeldOut, double Patients);

@@ -1,0 +1,70 @@
+using FedActors.Learning.Optimisers;
+using FedActors.Protocol.Settings;
+
+namespace FedActors.Learning.Algorithms;
+
+/// <summary>FedAvg with a server optimiser, which the mean update drives: Reddi et al., ICLR 2021.</summary>
+public abstract record FedOpt : FedAvg
+{
+    private readonly double _usualRate;
+
+    private protected FedOpt(double usualRate)
+    {
+        _usualRate = usualRate;
+        ServerRate = usualRate;
+    }
+
+    [Setting("Size of the global step, above 0. auto stands for the default.", Minimum = 1e-9, Maximum = 1e6,
+        Word = "auto")]
+    public double? ServerLearningRate { get => ServerRate; init => ServerRate = value ?? _usualRate; }
+
+    private protected double ServerRate { get; private init; }
+}
+
+/// <summary>FedAvgM: Hsu, Qi, Brown, arXiv:1909.06335.</summary>
+[Setting("As fedavg, with momentum for the mean update.")]
+public sealed record FedAvgM() : FedOpt(usualRate: 1)
+{
+    [Setting("Weight of earlier steps in the next one, 0 to below 1.", Maximum = SettingAttribute.BelowOne)]
+    public double Momentum { get; init; } = 0.9;
+
+    public override IAggregationStrategy CreateStrategy() => new ServerMomentum(ServerRate, Momentum);
+}
+
+/// <summary>The server's rate alone sets the length of an adaptive step, so its default is small.</summary>
+public abstract record AdaptiveFedOpt() : FedOpt(usualRate: 0.1)
+{
+    [Setting("Degree of adaptivity, above 0. A smaller one reacts more to the size of each coordinate.",
+        Minimum = 1e-12, Maximum = 1e6)]
+    public double Tau { get; init; } = 0.001;
+}
+
+/// <summary>FedAdagrad, without momentum as in section 5 of its paper.</summary>
+[Setting("As fedavg, but each coordinate's step is scaled by the sum of its squared updates.")]
+public sealed record FedAdagrad : AdaptiveFedOpt
+{
+    public override IAggregationStrategy CreateStrategy() =>
+        new FederatedAdaptive(SecondMoment.Adagrad, ServerRate, beta1: 0, beta2: 0, Tau);
+}
+
+/// <summary>FedAdam.</summary>
+[Setting("As fedavg, but each coordinate's step is scaled by a moving average of its squared updates.")]
+public record FedAdam : AdaptiveFedOpt
+{
+    [Setting("Weight of earlier rounds in the mean update, 0 to below 1.", Maximum = SettingAttribute.BelowOne)]
+    public double Beta1 { get; init; } = 0.9;
+
+    [Setting("Weight of earlier rounds in the squared mean update, 0 to below 1.", Maximum = SettingAttribute.BelowOne)]
+    public double Beta2 { get; init; } = 0.99;
+
+    public override IAggregationStrategy CreateStrategy() =>
+        new FederatedAdaptive(SecondMoment.Adam, ServerRate, Beta1, Beta2, Tau);
+}
+
+/// <summary>FedYogi.</summary>
+[Setting("As fedadam, but that average changes more slowly.")]
+public sealed record FedYogi : FedAdam
+{
+    public override IAggregationStrategy CreateStrategy() =>
+        new FederatedAdaptive(SecondMoment.Yogi, ServerRate, Beta1, Beta2, Tau);
+}

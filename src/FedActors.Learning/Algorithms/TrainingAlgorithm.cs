@@ -1,0 +1,66 @@
+using System.Text.Json.Serialization;
+using FedActors.Core.Settings;
+using FedActors.Learning.Models;
+using FedActors.Protocol.Settings;
+
+namespace FedActors.Learning.Algorithms;
+
+/// <summary>How a model is trained: <c>job.training</c>. Each algorithm is a record with its own keys and defaults.
+/// </summary>
+/// <param name="Rounds">The most rounds that improve the model.</param>
+[Setting("How the model is trained. Each algorithm has its own keys. Left out: newton for a regression without noise. "
+    + "With noise for patients: dp-auto, or dp-sgd for an mlp. Else fedavg. See docs/strategies.md.")]
+[JsonPolymorphic(TypeDiscriminatorPropertyName = "algorithm")]
+[JsonDerivedType(typeof(Newton), "newton")]
+[JsonDerivedType(typeof(DpAuto), "dp-auto")]
+[JsonDerivedType(typeof(DpSgd), "dp-sgd")]
+[JsonDerivedType(typeof(FedAvg), "fedavg")]
+[JsonDerivedType(typeof(FedProx), "fedprox")]
+[JsonDerivedType(typeof(FedAvgM), "fedavgm")]
+[JsonDerivedType(typeof(FedAdam), "fedadam")]
+[JsonDerivedType(typeof(FedYogi), "fedyogi")]
+[JsonDerivedType(typeof(FedAdagrad), "fedadagrad")]
+public abstract record TrainingAlgorithm(
+    [property: Setting("Rounds of training. auto: 500 for newton, which stops when it has converged, and 20 for "
+        + "dp-auto. Else 60, and 300 in mode patient-distributed.", IsAutomatic = true, Minimum = 1,
+        Maximum = 1_000_000)]
+    int Rounds)
+{
+    /// <summary>The name under which a policy allows the jobs that train nothing.</summary>
+    public const string OnlySums = "sum";
+
+    private protected const string MeaningOfL2 =
+        "Weight of the penalty (l2/2)|w|^2, added to the sum of all patients' log losses. It does not apply to biases.";
+
+    private static readonly SettingChoice Choice = SettingChoice.Find(typeof(TrainingAlgorithm))!;
+
+    /// <summary>For a job that only applies a finished model. No job can name it.</summary>
+    public static TrainingAlgorithm None { get; } = new NoTraining();
+
+    /// <summary>The names that jobs can use.</summary>
+    public static IEnumerable<string> Names => Choice.Options.Select(option => option.Name);
+
+    /// <summary>As a job names it.</summary>
+    public string Name => Choice.Name(this) ?? OnlySums;
+
+    /// <summary>The weight of the ridge penalty; 0 if the algorithm has none.</summary>
+    public virtual double Penalty => 0;
+
+    /// <summary>The algorithm of a job that names none.</summary>
+    public static TrainingAlgorithm ChooseDefault(ModelKind model, PrivacyPlan privacy)
+    {
+        if (privacy.ClipsPatients)
+            return model == ModelKind.Mlp ? new DpSgd() : new DpAuto();
+        var hasExactFit = privacy.Mode == PrivacyMode.Off && ModelTraits.Of(model).HasHessian;
+        return hasExactFit ? new Newton() : new FedAvg();
+    }
+
+    /// <summary>The algorithm with its defaults for this privacy mode.</summary>
+    public virtual TrainingAlgorithm WithDefaults(PrivacyMode mode) => this;
+
+    /// <summary>The algorithm with the settings that it leaves to the model's inputs.</summary>
+    /// <param name="squaredLength">Of a row's inputs. Null: each input adds 1.</param>
+    public virtual TrainingAlgorithm Suit(ModelPlan model, double? squaredLength = null) => this;
+
+    private sealed record NoTraining() : TrainingAlgorithm(Rounds: 0);
+}

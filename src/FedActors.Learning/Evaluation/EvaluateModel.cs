@@ -1,0 +1,86 @@
+using FedActors.Core.Results;
+using FedActors.Core.Steps;
+using FedActors.Learning.Models;
+using FedActors.Learning.Trainers;
+using FedActors.Statistics.Evaluation;
+using FedActors.Tables.Faults;
+using FedActors.Tables.Groups;
+
+namespace FedActors.Learning.Evaluation;
+
+/// <summary>The last sums of a training without noise. The hospitals evaluate the final model on their held-out
+/// patients, or on the training patients if nobody is held out. <see cref="TabulatePatients"/> must come first.
+/// </summary>
+/// <param name="jobIn">The job with its inputs decided.</param>
+internal sealed class EvaluateModel(TrainingJob asSigned, Func<State, TrainingJob> jobIn)
+{
+    /// <summary>Why a hospital may be unable to apply a trained model.</summary>
+    public const string FailureCause = "The training diverged, or a program failed.";
+
+    public IAnalysis Compose()
+    {
+        var against = asSigned.Evaluation.Metrics.IsEmpty ? "" : " against the target";
+        var evaluation = new EvaluatePredictions(asSigned.Job, CreateModel, FindObstacleToPredictions)
+        {
+            Longest =
+                asSigned.Evaluation.ByHospitals ? EvaluationQuestion.MeasureLongest(asSigned.Goal.Target) : default,
+            Refusal = $"The hospitals did not test the final model{against}.",
+            MorePatients = "Hold out more patients, or none.",
+            CountPatients = state => jobIn(state).Persons,
+        };
+        return new Sequence(evaluation, new Publication(new Disclosure(0), WarnOfModel));
+    }
+
+    /// <summary>Why the hospitals cannot test the final model in any way; null if they can.</summary>
+    public static string? FindObstacle(TrainingJob job)
+    {
+        if (!job.Evaluation.ByHospitals)
+            return "The job has evaluation.by-hospitals = off.";
+        return job.ListMetrics().IsEmpty ? "The job has no target, and declares nothing in evaluation.metrics." : null;
+    }
+
+    /// <inheritdoc cref="FindObstacle(TrainingJob)"/>
+    public static string? FindObstacle(TrainingJob job, State state)
+    {
+        if (state.Find<AllowedGroups>() is not { HasSmallTest: true })
+            return FindObstacle(job);
+        return $"They have fewer than {job.Job.MinimumCount} test patients, or fewer than {job.Job.MinimumCount} "
+            + "test patients have one of the outcomes. Hold out more patients, or none.";
+    }
+
+    private JobResult WarnOfModel(State state, JobResult result)
+    {
+        var horizon = jobIn(state).Evaluation.Horizon;
+        if (state.Find<Baseline>() is { } baseline && horizon > baseline.Horizon)
+            result = result.Warn(AnalysisFaults.ModelDoubtful, baseline.ExplainShorterHorizon(horizon.Value));
+        if (result.Metrics is not { } metrics)
+            return result;
+        return MetricWarnings.WarnOfBias(result, metrics, result.Evaluation!.Patients);
+    }
+
+    private string? FindObstacleToPredictions(State state, EvaluationSums? sums)
+    {
+        var job = jobIn(state);
+        var cohort = state.Find<TrainingCohort>()!;
+        if ((
+            FindObstacle(job, state) ?? EvaluatePredictions.DescribeFailures(sums?.Failures, FailureCause)) is { } text)
+            return text;
+        if (job.Model.IsProgram && (cohort.HeldOut == 0 || sums?.Patients == 0))
+            return "No program sent predictions for held-out patients.";
+        var patients = sums?.Patients ?? (cohort.HeldOut > 0 ? cohort.HeldOut : cohort.Used);
+        var fewest = FederatedEvaluation.FindFewestPatients(job);
+        return patients < fewest ? $"They have fewer than {fewest:#,0} test patients." : null;
+    }
+
+    private EvaluatedModel CreateModel(State state)
+    {
+        var job = jobIn(state);
+        var cohort = state.Find<TrainingCohort>()!;
+        var isHeldOut = cohort.HeldOut > 0;
+        var goal = job.Goal with { Outcome = cohort.Outcome, Threshold = cohort.Threshold };
+        return new EvaluatedModel(FinalPredictions.CreatePredictor(job, state.Weights, isHeldOut), goal)
+        {
+            IsHeldOut = isHeldOut,
+        };
+    }
+}

@@ -1,0 +1,98 @@
+using FedActors.Core.Results;
+using FedActors.Core.Steps;
+using FedActors.Core.VectorCodes;
+using FedActors.Learning.Trainers;
+using FedActors.Protocol.Numerics;
+using FedActors.Statistics.Evaluation;
+using FedActors.Tables.Faults;
+using FedActors.Tables.Groups;
+using FedActors.Tables.Questions;
+
+namespace FedActors.Learning.Evaluation;
+
+/// <summary>One sum without noise gives the metrics that the job declares, for the final model. The hospitals' program
+/// computes them for its held-out patients.</summary>
+/// <param name="jobIn">The job with its inputs decided.</param>
+public sealed class EvaluateOwnMetrics(TrainingJob asSigned, Func<State, TrainingJob> jobIn) : IAnalysis
+{
+    public Disclosure Limits { get; } = new(MostRounds: 1) { Sums = ["sums of the metrics that the program computes"] };
+
+    public VectorLengths Longest => new(new OwnMetricsQuestion(asSigned, GlobalModel.None).Length);
+
+    public Step? NextStep(State state)
+    {
+        var job = jobIn(state);
+        if (state.Sums > 0 || EvaluateModel.FindObstacle(job, state) is not null)
+            return null;
+        return job.Ask("evaluate", new OwnMetricsQuestion(job, state.Weights));
+    }
+
+    public State Update(State state, OpenSum sum) =>
+        state.With(new OwnMetricTotals(sum.Totals[^1], [.. sum.Totals[..^1].Select(total => (long)total)]));
+
+    public JobResult Finish(State state, JobResult result)
+    {
+        var job = jobIn(state);
+        var totals = state.Find<OwnMetricTotals>();
+        var obstacle = EvaluatePredictions.DescribeFailures(totals?.Failures, EvaluateModel.FailureCause);
+        if (totals is null || obstacle is not null)
+            return result.Warn(AnalysisFaults.NotEvaluated,
+                "The hospitals did not compute the job's own metrics for the "
+                + $"final model. {obstacle ?? EvaluateModel.FindObstacle(job, state)}");
+        var fewest = FederatedEvaluation.FindFewestPatients(job);
+        foreach (var sums in FederatedEvaluation.ReadOwn(job, totals.Counts))
+            result = Publish(sums, fewest, result);
+        if (result.Metrics is not { Own.IsEmpty: false })
+            return result;
+        return result.Explain("The hospitals' program computed the declared metrics. Each is a mean over the held-out "
+            + "patients of all hospitals, with Student's interval.");
+    }
+
+    private static JobResult Publish(MetricSums sums, int fewest, JobResult result)
+    {
+        var name = sums.Metric.Name;
+        if (sums.Estimate(fewest) is not { } own)
+            return result.Warn(AnalysisFaults.NotEvaluated,
+                $"The result has no '{name}', because the program sent it for "
+                + $"fewer than {fewest} held-out patients. Send it under this name, or hold out more patients.");
+        var undefined = sums.Tested - sums.Patients;
+        if (undefined > 0)
+            result = result.Warn(AnalysisFaults.MetricIncomplete,
+                $"The program gave no '{name}' for some held-out patients. The mean leaves them out.");
+        if (undefined > 0 && undefined < result.MinimumCount)
+            own = own with { Patients = double.NaN };
+        if (own.FindInterval() is null)
+            result = result.Warn(AnalysisFaults.MetricIncomplete, $"'{name}' has no interval, because the program sent "
+                + "one mean for a hospital. Send one value for each held-out patient.");
+        if (sums.Step > Math.Max(1e-6, 1e-4 * Math.Abs(own.Mean)))
+            result = result.Warn(AnalysisFaults.MetricIncomplete,
+                $"The range of '{name}' is so wide that its values were "
+                + $"rounded to steps of {NumberText.Of(sums.Step, 2)}. Declare a narrower range.");
+        var metrics = result.Metrics ?? new EvaluatedMetrics { N = sums.Tested };
+        var tested = result.Evaluation ?? new EvaluatedPatients(HeldOut: true, sums.Tested);
+        return result.WithMetrics(metrics with { Own = metrics.Own.Add(own) }).WithEvaluation(tested);
+    }
+
+    /// <param name="Failures">The hospitals that could not apply the model.</param>
+    [StatePart("own-metric-totals")]
+    private sealed record OwnMetricTotals(double Failures, long[] Counts);
+
+    // The sums of each metric, then 1 if the hospital could not apply the model.
+    private sealed record OwnMetricsQuestion(TrainingJob Job, GlobalModel Weights) : ITableQuestion
+    {
+        public int Length => MetricSums.Length * Job.Evaluation.Metrics.Length + 1;
+
+        public async ValueTask AnswerAsync(JobPatients patients, Memory<double> answer, CancellationToken stop)
+        {
+            // A job that only tests a finished model holds nobody out, and tests everybody.
+            if ((Job.OnlyEvaluates ? patients.Train : patients.Test).Usable(Job.Model.Form).Count == 0)
+                return;
+            var counts = new long[Length];
+            var predictions = await FinalPredictions.GetAsync(patients, Job, Weights, stop);
+            counts[^1] = predictions is null ? 1 : 0;
+            foreach (var (k, sums) in (predictions?.Own ?? []).Index())
+                sums.Write(counts.AsSpan(k * MetricSums.Length));
+            Array.ConvertAll(counts, count => (double)count).CopyTo(answer);
+        }
+    }
+}

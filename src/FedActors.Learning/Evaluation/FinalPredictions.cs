@@ -1,0 +1,67 @@
+using System.Runtime.CompilerServices;
+using FedActors.Core.VectorCodes;
+using FedActors.Learning.Models;
+using FedActors.Learning.Trainers;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
+using FedActors.Statistics.Evaluation;
+using FedActors.Tables.Groups;
+using FedActors.Tables.Patients;
+using FedActors.Tables.Questions;
+
+namespace FedActors.Learning.Evaluation;
+
+/// <summary>Applies the final model at a hospital. A program may need a long time, so all sums share one run.</summary>
+internal static class FinalPredictions
+{
+    private static readonly ConditionalWeakTable<JobPatients, Predicted> Known = [];
+
+    /// <param name="usesHeldOut">Whether only held-out patients count. Else no hospital has any.</param>
+    public static Predictor CreatePredictor(TrainingJob job, GlobalModel weights, bool usesHeldOut)
+    {
+        return (patients, stop) =>
+        {
+            var tested = usesHeldOut ? patients.Test : patients.Train;
+            // With noise, a model that cannot predict must fail whether or not the job selects anybody.
+            var maySkip = usesHeldOut || !job.HasNoise;
+            if (maySkip && tested.Usable(job.Model.Form).Count == 0)
+                return new ValueTask<Predictions?>(new Predictions(default, Outcomes.None(0)));
+            return GetAsync(patients, job, weights, stop);
+        };
+    }
+
+    /// <summary>Null if the model has diverged or its program fails. The job then ends with a warning, and keeps its
+    /// model.</summary>
+    public static async ValueTask<Predictions?> GetAsync(
+        JobPatients patients, TrainingJob job, GlobalModel weights, CancellationToken stop)
+    {
+        Known.TryGetValue(patients, out var known);
+        if (known?.Job == job.Hash && known.Weights == weights.Hash)
+            return known.Rows;
+        var rows = await PredictAsync(patients.Trainer, job, weights, stop);
+        Known.AddOrUpdate(patients, new Predicted(job.Hash, weights.Hash, rows));
+        if (rows is not null)
+            ((ModelPatients)patients).OnEvaluated?.Invoke(job, weights, rows);
+        return rows;
+    }
+
+    private static async ValueTask<Predictions?> PredictAsync(
+        ITrainer trainer, TrainingJob job, GlobalModel weights, CancellationToken stop)
+    {
+        try
+        {
+            if ((await trainer.PrepareAsync(job, stop)).Fault is { } fault)
+                throw new FaultException(fault);
+            var rows = await trainer.PredictAsync(weights.As(job.Model.Layout).ParameterBytes(), stop);
+            // With noise, one patient's answer must not decide about the others.
+            return job.HasNoise || Array.TrueForAll(rows.Answers.ToArray(), double.IsFinite) ? rows : null;
+        }
+        // With noise, leaving out all patients would move the sum by more than its bound.
+        catch (FaultException) when (!job.HasNoise)
+        {
+            return null;
+        }
+    }
+
+    private sealed record Predicted(Digest Job, Digest Weights, Predictions? Rows);
+}

@@ -1,0 +1,45 @@
+using FedActors.Core.Steps;
+
+namespace FedActors.Learning.Evaluation;
+
+/// <summary>The finding of <see cref="CountWithNoise"/>. Its counts need not be whole or positive.</summary>
+/// <param name="Training">The training patients.</param>
+/// <param name="HeldOut">The held-out patients that can test the model. For yes or no: those without the outcome, and
+/// those with it. Else all of them, and 0.</param>
+/// <param name="Noise">The standard deviation of each count.</param>
+/// <param name="NoiseOfPart">The same for a sum that takes one part of the budget.</param>
+/// <param name="Weight">The nominal patients of the hospitals that have counted.</param>
+[StatePart("noisy-counts")]
+internal sealed record NoisyCounts(double Training, double[] HeldOut, double Noise, double NoiseOfPart, long Weight)
+{
+    /// <summary>The training patients that lack a number; 0 unless they stand out from the noise.</summary>
+    public double WithMissing { get; init; }
+
+    /// <summary>The divisor of a mean. A count near 0 says nothing, so it is at least twice its noise.</summary>
+    public double Patients => Math.Max(Training, 2 * Noise);
+
+    /// <summary>The standard deviation of each total in a sum that takes so many parts.</summary>
+    public double MeasureNoise(int parts) => NoiseOfPart / Math.Sqrt(parts);
+
+    /// <summary>The parts that bring the noise of a mean down to this size.</summary>
+    public double CountParts(double precision)
+    {
+        var ratio = NoiseOfPart / (Patients * precision);
+        return Math.Ceiling(ratio * ratio);
+    }
+
+    /// <summary>The means over the training patients. Nominal numbers matter only if hospitals are missing.</summary>
+    public NoisyMeans Divide(OpenSum sum)
+    {
+        var patients = Patients * sum.Decoded.TotalWeight / Weight;
+        return new NoisyMeans([.. sum.Totals.Select(total => total / patients)], sum.Noise / patients);
+    }
+}
+
+/// <param name="Noise">The standard deviation of the noise in each value.</param>
+internal sealed record NoisyMeans(double[] Values, double Noise)
+{
+    /// <summary>A mean of numbers from 0 to 1. It is at least twice its noise, so that a division by it is safe.
+    /// </summary>
+    public double ReadShare(int index) => Math.Min(1, Math.Max(Values[index], 2 * Noise));
+}

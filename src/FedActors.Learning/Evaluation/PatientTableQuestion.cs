@@ -1,0 +1,122 @@
+using FedActors.Core.Steps;
+using FedActors.Learning.Trainers;
+using FedActors.Statistics.Describe;
+using FedActors.Statistics.Evaluation;
+using FedActors.Tables.Groups;
+using FedActors.Tables.Inputs;
+using FedActors.Tables.Patients;
+using FedActors.Tables.Questions;
+
+namespace FedActors.Learning.Evaluation;
+
+/// <summary>Describes the columns of the patients who trained a model.</summary>
+internal sealed class PatientTableQuestion : ITableQuestion
+{
+    public const int UsedAt = 0, HeldOutAt = 1, RowsAt = 2, EventRowsAt = 3;
+
+    // Nobody reads a longer table.
+    public const int MostInputs = 100;
+
+    private const int FilledAt = 4;
+
+    private readonly ShortForm _form;
+    private readonly bool _isOfProgram;
+
+    /// <inheritdoc cref="FilledValues(TrainingJob, TrainingJob)"/>
+    public PatientTableQuestion(TrainingJob job, TrainingJob decided)
+    {
+        _form = decided.Model.Form;
+        _isOfProgram = decided.Model.IsProgram;
+        HasEvents = decided.Model.Outcome is OutcomeKind.Binary or OutcomeKind.Survival;
+        Table = new TableCounts(ListColumns(), by: null);
+        Filled = new FilledValues(job, decided);
+    }
+
+    /// <summary>Its counts follow the tally. Its first column is the outcome, or the time of survival.</summary>
+    public TableCounts Table { get; }
+
+    /// <summary>Their counts are the last ones of the tally.</summary>
+    public FilledValues Filled { get; }
+
+    public bool HasEvents { get; }
+
+    public int InputsLeftOut => Math.Max(0, _form.Inputs.Length - MostInputs);
+
+    public int Length => CreateTally().Length + Table.Length;
+
+    // Sums of distances from the centre lose fewer digits.
+    private double Centre => _form.Target.Centre ?? 0;
+
+    /// <summary>The most <see cref="Length"/>. If sums remove inputs, later ones with more values enter the table.
+    /// </summary>
+    public static long MeasureLongest(TrainingJob job)
+    {
+        var later = job.Model.IsProgram ? [] : job.Model.Form.Inputs.Skip(MostInputs);
+        var ofLater = later.Sum(input => input.Values.Length + 1L + MomentSums.Length);
+        return new PatientTableQuestion(job, job).Length + ofLater;
+    }
+
+    public Tally CreateTally() => Tally.Create(FilledAt + Filled.Length, reals: 2);
+
+    /// <summary>Of the first column, over rows: the tests of a model count rows too.</summary>
+    public Spread ReadOutcome(Tally tally)
+    {
+        if (Table.Columns.IsEmpty)
+            return new Spread(0, 1);
+        var rows = Math.Max(1, tally.Counts[RowsAt]);
+        var distance = tally.Reals[0] / rows;
+        var squares = Math.Max(0, tally.Reals[1] - rows * distance * distance);
+        return new Spread(Centre + distance, Math.Sqrt(squares / Math.Max(1, rows - 1)));
+    }
+
+    public Readiness Check(JobPatients patients) =>
+        new(TableRules.FindMissing(ListNeededColumns(), patients.Train.Table), 1);
+
+    public ValueTask AnswerAsync(JobPatients patients, Memory<double> answer, CancellationToken stop)
+    {
+        var tally = CreateTally();
+        var used = patients.Train.Usable(_form);
+        var heldOut = patients.Test.Usable(_form);
+        tally.Counts[UsedAt] = used.Count;
+        tally.Counts[HeldOutAt] = heldOut.Count;
+        tally.Counts[RowsAt] = used.Rows.Length;
+        if (HasEvents && used.Table.Find(_form.Target.Name) is { } outcome)
+            tally.Counts[EventRowsAt] = used.Rows.Count(row => outcome.Number(row) == 1);
+        if (Table.Columns is [{ IsCategory: false } first, ..])
+            AddOutcomes(used.Map(used.Table.Find(first.Input.Column)!.Number), tally);
+        Filled.Count(Records.All([used, heldOut]), tally.Counts.AsSpan(^Filled.Length));
+        tally.Write(answer.Span);
+        Table.Count(used).CopyTo(answer[tally.Length..]);
+        return ValueTask.CompletedTask;
+    }
+
+    private void AddOutcomes(double[] values, Tally tally)
+    {
+        foreach (var value in values.Where(double.IsFinite))
+        {
+            tally.Reals[0] += value - Centre;
+            tally.Reals[1] += (value - Centre) * (value - Centre);
+        }
+    }
+
+    private IEnumerable<string> ListNeededColumns() =>
+        _isOfProgram ? _form.Target.Columns : _form.ListColumns();
+
+    private IEnumerable<InputPlan> ListColumns()
+    {
+        var target = _form.Target;
+        if (target.Time.Length > 0)
+            yield return new InputPlan(target.Time);
+        foreach (var label in target.Kind == OutcomeKind.Labels ? target.Columns : [])
+            yield return new InputPlan(label);
+        if (target.Kind == OutcomeKind.Class)
+            yield return new InputPlan(target.Name) { Kind = ColumnKind.Category, Values = target.Classes };
+        else if (target.Name.Length > 0)
+            yield return new InputPlan(target.Name);
+        // Only a program knows what its columns mean.
+        if (_isOfProgram)
+            yield break;
+        foreach (var input in _form.Inputs.Take(MostInputs))
+            yield return input;
+    }
+}

@@ -1,0 +1,86 @@
+using System.Runtime.CompilerServices;
+using FedActors.Core.Results;
+using FedActors.Core.Steps;
+using FedActors.Learning.Trainers;
+using FedActors.Statistics.Describe;
+using FedActors.Statistics.Evaluation;
+using FedActors.Tables.Faults;
+using FedActors.Tables.Groups;
+using FedActors.Tables.Inputs;
+
+namespace FedActors.Learning.Evaluation;
+
+/// <summary>One sum without noise gives the table of the patients who trained a model.</summary>
+/// <param name="jobIn">The job with its inputs decided.</param>
+public sealed class TabulatePatients(TrainingJob job, Func<State, TrainingJob> jobIn) : IAnalysis
+{
+    private readonly ConditionalWeakTable<TrainingJob, PatientTableQuestion> _questions = [];
+
+    public Disclosure Limits { get; } = new(MostRounds: 1)
+    {
+        Sums = [CountGroups.Sums, InputStatistics.Sums, "counts of hospitals that filled in values"],
+    };
+
+    public VectorLengths Longest => new(PatientTableQuestion.MeasureLongest(job));
+
+    public Step? NextStep(State state) => state.Sums > 0 ? null : jobIn(state).Ask("patients", Ask(state));
+
+    public State Update(State state, OpenSum sum)
+    {
+        var decided = jobIn(state);
+        var question = Ask(state);
+        var tally = question.CreateTally().Read(sum.Totals.AsSpan());
+        var outcome = question.ReadOutcome(tally);
+        if (decided.Model.Form.Target is { Kind: OutcomeKind.Real, Centre: { } centre, Scale: { } scale })
+            outcome = new Spread((outcome.Mean - centre) / scale, outcome.Deviation / scale);
+        var share = tally.Counts[PatientTableQuestion.EventRowsAt] / tally.Counts[PatientTableQuestion.RowsAt];
+        var threshold = decided.Evaluation.Threshold ?? Metric.ChooseThreshold(share);
+        return state.With(new TrainingCohort(tally, outcome, threshold, [.. sum.Totals[tally.Length..]]));
+    }
+
+    public JobResult Finish(State state, JobResult result)
+    {
+        var cohort = state.Find<TrainingCohort>()!;
+        var question = Ask(state);
+        var counts = cohort.Tally.Counts;
+        var small = new SmallCounts(result.MinimumCount);
+        var patients = result.Patients!;
+        if (!question.HasEvents)
+            result = result with { Patients = patients with { Events = null } };
+        // The job itself asks for its filter.
+        var reasons = patients.LeftOut.Select(one => one.Reason).Except(["where"]).ToList();
+        if (reasons.Count > 0)
+            result = result.Warn(
+                AnalysisFaults.InputsChanged, $"The training left out some patients: {string.Join("; ", reasons)}.");
+        if (jobIn(state).Model.Outcome == OutcomeKind.Binary)
+            result = result.AddToModel("threshold", cohort.Threshold);
+        if (small.IsSmall(cohort.Used))
+            return result;
+        result = question.Filled.Warn(result, counts[^question.Filled.Length..]);
+        if (question.InputsLeftOut > 0)
+            result = result.Explain(
+                $"The table of patients has only the first {PatientTableQuestion.MostInputs} inputs.");
+        if (question.Table.Columns.IsEmpty)
+            return result;
+        var statistics = question.Table.Read(cohort.Table);
+        var table = new TableOne(statistics, statistics.WithoutSmallCounts(small.Minimum), [], small.Minimum)
+        {
+            HasQuartiles = false,
+        };
+        return table.AddRowsTo(result);
+    }
+
+    private PatientTableQuestion Ask(State state) => _questions.GetValue(jobIn(state), decided => new(job, decided));
+}
+
+/// <summary>The finding of <see cref="TabulatePatients"/>.</summary>
+/// <param name="Outcome">Of the labels as the model sees them, or of the times of survival.</param>
+/// <param name="Threshold">The probability from which a case counts as positive.</param>
+/// <param name="Table">The totals of <see cref="TableCounts"/>.</param>
+[StatePart("training-cohort")]
+internal sealed record TrainingCohort(Tally Tally, Spread Outcome, double Threshold, double[] Table)
+{
+    public double Used => Tally.Counts[PatientTableQuestion.UsedAt];
+
+    public double HeldOut => Tally.Counts[PatientTableQuestion.HeldOutAt];
+}

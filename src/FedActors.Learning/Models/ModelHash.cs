@@ -1,0 +1,26 @@
+using System.Runtime.CompilerServices;
+using System.Text;
+using FedActors.Protocol.Identity;
+
+namespace FedActors.Learning.Models;
+
+/// <summary>
+/// Identifies a model by its weights and their meaning: the kind and the layers, each input with its declaration and
+/// its preparation, and the target. The same weights with another scale are another model.
+/// </summary>
+public static class ModelHash
+{
+    // Models never change, and a hospital asks in every round of training.
+    private static readonly ConditionalWeakTable<ModelPlan, StrongBox<Digest>> Meanings = [];
+
+    /// <param name="parameters">SHA-256 of the model's parameters, without a strategy's state.</param>
+    public static Digest Of(ModelPlan model, Digest parameters) =>
+        new CanonicalWriter("FA/trained-model/v1")
+            .Digest(Meanings.GetValue(model, HashMeaning).Value).Digest(parameters).Seal();
+
+    private static StrongBox<Digest> HashMeaning(ModelPlan model)
+    {
+        var description = ModelJson.Describe(model);
+        return new StrongBox<Digest>(Digest.Of(Encoding.UTF8.GetBytes(description.ToJsonString())));
+    }
+}

@@ -1,0 +1,99 @@
+using System.Collections.Immutable;
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using FedActors.Core.VectorCodes;
+using FedActors.Learning.Numerics;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Settings;
+using FedActors.Tables.Inputs;
+
+namespace FedActors.Learning.Models;
+
+/// <summary>Writes and reads what a model's weights mean, for <c>model.json</c> and for a job's result.</summary>
+public static class ModelJson
+{
+    /// <summary>What the model's weights mean. <see cref="ModelHash"/> covers all of it.</summary>
+    public static JsonObject Describe(ModelPlan model)
+    {
+        var description = new JsonObject
+        {
+            ["kind"] = EnumText.Of(model.Kind),
+            ["columns"] = model.Form.WriteInputs(),
+            ["target"] = model.Form.WriteTarget(),
+        };
+        WriteKeysOfKind(model, description);
+        if (model.IsProgram)
+            description["layout"] = JsonSerializer.SerializeToNode(model.Tensors);
+        if (model.IsProgram || model.Element == ElementType.Float32)
+            description["numbers"] = EnumText.Of(model.Element);
+        return description;
+    }
+
+    /// <summary>Adds the settings that only this kind of model has. A prediction does not need the hash of a program.
+    /// </summary>
+    public static void WriteKeysOfKind(ModelPlan model, JsonObject file)
+    {
+        if (model.Kind == ModelKind.Mlp)
+        {
+            file["hidden"] = JsonSerializer.SerializeToNode(model.Hidden);
+            file["activation"] = EnumText.Of(model.Activation);
+        }
+
+        if (model.IsProgram)
+        {
+            file["trainer"] = model.Trainer;
+            file["statistics"] = JsonSerializer.SerializeToNode(model.Statistics);
+        }
+    }
+
+    /// <summary>Reads <see cref="Describe"/> from a text that a stranger may have written.</summary>
+    /// <inheritdoc cref="Read" path="/exception"/>
+    public static ModelPlan Parse(string description) =>
+        Read(JsonNode.Parse(description) ?? throw new JsonException("The description is empty."));
+
+    /// <summary>Reads <see cref="Describe"/>, or a <c>model.json</c>.</summary>
+    /// <exception cref="JsonException">The description is damaged.</exception>
+    public static ModelPlan Read(JsonNode description)
+    {
+        try
+        {
+            var form = ShortForm.Read(description["columns"], description["target"]);
+            return ReadSettings(description).ToPlan().With(form);
+        }
+        catch (Exception e) when (e is FormatException or InvalidOperationException or ArgumentException)
+        {
+            throw new JsonException("The description of the model is damaged.", e);
+        }
+    }
+
+    private static ModelSettings ReadSettings(JsonNode description)
+    {
+        var settings = new ModelSettings
+        {
+            Kind = EnumText.Parse<ModelKind>((string?)description["kind"] ?? ""),
+            Numbers = EnumText.Parse<ElementType>((string?)description["numbers"] ?? "float64"),
+        };
+        if (settings.Kind == ModelKind.Mlp)
+            settings = settings with
+            {
+                Hidden = ReadList<int>(description["hidden"]) ?? [],
+                Activation = EnumText.Parse<Activation>((string?)description["activation"] ?? "tanh"),
+            };
+        if (settings.Kind == ModelKind.External)
+            settings = settings with
+            {
+                Trainer = (string?)description["trainer"] ?? "",
+                Tensors = ReadList<string>(description["layout"]) ?? [],
+                Statistics = ReadList<string>(description["statistics"]) ?? ModelPlan.UsualStatistics,
+            };
+        return SettingRanges.FindExcess(settings) is { } key
+            ? throw new JsonException($"{key} is out of range.")
+            : settings;
+    }
+
+    private static ImmutableArray<T>? ReadList<T>(JsonNode? list) =>
+        list?.AsArray().Select(ReadItem<T>).ToImmutableArray();
+
+    private static T ReadItem<T>(JsonNode? item) =>
+        item is null ? throw new JsonException("A list has an empty entry.") : item.GetValue<T>();
+}

@@ -1,0 +1,164 @@
+//  The layout of a model
+//      A model is one flat vector. The layout lists the tensors in the vector, one after another, without gaps.
+//  Start:    each tensor starts with one number, most often 0, or with normal numbers of its own standard deviation.
+//            They are drawn in the order of the coordinates from SplitMix64 with the job's seed, so that all
+//            hospitals get the same bits.
+
+using System.Collections.Immutable;
+using System.Globalization;
+using System.Runtime.InteropServices;
+using FedActors.Core.Dictionaries;
+using FedActors.Core.VectorCodes;
+using FedActors.Protocol.Numerics;
+using FedActors.Tables.Inputs;
+
+namespace FedActors.Learning.Models;
+
+/// <summary>
+/// The structure of a model, as far as the rounds need it. It follows from the plan. Only the trainer knows
+/// what the numbers mean.
+/// </summary>
+/// <param name="Tensors">In their order in the vector.</param>
+/// <param name="Outcome">What the model predicts.</param>
+/// <param name="Outputs">Count of numbers in one prediction.</param>
+public sealed record ModelLayout(ImmutableArray<ModelTensor> Tensors, OutcomeKind Outcome, int Outputs)
+{
+    private const string Scalar = "scalar";
+
+    /// <summary>The type of the stored numbers.</summary>
+    public ElementType Element { get; init; } = ElementType.Float64;
+
+    /// <summary>Count of numbers in the whole vector.</summary>
+    public int Length => Tensors.Length == 0 ? 0 : checked(Tensors[^1].Offset + Tensors[^1].Length);
+
+    /// <summary>How many of these numbers are running statistics.</summary>
+    public int Statistics => Tensors.Where(tensor => tensor.IsStatistic).Sum(tensor => tensor.Length);
+
+    /// <summary>The layout of a linear model: one tensor of weights and one of biases.</summary>
+    /// <param name="biases">The number of outputs, or 0 for a model without biases.</param>
+    public static ModelLayout Linear(ImmutableArray<int> weights, string biasName, int biases, OutcomeKind outcome)
+    {
+        var length = weights.Aggregate(1, (product, size) => checked(product * size));
+        var first = new ModelTensor("weights", 0, weights, length, IsRegularized: true);
+        return new ModelLayout(
+            biases == 0 ? [first] : [first, new ModelTensor(biasName, length, [biases], biases, IsRegularized: false)],
+            outcome, Math.Max(1, biases));
+    }
+
+    /// <summary>The layout of a dense network. Each layer has weights [inputs, outputs] and biases.</summary>
+    /// <param name="sizes">The number of inputs, then the number of neurons in each layer.</param>
+    public static ModelLayout Dense(ImmutableArray<int> sizes, OutcomeKind outcome)
+    {
+        var tensors = ImmutableArray.CreateBuilder<ModelTensor>();
+        var offset = 0;
+        for (var layer = 1; layer < sizes.Length; layer++)
+        {
+            var inputs = sizes[layer - 1];
+            var outputs = sizes[layer];
+            var weights = checked(inputs * outputs);
+            tensors.Add(new ModelTensor(
+                $"layer{layer}.weights", offset, [inputs, outputs], weights, IsRegularized: true)
+            {
+                StartSpread = 1 / Math.Sqrt(inputs),
+            });
+            tensors.Add(new ModelTensor(
+                $"layer{layer}.biases", checked(offset + weights), [outputs], outputs, IsRegularized: false));
+            offset = checked(offset + weights + outputs);
+        }
+        return new ModelLayout(tensors.ToImmutable(), outcome, sizes[^1]);
+    }
+
+    /// <summary>A layout of any tensors.</summary>
+    /// <param name="tensors">Name and sizes of each: <c>conv1.weight 16x1x3x3</c>. A tensor without
+    /// dimensions has the sizes <c>scalar</c>.</param>
+    /// <exception cref="FormatException">A line has another form.</exception>
+    /// <exception cref="OverflowException">The model is too large.</exception>
+    public static ModelLayout Of(ImmutableArray<string> tensors, OutcomeKind outcome, int outputs)
+    {
+        var found = ImmutableArray.CreateBuilder<ModelTensor>(tensors.Length);
+        var offset = 0;
+        foreach (var line in tensors)
+        {
+            var space = line.LastIndexOf(' ');
+            var shape = ParseShape(line[(space + 1)..]);
+            var length = shape.Aggregate(1, (product, size) => checked(product * size));
+            if (space is < 1 or > NamePattern.Longest || length < 1)
+                throw new FormatException($"'{line}' is not a tensor's name and sizes.");
+            found.Add(new ModelTensor(line[..space], offset, shape, length, IsRegularized: false));
+            offset = checked(offset + length);
+        }
+        return new ModelLayout(found.ToImmutable(), outcome, outputs);
+    }
+
+    /// <summary>The lines from which <see cref="Of"/> makes the same tensors.</summary>
+    public ImmutableArray<string> Lines =>
+        [.. Tensors.Select(tensor => $"{tensor.Name} {WriteShape(tensor.Shape)}")];
+
+    /// <summary>The same layout, in which the tensors with matching names are running statistics.</summary>
+    /// <param name="patterns">As <see cref="ModelPlan.Statistics"/>.</param>
+    public ModelLayout MarkStatistics(ImmutableArray<string> patterns)
+    {
+        // A plan with more patterns is refused, but its layout may be needed before.
+        var parsed = patterns.Take(NamePattern.MostPatterns).Select(text => new NamePattern(text)).ToList();
+        var marked = Tensors.Select(tensor => tensor with { IsStatistic = parsed.Exists(tensor.Matches) });
+        return this with { Tensors = [.. marked] };
+    }
+
+    /// <summary>Sets the changes of all running statistics to 0.</summary>
+    /// <param name="update">Length <see cref="Length"/>.</param>
+    public void ClearStatistics(Span<double> update)
+    {
+        foreach (var tensor in Tensors.Where(tensor => tensor.IsStatistic))
+            update.Slice(tensor.Offset, tensor.Length).Clear();
+    }
+
+    /// <summary>The names of some tensors: the first ten with weights, and the first ten with running statistics.
+    /// </summary>
+    public ImmutableArray<string> NameTensors(ImmutableArray<int> indexes)
+    {
+        const int MostNamed = 10;
+        var kinds = indexes.Select(index => Tensors[index]).GroupBy(tensor => tensor.IsStatistic);
+        return [.. kinds.SelectMany(kind => kind.Take(MostNamed)).Select(tensor => tensor.Name)];
+    }
+
+    /// <summary>The parameters at the start of training.</summary>
+    /// <param name="seed">The job's seed.</param>
+    public ImmutableArray<double> Start(long seed)
+    {
+        var parameters = new double[Length];
+        var source = new SplitMix64(unchecked((ulong)seed));
+        foreach (var tensor in Tensors.Where(tensor => tensor.StartSpread > 0))
+        {
+            for (var i = 0; i < tensor.Length; i++)
+                parameters[tensor.Offset + i] = tensor.StartSpread * source.NextNormal();
+        }
+        return ImmutableCollectionsMarshal.AsImmutableArray(parameters);
+    }
+
+    private static ImmutableArray<int> ParseShape(string sizes) => sizes == Scalar
+        ? []
+        : [.. sizes.Split('x').Select(size => int.Parse(size, NumberStyles.None, CultureInfo.InvariantCulture))];
+
+    private static string WriteShape(ImmutableArray<int> shape) => shape.IsEmpty ? Scalar : string.Join('x', shape);
+}
+
+/// <summary>A named part of a model's vector.</summary>
+/// <param name="Name">The tensor's name in <c>model.json</c> and <c>model.safetensors</c>.</param>
+/// <param name="Offset">Index of the tensor's first number in the vector.</param>
+/// <param name="Shape">Row-major. The product is <paramref name="Length"/>.</param>
+/// <param name="Length">Count of numbers in the tensor.</param>
+/// <param name="IsRegularized">Whether the l2 penalty covers the tensor. It does not cover biases.</param>
+public sealed record ModelTensor(string Name, int Offset, ImmutableArray<int> Shape, int Length, bool IsRegularized)
+{
+    /// <summary>
+    /// Standard deviation of the tensor's numbers at the start of training. With 0 they are all 0.
+    /// </summary>
+    public double StartSpread { get; init; }
+
+    /// <summary>Whether the hospitals measure the tensor instead of training it, as BatchNorm's running variance.
+    /// </summary>
+    public bool IsStatistic { get; init; }
+
+    /// <summary>Whether the tensor's name fits a pattern, in which * stands for any text.</summary>
+    public bool Matches(NamePattern pattern) => pattern.Matches(Name);
+}

@@ -1,0 +1,146 @@
+using System.Collections.Immutable;
+using System.Runtime.CompilerServices;
+using FedActors.Core.VectorCodes;
+using FedActors.Learning.Numerics;
+using FedActors.Protocol.Faults;
+using FedActors.Tables.Inputs;
+
+namespace FedActors.Learning.Models;
+
+public enum ModelKind
+{
+    LogisticRegression = 1,
+    Softmax = 2,
+    LinearRegression = 3,
+    Mlp = 4,
+    Cox = 5,
+
+    /// <summary>A program of the hospitals trains the model. Only the program knows what the parameters mean.</summary>
+    External = 7,
+}
+
+/// <summary>The abilities of a kind of model.</summary>
+/// <param name="Outcomes">The outcomes that the model can learn.</param>
+/// <param name="HasHessian">Whether the model is a regression, which has an exact fit.</param>
+/// <param name="IsAdditive">Whether the loss is a sum over patients. Only then can a trainer limit the contribution of
+/// one patient.</param>
+public sealed record ModelTraits(ImmutableArray<OutcomeKind> Outcomes, bool HasHessian, bool IsAdditive)
+{
+    public static ModelTraits Of(ModelKind kind) => kind switch
+    {
+        ModelKind.LogisticRegression => new([OutcomeKind.Binary], HasHessian: true, IsAdditive: true),
+        ModelKind.Softmax => new([OutcomeKind.Class], HasHessian: true, IsAdditive: true),
+        ModelKind.LinearRegression => new([OutcomeKind.Real], HasHessian: true, IsAdditive: true),
+        ModelKind.Cox => new([OutcomeKind.Survival], HasHessian: true, IsAdditive: false),
+        ModelKind.Mlp =>
+            new([OutcomeKind.Binary, OutcomeKind.Class, OutcomeKind.Real], HasHessian: false, IsAdditive: true),
+        ModelKind.External => new(
+            [OutcomeKind.Binary, OutcomeKind.Class, OutcomeKind.Labels, OutcomeKind.Real, OutcomeKind.Nothing],
+            HasHessian: false, IsAdditive: true),
+        _ => throw new ArgumentOutOfRangeException(nameof(kind), kind, "Unknown kind of model."),
+    };
+}
+
+/// <summary>A model without its weights. Each node derives it from the job's settings, its dictionary and its sums.
+/// </summary>
+/// <param name="Features">Names of the inputs, in order.</param>
+public sealed record ModelPlan(ModelKind Kind, ImmutableArray<string> Features)
+{
+    /// <summary>What the model learns. Only perceptrons and programs have a choice.</summary>
+    public OutcomeKind Outcome { get; init; } = OutcomeKind.Binary;
+
+    /// <summary>Names of the classes or labels, in the order of their numbers. Empty for other outcomes.</summary>
+    public ImmutableArray<string> Classes { get; init; } = [];
+
+    /// <summary>For a perceptron: the neurons of each hidden layer.</summary>
+    public ImmutableArray<int> Hidden { get; init; } = [];
+
+    public Activation Activation { get; init; } = Activation.Tanh;
+
+    /// <summary>The size of 1 in units that people read. It is 1 if the outcome is not a number.</summary>
+    public double Unit { get; init; } = 1;
+
+    /// <summary>How the columns of the patients' table become inputs and target. <see cref="With"/> sets it.</summary>
+    public ShortForm Form { get; private init; } = ShortForm.None;
+
+    public ElementType Element { get; init; } = ElementType.Float64;
+
+    /// <summary>The name of the hospitals' program; empty for a model of FedActors.</summary>
+    public string Trainer { get; init; } = "";
+
+    /// <summary>SHA-256 of the program's files, as text.</summary>
+    public string Program { get; init; } = "";
+
+    /// <summary>For a program: name and sizes of each tensor, as in <c>weight 16x3</c>.</summary>
+    public ImmutableArray<string> Tensors { get; init; } = [];
+
+    /// <summary>The settings for the hospitals' program, as texts of <see cref="ProgramSetting"/>, sorted by
+    /// key.</summary>
+    public ImmutableArray<string> Settings { get; init; } = [];
+
+    /// <summary>Whether a program of the hospitals trains the model, and nobody else knows what it does.</summary>
+    public bool IsProgram => Kind == ModelKind.External;
+
+    /// <summary>Whether the plan leaves nothing open about the model's inputs and target. A program of the hospitals
+    /// prepares its inputs itself.</summary>
+    public bool IsDecided => IsProgram || Form.IsDecided;
+
+    /// <summary>The names of BatchNorm's running statistics in PyTorch and in Keras.</summary>
+    public static ImmutableArray<string> UsualStatistics { get; } =
+        ["*running_mean", "*running_var", "*moving_mean*", "*moving_variance*"];
+
+    /// <summary>For a program: patterns for the tensors that hold running statistics.</summary>
+    public ImmutableArray<string> Statistics { get; init; } = UsualStatistics;
+
+    /// <summary>Tensors and outcome of the model. They follow from its kind.</summary>
+    /// <exception cref="OverflowException">The model is too large.</exception>
+    public ModelLayout Layout => Layouts.GetValue(this, plan => plan.CreateLayout());
+
+    // Every hospital asks for the layout in every round. A plan never changes.
+    private static readonly ConditionalWeakTable<ModelPlan, ModelLayout> Layouts = [];
+
+    private ModelLayout CreateLayout()
+    {
+        var layout = OfKind() with { Element = Element };
+        return Kind == ModelKind.External ? layout.MarkStatistics(Statistics) : layout;
+    }
+
+    private ModelLayout OfKind() => Kind switch
+    {
+        ModelKind.LogisticRegression => ModelLayout.Linear([Features.Length], "bias", 1, OutcomeKind.Binary),
+        ModelKind.LinearRegression => ModelLayout.Linear([Features.Length], "bias", 1, OutcomeKind.Real),
+        ModelKind.Softmax => ModelLayout.Linear(
+            [Classes.Length, Features.Length], "biases", Classes.Length, OutcomeKind.Class),
+        ModelKind.Mlp => ModelLayout.Dense([Features.Length, .. Hidden, Math.Max(1, Classes.Length)], Outcome),
+        ModelKind.Cox => ModelLayout.Linear([Features.Length], "bias", 0, OutcomeKind.Survival),
+        ModelKind.External => ModelLayout.Of(Tensors, Outcome, Math.Max(1, Classes.Length)),
+        _ => throw new ArgumentOutOfRangeException(nameof(Kind), Kind, "Unknown kind of model."),
+    };
+
+    /// <summary>What the other projects may know of this model.</summary>
+    /// <inheritdoc cref="Layout" path="/exception"/>
+    public ModelFacts ToFacts() => new(EnumText.Of(Kind), Form, Outcome, Layout)
+    {
+        Program = IsProgram ? new NamedProgram(Trainer, Program, Settings) : null,
+    };
+
+    /// <summary>The model with these inputs and this target.</summary>
+    public ModelPlan With(ShortForm form) => this with
+    {
+        Form = form,
+        Features = [.. form.Inputs.SelectMany(input => input.Inputs)],
+        Outcome = form.Target.Kind ?? Outcome,
+        Classes = form.Target.Classes,
+        Unit = form.Target.Scale ?? 1,
+    };
+
+    /// <summary>Whether the weights of one model can be used in the other.</summary>
+    public bool HasWeightsOf(ModelPlan other) =>
+        (Kind, Outcome, Activation) == (other.Kind, other.Outcome, other.Activation)
+        && Features.SequenceEqual(other.Features) && Classes.SequenceEqual(other.Classes)
+        && Hidden.SequenceEqual(other.Hidden) && Form.IsSameAs(other.Form)
+        && Tensors.SequenceEqual(other.Tensors);
+
+    // Does not print all properties, because the layout of an untrusted plan can be too large.
+    public override string ToString() => $"{Kind} of {Features.Length} inputs";
+}

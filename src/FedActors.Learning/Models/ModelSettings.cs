@@ -1,0 +1,94 @@
+using System.Collections.Immutable;
+using FedActors.Core.VectorCodes;
+using FedActors.Learning.Numerics;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Settings;
+using FedActors.Tables.Faults;
+
+namespace FedActors.Learning.Models;
+
+/// <summary>What a job says about its model: <c>job.model</c>.</summary>
+public sealed record ModelSettings : IStartSection
+{
+    /// <summary>The size of the one hidden layer of a perceptron that lists none.</summary>
+    public const int UsualNeurons = 16;
+
+    [Setting("The kind of model. logistic-regression: yes or no. softmax: one of several classes. linear-regression: "
+        + "a number. cox: a time of survival, compared within each hospital only. mlp: a network with hidden "
+        + "layers, for any of these but survival. external: a program of the hospitals, for example in PyTorch. See "
+        + "docs/trainers.md.")]
+    public ModelKind Kind { get; init; } = ModelKind.LogisticRegression;
+
+    [Setting("mlp only: neurons of each hidden layer, 1 to 65536 each. Left out: one layer of 16. [] makes a linear "
+        + "model.", Example = "[16]", Minimum = 1, Maximum = 65_536, OnlyFor = "mlp")]
+    public ImmutableArray<int>? Hidden { get; init; }
+
+    [Setting("mlp only: the function of the hidden neurons, tanh or relu.", OnlyFor = "mlp")]
+    public Activation Activation { get; init; } = Activation.Tanh;
+
+    [Setting("How the model's numbers are stored and sent: float64, or float32 for half the size.")]
+    public ElementType Numbers { get; init; } = ElementType.Float64;
+
+    [Setting("external only: the name of the hospitals' program that trains the model. Each hospital decides what it "
+        + "runs under this name: node.hospital.trainers.", Example = "chest", OnlyFor = "external")]
+    public string Trainer { get; init; } = "";
+
+    [Setting("external only: SHA-256 of the program's files. Hospitals with other files decline the job. 'fedactors "
+        + "job submit' fills it in from job.data.trainer.", Example = "\"...\"", OnlyFor = "external")]
+    public string Sha256 { get; init; } = "";
+
+    [Setting("external only: name and sizes of each tensor, as in [weight 16x3]. Left out, start gives them.",
+        Example = "[\"weight 16x3\", \"bias 16\"]", OnlyFor = "external")]
+    public ImmutableArray<string> Tensors { get; init; } = [];
+
+    [Setting("external only: the tensors that hold running statistics, such as those of BatchNorm. * stands for any "
+        + "text. They become plain weighted means. secure-aggregation.range and server optimisers do not apply to "
+        + "them. With noise, they keep their start values.", OnlyFor = "external")]
+    public ImmutableArray<string> Statistics { get; init; } = ModelPlan.UsualStatistics;
+
+    /// <inheritdoc cref="ModelPlan.Settings"/>
+    public ImmutableArray<string> Settings { get; init; } = [];
+
+    public string? FindProgram() => Kind == ModelKind.External ? Trainer : null;
+
+    public bool ListsTensors() => !Tensors.IsEmpty;
+
+    public IProgramSection WithSettings(ImmutableArray<string> settings) => this with { Settings = settings };
+
+    public IStartSection WithTensors(ImmutableArray<string> tensors, ElementType numbers) =>
+        this with { Tensors = tensors, Numbers = numbers };
+
+    /// <summary>The model without inputs and target.</summary>
+    /// <exception cref="FaultException">A key belongs to another kind of model.</exception>
+    public ModelPlan ToPlan()
+    {
+        if (Kind != ModelKind.Mlp && Hidden is not null)
+            throw SettingFault.Forbid("model.hidden", "only an mlp has hidden layers");
+        if (Kind != ModelKind.External && FindKeyOfProgram() is { } key)
+            throw SettingFault.Forbid($"model.{key}", "the model is no program");
+
+        var model = new ModelPlan(Kind, []) { Outcome = ModelTraits.Of(Kind).Outcomes[0], Element = Numbers };
+        return Kind switch
+        {
+            ModelKind.Mlp => model with { Hidden = Hidden ?? [UsualNeurons], Activation = Activation },
+            ModelKind.External => model with
+            {
+                Trainer = Trainer,
+                Program = Sha256,
+                Tensors = Tensors,
+                Statistics = Statistics,
+                Settings = Settings,
+            },
+            _ => model,
+        };
+    }
+
+    private string? FindKeyOfProgram() => this switch
+    {
+        { Trainer.Length: > 0 } => "trainer",
+        { Sha256.Length: > 0 } => "sha256",
+        { Tensors.IsEmpty: false } => "tensors",
+        { Settings.IsEmpty: false } => "settings",
+        _ => null,
+    };
+}

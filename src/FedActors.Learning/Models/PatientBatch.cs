@@ -1,0 +1,53 @@
+using FedActors.Tables.Patients;
+
+namespace FedActors.Learning.Models;
+
+/// <summary>The patients of one step: a whole table, or some of its rows.</summary>
+public readonly ref struct PatientBatch
+{
+    private readonly ReadOnlySpan<int> _rows;
+    private readonly int _first;
+    private readonly bool _isRange;
+
+    private PatientBatch(PatientTable patients, ReadOnlySpan<int> rows, int first, int count, bool isRange)
+    {
+        Patients = patients;
+        Count = count;
+        _first = first;
+        _isRange = isRange;
+        _rows = rows;
+    }
+
+    /// <summary>Every row of <paramref name="patients"/>, in its order.</summary>
+    public static PatientBatch All(PatientTable patients) => new(patients, default, 0, patients.Rows, true);
+
+    /// <summary>The given rows in the given order. Rows may repeat. A row that the table does not have throws when it
+    /// is read.</summary>
+    public static PatientBatch Of(PatientTable patients, ReadOnlySpan<int> rows) =>
+        new(patients, rows, 0, rows.Length, false);
+
+    /// <summary>All rows of one patient.</summary>
+    public static PatientBatch OfPatient(PatientTable patients, int patient)
+    {
+        var (first, count) = patients.RowsOf(patient);
+        return new(patients, default, first, count, true);
+    }
+
+    /// <summary>The table of the rows.</summary>
+    public PatientTable Patients { get; }
+
+    /// <summary>Whether the batch is the whole table, in its order.</summary>
+    public bool IsAll => _isRange && Count == Patients.Rows;
+
+    /// <summary>The number of rows in the batch.</summary>
+    public int Count { get; }
+
+    /// <summary>The table's row at an index of the batch.</summary>
+    /// <param name="index">0 to <see cref="Count"/> - 1.</param>
+    public int RowAt(int index) => _isRange ? _first + index : _rows[index];
+
+    /// <summary>Part of the batch.</summary>
+    internal PatientBatch Slice(int start, int count) => _isRange
+        ? new PatientBatch(Patients, default, _first + start, count, true)
+        : new PatientBatch(Patients, _rows.Slice(start, count), 0, count, false);
+}

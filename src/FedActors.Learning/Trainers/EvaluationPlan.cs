@@ -1,0 +1,72 @@
+using System.Collections.Immutable;
+using FedActors.Core.Privacy;
+using FedActors.Protocol.Settings;
+using FedActors.Statistics.Evaluation;
+
+namespace FedActors.Learning.Trainers;
+
+/// <summary>Which model is the result of a job.</summary>
+public enum KeptModel { Last = 1, Best = 2 }
+
+/// <summary>How the hospitals test a model: <c>job.evaluation</c>.</summary>
+public sealed record EvaluationPlan
+{
+    public const int UsualMinimumPatients = 10;
+
+    [Setting("Number of rounds between two evaluations. The last model is always evaluated. auto: 5, and 1 for newton.",
+        IsAutomatic = true, Minimum = 1, Maximum = 1_000_000)]
+    public int Every { get; init; } = 5;
+
+    [Setting("The metric that tables and plots show, and by which the best model is chosen. For yes or no: auroc, "
+        + "accuracy, log-loss, sensitivity, specificity. For classes and labels: macro-auroc, accuracy, log-loss. "
+        + "For a number: rmse, r-squared. For survival: c-index, partial-log-loss (stratified by hospital). "
+        + "Or a name in metrics. auto chooses the first name in metrics, or else the first metric for the job's "
+        + "target.", Default = "auto")]
+    public string Metric { get; init; } = "auto";
+
+    [Setting("Hospitals also evaluate the model on their own patients, inside the secure sum. A hospital uses its "
+        + "test patients. If it has none, it uses its training patients. They evaluate the models that rounds "
+        + "every + 1, 2 every + 1, ... start from. With noise, they test only the final model. off: they "
+        + "evaluate no model.")]
+    public bool ByHospitals { get; init; } = true;
+
+    [Setting("Minimum number of patients for showing the hospitals' combined metrics.",
+        Minimum = 1, Maximum = 1_000_000)]
+    public int MinimumPatients { get; init; } = UsualMinimumPatients;
+
+    [Setting("Final model of the job: last, or best by the metric that the hospitals calculate. Only a model that the "
+        + "hospitals evaluated can be the best. They evaluate the model that a round starts from. So a job with "
+        + "keep = best has one more round, in which the hospitals evaluate the last model. "
+        + "If they have evaluated no trained model, the job keeps the last one.")]
+    public KeptModel Keep { get; init; } = KeptModel.Last;
+
+    [Setting("Number of evaluations by hospitals without a better model after which the job stops. off: never.",
+        Minimum = 1, Maximum = 1_000_000, Word = "off")]
+    public int Patience { get; init; }
+
+    [Setting("Probability from which a case counts as positive. auto: the share of positive training patients. A "
+        + "simulation uses it for all models that it compares, and model.json contains it. With noise, "
+        + "model.json has no automatic threshold. "
+        + "The evaluation during the training always uses one half.",
+        Maximum = 1, Word = "auto")]
+    public double? Threshold { get; init; }
+
+    [Setting("The report gives the sensitivity at this specificity.", Minimum = 0.01, Maximum = 0.999)]
+    public double Specificity { get; init; } = EvaluationGoal.UsualSpecificity;
+
+    [Setting("cox: the model predicts the risk of an event until this time, in the unit of the target's time. auto: a "
+        + "round number near the median time of observation.", Minimum = 0.01, Maximum = 9e7, Word = "auto")]
+    public double? Horizon { get; init; }
+
+    [Setting("Share of each hospital's patients that only tests the model. If the patients have a column held_out, "
+        + "that column decides instead. 0: all patients train, whatever that column says.", Maximum = 0.9)]
+    public double HeldOut { get; init; } = KeyedHoldout.UsualShare;
+
+    [Setting("Metrics that the hospitals' own program computes for each held-out patient. Each has a range, and says "
+        + "whether higher or lower is better. The result gives their means. See docs/trainers.md.",
+        Example = "{ dice { minimum = 0, maximum = 1, better = higher } }")]
+    public ImmutableArray<Metric> Metrics { get; init; } = [];
+
+    /// <summary>Whether the hospitals' evaluations decide which model is kept or when the job stops.</summary>
+    public bool Selects => Keep == KeptModel.Best || Patience > 0;
+}

@@ -1,0 +1,81 @@
+using System.Collections.Immutable;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
+using FedActors.Tables.Faults;
+using FedActors.Tables.Groups;
+using FedActors.Tables.Inputs;
+using FedActors.Tables.Patients;
+
+namespace FedActors.Learning.Trainers;
+
+/// <summary>One hospital's patients: those for training, and those held out at the hospital (may be empty).</summary>
+public sealed record HospitalData(HospitalId Hospital, PatientTable Train, PatientTable Test)
+{
+    /// <summary>The records behind <see cref="Train"/>, for a program that reads the columns itself.</summary>
+    public Records? TrainRecords { get; init; }
+
+    /// <summary>The records behind <see cref="Test"/>.</summary>
+    public Records? TestRecords { get; init; }
+}
+
+/// <summary>Patients of a hospital that take no part in a job.</summary>
+/// <param name="Hospital">Empty for patients without a hospital.</param>
+public sealed record PatientsLeftOut(string Hospital, int Patients, string Reason);
+
+/// <summary>The patients of all hospitals, prepared for one model. Only a simulation may see all of them.</summary>
+/// <param name="Hospitals">Sorted by id. Each has training rows.</param>
+/// <param name="Test">The patients on which all models of the comparison are tested.</param>
+public sealed record FederatedData(ImmutableArray<HospitalData> Hospitals, PatientTable Test)
+{
+    public ImmutableArray<PatientsLeftOut> LeftOut { get; init; } = [];
+
+    /// <summary>The records behind <see cref="Test"/>, in the same order.</summary>
+    public ImmutableArray<Records> TestRecords { get; init; } = [];
+
+    /// <summary>Whether nobody is held out, so that <see cref="Test"/> has the training patients.</summary>
+    public bool TestsOnTraining { get; init; }
+
+    /// <summary>The outcome of the preparation for a simulation.</summary>
+    /// <param name="where">The query, for faults.</param>
+    /// <exception cref="FaultException">FA-20nn: the patients cannot be trained on.</exception>
+    public static FederatedData Of(Cohort cohort, ShortForm form, string where)
+    {
+        var leftOut = cohort.Hospitals.Where(one => one.Excluded > 0)
+            .Select(one => new PatientsLeftOut($"{one.Hospital}", one.Excluded, "where")).ToList();
+        // Hospitals that train come first, so that their test rows are easy to find.
+        var hospitals = cohort.Hospitals.Select(one => new HospitalRecords(
+                one.Hospital, Usable(one.Train, $"{one.Hospital}"), Usable(one.Test, $"{one.Hospital}")))
+            .OrderBy(one => one.Train.Rows.Length == 0).ToList();
+        ImmutableArray<Records> tested = [.. hospitals.Select(one => one.Test), Usable(cohort.OfNoHospital, "")];
+        var trains = form.Tabulate(hospitals.ConvertAll(one => one.Train), where);
+        var tests = form.Tabulate(tested, where);
+        var training = hospitals.Select((one, h) => new HospitalData(one.Hospital, trains[h], tests[h])
+        {
+            TrainRecords = one.Train,
+            TestRecords = one.Test,
+        }).Where(one => one.Train.Rows > 0).ToImmutableArray();
+        if (training.IsEmpty)
+            throw new FaultException(new Fault(AnalysisFaults.EmptyHospital, "No patient is left to train on.", where,
+                "The target, or an input that may not be missing, is missing for all patients."));
+        if (tests.All(test => test.Rows == 0))
+            return new FederatedData(training, PatientTable.Concat([.. training.Select(one => one.Train)]))
+            {
+                LeftOut = [.. leftOut],
+                TestRecords = [.. training.Select(one => one.TrainRecords!)],
+                TestsOnTraining = true,
+            };
+        return new FederatedData(training, PatientTable.Concat([.. tests.Where(test => test.Rows > 0)]))
+        {
+            LeftOut = [.. leftOut],
+            TestRecords = tested,
+        };
+
+        Records Usable(Records records, string hospital)
+        {
+            var reasons = new SortedDictionary<string, int>(StringComparer.Ordinal);
+            var usable = records.Usable(form, reasons);
+            leftOut.AddRange(reasons.Select(pair => new PatientsLeftOut(hospital, pair.Value, pair.Key)));
+            return usable;
+        }
+    }
+}

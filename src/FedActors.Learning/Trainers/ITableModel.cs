@@ -1,0 +1,29 @@
+using System.Collections.Immutable;
+using FedActors.Core.Results;
+using FedActors.Core.Settings;
+using FedActors.Learning.Models;
+using FedActors.Protocol.Identity;
+using FedActors.Statistics.Evaluation;
+
+namespace FedActors.Learning.Trainers;
+
+/// <summary>The weights of a job that predict a target from a table of patients. A hospital needs no more to choose
+/// the rows and the program for them. The job may train the weights, or only evaluate them.</summary>
+public interface ITableModel : IJobModel
+{
+    JobContext Job { get; }
+
+    /// <summary>Identifies the job, whatever its sums have decided.</summary>
+    Digest Hash { get; }
+
+    ModelFacts Facts { get; }
+
+    /// <summary>Whether the job evaluates a finished model on all its patients.</summary>
+    bool OnlyEvaluates { get; }
+
+    /// <summary>The metrics that the hospitals' program may report.</summary>
+    ImmutableArray<Metric> OwnMetrics { get; }
+
+    /// <summary>The <see cref="OwnMetrics"/>, then the metrics of the target.</summary>
+    ImmutableArray<Metric> ListMetrics();
+}

@@ -1,0 +1,57 @@
+using FedActors.Core.Steps;
+using FedActors.Protocol.Identity;
+using FedActors.Statistics.Evaluation;
+
+namespace FedActors.Learning.Trainers;
+
+/// <summary>
+/// Trains a model on one hospital's patients. The rest of the federation never reads their records. If training throws
+/// or returns numbers that are not finite, the hospital still sends an update, for example zeros. If training hangs,
+/// the hospital misses the round.
+/// </summary>
+public interface ITrainer : IAsyncDisposable
+{
+    /// <summary>
+    /// Gets ready for a job, before its first round. The answer reaches the hub: it may depend on settings, never on
+    /// patients.
+    /// </summary>
+    ValueTask<Readiness> PrepareAsync(ITableModel job, CancellationToken stop);
+
+    /// <summary>Trains for one round.</summary>
+    /// <param name="update">Overwritten with the change of the parameters, in numbers of the layout's type.
+    /// </param>
+    /// <param name="stop">The round is over: nobody needs the update any more.</param>
+    ValueTask<TrainingResult> TrainAsync(TrainingTask task, Memory<byte> update, CancellationToken stop);
+
+    /// <summary>Applies a model to the hospital's held-out patients.</summary>
+    /// <param name="model">As <see cref="TrainingTask.Model"/>.</param>
+    ValueTask<Predictions> PredictAsync(ReadOnlyMemory<byte> model, CancellationToken stop);
+}
+
+/// <summary>What a trainer needs to know of a round.</summary>
+/// <param name="Model">The parameters, in numbers of the layout's type.</param>
+/// <param name="Seed">Seeds what the trainer draws, so that the same round gives the same update.</param>
+public sealed record TrainingTask(TrainingJob Job, int Round, ReadOnlyMemory<byte> Model, ulong Seed)
+{
+    /// <summary>
+    /// Identifies the model, so that a trainer need not read a large one twice; null if it is not known.
+    /// </summary>
+    public Digest? ModelHash { get; init; }
+
+    /// <summary>Receives the number of finished steps. The hub never gets this number, because it can reveal the
+    /// number of patients.</summary>
+    public IProgress<StepProgress>? Progress { get; init; }
+}
+
+/// <param name="Patients">Patients that the trainer trained on.</param>
+/// <param name="Loss">Mean training loss of the round's model; infinite if it is not known.</param>
+/// <param name="HasFailed">Whether training ended early. The update is then the last finite one, or zeros.</param>
+public readonly record struct TrainingResult(long Patients, double Loss, bool HasFailed = false)
+{
+    /// <summary>A hospital without patients for the job sends zeros, with the smallest weight and no loss.</summary>
+    public static TrainingResult WithoutPatients => new(0, double.PositiveInfinity);
+
+    /// <summary>The exception that ended training; null if there was none. Log only its type and where it was thrown.
+    /// Its message may contain a patient's values.</summary>
+    public Exception? Cause { get; init; }
+}

@@ -1,0 +1,153 @@
+//  What a hospital computes in a round
+//      fedavg:  E steps w -= rate * (gradient of the mean log loss of the batch + (l2 / N) w, bias free); update = w -
+//               w0.
+//      fedprox: adds mu (w - w0) to the gradient.
+//  Source:   McMahan et al., AISTATS 2017 (FedAvg); Li et al., MLSys 2020, section 3 (FedProx).
+//  Penalty:  each step adds (l2 / 2N)|w|² to the batch's mean loss. N is the number of training patients at all
+//            hospitals. Summed over these N patients, the penalty is (l2/2)|w|², as in training on pooled data.
+//  Batches:  each pass over the patients uses a new permutation; the last batch has the remaining patients.
+
+using System.Numerics.Tensors;
+using FedActors.Learning.Algorithms;
+using FedActors.Learning.Models;
+using FedActors.Tables.Patients;
+
+namespace FedActors.Learning.Trainers;
+
+/// <summary>Local training as a pure function: the same plan, model, patients and seed give the same bits.</summary>
+public static class LocalTraining
+{
+    /// <summary>Trains on one hospital's patients.</summary>
+    /// <param name="totalPatients">Training patients over all hospitals, <see cref="TrainingJob.Patients"/>.</param>
+    /// <param name="parameters">The round's model; length <see cref="IModel.Layout"/>.</param>
+    /// <param name="patients">At least one row.</param>
+    /// <param name="batchSeed">From <see cref="RoundSeed"/>. It has no effect if a batch holds all patients.</param>
+    /// <param name="update">Length <see cref="IModel.Layout"/>; overwritten.</param>
+    /// <param name="scratch">The buffers of this worker.</param>
+    /// <param name="onStep">Called before each step; may throw to end the training.</param>
+    /// <exception cref="ArgumentException">A length does not fit, or there are no patients.</exception>
+    /// <returns>The loss of the incoming model. If the loss, a gradient or a weight is not finite, the training has
+    /// failed, and the update is all zeros.</returns>
+    public static TrainingResult Run(
+        LocalSgd plan,
+        long totalPatients,
+        IModel model,
+        ReadOnlySpan<double> parameters,
+        PatientTable patients,
+        ulong batchSeed,
+        Span<double> update,
+        TrainingScratch scratch,
+        Action? onStep = null)
+    {
+        if (update.Length != model.Layout.Length)
+            throw new ArgumentException(
+                $"The update has {update.Length} coordinates instead of {model.Layout.Length}.", nameof(update));
+        var loss = RunSgd(plan, totalPatients, model, parameters, patients, batchSeed, update, scratch, onStep);
+        if (double.IsFinite(loss) && TensorPrimitives.IsFiniteAll<double>(update))
+            return new TrainingResult(patients.Rows, loss);
+        update.Clear();
+        return new TrainingResult(patients.Rows, loss, HasFailed: true);
+    }
+
+    /// <summary>
+    /// Like <see cref="Run"/>, but the update is always finite, because an error would reveal something about the
+    /// patients. If the training fails, the update comes from the largest number of local steps that succeeds.
+    /// Bisection finds this number: the same steps always give the same bits. If the first step fails, the update is
+    /// all zeros.
+    /// </summary>
+    public static TrainingResult RunToLastFinite(
+        LocalSgd plan,
+        long totalPatients,
+        IModel model,
+        ReadOnlySpan<double> parameters,
+        PatientTable patients,
+        ulong batchSeed,
+        Span<double> update,
+        TrainingScratch scratch,
+        Action? onStep = null)
+    {
+        var loss = double.PositiveInfinity;
+        var cause = (Exception?)null;
+        // The largest number of steps known to succeed, and the smallest known to fail.
+        var steps = plan.LocalSteps;
+        var good = 0;
+        var bad = steps + 1;
+        var next = steps;
+        while (next > 0)
+        {
+            try
+            {
+                var outcome = Run(next == plan.LocalSteps ? plan : plan with { LocalSteps = next }, totalPatients,
+                    model, parameters, patients, batchSeed, update, scratch, onStep);
+                if (outcome.HasFailed)
+                    (bad, loss) = (next, double.IsFinite(outcome.Loss) ? outcome.Loss : loss);
+                else if (next + 1 == bad)
+                    return outcome with { HasFailed = next < steps, Cause = cause };
+                else
+                    good = next;
+            }
+            // The values of a patient may have caused the failure. A cancelled round needs no update.
+            catch (Exception e) when (e is not OperationCanceledException)
+            {
+                bad = next;
+                cause = e;
+            }
+            next = bad - good == 1 ? good : (good + bad) / 2;
+        }
+        update.Clear();
+        return new TrainingResult(patients.Rows, loss, HasFailed: true) { Cause = cause };
+    }
+
+    private static double RunSgd(
+        LocalSgd plan,
+        long totalPatients,
+        IModel model,
+        ReadOnlySpan<double> parameters,
+        PatientTable patients,
+        ulong batchSeed,
+        Span<double> update,
+        TrainingScratch scratch,
+        Action? onStep)
+    {
+        var local = scratch.Parameters(parameters.Length);
+        parameters.CopyTo(local);
+        var batches = new BatchOrder(patients, plan.Batch, batchSeed, scratch.Rows(patients.Rows), onStep);
+        var incomingLoss = double.NaN;
+        if (model is MultilayerPerceptron own && plan is not FedProx)
+        {
+            incomingLoss = model.Loss(parameters, PatientBatch.All(patients));
+            own.RunSgd(local, batches, plan.LocalSteps, plan.LearningRate, plan.L2 / totalPatients);
+        }
+        else
+        {
+            // The output buffer holds gradients until the end. This saves one vector, which matters for large models.
+            var gradient = update;
+            // LocalStep centres the 0/1 inputs of a regression.
+            var isCentred = model is LogisticRegression || model is CoxRegression && plan.Batch is null;
+            var shares = isCentred ? patients.Shares.AsSpan() : [];
+            var speedUp = LocalStep.SpeedUp(
+                plan, parameters, shares, isCentred && model is LogisticRegression ? patients.OutcomeShare : null);
+            if (!batches.IsFull)
+                incomingLoss = model.Loss(parameters, PatientBatch.All(patients));
+            var parts = model is LinearRegression && plan.LocalSteps > 1
+                ? LocalStep.Parts(plan.LearningRate, patients.LargestCurvature)
+                : 1;
+            if (parts > 1)
+                plan = plan with { LearningRate = plan.LearningRate / parts };
+            for (var step = 0; step < plan.LocalSteps; step++)
+            {
+                var batch = batches.Next();
+                for (var part = 0; part < parts; part++)
+                {
+                    var loss = model.LossAndGradient(local, batch, gradient);
+                    if (step == 0 && part == 0 && batches.IsFull)
+                        incomingLoss = loss;
+                    LocalStep.Take(
+                        plan, totalPatients, model.Layout, parameters, local, gradient, shares, speedUp);
+                }
+            }
+        }
+        TensorPrimitives.Subtract(local, parameters, update);
+        return incomingLoss;
+    }
+}

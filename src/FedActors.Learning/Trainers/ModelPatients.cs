@@ -1,0 +1,31 @@
+using FedActors.Core.VectorCodes;
+using FedActors.Statistics.Evaluation;
+using FedActors.Tables.Patients;
+using FedActors.Tables.Questions;
+
+namespace FedActors.Learning.Trainers;
+
+/// <summary>The rows of one job at one hospital, with the code that trains and applies a model on them.</summary>
+/// <param name="Trainer">Prepare it for the job's model before it predicts.</param>
+public sealed record ModelPatients(Records Train, Records Test, ITrainer Trainer)
+    : JobPatients(Train, Test), ITrainingData
+{
+    /// <summary>Hears what the final model predicts here. It never throws. Null in a simulation.</summary>
+    public Action<ITableModel, GlobalModel, Predictions>? OnEvaluated { get; init; }
+
+    public override async ValueTask DisposeAsync()
+    {
+        await Trainer.DisposeAsync();
+        await base.DisposeAsync();
+    }
+}
+
+/// <summary>Lets the questions about a model reach its trainer.</summary>
+public static class PatientsWithModel
+{
+    extension(JobPatients patients)
+    {
+        /// <exception cref="InvalidCastException">These are no <see cref="ModelPatients"/>.</exception>
+        public ITrainer Trainer => ((ModelPatients)patients).Trainer;
+    }
+}

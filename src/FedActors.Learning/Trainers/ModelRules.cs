@@ -1,0 +1,183 @@
+using System.Collections.Immutable;
+using FedActors.Core.Dictionaries;
+using FedActors.Learning.Models;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
+using FedActors.Statistics.Evaluation;
+using FedActors.Tables.Faults;
+using FedActors.Tables.Inputs;
+
+namespace FedActors.Learning.Trainers;
+
+/// <summary>The rules for a model and its metrics, whether a job trains the model or only tests it. The answers depend
+/// on the job alone.</summary>
+public static class ModelRules
+{
+    /// <summary>Largest count of numbers in one update. Hub and hospitals each hold several updates in
+    /// memory.</summary>
+    public const int LongestUpdate = 100_000_000;
+
+    /// <summary>Empty if the job keeps all rules.</summary>
+    public static IEnumerable<Fault> FindFaults(TrainingJob job)
+    {
+        // The other rules need a layout, and an outcome that the model can learn.
+        if ((CheckOutcome(job.Model) ?? CheckStatistics(job.Model.Statistics) ?? CheckSize(job.Model)) is { } first)
+            return [first];
+        return CheckColumns(job.Model.Form)
+            .Concat(CheckProgram(job.Model))
+            .Concat(CheckDeclaredMetrics(job))
+            .Concat(CheckEvaluation(job));
+    }
+
+    /// <summary>A program's job must name a version. A hospital runs only approved versions anyway.
+    /// </summary>
+    public static IEnumerable<Fault> CheckVersion(ModelPlan model)
+    {
+        if (model is { IsProgram: true, Program: "" })
+            yield return SettingFault.Describe(JobFaults.JobNotForFederation, "model.sha256",
+                "The job does not say which version of the program the hospitals run.",
+                "Describe the program in job.data.trainer, as for a simulation. 'fedactors job submit' then adds the "
+                    + "SHA-256 of its files. Or copy the SHA-256 that the hospitals' nodes log at their start.");
+    }
+
+    private static Fault? CheckOutcome(ModelPlan model)
+    {
+        var outcomes = ModelTraits.Of(model.Kind).Outcomes;
+        if (!outcomes.Contains(model.Outcome))
+        {
+            var learnable = string.Join(", ", outcomes.Select(outcome => EnumText.Of(outcome)));
+            return SettingFault.Describe(TrainerFaults.OutcomeNotOfModel, "model.kind",
+                $"{EnumText.Of(model.Kind)} cannot learn a {EnumText.Of(model.Outcome)} target, only {learnable}.",
+                "Choose another model, or another target.");
+        }
+
+        if (HasColumnsOfOutcome(model))
+            return null;
+        if (model.Outcome == OutcomeKind.Survival)
+            return SettingFault.Describe(InputFaults.WrongType, "target",
+                "A survival model needs a time and an event.", "Write target { time = days, event = died }.");
+        return SettingFault.Describe(InputFaults.MissingKey, "target",
+            "The columns of the target do not fit its kind.", "Name the column to predict: target = outcome.");
+    }
+
+    private static bool HasColumnsOfOutcome(ModelPlan model)
+    {
+        var target = model.Form.Target;
+        var needsColumn = model.Outcome is OutcomeKind.Binary or OutcomeKind.Class or OutcomeKind.Real;
+        if (needsColumn != target.Column.Length > 0)
+            return false;
+        if (model.Outcome == OutcomeKind.Survival)
+            return target is { Time.Length: > 0, Event.Length: > 0 };
+        return target is { Time: "", Event: "" };
+    }
+
+    private static Fault? CheckStatistics(ImmutableArray<string> patterns)
+    {
+        var excess = patterns.Length > NamePattern.MostPatterns
+            ? $"The list has more than {NamePattern.MostPatterns} entries."
+            : NamePattern.FindExcess(patterns);
+        if (excess is null)
+            return null;
+        return SettingFault.Describe(InputFaults.ValueOutOfRange, "model.statistics", excess,
+            "Write a few short patterns, such as \"*running_mean\".");
+    }
+
+    private static Fault? CheckSize(ModelPlan model)
+    {
+        var tooLong = SettingFault.Describe(InputFaults.ValueOutOfRange, "model",
+            $"An update of this model has more than {LongestUpdate:#,0} numbers.",
+            "Use fewer inputs, or smaller hidden layers.");
+        var noTensors = SettingFault.Describe(InputFaults.WrongType, "model.tensors",
+            "The list does not describe tensors.",
+            "Remove the key, and name the file with the start weights in start.");
+        if (model.IsProgram && model.Tensors.IsEmpty)
+            return noTensors;
+        try
+        {
+            return model.Layout.Length > LongestUpdate ? tooLong : null;
+        }
+        catch (OverflowException)
+        {
+            return tooLong;
+        }
+        catch (FormatException)
+        {
+            return noTensors;
+        }
+    }
+
+    // A hospital reads each column in one way. With two ways, one patient's word could change how others are read.
+    private static IEnumerable<Fault> CheckColumns(ShortForm form)
+    {
+        var columns = form.Inputs.Select(input => input.Column).Concat(form.Target.Columns);
+        foreach (var (column, uses) in columns.CountBy(column => column, StringComparer.OrdinalIgnoreCase))
+        {
+            if (uses > 1)
+                yield return SettingFault.Describe(InputFaults.DuplicateName, "inputs",
+                    $"The job uses the column '{column}' twice.",
+                    "Name each input once. The target cannot be an input too.");
+        }
+    }
+
+    private static IEnumerable<Fault> CheckProgram(ModelPlan model)
+    {
+        if (model.IsProgram && model.Trainer.Length == 0)
+            yield return SettingFault.Describe(InputFaults.MissingKey, "model.trainer", "The key 'trainer' is missing.",
+                "Name the program that trains the model, as the hospitals' nodes do in node.hospital.trainers.");
+        if (model.Program.Length > 0 && !Digest.TryParse(model.Program, out _))
+            yield return SettingFault.Describe(InputFaults.WrongType, "model.sha256", "The text is no SHA-256.",
+                "Write 64 hexadecimal digits, or let 'fedactors job submit' fill the key in.");
+        if (!ProgramSetting.AreValid(model.Settings))
+            yield return SettingFault.Describe(InputFaults.WrongType, "model.settings",
+                "The program's settings are not a few numbers, booleans and short names.", "See docs/trainers.md.");
+
+        // The usual patterns need not match, because many networks have no running statistics.
+        foreach (var text in model.Statistics.Except(ModelPlan.UsualStatistics))
+        {
+            var pattern = new NamePattern(text);
+            if (!model.Layout.Tensors.Any(tensor => tensor.Matches(pattern)))
+                yield return SettingFault.Describe(InputFaults.UnknownName, "model.statistics",
+                    $"No tensor of the model matches '{text}'.", "Write a tensor's whole name. * stands for any text.");
+        }
+    }
+
+    private static IEnumerable<Fault> CheckDeclaredMetrics(TrainingJob job)
+    {
+        const string Key = "evaluation.metrics";
+        var metrics = job.Evaluation.Metrics;
+        if (!metrics.IsEmpty && !job.Model.IsProgram)
+            yield return SettingFault.Describe(InputFaults.NotAllowedTogether, Key,
+                "Only the hospitals' own program computes metrics.", "Remove them, or set model.kind = external.");
+
+        var hasDuplicates = metrics.DistinctBy(metric => metric.Name).Count() < metrics.Length;
+        if (metrics.Length > Metric.MostDeclared || hasDuplicates)
+            yield return SettingFault.Describe(InputFaults.ValueOutOfRange, Key,
+                $"A job can declare {Metric.MostDeclared} metrics, each of them once.", "Remove some metrics.");
+        foreach (var objection in metrics.Select(metric => metric.CheckDeclaration()).OfType<string>())
+            yield return SettingFault.Describe(InputFaults.ValueOutOfRange, Key, objection,
+                "Write, for example: dice { minimum = 0, maximum = 1, better = higher }.");
+    }
+
+    private static IEnumerable<Fault> CheckEvaluation(TrainingJob job)
+    {
+        var named = job.Evaluation.Metric;
+        if (named != Metric.Auto.Name && named != job.Metric.Name)
+            yield return RefuseMetric(job);
+        if (job.Evaluation.Horizon is not null && job.Model.Kind != ModelKind.Cox)
+            yield return SettingFault.Describe(InputFaults.NotAllowedTogether, "evaluation.horizon",
+                $"Only cox predicts a risk until a time. The model is {EnumText.Of(job.Model.Kind)}.",
+                "Remove the key, or set model.kind = cox.");
+    }
+
+    private static Fault RefuseMetric(TrainingJob job)
+    {
+        var model = job.Model.Outcome == OutcomeKind.Nothing
+            ? "A model without a target"
+            : $"A model with a {EnumText.Of(job.Model.Outcome)} target";
+        var names = string.Join(", ", job.ListMetrics().Select(metric => metric.Name));
+        var fix = names.Length > 0 ? $"Choose one of: {names}." : "Name a target, or declare it in evaluation.metrics.";
+        return SettingFault.Describe(
+            TrainerFaults.MetricNotOfModel, "evaluation.metric",
+            $"{model} has no metric {job.Evaluation.Metric}.", fix);
+    }
+}

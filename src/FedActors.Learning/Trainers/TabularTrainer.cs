@@ -1,0 +1,234 @@
+using System.Collections.Concurrent;
+using System.Numerics;
+using System.Runtime.InteropServices;
+using FedActors.Core.Privacy;
+using FedActors.Core.Steps;
+using FedActors.Core.VectorCodes;
+using FedActors.Learning.Models;
+using FedActors.Protocol.Faults;
+using FedActors.Statistics.Evaluation;
+using FedActors.Tables.Faults;
+using FedActors.Tables.Groups;
+using FedActors.Tables.Inputs;
+using FedActors.Tables.Patients;
+
+namespace FedActors.Learning.Trainers;
+
+/// <summary>
+/// Trains regressions, survival models and perceptrons on a table of patients, in this process.
+/// The same job, round and patients give the same bits.
+/// </summary>
+public sealed class TabularTrainer : IPatientGradients
+{
+    // Thousands of hospitals share a few processors, so they also share the buffers. There are only as many buffers as
+    // hospitals that trained at the same time.
+    private static readonly ConcurrentBag<TrainingScratch> Idle = [];
+
+    private readonly Records? _records;
+    private readonly Records? _testRecords;
+    private PatientTable _table = null!;
+    private PatientTable? _heldOut;
+    private ShortForm? _preparedFor;
+    private bool _preparedWithNoise;
+    private SortedDictionary<string, int> _leftOut = [];                        // patients, by reason
+    private IModel? _model;
+    private ElementType _element;
+    private bool _averagesRows;
+    private readonly string? _query;                                            // null in a simulation
+
+    /// <param name="records">The patients that the hospital trains on.</param>
+    /// <param name="heldOut">The patients that it evaluates on. If there are none, it uses the training
+    /// patients.</param>
+    public TabularTrainer(Records records, Records heldOut) =>
+        (_records, _testRecords) = (records, heldOut.Rows.Length > 0 ? heldOut : null);
+
+    /// <param name="table">The patients that the hospital trains on, already prepared for every job.</param>
+    /// <param name="heldOut">The patients that it evaluates on; null to evaluate on the training patients.</param>
+    public TabularTrainer(PatientTable table, PatientTable? heldOut = null) => (_table, _heldOut) = (table, heldOut);
+
+    /// <summary>For a hospital's node, which has a query, and a log for advice.</summary>
+    public TabularTrainer(Records records, Records heldOut, string query) : this(records, heldOut) => _query = query;
+
+    /// <inheritdoc />
+    public int Patients => _table.Units;
+
+    /// <summary>The training patients, after <see cref="PrepareAsync"/>.</summary>
+    internal PatientTable Table => _table;
+
+    /// <inheritdoc />
+    public ValueTask<Readiness> PrepareAsync(ITableModel job, CancellationToken stop) =>
+        ValueTask.FromResult(Prepare((TrainingJob)job));
+
+    private Readiness Prepare(TrainingJob job)
+    {
+        _model = null;
+        _element = job.Model.Element;
+        // A derived clip has room for one row. It would shorten a sum of rows, and so lower the risks.
+        _averagesRows = job.Privacy.DerivesClip;
+        var misfit = Misfit(job.Model, job.HasNoise);
+        // Before its charge, a job with noise has no rows. Public numbers stand in for them.
+        if (job.HasNoise && _records is not null)
+            misfit ??= CheckWidth(job.Model.Form, Math.Min(job.Patients, job.SecureAggregation.WeightCap));
+        if (misfit is not null)
+            return new Readiness(misfit, 0);
+        _model = ModelCatalog.Create(job.Model);
+        return new Readiness(null, _table.Rows) { Notes = [.. Advise(job.Model)] };
+    }
+
+    /// <summary>The training patients of a job without noise. There may be none.</summary>
+    /// <exception cref="FaultException">The hospital's columns do not fit the model.</exception>
+    internal PatientTable PrepareTable(ModelPlan model) =>
+        Misfit(model, isPrivate: false) is { } misfit ? throw new FaultException(misfit) : _table;
+
+    /// <summary>Whether <see cref="PrepareTable"/> will succeed.</summary>
+    /// <param name="givesAdvice">Whether the hospital writes its doubts about the table to its own log.</param>
+    internal Readiness CheckTable(ModelPlan model, bool givesAdvice)
+    {
+        if (Misfit(model, isPrivate: false) is { } misfit)
+            return new Readiness(misfit, 1);
+        return new Readiness(null, 1) { Notes = givesAdvice && _table.Rows > 0 ? [.. Advise(model)] : [] };
+    }
+
+    // Doubts about the prepared table, for the hospital's own log.
+    private IEnumerable<string> Advise(ModelPlan model) =>
+        _query is null || _records!.Table.Rows == 0 ? [] : NotesOn(model.Form);
+
+    private IEnumerable<string> NotesOn(ShortForm form) =>
+        new[]
+            {
+                ColumnChecks.WithoutTarget(form.Target, _records!.Table, mayQuote: false),
+                ColumnChecks.CensoredEvent(form.Target, _query!),
+            }.OfType<string>()
+            .Concat(_leftOut.Select(one => $"Patients who are left out: {one.Value:#,0}. The reason: {one.Key}."))
+            .Concat(ColumnChecks.OutOfRange(form, _records!.Table))
+            .Concat(ColumnChecks.UnknownWords(form, _records!))
+            .Concat(ColumnChecks.ListSuspicions(form, _records!));
+
+    /// <summary>The refusal of a job whose program this hospital does not have.</summary>
+    public static Fault NoProgram(string name) => new(AnalysisFaults.HospitalUnfit,
+        $"This hospital has no trainer '{name}'.", "job.model.trainer",
+        "Add it to node.hospital.trainers in the hospital's node file.");
+
+    private Fault? Misfit(ModelPlan plan, bool isPrivate)
+    {
+        if (plan.Kind == ModelKind.External)
+            return NoProgram(plan.Trainer);
+        if (_records is null)
+            return CheckPreparedTable(plan);
+        if (_preparedFor?.IsSameAs(plan.Form) == true && _preparedWithNoise == isPrivate)
+            return null;
+        var form = plan.Form;
+        if (!form.IsDecided)
+            return new Fault(AnalysisFaults.HospitalUnfit,
+                "The job does not say how to prepare its inputs.", "job.inputs",
+                "A sum must decide the inputs before the first round.");
+        if (TableRules.FindMismatch(form, _records.Table, isPrivate) is { } misfit)
+            return misfit;
+        if (CheckWidth(form, _records.Table.Rows) is { } tooWide)
+            return tooWide;
+        var leftOut = new SortedDictionary<string, int>(StringComparer.Ordinal);
+        var usable = _records.Usable(form, leftOut, onlyLearnable: true);
+        // If this fails halfway, the tables belong to no job.
+        _preparedFor = null;
+        try
+        {
+            _table = form.Tabulate(usable, "the hospital's query");
+            _heldOut = _testRecords?.Usable(form, leftOut, onlyLearnable: true) is { Rows.Length: > 0 } tests
+                ? form.Tabulate(tests, "the hospital's query")
+                : null;
+        }
+        catch (FaultException e)
+        {
+            return e.Faults[0] with { Number = AnalysisFaults.HospitalUnfit };
+        }
+        _preparedFor = form;
+        _preparedWithNoise = isPrivate;
+        _leftOut = leftOut;
+        return null;
+    }
+
+    private Fault? CheckPreparedTable(ModelPlan plan)
+    {
+        var hasClasses = plan.Outcome != OutcomeKind.Class || plan.Classes.Length == _table.Outcomes.Classes;
+        if (hasClasses && plan.Outcome == _table.Outcomes.Kind && plan.Features.SequenceEqual(_table.FeatureNames))
+            return null;
+        return new Fault(AnalysisFaults.HospitalUnfit, "The job has other inputs, or another target, than this table.",
+            "job.inputs", "Let every hospital prepare the same columns.");
+    }
+
+    // Counts all rows, rounded up. If only the job's rows counted, a lack of memory would tell the hub their number.
+    private static Fault? CheckWidth(ShortForm form, long rows)
+    {
+        // A row also needs memory for the prediction of each class.
+        var width = form.Inputs.Sum(one => (long)one.Inputs.Length) + form.Target.Classes.Length;
+        var numbers = BitOperations.RoundUpToPowerOf2((uint)rows) * width;
+        if (numbers <= Math.Min(1 << 30, GC.GetGCMemoryInfo().TotalAvailableMemoryBytes / (3 * sizeof(double))))
+            return null;
+        return new Fault(AnalysisFaults.HospitalUnfit, "The job has too many inputs for this hospital's memory.",
+            "job.inputs", "Use fewer inputs, or categories with fewer values.");
+    }
+
+    /// <inheritdoc />
+    public ValueTask<TrainingResult> TrainAsync(TrainingTask task, Memory<byte> update, CancellationToken stop)
+    {
+        // A refusal would tell the hub that this hospital has none of the selected patients.
+        if (_table.Rows == 0)
+        {
+            update.Span.Clear();
+            return ValueTask.FromResult(TrainingResult.WithoutPatients);
+        }
+        var job = task.Job;
+        var model = Model;
+        var scratch = Idle.TryTake(out var idle) ? idle : new();
+        try
+        {
+            var element = job.Model.Element;
+            var numbers = element == ElementType.Float64
+                ? MemoryMarshal.Cast<byte, double>(update.Span)
+                : new double[model.Layout.Length];
+            var steps = 0;
+            var trained = LocalTraining.RunToLastFinite(
+                job.Steps, job.Patients, model, NumbersOf(task.Model, element), _table, task.Seed, numbers,
+                scratch, OnStep);
+            if (element != ElementType.Float64)
+                element.Write(numbers, update.Span);
+            return ValueTask.FromResult(trained);
+
+            void OnStep()
+            {
+                stop.ThrowIfCancellationRequested();
+                task.Progress?.Report(new StepProgress(steps++, job.Steps.LocalSteps));
+            }
+        }
+        finally
+        {
+            Idle.Add(scratch);
+        }
+    }
+
+    /// <inheritdoc />
+    public ValueTask<Predictions> PredictAsync(ReadOnlyMemory<byte> model, CancellationToken stop) =>
+        ValueTask.FromResult(Model.Predict(NumbersOf(model, _element), _heldOut ?? _table));
+
+    /// <inheritdoc />
+    public IPatientVectors SplitGradients(ReadOnlyMemory<double> weights)
+    {
+        var model = (IPerPatientModel)Model;
+        var write = _averagesRows ? model.BindGradients(weights, _table) : model.BindSummedGradients(weights, _table);
+        return new PatientVectors(_table.Units, write);
+    }
+
+    /// <inheritdoc />
+    public ValueTask DisposeAsync() => ValueTask.CompletedTask;
+
+    private IModel Model => _model ?? throw new InvalidOperationException("The trainer was not prepared for a job.");
+
+    private static ReadOnlySpan<double> NumbersOf(ReadOnlyMemory<byte> model, ElementType element)
+    {
+        if (element == ElementType.Float64)
+            return MemoryMarshal.Cast<byte, double>(model.Span);
+        var numbers = new double[model.Length / element.Size()];
+        element.Read(model.Span, numbers);
+        return numbers;
+    }
+}

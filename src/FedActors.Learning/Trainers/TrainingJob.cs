@@ -1,0 +1,294 @@
+using System.Collections.Immutable;
+using System.Runtime.CompilerServices;
+using System.Text.Json.Nodes;
+using FedActors.Core.Noise;
+using FedActors.Core.Results;
+using FedActors.Core.Settings;
+using FedActors.Core.Steps;
+using FedActors.Core.VectorCodes;
+using FedActors.Learning.Algorithms;
+using FedActors.Learning.Models;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.Studies;
+using FedActors.Statistics.Evaluation;
+using FedActors.Tables.Formulas;
+using FedActors.Tables.Inputs;
+
+namespace FedActors.Learning.Trainers;
+
+/// <summary>
+/// A job's model with its training and its evaluation. Each node derives it from the job's settings, and it never
+/// travels. Sums can decide its inputs and count its patients.
+/// </summary>
+/// <param name="Job">With the clip that the analysis has derived.</param>
+public sealed record TrainingJob(
+    JobContext Job, ModelPlan Model, TrainingAlgorithm Training, EvaluationPlan Evaluation) : ITableModel
+{
+    private const string TrustInScript = "Epsilon trusts the training script in one thing: a patient's gradient and "
+        + "prediction depend on no other patient. Each node tests this with made-up patients, which finds honest "
+        + "mistakes but no hostile code. The node itself samples, clips and adds the noise.";
+
+    // All hospitals of a process ask for these values in every round. A field would survive a copy by 'with'.
+    private static readonly ConditionalWeakTable<TrainingJob, StepNoise> Noises = [];
+    private static readonly ConditionalWeakTable<TrainingJob, TrainingBudget> Budgets = [];
+    private static readonly ConditionalWeakTable<TrainingJob, string> Descriptions = [];
+    private static readonly ConditionalWeakTable<JobContext, CompiledJob> Compiled = [];
+
+    /// <summary>The training rows at all hospitals together; 0 until a sum has counted them. With noise, this is the
+    /// public number of patients.</summary>
+    public long Patients { get; init; } = Job.Patients;
+
+    /// <summary>The number of training patients, if some have several rows; else 0.</summary>
+    public long DistinctPatients { get; init; }
+
+    /// <summary>The number that the hospitals compare with their policies.</summary>
+    public long Persons => DistinctPatients > 0 ? DistinctPatients : Patients;
+
+    public PrivacyPlan Privacy => Job.Privacy;
+
+    public SecureAggregationPlan SecureAggregation => Job.Settings.SecureAggregation;
+
+    public bool HasNoise => Job.HasNoise;
+
+    /// <summary>Whether the algorithm is <c>dp-auto</c>.</summary>
+    public bool IsDpAuto => Training is DpAuto;
+
+    /// <summary>The algorithm of a job that takes local gradient steps.</summary>
+    /// <exception cref="InvalidCastException">The job has another algorithm.</exception>
+    public LocalSgd Steps => (LocalSgd)Training;
+
+    /// <summary>Whether the job tests its final model with noise, if enough patients are held out.</summary>
+    public bool MayEvaluateWithNoise => Privacy.EvaluationShare > 0 && FindObstacleToNoisyEvaluation() is null;
+
+    /// <summary>How the job divides its privacy budget; null if it has no noise.</summary>
+    public TrainingBudget? Budget => HasNoise ? Budgets.GetValue(this, job => new TrainingBudget(job)) : null;
+
+    /// <summary>The noise of the rounds of training; null if the job has none. A step of dp-auto can have more.
+    /// </summary>
+    public StepNoise? Noise => HasNoise ? Noises.GetValue(this, job => job.PlanNoise()) : null;
+
+    /// <summary>Identifies the job, whatever its sums have decided.</summary>
+    public Digest Hash => Compiled.GetValue(Job, job => job.Compile()).Hash;
+
+    /// <summary>Whether the job tests a finished model, and does not train it.</summary>
+    public bool OnlyEvaluates => Training == TrainingAlgorithm.None;
+
+    /// <summary>Whether exact sums fit the model, instead of rounds of local training.</summary>
+    public bool IsExactFit => Training is Newton;
+
+    /// <summary>Whether the job trains by gradient steps, or by a program, and adds no noise. A few such steps can
+    /// carry every row, whatever the model's size and settings are.</summary>
+    public bool TrainsWithoutNoise => !HasNoise && !OnlyEvaluates && !IsExactFit;
+
+    /// <summary>Whether hospitals evaluate models during the training. With noise they do not, because the counts
+    /// would have none.</summary>
+    public bool HospitalsEvaluate => Evaluation.ByHospitals && !HasNoise;
+
+    /// <summary>The last round of training. A job that keeps the best model needs one more round, in which hospitals
+    /// evaluate the last model.</summary>
+    public int LastRound =>
+        Evaluation.Keep == KeptModel.Best && HospitalsEvaluate ? Training.Rounds + 1 : Training.Rounds;
+
+    /// <summary>The metric that the job names, or else its first one. <see cref="Metric.Auto"/> if it has none.
+    /// </summary>
+    public Metric Metric
+    {
+        get
+        {
+            var metrics = ListMetrics();
+            var named = metrics.FirstOrDefault(metric => metric.Name == Evaluation.Metric);
+            return named ?? metrics.FirstOrDefault(Metric.Auto);
+        }
+    }
+
+    /// <summary>What the model's predictions are about. Only sums know the threshold, and where the outcomes lie.
+    /// </summary>
+    public EvaluationGoal Goal => new(Model.Form.Target with { Kind = Model.Outcome, Classes = Model.Classes })
+    {
+        Specificity = Evaluation.Specificity,
+    };
+
+    /// <summary>The columns that the job reads.</summary>
+    public JobInputs Inputs => new(Job, Model.Form, Model.IsProgram ? InputUse.Program : InputUse.Model)
+    {
+        SelectsByTest = Evaluation.Selects,
+    };
+
+    /// <inheritdoc/>
+    public ModelFacts Facts => Model.ToFacts();
+
+    /// <inheritdoc/>
+    public ImmutableArray<Metric> OwnMetrics => Evaluation.Metrics;
+
+    /// <inheritdoc/>
+    public bool IsDecided => Model.IsDecided;
+
+    /// <inheritdoc/>
+    public long Bytes => (long)Model.Layout.Length * Model.Element.Size();
+
+    /// <inheritdoc/>
+    public int Rounds => Training.Rounds;
+
+    /// <inheritdoc/>
+    public bool NeedsNominalPatients =>
+        HasNoise && Job.Settings.Patients == 0 && (Privacy.ClipsPatients || !Model.IsProgram);
+
+    /// <inheritdoc/>
+    public string Description => Descriptions.GetValue(this, job => job.Describe().ToJsonString());
+
+    /// <summary>Whether hospitals evaluate the model that this round starts from. They evaluate the initial model, the
+    /// model of every <see cref="EvaluationPlan.Every"/>th round, and a last model that could be the best.</summary>
+    public bool HospitalsEvaluateIn(int round) =>
+        HospitalsEvaluate && ((round - 1) % Evaluation.Every == 0 || round == Training.Rounds + 1);
+
+    /// <summary>The metrics that the job declares, then those of its target.</summary>
+    public ImmutableArray<Metric> ListMetrics() =>
+        [.. Evaluation.Metrics.Concat(Metric.ListFor(Model.Outcome)).DistinctBy(metric => metric.Name)];
+
+    /// <summary>The job with these decided inputs, and with a learning rate that suits them.</summary>
+    public TrainingJob With(ShortForm form)
+    {
+        var model = Model.With(form);
+        return this with { Model = model, Training = Training.Suit(model) };
+    }
+
+    /// <summary>The job with the most features and the longest test that sums can decide: each input marks its missing
+    /// values, and an open target is yes or no.</summary>
+    public TrainingJob Widen()
+    {
+        var (inputs, target) = Model.Form;
+        if (IsDecided || inputs.IsEmpty)
+            return this;
+        var marked = inputs.Select(input => input with { MarksMissing = true });
+        var widest = new ShortForm([.. marked], target with { Kind = target.Kind ?? OutcomeKind.Binary });
+        return this with { Model = Model.With(widest) };
+    }
+
+    /// <summary>A copy of the weights of a state. Before the training, these are the job's first weights.</summary>
+    public double[] ReadWeights(GlobalModel stored) =>
+        stored.IsEmpty ? [.. Model.Layout.Start(Job.Terms.Seed)] : [.. stored.As(Model.Layout).Parameters];
+
+    /// <summary>Why no sum with noise can test the final model, in a sentence; null if one can.</summary>
+    public string? FindObstacleToNoisyEvaluation()
+    {
+        if (Privacy is not { ClipsPatients: true, Epsilon: not null })
+            return "A test with noise needs a mode that protects patients, and epsilon instead of noise-multiplier.";
+        if (!Evaluation.ByHospitals || Evaluation.HeldOut == 0)
+            return "The job has evaluation.by-hospitals = off, or holds no patient out.";
+        if (Model.Outcome is not (OutcomeKind.Binary or OutcomeKind.Class or OutcomeKind.Real))
+            return "A test with noise needs one column as the target.";
+        var lacksRange = Model.IsProgram && Model.Outcome == OutcomeKind.Real && FindTargetRange() is null;
+        return lacksRange ? "A test with noise needs the target's range in the dictionary." : null;
+    }
+
+    /// <summary>The declared range of a numeric target, in the units of the model; null if it has none.</summary>
+    public (double Low, double High)? FindTargetRange()
+    {
+        var target = Model.Form.Target;
+        if (Job.Columns.Find(target.Column) is not { } declared)
+            return null;
+        if (PublicConstants.FindMinimum(declared) is not { } low
+            || PublicConstants.FindMaximum(declared) is not { } high)
+            return null;
+        var centre = target.Centre ?? 0;
+        return ((low - centre) / Model.Unit, (high - centre) / Model.Unit);
+    }
+
+    /// <summary>Evaluates predictions that lie in one place, as the hospitals do at the end of the job.</summary>
+    /// <returns>A result that has only the metrics, tables and curves of the evaluation.</returns>
+    public JobResult Evaluate(Predictions rows, double threshold)
+    {
+        var goal = Goal with { Outcome = Spread.Measure(rows.Truth), Threshold = threshold };
+        return Evaluator.Create(goal).Report(
+            rows, new JobResult(Job.Name, Job.Settings.Analysis, []) { MinimumCount = 1 });
+    }
+
+    /// <summary>A step in which the hospitals answer a question about this model.</summary>
+    public SumStep Ask(string name, IQuestion question) => new(name, Job, question) { Patients = Persons };
+
+    /// <summary>What officers must know of the model and its training.</summary>
+    public Disclosure Disclose(int mostRounds) => new(mostRounds)
+    {
+        Method = OnlyEvaluates ? null : Training.Name,
+        Work = OnlyEvaluates ? [] : [DescribeWork()],
+        Noise = Noise is { } noise ? [noise] : [],
+        Trusted = Model.IsProgram && Privacy.ClipsPatients ? [TrustInScript] : [],
+        CanHoldRows = TrainsWithoutNoise,
+        RunsProgram = Model.IsProgram,
+        HeldOut = Evaluation.HeldOut,
+    };
+
+    /// <summary>Everything that a prediction needs except the weights, with the keys of <c>model.json</c>.</summary>
+    public JsonObject Describe()
+    {
+        var description = ModelJson.Describe(Model);
+        if (Model.Outcome == OutcomeKind.Binary && Evaluation.Threshold is { } threshold)
+            description["threshold"] = threshold;
+        if (Evaluation.Horizon is { } horizon)
+            description["wantedHorizon"] = horizon;
+        return description;
+    }
+
+    /// <inheritdoc/>
+    public Digest Identify(Digest parameters) => ModelHash.Of(Model, parameters);
+
+    /// <inheritdoc/>
+    public GlobalModel ReadParameters(GlobalModel stored)
+    {
+        var whole = stored.As(Model.Layout);
+        if (whole.StateLength == 0)
+            return whole;
+        return GlobalModel.FromBytes(whole.ParameterBytes().Span, whole.Length, whole.Element);
+    }
+
+    /// <inheritdoc/>
+    public string? Inherit(JobResult earlier)
+    {
+        if (earlier is not { WeightsSha256: not null, Model: { } description })
+            return null;
+        var trained = ModelJson.Read(description);
+        if (IsDecided)
+            return RestoreFills(trained).HasWeightsOf(Model) ? "" : null;
+
+        // Weights fit only the inputs that they were trained on.
+        var fits = trained.Form.Completes(Model.Form)
+            && trained.HasWeightsOf(Model.With(trained.Form));
+        return fits ? ModelJson.Describe(trained).ToJsonString() : null;
+    }
+
+    // Does not print all properties, because the layout of an untrusted job can be too large.
+    public override string ToString() => $"{Job}";
+
+    // dp-auto finds its fills anew, so those of an earlier model do not matter.
+    private ModelPlan RestoreFills(ModelPlan trained)
+    {
+        var form = trained.Form;
+        if (!IsDpAuto || form.Inputs.Length != Model.Form.Inputs.Length)
+            return trained;
+        var inputs = form.Inputs.Zip(Model.Form.Inputs, (input, own) => input with { Fill = own.Fill });
+        return trained.With(form with { Inputs = [.. inputs] });
+    }
+
+    private string DescribeWork()
+    {
+        if (Model.IsProgram)
+            return $"trains a model with your own program '{Model.Trainer}'";
+        return $"fits a model ({EnumText.Of(Model.Kind)})";
+    }
+
+    private StepNoise PlanNoise()
+    {
+        var budget = Budget!;
+        var weights = Math.Max(1, Model.Layout.Length);
+        if (IsDpAuto)
+            return budget.PlanNoise(budget.PartsPerRound, weights, Training.Rounds);
+        var sharedBits = SecureAggregation.RingBits == 0 ? 32 : SecureAggregation.RingBits;
+        return new StepNoise(budget.Whole, weights, SecureAggregation.WeightCap)
+        {
+            Parts = budget.PartsPerRound,
+            Rounds = Training.Rounds,
+            RingBits = Privacy.IsDistributed ? sharedBits : null,
+        };
+    }
+}

@@ -1,0 +1,50 @@
+using FedActors.Core.Results;
+using FedActors.Core.Steps;
+using FedActors.Learning.Evaluation;
+using FedActors.Learning.Trainers;
+using FedActors.Learning.TuningFree;
+using FedActors.Protocol.Faults;
+
+namespace FedActors.Learning.Training;
+
+/// <summary>The last part of dp-auto. It asks nothing, and publishes the model. See TuningFree/DpAuto.md.</summary>
+internal sealed class DpAutoTraining(TrainingJob job) : IAnalysis
+{
+    public Disclosure Limits => field ??= job.Disclose(mostRounds: 0);
+
+    public IJobModel Model => job;
+
+    /// <summary>All parts of dp-auto after the count of the patients.</summary>
+    public static Sequence Compose(TrainingJob job) => job.Model.IsProgram
+        ? new Sequence(new MeasureGradients(job), new Descend(job), new DpAutoTraining(job))
+        : new Sequence(
+            new CountMissing(job), new LocateInputs(job), new Descend(job), new DpAutoTraining(job), new Recalibrate(
+                job));
+
+    public IEnumerable<Fault> FindFaults(int hospitals) => ModelRules.CheckVersion(job.Model);
+
+    public Step? NextStep(State state) => null;
+
+    public State Update(State state, OpenSum sum) => state;
+
+    public JobResult Finish(State state, JobResult result)
+    {
+        var preparation = job.Model.IsProgram ? "measured the gradients" : "centred and scaled the inputs";
+        var completed = Fills.Complete(job, state);
+        return result.WithModel(completed).WithWeights(completed, state.Weights)
+            .Explain($"The model was trained with dp-auto. Noisy sums {preparation}. Then "
+                + $"{job.Training.Rounds} steps followed, whose length depends on the budget. The model is the mean of "
+                + "the last ones.")
+            .Explain("A patient with several rows has the same weight as a patient with one row. The weights serve for "
+                + "predictions. They are not estimates of effects.");
+    }
+
+    public JobResult Review(State state, JobResult result, IReadOnlyList<RoundRecord> rounds)
+    {
+        var counted = job with { Patients = (long)Math.Max(1, state.Find<NoisyCounts>()!.Training) };
+        result = TrainingReview.AddTo(result, counted, rounds);
+        var parts = rounds.Last(round => round.Iteration > 0).BudgetParts;
+        var multiplier = job.Budget!.PlanNoise(parts).Multiplier;
+        return result with { Privacy = result.Privacy with { NoiseMultiplier = multiplier } };
+    }
+}

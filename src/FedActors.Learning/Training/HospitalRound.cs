@@ -1,0 +1,165 @@
+//  One hospital's round, from the model to the encoded update
+//      train -> clip and add noise -> encode. The ledger is charged before, and the update is masked afterwards.
+//  Failures: a trainer may throw or return nonsense. The hospital then sends zeros with its usual weight, and adds one
+//            to a masked count of failures. An error would tell the hub something about patients.
+//            With noise for patients, a failure costs only its patient. Any other failure throws, and nothing is sent.
+//  Noise:    PrivateTraining.cs. Running statistics, the loss and the tensors beyond the range stay at the hospital.
+
+using System.Numerics.Tensors;
+using System.Runtime.InteropServices;
+using FedActors.Core.Noise;
+using FedActors.Core.Settings;
+using FedActors.Core.Steps;
+using FedActors.Core.VectorCodes;
+using FedActors.Learning.Evaluation;
+using FedActors.Learning.Models;
+using FedActors.Learning.Trainers;
+using FedActors.Protocol.Faults;
+
+namespace FedActors.Learning.Training;
+
+/// <summary>Makes a hospital's update for one round.</summary>
+internal sealed class HospitalRound(TrainingStep step, StepInput input)
+{
+    private TrainingJob Job => step.Job;
+
+    private GlobalModel Model => step.Weights;
+
+    private ModelLayout Layout => Job.Model.Layout;
+
+    private ElementType Element => Layout.Element;
+
+    private FixedPointCode Code => input.Code;
+
+    private ITrainer Trainer => ((ITrainingData)input.Data).Trainer;
+
+    /// <inheritdoc cref="Step.AnswerAsync"/>
+    public ValueTask<StepOutcome> MakeUpdateAsync(Memory<byte> encoded, CancellationToken stop)
+    {
+        if (!Job.HasNoise)
+            return MakePlainAsync(encoded, stop);
+
+        var random = input.Noise!.Random;
+        var training = new PrivateTraining(Job, new NoisySum(step.Noise!, Code.Parties, random), random);
+        return Job.Privacy.Mode switch
+        {
+            PrivacyMode.Hospital => ProtectHospitalAsync(training, encoded, stop),
+            PrivacyMode.PatientDistributed => ShareNoiseAsync(training, encoded, stop),
+            PrivacyMode.PatientLocal => AddWholeNoiseAsync(training, encoded, stop),
+            var mode => throw new InvalidOperationException($"There is no privacy mode {mode}."),
+        };
+    }
+
+    private async ValueTask<StepOutcome> MakePlainAsync(Memory<byte> encoded, CancellationToken stop)
+    {
+        using var update = new UpdateBuffer(Layout, Code, encoded);
+        var result = await TrainAsync(update.Bytes, stop);
+        var counts = new long[Code.Counts];
+        // A program that has crashed or hung would do so again.
+        var mayCount = Code.Counts > 0 && result.Cause is not FaultException;
+        var notCounted = mayCount ? await CountAsync(counts, stop) : null;
+
+        // The cap limits the weight of a large hospital. A refusal would reveal its number of patients.
+        var details = new UpdateDetails(Code.LimitWeight(result.Patients))
+        {
+            HasFailed = result.HasFailed || notCounted is not null,
+            Counts = ImmutableCollectionsMarshal.AsImmutableArray(counts),
+            Loss = double.IsFinite(result.Loss) ? result.Loss : null,
+        };
+        new UpdateEncoder(Layout, Code, Model).Encode(Element, update.Bytes.Span, details, encoded.Span);
+        return new StepOutcome(details.HasFailed, result.Cause ?? notCounted);
+    }
+
+    private async ValueTask<StepOutcome> ProtectHospitalAsync(
+        PrivateTraining training, Memory<byte> encoded, CancellationToken stop)
+    {
+        using var trained = new UpdateBuffer(Layout, Code, encoded);
+        var result = await TrainAsync(trained.Bytes, stop);
+        var update = new double[Model.Length];
+        Element.Read(trained.Bytes.Span, update);
+        Layout.ClearStatistics(update);
+
+        var released = new long[Model.Length];
+        training.ReleaseUpdate(update, released);
+        Code.EncodeWhole(released, 1, encoded.Span);
+        return new StepOutcome(result.Cause is not null, result.Cause);
+    }
+
+    private async ValueTask<StepOutcome> ShareNoiseAsync(
+        PrivateTraining training, Memory<byte> encoded, CancellationToken stop)
+    {
+        var sum = new long[Model.Length];
+        await training.ReleaseAsync((IPatientGradients)Trainer, Model.Parameters.ToArray(), sum, stop);
+        Code.EncodeWhole(sum, input.Noise!.NominalPatients, encoded.Span);
+        return new StepOutcome { PatientFailure = training.FirstFailure };
+    }
+
+    private async ValueTask<StepOutcome> AddWholeNoiseAsync(
+        PrivateTraining training, Memory<byte> encoded, CancellationToken stop)
+    {
+        var patients = input.Noise!.NominalPatients;
+        var update = new double[Model.Length];
+        var trainer = (IPatientGradients)Trainer;
+        await training.TrainAsync(trainer.SplitGradients, patients, Model.Parameters.ToArray(), update, stop);
+
+        // Only the noisy values and the public weight leave the hospital.
+        var details = new UpdateDetails(Code.LimitWeight(patients));
+        var encoder = new UpdateEncoder(Layout, Code, Model);
+        var beyond = encoder.Encode(ElementType.Float64, MemoryMarshal.AsBytes(update.AsSpan()), details, encoded.Span);
+        var first = Layout.NameTensors(beyond).FirstOrDefault();
+        return new StepOutcome { PatientFailure = training.FirstFailure, TensorBeyond = first };
+    }
+
+    // The update has the layout's type.
+    private async ValueTask<TrainingResult> TrainAsync(Memory<byte> update, CancellationToken stop)
+    {
+        var seed = RoundSeed.Of(Job.Job.Terms.Seed, input.Hospital, step.Iteration);
+        var task = new TrainingTask(Job, step.Iteration, Model.ParameterBytes(), seed)
+        {
+            ModelHash = Model.Hash,
+            Progress = input.Progress,
+        };
+        var failure = new TrainingResult(input.Patients, double.PositiveInfinity, HasFailed: true);
+        try
+        {
+            var result = await Trainer.TrainAsync(task, update, stop);
+            if (IsFinite(update.Span))
+                return result;
+        }
+        catch (OperationCanceledException) when (stop.IsCancellationRequested)
+        {
+            throw;
+        }
+        // The values of a patient may have caused any exception.
+        catch (Exception e)
+        {
+            failure = failure with { Cause = e };
+        }
+
+        update.Span.Clear();
+        return failure;
+    }
+
+    // If a hospital cannot evaluate, all its counts are 0, including the count of the hospital itself.
+    private async ValueTask<Exception?> CountAsync(long[] counts, CancellationToken stop)
+    {
+        try
+        {
+            FederatedEvaluation.Count(Job, await Trainer.PredictAsync(Model.ParameterBytes(), stop), Code, counts);
+            return null;
+        }
+        catch (OperationCanceledException) when (stop.IsCancellationRequested)
+        {
+            throw;
+        }
+        catch (Exception e)
+        {
+            Array.Clear(counts);
+            return e;
+        }
+    }
+
+    private bool IsFinite(ReadOnlySpan<byte> update) => Element == ElementType.Float64
+        ? TensorPrimitives.IsFiniteAll(MemoryMarshal.Cast<byte, double>(update))
+        : TensorPrimitives.IsFiniteAll(MemoryMarshal.Cast<byte, float>(update));
+}

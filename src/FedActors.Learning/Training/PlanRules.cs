@@ -1,0 +1,144 @@
+using FedActors.Core.Faults;
+using FedActors.Core.Settings;
+using FedActors.Learning.Algorithms;
+using FedActors.Learning.Models;
+using FedActors.Learning.Trainers;
+using FedActors.Protocol.Faults;
+using FedActors.Tables.Faults;
+
+namespace FedActors.Learning.Training;
+
+/// <summary>
+/// The rules that every training must keep. Each hospital applies them itself, before its trainer sees the job. A
+/// hand-written job could otherwise fail for one chosen patient. The failure would reveal this patient, and no noise
+/// would hide it.
+/// </summary>
+public static class PlanRules
+{
+    // Only a selected patient makes the network use its memory. So a lack of memory would reveal her.
+    private const int MostClippedWeights = 1 << 20;
+
+    /// <summary>The settings that do not fit together. The answer depends on the job alone.</summary>
+    public static IEnumerable<Fault> FindFaults(TrainingJob job)
+    {
+        // The other rules need a sound model.
+        if (ModelRules.FindFaults(job).ToList() is [_, ..] ofModel)
+            return ofModel;
+        var ofNoise = job.HasNoise ? CheckNoise(job) : [];
+        var ofSelection = job.Evaluation.Selects ? CheckSelection(job) : [];
+        var ofDpAuto = job.IsDpAuto && job.Privacy.ClipsPatients ? CheckDpAuto(job) : [];
+        return CheckAlgorithm(job).Concat(ofSelection).Concat(ofNoise).Concat(ofDpAuto);
+    }
+
+    private static IEnumerable<Fault> CheckAlgorithm(TrainingJob job)
+    {
+        const string Key = "training.algorithm";
+        if (job.IsExactFit && !ModelTraits.Of(job.Model.Kind).HasHessian)
+            yield return Conflict(Key,
+                $"newton needs second derivatives, which {EnumText.Of(job.Model.Kind)} does not support.",
+                "Use fedavg, or choose another model.");
+        if (job.IsExactFit && (job.Job.Terms.StartFrom is not null || job.Job.Terms.Weights is not null))
+            yield return Conflict("start-from", "newton finds the exact fit, and starts from no earlier model.",
+                "Remove it, or set training.algorithm = fedavg.");
+        if (job.IsExactFit && job.SecureAggregation.RingBits == 32)
+            yield return Conflict("secure-aggregation.ring-bits", "newton needs more precision than 32 bits.",
+                "Set ring-bits = 64, or remove the key.");
+        if (job.Model.IsProgram && job.Training is FedProx)
+            yield return Conflict(Key, "fedprox changes the steps of the training. A program takes its steps itself.",
+                "Use fedavg, fedavgm, fedadam, fedyogi or fedadagrad. Or pull the weights back in the program.");
+        if (job.Training is DpAuto or DpSgd && !job.Privacy.ClipsPatients)
+            yield return Conflict(Key, $"{job.Training.Name} adds noise for patients, which this job does not ask for.",
+                "Set privacy.mode = patient-distributed with an epsilon, or remove training.algorithm.");
+    }
+
+    // No setting may turn the algorithm into another one.
+    private static IEnumerable<Fault> CheckDpAuto(TrainingJob job)
+    {
+        const string UseDpSgd = "set training.algorithm = dp-sgd";
+        var privacy = job.Privacy;
+        if (job.Model.Kind == ModelKind.Mlp)
+            yield return Conflict("training.algorithm", "dp-auto trains regressions and programs, but no mlp.",
+                $"Choose another model, or {UseDpSgd}.");
+        if (privacy.NoiseMultiplier is not null)
+            yield return Conflict("privacy.noise-multiplier", "dp-auto divides an epsilon among its sums.",
+                $"Give privacy.epsilon instead, or {UseDpSgd}.");
+        if (!privacy.DerivesClip)
+            yield return Conflict("privacy.clip", "dp-auto finds its clip itself.", $"Remove the key, or {UseDpSgd}.");
+        if (privacy.SamplingRate != 1)
+            yield return Conflict(
+                "privacy.sampling-rate", "dp-auto takes all patients in each step.", $"Remove the key, or {UseDpSgd}.");
+        if (job.SecureAggregation.RingBits == 32)
+            yield return Conflict("secure-aggregation.ring-bits", "dp-auto needs more than 32 bits.",
+                "Set ring-bits = 64, or remove the key.");
+    }
+
+    private static IEnumerable<Fault> CheckSelection(TrainingJob job)
+    {
+        const string Purpose = "To keep the best model or to stop early, a job";
+        var key = job.Evaluation.Keep == KeptModel.Best ? "evaluation.keep" : "evaluation.patience";
+        if (!job.HospitalsEvaluate)
+            yield return Conflict(key, $"{Purpose} needs evaluations by the hospitals. They are off in this job.",
+                "Set evaluation.by-hospitals = on and privacy.mode = off, or keep = last and patience = off.");
+        if (job.Job.Participation.Fraction < 1)
+            yield return Conflict("participation.fraction",
+                $"{Purpose} must test each model on the same patients. This job invites other hospitals to each round.",
+                "Set it to 1, or set evaluation.keep = last and patience = off.");
+        if (job.ListMetrics().IsEmpty)
+            yield return Conflict("evaluation.metrics", $"{Purpose} needs a metric.",
+                "Declare a metric that the program sends, or name a target.");
+    }
+
+    // Settings for which there is no proof of privacy.
+    private static IEnumerable<Fault> CheckNoise(TrainingJob job)
+    {
+        var ofMode = job.Privacy.Mode == PrivacyMode.Hospital ? CheckWholeHospitals(job.Privacy) : CheckClipping(job);
+        foreach (var fault in ofMode)
+            yield return fault;
+        if (job.Privacy is { EvaluationShare: > 0 } and not { ClipsPatients: true, Epsilon: not null })
+            yield return NeedOthers(
+                "evaluation-share", job.FindObstacleToNoisyEvaluation()!, "Remove evaluation-share.");
+        if (job.IsExactFit)
+            yield return RefuseMode("Newton sends second derivatives, and nothing clips what one patient adds to them.",
+                "Remove job.training.algorithm, or set mode = off.");
+        if (job.Training is FedAvg { BatchSize: { } size })
+            yield return NeedOthers("sampling-rate",
+                $"Differential privacy does not support batches of a fixed size ({size} patients): it needs Poisson "
+                    + "samples.",
+                "Set job.training.batch-size = full, and set job.privacy.sampling-rate to the share of patients in a "
+                    + "step.");
+    }
+
+    private static IEnumerable<Fault> CheckClipping(TrainingJob job)
+    {
+        var model = job.Model;
+        if (!ModelTraits.Of(model.Kind).IsAdditive)
+            yield return RefuseMode(
+                $"The loss of {model.Kind} is not a sum over patients, so the contribution of one patient cannot be "
+                    + "clipped.",
+                "Train a model such as logistic-regression, or set mode = hospital or off.");
+        if (model.Kind == ModelKind.Mlp && model.Layout.Length > MostClippedWeights)
+            yield return RefuseMode(
+                $"The mlp has {model.Layout.Length} weights. Noise for patients allows {MostClippedWeights}.",
+                "Train a smaller network, or set mode = hospital or off.");
+    }
+
+    private static IEnumerable<Fault> CheckWholeHospitals(PrivacyPlan privacy)
+    {
+        if (privacy.PatientId is not null)
+            yield return NeedOthers("patient-id",
+                "Mode hospital protects whole hospitals and does not tell patients apart.", "Remove patient-id.");
+        if (privacy.SamplingRate != 1)
+            yield return NeedOthers("sampling-rate",
+                "In mode hospital, all patients train in each round. So a sampling rate would lower the charged "
+                    + "epsilon, but protect nobody.", "Remove sampling-rate.");
+    }
+
+    private static Fault Conflict(string key, string what, string fix) =>
+        SettingFault.Describe(InputFaults.NotAllowedTogether, key, what, fix);
+
+    private static Fault NeedOthers(string key, string what, string fix) =>
+        SettingFault.Describe(PrivacyFaults.ModeNeedsOtherSettings, $"privacy.{key}", what, fix);
+
+    private static Fault RefuseMode(string what, string fix) =>
+        SettingFault.Describe(TrainingFaults.PrivacyNotTrained, "privacy.mode", what, fix);
+}

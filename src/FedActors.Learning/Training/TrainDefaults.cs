@@ -1,0 +1,84 @@
+using FedActors.Core.Settings;
+using FedActors.Core.Steps;
+using FedActors.Learning.Algorithms;
+using FedActors.Learning.Models;
+using FedActors.Tables.Inputs;
+
+namespace FedActors.Learning.Training;
+
+/// <summary>The defaults of a training that depend on its other settings, and the settings that it never reads.
+/// </summary>
+internal static class TrainDefaults
+{
+    private const double EvaluationShare = 0.1;
+
+    /// <inheritdoc cref="AnalysisKind.AddDefaults"/>
+    public static JobContext Add(TrainSettings settings, JobContext job, Func<string, bool> isGiven)
+    {
+        if (settings.Model.Kind == ModelKind.External)
+            job = job.AllowLongRounds(isGiven);
+        if (job.Privacy is { ClipsPatients: true, NoiseMultiplier: null } && !isGiven("privacy.evaluation-share"))
+            job = job.With(job.Privacy with { EvaluationShare = EvaluationShare });
+        if (settings.Training is Newton && !isGiven("evaluation.every"))
+            settings = settings with { Evaluation = settings.Evaluation with { Every = 1 } };
+        if (settings.Model.Hidden is [ModelSettings.UsualNeurons])
+            settings = settings with { Model = settings.Model with { Hidden = null } };
+        return job.WithOwn(settings);
+    }
+
+    /// <inheritdoc cref="AnalysisKind.ListIdleSettings"/>
+    public static IEnumerable<IdleSetting> ListIdle(TrainSettings settings, JobContext job) =>
+    [
+        .. ListForAlgorithm(settings.Training),
+        .. ListForTrainer(settings.Model, job.Privacy),
+        .. ListKeysOfSteps(settings.Training),
+        .. ListForModel(settings.Model),
+        new("privacy.rows-per-patient", "a training takes all rows of a patient", "choose another analysis"),
+    ];
+
+    private static IEnumerable<IdleSetting> ListForAlgorithm(TrainingAlgorithm algorithm)
+    {
+        if (algorithm is not Newton)
+            return IdleSetting.List($"the algorithm is {algorithm.Name}", "set training.algorithm = newton",
+                "participation.timeout", "patients-per-coefficient");
+        return IdleSetting.List(
+            "the algorithm newton finds the exact fit of all patients", "set training.algorithm = fedavg",
+            "start-from", "participation.fraction", "participation.minimum-sample-share", "secure-aggregation.range",
+            "secure-aggregation.weight-cap", "evaluation.keep", "evaluation.patience");
+    }
+
+    // Many algorithms have these keys. The advice names the one that suits the job's privacy.
+    private static IEnumerable<IdleSetting> ListKeysOfSteps(TrainingAlgorithm algorithm) => algorithm switch
+    {
+        DpAuto => IdleSetting.List("the algorithm dp-auto chooses its steps itself", "set training.algorithm = dp-sgd",
+            "training.local-steps", "training.learning-rate", "training.l2"),
+        Newton => IdleSetting.List("the algorithm newton takes no gradient steps", "set training.algorithm = fedavg",
+            "training.local-steps", "training.learning-rate", "training.batch-size"),
+        _ => [],
+    };
+
+    private static IEnumerable<IdleSetting> ListForTrainer(ModelSettings model, PrivacyPlan privacy)
+    {
+        if (model.Kind != ModelKind.External)
+            return IdleSetting.List("FedActors trains this model itself", "set model.kind = external", "data.trainer");
+        if (privacy.ClipsPatients)
+            return [];
+        return IdleSetting.List("the hospitals' program chooses its own steps",
+            "move it into model.settings, which the script reads as task.settings",
+            "training.learning-rate", "training.batch-size", "training.l2", "training.local-steps");
+    }
+
+    private static IEnumerable<IdleSetting> ListForModel(ModelSettings model)
+    {
+        const string NoRisk = "the target is not yes or no";
+        var outcomes = ModelTraits.Of(model.Kind).Outcomes;
+        if (model is { Kind: ModelKind.Mlp, Hidden: [] })
+            yield return new("model.activation", "the network has no hidden layer", "add a layer to model.hidden");
+        if (!outcomes.Contains(OutcomeKind.Real))
+            yield return new("target.centre", "the target is not a number", "choose another model");
+        if (outcomes.Contains(OutcomeKind.Binary))
+            yield break;
+        yield return new("evaluation.threshold", NoRisk, "choose another target");
+        yield return new("evaluation.specificity", NoRisk, "choose another target");
+    }
+}

@@ -1,0 +1,110 @@
+using FedActors.Core.Settings;
+using FedActors.Core.Steps;
+using FedActors.Learning.Algorithms;
+using FedActors.Learning.Evaluation;
+using FedActors.Learning.Models;
+using FedActors.Learning.Trainers;
+using FedActors.Tables.Checks;
+using FedActors.Tables.Groups;
+using FedActors.Tables.Inputs;
+
+namespace FedActors.Learning.Training;
+
+/// <summary>The analysis <c>train</c>: count, check, prepare, train, test.</summary>
+public sealed class TrainKind : AnalysisKind<TrainSettings>
+{
+    public const string Key = JobSettings.DefaultAnalysis;
+
+    public override string Name => Key;
+
+    public override string Summary => "Trains a model that predicts a target, and tests it on held-out patients.";
+
+    public override bool TrainsWeights => true;
+
+    protected override bool AllowsNoise => true;
+
+    /// <inheritdoc cref="TrainingBinder.Bind"/>
+    public static TrainingJob Bind(JobContext job) => Bind(new TrainKind().ReadSettings(job), job);
+
+    /// <inheritdoc cref="TrainingBinder.Bind"/>
+    public static TrainingJob Bind(TrainSettings settings, JobContext job) => TrainingBinder.Bind(settings, job);
+
+    public override IAnalysis Outline(JobContext job)
+    {
+        var outline = TrainingBinder.Outline(ReadSettings(job), job);
+        return outline.HasNoise ? new Sequence(ListPartsWithNoise(outline)) : TrainingRounds.Alone(outline);
+    }
+
+    protected override object ChooseDefaults(object? named, TrainSettings before, JobSettings job)
+    {
+        var algorithm = (TrainingAlgorithm?)named ?? TrainingAlgorithm.ChooseDefault(before.Model.Kind, job.Privacy);
+        return algorithm.WithDefaults(job.Privacy.Mode);
+    }
+
+    protected override JobContext AddDefaults(TrainSettings settings, JobContext job, Func<string, bool> isGiven) =>
+        TrainDefaults.Add(settings, job, isGiven);
+
+    protected override IEnumerable<IdleSetting> ListIdleSettings(TrainSettings settings, JobContext job) =>
+        TrainDefaults.ListIdle(settings, job);
+
+    protected override IAnalysis Create(TrainSettings settings, JobContext job) =>
+        new Sequence(ListParts(Bind(settings, job), settings.PatientsPerCoefficient));
+
+    private static IEnumerable<IAnalysis> ListParts(TrainingJob job, int patientsPerCoefficient)
+    {
+        var groups = new CountGroups(job.Inputs);
+        yield return groups;
+        // Exact sums would reveal more than the epsilon of a job with noise says.
+        yield return job.HasNoise
+            ? new Sequence(ListPartsWithNoise(job))
+            : new Sequence(ListExactParts(job, groups.Cohort, patientsPerCoefficient));
+    }
+
+    private static IEnumerable<IAnalysis> ListPartsWithNoise(TrainingJob job)
+    {
+        yield return new Publication(new Disclosure(0), (_, result) => result.WithModel(job));
+        yield return new CountWithNoise(job);
+        yield return job.IsDpAuto ? DpAutoTraining.Compose(job) : TrainingRounds.Alone(job);
+        if (!job.IsDpAuto && ModelTraits.Of(job.Model.Kind).HasHessian)
+            yield return new TrainedRegression(job, _ => job);
+        yield return new EvaluateWithNoise(job);
+    }
+
+    private static IEnumerable<IAnalysis> ListExactParts(
+        TrainingJob job, CountCohort cohort, int patientsPerCoefficient)
+    {
+        yield return new CheckHospitals(job.Job, cohort);
+        var inputs = new PrepareInputs(job);
+        yield return inputs;
+        // With its inputs and its target, the model of the result can be applied.
+        yield return new Publication(new Disclosure(0), (state, result) => result.WithModel(inputs.JobIn(state)));
+        if (!job.IsExactFit)
+            yield return new TrainingRounds(job, inputs.JobIn);
+        if (job.TrainsWithoutNoise)
+            yield return new Publication(new Disclosure(0), (_, result) => Disclosure.WarnOfRows(result));
+        var tests = ListExactEvaluations(job, inputs.JobIn);
+        if (ModelTraits.Of(job.Model.Kind).HasHessian)
+        {
+            var regression = new TrainedRegression(job, inputs.JobIn, job.IsExactFit ? patientsPerCoefficient : null);
+            yield return regression;
+            if (job.IsExactFit)
+                tests = new Sequence(regression.ListChecks().Concat(tests)).Parts
+                    .Select(test => new AfterExactFit(regression, inputs.JobIn, test));
+        }
+        yield return new Sequence(tests);
+    }
+
+    private static IEnumerable<IAnalysis> ListExactEvaluations(TrainingJob job, Func<State, TrainingJob> jobIn)
+    {
+        if (job.Model.Kind == ModelKind.Cox)
+            yield return new CoxBaseline(jobIn);
+        yield return new TabulatePatients(job, jobIn);
+
+        var hasOwnMetrics = !job.Evaluation.Metrics.IsEmpty;
+        // For a job with neither, EvaluateModel says why nothing was tested.
+        if (job.Model.Outcome != OutcomeKind.Nothing || !hasOwnMetrics)
+            yield return new EvaluateModel(job, jobIn).Compose();
+        if (hasOwnMetrics)
+            yield return new EvaluateOwnMetrics(job, jobIn);
+    }
+}

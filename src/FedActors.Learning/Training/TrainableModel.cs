@@ -1,0 +1,173 @@
+using System.Numerics.Tensors;
+using FedActors.Core.Noise;
+using FedActors.Core.Results;
+using FedActors.Core.Settings;
+using FedActors.Core.Steps;
+using FedActors.Core.VectorCodes;
+using FedActors.Learning.Models;
+using FedActors.Learning.Trainers;
+using FedActors.Protocol.Faults;
+using FedActors.Statistics.Evaluation;
+using FedActors.Tables.Groups;
+using FedActors.Tables.Inputs;
+using FedActors.Tables.Patients;
+
+namespace FedActors.Learning.Training;
+
+/// <summary>The model of a job that trains, for somebody who has all patients in one place. A simulation uses it to
+/// train the same model outside the federation, and to evaluate it on held-out patients.</summary>
+public sealed class TrainableModel(TrainingJob plan)
+{
+    private const double EvenOdds = 0.5;
+
+    public TrainingJob Plan => plan;
+
+    /// <summary>The model as a hospital's trainer gets it.</summary>
+    public ITableModel Weights => plan;
+
+    public ModelFacts Facts { get; } = plan.Facts;
+
+    public TrainingSchedule Schedule => new(plan.Training.Name, plan.LastRound, plan.IsExactFit);
+
+    /// <inheritdoc cref="TrainingJob.Patients"/>
+    public long Patients => plan.Patients;
+
+    /// <inheritdoc cref="TrainingJob.Noise"/>
+    public StepNoise? Noise => plan.Noise;
+
+    /// <summary>Whether a hospital's update counts with its patients, up to the job's weight cap.</summary>
+    public bool HasWeightCap => !plan.IsExactFit && !plan.IsDpAuto;
+
+    /// <summary>False for a script that only gives the gradients of single patients.</summary>
+    public bool CanTrainAlone => !(plan.Model.IsProgram && plan.Privacy.ClipsPatients);
+
+    /// <summary>The specificity at which a report gives the sensitivity.</summary>
+    public double Specificity => plan.Evaluation.Specificity;
+
+    /// <summary>The time until which the job wants risks; null if it leaves that open.</summary>
+    public double? Horizon => plan.Evaluation.Horizon;
+
+    /// <summary>Null unless the job trains these weights.</summary>
+    public static TrainableModel? Find(IJobModel? model) =>
+        model is TrainingJob { OnlyEvaluates: false } job ? new TrainableModel(job) : null;
+
+    /// <summary>The job without the settings that decide only where it ends, and how it is evaluated.</summary>
+    public static JobContext WithoutEnding(JobContext job)
+    {
+        var own = new TrainKind().ReadSettings(job);
+        own = own with
+        {
+            Training = own.Training with { Rounds = 0 },
+            Evaluation = own.Evaluation with { Horizon = null, Threshold = null, Specificity = 0 },
+        };
+        return job with { Settings = job.Settings.WithOwn(own) };
+    }
+
+    /// <summary>The model with the inputs that the job's first sums will decide. The job has no noise.</summary>
+    /// <param name="run">Adds the sums of an analysis, and returns its last state.</param>
+    public TrainableModel DecideInputs(Func<IAnalysis, State> run)
+    {
+        var inputs = new PrepareInputs(plan);
+        var state = run(new Sequence(new CountGroups(plan.Inputs), inputs));
+        return new TrainableModel(inputs.JobIn(state));
+    }
+
+    /// <summary>The same model in a job that differs only in its secure sums.</summary>
+    public TrainableModel MoveTo(JobContext job) => new(plan with { Job = job });
+
+    /// <summary>The same model with its number of <see cref="Patients"/>.</summary>
+    public TrainableModel Count(long patients) => new(plan with { Patients = patients });
+
+    /// <summary>The model with the filled values that <c>dp-auto</c> has found during its run. Null if those change
+    /// no row of this table, or if the algorithm finds none.</summary>
+    public TrainableModel? Refill(ShortForm found, Table table)
+    {
+        if (!plan.IsDpAuto || plan.Model.IsProgram)
+            return null;
+        var fillsAny = found.Inputs.Any(input => input.IsFilled && input.IsEverMissing(table));
+        return fillsAny ? new TrainableModel(plan.With(found)) : null;
+    }
+
+    /// <summary>The probability from which a case counts as positive.</summary>
+    public double ChooseThreshold(FederatedData data)
+    {
+        if (plan.Evaluation.Threshold is { } given)
+            return given;
+        if (Facts.Outcome != OutcomeKind.Binary)
+            return EvenOdds;
+
+        // A job with noise may not reveal the share of positives among its training patients.
+        List<PatientTable> tables = plan.HasNoise ? [data.Test] : [.. data.Hospitals.Select(one => one.Train)];
+        var share = tables.Sum(one => (double)one.Positives) / tables.Sum(one => (double)one.Rows);
+        return Metric.ChooseThreshold(share);
+    }
+
+    /// <summary>Trains a model of FedActors on one table, with the objective of the federation.</summary>
+    /// <inheritdoc cref="LocalFit.Run" path="/exception"/>
+    public double[] Train(PatientTable patients) => LocalFit.Run(ModelCatalog.Create(plan.Model), patients, plan);
+
+    /// <summary>Lets one trainer train alone, for as many rounds as the federation.</summary>
+    /// <param name="trainer">Prepared for <see cref="Weights"/>.</param>
+    /// <param name="start">Null if the first weights follow from the seed.</param>
+    public async Task<double[]> TrainAsync(ITrainer trainer, GlobalModel? start, CancellationToken cancel)
+    {
+        var seed = plan.Job.Terms.Seed;
+        var parameters = start?.Parameters.ToArray() ?? [.. Facts.Layout.Start(seed)];
+        var change = new double[parameters.Length];
+        var update = new byte[plan.Bytes];
+        for (var round = 1; round <= plan.Rounds; round++)
+        {
+            var task = new TrainingTask(plan, round, ToBytes(parameters), (ulong)(seed + round));
+            await trainer.TrainAsync(task, update, cancel);
+            plan.Model.Element.Read(update, change);
+            TensorPrimitives.Add(parameters, change, parameters);
+        }
+        return parameters;
+    }
+
+    /// <summary>Parameters as a trainer reads them.</summary>
+    public byte[] ToBytes(ReadOnlySpan<double> parameters)
+    {
+        var bytes = new byte[plan.Bytes];
+        plan.Model.Element.Write(parameters, bytes);
+        return bytes;
+    }
+
+    /// <summary>Applies a model of FedActors.</summary>
+    public Predictions Predict(ReadOnlySpan<double> parameters, PatientTable patients) =>
+        ModelCatalog.Create(plan.Model).Predict(parameters, patients);
+
+    /// <summary>Whether the job evaluates the model that this round of training gives.</summary>
+    public bool IsEvaluatedAfter(int round) => round % plan.Evaluation.Every == 0 || round == plan.LastRound;
+
+    /// <summary>Evaluates the weights of a state, for the record of their round.</summary>
+    /// <exception cref="FaultException">The predictions are not finite.</exception>
+    public RoundFigure EvaluateRound(GlobalModel weights, PatientTable patients)
+    {
+        try
+        {
+            return Evaluator.Score(Predict(weights.As(Facts.Layout).Parameters, patients)).ToFigure(plan.Metric);
+        }
+        catch (FaultException)
+        {
+            throw new FaultException(
+                Divergence.Fault("Training diverged. The next model's predictions are not finite."));
+        }
+    }
+
+    /// <summary>The metrics, tables and curves that the hospitals would publish for these predictions.</summary>
+    public JobResult Evaluate(Predictions rows, double threshold) => plan.Evaluate(rows, threshold);
+
+    /// <summary>The first sign that the training did not go well, with what to check; null if there is none.</summary>
+    public Fault? FindWarning(IReadOnlyList<RoundRecord> rounds) =>
+        TrainingCheck.ListWarnings(plan, rounds).FirstOrDefault();
+
+    /// <summary>What the user should know about the noise before round 1.</summary>
+    public IEnumerable<string> ListNoiseWarnings(int hospitals) =>
+        plan.HasNoise ? TrainingCheck.ListNoiseWarnings(plan, hospitals) : [];
+}
+
+/// <summary>How long a training takes.</summary>
+/// <param name="Algorithm">The name in the job file.</param>
+/// <param name="EndsAtConvergence">Whether <paramref name="LastRound"/> is only a limit.</param>
+public sealed record TrainingSchedule(string Algorithm, int LastRound, bool EndsAtConvergence);

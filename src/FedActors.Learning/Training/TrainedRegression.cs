@@ -1,0 +1,231 @@
+using FedActors.Core.Results;
+using FedActors.Core.Settings;
+using FedActors.Core.Steps;
+using FedActors.Core.VectorCodes;
+using FedActors.Learning.Models;
+using FedActors.Learning.Trainers;
+using FedActors.Protocol.Faults;
+using FedActors.Statistics.Families;
+using FedActors.Statistics.Fits;
+using FedActors.Statistics.FormulaFits;
+using FedActors.Statistics.Regression;
+using FedActors.Tables.Faults;
+using FedActors.Tables.Groups;
+using FedActors.Tables.Questions;
+
+namespace FedActors.Learning.Training;
+
+/// <summary>
+/// Runs the fit and the report of the analysis <c>regression</c> on the table of a training, and turns the coefficients
+/// into weights. An exact fit takes all its steps. After gradient steps, only its last step runs, and tells how far the
+/// best fit is. See Fits/ExactFit.md.
+/// </summary>
+public sealed class TrainedRegression : IAnalysis
+{
+    // The sum at the estimates, and the same again if it finds patients with several rows.
+    private const int SumsOfCheck = 2;
+
+    private const string NameEntryTimes = "If the rows are periods of one follow-up, name the column of their "
+        + "beginning in target.start. If each row really begins at time 0, name a column of zeros.";
+
+    private readonly TrainingJob _job;
+    private readonly Func<State, TrainingJob> _jobIn;
+    private readonly FitModel _fitting;
+
+    /// <param name="jobIn">The job with its inputs decided.</param>
+    /// <param name="patientsPerCoefficient">For the <see cref="CoefficientRule"/>; null if it does not apply.</param>
+    public TrainedRegression(TrainingJob job, Func<State, TrainingJob> jobIn, int? patientsPerCoefficient = null)
+    {
+        _job = job;
+        _jobIn = jobIn;
+        var mostSums = SumsOfCheck;
+        if (job.IsExactFit)
+            mostSums = (PlanMethod(job.Model) with { MostInSearch = job.Training.Rounds }).MostSums;
+
+        // Gradient steps have given their advice already.
+        _fitting = new FitModel(
+            job.Job, "fit", mostSums, state => FormulaIn(state).CreateInput(IsExact && state.Sums == 0));
+        Limits = DescribeLimits() with { PatientsPerCoefficient = patientsPerCoefficient };
+    }
+
+    public Disclosure Limits { get; }
+
+    public VectorLengths Longest
+    {
+        get
+        {
+            if (!MayAsk)
+                return default;
+            var widest = _job.Widen().Model;
+            var methods = ListLongestMethods(widest).ToList();
+            var search = methods.Max(method => method.Likelihood.MeasureSearch());
+            return VectorLengths.OfReals(methods.Max(method => method.MeasureLongest())) with
+            {
+                InTraining = IsExact ? WideNumbers.Measure(search) : 0,
+                WeightBytes = (long)widest.Layout.Length * widest.Element.Size(),
+            };
+        }
+    }
+
+    public IJobModel? Model => IsExact ? _job : null;
+
+    private bool IsExact => _job.IsExactFit;
+    private bool MayAsk => Limits.MostRounds > 0;
+
+    public State Start(State before)
+    {
+        if (!MayAsk)
+            return before;
+        if (!IsExact)
+            return _fitting.Keep(before, AdoptWeights(before));
+        if (Limits.PatientsPerCoefficient is { } least)
+        {
+            var patients = before.Find<AllowedGroups>()!.Cohort;
+            CoefficientRule.Check(FormulaIn(before).Method.Parameters, patients, least, "job.inputs");
+        }
+        return Keep(before, new double[_jobIn(before).Model.Layout.Length]);
+    }
+
+    public Step? NextStep(State state)
+    {
+        if (!MayAsk || _fitting.Ask(state) is not { } question)
+            return null;
+        var decided = _jobIn(state);
+        var fit = _fitting.Read(state);
+        return fit.Stage switch
+        {
+            FitStage.Moments => decided.Ask("moments", question),
+            FitStage.Search => decided.Ask("fit", question) with { Iteration = fit.Search!.Sums + 1, Model = decided },
+            _ => decided.Ask(state.Sums == 0 ? "check" : "errors", question),
+        };
+    }
+
+    public State Update(State state, OpenSum sum)
+    {
+        var isSearching = _fitting.Read(state).Stage == FitStage.Search;
+        state = _fitting.Update(state, sum);
+        if (!isSearching)
+            return state;
+        var fit = _fitting.Read(state);
+        var formula = FormulaIn(state);
+
+        // The risks of such a model would be wrong, and a warning does not travel with its weights.
+        if (fit.Counts is { Overlapping: > 0, Recurring: 0 } && formula.Model.Survival is { Start: null })
+            throw new FaultException(new Fault(AnalysisFaults.EntryTimesMissing,
+                "Patients have several rows, but the job names no entry time. So each row counts as at risk from "
+                    + "time 0.",
+                "job.target.start", NameEntryTimes));
+        var weights = formula.Weights.ToWeights(fit.Search!.Point, isPenalised: formula.Method.L2 > 0);
+        return Keep(state, weights) with { Loss = formula.Weights.ScaleLoss(fit.Search.MeanLoss) };
+    }
+
+    public JobResult Finish(State state, JobResult result)
+    {
+        var decided = _jobIn(state);
+        var formula = FormulaIn(state);
+        var fit = MayAsk ? _fitting.Read(state) : AdoptWeights(state);
+        if (IsExact)
+            result = result.WithWeights(decided, state.Weights);
+        result = result with { Methods = [.. result.Methods, .. DescribeFit(decided, formula, fit.Search!)] };
+
+        var finished = new FinishedFit(formula.Design, new Estimates(formula.Method, fit), state, HasWeights: false);
+        var report = new FormulaReport(formula.Model, finished, ListRemedies(fit.Search!))
+        {
+            HasSeveralRows = fit.Counts is { Overlapping: > 0 },
+            RareGroup = state.Find<AllowedGroups>()?.RareColumn,
+        };
+        result = report.AddTerms(result);
+        return IsExact && fit.Final is not null ? report.AddTests(result, testsTerms: true) : result;
+    }
+
+    public JobResult Review(State state, JobResult result, IReadOnlyList<RoundRecord> rounds) =>
+        IsExact ? TrainingReview.AddTo(result, _jobIn(state), rounds) : result;
+
+    /// <summary>The checks of a regression that follow an exact fit.</summary>
+    internal IEnumerable<IAnalysis> ListChecks()
+    {
+        if (PlanMethod(_job.Model).Likelihood is GlmLikelihood)
+            yield return new CheckIntercepts(_job.Job, _fitting, state => FormulaIn(state).Design,
+                "fit the model with analysis = regression, and add strata(hospital) to its formula");
+    }
+
+    /// <summary>Runs at a hospital, before a later sum applies the weights of the fit.</summary>
+    /// <exception cref="SteeredFitException">The patients contradict the weights.</exception>
+    internal void Judge(State state, JobPatients patients)
+    {
+        var formula = FormulaIn(state);
+        var fit = _fitting.Read(state);
+        _ = formula.Method.Prepare(formula.Tabulate(patients), fit, fit.Search!.Point);
+    }
+
+    // As long as the method of the model's formula, which only sums can decide.
+    private static FitMethod PlanMethod(ModelPlan model) =>
+        new(new RegressionWeights(model.Layout, model.Form.Target).Likelihood) { Errors = StandardErrors.Automatic };
+
+    // A wide fit has no Hessian. But it gets one if sums remove enough inputs. Room for that would make each round of
+    // a very wide fit hundreds of times as long. So such a fit ends if it loses most of its inputs.
+    private IEnumerable<FitMethod> ListLongestMethods(ModelPlan widest)
+    {
+        const int Most = Derivatives.MostForHessian;
+        var method = PlanMethod(widest);
+        yield return method;
+        if (method.Parameters <= Most || PlanMethod(_job.Model).Parameters > 2 * Most)
+            yield break;
+        var narrow = method.Likelihood with { Columns = Most };
+        if (narrow is MultinomialLikelihood classes)
+            narrow = classes with { Classes = [0, 1] };
+        yield return method with { Likelihood = narrow };
+    }
+
+    private TrainedFormula FormulaIn(State state) => TrainedFormula.Of(_jobIn(state));
+
+    private Disclosure DescribeLimits()
+    {
+        // Epsilon does not cover exact sums.
+        if (_job.HasNoise)
+            return new Disclosure(MostRounds: 0);
+        var fit = _fitting.Limits;
+        if (!IsExact)
+            return fit with { IsExact = false };
+        return _job.Disclose(fit.MostRounds) with { Sums = fit.Sums, IsExact = true };
+    }
+
+    private Fit AdoptWeights(State state)
+    {
+        var formula = FormulaIn(state);
+        var point = formula.Weights.ToPoint([.. state.Weights.As(_jobIn(state).Model.Layout).Parameters]);
+        var (centres, scales) = formula.Method.Scaled!;
+        return new Fit(FitStage.Errors)
+        {
+            Moments = new ColumnMoments(centres, scales, MeanWeight: 1, NullMean: double.NaN),
+            Search = Search.Begin(point) with { Status = FitStatus.Given },
+        };
+    }
+
+    private State Keep(State state, double[] weights) =>
+        state with { Weights = GlobalModel.Of(weights, element: _jobIn(state).Model.Element) };
+
+    private FitRemedies ListRemedies(Search search) => new(
+        Separation: "Leave the input out, join rare values, or set training.l2 above 0.",
+        Unfinished: search.Sums >= _job.Training.Rounds
+            ? "Raise training.rounds."
+            : "Look for separation and for extreme values of the inputs, or raise training.l2.",
+        EntryTimes: NameEntryTimes,
+        PenaltyKey: "training.l2");
+
+    private IEnumerable<string> DescribeFit(TrainingJob decided, TrainedFormula formula, Search search)
+    {
+        var minimiser = formula.Method.Objective.IsWide ? "L-BFGS" : "Newton's method";
+        if (IsExact)
+            yield return $"The model was fitted by {minimiser} with step halving, from {search.Sums} exact sums over "
+                + "all hospitals. Every row has the same weight.";
+        else
+            yield return $"The model was trained with {_job.Training.Name}.";
+        if (decided.Privacy is { DerivesClip: true, Mode: PrivacyMode.PatientLocal or PrivacyMode.PatientDistributed })
+            yield return "A patient with several rows has the same weight as a patient with one row.";
+        foreach (var sentence in formula.Model.Form.Describe(formula.Design))
+            yield return sentence;
+        if (decided.Evaluation.HeldOut > 0)
+            yield return "Held-out patients are not in the fit. To fit all patients, set evaluation.held-out = 0.";
+    }
+}

@@ -1,0 +1,188 @@
+//  Warnings about a training
+//      They follow from the records of the committed rounds. With noise, the records have no loss and no count.
+//  FA-4004:  the program of a hospital failed.
+//  FA-4030:  the training of a hospital diverged, or the median loss of the last rounds is 5 % above the first loss, or
+//            more than half of the gain is lost.
+//  FA-4031:  a hospital's update was longer than the range: in any round of a program, else in more than half of them.
+//  FA-4032:  a round without dropouts counted fewer patients than the job has, probably because of the weight cap.
+//  FA-4035:  a running statistic was beyond its range.
+//  FA-4036:  the updates of a network or a program were rounded to steps above 1e-6.
+
+using FedActors.Core.Results;
+using FedActors.Core.Settings;
+using FedActors.Core.VectorCodes;
+using FedActors.Learning.Models;
+using FedActors.Learning.Trainers;
+using FedActors.Protocol.Faults;
+
+namespace FedActors.Learning.Training;
+
+/// <summary>Checks whether the training of a job goes well, and says what to do if not.</summary>
+public static class TrainingCheck
+{
+    private const int FewestRounds = 3;
+    private const int LastRounds = 5;
+    private const int MostNamed = 3;
+    private const double LongestRoundingStep = 1e-6;
+
+    // The default weight cap. A job with a smaller cap limits large hospitals on purpose.
+    private const int UsualCap = 4096;
+
+    /// <summary>The warnings, with the gravest first. Empty if training goes well, or if noise hides its course.
+    /// </summary>
+    /// <param name="job">With its inputs decided.</param>
+    /// <param name="rounds">The committed rounds of training, from the first on.</param>
+    public static IEnumerable<Fault> ListWarnings(TrainingJob job, IReadOnlyList<RoundRecord> rounds)
+    {
+        if (job.IsExactFit || job.HasNoise)
+            return [];
+        var course = CheckFailures(job, rounds) ?? CheckLosses(job, rounds);
+        // If a model of FedActors diverges, a larger range would make it worse.
+        var shortened = course is null || job.Model.IsProgram ? CheckShortened(job, rounds) : null;
+        Fault?[] warnings =
+            [course, shortened, CheckStatistics(job, rounds), CheckCap(job, rounds), CheckRounding(job, rounds)];
+        return warnings.OfType<Fault>();
+    }
+
+    /// <summary>Warnings that need no round, one sentence each: the noise may be too large to learn anything. Empty
+    /// for a job without noise.</summary>
+    /// <param name="hospitals">Those invited to a round.</param>
+    public static IEnumerable<string> ListNoiseWarnings(TrainingJob job, int hospitals)
+    {
+        if (job.Noise is not { } noise)
+            yield break;
+        var layout = job.Model.Layout;
+        if (layout.Tensors.FirstOrDefault(tensor => tensor.IsStatistic) is { } statistic)
+            yield return $"With noise, running statistics such as '{PeerText.Safe(statistic.Name)}' do not leave the "
+                + "hospitals. The model keeps their start values. Use GroupNorm, or train with model.eval().";
+
+        var noiseLength = noise.Multiplier * Math.Sqrt(layout.Length);
+        var overUpdates = 2 * noiseLength / hospitals;
+        if (job.Privacy.Mode == PrivacyMode.Hospital && overUpdates > 1)
+            yield return FormattableString.Invariant($"The noise of mode hospital is {overUpdates:0.#} times as long ")
+                + $"as the sum of {hospitals} hospitals' updates can be. The model will hardly learn anything. Protect "
+                + "patients instead, with patient-distributed.";
+
+        if (PatientSupply.Measure(job, hospitals) is { Verdict: Sufficiency.TooFew } supply)
+            yield return supply.Describe();
+    }
+
+    private static Fault? CheckFailures(TrainingJob job, IReadOnlyList<RoundRecord> rounds)
+    {
+        var failures = rounds.Sum(round => round.Failed);
+        if (failures == 0)
+            return null;
+        if (job.Model.Kind != ModelKind.External)
+            return DescribeRunaway(
+                job, $"The training of a hospital diverged {failures:#,0} times: weights or loss were not finite.");
+        return Divergence.OfPrograms with
+        {
+            What = $"In {rounds.Count(round => round.Failed > 0):#,0} of {rounds.Count:#,0} rounds, the training "
+                + "program failed at a hospital. A hospital without a result sends an update of zeros.",
+        };
+    }
+
+    private static Fault? CheckLosses(TrainingJob job, IReadOnlyList<RoundRecord> rounds)
+    {
+        if (rounds.Any(round => double.IsInfinity(round.Loss)))
+            return DescribeRunaway(job, $"The training loss of a hospital was beyond {DecodedSum.LargestLoss:0e0}.");
+        var losses = rounds.Select(round => round.Loss).Where(double.IsFinite).ToArray();
+        if (losses.Length < FewestRounds)
+            return null;
+        var first = losses[0];
+        var lowest = losses.Min();
+        var last = Median(losses[^Math.Min(LastRounds, losses.Length / 2)..]);
+        // The loss of a program can be negative.
+        var hasRisen = last > first + 0.05 * Math.Abs(first);
+        var isGainLost = lowest < first - 0.1 * Math.Abs(first) && last > (first + lowest) / 2;
+        if (!hasRisen && !isGainLost)
+            return null;
+        var from = isGainLost ? lowest : first;
+        return DescribeRunaway(job, $"The training loss rose from {from:0.0000} to {last:0.0000}.");
+    }
+
+    private static Fault? CheckShortened(TrainingJob job, IReadOnlyList<RoundRecord> rounds)
+    {
+        var shortened = rounds.Count(round => round.Shortened > 0);
+        if (shortened == 0)
+            return null;
+        var what = $"In {shortened:#,0} of {rounds.Count:#,0} rounds an update was longer than "
+            + "job.secure-aggregation.range and was shortened. "
+            + $"Beyond the range: {NameTensors(job, rounds, areStatistics: false)}.";
+        if (job.Model.IsProgram)
+            return new Fault(TrainingFaults.UpdatesShortened, what, "job.secure-aggregation.range",
+                "If such a tensor holds running statistics, add it to job.model.statistics. Else check the scale of "
+                    + "the program's inputs, or raise job.secure-aggregation.range.");
+        if (rounds.Count < FewestRounds || shortened <= rounds.Count / 2)
+            return null;
+        return new Fault(TrainingFaults.UpdatesShortened, what, "job.training",
+            $"{Divergence.Checks} 4. Only if all three are right, raise job.secure-aggregation.range.");
+    }
+
+    private static Fault? CheckStatistics(TrainingJob job, IReadOnlyList<RoundRecord> rounds)
+    {
+        var names = NameTensors(job, rounds, areStatistics: true);
+        if (names.Length == 0)
+            return null;
+        return new Fault(TrainingFaults.StatisticsBeyondRange,
+            $"A hospital cut running statistics to {ModelBound.Weight:0e0}: {names}.", "job.model.statistics",
+            "The model's predictions can be wrong. Scale the inputs of the network, for example to a deviation of 1.");
+    }
+
+    private static Fault? CheckCap(TrainingJob job, IReadOnlyList<RoundRecord> rounds)
+    {
+        if (job.Job.Participation.Fraction < 1)
+            return null;
+        var cap = job.SecureAggregation.WeightCap;
+        var counted = rounds.Where(round => round.Dropped.IsEmpty).Max(round => (long?)round.TotalWeight);
+        return cap >= UsualCap && counted > cap && counted < 0.99 * job.Patients
+            ? new Fault(TrainingFaults.WeightCapped,
+                $"No round counted more than {counted:#,0} of the job's {job.Patients:#,0} patients. Probably a "
+                    + $"hospital has more than {cap:#,0} patients, and counts for only this many. The model then "
+                    + "differs from that of pooled data.", "job.secure-aggregation.weight-cap",
+                "Submit the job under another name, with ring-bits = 64 and a weight-cap above the largest hospital.")
+            : null;
+    }
+
+    // The scale suits the job's rows. A program may name far fewer patients as its weight.
+    private static Fault? CheckRounding(TrainingJob job, IReadOnlyList<RoundRecord> rounds)
+    {
+        if (!job.Model.IsProgram)
+            return null;
+        var step = rounds.Select(round => MeasureRoundingStep(job, round)).DefaultIfEmpty().Max();
+        if (step <= LongestRoundingStep)
+            return null;
+        return new Fault(TrainingFaults.UpdatesRounded,
+            FormattableString.Invariant($"The hospitals' updates were rounded to steps of about {step:0.0e0}."),
+            "job.secure-aggregation.ring-bits",
+            "If the training needs smaller steps, as fine-tuning does, set job.secure-aggregation.ring-bits = 64.");
+    }
+
+    // The step of a hospital with the round's average weight.
+    private static double MeasureRoundingStep(TrainingJob job, RoundRecord round)
+    {
+        var cohort = round.Included.Length + round.Dropped.Length;
+        var code = TrainingCode.Choose(job, round.Iteration, cohort);
+        return round.Included.Length / (code.Scale * round.TotalWeight);
+    }
+
+    // Empty if no tensor of this kind exceeded its range.
+    private static string NameTensors(TrainingJob job, IReadOnlyList<RoundRecord> rounds, bool areStatistics)
+    {
+        var beyond = rounds.SelectMany(round => round.TensorsBeyond).ToHashSet();
+        var names = job.Model.Layout.Tensors
+            .Where(tensor => tensor.IsStatistic == areStatistics && beyond.Contains(tensor.Name))
+            .Select(tensor => $"'{PeerText.Safe(tensor.Name)}'").ToList();
+        return string.Join(", ", names.Take(MostNamed)) + (names.Count > MostNamed ? " and others" : "");
+    }
+
+    private static Fault DescribeRunaway(TrainingJob job, string what) => job.Model.IsProgram
+        ? new Fault(TrainingFaults.TrainingRanAway, what, "job.model.trainer", Divergence.ChecksOfPrograms)
+        : new Fault(TrainingFaults.TrainingRanAway, $"Training ran away. {what}", "job.training", Divergence.Checks);
+
+    private static double Median(double[] values)
+    {
+        Array.Sort(values);
+        return values[values.Length / 2];
+    }
+}

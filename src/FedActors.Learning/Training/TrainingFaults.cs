@@ -1,0 +1,72 @@
+using FedActors.Protocol.Faults;
+
+namespace FedActors.Learning.Training;
+
+/// <summary>The faults and warnings of a training.</summary>
+public static class TrainingFaults
+{
+    /// <summary>The job finished, but its training loss rose or training diverged at a hospital. The model is probably
+    /// not useful. The console, the report, <c>job show</c> and <c>rounds explain</c> show this warning. In jobs with
+    /// noise, hospitals do not report their loss, so this warning does not appear. For a program of the hospitals, the
+    /// warning only says that the program's own loss rose. Then check the program.</summary>
+    /// <remedy>Check that all inputs are scaled. In a federation, ask each hospital to look for "should check its data"
+    /// in its log: a unit may differ. Then look for placeholder values such as 999999. Lower the learning rate only if
+    /// both are correct: otherwise the warning disappears, but the model stays bad. Do not raise
+    /// <c>job.secure-aggregation.range</c>; a larger range makes the problem worse.</remedy>
+    public static readonly FaultNumber TrainingRanAway = new(4030, ExitCode.Done);
+
+    /// <summary>In more than half of the rounds, a hospital's update was longer than
+    /// <c>job.secure-aggregation.range</c>, and the hospital shortened it. The training loss did not rise. For a
+    /// program of the hospitals, one such round is enough. The warning names the tensors. In a job with noise, only the
+    /// hospital's own log has it.</summary>
+    /// <remedy>First check the inputs, placeholder values and learning rate as for FA-4030. Raise
+    /// <c>job.secure-aggregation.range</c> only if all three are correct. If a program measures the tensor instead of
+    /// training it, add its name to <c>job.model.statistics</c>. A hospital with far more patients than the others has
+    /// a [smaller range](trainers.md#numbers).</remedy>
+    public static readonly FaultNumber UpdatesShortened = new(4031, ExitCode.Done);
+
+    /// <summary>A hospital counts for at most <c>job.secure-aggregation.weight-cap</c> patients, 4,096 by default. The
+    /// rounds of this job counted fewer patients than the job has, although no hospital dropped out. So a large
+    /// hospital probably has too little weight, and the model differs from that of pooled data. The same warning
+    /// appears if a hospital has left the federation, or if <c>job.patients</c> is too large. A simulation raises the
+    /// cap by itself, but no real node knows the size of another hospital. <c>newton</c> has no cap.</summary>
+    /// <remedy>Submit the job under another name, with <c>secure-aggregation { ring-bits = 64, weight-cap = N }</c>. N
+    /// must be at least the number of training records at the largest hospital.</remedy>
+    public static readonly FaultNumber WeightCapped = new(4032, ExitCode.Done);
+
+    /// <summary>A warning in a result. A running statistic, such as a variance of BatchNorm, was beyond 1e9 at a
+    /// hospital. The hospital sent 1e9 instead, so the model's predictions can be wrong.</summary>
+    /// <remedy>Scale the network's inputs in the program, for example to a deviation of 1.</remedy>
+    public static readonly FaultNumber StatisticsBeyondRange = new(4035, ExitCode.Done);
+
+    /// <summary>A warning in a result. The sums of a program rounded the updates to steps above 1e-6. Smaller changes
+    /// were lost. Either the job sets <c>ring-bits = 32</c> for many hospitals, or the programs name far fewer
+    /// <c>patients</c> than they have rows.</summary>
+    /// <remedy>Nothing, if the training takes longer steps. Else set <c>job.secure-aggregation.ring-bits = 64</c>. This
+    /// doubles the traffic.</remedy>
+    public static readonly FaultNumber UpdatesRounded = new(4036, ExitCode.Done);
+
+    /// <summary>Two privacy accountants contradict each other. The tighter bound is above the looser bound. FedActors
+    /// uses neither.</summary>
+    /// <remedy>Report this error with the job's privacy section. It is a fault in FedActors.</remedy>
+    public static readonly FaultNumber AccountantDisagreement = new(6029, ExitCode.Refused);
+
+    /// <summary>The job asks for differential privacy, but FedActors cannot limit what one patient adds with this model
+    /// or algorithm. The job is refused.</summary>
+    /// <remedy>Choose another model or algorithm, or set <c>job.privacy.mode = off</c>. Without a privacy mode, single
+    /// patients have no guarantee.</remedy>
+    public static readonly FaultNumber PrivacyNotTrained = new(6030, ExitCode.BadInput);
+
+    /// <summary>A training setting is outside the hospital's limits. The limits cover algorithm, range, learning rate,
+    /// local steps, l2, batch size and model size. Extreme settings can make an update reveal more about the patients
+    /// than training needs.</summary>
+    /// <remedy>Change the setting that the message names. If training needs it, ask the hospital's data officer to
+    /// change the limit in the policy. A hospital without a policy file uses the defaults in
+    /// <c>hocon/policy.conf</c>.</remedy>
+    public static readonly FaultNumber UpdateAgainstPolicy = new(6040, ExitCode.Refused);
+
+    /// <summary>The model has weights that are not finite or are beyond 1,000,000,000. The hospital did not train on
+    /// it.</summary>
+    /// <remedy>Check the weights that the job starts from.</remedy>
+    public static readonly FaultNumber ModelOutOfBounds = new(6041, ExitCode.Failed);
+}

@@ -1,0 +1,40 @@
+using FedActors.Core.Results;
+using FedActors.Learning.Models;
+using FedActors.Learning.Trainers;
+
+namespace FedActors.Learning.Training;
+
+/// <summary>The keys of <c>result.json</c> that only a training has.</summary>
+public static class TrainingResults
+{
+    extension(JobResult result)
+    {
+        /// <summary>Null if no round has improved a model.</summary>
+        public TrainingSummary? Training => result.Find<TrainingSummary>("training");
+
+        /// <summary>The round of training with the best model, if the job keeps that one; 0 is the initial model.
+        /// </summary>
+        public int? KeptRound => result.Find<int?>("keptRound");
+
+        /// <summary>The model that the job has trained; null if it has none.</summary>
+        public ModelFacts? ModelFacts => result.Model is { } model ? ModelJson.Read(model).ToFacts() : null;
+
+        /// <summary>The time until which a model of survival predicts risks; null for other results.</summary>
+        public double? Horizon => (double?)result.Model?["baseline"]?["horizon"];
+
+        /// <summary>A hospital can count its patients, and then miss every step of the training.</summary>
+        public int CountTrainingHospitals()
+        {
+            var training = result.Steps.FirstOrDefault(step => step.Name == TrainKind.Key);
+            return Math.Min(result.CountHospitals(), training?.Hospitals.Length ?? int.MaxValue);
+        }
+
+        public JobResult WithTraining(TrainingSummary training) => result.With("training", training);
+
+        public JobResult WithKeptRound(int round) => result.With("keptRound", round);
+
+        /// <summary>The result of a job that trains this model.</summary>
+        /// <param name="decided">With its inputs decided.</param>
+        public JobResult WithModel(TrainingJob decided) => result with { Model = decided.Describe() };
+    }
+}

@@ -1,0 +1,57 @@
+using System.Collections.Immutable;
+using FedActors.Core.Results;
+using FedActors.Core.Steps;
+using FedActors.Learning.Trainers;
+using FedActors.Statistics.Evaluation;
+using FedActors.Tables.Faults;
+
+namespace FedActors.Learning.Training;
+
+/// <summary>Adds to a result what the records of a training's rounds show.</summary>
+public static class TrainingReview
+{
+    /// <summary>Adds the training curve, the participation of each hospital, and warnings.</summary>
+    /// <param name="job">With its inputs decided.</param>
+    /// <param name="rounds">All committed rounds of the job.</param>
+    public static JobResult AddTo(JobResult result, TrainingJob job, IReadOnlyList<RoundRecord> rounds)
+    {
+        var iterations = RoundRecord.ListIterations(rounds);
+        if (iterations.IsEmpty)
+            return result;
+
+        var summary =
+            new TrainingSummary(job.Training.Name, iterations.Length, job.Training.Penalty, job.Job.Terms.Seed);
+        var included = RoundSummary.CountRounds(iterations);
+        var rows = result.Hospitals.Select(name => new ParticipationRow(name, included.GetValueOrDefault(name)));
+        result = result.WithTraining(summary)
+            .Add(TraceTraining(job, iterations))
+            .Add(ParticipationRow.Table.Write(rows));
+
+        foreach (var fault in TrainingCheck.ListWarnings(job, iterations))
+            result = result.Warn(fault.Number, $"{fault.What} {fault.Fix}");
+        foreach (var warning in TrainingCheck.ListNoiseWarnings(job, RoundSummary.CountInvited(rounds)))
+            result = result.Warn(AnalysisFaults.NoiseCaveat, warning);
+        return result;
+    }
+
+    // A round measures the model that it starts from. All points have the same metric: the first declared one that has
+    // a value, under its own name, or else the first metric of the target.
+    private static ResultCurve TraceTraining(TrainingJob job, ImmutableArray<RoundRecord> rounds)
+    {
+        var tests = rounds.Select(round => round.FindEvaluation()).ToList();
+        var declared = job.Evaluation.Metrics
+            .FirstOrDefault(metric => tests.Exists(test => test?.FindOwn(metric) is not null));
+        var shown = declared ?? Metric.ListFor(job.Model.Outcome).FirstOrDefault(Metric.Auto);
+
+        var column = declared?.Name ?? TrainingPoint.FirstMetric;
+        var points = new List<TrainingPoint>();
+        foreach (var (round, test) in rounds.Zip(tests))
+        {
+            var metric = new NamedValue(column, test?.Of(shown) ?? double.NaN);
+            if (double.IsFinite(round.Loss) || test is not null)
+                points.Add(new TrainingPoint(round.Iteration - 1, round.Loss, metric));
+        }
+
+        return TrainingPoint.Curve.Write(points);
+    }
+}

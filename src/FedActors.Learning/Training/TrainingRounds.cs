@@ -1,0 +1,177 @@
+using FedActors.Core.Results;
+using FedActors.Core.Steps;
+using FedActors.Core.VectorCodes;
+using FedActors.Learning.Evaluation;
+using FedActors.Learning.Models;
+using FedActors.Learning.Trainers;
+using FedActors.Protocol.Faults;
+using FedActors.Statistics.Evaluation;
+using FedActors.Tables.Faults;
+
+namespace FedActors.Learning.Training;
+
+/// <summary>
+/// Federated training as an analysis. In each round the hospitals train the model, and the job's strategy turns their
+/// mean update into the next model. If the job keeps the best model, the last round puts that model back.
+/// </summary>
+/// <param name="jobIn">The job with its inputs decided. It returns the same object for the same findings.</param>
+public sealed class TrainingRounds(TrainingJob job, Func<State, TrainingJob> jobIn) : IAnalysis
+{
+    public Disclosure Limits => field ??= job.Disclose(job.LastRound) with { Sums = [.. ListSums()] };
+
+    public VectorLengths Longest
+    {
+        get
+        {
+            var weights = CountMostWeights();
+            var vectors = 1 + job.Steps.CreateStrategy().FirstState(1).Length;
+            return new VectorLengths
+            {
+                InTraining = weights + (job.HospitalsEvaluate ? FederatedEvaluation.Counts(job.Widen()) : 0),
+                WeightBytes = weights * vectors * job.Model.Element.Size(),
+            };
+        }
+    }
+
+    public IJobModel Model => job;
+
+    /// <summary>Only the training, for a job that leaves nothing open.</summary>
+    public static IAnalysis Alone(TrainingJob job) => new TrainingRounds(job, _ => job);
+
+    public IEnumerable<Fault> FindFaults(int hospitals)
+    {
+        Fault[] ofRing = TrainingCode.CheckRoom(job, Math.Max(1, hospitals)) is { } noRoom ? [noRoom] : [];
+        return ModelRules.CheckVersion(job.Model).Concat(ofRing);
+    }
+
+    public State Start(State before)
+    {
+        var decided = jobIn(before);
+        var layout = decided.Model.Layout;
+        var start = before.Weights.IsEmpty
+            ? GlobalModel.Of(layout.Start(decided.Job.Terms.Seed).AsSpan(), element: layout.Element)
+            : before.Weights;
+        return before with { Weights = NextGlobalModel.For(decided).Start(start) };
+    }
+
+    public Step? NextStep(State state) =>
+        IsOver(state, state.Sums) ? null : new TrainingStep(jobIn(state), state.Sums + 1, state.Weights);
+
+    public State Update(State state, OpenSum sum)
+    {
+        var decided = jobIn(state);
+        var layout = decided.Model.Layout;
+        var model = state.Weights.As(layout);
+        var next = Advance(decided, model, sum.Decoded);
+        // The hospitals have evaluated the model that the round started from.
+        if (FederatedEvaluation.Of(decided, sum.Decoded.Counts.AsSpan(), sum.Code) is { } metrics)
+        {
+            state = state with { Figures = [metrics.ToFigure(decided.Metric)] };
+            if (decided.Evaluation.Selects)
+                state = Select(decided, state, metrics);
+        }
+        var best = state.Find<ModelSelection>() ?? ModelSelection.None;
+        if (best.IsKept && best.Round == state.Sums)
+            state = state.KeepWeights();
+        if (IsOver(state, state.Sums + 1))
+        {
+            if (best.KeepsBest)
+                next = state.Kept.As(layout);
+            state = state.DropKept();
+        }
+        return state with { Weights = next, Loss = sum.Decoded.Loss };
+    }
+
+    public JobResult Finish(State state, JobResult result)
+    {
+        result = WarnOfSelection(state, result).WithWeights(jobIn(state), state.Weights);
+        return state.Find<ModelSelection>() is { KeepsBest: true } best ? result.WithKeptRound(best.Round) : result;
+    }
+
+    public JobResult Review(State state, JobResult result, IReadOnlyList<RoundRecord> rounds)
+    {
+        var decided = jobIn(state);
+        result = TrainingReview.AddTo(result, decided, rounds);
+        if (result.SecureAggregation is not { } security)
+            return result;
+        var ringBits = TrainingCode.ChooseRingBits(decided, RoundSummary.CountInvited(rounds));
+        return result with { SecureAggregation = security with { RingBits = ringBits } };
+    }
+
+    private static State Select(TrainingJob decided, State state, Metrics metrics)
+    {
+        var selection = state.Find<ModelSelection>() ?? ModelSelection.None;
+        var metric = decided.Metric;
+        var cases = metrics.FindOwn(metric)?.Patients ?? metrics.N;
+        return state.With(selection.After(state.Sums, metrics.Of(metric), cases, metric, decided.Evaluation.Keep));
+    }
+
+    private IEnumerable<string> ListSums()
+    {
+        var weights = DescribeWeights();
+        if (job.HasNoise)
+        {
+            yield return $"changes of {weights}, with noise";
+            yield break;
+        }
+
+        yield return $"changes of {weights}";
+        yield return "the model's mean error on the training patients";
+        if (job.HospitalsEvaluate)
+            yield return "counts of test patients by outcome and by range of prediction";
+    }
+
+    // Sums decide which inputs an open model has. Each of its columns may get an input that marks missing values.
+    // The layout of a model that is too large cannot be built.
+    private long CountMostWeights() =>
+        job.IsDecided ? job.Model.Layout.Length : (long)TrainingLimits.WeightsOf(job.Widen().Model);
+
+    private string DescribeWeights()
+    {
+        var most = CountMostWeights();
+        if (job.IsDecided)
+            return FormattableString.Invariant($"the model's {most:#,0} weights");
+        return FormattableString.Invariant($"the model's weights (at most {most:#,0})");
+    }
+
+    private JobResult WarnOfSelection(State state, JobResult result)
+    {
+        if (!job.Evaluation.Selects)
+            return result;
+        var best = state.Find<ModelSelection>() ?? ModelSelection.None;
+        if (best.Incomplete > 0)
+            result = result.Warn(AnalysisFaults.MetricIncomplete,
+                $"{best.Incomplete} evaluations during the training had "
+                + "fewer patients than another one. They could neither choose the model nor stop the training, so a "
+                + "better model may have been missed. A hospital was absent, or a metric was undefined.");
+        if (best is { Round: 0, Worse: 0 })
+            return result.Warn(AnalysisFaults.NotEvaluated, "The hospitals measured no trained model that they could "
+                + "compare. So the job could neither choose a model nor stop early, and it keeps the last model.");
+        if (best is { Round: 0, IsKept: true })
+            result = result.Warn(AnalysisFaults.ModelDoubtful,
+                "No trained model was better than the model that the job started from. The job keeps that model.");
+        return result.Warn(AnalysisFaults.MetricsTooGood,
+            "The hospitals' test patients also chose the model, so its metrics are somewhat too good.");
+    }
+
+    private static GlobalModel Advance(TrainingJob decided, GlobalModel model, DecodedSum sum)
+    {
+        // The model would not change, so the next round would fail in the same way.
+        if (sum.Failed == sum.Parties)
+            throw new FaultException(decided.Model.Kind == ModelKind.External
+                ? Divergence.OfPrograms
+                : Divergence.Fault("Training diverged at all hospitals."));
+        try
+        {
+            return NextGlobalModel.For(decided).Advance(model, sum);
+        }
+        catch (FaultException e) when (decided.Model.IsProgram)
+        {
+            throw new FaultException(
+                e.Faults[0] with { Where = "job.model.trainer", Fix = Divergence.ChecksOfPrograms });
+        }
+    }
+
+    private bool IsOver(State state, int rounds) =>
+        rounds >= job.LastRound || state.Find<ModelSelection>()?.IsExhausted(job.Evaluation) == true;
+}

@@ -1,0 +1,71 @@
+using System.Collections.Immutable;
+using FedActors.Core.Steps;
+using FedActors.Core.VectorCodes;
+using FedActors.Learning.Evaluation;
+using FedActors.Learning.Models;
+using FedActors.Learning.Trainers;
+using FedActors.Protocol.Faults;
+
+namespace FedActors.Learning.Training;
+
+/// <summary>Each hospital trains the round's model on its patients, and sends the change of the weights.</summary>
+public sealed record TrainingStep : Step
+{
+    /// <param name="job">With its inputs decided.</param>
+    /// <param name="round">The round of training, from 1.</param>
+    /// <param name="weights">As the job's state holds them.</param>
+    public TrainingStep(TrainingJob job, int round, GlobalModel weights) : base("train")
+    {
+        Job = job;
+        Weights = weights.As(job.Model.Layout);
+        Iteration = round;
+        Model = job;
+        Noise = job.Noise;
+        Patients = job.Persons;
+        WeightCap = job.SecureAggregation.WeightCap;
+        FullWeight = job.Patients;
+    }
+
+    public TrainingJob Job { get; }
+
+    /// <summary>The model that the round starts from, with the state of its optimiser.</summary>
+    public GlobalModel Weights { get; }
+
+    public override int Length =>
+        Job.Model.Layout.Length + (Job.HospitalsEvaluateIn(Iteration) ? FederatedEvaluation.Counts(Job) : 0);
+
+    public override FixedPointCode ChooseCode(int hospitals) => TrainingCode.Choose(Job, Iteration, hospitals);
+
+    public override Fault? FindFault()
+    {
+        // The penalty of a step divides by this number.
+        if (Job.Patients == 0 && !Job.Model.IsProgram)
+            return new Fault(JobFaults.JobNotForFederation, "The job has no number of patients.", "job.patients",
+                "Give job.patients, or let each hospital's policy give nominal-patients.");
+        if (!Weights.IsBounded)
+            return new Fault(TrainingFaults.ModelOutOfBounds,
+                $"The offered model has weights beyond {ModelBound.Weight:0}, or weights that are not finite.", "",
+                "Check the weights that the job starts from.");
+        return null;
+    }
+
+    public override ValueTask<Readiness> PrepareAsync(IJobData data)
+    {
+        var trainer = ((ITrainingData)data).Trainer;
+        if (!Job.Privacy.ClipsPatients)
+            return trainer.PrepareAsync(Job, default);
+        if (trainer is IPatientGradients)
+            return PatientGradients.PrepareAsync(trainer, Job, Weights);
+
+        var misfit = new Fault(TrainingFaults.PrivacyNotTrained,
+            "The job protects single patients. This hospital's trainer cannot limit what one patient adds.",
+            "job.privacy.mode", "Set mode = hospital, or choose a trainer that clips patients.");
+        return new(new Readiness(misfit, 0));
+    }
+
+    public override ValueTask<StepOutcome> AnswerAsync(StepInput input, Memory<byte> encoded, CancellationToken stop) =>
+        new HospitalRound(this, input).MakeUpdateAsync(encoded, stop);
+
+    public override ImmutableArray<string> NameTensorsBeyond(DecodedSum sum) =>
+        Job.Model.Layout.NameTensors(sum.TensorsBeyond);
+}

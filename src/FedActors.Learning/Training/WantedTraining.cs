@@ -1,0 +1,59 @@
+using FedActors.Core.Settings;
+using FedActors.Core.VectorCodes;
+using FedActors.Learning.Export;
+using FedActors.Learning.Models;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Studies;
+
+namespace FedActors.Learning.Training;
+
+/// <summary>What a job that trains says before it has a dictionary. A simulation asks this to divide the patients, and
+/// to start from the model in another folder.</summary>
+public sealed class WantedTraining(JobContext job)
+{
+    private readonly TrainSettings _settings = new TrainKind().ReadSettings(job);
+
+    /// <summary>The share of each hospital's patients that only evaluates the model.</summary>
+    public double HeldOut => _settings.Evaluation.HeldOut;
+
+    /// <summary>What a job takes from an earlier model. If it leaves the scales of its inputs open, it gets those of
+    /// that model.</summary>
+    /// <param name="declared">The job with its dictionary.</param>
+    /// <param name="weights">As <see cref="TakeWeights"/> gives them.</param>
+    /// <exception cref="FaultException">FA-4008: the job decides its inputs otherwise.</exception>
+    public static JobStart Inherit(JobContext declared, TrainedModel earlier, GlobalModel weights)
+    {
+        var model = TrainKind.Bind(declared).Model;
+        if (model.IsDecided && !model.IsProgram && !model.Form.IsSameAs(earlier.Form))
+            throw Refuse("The model to start from has other inputs, or another scaling of them.",
+                "Give both jobs the same job.inputs, each with centre and scale. With noise, the dictionary decides "
+                    + "what a job leaves open.");
+        var inherited = model.IsDecided ? "" : ModelJson.Describe(earlier.Model).ToJsonString();
+        return new JobStart(weights.Hash, inherited, NominalPatients: 0);
+    }
+
+    /// <summary>The weights of an earlier model, in the job's type of number.</summary>
+    /// <exception cref="FaultException">FA-4008: the model has another kind, target or input.</exception>
+    public GlobalModel TakeWeights(TrainedModel earlier)
+    {
+        var wanted = _settings.ToShortForm();
+        var model = _settings.Model.ToPlan();
+        var isSameKind = earlier.Model.Kind == model.Kind && earlier.Model.Hidden.SequenceEqual(model.Hidden);
+        if (!isSameKind || earlier.Form.Target.Name != wanted.Target.Name)
+            throw Refuse("The model to start from is of another kind, or has another target.",
+                "Give both jobs the same job.model and job.target.");
+
+        // Weights fit only the inputs that they were trained on.
+        var listed = wanted.Inputs.Select(input => input.Column).ToHashSet(StringComparer.OrdinalIgnoreCase);
+        var other = earlier.Form.Inputs.FirstOrDefault(input => !listed.Contains(input.Column));
+        if (!wanted.TakesAllColumns && other is not null)
+            throw Refuse($"The model to start from has the input '{other.Column}', which this job does not list.",
+                "Give both jobs the same job.inputs.");
+        if (earlier.Weights.Element == model.Element)
+            return earlier.Weights;
+        return GlobalModel.Of(earlier.Weights.Parameters, element: model.Element);
+    }
+
+    private static FaultException Refuse(string what, string fix) =>
+        new(new Fault(JobFaults.NoModelToStartFrom, what, "job.start-from", fix));
+}

@@ -1,0 +1,87 @@
+using FedActors.Core.Privacy;
+using FedActors.Core.Results;
+using FedActors.Core.Steps;
+using FedActors.Learning.Evaluation;
+using FedActors.Learning.Trainers;
+using FedActors.Statistics.Evaluation;
+using FedActors.Tables.Groups;
+using FedActors.Tables.Inputs;
+using FedActors.Tables.Patients;
+using FedActors.Tables.Questions;
+
+namespace FedActors.Learning.TuningFree;
+
+/// <summary>Measures how often each number is missing. A missing value stands for the centre so far, so the mean of the
+/// known values needs their share. There is no such sum unless the first count has clearly found patients with missing
+/// values.
+/// </summary>
+internal sealed class CountMissing(TrainingJob job) : IAnalysis
+{
+    // A column that is nearly empty must not get a long step.
+    private const double LeastKnown = 0.2;
+
+    private static readonly SumAim Aim = new(Precision: 0.01, LargestShare: 0.03);
+
+    public Disclosure Limits => field ??= new(MostRounds: 1)
+    {
+        Sums = ["counts of missing values, with noise"],
+        Noise = [job.Budget!.PlanNoise(job.Budget.ToParts(Aim.LargestShare))],
+    };
+
+    public VectorLengths Longest => new(Inputs.Length);
+
+    private InputPlan[] Inputs => field ??= [.. job.Model.Form.Inputs.Where(input => input.IsFilled)];
+
+    private double Weight => 1 / Math.Sqrt(Inputs.Length);
+
+    /// <summary>The share of the patients with a value in this column.</summary>
+    public static double ReadKnown(State state, InputPlan input)
+    {
+        var column = state.Find<MissingShares>()?.Columns.FirstOrDefault(column => column.Column == input.Column);
+        return Math.Max(LeastKnown, 1 - (column?.Share ?? 0));
+    }
+
+    public Step? NextStep(State state)
+    {
+        if (state.Sums > 0 || state.Find<NoisyCounts>()!.WithMissing == 0 || Inputs.Length == 0)
+            return null;
+        var question = new NoisyQuestion(job, state, Inputs.Length, (own, _) => new(Split(own)));
+        return question.ToStep("prepare", Aim.ChooseParts(job, state, Inputs.Length));
+    }
+
+    public State Update(State state, OpenSum sum)
+    {
+        var means = state.Find<NoisyCounts>()!.Divide(sum);
+        var clear = Inputs.Zip(means.Values).Where(one => one.Second > 2 * means.Noise);
+        return state.With(
+            new MissingShares([.. clear.Select(one => new MissingShare(one.First.Column, one.Second / Weight))]));
+    }
+
+    public JobResult Finish(State state, JobResult result)
+    {
+        if (state.Find<MissingShares>() is not { } shares)
+            return result;
+        var counts = state.Find<NoisyCounts>()!;
+        var named = shares.Columns.Select(column => $"'{column.Column}'").ToList();
+        var columns = named.Count == 0 ? "" : $", above all in {HospitalChecks.Some(named)}";
+        return result.Warn(EvaluationFaults.ValuesFilledIn,
+            $"About {100 * counts.WithMissing / counts.Patients:0} % of the patients lack a value{columns}. The noisy "
+            + "mean of a column stands for its missing values.");
+    }
+
+    private PatientVectors Split(JobPatients patients)
+    {
+        var records = patients.Train.Usable(job.Model.Form, onlyLearnable: true);
+        var columns = Array.ConvertAll(Inputs, input => records.Table.Find(input.Column)!);
+        return new RowVectors(records.Patients, (record, vector) =>
+        {
+            for (var k = 0; k < columns.Length; k++)
+                vector[k] += Inputs[k].IsMissing(columns[k], records.Rows[record]) ? Weight : 0;
+        }).AverageByPatient();
+    }
+
+    private sealed record MissingShare(string Column, double Share);
+
+    [StatePart("missing")]
+    private sealed record MissingShares(MissingShare[] Columns);
+}

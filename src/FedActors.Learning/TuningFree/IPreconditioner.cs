@@ -1,0 +1,16 @@
+using FedActors.Core.Privacy;
+using FedActors.Tables.Questions;
+
+namespace FedActors.Learning.TuningFree;
+
+/// <summary>A linear map P that gives the gradients of a typical patient the length 1/2, and no dominant direction.
+/// Hospitals clip and add P g. A step moves the weights by P' times the noisy sum. P follows from noisy sums alone.
+/// </summary>
+internal interface IPreconditioner
+{
+    /// <summary>The hospital's half: P g / clip for each patient.</summary>
+    IPatientVectors Split(JobPatients patients, double[] weights, double clip);
+
+    /// <summary>Multiplies a vector by the transpose of P, in place.</summary>
+    void MapBack(Span<double> vector);
+}

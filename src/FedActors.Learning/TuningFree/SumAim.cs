@@ -1,0 +1,24 @@
+using FedActors.Core.Steps;
+using FedActors.Learning.Evaluation;
+using FedActors.Learning.Trainers;
+
+namespace FedActors.Learning.TuningFree;
+
+/// <summary>How much of the budget a sum of dp-auto's preparation gets. With many patients, it needs little.
+/// </summary>
+/// <param name="Precision">The length of the noise that the mean of the patients' vectors should have.</param>
+/// <param name="LargestShare">The most that the sum may take of the training's parts.</param>
+internal sealed record SumAim(double Precision, double LargestShare)
+{
+    /// <param name="length">The numbers in the sum.</param>
+    public int ChooseParts(TrainingJob job, State state, int length) =>
+        (int)Math.Clamp(CountNeeded(state, length), 1, job.Budget!.ToParts(LargestShare));
+
+    /// <summary>Whether the largest share reaches the precision.</summary>
+    /// <inheritdoc cref="ChooseParts"/>
+    public bool IsAffordable(TrainingJob job, State state, int length) =>
+        CountNeeded(state, length) <= job.Budget!.ToParts(LargestShare);
+
+    private double CountNeeded(State state, int length) =>
+        state.Find<NoisyCounts>()!.CountParts(Precision / Math.Sqrt(length));
+}

@@ -1,0 +1,85 @@
+using System.Collections.Immutable;
+using FedActors.Core.Results;
+using FedActors.Core.Settings;
+using FedActors.Core.VectorCodes;
+using FedActors.Learning.Export;
+using FedActors.Learning.Models;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.Studies;
+using FedActors.Statistics.Regression;
+using FedActors.Tables.Formulas;
+
+namespace FedActors.Learning.Validation;
+
+/// <summary>The model of a regression or of a training, as a later job evaluates it.</summary>
+public sealed class FinishedModel
+{
+    private readonly JobResult _result;
+    private readonly ModelPlan? _model;
+
+    /// <param name="openWeights">Opens <c>model.safetensors</c>. A regression needs none.</param>
+    /// <exception cref="FaultException">FA-4008: the result has no model, or the model was changed.</exception>
+    public FinishedModel(JobResult result, Func<Stream> openWeights)
+    {
+        _result = result;
+        if (result.Score is not null)
+            return;
+        if (result.Model is not { } description)
+            throw Refuse("The result has no model that predicts for other patients.",
+                "Name a training, or a regression that shows all its coefficients. Models of survival, strata and "
+                    + "the effects of a job with noise give no prediction.");
+        using var file = openWeights();
+        var (layout, numbers) = Safetensors.ReadAll(file);
+        Weights = GlobalModel.Own(numbers, Digest.Of(numbers), layout.Length, layout.Element);
+        description["numbers"] = EnumText.Of(layout.Element);
+        _model = ModelJson.Read(description);
+        if ($"{ModelHash.Of(_model, Weights.Hash)}" != result.ModelSha256)
+            throw Refuse("The model does not have the SHA-256 that result.json names. Its description or "
+                + "model.safetensors was changed.", "Export the result again.");
+    }
+
+    /// <summary>Null for a regression.</summary>
+    public GlobalModel? Weights { get; }
+
+    /// <summary>Null for a regression.</summary>
+    public ModelFacts? Facts => _model?.ToFacts();
+
+    /// <summary>The variables that the model may use.</summary>
+    public ImmutableArray<Definition> Variables => KeptVariables.Of(_result).Definitions;
+
+    /// <summary>A job's own settings with this model. A regression becomes their prediction.</summary>
+    /// <param name="own">The settings with the <see cref="IFinishedSection"/> that names the model.</param>
+    /// <exception cref="FaultException">FA-4008: the settings have a prediction of their own.</exception>
+    public object AddTo(object own)
+    {
+        var settings = (ValidateSettings)own;
+        if (_result.Score is not { } score)
+            return settings with { Model = settings.Model with { Description = _result.Model!.ToJsonString() } };
+        if (settings.Prediction is not null)
+            throw Refuse("The job names both a prediction and a model.", "Remove one of them.");
+        return settings with
+        {
+            Target = settings.Target ?? score.Target,
+            Prediction = score.Prediction,
+            PredictionColumns = [.. score.Columns],
+        };
+    }
+
+    /// <summary>The job without this model's numbers, for hospitals that have them.</summary>
+    /// <param name="origin">The name of the job that made the model, within the same study.</param>
+    public JobContext Conceal(JobContext job, string origin)
+    {
+        var own = new ValidateKind().ReadSettings(job) with { Prediction = null };
+        if (_model is not null)
+        {
+            var outline = ModelJson.Describe(_model.With(_model.Form.WithoutNumbers()));
+            own = own with { Model = own.Model with { Description = outline.ToJsonString() } };
+        }
+        var terms = job.Terms with { StartFrom = origin, Weights = null };
+        return job with { Terms = terms, Settings = job.Settings.WithOwn(own) };
+    }
+
+    private static FaultException Refuse(string what, string fix) =>
+        new(new Fault(JobFaults.NoModelToStartFrom, what, "job.model.from", fix));
+}

@@ -1,0 +1,112 @@
+using System.Collections.Immutable;
+using FedActors.Core.Results;
+using FedActors.Core.Settings;
+using FedActors.Core.Steps;
+using FedActors.Protocol.Faults;
+using FedActors.Statistics.Evaluation;
+using FedActors.Statistics.NoisySums;
+using FedActors.Tables.Faults;
+using FedActors.Tables.Groups;
+using FedActors.Tables.Inputs;
+using FedActors.Tables.Questions;
+
+namespace FedActors.Learning.Validation;
+
+/// <summary>The analysis <c>validate</c> with noise. Its own sum counts the patients by outcome. If they suffice, the
+/// <see cref="NoisyEvaluation"/> of a training follows.</summary>
+internal sealed class NoisyValidation : IAnalysis
+{
+    private const int CountParts = 1;
+
+    private readonly IValidated _validated;
+    private readonly double? _threshold;
+    private readonly NoisyCohort _cohort;
+
+    /// <param name="selection">With the rules of <paramref name="validated"/>.</param>
+    /// <exception cref="FaultException">The job has a part that no proof covers.</exception>
+    public NoisyValidation(ValidateSettings settings, JobContext job, IValidated validated, Selection selection)
+    {
+        if (settings.Thresholds is not null)
+            throw NoiseFaults.RefuseUnproven("thresholds", "the net benefit", "Remove the key.");
+        if (validated.Finished is { Model.IsProgram: true })
+            throw NoiseFaults.RefuseUnproven("model.from", "the validation of a program",
+                "Its training with noise can test it on held-out patients.");
+        if (validated.Outcome is not (OutcomeKind.Binary or OutcomeKind.Class or OutcomeKind.Real))
+            throw NoiseFaults.RefuseUnproven("model.from", "a test of this kind of target",
+                "Test a model of one column.");
+        _validated = validated;
+        _threshold = settings.Evaluation.Threshold;
+        validated.RequireRanges();
+        ImmutableArray<string>? reached = validated.Finished is null ? null : validated.Limits.Columns;
+        _cohort = new NoisyCohort(job, selection, RepeatedSum.PlanBudget(job, CountParts), MeasureNeed, reached);
+    }
+
+    public Disclosure Limits => field ??= new(MostRounds: 1)
+    {
+        Sums = ["counts of patients by outcome, with noise"],
+        Noise = [_cohort.PlanNoise(CountParts, rounds: 1)],
+    };
+
+    private bool IsBinary => _validated.Outcome == OutcomeKind.Binary;
+
+    public IEnumerable<IAnalysis> ListParts() =>
+        [_cohort, _validated, this,
+            new RepeatedSum(_cohort, "evaluate", "counts and errors of the patients", PlanEvaluation)];
+
+    public Step? NextStep(State state) =>
+        state.Sums == 0 ? _cohort.Ask("count", length: 2, CountParts, Read(state, Count)) : null;
+
+    public State Update(State state, OpenSum sum) => state.With(new Counted([.. sum.Totals], sum.Noise));
+
+    public JobResult Finish(State state, JobResult result)
+    {
+        var counted = state.Find<Counted>()!;
+        var outcomes = counted.Outcomes;
+        result = _cohort.AddPatients(
+            result, outcomes.Sum(), IsBinary ? outcomes[1] : null, Math.Sqrt(2) * counted.Noise);
+        var test = ChooseEvaluation(outcomes, counted.NoiseOfEvaluation);
+        if (RepeatedSum.Read(state) is { } totals)
+            return test.Publish(totals.Values, totals.Noise, result);
+        return result.Warn(AnalysisFaults.NotEvaluated, "The prediction is not tested. With this noise, a test needs "
+            + $"about {test.PatientsPerNoise * counted.NoiseOfEvaluation:#,0} {test.NameOfPatients}, "
+            + "but the noisy count is "
+            + $"{Math.Max(0, test.Patients):#,0}. Include more patients, or raise privacy.epsilon.");
+    }
+
+    private PatientNeed MeasureNeed(double noise)
+    {
+        var needed = ChooseEvaluation([1, 1], noise).PatientsPerNoise * noise;
+        return IsBinary ? new PatientNeed("for a test", 2 * needed, needed) : new PatientNeed("for a test", needed, 0);
+    }
+
+    private RowVectors Count(Predictions? rows) => NoisyEvaluation.Split(
+        rows, (row, cells) => cells[IsBinary ? (int)rows!.Truth.Labels[row] : 0] += 1);
+
+    private NoisyCells? PlanEvaluation(State state)
+    {
+        var counted = state.Find<Counted>()!;
+        var test = ChooseEvaluation(counted.Outcomes, counted.NoiseOfEvaluation);
+        var least = Math.Max(_cohort.Job.MinimumCount, test.PatientsPerNoise * counted.NoiseOfEvaluation);
+        return test.Patients < least ? null : new NoisyCells(test.Length, Read(state, test.Split));
+    }
+
+    private RowReader Read(State state, Func<Predictions?, RowVectors> split)
+    {
+        var predict = _validated.CreatePredictor(state, _cohort.Selection);
+        return async (patients, stop) => split(await predict(patients, stop));
+    }
+
+    private NoisyEvaluation ChooseEvaluation(double[] outcomes, double noise)
+    {
+        var range = _validated.RequireRanges();
+        var outcome = new NoisyOutcome(outcomes, noise) { Threshold = _threshold }.Within(range.Low, range.High);
+        return Evaluator.Create(_validated.Goal).PlanWithNoise(outcome);
+    }
+
+    /// <param name="Outcomes">For yes or no: the patients without the outcome, and with it. Else all, and 0.</param>
+    [StatePart("validated-counts")]
+    private sealed record Counted(double[] Outcomes, double Noise)
+    {
+        public double NoiseOfEvaluation => Noise * Math.Sqrt((double)CountParts / RepeatedSum.Parts);
+    }
+}

@@ -1,0 +1,37 @@
+using FedActors.Core.Settings;
+using FedActors.Core.Steps;
+using FedActors.Learning.Models;
+
+namespace FedActors.Learning.Validation;
+
+/// <summary>The analysis <c>validate</c>. See Validation.md.</summary>
+public sealed class ValidateKind : AnalysisKind<ValidateSettings>
+{
+    public const string Key = "validate";
+
+    public override string Name => Key;
+
+    public override string Summary => "Tests a score or a finished model on all selected patients.";
+
+    protected override bool AllowsNoise => true;
+
+    protected override JobContext AddDefaults(ValidateSettings settings, JobContext job, Func<string, bool> isGiven)
+    {
+        job = base.AddDefaults(settings, job, isGiven);
+        if (settings.Thresholds?.Order().SequenceEqual(ValidateSettings.UsualThresholds) == true)
+            job = job.WithOwn(settings with { Thresholds = null });
+        return settings.Model.Description is null ? job : job.AllowLongRounds(isGiven);
+    }
+
+    protected override IEnumerable<IdleSetting> ListIdleSettings(ValidateSettings settings, JobContext job)
+    {
+        var idle = base.ListIdleSettings(settings, job);
+        if (settings.Model.Description is { } description && ModelJson.Parse(description).IsProgram)
+            return idle;
+        return idle.Concat(IdleSetting.List("no program of the hospitals tests the model",
+            "name a program's model in model.from", "model.sha256", "model.settings", "evaluation.minimum-patients"));
+    }
+
+    protected override IAnalysis Create(ValidateSettings settings, JobContext job) =>
+        new Sequence(new ValidationJob(settings, job).ListParts());
+}

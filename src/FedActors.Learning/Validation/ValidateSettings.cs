@@ -1,0 +1,74 @@
+using System.Collections.Immutable;
+using FedActors.Core.Dictionaries;
+using FedActors.Learning.Models;
+using FedActors.Learning.Trainers;
+using FedActors.Protocol.Settings;
+using FedActors.Statistics.Evaluation;
+using FedActors.Statistics.Regression;
+
+namespace FedActors.Learning.Validation;
+
+/// <summary>The keys of <c>analysis = validate</c>. docs/analyses.md explains them.</summary>
+public sealed record ValidateSettings
+{
+    /// <summary>The <see cref="Thresholds"/> of a job that lists none.</summary>
+    public static readonly ImmutableArray<double> UsualThresholds =
+        [0.01, 0.02, .. Enumerable.Range(1, 19).Select(k => k / 20.0)];
+
+    [Setting("The outcome: a column or an expression. A model from model.from brings its own.", Example = "died",
+        IsExpression = true)]
+    public string? Target { get; init; }
+
+    [Setting("A column or an expression: a risk if the target is yes or no, and else a number. Give either this or "
+        + "model.from.", Example = "\"plogis(-5 + 0.04 * age)\"", IsExpression = true)]
+    public string? Prediction { get; init; }
+
+    [Setting("The risks at which the result gives the net benefit, with up to three decimals. Left out: 0.01, "
+        + "0.02, and each multiple of 0.05.", Example = "[0.1, 0.2]", Maximum = 1)]
+    public ImmutableArray<double>? Thresholds { get; init; }
+
+    /// <summary>What the columns meant to the regression that <c>model.from</c> names: its
+    /// <see cref="Score.Columns"/>.</summary>
+    public ImmutableArray<ColumnMeaning> PredictionColumns { get; init; } = [];
+
+    public FinishedModelSettings Model { get; init; } = new();
+
+    public ValidationGoal Evaluation { get; init; } = new();
+}
+
+/// <summary>The section <c>model</c> of a validation. The job's terms name the weights.</summary>
+public sealed record FinishedModelSettings : IFinishedSection
+{
+    /// <summary>The key <c>model</c> of the training's result, as JSON; null if the job tests an expression. Hospitals
+    /// accept it only if they know the <see cref="ModelHash"/> of this description with these weights. If the job names
+    /// an earlier job of its study, the description has no numbers. Hospitals take those from their own files.
+    /// </summary>
+    public string? Description { get; init; }
+
+    [Setting("For the model of a program: SHA-256 of the program's files. 'fedactors job submit' fills it in from "
+        + "job.data.trainer.", Example = "\"...\"")]
+    public string Sha256 { get; init; } = "";
+
+    /// <inheritdoc cref="ModelPlan.Settings"/>
+    public ImmutableArray<string> Settings { get; init; } = [];
+
+    public IProgramSection WithSettings(ImmutableArray<string> settings) => this with { Settings = settings };
+}
+
+/// <summary>The section <c>evaluation</c> of a validation.</summary>
+public sealed record ValidationGoal
+{
+    [Setting("Probability from which a case counts as positive. auto: the share of positive patients.",
+        Maximum = 1, Word = "auto")]
+    public double? Threshold { get; init; }
+
+    [Setting("The report gives the sensitivity at this specificity.", Minimum = 0.01, Maximum = 0.999)]
+    public double Specificity { get; init; } = EvaluationGoal.UsualSpecificity;
+
+    [Setting("Minimum number of patients for showing a metric of a program.", Minimum = 1, Maximum = 1_000_000)]
+    public int MinimumPatients { get; init; } = EvaluationPlan.UsualMinimumPatients;
+
+    [Setting("Metrics that the hospitals' own program computes, as in the job that trained the model.",
+        Example = "{ dice { minimum = 0, maximum = 1, better = higher } }")]
+    public ImmutableArray<Metric> Metrics { get; init; } = [];
+}

@@ -1,0 +1,211 @@
+using System.Text.Json;
+using FedActors.Core.Dictionaries;
+using FedActors.Core.Results;
+using FedActors.Core.Settings;
+using FedActors.Core.Steps;
+using FedActors.Learning.Algorithms;
+using FedActors.Learning.Evaluation;
+using FedActors.Learning.Models;
+using FedActors.Learning.Trainers;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Studies;
+using FedActors.Statistics.Evaluation;
+using FedActors.Statistics.NoisySums;
+using FedActors.Tables.Faults;
+using FedActors.Tables.Formulas;
+using FedActors.Tables.Groups;
+using FedActors.Tables.Inputs;
+
+namespace FedActors.Learning.Validation;
+
+/// <summary>The model of a finished training. FedActors applies it, or the hospital's own program does.</summary>
+internal sealed class ValidatedModel : IValidated, IHeir
+{
+    private const string Key = "model.from";
+
+    private readonly TrainingJob _job;
+    private readonly ShortForm _form;
+    private readonly DataDictionary _dictionary;
+    private readonly string _identity;
+
+    public ValidatedModel(ValidateSettings settings, JobContext job)
+    {
+        _job = ReadJob(settings, job);
+        _form = _job.Model.Form;
+        _dictionary = job.Columns;
+        _identity = job.StartWeights is { } weights
+            ? $"SHA-256 {_job.Identify(weights)}"
+            : $"that of job {job.Terms.StartFrom ?? throw RefuseDamage()}";
+        SettingFault.ThrowIfAny(ModelRules.FindFaults(_job));
+        if (settings.Prediction is not null)
+            throw SettingFault.Forbid("prediction", "the model predicts");
+        if (settings.Target is { } target && !target.Equals(Target.Name, StringComparison.OrdinalIgnoreCase))
+            throw SettingFault.Forbid("target", $"the model predicts '{Target.Name}'");
+        if (_job.ListMetrics().IsEmpty)
+            throw SettingFault.Refuse(InputFaults.MissingKey, "evaluation.metrics", "The model has no target.",
+                "Declare the metrics that its program sends, as in the job that trained it.");
+
+        foreach (var input in _form.Inputs)
+            RequireSameMeaning(input);
+        if (Target is { Unit: { } unit, Columns: [var measured, ..] })
+            RequireSameUnit(measured, unit);
+    }
+
+    public OutcomeKind Outcome => _job.Model.Outcome;
+
+    public TrainingJob Finished => _job;
+
+    public IJobModel Model => _job;
+
+    public IHeir Heir => this;
+
+    public Disclosure Limits => _job.Disclose(mostRounds: 0) with
+    {
+        Columns = ReachedColumns.List(_job.Inputs),
+        Variables = ReachedColumns.ListVariables(_job.Inputs),
+        Noise = [],
+        Work = [$"tests a finished model ({NameKind()})", $"Model: {_identity}"],
+    };
+
+    private TargetPlan Target => _form.Target;
+
+    public IEnumerable<Fault> FindFaults(int hospitals) => ModelRules.CheckVersion(_job.Model);
+
+    // The signed job describes the model without its numbers.
+    public string? Inherit(JobResult earlier)
+    {
+        if (earlier is not { WeightsSha256: not null, Model: { } description })
+            return null;
+        var trained = ModelJson.Read(description);
+        var isSame = trained.Trainer == _job.Model.Trainer
+            && trained.With(trained.Form.WithoutNumbers()).HasWeightsOf(_job.Model);
+        return isSame ? description.ToJsonString() : null;
+    }
+
+    // The same rows as ModelRows.Usable leaves to a trainer.
+    public void AddTo(Selection selection)
+    {
+        if (Outcome == OutcomeKind.Survival)
+            selection.Need(Key, new SurvivalOutcome(
+                Target.Start is { } start ? Read(start) : null, Read(Target.Time), Read(Target.Event)));
+        else
+            AddTarget(selection);
+        foreach (var input in _form.Inputs.Where(input => input.Missing == MissingRule.Drop))
+        {
+            selection.Need(Key, Read(input.Column));
+            if (input.Transform == Transform.Log)
+                selection.Keep($"'{input.Column}' has no logarithm", Read(input.Column).Test(value => value > 0));
+        }
+    }
+
+    public Predictor CreatePredictor(State state, Selection selection) =>
+        FinalPredictions.CreatePredictor(_job, state.Weights, usesHeldOut: false);
+
+    public ValueRange RequireRanges()
+    {
+        if (Outcome != OutcomeKind.Real)
+            return ValueRange.YesOrNo;
+        NoisyCohort.RequireRange(Read(Target.Column), Key);
+        var (low, high) = _job.FindTargetRange()!.Value;
+        return new ValueRange(low, high);
+    }
+
+    public JobResult Finish(State state, JobResult result)
+    {
+        var inputs = _form.Inputs.Where(input => input.Kind == ColumnKind.Category);
+        foreach (var input in inputs.Where(input => Declare(input.Column).Values.Except(input.Values).Any()))
+            result = result.Warn(AnalysisFaults.InputsChanged,
+                $"The model does not know all values of '{input.Column}'. "
+                + $"The others count as {(input.MarksMissing ? "missing" : $"'{input.Values[0]}'")}.");
+        return result.Explain($"We tested a finished model ({NameKind()}, {_identity}) without "
+            + "training it. Missing inputs were treated as in its training. If it was trained on these patients, "
+            + "the figures are too good.");
+    }
+
+    // Nobody is held out, because the job tests everybody.
+    private static TrainingJob ReadJob(ValidateSettings settings, JobContext job)
+    {
+        var test = settings.Evaluation;
+        var evaluation = new EvaluationPlan
+        {
+            Threshold = test.Threshold,
+            Specificity = test.Specificity,
+            MinimumPatients = test.MinimumPatients,
+            Metrics = test.Metrics,
+            HeldOut = 0,
+        };
+        return new TrainingJob(job, ReadModel(settings.Model, job.Start), TrainingAlgorithm.None, evaluation);
+    }
+
+    private static ModelPlan ReadModel(FinishedModelSettings settings, JobStart start)
+    {
+        try
+        {
+            var model = ModelJson.Parse(start.Inherited.Length > 0 ? start.Inherited : settings.Description!);
+            if (!model.IsDecided)
+                throw RefuseDamage();
+            return model with { Program = settings.Sha256, Settings = settings.Settings };
+        }
+        catch (JsonException)
+        {
+            throw RefuseDamage();
+        }
+    }
+
+    private static FaultException RefuseDamage() => SettingFault.Refuse(JobFaults.NoModelToStartFrom, Key,
+        "The description of the model is damaged.", "Name the folder of a result.");
+
+    private string NameKind() =>
+        _job.Model.Kind == ModelKind.External ? $"program '{_job.Model.Trainer}'" : EnumText.Of(_job.Model.Kind);
+
+    private void AddTarget(Selection selection)
+    {
+        foreach (var target in Target.Columns.Select(Read))
+        {
+            selection.Need(Key, target);
+            selection.Outcome ??= target;
+            selection.Count(new Grouping(Key, new Variable(target)));
+            var classes = target.Levels.Select(Target.Classes.Contains).ToList();
+            selection.Refuse(target.Test(value => !IsKnown(value, classes)), Key,
+                $"The target '{target.Name}' has values that the model does not know.",
+                "Leave them out with job.where.");
+            if (Outcome == OutcomeKind.Binary)
+                selection.Event = target;
+        }
+    }
+
+    private bool IsKnown(double value, List<bool> classes) => Outcome switch
+    {
+        OutcomeKind.Class => classes.ElementAtOrDefault((int)value),
+        OutcomeKind.Real => classes.Count == 0,
+        _ => classes.Count == 0 && value is (0 or 1),
+    };
+
+    // The model finds the values of a category by their names, so their order does not matter.
+    private void RequireSameMeaning(InputPlan input)
+    {
+        if (_job.Model.Kind == ModelKind.External)
+        {
+            RequireSameUnit(input.Column, input.Unit);
+            return;
+        }
+        var type = input switch
+        {
+            { Kind: ColumnKind.Category } => ColumnType.Category,
+            { IsBoolean: true } => ColumnType.Boolean,
+            _ => ColumnType.Number,
+        };
+        var declared = Declare(input.Column);
+        ColumnMeaning.Of(declared with { Type = type, Unit = input.Unit }).RequireSame(declared);
+    }
+
+    private void RequireSameUnit(string column, string unit)
+    {
+        if (_dictionary.Find(column) is { } declared)
+            ColumnMeaning.Of(declared with { Unit = unit }).RequireSame(declared);
+    }
+
+    private DeclaredColumn Declare(string column) => _dictionary.Require(column, $"job.{Key}");
+
+    private Expression Read(string column) => Expression.Read(Declare(column));
+}

@@ -1,0 +1,130 @@
+using System.Collections.Immutable;
+using FedActors.Core.Settings;
+using FedActors.Core.Steps;
+using FedActors.Learning.Evaluation;
+using FedActors.Learning.Trainers;
+using FedActors.Protocol.Faults;
+using FedActors.Statistics.Evaluation;
+using FedActors.Tables.Checks;
+using FedActors.Tables.Faults;
+using FedActors.Tables.Formulas;
+using FedActors.Tables.Groups;
+using FedActors.Tables.Inputs;
+
+namespace FedActors.Learning.Validation;
+
+/// <summary>The analysis <c>validate</c>: tests a score or a finished model on all selected patients. See
+/// Validation.md.</summary>
+internal sealed class ValidationJob
+{
+    private const int MostDecisions = 100;
+
+    private readonly JobContext _job;
+    private readonly ValidateSettings _settings;
+    private readonly ValidationGoal _test;
+    private readonly IValidated _validated;
+    private readonly Selection _selection = new();
+    private readonly double[] _decisions;
+
+    /// <exception cref="FaultException">The job's settings have a fault.</exception>
+    public ValidationJob(ValidateSettings settings, JobContext job)
+    {
+        // A client turns model.from into start-from, if it names a job of the same study.
+        if (job.Terms.StartFrom is not null && (settings.Prediction is not null || job.Terms.Weights is not null))
+            throw SettingFault.Forbid("start-from", "a validation trains no model");
+
+        _job = job;
+        _settings = settings;
+        _test = settings.Evaluation;
+        _validated = settings.Model.Description is null
+            ? new ValidatedScore(settings, job)
+            : new ValidatedModel(settings, job);
+        _validated.AddTo(_selection);
+        if (settings.Thresholds is not null && _validated.Outcome != OutcomeKind.Binary)
+            throw SettingFault.Forbid("thresholds", "the target is not yes or no");
+        _decisions = ReadDecisions(settings.Thresholds);
+    }
+
+    public IEnumerable<IAnalysis> ListParts() =>
+        _job.HasNoise ? new NoisyValidation(_settings, _job, _validated, _selection).ListParts() : ListExactParts();
+
+    private IEnumerable<IAnalysis> ListExactParts()
+    {
+        var finished = _validated.Finished;
+        var cohort = new CountCohort(_job, _selection, finished is null ? null : _validated.Limits.Columns);
+        yield return cohort;
+        yield return new CheckHospitals(_job, cohort);
+        yield return _validated;
+        if (_validated.Outcome != OutcomeKind.Nothing)
+        {
+            yield return new MeasureOutcome(_job, state => _validated.CreatePredictor(state, _selection));
+            yield return new EvaluatePredictions(_job, CreateModel, FindObstacle)
+            {
+                Longest = EvaluationQuestion.MeasureLongest(_validated.Goal.Target),
+            };
+        }
+
+        if (_validated.Outcome is OutcomeKind.Binary or OutcomeKind.Real)
+            yield return new Sequence(
+                new Calibration(_job, cohort, _validated.Outcome, _validated.Goal.Target, CreateModel).ListParts());
+        if (finished is { Evaluation.Metrics.IsEmpty: false })
+            yield return new EvaluateOwnMetrics(finished, _ => finished);
+    }
+
+    private static string? FindObstacle(State state, EvaluationSums? sums) =>
+        EvaluatePredictions.DescribeFailures(sums?.Failures, "Its predictions are not finite, or a program failed.");
+
+    private EvaluatedModel CreateModel(State state)
+    {
+        var ranges = state.Find<OutcomeRanges>()!;
+        var goal = _validated.Goal with
+        {
+            Threshold = _test.Threshold ?? Metric.ChooseThreshold(ranges.Outcome.Mean),
+            Specificity = _test.Specificity,
+            Decisions = [.. _decisions],
+            Outcome = ranges.Outcome,
+            Logits = ranges.Logits,
+        };
+        return new EvaluatedModel(_validated.CreatePredictor(state, _selection), goal);
+    }
+
+    private static double[] ReadDecisions(ImmutableArray<double>? thresholds)
+    {
+        if (thresholds is not { } given)
+            return [.. ValidateSettings.UsualThresholds];
+
+        double[] risks = [.. given.Distinct().Order()];
+        // A finer threshold could aim at one patient's risk.
+        var areRoundRisks = Array.TrueForAll(risks, risk => risk is > 0 and < 1 && Math.Round(risk, 3) == risk);
+        if (risks.Length > MostDecisions || !areRoundRisks)
+            throw SettingFault.Refuse(
+                InputFaults.ValueOutOfRange, "thresholds", "A threshold is not a risk, or there are too many.",
+                $"List up to {MostDecisions} numbers between 0 and 1, with up to three decimals.");
+        return risks;
+    }
+}
+
+/// <summary>What a validation tests. As a part of the job it asks nothing, and says in the result what was tested.
+/// </summary>
+internal interface IValidated : IAnalysis
+{
+    OutcomeKind Outcome { get; }
+
+    EvaluationGoal Goal => Finished?.Goal ?? new EvaluationGoal(new TargetPlan { Kind = Outcome });
+
+    /// <summary>Null if the prediction is an expression.</summary>
+    TrainingJob? Finished { get; }
+
+    /// <summary>Adds the values that it needs, and the groups of its outcome.</summary>
+    void AddTo(Selection selection);
+
+    Predictor CreatePredictor(State state, Selection selection);
+
+    /// <summary>For a job with noise: the range of the target, in the units of the predictions.</summary>
+    /// <exception cref="FaultException">The dictionary does not bound the target, or a risk.</exception>
+    ValueRange RequireRanges();
+
+    Step? IAnalysis.NextStep(State state) => null;
+
+    State IAnalysis.Update(State state, OpenSum sum) => state;
+}

@@ -1,0 +1,29 @@
+using FedActors.Core.Results;
+
+namespace FedActors.Statistics.Describe;
+
+/// <summary>What a reader of a description must know. Each caveat is a warning, so it travels with the result.
+/// </summary>
+internal static class Caveats
+{
+    private const string SeveralRecords =
+        "Some patients have several records. In a column of numbers, each patient counts once, with the mean of the "
+        + "records. In another column, a patient counts once for each value that the patient has, so shares can add up "
+        + "to more than 100 %.";
+
+    /// <param name="shown">The statistics without their small counts.</param>
+    public static JobResult AddTo(JobResult result, PatientStatistics shown)
+    {
+        if (shown.Records != shown.Patients)
+            result = result.Warn(DescribeFaults.DescriptionCaveat, SeveralRecords);
+        if (shown.GroupsOverlap)
+            result = result.Warn(DescribeFaults.DescriptionCaveat, $"'{shown.Target}' changes between the records of a "
+                + "patient, so a patient can be in several groups. A group with more records for each patient gets "
+                + "higher shares. To compare the groups, use one record of each patient.");
+        if (shown.LeftOut != 0)
+            result = result.Warn(DescribeFaults.DescriptionCaveat,
+                $"{(shown.LeftOut < 0 ? "A few" : $"{shown.LeftOut:#,0}")} patients are not counted, because they "
+                + $"have no usable value in '{string.Join("' or '", shown.Needed)}'.");
+        return result;
+    }
+}

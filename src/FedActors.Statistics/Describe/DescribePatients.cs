@@ -1,0 +1,113 @@
+using System.Collections.Immutable;
+using FedActors.Core.Results;
+using FedActors.Core.Steps;
+using FedActors.Tables.Groups;
+using FedActors.Tables.Inputs;
+using FedActors.Tables.Patients;
+using FedActors.Tables.Questions;
+
+namespace FedActors.Statistics.Describe;
+
+/// <summary>
+/// The analysis <c>describe</c>. The first sum gives counts, means and deviations. The second counts patients in ranges
+/// that follow from them. The third gives the moments and the quartiles of each group.
+/// </summary>
+internal sealed class DescribePatients(JobInputs inputs, CountCohort cohort) : IAnalysis
+{
+    /// <inheritdoc cref="Disclosure.Work"/>
+    internal const string Work = "describes the patients in a table";
+
+    public Disclosure Limits => new(MostRounds: 3)
+    {
+        Work = [Work],
+        Sums = [InputStatistics.Sums, "counts of patients for each value or range of a column, also by outcome"],
+        MostCells = PublishedStatistics.CountMostCells(inputs.Form),
+        IsExact = true,
+    };
+
+    public VectorLengths Longest =>
+        new(Math.Max(MeasureLongest(divides: false), MeasureLongest(MayDivide(inputs.Form.Target))));
+
+    public Step? NextStep(State state)
+    {
+        if (state.Sums == 0)
+        {
+            var table = PlanTable(state);
+            return Ask("summarise", table.Length, table.Count);
+        }
+        var quantiles = PlanQuantiles(state);
+        if (state.Sums == 1)
+            return Ask("count", quantiles.HistogramsLength, quantiles.CountHistograms);
+        if (state.Sums > 2)
+            return null;
+        var histograms = quantiles.ReadHistograms(ReadTotals(state, sum: 1));
+        return Ask("quartiles", quantiles.MeasureQuartiles(histograms),
+            records => quantiles.CountQuartiles(histograms, records));
+    }
+
+    public State Update(State state, OpenSum sum) =>
+        state.With(new Sums([.. state.Find<Sums>()?.Totals ?? [], sum.Totals]));
+
+    public JobResult Finish(State state, JobResult result)
+    {
+        var quantiles = PlanQuantiles(state);
+        var histograms = quantiles.ReadHistograms(ReadTotals(state, sum: 1));
+        var counts = cohort.Read(state);
+        var statistics = quantiles.Describe(histograms) with
+        {
+            Excluded = (long)counts.Excluded,
+            LeftOut = (long)(counts.Candidates - counts.Used),
+            Needed = [.. inputs.Form.Needed],
+        };
+        var shown = statistics.WithoutSmallCounts(result.MinimumCount);
+        shown = HiddenGroups.AddTo(shown, inputs, state.Find<AllowedGroups>()!);
+        return PublishedStatistics.Add(
+            statistics, shown, quantiles.ReadQuartiles(histograms, ReadTotals(state, sum: 2)), result);
+    }
+
+    // A target that does not divide the patients into groups is described like an input.
+    private static TableCounts PlanTable(ShortForm form, bool divides)
+    {
+        if (form.Target.Column.Length == 0)
+            return new TableCounts(form.Inputs, by: null);
+        var target = form.Target.AsInput();
+        return divides ? new TableCounts(form.Inputs, target) : new TableCounts([target, .. form.Inputs], by: null);
+    }
+
+    private static bool MayDivide(TargetPlan target) => target.AsInput().Kind != ColumnKind.Category
+        || target.Classes.Length >= 2 && target.Classes.Length <= PatientStatistics.FindMostClasses(target.Column);
+
+    // Empty for a sum that had nothing to ask.
+    private static ImmutableArray<double> ReadTotals(State state, int sum) =>
+        state.Find<Sums>()!.Totals.Skip(sum).FirstOrDefault([]);
+
+    // The columns without their small groups.
+    private static TableCounts PlanTable(State state)
+    {
+        var allowed = state.Find<AllowedGroups>()!;
+        return PlanTable(allowed.Form, allowed.OutcomeMakesGroups && MayDivide(allowed.Form.Target));
+    }
+
+    private long MeasureLongest(bool divides)
+    {
+        var table = PlanTable(inputs.Form, divides);
+        return Math.Max(table.Length, TableQuantiles.MeasureLongest(table));
+    }
+
+    private TableQuantiles PlanQuantiles(State state)
+    {
+        var table = PlanTable(state);
+        return new TableQuantiles(table, table.Read(ReadTotals(state, sum: 0).AsSpan()), inputs.Job.MinimumCount);
+    }
+
+    private SumStep? Ask(string name, int length, Func<Records, double[]> count)
+    {
+        if (length == 0)
+            return null;
+        var question = TableQuestion.AskForCounts(length, patients => count(cohort.Selection.Apply(patients)));
+        return new SumStep(name, inputs.Job, question with { Columns = [.. inputs.Form.ListColumns()] });
+    }
+
+    [StatePart("described-sums")]
+    private sealed record Sums(ImmutableArray<ImmutableArray<double>> Totals);
+}

@@ -1,0 +1,49 @@
+using System.Collections.Immutable;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Settings;
+using FedActors.Tables.Faults;
+using FedActors.Tables.Inputs;
+
+namespace FedActors.Statistics.Describe;
+
+/// <summary>The keys of <c>analysis = describe</c>.</summary>
+public sealed record DescribeSettings : IShortFormSettings
+{
+    /// <summary>Empty: all declared columns.</summary>
+    public ImmutableArray<InputSettings> Inputs { get; init; } = [];
+
+    [Setting("The column that divides the patients into groups: a boolean, a category with up to eight values, or "
+        + "hospital. Give either this or target.", Example = "arm")]
+    public string? By { get; init; }
+
+    /// <summary>As in a training. A time and an event are refused.</summary>
+    public TargetSettings Target { get; init; } = new();
+
+    public ShortForm ToShortForm()
+    {
+        // Readers of statistics want the measurement, not its logarithm.
+        var inputs = Inputs.Select(input => input.ToPlan() with { Transform = Transform.None });
+        return new ShortForm([.. inputs], ReadTarget());
+    }
+
+    private static TargetPlan RefuseSurvival(TargetPlan target) => target.Time.Length == 0
+        ? target
+        : throw SettingFault.Refuse(InputFaults.NotAllowedTogether, "target", "A description has no survival curve.",
+            $"Write a job with analysis = survival, formula = \"Surv({target.Time}, {target.Event}) ~ 1\". "
+            + "It needs no times.");
+
+    private TargetPlan ReadTarget()
+    {
+        if (!Target.Labels.IsEmpty)
+            throw SettingFault.Forbid("target", "a description cannot divide its patients by several labels");
+        if (By is not { } by)
+            return RefuseSurvival(Target.ToPlan(usualKind: null));
+        if (!Target.IsEmpty)
+            throw SettingFault.Refuse(InputFaults.NotAllowedTogether, "by", "A description takes either by or target.",
+                "Remove one of them.");
+        if (by.Length == 0)
+            throw SettingFault.Refuse(
+                InputFaults.ValueOutOfRange, "by", "The name of the column is empty.", "Name a column of the query.");
+        return new TargetPlan { Column = by };
+    }
+}

@@ -1,0 +1,215 @@
+using System.Collections.Immutable;
+using FedActors.Core.Dictionaries;
+using FedActors.Core.Results;
+using FedActors.Core.Steps;
+using FedActors.Protocol.Faults;
+using FedActors.Statistics.NoisySums;
+using FedActors.Tables.Faults;
+using FedActors.Tables.Formulas;
+using FedActors.Tables.Groups;
+using FedActors.Tables.Inputs;
+using FedActors.Tables.Patients;
+using FedActors.Tables.Questions;
+
+namespace FedActors.Statistics.Describe;
+
+/// <summary>The analysis <c>describe</c> with noise. Each patient adds to the cells of each <see cref="NoisyColumn"/>
+/// in her group. The columns share the budget equally.</summary>
+internal sealed class NoisyDescription
+{
+    // A mean or a share needs so many times the noise of its patients.
+    private const double PatientsPerNoise = 5;
+
+    // With a usual range of eight standard deviations, a mean's noise equals its sampling error at so many patients for
+    // each unit of a cell's variance.
+    private const double PatientsPerVariance = 32;
+
+    private readonly ImmutableArray<NoisyColumn> _columns;
+    private readonly ImmutableArray<string> _variables;
+    private readonly NoisyColumn? _by;
+    private readonly NoisyCohort _cohort;
+
+    /// <exception cref="FaultException">A number has no range, or the target makes no groups.</exception>
+    public NoisyDescription(JobInputs inputs)
+    {
+        var (listed, target) = inputs.Form;
+        var dictionary = inputs.Job.Columns;
+        _columns = [.. listed.Select(input => Bind(dictionary, input.Column))];
+        if (_columns.IsEmpty)
+            throw SettingFault.Refuse(InputFaults.MissingKey, "inputs", "The job describes no column.", "List one.");
+        _variables = ReachedColumns.ListVariables(inputs);
+        var selection = CompiledForm.Select(inputs);
+        selection.Event = null;
+        if (target.Column.Length > 0)
+        {
+            _by = BindGroups(Expression.Read(dictionary.Find(target.Column)!));
+            selection.Need("by", _by.Value);
+        }
+        var budget = RepeatedSum.PlanBudget(inputs.Job);
+        _cohort = new NoisyCohort(inputs.Job, selection, budget, MeasureNeed, ReachedColumns.List(inputs));
+    }
+
+    private int Groups => _by?.Levels.Length ?? 1;
+
+    private int GroupLength => _columns.Sum(column => column.Cells);
+
+    private double Weight => 1 / Math.Sqrt(_columns.Length);
+
+    public Sequence Compose()
+    {
+        var cells = new NoisyCells(Groups * GroupLength, _cohort.Read(BindRows));
+        var limits = new Disclosure(MostRounds: 0)
+        {
+            Work = [DescribePatients.Work],
+            Variables = _variables,
+            MostCells = (long)(Groups + 1) * GroupLength,
+        };
+        const string Sums = "counts of patients for each value, and sums of each number and of its square, by group";
+        var counts = new RepeatedSum(_cohort, "count", Sums, _ => cells) { Longest = new(cells.Length) };
+        return new Sequence(_cohort, counts, new Publication(limits, Publish));
+    }
+
+    private static NoisyColumn Bind(DataDictionary dictionary, string name)
+    {
+        var value = Expression.Read(dictionary.Find(name)!);
+        var isNumber = value.Kind == ValueKind.Number;
+        return new NoisyColumn(value, isNumber ? NoisyCohort.RequireRange(value, "dictionary") : null);
+    }
+
+    private static NoisyColumn BindGroups(Expression by) =>
+        by.Kind != ValueKind.Number && by.Levels.Length <= PatientStatistics.FindMostClasses(by.Name)
+            ? new NoisyColumn(by, Range: null)
+            : throw SettingFault.Forbid(
+                "by", $"'{by.Name}' is no boolean, and no category of up to eight values");
+
+    private PatientNeed MeasureNeed(double noise)
+    {
+        var hasNumbers = _columns.Any(column => column.Range is not null);
+        var variance = noise * noise * _columns.Length;
+        var ofGroup = Math.Max(variance * (hasNumbers ? PatientsPerVariance : 2), 10 * Math.Sqrt(variance));
+        return new PatientNeed("for a noise that is smaller than the sampling error", Groups * ofGroup, Events: 0);
+    }
+
+    private RowWriter BindRows(Tables.Patients.Table table)
+    {
+        var groups = _by?.Value.Bind(table);
+        var values = _columns.Select(column => column.Value.Bind(table)).ToArray();
+        var length = GroupLength;
+        return (row, cells) =>
+        {
+            var at = (int)(groups?.Invoke(row) ?? 0) * length;
+            for (var k = 0; k < values.Length; k++)
+            {
+                _columns[k].Add(values[k](row), Weight, cells[at..]);
+                at += _columns[k].Cells;
+            }
+        };
+    }
+
+    private JobResult Publish(State state, JobResult result)
+    {
+        var groups = ReadGroups(RepeatedSum.Read(state)!);
+        var table = new Table(_cohort, groups);
+        table.AddRow("", "", "patients", group => _cohort.Show(group.Patients, group.NoiseOfPatients));
+        foreach (var (k, column) in _columns.Index())
+            table.AddColumn(column, k);
+
+        result = _cohort.AddPatients(result, groups[0].Patients, events: null, groups[0].NoiseOfPatients)
+            .Add(PatientsRow.Table.Write(table.Rows))
+            .Explain("Means, standard deviations and shares come from noisy sums, without rounding any value. Shares "
+                + "are of the patients with a value. Their 95 % intervals (delta method) include the noise. With "
+                + "noise, there are no quartiles, and the groups were not tested.")
+            .WithUnits(_columns.Select(one => KeyValuePair.Create(one.Value.Column!.Name, one.Value.Column.Unit)));
+        if (table.Hidden.Count > 0)
+            result = result.Warn(NoiseFaults.HiddenByNoise,
+                $"The noise hides figures of {HospitalChecks.Some(table.Hidden)}. "
+                + "Describe fewer columns, declare narrower ranges, include more patients, or raise privacy.epsilon.");
+        return NoisyEstimate.AddShares(result, table.Shown);
+    }
+
+    // All patients, and then each group.
+    private List<Group> ReadGroups(NoisyTotals totals)
+    {
+        var byGroup = totals.Values.Select(total => total / Weight).Chunk(GroupLength).ToList();
+        var noise = totals.Noise / Weight;
+        double[] all = [.. Enumerable.Range(0, GroupLength).Select(cell => byGroup.Sum(cells => cells[cell]))];
+        var named = (_by?.Levels ?? []).Zip(byGroup, (level, cells) => Read($"{_by!.Name}={level}", cells, noise));
+        return [Read("all", all, noise * Math.Sqrt(Groups)), .. named];
+
+        Group Read(string name, double[] cells, double ofCell)
+        {
+            var rest = new Queue<double>(cells);
+            var columns =
+                _columns.Select(column => Enumerable.Range(0, column.Cells).Select(_ => rest.Dequeue()).ToArray());
+            return new Group(name, [.. columns], ofCell);
+        }
+    }
+
+    /// <param name="Columns">The cells of each column.</param>
+    /// <param name="Noise">The standard deviation of each cell.</param>
+    private sealed record Group(string Name, double[][] Columns, double Noise)
+    {
+        // Every column counts every patient. A column with fewer cells has less noise, and so more weight.
+        public double Patients => Columns.Sum(cells => cells.Sum() / cells.Length) / Precision;
+
+        public double NoiseOfPatients => Noise / Math.Sqrt(Precision);
+
+        private double Precision => Columns.Sum(cells => 1.0 / cells.Length);
+    }
+
+    // Collects the rows of the table "patients".
+    private sealed class Table(NoisyCohort cohort, List<Group> groups)
+    {
+        public List<PatientsRow> Rows { get; } = [];
+
+        public List<NamedEstimate> Shown { get; } = [];
+
+        public List<string> Hidden { get; } = [];
+
+        public void AddRow(string column, string value, string statistic, Func<Group, double> read)
+        {
+            var byGroup = groups.Skip(1).Select(group => new NamedValue(group.Name, read(group)));
+            Rows.Add(new PatientsRow(column, value, statistic, read(groups[0]), [.. byGroup]));
+        }
+
+        public void AddColumn(NoisyColumn column, int place)
+        {
+            var before = Rows.Count;
+            if (column.Range is { } range)
+            {
+                AddEstimate(column.Name, "", "mean", range, group => Measure(group, column.MeasureMean));
+                AddRow(column.Name, "", "deviation", group => Measure(group, column.MeasureDeviation) ?? double.NaN);
+            }
+            foreach (var (cell, level) in column.Levels.Index().Skip(column.Value.Kind == ValueKind.Boolean ? 1 : 0))
+                AddEstimate(column.Name, level, "share", ValueRange.YesOrNo,
+                    group => Measure(group, (known, noise) => NoisyEstimate.MeasureShare(known, cell, noise)));
+            if (Rows.Skip(before).Any(row => row.Figures.Contains(double.NaN)))
+                Hidden.Add($"'{column.Name}'");
+            AddRow(column.Name, "", "missing", group => cohort.Show(group.Columns[place][^1], group.Noise));
+
+            T? Measure<T>(Group group, Func<double[], double, T> measure) where T : struct
+            {
+                var known = group.Columns[place][..^1];
+                var least = Math.Max(cohort.Job.MinimumCount, PatientsPerNoise * group.Noise * Math.Sqrt(known.Length));
+                return known.Sum() < least ? null : measure(known, group.Noise);
+            }
+        }
+
+        private void AddEstimate(
+            string column, string value, string statistic, ValueRange range, Func<Group, NoisyEstimate?> measure)
+        {
+            AddRow(column, value, statistic, group => Limit(group).Value);
+            AddRow(column, value, $"{statistic} low", group => Limit(group).Low);
+            AddRow(column, value, $"{statistic} high", group => Limit(group).High);
+            var name = value.Length > 0 ? $"{column} = {value}" : column;
+            foreach (var group in groups)
+            {
+                if (measure(group) is { } estimate)
+                    Shown.Add(new NamedEstimate($"{name}, {group.Name}", estimate));
+            }
+
+            (double Value, double Low, double High) Limit(Group group) =>
+                measure(group)?.Limit(range) ?? (double.NaN, double.NaN, double.NaN);
+        }
+    }
+}

@@ -1,0 +1,71 @@
+using System.Collections.Immutable;
+using FedActors.Tables.Groups;
+using FedActors.Tables.Inputs;
+using FedActors.Tables.Patients;
+
+namespace FedActors.Statistics.Describe;
+
+/// <summary>One column of a Table 1, or the column that divides its patients. Each patient counts once: for each level
+/// that she has, and with the mean of her numbers.</summary>
+public sealed record TableColumn(InputPlan Input)
+{
+    /// <summary>The levels of a number.</summary>
+    public const int Yes = 1, Other = 2;
+
+    public bool IsCategory => Input.Kind == ColumnKind.Category;
+
+    /// <summary>Whether it can have a mean that is more than a share.</summary>
+    public bool IsNumber => !IsCategory && !Input.IsBoolean;
+
+    /// <summary>The last level holds all values that the others do not name.</summary>
+    public ImmutableArray<string> Levels => IsCategory ? Input.Values.Add(Input.Others) : ["no", "yes", "other"];
+
+    /// <summary>The patients with any value, and then those with each level.</summary>
+    public double[] CountLevels(Records records)
+    {
+        var counter = new PatientCounter(1 + Levels.Length);
+        foreach (var (i, level) in records.Map(BindLevel(records.Table)).Index())
+        {
+            if (level < 0)
+                continue;
+            counter.Add(0, records.Patients[i]);
+            counter.Add(1 + level, records.Patients[i]);
+        }
+        return counter.Counts;
+    }
+
+    /// <summary>The records of each level.</summary>
+    public IEnumerable<Records> Divide(Records records)
+    {
+        var findLevel = BindLevel(records.Table);
+        return Levels.Select((_, level) => records.Where(row => findLevel(row) == level));
+    }
+
+    /// <summary>One number for each patient who has a value.</summary>
+    public double[] ListMeans(Records records)
+    {
+        var values = records.Map(records.Table.Find(Input.Column)!.Number);
+        if (!records.HasSeveralRows)
+            return Array.FindAll(values, double.IsFinite);
+        var known = records.Patients.Zip(values).Where(record => double.IsFinite(record.Second));
+        return [.. known.GroupBy(record => record.First, record => record.Second, (_, own) => FindMean([.. own]))];
+    }
+
+    // A value that never changes stays exactly as it is.
+    private static double FindMean(double[] values) => values[0] + values.Average(value => value - values[0]);
+
+    // Gives -1 for a missing value.
+    private Func<int, int> BindLevel(Table table)
+    {
+        var column = table.Find(Input.Column)!;
+        if (!IsCategory)
+            return row => column.Number(row) switch { 0 => 0, 1 => Yes, var any => double.IsFinite(any) ? Other : -1 };
+        var read = column.BindLevels(Input.Values);
+        return row => read(row) switch
+        {
+            double.NaN => -1,
+            InputValues.NoLevel => Input.Values.Length,
+            var level => (int)level,
+        };
+    }
+}

@@ -1,0 +1,93 @@
+using System.Collections.Immutable;
+using System.Globalization;
+using FedActors.Core.Results;
+using FedActors.Core.Steps;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.Numerics;
+using FedActors.Statistics.Fits;
+using FedActors.Tables.Faults;
+using FedActors.Tables.Formulas;
+
+namespace FedActors.Statistics.Effects;
+
+/// <summary>One entry of the section <c>contrasts</c>.</summary>
+/// <param name="Sum">Of coefficients, with their names as the result has them: <c>armB + 2 * armB:sexM</c>.</param>
+public sealed record NamedContrast(string Name, string Sum);
+
+/// <summary>Sums of coefficients. They need no further sum of the hospitals.</summary>
+internal sealed class Contrasts
+{
+    private const int Most = 50, CellsOfContrast = 5;
+
+    private const string Form = "Add or subtract coefficients, each perhaps times a number: armB + 0.5 * armB:sexM. "
+        + "Put an unusual name between backticks.";
+
+    private readonly List<(string Name, List<Part> Parts)> _all;
+
+    /// <param name="names">Of all coefficients that the model can have.</param>
+    /// <exception cref="FaultException">FA-1070: a text is no sum of these.</exception>
+    public Contrasts(ImmutableArray<NamedContrast> contrasts, IReadOnlyCollection<string> names)
+    {
+        var hasNames = contrasts.All(one => HospitalId.IsPlain(one.Name) && one.Name != "all");
+        if (contrasts.Length > Most || !hasNames || contrasts.DistinctBy(one => one.Name).Count() < contrasts.Length)
+            throw SettingFault.Refuse(
+                InputFaults.ValueOutOfRange, "contrasts", "The contrasts need other names, or are too many.",
+                $"Give up to {Most} of them a name of letters, digits, '-' and '_'. The name all is taken.");
+        _all = [.. contrasts.Select(
+            one => (one.Name, Read(new Source(one.Sum, $"contrasts.{one.Name}", Form), names)))];
+    }
+
+    public Disclosure Limits => new(0) { MostCells = CellsOfContrast * _all.Count };
+
+    /// <param name="result">Its terms name the coefficients.</param>
+    public JobResult AddTo(JobResult result, Coefficients coefficients)
+    {
+        var names = result.Terms.Select(term => term.Name).ToList();
+        foreach (var (name, parts) in _all)
+        {
+            double[] factors = [.. names.Select(own => parts.Where(part => part.Name == own).Sum(part => part.Factor))];
+            var isKnown = parts.TrueForAll(part => names.Contains(part.Name));
+            var effect = isKnown ? coefficients.Publish(factors, name) : JobResult.Term.Hide(name);
+            var sum = string.Join(" + ",
+                parts.Select(part => part.Factor == 1 ? part.Name : $"{NumberText.Of(part.Factor)} × {part.Name}"));
+            result = result.AddEffects(effect).Explain($"The contrast {name} is {sum}.");
+            if (effect.Estimate is null)
+                result = result.Warn(
+                    AnalysisFaults.EstimateMissing, $"The contrast {name} needs a coefficient that has no estimate.");
+        }
+        return result;
+    }
+
+    private static List<Part> Read(Source source, IReadOnlyCollection<string> names)
+    {
+        return [.. Expand(Parser.Read(source), factor: 1)];
+
+        IEnumerable<Part> Expand(Syntax syntax, double factor)
+        {
+            var name = syntax.IsName ? syntax.Token.Text : $"{syntax}";
+            if (names.Contains(name))
+                return [new Part(name, factor)];
+            return (syntax.IsCall ? syntax.Token.Text : "", syntax.Arguments) switch
+            {
+                ("(" or "+", var parts) => parts.SelectMany(part => Expand(part, factor)),
+                ("-", [var only]) => Expand(only, -factor),
+                ("-", [var left, var right]) => Expand(left, factor).Concat(Expand(right, -factor)),
+                ("*", [var left, var right]) when ReadNumber(left) is { } times => Expand(right, factor * times),
+                ("*", [var left, var right]) when ReadNumber(right) is { } times => Expand(left, factor * times),
+                ("/", [var left, var right]) when ReadNumber(right) is { } divisor => Expand(left, factor / divisor),
+                _ => throw source.Refuse(syntax, $"'{name}' is no coefficient.",
+                    $"{Form} The coefficients are {FitReport.Quote([.. names])}."),
+            };
+        }
+    }
+
+    // Null for 0, and for anything but a number.
+    private static double? ReadNumber(Syntax syntax) =>
+        double.TryParse($"{syntax}", NumberStyles.Float, CultureInfo.InvariantCulture, out var number)
+            && double.IsNormal(number)
+            ? number
+            : null;
+
+    private sealed record Part(string Name, double Factor);
+}

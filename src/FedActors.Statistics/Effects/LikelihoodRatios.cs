@@ -1,0 +1,69 @@
+using FedActors.Core.Results;
+using FedActors.Core.Steps;
+using FedActors.Protocol.Faults;
+using FedActors.Statistics.Fits;
+using FedActors.Statistics.FormulaFits;
+using FedActors.Statistics.Numerics;
+using FedActors.Tables.Formulas;
+using FedActors.Tables.Groups;
+
+namespace FedActors.Statistics.Effects;
+
+/// <summary><c>test = lrt</c>. As R's drop1, it fits the model without each term that no interaction contains.
+/// </summary>
+internal sealed class LikelihoodRatios
+{
+    private readonly FormulaFit _main;
+    private readonly List<Term> _tested;
+    private readonly FitSeveral _fits;
+
+    /// <exception cref="FaultException">FA-4100: the formula has too many terms.</exception>
+    public LikelihoodRatios(FormulaFit main)
+    {
+        var terms = main.Model.Formula.Terms;
+        _main = main;
+        _tested = [.. terms.Where(
+            term => !terms.Any(other => other != term && !term.Variables.Except(other.Variables).Any()))];
+        FitSeveral.CheckSize(_tested.Count, main.Model.WidestMethod.Parameters, "test");
+        _fits = new FitSeveral(
+            main.Job, "lrt", main.MostSums, state => _tested.ConvertAll(term => Remove(state, term)))
+        {
+            Widest = Enumerable.Repeat(main.Model.WidestMethod, _tested.Count),
+        };
+    }
+
+    public IEnumerable<IAnalysis> ListParts() => [_fits, new Publication(new Disclosure(0), Publish)];
+
+    /// <summary>Compares a model with a part of it. Under separation, the likelihood has a limit, which serves.
+    /// </summary>
+    public static ResultTest Test(string name, Estimates whole, Estimates part)
+    {
+        if (whole.Search.Status == FitStatus.Unfinished || part.Search.Status == FitStatus.Unfinished)
+            return new ResultTest(name, double.NaN, double.NaN, double.NaN);
+        return Significance.TestChiSquare(name, 2 * (whole.LogLikelihood - part.LogLikelihood), whole.Rank - part.Rank);
+    }
+
+    // The fit leaves out a column of zeros.
+    private FitInput Remove(State state, Term term)
+    {
+        var input = _main.CreateInput(state);
+        double[] scales =
+            [.. _main.CreateDesign(state).Columns.Select(one => one.Term == term ? double.PositiveInfinity : 1)];
+        return input with
+        {
+            Read = async (patients, stop) =>
+            {
+                var rows = await input.Read(patients, stop);
+                return rows.Rescale(new double[scales.Length], scales, rows.Weights, rows.Offsets);
+            },
+        };
+    }
+
+    private JobResult Publish(State state, JobResult result)
+    {
+        var whole = _main.Estimate(state);
+        var tests = _tested.Zip(_fits.Estimate(state), (term, part) => Test(term.Name, whole, part));
+        return (result with { Tests = [.. tests, .. result.Tests ?? []] })
+            .Explain("Each term that is no part of an interaction has a likelihood-ratio test.");
+    }
+}

@@ -1,0 +1,65 @@
+using System.Collections.Immutable;
+using FedActors.Core.Results;
+using FedActors.Tables.Groups;
+
+namespace FedActors.Statistics.Evaluation;
+
+/// <summary>Evaluates probabilities of several classes. Each class has a histogram against the others.</summary>
+internal sealed class ClassEvaluator(ImmutableArray<string> names)
+    : RiskEvaluator(names.Length, bins: Math.Clamp(8 * Bins / names.Length, 128, Bins))
+{
+    // Nobody reads a larger table of confusions.
+    private const int MostTabulated = 30;
+
+    private readonly int _classes = names.Length;
+
+    internal override int MetricRatios => CommonRatios;
+
+    // Rounding can take the largest of several probabilities just above 1.
+    internal override void CheckAnswers(Predictions rows)
+    {
+    }
+
+    internal override EvaluatedMetrics ReadMetrics(Tally tally, Ranks[] ranks)
+    {
+        var accuracy = ReadAccuracy(tally);
+        var sizes = ranks.Where(rank => double.IsFinite(rank.Auroc)).Select(rank => rank.Positives);
+        return ReadSeveral(tally, ranks, sizes.DefaultIfEmpty().Min() * accuracy.Patients / accuracy.Denominator);
+    }
+
+    public override NoisyEvaluation PlanWithNoise(NoisyOutcome outcome) =>
+        new NoisyClassEvaluation(outcome.Patients[0], _classes);
+
+    internal override Tally CreateTally() =>
+        Tally.Create(_classes <= MostTabulated ? _classes * _classes : 0, MetricRatios * RatioSums.Length);
+
+    internal override void Measure(Predictions rows, double[] histogram, Tally tally)
+    {
+        MeasureMetrics(rows, Rank(rows, histogram), tally);
+        if (_classes > MostTabulated)
+            return;
+        // A patient counts once in each cell.
+        var cells = Enumerable.Range(0, rows.Truth.Rows).Select(row => (
+            Patient: rows.PatientsOf(row + 1),
+            At: (int)rows.Truth.Labels[row] * _classes + rows.FindMostProbable(row)));
+        foreach (var cell in cells.Distinct())
+            tally.Counts[cell.At]++;
+    }
+
+    internal override JobResult Publish(double[] histogram, Tally tally, JobResult result)
+    {
+        var ranks = ReadRanks(histogram);
+        if (!Array.Exists(ranks, rank => double.IsFinite(rank.Auroc)))
+            return result;
+
+        result = result.WithMetrics(ReadMetrics(tally, ranks));
+        if (_classes > MostTabulated)
+            return result;
+        var cells = new SmallCounts(result.MinimumCount).HideParts(tally.Counts);
+        var rows = names.Zip(cells.Chunk(_classes), (truth, counts) =>
+            new ConfusionRow(truth, [.. names.Zip(counts, (name, count) => new NamedValue(name, count))]));
+        return result.Add(ConfusionRow.Table.Write(rows));
+    }
+
+    protected override double MeasureDistance(double probability) => Logit(probability) - Logit(1.0 / _classes);
+}

@@ -1,0 +1,97 @@
+//  The pairs of Harrell's C, for each row
+//      A row with an event is compared with each row that is at risk then and has no event at that time. A sweep from
+//      the last time to the first keeps the rows at risk and the past events in two Fenwick trees, by their hazard.
+//      Strata are ignored.
+//  Source:   Harrell et al., JAMA 1982;247:2543.
+//            Therneau, Watson, "The concordance statistic and the Cox model", Mayo Clinic 2015.
+//  Size:     O(n log n).
+
+using FedActors.Tables.Patients;
+
+namespace FedActors.Statistics.Evaluation;
+
+/// <summary>Compares rows that lie in one place.</summary>
+public sealed class Concordance
+{
+    private readonly int[] _ranks;
+    private readonly RankCounts _atRisk;
+    private readonly RankCounts _events;
+
+    /// <param name="hazards">Those of the first rows. Further outcomes are ignored.</param>
+    public Concordance(ReadOnlySpan<double> hazards, Outcomes truth)
+    {
+        _ranks = Ranks.ListPlaces(hazards);
+        _atRisk = new RankCounts(hazards.Length);
+        _events = new RankCounts(hazards.Length);
+        Right = new double[hazards.Length];
+        Pairs = new double[hazards.Length];
+        Sweep(truth);
+    }
+
+    /// <summary>For each row: its pairs in which the earlier event has the higher hazard. Ties count half.</summary>
+    public double[] Right { get; }
+
+    /// <summary>For each row: all its pairs.</summary>
+    public double[] Pairs { get; }
+
+    /// <summary>The row is at risk after this time.</summary>
+    public static double GetEntry(Outcomes truth, int row) =>
+        truth.Entries.IsEmpty ? double.NegativeInfinity : truth.Entries[row];
+
+    private void Sweep(Outcomes truth)
+    {
+        var rows = Enumerable.Range(0, _ranks.Length).ToList();
+        var entries = new Queue<int>(rows.OrderByDescending(row => GetEntry(truth, row)));
+        foreach (var tied in rows.GroupBy(row => truth.Times[row]).OrderByDescending(group => group.Key))
+        {
+            while (entries.TryPeek(out var late) && GetEntry(truth, late) >= tied.Key)
+                ChangeRiskSet(entries.Dequeue(), -1);
+            foreach (var row in tied.Where(row => truth.Labels[row] != 1))
+                ChangeRiskSet(row, 1);
+            var events = tied.Where(row => truth.Labels[row] == 1).ToList();
+            events.ForEach(CompareEvent);
+            events.ForEach(row => ChangeRiskSet(row, 1));
+        }
+        foreach (var row in entries)
+            ChangeRiskSet(row, -1);
+    }
+
+    private void CompareEvent(int row)
+    {
+        Right[row] += _atRisk.CountBelow(_ranks[row]);
+        Pairs[row] += _atRisk.Total;
+        _events.Add(_ranks[row], 1);
+    }
+
+    // A row meets the events that are counted when it leaves the set, except those counted when it joined.
+    private void ChangeRiskSet(int row, int change)
+    {
+        _atRisk.Add(_ranks[row], change);
+        Right[row] -= change * (_events.Total - _events.CountBelow(_ranks[row]));
+        Pairs[row] -= change * _events.Total;
+    }
+
+    private sealed class RankCounts(int ranks)
+    {
+        private readonly int[] _tree = new int[ranks + 1];
+
+        public int Total => CountFirst(_tree.Length - 1);
+
+        public void Add(int rank, int change)
+        {
+            for (var node = rank + 1; node < _tree.Length; node += node & -node)
+                _tree[node] += change;
+        }
+
+        // Ties count half.
+        public double CountBelow(int rank) => (CountFirst(rank) + CountFirst(rank + 1)) / 2.0;
+
+        private int CountFirst(int length)
+        {
+            var count = 0;
+            for (var node = length; node > 0; node -= node & -node)
+                count += _tree[node];
+            return count;
+        }
+    }
+}

@@ -1,0 +1,84 @@
+using FedActors.Core.Results;
+using FedActors.Core.Settings;
+using FedActors.Core.Steps;
+using FedActors.Tables.Faults;
+using FedActors.Tables.Inputs;
+
+namespace FedActors.Statistics.Evaluation;
+
+/// <summary>A model that the hospitals can apply, and how it is judged.</summary>
+public sealed record EvaluatedModel(Predictor Predict, EvaluationGoal Goal)
+{
+    /// <summary>False if the patients have also trained the model.</summary>
+    public bool IsHeldOut { get; init; } = true;
+
+    public Evaluator Evaluator => Evaluator.Create(Goal);
+}
+
+/// <summary>The two exact sums of an <see cref="Evaluator"/>. Every job without noise that evaluates predictions has
+/// this part.</summary>
+/// <param name="modelIn">Gives the model to evaluate.</param>
+/// <param name="findObstacle">Says in a sentence why there can be no evaluation, or no second sum; null if there can.
+/// It gets the first sum, once there is one.</param>
+public sealed class EvaluatePredictions(
+    JobContext job, Func<State, EvaluatedModel> modelIn, Func<State, EvaluationSums?, string?> findObstacle) : IAnalysis
+{
+    public Disclosure Limits { get; } = new(MostRounds: 2)
+    {
+        Sums = ["counts of patients by outcome and by range of prediction", "sums of the errors of the predictions"],
+    };
+
+    public VectorLengths Longest { get; init; } = EvaluationQuestion.MeasureLongest(new TargetPlan());
+
+    /// <summary>Begins the warning if there is an obstacle.</summary>
+    public string Refusal { get; init; } = "The model was not tested.";
+
+    /// <summary>Advice if an outcome has too few patients.</summary>
+    public string MorePatients { get; init; } = "Select more patients.";
+
+    /// <summary>The number of patients that the hospitals compare with their policies; 0 if there is none.</summary>
+    public Func<State, long> CountPatients { get; init; } = _ => 0;
+
+    /// <summary>The obstacle that a first sum shows; null if every hospital could apply the model.</summary>
+    /// <param name="cause">Says why a hospital may be unable to.</param>
+    public static string? DescribeFailures(double? hospitals, string cause) =>
+        hospitals > 0 ? $"Hospitals that could not apply it: {hospitals}. {cause}" : null;
+
+    public Step? NextStep(State state)
+    {
+        if (state.Sums >= Limits.MostRounds || findObstacle(state, state.Find<EvaluationSums>()) is not null)
+            return null;
+        return new SumStep("evaluate", job, Ask(state)) { Patients = CountPatients(state) };
+    }
+
+    public State Update(State state, OpenSum sum) => state.With(Ask(state).Read(sum));
+
+    public JobResult Finish(State state, JobResult result)
+    {
+        var sums = state.Find<EvaluationSums>();
+        if (findObstacle(state, sums) is { } obstacle)
+            return result.Warn(AnalysisFaults.NotEvaluated, $"{Refusal} {obstacle}");
+
+        var model = modelIn(state);
+        result = model.Evaluator.Publish(sums!.Histogram, sums.Measures!, result);
+        if (result.Metrics is null)
+            return result.Warn(AnalysisFaults.NotEvaluated, "The evaluation has no metrics, because fewer than "
+                + $"{job.MinimumCount} test patients have one of the outcomes. {MorePatients}");
+
+        result = result.WithEvaluation(new EvaluatedPatients(model.IsHeldOut, sums.Patients));
+        if (!model.IsHeldOut)
+            result = result.Warn(AnalysisFaults.MetricsTooGood, "No hospital holds patients out. "
+                + "The hospitals' own test uses training patients, so it looks too good.");
+        result = ScoreCheck.Warn(result, sums.Contradictions, model.Goal.Target.Name);
+        if (sums.OtherOutcomes > 0)
+            result = result.Warn(AnalysisFaults.ModelDoubtful, "The outcomes that the program sent are not the values "
+                + $"of the target, at {sums.OtherOutcomes} hospitals. The metrics describe the program's outcomes.");
+        return MetricWarnings.WarnOfReversedRanks(result);
+    }
+
+    private EvaluationQuestion Ask(State state)
+    {
+        var model = modelIn(state);
+        return new EvaluationQuestion(model.Predict, model.Evaluator, state.Find<EvaluationSums>()?.Histogram);
+    }
+}

@@ -1,0 +1,5 @@
+namespace FedActors.Statistics.Evaluation;
+
+/// <summary>The patients that tested the final model.</summary>
+/// <param name="HeldOut">False if they also trained it.</param>
+public sealed record EvaluatedPatients(bool HeldOut, double Patients);

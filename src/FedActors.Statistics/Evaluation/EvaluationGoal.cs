@@ -1,0 +1,48 @@
+using System.Collections.Immutable;
+using FedActors.Tables.Inputs;
+using FedActors.Tables.Patients;
+
+namespace FedActors.Statistics.Evaluation;
+
+/// <summary>What predictions are about, and how they are judged.</summary>
+/// <param name="Target">Its kind, its classes, and the scale of a number.</param>
+public sealed record EvaluationGoal(TargetPlan Target)
+{
+    public const double UsualSpecificity = 0.9;
+
+    /// <summary>For yes or no: the probability from which a case counts as positive.</summary>
+    public double Threshold { get; init; } = 0.5;
+
+    /// <summary>For yes or no: the result also gives the threshold that reaches this specificity.</summary>
+    public double Specificity { get; init; } = UsualSpecificity;
+
+    /// <summary>For yes or no: the risks at which the result gives the net benefit.</summary>
+    public ImmutableArray<double> Decisions { get; init; } = [];
+
+    /// <summary>Of the labels as the model sees them, or of the times of survival. It places the bins.</summary>
+    public Spread Outcome { get; init; } = new(Mean: 0, Deviation: 1);
+
+    /// <summary>For yes or no: where the logits of the predictions lie. Null suits a calibrated model.</summary>
+    public Spread? Logits { get; init; }
+
+    /// <summary>The goal for outcomes that lie in one place. Their classes get numbers as names.</summary>
+    public static EvaluationGoal Describe(Outcomes truth)
+    {
+        var classes = Enumerable.Range(0, truth.Classes).Select(number => $"{number}");
+        var target = new TargetPlan { Kind = truth.Kind, Classes = [.. classes], Scale = truth.Unit };
+        return new EvaluationGoal(target) { Outcome = Spread.Measure(truth) };
+    }
+}
+
+/// <summary>The mean and the standard deviation of some numbers.</summary>
+public sealed record Spread(double Mean, double Deviation)
+{
+    /// <summary>Of the labels, or of the times of survival.</summary>
+    /// <param name="truth">At least one row.</param>
+    public static Spread Measure(Outcomes truth)
+    {
+        var values = (truth.Kind == OutcomeKind.Survival ? truth.Times : truth.Labels).ToArray();
+        var mean = values.Average();
+        return new Spread(mean, Math.Sqrt(values.Average(value => (value - mean) * (value - mean))));
+    }
+}

@@ -1,0 +1,163 @@
+using System.Numerics.Tensors;
+using FedActors.Core.Results;
+using FedActors.Protocol.Faults;
+using FedActors.Statistics.Numerics;
+using FedActors.Tables.Inputs;
+
+namespace FedActors.Statistics.Evaluation;
+
+//  The evaluation of predictions
+//      Each metric is a ratio of sums over patients. The AUROC also needs each row's rank among all rows.
+//  In one place:  the rows are ranked exactly. A simulation and a hospital's own page do so.
+//  In a round:    one sum beside the update, with a coarse histogram and without intervals. See RoundEvaluation.
+//  At the end:    two sums. A histogram ranks each row. Then follow the ratios with their variances, and the outcomes
+//                 in groups of similar scores.
+//  With noise:    one sum, to which each patient adds a vector of length at most 1. See NoisyEvaluation.
+//  Bins:     equal parts of z / (1 + |z|), where z is the score's distance from a typical score. 1,024 bins are 0.002
+//            wide at z = 0, and 0.03 at z = 3.
+//  Error:    rows in one bin count as tied. The AUROC is off by at most half the share of such pairs.
+
+/// <summary>Computes the metrics of predictions, for one kind of outcome.</summary>
+public abstract class Evaluator
+{
+    private protected const int Bins = 1024, MostGroups = 10;
+
+    private const int RowsInGroup = 20;
+
+    /// <summary>The length of the first sum at the end of a job.</summary>
+    internal abstract int HistogramLength { get; }
+
+    /// <summary>The outputs whose scores are ranked for an AUROC.</summary>
+    internal virtual int RankedOutputs => 0;
+
+    /// <summary>The ratios of <see cref="MeasureMetrics"/>. They are the first ones of each tally.</summary>
+    internal abstract int MetricRatios { get; }
+
+    /// <exception cref="ArgumentException">The target has no predictions.</exception>
+    public static Evaluator Create(EvaluationGoal goal) => goal.Target.Kind switch
+    {
+        // A network whose target is still open learns yes or no.
+        OutcomeKind.Binary or null => new BinaryEvaluator(goal),
+        OutcomeKind.Class => new ClassEvaluator(goal.Target.Classes),
+        OutcomeKind.Labels => new LabelEvaluator(goal.Target.Classes),
+        OutcomeKind.Real => new NumberEvaluator(goal),
+        OutcomeKind.Survival => new SurvivalEvaluator(goal.Outcome),
+        _ => throw new ArgumentException("This outcome has no predictions.", nameof(goal)),
+    };
+
+    /// <summary>The metrics of <see cref="Estimate"/>, without their intervals.</summary>
+    /// <inheritdoc cref="Estimate"/>
+    public static Metrics Score(Predictions rows, double threshold = 0.5) => Estimate(rows, threshold).ToPlain();
+
+    /// <summary>The metrics of rows that lie in one place, with intervals over patients. No count is hidden.</summary>
+    /// <param name="threshold">For yes or no: the probability from which a case counts as positive.</param>
+    /// <exception cref="ArgumentException">There are no cases, or an answer is not a probability.</exception>
+    /// <exception cref="FaultException">FA-4004: an answer is not finite. Large weights can cause that too.</exception>
+    public static EvaluatedMetrics Estimate(Predictions rows, double threshold = 0.5)
+    {
+        if (rows.Truth.Rows == 0)
+            throw new ArgumentException("There are no cases to evaluate a model on.", nameof(rows));
+        if (!TensorPrimitives.IsFiniteAll(rows.Answers.Span))
+            throw new FaultException(new Fault(JobFaults.NotFinite, "The model's answers are not finite.", "job.model",
+                "Its weights or inputs are too large. Check the scale of the inputs, and declare placeholders such as "
+                    + "999999 as missing. If a training has diverged, take shorter steps."));
+
+        var evaluator = Create(EvaluationGoal.Describe(rows.Truth) with { Threshold = threshold });
+        evaluator.CheckAnswers(rows);
+        var ranking = Ranking.RankExactly(rows, evaluator.RankedOutputs);
+        var tally = Tally.Create(0, RatioSums.Length * evaluator.MetricRatios);
+        evaluator.MeasureMetrics(rows, ranking, tally);
+        return evaluator.AddCounts(evaluator.ReadMetrics(tally, ranking.Ranks), tally);
+    }
+
+    /// <summary>Both sums of a job's end, for rows that lie in one place. A simulation does so for patients of no
+    /// hospital.</summary>
+    /// <returns>The result with the metrics, tables and curves.</returns>
+    public JobResult Report(Predictions rows, JobResult result)
+    {
+        var histogram = new double[HistogramLength];
+        CountScores(rows, histogram);
+        var tally = CreateTally();
+        Measure(rows, histogram, tally);
+        return Publish(histogram, tally, result);
+    }
+
+    internal static double Logit(double probability) => Math.Log(probability / (1 - probability));
+
+    /// <exception cref="ArgumentException">No model of this outcome can give these finite answers.</exception>
+    internal virtual void CheckAnswers(Predictions rows)
+    {
+    }
+
+    /// <summary>Adds the ratios that are the metrics.</summary>
+    internal abstract void MeasureMetrics(Predictions rows, Ranking ranking, Tally tally);
+
+    /// <param name="ranks">One for each of the <see cref="RankedOutputs"/>.</param>
+    internal abstract EvaluatedMetrics ReadMetrics(Tally tally, Ranks[] ranks);
+
+    /// <summary>The metrics with counts of cases. A published result has none, because they can be small.</summary>
+    internal virtual EvaluatedMetrics AddCounts(EvaluatedMetrics metrics, Tally tally) => metrics;
+
+    /// <summary>The metrics of a round. They give the same bits on every platform.</summary>
+    internal virtual Metrics ReadRound(Tally tally, Ranks[] ranks) => ReadMetrics(tally, ranks).ToPlain();
+
+    /// <summary>A hospital's part of the first sum.</summary>
+    internal abstract void CountScores(Predictions rows, double[] histogram);
+
+    internal abstract Tally CreateTally();
+
+    /// <summary>A hospital's part of the second sum.</summary>
+    /// <param name="histogram">The first sum.</param>
+    internal abstract void Measure(Predictions rows, double[] histogram, Tally tally);
+
+    /// <summary>Adds metrics, tables and curves. Adds nothing if an outcome has too few patients.</summary>
+    internal abstract JobResult Publish(double[] histogram, Tally tally, JobResult result);
+
+    /// <summary>The one sum of an evaluation with differential privacy.</summary>
+    /// <exception cref="NotSupportedException">No proof covers this outcome.</exception>
+    public virtual NoisyEvaluation PlanWithNoise(NoisyOutcome outcome) =>
+        throw new NotSupportedException("This outcome has no evaluation with noise.");
+
+    private protected static int FindBin(double distance, int bins = Bins)
+    {
+        var z = Math.Clamp(distance, -1e9, 1e9);
+        return Math.Clamp((int)((1 + z / (1 + Math.Abs(z))) * bins / 2), 0, bins - 1);
+    }
+
+    /// <summary>The group of each bin. The groups have about the same number of rows.</summary>
+    private protected static int[] Divide(double[] counts, int groups) =>
+        Array.ConvertAll(Ranks.ListMidranks(counts), rank => Math.Clamp((int)(rank * groups), 0, groups - 1));
+
+    /// <summary>Adds two ratios for each group of scores: the mean prediction and the mean label.</summary>
+    /// <param name="bins">The bin of each row.</param>
+    /// <param name="counts">The rows of all hospitals in each bin.</param>
+    private protected static void MeasureCalibration(
+        Predictions rows, int[] bins, double[] counts, Tally tally, int first)
+    {
+        var groups = Divide(counts, Math.Clamp((int)(counts.Sum() / RowsInGroup), 2, MostGroups));
+        var answers = rows.Answers.ToArray();
+        var labels = rows.Truth.Labels.ToArray();
+        foreach (var group in groups.Distinct())
+        {
+            RatioSums.Add(tally, first + 2 * group, rows, row => Count(row) * answers[row], Count);
+            RatioSums.Add(tally, first + 2 * group + 1, rows, row => Count(row) * labels[row], Count);
+
+            double Count(int row) => groups[bins[row]] == group ? 1 : 0;
+        }
+    }
+
+    /// <summary>The points of the calibration curve, without groups of too few patients.</summary>
+    /// <param name="mayShow">Decides about each group that is large enough; null to show them all.</param>
+    private protected static IEnumerable<CalibrationPoint> ReadCalibration(
+        Tally tally, int first, int minimum, Func<RatioSums, Interval> bound, Func<int, bool>? mayShow = null)
+    {
+        for (var group = 0; group < MostGroups; group++)
+        {
+            var predicted = RatioSums.Read(tally, first + 2 * group);
+            var observed = RatioSums.Read(tally, first + 2 * group + 1);
+            var (low, high) = bound(observed);
+            if (observed.Patients >= minimum && mayShow?.Invoke(group) != false)
+                yield return new CalibrationPoint(predicted.Value, observed.Value, low, high);
+        }
+    }
+}

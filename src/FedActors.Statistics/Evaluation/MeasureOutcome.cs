@@ -1,0 +1,61 @@
+using FedActors.Core.Results;
+using FedActors.Core.Settings;
+using FedActors.Core.Steps;
+using FedActors.Core.VectorCodes;
+using FedActors.Statistics.Fits;
+using FedActors.Tables.Inputs;
+using FedActors.Tables.Patients;
+using FedActors.Tables.Questions;
+
+namespace FedActors.Statistics.Evaluation;
+
+/// <summary>Where outcomes and predictions lie.</summary>
+/// <param name="Logits">Of the predicted risks. It has a meaning only if the outcome is yes or no.</param>
+[StatePart("outcome-ranges")]
+public sealed record OutcomeRanges(Spread Outcome, Spread Logits);
+
+/// <summary>One sum finds the <see cref="OutcomeRanges"/>. They place the bins of a test.</summary>
+public sealed class MeasureOutcome(JobContext job, Func<State, Predictor> predictorIn) : IAnalysis
+{
+    // A risk of 0 or 1 has no logit.
+    private const double LargestLogit = 20;
+
+    public Disclosure Limits { get; } = new(MostRounds: 1)
+    {
+        Sums = ["the sums of the outcomes and of the predictions, and of their squares"],
+    };
+
+    public Step? NextStep(State state)
+    {
+        if (state.Sums > 0)
+            return null;
+        var predict = predictorIn(state);
+        var question = TableQuestion.AskForReals(5, async (patients, stop) => Sum(await predict(patients, stop)));
+        return new SumStep("outcome", job, question);
+    }
+
+    public State Update(State state, OpenSum sum)
+    {
+        var totals = WideNumbers.Read(sum.Totals.AsSpan()) ?? throw Minimiser.RefuseScale("large");
+        return state.With(new OutcomeRanges(ReadSpread(at: 1), ReadSpread(at: 3)));
+
+        Spread ReadSpread(int at)
+        {
+            var rows = Math.Max(1, totals[0]);
+            var mean = totals[at] / rows;
+            return new Spread(mean, Math.Sqrt(Math.Max(0, totals[at + 1] / rows - mean * mean)));
+        }
+    }
+
+    public JobResult Finish(State state, JobResult result) => result;
+
+    // The test itself counts the hospitals that cannot apply the model.
+    private static double[] Sum(Predictions? rows)
+    {
+        var truth = rows?.Truth ?? Outcomes.None(0);
+        var values = (truth.Kind == OutcomeKind.Survival ? truth.Times : truth.Labels).ToArray();
+        var risks = truth.Kind == OutcomeKind.Binary ? rows!.Answers.ToArray() : [];
+        var logits = Array.ConvertAll(risks, risk => Math.Clamp(Evaluator.Logit(risk), -LargestLogit, LargestLogit));
+        return [values.Length, values.Sum(), values.Sum(x => x * x), logits.Sum(), logits.Sum(x => x * x)];
+    }
+}

@@ -1,0 +1,34 @@
+using FedActors.Core.Results;
+using FedActors.Tables.Faults;
+
+namespace FedActors.Statistics.Evaluation;
+
+/// <summary>Warns of metrics that show a fault of the model, with or without noise.</summary>
+public static class MetricWarnings
+{
+    public static JobResult WarnOfReversedRanks(JobResult result)
+    {
+        var metrics = result.Metrics;
+        var ofAuroc = metrics?.AurocInterval ?? metrics?.MacroAurocInterval;
+        if ((ofAuroc ?? metrics?.CIndexInterval) is not { High: < 0.5 })
+            return result;
+        var name = ofAuroc is null ? "C-index" : "AUROC";
+        return result.Warn(AnalysisFaults.ModelDoubtful, $"The whole interval of the {name} lies below 0.5, so the "
+            + "predictions rank the patients worse than chance. Check which value of the outcome is the event, the "
+            + "sign of the prediction, and the coding of the inputs.");
+    }
+
+    /// <summary>Warns if all risks are too high or too low. The AUROC does not show that.</summary>
+    /// <param name="blur">How far noise can move the two risks apart; 0 for exact sums.</param>
+    public static JobResult WarnOfBias(JobResult result, EvaluatedMetrics metrics, double patients, double blur = 0)
+    {
+        if (metrics is not { PredictedRisk: { } predicted, ObservedRisk: { } observed })
+            return result;
+        var chance = 4 * Math.Sqrt(predicted * (1 - predicted) / patients);
+        if (Math.Abs(predicted - observed) <= Math.Max(chance, observed / 10) + blur)
+            return result;
+        var remedy = blur > 0 ? "Include more patients, or raise privacy.epsilon." : "Train more rounds.";
+        return result.Warn(AnalysisFaults.ModelDoubtful, $"The mean predicted risk is {100 * predicted:0.0} %, but the "
+            + $"observed risk is {100 * observed:0.0} %. Do not use the probabilities. {remedy}");
+    }
+}

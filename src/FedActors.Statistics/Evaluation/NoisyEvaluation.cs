@@ -1,0 +1,86 @@
+using System.Numerics.Tensors;
+using FedActors.Core.Results;
+using FedActors.Statistics.Numerics;
+using FedActors.Tables.Questions;
+
+namespace FedActors.Statistics.Evaluation;
+
+/// <summary>What earlier sums with noise, or the dictionary, say about the outcomes.</summary>
+/// <param name="Patients">For yes or no: those without the outcome, and those with it. Else all of them, and 0.</param>
+/// <param name="Noise">The standard deviation that each total of the evaluation will have.</param>
+public sealed record NoisyOutcome(double[] Patients, double Noise)
+{
+    /// <summary>For yes or no: the threshold of the job; null for the share of the outcome.</summary>
+    public double? Threshold { get; init; }
+
+    /// <summary>For a number: where the outcomes lie, in the units of the model.</summary>
+    public double Centre { get; init; }
+
+    /// <summary>For a number: the largest error that counts, in the units of the model.</summary>
+    public double LargestError { get; init; }
+
+    /// <summary>The same with numbers of which only the range is known.</summary>
+    public NoisyOutcome Within(double low, double high) =>
+        this with { Centre = (low + high) / 2, LargestError = high - low };
+}
+
+/// <summary>One sum with noise over the held-out patients, and its metrics. Each kind of outcome has its own. A test
+/// depends only on the job and on earlier noisy sums.</summary>
+public abstract class NoisyEvaluation
+{
+    /// <summary>The numbers in the sum.</summary>
+    public abstract int Length { get; }
+
+    /// <summary>The patients that limit the test's precision, as the first sum has counted them.</summary>
+    public abstract double Patients { get; }
+
+    /// <summary>The test needs this many times its noise of such <see cref="Patients"/>. With fewer, it would often
+    /// fail to tell a useful model from chance.</summary>
+    public abstract double PatientsPerNoise { get; }
+
+    /// <summary>Completes "The test needs about 100".</summary>
+    public virtual string NameOfPatients => "held-out patients";
+
+    /// <summary>What each row contributes. A row whose answer is not finite adds nothing.</summary>
+    /// <param name="rows">Null if the hospital has no predictions.</param>
+    public static RowVectors Split(Predictions? rows, RowWriter add)
+    {
+        if (rows is null)
+            return RowVectors.None;
+        int[] patients = [.. Enumerable.Range(1, rows.Truth.Rows).Select(rows.PatientsOf)];
+        return new RowVectors(patients, (row, vector) =>
+        {
+            if (TensorPrimitives.IsFiniteAll(rows.Answers.Span.Slice(row * rows.Outputs, rows.Outputs)))
+                add(row, vector);
+        });
+    }
+
+    /// <summary>What each row contributes to this test.</summary>
+    /// <inheritdoc cref="Split(Predictions?, RowWriter)" path="/param"/>
+    public RowVectors Split(Predictions? rows) => Split(rows, (row, vector) => Add(rows!, row, vector));
+
+    /// <summary>Adds the metrics, and warns of a useless model.</summary>
+    /// <param name="noise">The standard deviation of each total.</param>
+    public abstract JobResult Publish(double[] totals, double noise, JobResult result);
+
+    /// <summary>Adds what one row contributes. The node clips the mean of a patient's rows.</summary>
+    protected abstract void Add(Predictions rows, int row, Span<double> vector);
+
+    protected static double ToShare(double value) => Math.Clamp(value, 0, 1);
+
+    protected static Interval ToShares(Interval interval) => new(ToShare(interval.Low), ToShare(interval.High));
+
+    protected static JobResult WarnOfChance(JobResult result, string evidence) => WarnOfUselessModel(result,
+        $"As far as the test with noise can tell, the model may be no better than chance: {evidence}.");
+
+    /// <param name="others">The test patients who get another answer than the usual one.</param>
+    /// <param name="noise">The standard deviation of that count.</param>
+    protected static JobResult WarnOfOneClass(JobResult result, double others, double noise) => others > 2 * noise
+        ? result
+        : WarnOfUselessModel(result, "The model predicts only one class, as far as the test with noise can tell.");
+
+    private static JobResult WarnOfUselessModel(JobResult result, string what) => result.Warn(
+        EvaluationFaults.ModelUseless,
+        $"{what} Do not use this model without a better test. Include more patients, choose fewer inputs, or raise "
+            + "privacy.epsilon.");
+}

@@ -1,0 +1,81 @@
+//  A test with noise for a number
+//      Adds the squared errors of the model, the distances of the outcomes from a centre, and their squares. All are
+//      cut at a cap, and count in units of this cap. Two more numbers count the patients below and beyond the cap.
+//      Chance is a model that predicts the mean.
+
+using FedActors.Core.Results;
+using FedActors.Protocol.Numerics;
+using FedActors.Statistics.Numerics;
+using FedActors.Tables.Faults;
+
+namespace FedActors.Statistics.Evaluation;
+
+/// <param name="heldOut">The noisy count of the held-out patients.</param>
+/// <param name="centre">Where the outcomes lie, in the units of the model.</param>
+/// <param name="cap">The largest error that counts, in the units of the model. Above 0.</param>
+/// <param name="unit">One unit of the model, in the units of the target.</param>
+public sealed class NoisyNumberEvaluation(double heldOut, double centre, double cap, double unit) : NoisyEvaluation
+{
+    /// <summary>A good cap is this many mean distances of the outcomes from their centre.</summary>
+    public const double Spreads = 3;
+
+    private const int ErrorAt = 0, SquareAt = 1, DistanceAt = 2, BelowAt = 3, BeyondAt = 4;
+
+    // The squares of a row's weights add up to at most 1.
+    private const double SquareWeight = 0.62;
+    private const double DistanceWeight = 0.25;
+    private const double CountWeight = 0.4;
+
+    // So many deviations of the noise show that some errors were cut.
+    private const double Clear = 3;
+
+    public override int Length => BeyondAt + 1;
+
+    public override double Patients => heldOut;
+
+    public override double PatientsPerNoise => 100;
+
+    public override JobResult Publish(double[] totals, double noise, JobResult result)
+    {
+        var patients = Math.Max(noise, totals[BelowAt] + totals[BeyondAt]) / CountWeight;
+        var ofModel = totals[ErrorAt] / SquareWeight / patients;
+        var distance = totals[DistanceAt] / DistanceWeight / patients;
+        var ofMean = totals[SquareAt] / SquareWeight / patients - distance * distance;
+        var noiseOfMean = noise / SquareWeight / patients;
+
+        // The variance of a number from 0 to 1 is at most its mean. The two counts have noise too.
+        var noiseOfCount = ofModel * noise / CountWeight / patients;
+        var variance = noiseOfMean * noiseOfMean + ToShare(ofModel) / patients + 2 * noiseOfCount * noiseOfCount;
+        var squares = Interval.Around(ofModel, Math.Sqrt(variance));
+        var largest = NumberText.Of(cap * unit, 3);
+        result = result.WithMetrics(new EvaluatedMetrics
+        {
+            N = (long)Math.Round(patients),
+            Rmse = ToError(ofModel),
+            RmseInterval = new Interval(ToError(squares.Low), ToError(squares.High)),
+        }).Explain($"The RMSE comes from a sum with noise. An error counts up to {largest}, so the true RMSE can be "
+            + "larger. Its interval includes the noise.");
+        if (totals[BeyondAt] > Clear * noise)
+            result = result.Warn(AnalysisFaults.NoiseCaveat, $"About {totals[BeyondAt] / CountWeight:#,0} errors "
+                + $"exceed {largest}, and were cut there. So the RMSE and its interval are only lower bounds.");
+
+        var gain = ofMean - ofModel;
+        var errorOfGain = Math.Sqrt(2 * noiseOfMean * noiseOfMean + Math.Abs(gain) / patients);
+        return Interval.Around(gain, errorOfGain).Low > 0
+            ? result
+            : WarnOfChance(result, $"the mean of all patients has an RMSE of {NumberText.Of(ToError(ofMean), 3)}");
+    }
+
+    protected override void Add(Predictions rows, int row, Span<double> vector)
+    {
+        var outcome = rows.Truth.Labels[row];
+        var error = Math.Abs(rows.GetAnswer(row, 0) - outcome) / cap;
+        var distance = Math.Clamp((outcome - centre) / cap, -1, 1);
+        vector[ErrorAt] += SquareWeight * Math.Min(1, error * error);
+        vector[SquareAt] += SquareWeight * distance * distance;
+        vector[DistanceAt] += DistanceWeight * distance;
+        vector[error > 1 ? BeyondAt : BelowAt] += CountWeight;
+    }
+
+    private double ToError(double square) => unit * cap * Math.Sqrt(ToShare(square));
+}

@@ -1,0 +1,75 @@
+using FedActors.Core.Results;
+using FedActors.Statistics.Numerics;
+using FedActors.Tables.Inputs;
+
+namespace FedActors.Statistics.Evaluation;
+
+/// <summary>Evaluates predicted numbers.</summary>
+internal sealed class NumberEvaluator(EvaluationGoal goal) : Evaluator
+{
+    private const int Errors = 0, Distances = 1, Squares = 2, Calibration = 3;
+
+    private readonly Spread _labels = goal.Outcome;
+    private readonly TargetPlan _target = goal.Target;
+
+    internal override int MetricRatios => Calibration;
+
+    internal override int HistogramLength => Bins;
+
+    internal override Tally CreateTally() => Tally.Create(0, RatioSums.Length * (Calibration + 2 * MostGroups));
+
+    internal override void CountScores(Predictions rows, double[] histogram)
+    {
+        foreach (var bin in ListBins(rows))
+            histogram[bin]++;
+    }
+
+    internal override void Measure(Predictions rows, double[] histogram, Tally tally)
+    {
+        MeasureMetrics(rows, Ranking.None, tally);
+        MeasureCalibration(rows, ListBins(rows), histogram, tally, Calibration);
+    }
+
+    internal override JobResult Publish(double[] histogram, Tally tally, JobResult result)
+    {
+        var unit = _target.Scale ?? 1;
+        var points = ReadCalibration(tally, Calibration, result.MinimumCount, one => one.BoundMean())
+            .Select(point => new CalibrationPoint(
+                Restore(point.Predicted), Restore(point.Observed), Restore(point.Low), Restore(point.High)));
+        return result.WithMetrics(ReadMetrics(tally, [])).Add(CalibrationPoint.Curve.Write(points));
+
+        double Restore(double value) => (_target.Centre ?? 0) + unit * value;
+    }
+
+    public override NoisyEvaluation PlanWithNoise(NoisyOutcome outcome) =>
+        new NoisyNumberEvaluation(outcome.Patients[0], outcome.Centre, outcome.LargestError, _target.Scale ?? 1);
+
+    internal override void MeasureMetrics(Predictions rows, Ranking ranking, Tally tally)
+    {
+        // Near the mean of the labels, their variance keeps its digits.
+        var centre = _labels.Mean;
+        RatioSums.AddMean(tally, Errors, rows, row => Square(rows.Answers.Span[row] - rows.Truth.Labels[row]));
+        RatioSums.AddMean(tally, Distances, rows, row => rows.Truth.Labels[row] - centre);
+        RatioSums.AddMean(tally, Squares, rows, row => Square(rows.Truth.Labels[row] - centre));
+    }
+
+    internal override EvaluatedMetrics ReadMetrics(Tally tally, Ranks[] ranks)
+    {
+        var unit = Math.Abs(_target.Scale ?? 1);
+        var errors = RatioSums.Read(tally, Errors);
+        var (low, high) = errors.BoundMean();
+        var variance = RatioSums.Read(tally, Squares).Value - Square(RatioSums.Read(tally, Distances).Value);
+        return new EvaluatedMetrics
+        {
+            N = (long)errors.Denominator,
+            Rmse = unit * Math.Sqrt(errors.Value),
+            RmseInterval = new Interval(unit * Math.Sqrt(Math.Max(0, low)), unit * Math.Sqrt(high)),
+            RSquared = variance > 0 ? 1 - errors.Value / variance : double.NaN,
+        };
+    }
+
+    private static double Square(double value) => value * value;
+
+    private int[] ListBins(Predictions rows) =>
+        Array.ConvertAll(rows.Answers.ToArray(), answer => FindBin((answer - _labels.Mean) / _labels.Deviation));
+}

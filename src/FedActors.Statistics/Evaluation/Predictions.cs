@@ -1,0 +1,134 @@
+using System.Collections.Immutable;
+using System.Numerics.Tensors;
+using FedActors.Tables.Inputs;
+using FedActors.Tables.Patients;
+
+namespace FedActors.Statistics.Evaluation;
+
+/// <summary>A model's predictions for some cases, with the true outcomes.</summary>
+public sealed record Predictions
+{
+    /// <summary>The least probability of the truth in the log loss. So a wrong prediction costs at most 34.5 nats.
+    /// </summary>
+    public const double SmallestProbability = 1e-15;
+
+    /// <param name="answers">Case after case: the probability of label 1, that of each class or label, the expected
+    /// number, or the log of the relative hazard.</param>
+    /// <exception cref="ArgumentException">The number of answers does not fit the number of cases.</exception>
+    public Predictions(ReadOnlyMemory<double> answers, Outcomes truth)
+    {
+        Answers = answers;
+        Truth = truth;
+        if (answers.Length != truth.Rows * Outputs)
+            throw new ArgumentException(
+                $"{truth.Rows} cases need {truth.Rows * Outputs} answers, not {answers.Length}.", nameof(answers));
+    }
+
+    public ReadOnlyMemory<double> Answers { get; }
+
+    public Outcomes Truth { get; }
+
+    /// <summary>The patient of each case, numbered 0, 1, 2, ... in the order of the cases. Empty if each case is a
+    /// patient.</summary>
+    public ReadOnlyMemory<int> Patients { get; init; }
+
+    /// <summary>The number of patients that the first <paramref name="cases"/> belong to.</summary>
+    public int PatientsOf(int cases) => cases == 0 || Patients.IsEmpty ? cases : Patients.Span[cases - 1] + 1;
+
+    /// <summary>Answers for each case.</summary>
+    public int Outputs => Truth.Kind is OutcomeKind.Class or OutcomeKind.Labels ? Truth.Classes : 1;
+
+    /// <summary>What a program measured itself: one entry for each metric that the job declares. Such a program need
+    /// not send predictions, and there are no cases then.</summary>
+    public ImmutableArray<MetricSums> Own { get; init; } = [];
+
+    /// <summary>How a program's outcomes fit the target's column. Metrics always use the program's outcomes.</summary>
+    public OutcomeMatch Match { get; init; }
+
+    /// <summary>The names of the metrics that a program sent and that the job does not declare.</summary>
+    public ImmutableArray<string> Undeclared { get; init; } = [];
+
+    /// <summary>The predictions for the patients of all parts, one part after the other.</summary>
+    /// <param name="parts">At least one, all of the same job.</param>
+    public static Predictions Concat(IReadOnlyList<Predictions> parts)
+    {
+        var patients = new List<int>();
+        foreach (var part in parts)
+        {
+            var before = patients.Count == 0 ? 0 : patients[^1] + 1;
+            for (var cases = 1; cases <= part.Truth.Rows; cases++)
+                patients.Add(before + part.PatientsOf(cases) - 1);
+        }
+        double[] answers = [.. parts.SelectMany(part => part.Answers.ToArray())];
+        var metrics = parts.SelectMany(part => part.Own).GroupBy(sums => sums.Metric);
+        return new Predictions(answers, Outcomes.Concat([.. parts.Select(part => part.Truth)]))
+        {
+            Patients = patients.ToArray(),
+            Own = [.. metrics.Select(metric => metric.Aggregate((total, sums) => total.Add(sums)))],
+            Match = parts.Max(part => part.Match),
+            Undeclared = [.. parts.SelectMany(part => part.Undeclared).Distinct()],
+        };
+    }
+
+    /// <summary>The log loss of a case whose true outcome got this probability, in nats.</summary>
+    public static double ComputeLoss(double probability) => -Math.Log(Math.Max(probability, SmallestProbability));
+
+    /// <summary>One of the <see cref="Outputs"/> of a case.</summary>
+    public double GetAnswer(int row, int output) => Answers.Span[row * Outputs + output];
+
+    /// <summary>For probabilities: whether the event whose probability is this output has happened.</summary>
+    public bool IsPositive(int row, int output) => Truth.Has(row, Truth.Kind == OutcomeKind.Binary ? 1 : output);
+
+    /// <summary>For classes: the first one with the highest probability.</summary>
+    public int FindMostProbable(int row) => FindMostProbable(Answers.Span.Slice(row * Outputs, Outputs));
+
+    /// <summary>The first class with the highest of these probabilities.</summary>
+    public static int FindMostProbable(ReadOnlySpan<double> probabilities) =>
+        probabilities.IndexOf(TensorPrimitives.Max(probabilities));
+
+    /// <summary>For probabilities: the log loss of a case. For several labels, it is their mean.</summary>
+    public double MeasureLoss(int row)
+    {
+        if (Truth.Kind == OutcomeKind.Class)
+            return ComputeLoss(GetAnswer(row, (int)Truth.Labels[row]));
+        var sum = 0.0;
+        for (var k = 0; k < Outputs; k++)
+            sum += ComputeLoss(IsPositive(row, k) ? GetAnswer(row, k) : 1 - GetAnswer(row, k));
+        return sum / Outputs;
+    }
+
+    /// <summary>For probabilities: 1 if the answer is right, else 0. For several labels, it is their mean.</summary>
+    /// <param name="threshold">For yes or no: the probability from which a case counts as positive. Several labels
+    /// use one half.</param>
+    public double MeasureAccuracy(int row, double threshold)
+    {
+        if (Truth.Kind == OutcomeKind.Class)
+            return FindMostProbable(row) == Truth.Labels[row] ? 1 : 0;
+        var limit = Truth.Kind == OutcomeKind.Binary ? threshold : 0.5;
+        var right = 0.0;
+        for (var k = 0; k < Outputs; k++)
+            right += GetAnswer(row, k) >= limit == IsPositive(row, k) ? 1 : 0;
+        return right / Outputs;
+    }
+
+    /// <summary>The first cases.</summary>
+    public Predictions Take(int cases)
+    {
+        if (cases == Truth.Rows)
+            return this;
+        var patients = Patients.IsEmpty ? Patients : Patients[..cases];
+        return new Predictions(Answers[..(cases * Outputs)], Truth.Take(cases)) { Patients = patients };
+    }
+}
+
+/// <summary>How the outcomes that a program sent compare with the target's column.</summary>
+public enum OutcomeMatch
+{
+    /// <summary>They are equal, row by row.</summary>
+    SameRows = 0,
+
+    /// <summary>They are the same values in another order.</summary>
+    OtherOrder = 1,
+
+    OtherValues = 2,
+}

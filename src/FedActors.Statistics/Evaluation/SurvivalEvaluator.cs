@@ -1,0 +1,132 @@
+using FedActors.Core.Results;
+using FedActors.Statistics.Numerics;
+using FedActors.Tables.Groups;
+using FedActors.Tables.Patients;
+
+namespace FedActors.Statistics.Evaluation;
+
+/// <summary>Evaluates relative hazards: the C-index, and a Kaplan-Meier curve for each third of the risks.</summary>
+/// <param name="times">Of the times of observation. They decide the grid of the curves.</param>
+internal sealed class SurvivalEvaluator(Spread times) : Evaluator
+{
+    private const int Pairs = 0, Events = 1, Loss = 2;
+
+    // In nats for each row. Hazards that lie very far apart can make the loss infinite.
+    private const double LargestLoss = 35;
+    private const int Steps = 200;
+
+    private static readonly string[] Thirds = ["low", "middle", "high"];
+
+    internal override int HistogramLength => Bins;
+
+    internal override int MetricRatios => Loss + 1;
+
+    // For each third and each step of time: the rows at risk, and their events.
+    internal override Tally CreateTally() => Tally.Create(2 * Steps * Thirds.Length, MetricRatios * RatioSums.Length);
+
+    internal override void CountScores(Predictions rows, double[] histogram)
+    {
+        foreach (var hazard in rows.Answers.Span)
+            histogram[FindBin(hazard)]++;
+    }
+
+    internal override void Measure(Predictions rows, double[] histogram, Tally tally)
+    {
+        var truth = rows.Truth;
+        MeasureMetrics(rows, Ranking.None, tally);
+        var thirds = Divide(histogram, Thirds.Length);
+        var width = ChooseWidth();
+        for (var row = 0; row < truth.Rows; row++)
+        {
+            var counts = tally.Counts.AsSpan(2 * Steps * thirds[FindBin(rows.Answers.Span[row])], 2 * Steps);
+            var first = RoundUp(Concordance.GetEntry(truth, row));
+            var last = Math.Max(0, RoundUp(truth.Times[row]) - 1);
+            if (truth.Labels[row] == 1 && last < Steps)
+            {
+                counts[Steps + last]++;
+                first = Math.Min(first, last);
+            }
+            for (var step = first; step <= last && step < Steps; step++)
+                counts[step]++;
+        }
+
+        int RoundUp(double time) => (int)Math.Clamp(Math.Ceiling(time / width - 1e-9), 0, Steps + 1);
+    }
+
+    internal override JobResult Publish(double[] histogram, Tally tally, JobResult result)
+    {
+        if (RatioSums.Read(tally, Events).Patients < result.MinimumCount)
+            return result;
+        var metrics = ReadMetrics(tally, []);
+        foreach (var (third, counts) in Thirds.Zip(tally.Counts.Chunk(2 * Steps)))
+        {
+            var points = TraceSurvival(counts, new SmallCounts(result.MinimumCount));
+            result = result.Add(RiskGroupPoint.GetCurve(third).Write(points));
+        }
+        return result.WithMetrics(metrics).Explain("The C-index compares patients of the same hospital. "
+            + $"The survival curves round times up to multiples of {ChooseWidth():G3}.");
+    }
+
+    // Rows are compared only with those at the same place.
+    internal override void MeasureMetrics(Predictions rows, Ranking ranking, Tally tally)
+    {
+        var meanLoss = MeasureLoss(rows) / rows.Truth.Rows;
+        var cutLoss = double.IsFinite(meanLoss) ? Math.Clamp(meanLoss, 0, LargestLoss) : LargestLoss;
+        RatioSums.AddMean(tally, Loss, rows, _ => cutLoss);
+
+        var concordance = new Concordance(rows.Answers.Span, rows.Truth);
+        RatioSums.Add(tally, Pairs, rows, row => concordance.Right[row], row => concordance.Pairs[row]);
+        RatioSums.AddShare(tally, Events, rows, _ => true, row => rows.Truth.Labels[row] == 1);
+    }
+
+    internal override EvaluatedMetrics ReadMetrics(Tally tally, Ranks[] ranks)
+    {
+        var rows = (long)RatioSums.Read(tally, Loss).Denominator;
+        var pairs = RatioSums.Read(tally, Pairs);
+        // A pair counts for both rows, which doubles the error.
+        var interval = Interval.OfPairs(pairs.Value, 2 * pairs.Error, RatioSums.Read(tally, Events).Patients);
+        return new EvaluatedMetrics { N = rows, CIndex = pairs.Value, CIndexInterval = interval };
+    }
+
+    internal override EvaluatedMetrics AddCounts(EvaluatedMetrics metrics, Tally tally) =>
+        metrics with { Events = RatioSums.Read(tally, Events).Denominator };
+
+    internal override Metrics ReadRound(Tally tally, Ranks[] ranks) =>
+        AddCounts(
+            ReadMetrics(tally, ranks), tally).ToPlain() with { PartialLogLoss = RatioSums.Read(tally, Loss).Value };
+
+    // Minus the log partial likelihood.
+    private static double MeasureLoss(Predictions rows) =>
+        RiskSets.Split(rows.Truth, rows.Truth.RiskOrder.ToArray())
+            .Sum(stratum => stratum.Weigh(Array.ConvertAll(stratum.Rows, row => rows.Answers.Span[row])).Loss);
+
+    // The curve ends where too few are left.
+    private IEnumerable<RiskGroupPoint> TraceSurvival(double[] counts, SmallCounts small)
+    {
+        var atRisk = counts[..Steps];
+        var fewest = Math.Max(small.Minimum, atRisk.Max() / 10);
+        var last = Array.FindLastIndex(atRisk, count => count >= fewest);
+        var width = ChooseWidth();
+        var survival = 1.0;
+        for (var step = 0; step <= last; step++)
+        {
+            survival *= 1 - counts[Steps + step] / Math.Max(1, atRisk[step]);
+            yield return new RiskGroupPoint(Math.Round((step + 1) * width, 9), survival, small.Hide(atRisk[step]));
+        }
+    }
+
+    // The smallest round width with which the grid covers nearly all times.
+    private double ChooseWidth()
+    {
+        var least = (times.Mean + 2 * times.Deviation) / Steps;
+        for (var power = 1L; power < 1e18; power *= 10)
+        {
+            foreach (var digit in (int[])[1, 2, 5])
+            {
+                if (digit * power / 1e6 >= least)
+                    return digit * power / 1e6;
+            }
+        }
+        return 1;
+    }
+}

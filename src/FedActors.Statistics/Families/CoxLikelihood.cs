@@ -1,0 +1,63 @@
+using FedActors.Core.Numerics;
+using FedActors.Statistics.Fits;
+using FedActors.Tables.Patients;
+
+namespace FedActors.Statistics.Families;
+
+/// <summary>The sums of the test of proportional hazards. Each event counts with g = log(time).</summary>
+/// <param name="EventsAtZero">Events whose time has no logarithm.</param>
+/// <param name="SecondHessian">With g² instead of g.</param>
+public sealed record TimeTrend(double EventsAtZero, double[] Gradient, double[] Hessian, double[] SecondHessian)
+{
+    public static int Measure(int columns) => 1 + columns + 2 * PackedUpper.Length(columns);
+
+    public static TimeTrend Read(double[] numbers, int columns)
+    {
+        var hessianAt = 1 + columns;
+        var secondAt = hessianAt + PackedUpper.Length(columns);
+        return new TimeTrend(numbers[0], numbers[1..hessianAt], numbers[hessianAt..secondAt], numbers[secondAt..]);
+    }
+
+    public double[] ToNumbers() => [EventsAtZero, .. Gradient, .. Hessian, .. SecondHessian];
+}
+
+/// <summary>The <see cref="PartialLikelihood"/> of each hospital.</summary>
+public sealed record CoxLikelihood(int Columns, bool IsBreslow) : Likelihood(Columns, InterceptKind.EachHospital)
+{
+    // The search begins without any effect.
+    public override bool KeepsFirstSums => !IsWide;
+
+    private bool IsWide => Columns > Derivatives.MostForHessian;
+
+    public override Derivatives Differentiate(PatientTable rows, double[] point)
+    {
+        var gradient = new double[Columns];
+        var hessian = new double[Derivatives.MeasureHessian(Columns)];
+        var loss = Open(rows).Add(point, gradient, hessian);
+        return new Derivatives(rows.Rows, loss, gradient, hessian);
+    }
+
+    public override IEnumerable<double[]> ListScores(PatientTable rows, double[] point) => Open(rows).ListScores(point);
+
+    public override int MeasureDiagnostics() => IsWide ? 0 : TimeTrend.Measure(Columns);
+
+    public override double[] SumDiagnostics(PatientTable rows, PatientTable prepared, Fit fit)
+    {
+        if (IsWide)
+            return [];
+        var outcomes = prepared.Outcomes;
+        var atZero = Enumerable.Range(0, prepared.Rows)
+            .Count(row => outcomes.Times[row] == 0 && outcomes.Labels[row] == 1);
+        var triangle = PackedUpper.Length(Columns);
+        var trend = new TimeTrend(atZero, new double[Columns], new double[triangle], new double[triangle]);
+        var point = fit.Search!.Point;
+        var likelihood = Open(prepared);
+        likelihood.Add(point, trend.Gradient, trend.Hessian, Transform);
+        likelihood.Add(point, new double[Columns], trend.SecondHessian, time => Transform(time) * Transform(time));
+        return trend.ToNumbers();
+
+        static double Transform(double time) => time > 0 ? Math.Log(time) : 0;
+    }
+
+    private PartialLikelihood Open(PatientTable rows) => new(rows, [.. rows.Outcomes.RiskOrder], IsBreslow);
+}

@@ -1,0 +1,94 @@
+//  Tests of a Cox model
+//      All coefficients:      likelihood ratio, Wald and score.
+//      Proportional hazards:  the score test of a further term x log(t). It needs no list of event times.
+//  Source:   Therneau, Grambsch, "Modeling Survival Data", 2000, 3.4 and 6.2; R's cox.zph(transform = "log").
+
+using FedActors.Core.Numerics;
+using FedActors.Core.Results;
+using FedActors.Protocol.Numerics;
+using FedActors.Statistics.Fits;
+using FedActors.Statistics.Numerics;
+using FedActors.Tables.Faults;
+using FedActors.Tables.Formulas;
+
+namespace FedActors.Statistics.Families;
+
+/// <summary>The tests of a finished Cox model.</summary>
+internal sealed class CoxTests(Design design, Estimates estimates)
+{
+    public const string Proportional = "proportional hazards";
+
+    private const double Level = 0.05;
+
+    private readonly int[] _free = [.. Enumerable.Range(0, design.Columns.Length).Except(estimates.Search.Aliased)];
+
+    private FitMethod Method => estimates.Method;
+    private Derivatives AtEstimate => estimates.Fit.Final!.Derivatives;
+
+    public JobResult AddTo(JobResult result)
+    {
+        if (estimates.Fit.First is not { } atZero)
+            return result.Explain("Proportional hazards were not tested, because the model has too many coefficients.");
+        StatisticRow[] rows =
+        [
+            new("logLikelihood", -AtEstimate.Loss),
+            new("nullLogLikelihood", -atZero.Loss),
+            new("events", Math.Round(estimates.Fit.Moments!.OutcomeMean * atZero.Rows)),
+        ];
+        result = result.Add(StatisticRow.Fit.Write(rows));
+        if (!estimates.IsPenalised)
+            result = AddOverallTests(result, atZero);
+        if (!estimates.IsConverged)
+            return result;
+        var trend = TimeTrend.Read(estimates.Fit.Final!.Diagnostics, Method.Columns);
+        if (trend.EventsAtZero > 0)
+            return result.Warn(AnalysisFaults.EstimateMissing, "Proportional hazards were not tested, because some "
+                + "events have the time 0, which has no logarithm. Add 1 to all times. A formula can say "
+                + "Surv(days + 1, died).");
+        return AddProportionalHazards(result, trend);
+    }
+
+    private JobResult AddOverallTests(JobResult result, Derivatives atZero)
+    {
+        result = result
+            .Add(Significance.TestChiSquare("likelihood ratio", 2 * (atZero.Loss - AtEstimate.Loss), _free.Length))
+            .Add(estimates.Test("Wald", _free))
+            .Add(Significance.TestAllZero(
+                "score", Pick(atZero.Gradient, _free), (i, j) => atZero.ReadCurvature(_free[i], _free[j])));
+        if (Method.ChooseErrors(estimates.Fit) == StandardErrors.Model)
+            return result;
+        return result.Explain("Only the Wald tests are robust. The others assume independent, unweighted rows.");
+    }
+
+    private JobResult AddProportionalHazards(JobResult result, TimeTrend trend)
+    {
+        // What the trends share with the coefficients is taken out of their information. It is also taken out of their
+        // scores, because the coefficients' own scores are not 0 after a penalty.
+        var information = (Method.Objective with { Penalty = Ridge.None }).Factorise(AtEstimate, _free);
+        double[][] mixed = [.. design.Columns.Select((_, j) => ReadColumn(trend.Hessian, j))];
+        var explained = Array.ConvertAll(mixed, information.Solve);
+        double[] scores = [.. trend.Gradient.Zip(
+            explained, (score, shares) => score - EightLanes.Dot(shares, AtEstimate.Gradient))];
+        foreach (var term in _free.GroupBy(column => design.Columns[column].Term!))
+            result = result.Add(Test($"{Proportional}: {term.Key.Name}", [.. term]));
+        var overall = Test(Proportional, _free);
+        result = result.Add(overall).Explain("Proportional hazards were tested by score tests for effects that change "
+            + "with the logarithm of time (Grambsch and Therneau).");
+        if (!(overall.P < Level))
+            return result;
+        return result.Warn(AnalysisFaults.AssumptionDoubtful, "The hazards do not look proportional (p = "
+            + $"{NumberText.Of(overall.P, 2)}). A hazard ratio is then an average over time. The tests name the terms. "
+            + "A formula can put such a term into strata().");
+
+        ResultTest Test(string name, int[] columns) =>
+            Significance.TestAllZero(name, Pick(scores, columns), (i, j) => Remain(columns[i], columns[j]));
+
+        double Remain(int i, int j) =>
+            trend.SecondHessian[PackedUpper.Locate(Method.Columns, i, j)] - EightLanes.Dot(mixed[i], explained[j]);
+    }
+
+    private double[] ReadColumn(double[] matrix, int column) =>
+        [.. design.Columns.Select((_, row) => matrix[PackedUpper.Locate(Method.Columns, row, column)])];
+
+    private static double[] Pick(double[] values, int[] places) => Array.ConvertAll(places, place => values[place]);
+}

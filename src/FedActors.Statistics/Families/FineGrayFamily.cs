@@ -1,0 +1,138 @@
+//  Regression for the cumulative incidence of one cause
+//      A patient with a competing event stays at risk. Her weight is the chance that she would still be followed.
+//      Each hospital estimates that chance alone, and is a stratum. This equals R's finegray() within each hospital,
+//      and then coxph with errors clustered by patient. It is not cmprsk's crr.
+//  Source:   Fine, Gray, JASA 1999;94:496; Geskus, Biometrics 2011;67:39.
+//  Size:     one row for each competing event and each later stretch between two censored times that has an event.
+
+using FedActors.Core.Results;
+using FedActors.Protocol.Faults;
+using FedActors.Statistics.Fits;
+using FedActors.Statistics.FormulaFits;
+using FedActors.Tables.Faults;
+using FedActors.Tables.Formulas;
+using FedActors.Tables.Groups;
+using FedActors.Tables.Patients;
+
+namespace FedActors.Statistics.Families;
+
+/// <summary><c>family = fine-gray</c>.</summary>
+internal sealed class FineGrayFamily : RegressionFamily
+{
+    public override string Name => "fine-gray";
+
+    public override bool NeedsRobustErrors => true;
+
+    public override ModelForm Bind(Formula formula, FamilyKeys keys)
+    {
+        var outcome = SurvivalOutcome.Bind(formula);
+        var status = outcome.Event;
+        if (outcome.Start is not null)
+            throw formula.Refuse("A Fine-Gray model cannot have entry times.", "Write Surv(days, status).");
+        if (status.Levels.Length < 3)
+            throw formula.Refuse($"'{status.Name}' has no competing cause.", "Set family = cox.");
+        var cause = status.Levels.IndexOf(keys.Etype ?? "");
+        if (cause < 1)
+            throw SettingFault.Refuse(keys.Etype is null ? InputFaults.MissingKey : InputFaults.UnknownName, "etype",
+                $"The job names no cause of '{status.Name}'. Its first value means censored.",
+                $"Write etype with one of: {string.Join(", ", status.Levels.Skip(1))}.");
+        var name = $"{status.Name} == {Syntax.QuoteText(keys.Etype!)}";
+        var ofCause = outcome with { Event = status.Test(level => level == cause) with { Name = name } };
+        return new Subdistribution(formula, ofCause, status, cause, keys.IsBreslow);
+    }
+}
+
+/// <summary>Turns patients into the rows of a weighted Cox model.</summary>
+/// <param name="outcome">Its event is the cause.</param>
+/// <param name="cause">A level of the status.</param>
+internal sealed class Subdistribution(
+    Formula formula, SurvivalOutcome outcome, Expression status, int cause, bool isBreslow)
+    : CoxForm(formula, outcome, isBreslow)
+{
+    // Every time is at least 0.
+    private const double Beginning = -1;
+
+    public override string Title => "a Fine-Gray model";
+    public override string Ratio => "subdistribution hazard ratio";
+    public override string? InverseLink => null;
+    public override StandardErrors RobustErrors => StandardErrors.Cluster;
+    public override bool NeedsSingleRows => true;
+
+    public override ModelOptions Options => ModelOptions.Offsets | ModelOptions.Strata | ModelOptions.HospitalStrata
+        | ModelOptions.RobustErrors | ModelOptions.Subgroups | ModelOptions.Ties | ModelOptions.Cause;
+
+    public override string NameOutcome(Design design, Labels labels) => labels.NameGroup(status, cause);
+
+    public override void AddTo(Selection selection)
+    {
+        base.AddTo(selection);
+        selection.Need("formula", status);
+        selection.Count(new Grouping("formula", new Variable(status)));
+    }
+
+    public override IEnumerable<string> Describe(Design design) =>
+    [
+        $"The event is the value {status.Levels[cause]} of '{status.Name}'. The value {status.Levels[0]} means "
+            + "censored, and all other values compete. Each hospital estimated its own distribution of censoring.",
+        .. base.Describe(design),
+    ];
+
+    // The likelihood of split rows depends on how they are split.
+    public override JobResult AddStatistics(JobResult result, FinishedFit finished) => result;
+
+    public override PatientTable Expand(PatientTable rows, Records records, Design design, StandardErrors errors)
+    {
+        var pieces = ListPieces(rows.Outcomes.Times.ToArray(), status.Evaluate(records)).ToList();
+        var values = new double[checked(pieces.Count * rows.Features)];
+        foreach (var (place, piece) in pieces.Index())
+            rows.Row(piece.Record).CopyTo(values.AsSpan(place * rows.Features));
+        var outcomes = Outcomes.Survival(
+            Read(piece => piece.Stop), Read(piece => rows.Labels[piece.Record]),
+            Read(piece => rows.Outcomes.Strata[piece.Record]), Read(piece => piece.Start));
+        return new PatientTable(rows.FeatureNames, values, outcomes, Read(piece => piece.Record))
+        {
+            Weights = Read(piece => piece.Weight * rows.GetWeight(piece.Record)),
+            Offsets = rows.Offsets is { } offsets ? Read(piece => offsets[piece.Record]) : null,
+        };
+
+        T[] Read<T>(Func<Piece, T> read) => [.. pieces.Select(read)];
+    }
+
+    // Kaplan-Meier for the end of follow-up, just before each time. At a tie, events come before censoring.
+    private static Dictionary<double, double> EstimateFollowUp(double[] times, double[] causes)
+    {
+        var before = new Dictionary<double, double>();
+        var share = 1.0;
+        var later = times.Length;
+        foreach (var tie in times.Zip(causes).GroupBy(one => one.First, one => one.Second).OrderBy(tie => tie.Key))
+        {
+            before[tie.Key] = share;
+            later -= tie.Count();
+            var censored = tie.Count(level => level == 0);
+            share *= censored == 0 ? 1 : (double)later / (later + censored);
+        }
+        return before;
+    }
+
+    private IEnumerable<Piece> ListPieces(double[] times, double[] causes)
+    {
+        var followed = EstimateFollowUp(times, causes);
+        // A weight only matters at the times of events, and stays the same until somebody is censored.
+        double[] ends = [.. times.Where((_, i) => causes[i] == cause).GroupBy(
+            time => followed[time], (_, same) => same.Max()).Order()];
+        foreach (var (record, time) in times.Index())
+        {
+            yield return new Piece(record, Beginning, time, Weight: 1);
+            if (causes[record] == 0 || causes[record] == cause)
+                continue;
+            var start = time;
+            foreach (var end in ends.Where(end => end > time))
+            {
+                yield return new Piece(record, start, end, followed[end] / followed[time]);
+                start = end;
+            }
+        }
+    }
+
+    private readonly record struct Piece(int Record, double Start, double Stop, double Weight);
+}

@@ -1,0 +1,133 @@
+//  The multinomial logistic model
+//      log P(y = k) / P(y = first) = x b_k, with the names of R's multinom.
+//  Source:   Agresti, "Categorical Data Analysis", 2013, ch. 8.1.
+
+using System.Collections.Immutable;
+using System.Numerics.Tensors;
+using FedActors.Core.Numerics;
+using FedActors.Statistics.Fits;
+using FedActors.Statistics.FormulaFits;
+using FedActors.Tables.Formulas;
+using FedActors.Tables.Numerics;
+using FedActors.Tables.Patients;
+
+namespace FedActors.Statistics.Families;
+
+/// <summary><c>family = multinomial</c>.</summary>
+public sealed class MultinomialFamily : RegressionFamily
+{
+    public override string Name => "multinomial";
+
+    public override ModelForm Bind(Formula formula, FamilyKeys keys) => new MultinomialForm(formula);
+}
+
+/// <summary>A multinomial model, bound to a formula.</summary>
+public sealed class MultinomialForm(Formula formula) : ClassForm(formula)
+{
+    public override string Title => "a multinomial logistic regression";
+
+    public override ModelOptions Options => ModelOptions.Weights | ModelOptions.ModelErrors | ModelOptions.RobustErrors
+        | ModelOptions.LikelihoodRatios | ModelOptions.Penalty;
+
+    public override Likelihood CreateLikelihood(Design design) =>
+        new MultinomialLikelihood(design.Columns.Length, Intercept, ListClasses(design));
+
+    public override string NameOutcome(Design design, Labels labels) =>
+        $"{labels.Name(Outcome)} (against {labels.NameLevel(Outcome, ListClasses(design)[0])})";
+
+    public override IEnumerable<Coefficient> ListCoefficients(
+        Design design, List<Coefficient> columns, Labels labels) =>
+        from level in ListClasses(design).Skip(1)
+        from column in columns
+        select new Coefficient(
+            $"{Outcome.Levels[level]}:{column.Name}", $"{labels.NameLevel(Outcome, level)} – {column.Label}",
+            column.Term);
+
+    public override IEnumerable<string> Describe(Design design) =>
+        [$"Each value of the outcome is compared with {Outcome.Levels[ListClasses(design)[0]]}."];
+}
+
+/// <summary>Each class but the first has one parameter for each column, class after class.</summary>
+/// <param name="Classes">The labels that rows can have.</param>
+public sealed record MultinomialLikelihood(int Columns, InterceptKind Intercept, ImmutableArray<int> Classes)
+    : RowLikelihood(Columns, Intercept)
+{
+    public override int Parameters => Columns * (Classes.Length - 1);
+
+    // The penalty must not depend on which class is the reference. So it takes each class's distance from the mean of
+    // all classes, as glmnet does.
+    public override Ridge Penalise(Ridge ofColumns) =>
+        ofColumns with { Blocks = Classes.Length - 1, Coupling = 1.0 / Classes.Length };
+
+    public override Contrast[] ListTerms(Contrast[] ofColumns, ColumnMoments moments) =>
+    [
+        .. from shift in Enumerable.Range(0, Classes.Length - 1).Select(k => k * Columns)
+           from term in ofColumns
+           select term with { Parts = [.. term.Parts.Select(
+               part => part with { Parameter = shift + part.Parameter })] },
+    ];
+
+    public override void Judge(PatientTable rows, double[] point) =>
+        Tripwire.CheckClasses(rows, (row, label) => Score(rows.Row(row), Classes.IndexOf(label), point));
+
+    /// <summary>The chance of each class.</summary>
+    public double[] Predict(ReadOnlySpan<double> inputs, double[] point)
+    {
+        var chances = new double[Classes.Length];
+        for (var k = 1; k < chances.Length; k++)
+            chances[k] = Score(inputs, k, point);
+        var largest = chances.Max();
+        for (var k = 0; k < chances.Length; k++)
+            chances[k] = Math.Exp(chances[k] - largest);
+        TensorPrimitives.Divide(chances, chances.Sum(), chances);
+        return chances;
+    }
+
+    protected override double AddRow(PatientTable rows, int row, double[] point, double[] gradient, double[] hessian)
+    {
+        var inputs = rows.Row(row);
+        var chances = Predict(inputs, point);
+        var own = Classes.IndexOf((int)rows.Labels[row]);
+        var weight = rows.GetWeight(row);
+        for (var k = 1; k < chances.Length; k++)
+        {
+            // Near separation, 1 - p would lose the chance of the other classes.
+            var others = chances[k] < 0.5 ? 1 - chances[k] : AddOthers(chances, k);
+            var into = gradient.AsSpan((k - 1) * Columns, Columns);
+            TensorPrimitives.MultiplyAdd(inputs, weight * (k == own ? -others : chances[k]), into, into);
+            if (hessian.Length == Parameters)
+                OuterProducts.Add(inputs, weight * chances[k] * others, hessian.AsSpan((k - 1) * Columns, Columns));
+            else
+                AddBlocks(inputs, weight * chances[k], k, others, chances, hessian);
+        }
+        return weight * StableMath.Log1p(AddOthers(chances, own) / chances[own]);
+    }
+
+    private double Score(ReadOnlySpan<double> inputs, int place, double[] point) =>
+        place <= 0 ? 0 : EightLanes.Dot(inputs, point.AsSpan((place - 1) * Columns, Columns));
+
+    private static double AddOthers(double[] chances, int own)
+    {
+        var sum = 0.0;
+        for (var k = 0; k < chances.Length; k++)
+            sum += k == own ? 0 : chances[k];
+        return sum;
+    }
+
+    // The blocks of one class with itself, and with each later class.
+    private void AddBlocks(
+        ReadOnlySpan<double> inputs, double factor, int own, double others, double[] chances, double[] hessian)
+    {
+        for (var i = 0; i < Columns; i++)
+        {
+            var into = hessian.AsSpan(PackedUpper.RowStart(Parameters, (own - 1) * Columns + i));
+            TensorPrimitives.MultiplyAdd(inputs[i..], factor * others * inputs[i], into[..(Columns - i)], into);
+            into = into[(Columns - i)..];
+            for (var later = own + 1; later < chances.Length; later++)
+            {
+                TensorPrimitives.MultiplyAdd(inputs, -factor * chances[later] * inputs[i], into[..Columns], into);
+                into = into[Columns..];
+            }
+        }
+    }
+}

@@ -1,0 +1,133 @@
+//  The proportional-odds model
+//      logit P(y <= k) = threshold k - x b, with the signs and the names of R's polr. The loss is convex.
+//  Source:   McCullagh, J. R. Stat. Soc. B 1980;42:109; Pratt, JASA 1981;76:103 (convexity).
+
+using System.Collections.Immutable;
+using System.Numerics.Tensors;
+using FedActors.Core.Numerics;
+using FedActors.Statistics.Fits;
+using FedActors.Statistics.FormulaFits;
+using FedActors.Tables.Formulas;
+using FedActors.Tables.Groups;
+using FedActors.Tables.Numerics;
+using FedActors.Tables.Patients;
+
+namespace FedActors.Statistics.Families;
+
+/// <summary><c>family = ordinal</c>.</summary>
+internal sealed class OrdinalFamily : RegressionFamily
+{
+    public override string Name => "ordinal";
+
+    public override ModelForm Bind(Formula formula, FamilyKeys keys)
+    {
+        if (!formula.HasIntercept)
+            throw formula.Refuse("The thresholds take the place of the intercept.", "Remove the -1 or the 0.");
+        return new OrdinalForm(formula);
+    }
+}
+
+/// <summary>A proportional-odds model, bound to a formula.</summary>
+internal sealed class OrdinalForm(Formula formula) : ClassForm(formula)
+{
+    public override string Title => "a proportional-odds logistic regression";
+    public override ModelOptions Options => ModelOptions.Usual | ModelOptions.Penalty;
+    public override InterceptKind Intercept => InterceptKind.Thresholds;
+
+    public override Likelihood CreateLikelihood(Design design) =>
+        new ProportionalOdds(design.Columns.Length, ListClasses(design));
+
+    // The checks take an ordered outcome as a number. Its middle classes differ between hospitals by nature.
+    public override void DeclareOutcome(Selection selection) => selection.Outcome = Outcome with { Levels = [] };
+
+    public override string NameOutcome(Design design, Labels labels) =>
+        $"{labels.Name(Outcome)} (towards {labels.NameLevel(Outcome, ListClasses(design)[^1])})";
+
+    public override IEnumerable<Coefficient> ListCoefficients(Design design, List<Coefficient> columns, Labels labels)
+    {
+        var classes = ListClasses(design);
+        var thresholds = classes.Zip(classes.Skip(1), (below, above) => new Coefficient(
+            $"{Outcome.Levels[below]}|{Outcome.Levels[above]}",
+            $"Threshold: {labels.NameLevel(Outcome, below)} | {labels.NameLevel(Outcome, above)}", Term: null));
+        return columns.Concat(thresholds);
+    }
+
+    public override IEnumerable<string> Describe(Design design) =>
+    [
+        $"The order of the outcome is "
+            + $"{string.Join(" < ", ListClasses(design).Select(level => Outcome.Levels[level]))}. An odds ratio above "
+            + "1 means a later value. The model assumes the same odds ratio at each threshold, and nothing has tested "
+            + "that.",
+    ];
+
+    /// <summary>The slopes come first, and then the thresholds.</summary>
+    private sealed record ProportionalOdds(int Columns, ImmutableArray<int> Classes)
+        : RowLikelihood(Columns, InterceptKind.Thresholds)
+    {
+        private static readonly BinomialDistribution Logistic = new();
+
+        public override int Parameters => Columns + Thresholds;
+
+        private int Thresholds => Classes.Length - 1;
+
+        // All classes are equally likely at the mean offset.
+        public override double[] Begin(ColumnMoments moments) =>
+            [.. new double[Columns], .. Enumerable.Range(1, Thresholds).Select(
+                k => PortableMath.Log((double)k / (Classes.Length - k)) + moments.MeanOffset)];
+
+        public override Contrast[] ListTerms(Contrast[] ofColumns, ColumnMoments moments)
+        {
+            var thresholds = Enumerable.Range(Columns, Thresholds)
+                .Select(own => Contrast.Shift(new Contrast.Part(own, 1), moments, sign: 1));
+            return [.. ofColumns, .. thresholds];
+        }
+
+        // Thresholds in the wrong order give no finite loss, so the search halves its step.
+        protected override double AddRow(
+            PatientTable rows, int row, double[] point, double[] gradient, double[] hessian)
+        {
+            var rank = Classes.IndexOf((int)rows.Labels[row]);
+            var weight = rows.GetWeight(row);
+            var score = rows.Score(row, point.AsSpan(0, Columns));
+            var upper = rank < Thresholds ? point[Columns + rank] - score : double.PositiveInfinity;
+            var lower = rank > 0 ? point[Columns + rank - 1] - score : double.NegativeInfinity;
+
+            // The chance is F(upper) (1 - F(lower)) (1 - exp(lower - upper)). Each factor keeps its digits.
+            var loss = 0.0;
+            if (rank < Thresholds)
+                loss += AddPart(Logistic.Evaluate(outcome: 1, upper), Subtract(rank, rows.Row(row)));
+            if (rank > 0)
+                loss += AddPart(Logistic.Evaluate(outcome: 0, lower), Subtract(rank - 1, rows.Row(row)));
+            if (rank > 0 && rank < Thresholds)
+            {
+                var widening = new double[Parameters];
+                widening[Columns + rank] = 1;
+                widening[Columns + rank - 1] = -1;
+                loss += AddPart(EvaluateWidth(point[Columns + rank] - point[Columns + rank - 1]), widening);
+            }
+            return loss;
+
+            double AddPart(RowLoss part, double[] slopes)
+            {
+                TensorPrimitives.MultiplyAdd(slopes, weight * part.Residual, gradient, gradient);
+                OuterProducts.Add(slopes, weight * part.Curvature, hessian);
+                return weight * part.Loss;
+            }
+        }
+
+        private static RowLoss EvaluateWidth(double width)
+        {
+            var odds = 1 / (Math.Exp(width) - 1);
+            return new RowLoss(StableMath.Log1p(width > 0 ? odds : double.NaN), -odds, odds * (1 + odds));
+        }
+
+        // The derivatives of a threshold minus the linear predictor.
+        private double[] Subtract(int threshold, ReadOnlySpan<double> inputs)
+        {
+            var slopes = new double[Parameters];
+            TensorPrimitives.Negate(inputs, slopes);
+            slopes[Columns + threshold] = 1;
+            return slopes;
+        }
+    }
+}

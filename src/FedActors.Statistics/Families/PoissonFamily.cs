@@ -1,0 +1,86 @@
+using FedActors.Protocol.Numerics;
+using FedActors.Statistics.Fits;
+using FedActors.Statistics.FormulaFits;
+using FedActors.Statistics.NoisyFits;
+using FedActors.Statistics.NoisySums;
+using FedActors.Tables.Formulas;
+using FedActors.Tables.Numerics;
+using MathNet.Numerics;
+
+namespace FedActors.Statistics.Families;
+
+/// <summary><c>family = poisson</c>.</summary>
+internal sealed class PoissonFamily : GlmFamily, IProvenWithNoise
+{
+    // Pearson's chi-square for each degree of freedom. Above it, the errors are a tenth too small.
+    private const double MostDispersion = 1.25;
+
+    public override string Name => "poisson";
+    public override string Title => "a Poisson regression with a log link";
+    public override Distribution Distribution { get; } = new PoissonDistribution();
+    public override OutcomeRule Outcomes => OutcomeRule.Counts;
+    public override string Ratio => "rate ratio";
+    public override string InverseLink => "exp";
+
+    public override ModelForm Bind(Formula formula, FamilyKeys keys)
+    {
+        if (formula.HasRandomIntercept)
+            return new QuadratureForm(this, formula, keys, varianceSlope: _ => 1);
+        return new Form(this, formula);
+    }
+
+    public INoisyFamily CreateNoisy(FormulaModel model)
+    {
+        var range = NoisyCohort.RequireRange(model.Outcome, "formula");
+        if (range.Low < 0)
+            throw model.Formula.Refuse($"The outcome '{model.Outcome.Name}' can be below 0, so it is no count.",
+                "Declare its minimum as 0, or choose another family.");
+        return new NoisyGlm.Counts(range);
+    }
+
+    public string AdviseOnNoise(FormulaModel model) => model.Formula.Offsets.IsEmpty
+        ? "If the outcome has a long tail, cap it with pmin()."
+        : "If a row has at most one event, write family = piecewise-exponential instead of an offset.";
+
+    private sealed class Form(GlmFamily family, Formula formula) : GlmForm(family, formula)
+    {
+        public override IEnumerable<string> ListDoubts(FinishedFit finished)
+        {
+            if (finished.Method.Errors != StandardErrors.Model)
+                yield break;
+            var unit = finished.Method.Weights == WeightKind.Frequency ? 1 : finished.Fit.Moments!.MeanWeight;
+            var dispersion = GlmTotals.Read(finished.Fit.Final!).Pearson / unit / finished.Estimates.ResidualDf;
+            if (dispersion > MostDispersion)
+                yield return $"The counts vary {NumberText.Of(dispersion, 3)} times as much as Poisson's, so the "
+                    + "errors are too small. Set errors = hc0, or family = negative-binomial.";
+        }
+    }
+}
+
+/// <summary>Counts, with the logarithm as link.</summary>
+internal class PoissonDistribution : Distribution
+{
+    public override bool NeedsPearson => true;
+    public override bool RemovesOffsets => true;
+
+    public override double Predict(double score) => Math.Exp(score);
+
+    public override double Slope(double score) => Math.Exp(score);
+
+    public override double Link(double mean) => PortableMath.Log(mean);
+
+    public override RowLoss Evaluate(double outcome, double score)
+    {
+        var mean = Math.Exp(score);
+        return new RowLoss(Compare(outcome, score) - outcome + mean, mean - outcome, mean);
+    }
+
+    public override double Saturate(double outcome) =>
+        Compare(outcome, 0) - outcome - SpecialFunctions.GammaLn(outcome + 1);
+
+    public override NullShare ShareNullModel(double outcome, double offset) => new(outcome, Math.Exp(offset));
+
+    /// <summary>y log(y / mean).</summary>
+    protected static double Compare(double outcome, double score) =>
+        outcome == 0 ? 0 : outcome * (Math.Log(outcome) - score);
+}

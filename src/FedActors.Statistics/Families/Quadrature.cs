@@ -1,0 +1,185 @@
+//  Adaptive Gauss-Hermite quadrature
+//      A hospital's likelihood is the integral of exp(-g(u)) over its standard normal intercept u, where
+//      g(u) = u²/2 + the sum of the rows' losses at score + deviation u. The nodes lie around the minimum of g, and
+//      their width follows from its curvature. The gradient is that of this approximation, so it includes the moves
+//      of the nodes. The Hessian is a central difference of gradients.
+//  Source:   Liu, Pierce, Biometrika 1994;81:624; R's glmer with nAGQ.
+
+using System.Collections.Immutable;
+using System.Numerics.Tensors;
+using FedActors.Core.Numerics;
+using FedActors.Statistics.Fits;
+using FedActors.Statistics.Numerics;
+using FedActors.Tables.Patients;
+using MathNet.Numerics.LinearAlgebra;
+
+namespace FedActors.Statistics.Families;
+
+/// <summary>The likelihood of a binomial or Poisson model with a random intercept. The rows of one call are those of
+/// one hospital. The last parameter is the deviation of the intercepts, and its sign means nothing.</summary>
+/// <param name="Plain">The model without a random intercept. Its link is canonical.</param>
+/// <param name="VarianceSlope">The derivative of the variance by the mean.</param>
+/// <param name="Points">Of the quadrature. One point gives Laplace's approximation.</param>
+internal sealed record Quadrature(GlmLikelihood Plain, Func<double, double> VarianceSlope, int Points)
+    : Likelihood(Plain.Columns, Plain.Intercept)
+{
+    private const double FirstDeviation = 0.5;
+
+    // For central differences of the gradient. The columns are scaled.
+    private const double Nudge = 1e-4;
+
+    private const double LeastPivot = 1e-9;
+
+    public override int Parameters => Columns + 1;
+
+    public override NullShare ShareNullModel(double outcome, double offset) => Plain.ShareNullModel(outcome, offset);
+
+    public override bool CanFit(double outcomeMean) => Plain.CanFit(outcomeMean);
+
+    public override double[] Begin(ColumnMoments moments) => [.. Plain.Begin(moments), FirstDeviation];
+
+    public override Derivatives Differentiate(PatientTable rows, double[] point)
+    {
+        var nodes = ListNodes();
+        var hessian = new double[PackedUpper.Length(Parameters)];
+        if (rows.Rows == 0)
+            return new Derivatives(0, 0, new double[Parameters], hessian);
+        double[] scores = [.. Enumerable.Range(0, rows.Rows).Select(row => rows.Score(row, point.AsSpan(0, Columns)))];
+        var outcomes = rows.Labels.ToArray();
+        for (var k = 0; k < Parameters; k++)
+        {
+            var change = Integrate(k, Nudge).Slopes.Zip(Integrate(k, -Nudge).Slopes, (up, down) => up - down);
+            foreach (var (j, value) in Project(rows, [.. change]).Index())
+                hessian[PackedUpper.Locate(Parameters, j, k)] += value / (j == k ? 2 * Nudge : 4 * Nudge);
+        }
+        var (loss, slopes) = Integrate(Columns, 0);
+        var saturated = outcomes.Sum(Plain.Distribution.Saturate);
+        return new Derivatives(rows.Rows, loss - saturated, Project(rows, slopes), hessian);
+
+        Integral Integrate(int parameter, double change)
+        {
+            if (parameter == Columns)
+                return new Hospital(this, outcomes, scores, point[^1] + change).Integrate(nodes);
+            double[] moved = [.. scores.Select((score, row) => score + change * rows.Row(row)[parameter])];
+            return new Hospital(this, outcomes, moved, point[^1]).Integrate(nodes);
+        }
+    }
+
+    // The loss is convex in the slopes, but not in the deviation. That then moves by half its size, or a little.
+    public override Derivatives Stabilise(Derivatives totals, double[] point)
+    {
+        if (new Cholesky(totals.ReadCurvature, Enumerable.Range(0, Parameters), LeastPivot).Kept.Contains(Columns))
+            return totals;
+        double[] hessian = [.. totals.Hessian];
+        for (var k = 0; k < Columns; k++)
+            hessian[PackedUpper.Locate(Parameters, k, Columns)] = 0;
+        var step = Math.Max(Math.Abs(point[^1]) / 2, FirstDeviation / 100);
+        hessian[^1] = Math.Max(Math.Abs(totals.Gradient[^1]) / step, LeastPivot);
+        return totals with { Hessian = hessian };
+    }
+
+    // From the slopes by each row's score, and then by the deviation, to those by the parameters.
+    private double[] Project(PatientTable rows, double[] slopes)
+    {
+        var gradient = new double[Columns];
+        for (var row = 0; row < rows.Rows; row++)
+            TensorPrimitives.MultiplyAdd(rows.Row(row), slopes[row], gradient, gradient);
+        return [.. gradient, slopes[^1]];
+    }
+
+    // Gauss-Hermite for the standard normal distribution (Golub, Welsch, Math. Comp. 1969;23:221).
+    private Node[] ListNodes()
+    {
+        var jacobi = Matrix<double>.Build.Dense(
+            Points, Points, (i, j) => Math.Abs(i - j) == 1 ? Math.Sqrt(Math.Max(i, j)) : 0);
+        var parts = jacobi.Evd(Symmetricity.Symmetric);
+        return [.. parts.EigenValues.Select((value, k) => new Node(value.Real, Math.Pow(parts.EigenVectors[0, k], 2)))];
+    }
+
+    private sealed record Node(double Place, double Weight);
+
+    /// <param name="Slopes">Of the loss: by each row's score, and then by the deviation.</param>
+    private sealed record Integral(double Loss, double[] Slopes);
+
+    /// <summary>The sums of the rows at one intercept.</summary>
+    /// <param name="Value">g(u) in the file's head.</param>
+    /// <param name="Bends">The slope of each row's curvature.</param>
+    private sealed record Slice(double Value, double[] Residuals, double[] Curvatures, double[] Bends);
+
+    private sealed class Hospital(Quadrature model, double[] outcomes, double[] scores, double deviation)
+    {
+        private const int MostSteps = 200;
+        private const double Tolerance = 1e-12;
+
+        public Integral Integrate(Node[] nodes)
+        {
+            var mode = FindMode();
+            var top = Evaluate(mode);
+            var information = top.Curvatures.Sum();
+            var curvature = 1 + deviation * deviation * information;
+            var width = 1 / Math.Sqrt(curvature);
+
+            // The mean of the slopes at the nodes, and of what a move of the nodes changes.
+            var slopes = new double[scores.Length + 1];
+            double total = 0, byMode = 0, byWidth = 0;
+            foreach (var (place, weight) in nodes)
+            {
+                var intercept = mode + width * place;
+                var slice = Evaluate(intercept);
+                var share = weight * Math.Exp(place * place / 2 + top.Value - slice.Value);
+                if (!(share > 0))
+                    continue;
+                var slope = deviation * slice.Residuals.Sum() + intercept;
+                total += share;
+                byMode += share * slope;
+                byWidth += share * slope * place;
+                TensorPrimitives.MultiplyAdd(
+                    [.. slice.Residuals, intercept * slice.Residuals.Sum()], share, slopes, slopes);
+            }
+            TensorPrimitives.Divide(slopes, total, slopes);
+
+            var byCurvature = (1 / width - byWidth / total) * width * width * width / 2;
+            var bend = deviation * deviation * top.Bends.Sum();
+            byMode = byMode / total + byCurvature * deviation * bend;
+            for (var row = 0; row < scores.Length; row++)
+                slopes[row] += deviation
+                    * (byCurvature * deviation * top.Bends[row] - byMode * top.Curvatures[row] / curvature);
+            slopes[^1] += byCurvature * (2 * deviation * information + mode * bend)
+                - byMode * (top.Residuals.Sum() + deviation * mode * information) / curvature;
+            return new Integral(top.Value - Math.Log(width * total), slopes);
+        }
+
+        // Newton's method. A step moves the scores by at most 1, because longer ones can overshoot.
+        private double FindMode()
+        {
+            var mode = 0.0;
+            var longest = 1 / Math.Abs(deviation);
+            for (var k = 0; k < MostSteps; k++)
+            {
+                var slice = Evaluate(mode);
+                var step = (deviation * slice.Residuals.Sum() + mode) / (1
+                    + deviation * deviation * slice.Curvatures.Sum());
+                mode -= Math.Clamp(step, -longest, longest);
+                if (!(Math.Abs(step) > Tolerance))
+                    break;
+            }
+            return mode;
+        }
+
+        private Slice Evaluate(double intercept)
+        {
+            var slice = new Slice(0, new double[scores.Length], new double[scores.Length], new double[scores.Length]);
+            var value = intercept * intercept / 2;
+            for (var row = 0; row < scores.Length; row++)
+            {
+                var score = scores[row] + deviation * intercept;
+                var (loss, residual, curvature) = model.Plain.Distribution.Evaluate(outcomes[row], score);
+                value += loss;
+                slice.Residuals[row] = residual;
+                slice.Curvatures[row] = curvature;
+                slice.Bends[row] = curvature * model.VarianceSlope(outcomes[row] + residual);
+            }
+            return slice with { Value = value };
+        }
+    }
+}

@@ -1,0 +1,141 @@
+using FedActors.Core.Results;
+using FedActors.Core.Steps;
+using FedActors.Protocol.Faults;
+using FedActors.Statistics.Fits;
+using FedActors.Statistics.FormulaFits;
+using FedActors.Tables.Faults;
+using FedActors.Tables.Formulas;
+using FedActors.Tables.Groups;
+using FedActors.Tables.Questions;
+
+namespace FedActors.Statistics.Families;
+
+/// <summary>The term <c>(1 | hospital)</c>. See Mixed.md.</summary>
+internal abstract class RandomIntercept : GlmForm
+{
+    // In the unit of the linear predictor, or of the errors.
+    private const double Boundary = 1e-4;
+
+    /// <exception cref="FaultException">FA-1070: the formula does not suit.</exception>
+    protected RandomIntercept(GlmFamily family, Formula formula)
+        : base(family, formula)
+    {
+        if (formula.HasHospitalStrata)
+            throw formula.Refuse("The hospital has a fixed and a random intercept.", "Remove one of them.");
+    }
+
+    public override string? InverseLink => null;
+    public override bool NeedsSingleRows => true;
+
+    public override ModelOptions Options =>
+        ModelOptions.RandomIntercept | ModelOptions.Offsets | ModelOptions.ModelErrors | OwnOptions;
+
+    public override IEnumerable<IAnalysis> ListPartsBefore(FormulaFit main) => [new CountSmallHospitals(main)];
+
+    public override IEnumerable<string> Describe(Design design) =>
+        ["Each hospital has a random intercept from a normal distribution."];
+
+    public override JobResult AddStatistics(JobResult result, FinishedFit finished)
+    {
+        if (!finished.Estimates.IsConverged)
+            return result;
+        result = base.AddStatistics(result, finished);
+        if (MeasureDeviation(finished) >= Boundary * Math.Sqrt(finished.Estimates.Dispersion))
+            return result;
+        return result.Warn(AnalysisFaults.AssumptionDoubtful,
+            "The variance between hospitals is estimated as 0, so the result is that of a model without a random "
+            + "intercept. With few hospitals, this does not show that they are alike.");
+    }
+
+    /// <summary>The standard deviation of the intercepts.</summary>
+    protected abstract double MeasureDeviation(FinishedFit finished);
+
+    private sealed class CountSmallHospitals(FormulaFit main) : IAnalysis
+    {
+        public Disclosure Limits { get; } = new(MostRounds: 1)
+        {
+            Sums = ["whether this hospital has too few patients for an intercept of its own"],
+            Work = ["estimates how the hospitals differ, which can reveal each one's means"],
+            ShowsHospitals = true,
+        };
+
+        public Step? NextStep(State state) => state.Sums > 0
+            ? null
+            : new SumStep("withhold", main.Job, TableQuestion.AskForCounts(1, patients => [IsSmall(patients) ? 1 : 0]));
+
+        public State Update(State state, OpenSum sum) => sum.Totals[0] == 0
+            ? state
+            : throw SmallGroupRule.Refuse(new Fault(AnalysisFaults.GroupTooSmall,
+                $"A hospital has fewer than {main.Job.MinimumCount} usable patients, and a random intercept would "
+                    + "reveal their mean. The job drops no hospital.", "job.formula",
+                $"Replace {Formula.RandomIntercept} with strata(hospital). Or select more patients, or amend the "
+                    + "study's hospitals."));
+
+        public JobResult Finish(State state, JobResult result) => result;
+
+        // A hospital without any selected patient is no part of the question. The first sum has warned of it.
+        private bool IsSmall(JobPatients patients) =>
+            patients.Train.Count > 0 && main.Cohort.Selection.Apply(patients).Count < main.Job.MinimumCount;
+    }
+}
+
+/// <summary>A linear model with a random intercept. <see cref="VarianceSearch"/> follows its plain fit.</summary>
+/// <param name="isRestricted">Whether it uses REML.</param>
+internal sealed class LinearMixedForm(GlmFamily family, Formula formula, bool isRestricted)
+    : RandomIntercept(family, formula)
+{
+    public override string Criterion => "generalised least squares";
+
+    protected override ModelOptions OwnOptions => ModelOptions.Reml;
+
+    public override Likelihood CreateLikelihood(Design design) => new LeastSquares(design.Columns.Length, Intercept);
+
+    public override IEnumerable<IAnalysis> ListPartsAfter(FormulaFit main) => [new VarianceSearch(main, isRestricted)];
+
+    public override IEnumerable<string> Describe(Design design) =>
+    [
+        .. base.Describe(design),
+        $"The variances were estimated by {(isRestricted ? "restricted " : "")}maximum likelihood. The degrees of "
+            + "freedom count patients, so they are too many for a term that describes hospitals.",
+    ];
+
+    protected override double MeasureDeviation(FinishedFit finished) =>
+        Math.Sqrt(finished.Estimates.Dispersion * VarianceSearch.Read(finished.State)!.Ratio);
+
+    protected override IEnumerable<StatisticRow> ListStatistics(FinishedFit finished)
+    {
+        const int Variances = 2;
+        var likelihood = VarianceSearch.Read(finished.State)!.LogLikelihood;
+        yield return new StatisticRow(StatisticRow.HospitalSd, MeasureDeviation(finished));
+        yield return new StatisticRow("residualSd", Math.Sqrt(finished.Estimates.Dispersion));
+        yield return new StatisticRow("logLikelihood", likelihood);
+        yield return new StatisticRow("aic", 2 * (finished.Estimates.Rank + Variances - likelihood));
+    }
+}
+
+/// <summary>A model with a canonical link and a random intercept. Its likelihood is a <see cref="Quadrature"/>.
+/// </summary>
+/// <param name="varianceSlope">The derivative of the variance by the mean.</param>
+internal sealed class QuadratureForm(
+    GlmFamily family, Formula formula, FamilyKeys keys, Func<double, double> varianceSlope)
+    : RandomIntercept(family, formula)
+{
+    protected override ModelOptions OwnOptions => ModelOptions.Quadrature;
+
+    private int Points => keys.Nagq;
+
+    public override Likelihood CreateLikelihood(Design design) =>
+        new Quadrature(new GlmLikelihood(Distribution, design.Columns.Length, Intercept), varianceSlope, Points);
+
+    public override IEnumerable<string> Describe(Design design) =>
+    [
+        .. base.Describe(design),
+        $"The likelihood was integrated by adaptive Gauss-Hermite quadrature with nAGQ = {Points}. A ratio compares "
+            + "patients of the same hospital.",
+    ];
+
+    protected override double MeasureDeviation(FinishedFit finished) => Math.Abs(finished.Estimates.Search.Point[^1]);
+
+    protected override IEnumerable<StatisticRow> ListStatistics(FinishedFit finished) =>
+        [new(StatisticRow.HospitalSd, MeasureDeviation(finished)), .. ListLikelihood(finished, furtherParameters: 0)];
+}

@@ -1,0 +1,43 @@
+using FedActors.Tables.Numerics;
+
+//  Source:   McCullagh, Nelder, "Generalized Linear Models", 1989, ch. 2.
+
+namespace FedActors.Statistics.Fits;
+
+/// <summary>One row's loss, and its derivatives by the linear predictor.</summary>
+/// <param name="Loss">Half the deviance.</param>
+/// <param name="Residual">The slope of the loss.</param>
+/// <param name="Curvature">The expected second derivative of the loss.</param>
+public readonly record struct RowLoss(double Loss, double Residual, double Curvature);
+
+/// <summary>The distribution and the link of a generalised linear model. A score is a linear predictor.</summary>
+public abstract class Distribution
+{
+    /// <inheritdoc cref="Likelihood.HasDispersion"/>
+    public virtual bool HasDispersion => false;
+
+    /// <summary>Whether the hospitals sum Pearson's chi-square.</summary>
+    public virtual bool NeedsPearson => HasDispersion;
+
+    /// <summary>Whether <see cref="ShareNullModel"/> gives the best intercept also with offsets.</summary>
+    public virtual bool RemovesOffsets => false;
+
+    /// <summary>The mean outcome of a score: the inverse of the link.</summary>
+    public abstract double Predict(double score);
+
+    /// <summary>The derivative of <see cref="Predict"/>.</summary>
+    public abstract double Slope(double score);
+
+    /// <summary>The score of a mean outcome. It is not finite at the ends of the range. Every node starts a fit with
+    /// it, so it takes its logarithms from <see cref="PortableMath"/>.</summary>
+    public abstract double Link(double mean);
+
+    public abstract RowLoss Evaluate(double outcome, double score);
+
+    /// <summary>The log-likelihood of a perfect prediction. It is 0 for an outcome of yes or no. A distribution with a
+    /// dispersion needs none, because its result has no log-likelihood.</summary>
+    public virtual double Saturate(double outcome) => 0;
+
+    /// <inheritdoc cref="Likelihood.ShareNullModel"/>
+    public virtual NullShare ShareNullModel(double outcome, double offset) => new(outcome, Exposure: 1);
+}

@@ -1,0 +1,233 @@
+using FedActors.Core.Numerics;
+using FedActors.Core.Results;
+using FedActors.Statistics.Numerics;
+
+namespace FedActors.Statistics.Fits;
+
+/// <summary>The coefficients of a finished fit in the units of their columns, and the rules that decide which of
+/// their numbers may be published. Columns count from 0.</summary>
+public sealed class Estimates
+{
+    // Under separation, each step moves a coefficient by about 1.
+    private const double LongStep = 0.01;
+
+    // In log odds or log hazard, for a scaled input. Newton's step for an indicator that separates is about 1 or more.
+    private const double RestrainedStep = 0.9;
+
+    // Distances from the best fit, in standard errors.
+    private const double Reached = 0.01, TooFarForIntervals = 1;
+
+    // A smaller share in an aliased column is a rounding error.
+    private const double SmallestShare = 1e-6;
+
+    private readonly Objective _objective;
+    private readonly Contrast[] _terms;
+    private readonly Covariance? _covariance;
+    private readonly double[]?[] _relations;
+
+    public Estimates(FitMethod method, Fit fit)
+    {
+        Method = method;
+        Fit = fit;
+        _objective = method.Objective;
+        _terms = ListTerms(method, fit.Moments!);
+        _relations = new double[]?[_terms.Length];
+        if (fit.Final is { } final && !_objective.IsWide)
+            _covariance = new Covariance(_objective, final, Search.Aliased, Dispersion);
+        if (Search.Status == FitStatus.Given && fit.Final is not null)
+            Distance = MeasureDistance();
+        Converged = CheckConvergence();
+    }
+
+    public FitMethod Method { get; }
+    public Fit Fit { get; }
+    public Search Search => Fit.Search!;
+
+    /// <summary>Null if nothing has shown it, or the opposite.</summary>
+    public bool? Converged { get; }
+
+    public bool IsConverged => Converged == true;
+
+    public bool IsPenalised => Method.L2 > 0;
+
+    /// <summary>After gradient steps: the most that one of Newton's steps would move a coefficient, in the model's
+    /// standard errors. For a wide model, the step moves only one parameter. 0 after an exact fit.</summary>
+    public double Distance { get; }
+
+    /// <summary>Whether the coefficients have standard errors.</summary>
+    public bool HasErrors
+    {
+        get
+        {
+            if (_covariance is null || Freedom < 1)
+                return false;
+            if (Search.Status != FitStatus.Given)
+                return true;
+            // Gradient steps divide an effect among aliased inputs, so the errors would belong to other estimates.
+            return Distance < TooFarForIntervals && (IsPenalised || Search.Aliased.Length == 0);
+        }
+    }
+
+    /// <summary>The estimated parameters, with the hospitals' own intercepts.</summary>
+    public double Rank => _objective.ListFree(Search.Aliased).Length + Method.Likelihood.CountProfiled(Fit.Final!);
+
+    /// <summary>The rows, or the sum of their frequencies.</summary>
+    public double Observations => Method.Weights == WeightKind.Frequency
+        ? Math.Round(Fit.Final!.Derivatives.Rows * Fit.Moments!.MeanWeight)
+        : Fit.Final!.Derivatives.Rows;
+
+    public double ResidualDf => Observations - Rank;
+
+    public double Deviance => 2 * Fit.Final!.Derivatives.Loss;
+
+    /// <summary>The free factor of the outcome's variance; 1 if it has none.</summary>
+    public double Dispersion => Method.Likelihood.EstimateDispersion(Fit.Final!, ResidualDf);
+
+    /// <summary>The maximum.</summary>
+    public double LogLikelihood => Method.Likelihood.ComputeMaximum(Fit.Final!, Observations);
+
+    /// <summary>The degrees of freedom of Student's t; null for the normal distribution.</summary>
+    public double? Freedom
+    {
+        get
+        {
+            if (!Method.Likelihood.HasDispersion)
+                return null;
+            // A job that asks for robust errors gets R's coeftest, which counts rows. Unasked, the safer count applies.
+            return Method.Errors == StandardErrors.Automatic ? Fit.Counts!.Patients - Rank : ResidualDf;
+        }
+    }
+
+    /// <summary>Whether the coefficient grows without end.</summary>
+    public bool IsInfinite(int column)
+    {
+        if (Search.Status != FitStatus.Separated)
+            return false;
+        var term = _terms[column];
+        // The intercept of centred columns moves with every other coefficient, and these moves can cancel.
+        if (term.IsIntercept && !_objective.IsWide)
+            return Math.Abs(term.Apply(Search.Step)) > LongStep;
+        return term.Parts.Any(part => Search.Separated.Contains(part.Parameter));
+    }
+
+    public bool IsAliased(int column) => Search.Aliased.Contains(_terms[column].Parameter);
+
+    /// <summary>Whether the coefficient has an estimate.</summary>
+    public bool Exists(int column)
+    {
+        var isLeftOut = IsAliased(column) && Search.Point[_terms[column].Parameter] == 0;
+        return Search.Status != FitStatus.Unfinished && !isLeftOut && !IsInfinite(column);
+    }
+
+    /// <summary>The coefficients that would move far, if there were no penalty and the fit went on.</summary>
+    public int[] ListRestrained()
+    {
+        if (_covariance is null || _objective.IsQuadratic)
+            return [];
+        var plain = _objective with { Penalty = Ridge.None };
+        var sums = Fit.Final!.Derivatives;
+        var step = plain.Factorise(sums, plain.ListFree(Search.Aliased)).Solve(sums.Gradient);
+        return [.. Enumerable.Range(0, _terms.Length).Where(column =>
+            !_terms[column].IsIntercept && Math.Abs(step[_terms[column].Parameter]) > RestrainedStep)];
+    }
+
+    /// <summary>Whether the coefficient means the same as without aliasing. If a hospital lacks the reference of a
+    /// category, for example, the other levels are compared with the last one.</summary>
+    public bool KeepsItsMeaning(int column) => IsEstimable(Coefficients.Pick(column, _terms.Length));
+
+    /// <summary>Whether a sum of the parameters is the same, whichever of the aliased columns the fit leaves out.
+    /// </summary>
+    /// <param name="factors">One for each parameter, of about the size 1.</param>
+    public bool IsEstimable(double[] factors) => Array.TrueForAll(Search.Aliased, aliased =>
+    {
+        var sums = Fit.Final!.Derivatives;
+        var shares = SolveInformation([.. factors.Select((_, k) => sums.ReadCurvature(k, aliased))]);
+        return Math.Abs(EightLanes.Dot(shares, factors) - factors[aliased]) < SmallestShare;
+    });
+
+    /// <summary>The inverse of the Hessian, times a vector.</summary>
+    public double[] SolveInformation(double[] vector) => _covariance!.Hessian.Solve(vector);
+
+    /// <summary>The variance of a sum of the parameters.</summary>
+    public double ReadVariance(double[] factors)
+    {
+        var sum = new Contrast([.. factors.Select((factor, k) => new Contrast.Part(k, factor))]);
+        return sum.Apply(_covariance!.Relate(sum));
+    }
+
+    /// <summary>The coefficients with their covariance.</summary>
+    public Coefficients ToCoefficients() => new(
+        [.. _terms.Select((_, k) => Exists(k) ? Read(k) : double.NaN)],
+        (i, j) => HasErrors && Exists(i) && Exists(j) ? ReadCovariance(i, j) : double.NaN,
+        _ => Freedom);
+
+    /// <summary>The value; 0 for an aliased column.</summary>
+    public double Read(int column) => _terms[column].Apply(Search.Point);
+
+    public double ReadCovariance(int first, int second) =>
+        _terms[first].Apply(_relations[second] ??= _covariance!.Relate(_terms[second]));
+
+    public JobResult.Term Publish(int column, string name)
+    {
+        if (!Exists(column))
+            return JobResult.Term.Hide(name);
+        var error = HasErrors ? Math.Sqrt(ReadCovariance(column, column)) : double.NaN;
+        if (error is not (> 0 and < double.PositiveInfinity))
+            return new JobResult.Term(name, Read(column), null, null, null, null);
+        var term = Significance.Describe(name, Read(column), error, Freedom);
+        var isBiased = IsPenalised || (Search.Status == FitStatus.Given && !IsConverged);
+        return isBiased ? term with { P = null } : term;
+    }
+
+    /// <summary>Wald's test that all these coefficients are 0. With a dispersion, it is an F test.</summary>
+    public ResultTest Test(string name, IEnumerable<int> columns)
+    {
+        int[] kept = [.. columns.Except(Search.Aliased)];
+        if (!HasErrors || !Array.TrueForAll(kept, Exists))
+            return new ResultTest(name, double.NaN, kept.Length, double.NaN);
+        var test = Significance.TestAllZero(
+            name, Array.ConvertAll(kept, Read), (i, j) => ReadCovariance(kept[i], kept[j]));
+        // With few clusters, a robust covariance can be singular.
+        if (test.Df < kept.Length)
+            return new ResultTest(name, double.NaN, kept.Length, double.NaN);
+        return Freedom is { } freedom ? Significance.TestF(name, test.Statistic / test.Df, test.Df, freedom) : test;
+    }
+
+    private bool? CheckConvergence()
+    {
+        if (Search.Status != FitStatus.Given)
+            return Search.Status == FitStatus.Converged;
+        if (Fit.Final is null)
+            return null;
+        if (Distance > Reached || (!IsPenalised && ListRestrained().Length > 0))
+            return false;
+        // The diagonal of the Hessian can show that a fit is unfinished, but not that it is finished.
+        return _objective.IsWide ? null : true;
+    }
+
+    private double MeasureDistance()
+    {
+        var sums = Fit.Final!.Derivatives;
+        var gradient = _objective.Differentiate(Search.Point, sums);
+        if (_covariance is null)
+        {
+            var dispersion = Dispersion;
+            var distances = _objective.ListFree(Search.Aliased).Select(i =>
+                CountErrors(gradient[i], dispersion * (sums.ReadCurvature(i, i) + _objective.ReadPenalty(i))));
+            return distances.Append(0).Max();
+        }
+        var step = _covariance.Hessian.Solve(gradient);
+        return _terms.Max(term => CountErrors(term.Apply(step), term.Apply(_covariance.RelateByModel(term))));
+    }
+
+    private static double CountErrors(double change, double variance) =>
+        variance > 0 ? Math.Abs(change) / Math.Sqrt(variance) : 0;
+
+    private static Contrast[] ListTerms(FitMethod method, ColumnMoments moments)
+    {
+        Contrast[] columns = [.. moments.Scales.Select((scale, k) => new Contrast([new Contrast.Part(k, 1 / scale)]))];
+        if (method.HasIntercept)
+            columns[0] = Contrast.Shift(columns[0].Parts[0], moments, sign: -1);
+        return method.Likelihood.ListTerms(columns, moments);
+    }
+}

@@ -1,0 +1,154 @@
+using FedActors.Core.Steps;
+using FedActors.Protocol.Faults;
+using FedActors.Tables.Patients;
+
+namespace FedActors.Statistics.Fits;
+
+/// <summary>How the covariance of the coefficients is estimated.</summary>
+public enum StandardErrors
+{
+    Model,
+
+    /// <summary>Robust, with each row as an independent unit.</summary>
+    Hc0,
+
+    /// <summary>Robust, with each patient as an independent unit.</summary>
+    Cluster,
+
+    /// <summary><see cref="Cluster"/> if patients have several rows, else <see cref="Model"/>.</summary>
+    Automatic,
+}
+
+/// <summary>What the weights of a job mean. The estimates are the same, but their errors are not.</summary>
+public enum WeightKind
+{
+    None,
+
+    /// <summary>A row stands for this many equal observations.</summary>
+    Frequency,
+
+    /// <summary>A row was drawn with the inverse of this probability.</summary>
+    Sampling,
+
+    /// <summary>The variance of a row's outcome is inversely proportional to it.</summary>
+    Precision,
+}
+
+/// <summary>Each column of a fit is (value - centre) / scale.</summary>
+public sealed record ColumnScales(double[] Centres, double[] Scales)
+{
+    /// <summary>Leaves the columns as they are.</summary>
+    public static ColumnScales Keep(int columns) => new(new double[columns], [.. Enumerable.Repeat(1.0, columns)]);
+}
+
+/// <summary>What is fitted, and how. A fit is a short series of <see cref="IFitStep"/>s. See Regression.md.</summary>
+public sealed record FitMethod(Likelihood Likelihood)
+{
+    /// <summary>The most sums of one search for a minimum.</summary>
+    public int MostInSearch { get; init; } = 60;
+
+    /// <summary>The strength of the ridge penalty on each scaled column but the intercept.</summary>
+    public double L2 { get; init; }
+
+    /// <summary>How the hospitals have scaled their rows already; null if the fit scales them.</summary>
+    public ColumnScales? Scaled { get; init; }
+
+    public StandardErrors Errors { get; init; }
+    public WeightKind Weights { get; init; }
+
+    /// <summary>Whether the <see cref="Tripwire"/> judges each point. It need not if the rows lie in one place.
+    /// </summary>
+    public bool IsJudged { get; init; } = true;
+
+    public int Columns => Likelihood.Columns;
+    public int Parameters => Likelihood.Parameters;
+
+    /// <summary>Whether the first column is the intercept.</summary>
+    public bool HasIntercept => Likelihood.Intercept == InterceptKind.FirstColumn;
+
+    public int MostSums => 1 + Likelihood.CountMostSums(MostInSearch);
+    public Objective Objective => new(Parameters, Likelihood.Shape, CreatePenalty());
+
+    /// <summary>The kind of errors for the rows that the fit has counted. Never automatic.</summary>
+    public StandardErrors ChooseErrors(Fit fit)
+    {
+        if (Errors != StandardErrors.Automatic)
+            return Errors;
+        return fit.Counts is { IsClustered: true } && !Objective.IsWide ? StandardErrors.Cluster : StandardErrors.Model;
+    }
+
+    /// <summary>The largest <see cref="IFitStep.Length"/> of a fit, whatever its sums are.</summary>
+    public int MeasureLongest()
+    {
+        var clustered = new Fit(FitStage.Errors) { Counts = new RowCounts(Patients: 1, Overlapping: 1, Recurring: 0) };
+        var errors = new ErrorsStep(this, clustered);
+        return Math.Max(errors.Length, Math.Max(Likelihood.MeasureSearch(), new MomentsStep(this).Length));
+    }
+
+    /// <summary>The next sum of a fit; null if it is finished.</summary>
+    public IFitStep? PlanStep(Fit fit) => fit.Stage switch
+    {
+        FitStage.Moments => new MomentsStep(this),
+        FitStage.Search => Likelihood.PlanSearch(this, fit),
+        FitStage.Errors => new ErrorsStep(this, fit),
+        _ => null,
+    };
+
+    /// <summary>Fits rows that lie in one place.</summary>
+    /// <param name="until">The first stage that the caller does not need.</param>
+    /// <exception cref="FaultException">The rows cannot be fitted.</exception>
+    public Fit Run(PatientTable rows, FitStage until = FitStage.Finished)
+    {
+        var alone = this with { IsJudged = false };
+        var fit = new Fit(FitStage.Moments);
+        while (fit.Stage < until && alone.PlanStep(fit) is { } step)
+        {
+            var numbers = step.Sum(rows);
+            fit = step.Update(Array.TrueForAll(numbers, double.IsFinite) ? numbers : null);
+        }
+        return fit;
+    }
+
+    /// <summary>A hospital's rows in the scale of the fit, and with the hospital's own intercept if it has one.
+    /// Every sum at a point gets its rows here, so none can pass the <see cref="Tripwire"/> by.</summary>
+    /// <exception cref="SteeredFitException">The rows contradict the point.</exception>
+    public PatientTable Prepare(PatientTable rows, Fit fit, double[] point)
+    {
+        var scaled = Scaled is null ? rows.Standardise(fit.Moments!.Centres, fit.Moments.Scales) : rows;
+        if (IsJudged)
+            Likelihood.Judge(scaled, point);
+        return Likelihood.Profile(scaled, point);
+    }
+
+    /// <summary>A hospital's sums at a point.</summary>
+    /// <inheritdoc cref="Prepare" path="/exception"/>
+    public Derivatives Differentiate(PatientTable rows, Fit fit, double[] point) =>
+        Likelihood.Differentiate(Prepare(rows, fit, point), point);
+
+    /// <summary>The fit after one more sum of its search.</summary>
+    /// <param name="sums">Null if a number was too large.</param>
+    public Fit Advance(Fit fit, Derivatives? sums)
+    {
+        var minimiser = new Minimiser(Objective with { Parameters = fit.Search!.Point.Length }, MostInSearch);
+
+        // The search measures its steps in standard errors. Those must not depend on the unit of the weights.
+        var search = minimiser.Advance(fit.Search, sums?.Multiply(1 / fit.Moments!.MeanWeight));
+        var stage = search.Status switch
+        {
+            FitStatus.Running => FitStage.Search,
+            FitStatus.Unfinished => FitStage.Finished,
+            _ => FitStage.Errors,
+        };
+        return fit with { Stage = stage, Search = search, Pending = null };
+    }
+
+    private Ridge CreatePenalty()
+    {
+        if (L2 == 0)
+            return Ridge.None;
+        var strengths = Enumerable.Repeat(L2, Columns).ToArray();
+        if (HasIntercept)
+            strengths[0] = 0;
+        return Likelihood.Penalise(new Ridge(strengths));
+    }
+}

@@ -1,0 +1,24 @@
+using FedActors.Core.Steps;
+using FedActors.Core.VectorCodes;
+using FedActors.Tables.Questions;
+
+namespace FedActors.Statistics.Fits;
+
+/// <summary>The hospital's half of one step of a fit.</summary>
+public sealed record FitQuestion(FitInput Input, IFitStep Step) : ITableQuestion
+{
+    /// <inheritdoc cref="Disclosure.Sums"/>
+    public const string Sums = "weighted sums of the inputs, and of their products with each other and the outcome";
+
+    public int Length => WideNumbers.Measure(Step.Length);
+
+    public Readiness Check(JobPatients patients) => Input.Check(patients);
+
+    public double[] AnswerTooLarge() => WideNumbers.FlagTooLarge(Step.Length);
+
+    public async ValueTask AnswerAsync(JobPatients patients, Memory<double> answer, CancellationToken stop)
+    {
+        var rows = await Input.Read(patients, stop);
+        WideNumbers.Write(Step.Sum(rows), answer.Span);
+    }
+}

@@ -1,0 +1,126 @@
+using FedActors.Core.Results;
+using FedActors.Protocol.Numerics;
+
+namespace FedActors.Statistics.Fits;
+
+/// <summary>What the user can do about the warnings of a fit. The keys depend on the form of the job.</summary>
+/// <param name="Unfinished">For an exact fit that has not converged.</param>
+/// <param name="EntryTimes">For a survival model whose patients have several rows, but no entry times.</param>
+/// <param name="PenaltyKey">The key of the ridge penalty.</param>
+public sealed record FitRemedies(string Separation, string Unfinished, string EntryTimes, string PenaltyKey);
+
+/// <summary>Publishes the coefficients of any fit, says how their errors were computed, and warns of doubtful ones.
+/// </summary>
+/// <param name="names">One for each coefficient.</param>
+public sealed class FitReport(Estimates estimates, string[] names, FitRemedies remedies)
+{
+    private const int MostNamed = 12;
+
+    /// <summary>Whether a later part replaces the intervals, and says how it has computed them.</summary>
+    public bool IsPooled { get; init; }
+
+    private FitMethod Method => estimates.Method;
+    private FitStatus Status => estimates.Search.Status;
+
+    /// <summary>The first names, in quotes.</summary>
+    public static string Quote(string[] names)
+    {
+        var first = $"'{string.Join("', '", names.Take(MostNamed))}'";
+        return names.Length > MostNamed ? $"{first} and {names.Length - MostNamed} more" : first;
+    }
+
+    public JobResult AddTo(JobResult result)
+    {
+        result = result with
+        {
+            Converged = estimates.Converged,
+            Terms = [.. names.Select((name, column) => estimates.Publish(column, name))],
+            Methods = [.. result.Methods, .. DescribePenalty(), .. DescribeErrors()],
+        };
+        return WarnOfTerms(WarnOfConvergence(result));
+    }
+
+    private IEnumerable<string> DescribePenalty()
+    {
+        if (estimates.IsPenalised)
+            yield return $"A ridge penalty (l2 = {NumberText.Of(Method.L2)}) pulls the coefficients towards 0. So "
+                + "there are no p-values, and intervals are approximate. To turn the penalty off, "
+                + $"set {remedies.PenaltyKey} = 0.";
+    }
+
+    private IEnumerable<string> DescribeErrors()
+    {
+        if (estimates.Converged is null)
+            yield return "Nothing has shown that the model is the best fit, so the coefficients have no intervals.";
+        else if (Method.Objective.IsWide)
+            yield return $"A model with more than {Derivatives.MostForHessian} parameters has no standard errors.";
+        if (!estimates.HasErrors)
+            yield break;
+        yield return Method.ChooseErrors(estimates.Fit) switch
+        {
+            StandardErrors.Hc0 => "Standard errors are robust (sandwich, HC0), without a small-sample factor.",
+            StandardErrors.Cluster =>
+                "Standard errors are robust and clustered by patient, without a small-sample factor.",
+            _ => Method.Likelihood.ModelErrors,
+        };
+        foreach (var sentence in Method.Likelihood.QualifyErrors(estimates.Search.Point))
+            yield return sentence;
+        if (IsPooled)
+            yield break;
+        var hasPValues = Status != FitStatus.Given || estimates.IsConverged;
+        var subject = hasPValues && !estimates.IsPenalised ? "intervals and two-sided p-values" : "intervals";
+        var reference = Method.Likelihood.HasDispersion ? "use Student's t" : "are Wald's";
+        yield return $"The 95 % {subject} {reference}.";
+    }
+
+    private JobResult WarnOfConvergence(JobResult result)
+    {
+        if (Status == FitStatus.Separated)
+            return result.Warn(RegressionFaults.Separation,
+                $"Separation: no finite estimate exists for {Name(estimates.IsInfinite)}. The outcome of some "
+                + $"patients is predicted perfectly. {remedies.Separation}");
+        if (Status == FitStatus.Unfinished)
+            return result.Warn(RegressionFaults.NotConverged,
+                $"The fit has not converged in {estimates.Search.Sums} steps, so it has no estimates. "
+                + remedies.Unfinished);
+        if (estimates.Converged is null)
+            return result.Warn(RegressionFaults.ConvergenceUnknown,
+                "Nothing has shown that the training has converged. An unfinished fit can give a large coefficient to "
+                + "an input without any effect, above all with a rare outcome or skewed inputs. Do not publish the "
+                + "coefficients as effects. That needs training.algorithm = newton, without noise.");
+        if (estimates.IsConverged)
+            return result;
+        return result.Warn(RegressionFaults.NotConverged,
+            $"The training has not converged: a coefficient lies about {NumberText.Of(estimates.Distance, 2)} "
+            + "standard errors from the best fit. To publish coefficients, set training.algorithm = newton.");
+    }
+
+    private JobResult WarnOfTerms(JobResult result)
+    {
+        if (estimates.Search.Aliased.Length > 0)
+            result = result.Warn(RegressionFaults.Aliased, ExplainAliased());
+        if (estimates is { IsPenalised: true, IsConverged: true } && estimates.ListRestrained() is [_, ..] restrained)
+            result = result.Warn(RegressionFaults.PenaltyDecides,
+                $"The penalty decides the size of {Name(restrained.Contains)}. Possible causes are separation, few "
+                + "patients, or inputs that resemble each other. Do not publish these coefficients as effects.");
+        if (Method.Objective.IsWide && !estimates.IsPenalised)
+            result = result.Warn(RegressionFaults.TooWideToCheck,
+                $"The model has more than {Derivatives.MostForHessian} parameters and no penalty. Nothing has checked "
+                + "whether several inputs together repeat another one or predict the outcome perfectly. Use fewer "
+                + $"inputs, or set {remedies.PenaltyKey} above 0.");
+        return result;
+    }
+
+    private string ExplainAliased()
+    {
+        var hasStrata = Method.Likelihood.Intercept == InterceptKind.EachHospital;
+        var constant = hasStrata ? "varies within no stratum" : "never varies";
+        var consequence = estimates.IsPenalised || Status == FitStatus.Given
+            ? "Terms that repeat each other share their effect."
+            : "The fit leaves such a term out.";
+        return $"These terms are aliased: {Name(estimates.IsAliased)}. Each follows from earlier ones, or {constant}. "
+            + consequence;
+    }
+
+    private string Name(Func<int, bool> isMeant) => Quote([.. names.Where((_, column) => isMeant(column))]);
+}

@@ -1,0 +1,123 @@
+using System.Numerics.Tensors;
+using FedActors.Tables.Numerics;
+using FedActors.Tables.Patients;
+
+//  The sums of a generalised linear model
+//      With weights w, residuals r and curvatures c: the gradient X'(w r) and the Hessian X' diag(w c) X.
+//  Source:   McCullagh, Nelder, "Generalized Linear Models", 1989, ch. 2.5.
+
+namespace FedActors.Statistics.Fits;
+
+/// <summary>What a generalised linear model needs for its deviances and its checks. Each sum has the rows' weights.
+/// </summary>
+/// <param name="Hospitals">Those with a row.</param>
+/// <param name="NullLoss">The loss of a model without terms.</param>
+/// <param name="Saturated">The log-likelihood of a perfect prediction.</param>
+/// <param name="Pearson">Pearson's chi-square; 0 unless the distribution needs it.</param>
+public sealed record GlmTotals(double Hospitals, double NullLoss, double Saturated, double Pearson)
+{
+    public const int Length = 4;
+
+    public static GlmTotals Read(FinalSums final) =>
+        new(final.Diagnostics[0], final.Diagnostics[1], final.Diagnostics[2], final.Diagnostics[3]);
+
+    public double[] ToNumbers() => [Hospitals, NullLoss, Saturated, Pearson];
+}
+
+/// <summary>The likelihood of a generalised linear model.</summary>
+public record GlmLikelihood(Distribution Distribution, int Columns, InterceptKind Intercept)
+    : RowLikelihood(Columns, Intercept)
+{
+    public override bool HasDispersion => Distribution.HasDispersion;
+
+    /// <summary>The distribution at a point. It differs from <see cref="Distribution"/> if it has a parameter.
+    /// </summary>
+    public virtual Distribution FindDistribution(double[] point) => Distribution;
+
+    public override void Judge(PatientTable rows, double[] point)
+    {
+        // With an inverse link, a larger score means a smaller outcome.
+        var direction = Math.Sign(Distribution.Slope(score: 1));
+        Tripwire.Check(rows, Array.ConvertAll(point[..Columns], parameter => direction * parameter));
+    }
+
+    public override PatientTable Profile(PatientTable rows, double[] point) =>
+        Intercept == InterceptKind.EachHospital ? OwnIntercept.Absorb(this, rows, point) : rows;
+
+    public override double CountProfiled(FinalSums final) =>
+        Intercept == InterceptKind.EachHospital ? GlmTotals.Read(final).Hospitals : 0;
+
+    public override NullShare ShareNullModel(double outcome, double offset) =>
+        Distribution.ShareNullModel(outcome, offset);
+
+    public override bool CanFit(double outcomeMean) => double.IsFinite(Distribution.Link(outcomeMean));
+
+    // The intercept of a model without terms.
+    public override double[] Begin(ColumnMoments moments)
+    {
+        var point = new double[Columns];
+        var score = Distribution.Link(moments.NullMean);
+        if (Intercept != InterceptKind.FirstColumn || !double.IsFinite(score))
+            return point;
+        point[0] = Distribution.RemovesOffsets ? score : score - moments.MeanOffset;
+        return point;
+    }
+
+    public override int MeasureDiagnostics() => GlmTotals.Length;
+
+    public override double[] SumDiagnostics(PatientTable rows, PatientTable prepared, Fit fit)
+    {
+        var point = fit.Search!.Point;
+        var distribution = FindDistribution(point);
+        var nullScore = Intercept == InterceptKind.None ? 0 : distribution.Link(fit.Moments!.NullMean);
+        var nullLoss = 0.0;
+        var saturated = 0.0;
+        for (var row = 0; row < rows.Rows; row++)
+        {
+            var outcome = rows.Labels[row];
+            var offset = rows.Offsets?[row] ?? 0;
+            nullLoss += rows.GetWeight(row) * distribution.Evaluate(outcome, nullScore + offset).Loss;
+            saturated += rows.GetWeight(row) * distribution.Saturate(outcome);
+        }
+        var pearson = distribution.NeedsPearson ? SumPearson(prepared, point) : 0;
+        return new GlmTotals(Hospitals: 1, nullLoss, saturated, pearson).ToNumbers();
+    }
+
+    public override double EstimateDispersion(FinalSums final, double residualDf) =>
+        HasDispersion ? GlmTotals.Read(final).Pearson / Math.Max(1, residualDf) : 1;
+
+    public override double ComputeMaximum(FinalSums final, double observations) =>
+        GlmTotals.Read(final).Saturated - final.Derivatives.Loss;
+
+    protected override double AddRow(PatientTable rows, int row, double[] point, double[] gradient, double[] hessian)
+    {
+        var (loss, residual, curvature) = Evaluate(rows, row, point);
+        TensorPrimitives.FusedMultiplyAdd(rows.Row(row), residual, gradient, gradient);
+        OuterProducts.Add(rows.Row(row), curvature, hessian);
+        return loss;
+    }
+
+    // One row's loss and its derivatives, times the row's weight.
+    private RowLoss Evaluate(PatientTable rows, int row, double[] point)
+    {
+        var weight = rows.GetWeight(row);
+        if (weight == 0)
+            return default;
+        var score = rows.Score(row, point.AsSpan(0, Columns));
+        var (loss, residual, curvature) = FindDistribution(point).Evaluate(rows.Labels[row], score);
+        return new RowLoss(weight * loss, weight * residual, weight * curvature);
+    }
+
+    // With any link, residual² / curvature is (outcome - mean)² / variance.
+    private double SumPearson(PatientTable rows, double[] point)
+    {
+        var sum = 0.0;
+        for (var row = 0; row < rows.Rows; row++)
+        {
+            var (_, residual, curvature) = Evaluate(rows, row, point);
+            if (curvature > 0)
+                sum += residual * residual / curvature;
+        }
+        return sum;
+    }
+}

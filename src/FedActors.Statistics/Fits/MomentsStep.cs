@@ -1,0 +1,133 @@
+using FedActors.Core.VectorCodes;
+using FedActors.Protocol.Faults;
+using FedActors.Tables.Faults;
+using FedActors.Tables.Patients;
+
+namespace FedActors.Statistics.Fits;
+
+/// <summary>The finding that scales the columns of a fit. Only the fit sees the scaled columns.</summary>
+/// <param name="NullMean">The expected outcome in a model of an intercept, at an offset of 0. Some likelihoods
+/// ignore the offsets here.</param>
+public sealed record ColumnMoments(double[] Centres, double[] Scales, double MeanWeight, double NullMean)
+{
+    public bool HasOffsets { get; init; }
+
+    public double MeanOffset { get; init; }
+
+    public double OutcomeMean { get; init; }
+
+    public double OutcomeDeviation { get; init; }
+}
+
+/// <summary>The first sum of a fit. Without centred columns, rounding would make year² look like a multiple of year.
+/// </summary>
+public sealed class MomentsStep(FitMethod method) : IFitStep
+{
+    private const int RowsAt = 0, WeightAt = 1, OffsetsAt = 2, ObservedAt = 3, ExposureAt = 4, OffsetSumAt = 5;
+
+    // Each column, and then the outcome, has a sum and a sum of squares.
+    private const int ColumnsAt = 6;
+
+    // A smaller share of the mean square is a rounding error.
+    private const double LeastVariance = 1e-15;
+
+    public int Length => OthersAt + (KeepsIndicators ? method.Columns : 0);
+
+    // For each column: the rows with another value than 0 and 1.
+    private int OthersAt => ColumnsAt + 2 * (method.Columns + 1);
+
+    // A penalty depends on the scales. It takes standardised numbers, and columns of 0 and 1 as they are.
+    private bool KeepsIndicators => method is { L2: > 0, Scaled: null };
+
+    public double[] Sum(PatientTable rows)
+    {
+        var sums = new double[Length];
+        for (var row = 0; row < rows.Rows; row++)
+        {
+            var weight = rows.GetWeight(row);
+            var offset = rows.Offsets?[row] ?? 0;
+            var outcome = rows.Labels[row];
+            sums[RowsAt]++;
+            sums[WeightAt] += weight;
+            sums[OffsetsAt] += offset == 0 ? 0 : 1;
+            sums[OffsetSumAt] += offset;
+            var share = method.Likelihood.ShareNullModel(outcome, offset);
+            sums[ObservedAt] += weight * share.Observed;
+            sums[ExposureAt] += weight * share.Exposure;
+            for (var k = 0; k <= method.Columns; k++)
+            {
+                var value = k < method.Columns ? rows.Row(row)[k] : outcome;
+                sums[ColumnsAt + 2 * k] += value;
+                sums[ColumnsAt + 2 * k + 1] += value * value;
+            }
+            if (KeepsIndicators)
+                CountOthers(rows.Row(row), sums.AsSpan(OthersAt));
+        }
+        return sums;
+    }
+
+    public Fit Update(double[]? totals)
+    {
+        if (totals is null)
+            throw Minimiser.RefuseScale("large");
+        if (!(totals[ExposureAt] > WideNumbers.SmallestExact))
+            throw Minimiser.RefuseScale("small");
+        var rows = totals[RowsAt];
+        var means = new double[method.Columns + 1];
+        var squares = new double[means.Length];
+        for (var k = 0; k < means.Length; k++)
+        {
+            means[k] = totals[ColumnsAt + 2 * k] / rows;
+            squares[k] = totals[ColumnsAt + 2 * k + 1] / rows;
+        }
+        if (!method.Likelihood.CanFit(means[^1]))
+            throw new FaultException(new Fault(AnalysisFaults.OneClassOnly,
+                "No patient has the outcome, or all patients have it.", "job", "Check the outcome and job.where."));
+        var (centres, scales) = method.Scaled ?? ChooseScales(means, squares, totals[OthersAt..]);
+        var moments = new ColumnMoments(
+            centres, scales, totals[WeightAt] / rows, totals[ObservedAt] / totals[ExposureAt])
+        {
+            HasOffsets = totals[OffsetsAt] > 0,
+            MeanOffset = totals[OffsetSumAt] / rows,
+            OutcomeMean = means[^1],
+            OutcomeDeviation = ChooseScale(means[^1], squares[^1]),
+        };
+        return new Fit(FitStage.Search) { Moments = moments, Search = Search.Begin(method.Likelihood.Begin(moments)) };
+    }
+
+    private static void CountOthers(ReadOnlySpan<double> values, Span<double> counts)
+    {
+        for (var k = 0; k < values.Length; k++)
+        {
+            if (values[k] is not (0 or 1))
+                counts[k]++;
+        }
+    }
+
+    private ColumnScales ChooseScales(double[] means, double[] squares, double[] others)
+    {
+        var centres = new double[method.Columns];
+        var scales = new double[method.Columns];
+        for (var k = 0; k < method.Columns; k++)
+        {
+            var isIndicator = KeepsIndicators && others[k] == 0;
+            centres[k] = IsCentred(k) ? means[k] : 0;
+            scales[k] = isIndicator ? 1 : ChooseScale(centres[k], squares[k]);
+        }
+        return new ColumnScales(centres, scales);
+    }
+
+    // With any kind of intercept, adding a constant to a column changes no slope.
+    private bool IsCentred(int column) => method.Likelihood.Intercept switch
+    {
+        InterceptKind.None => false,
+        InterceptKind.FirstColumn => column > 0,
+        _ => true,
+    };
+
+    private static double ChooseScale(double centre, double meanSquare)
+    {
+        var variance = Math.Max(meanSquare - centre * centre, LeastVariance * meanSquare);
+        return variance > 0 ? Math.Sqrt(variance) : 1;
+    }
+}

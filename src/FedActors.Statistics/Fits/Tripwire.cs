@@ -1,0 +1,61 @@
+//  The tripwire of exact fits
+//      A hospital that falsifies its vector chooses the next point of a fit. At a steep point, one patient carries
+//      nearly all the weight, and the Hessian spells out her row. A separated fit is just as steep, but it ranks the
+//      patients rightly. So each hospital compares pairs of its own patients, and refuses a point that ranks them
+//      wrongly by a wide gap. This is no proof. See Tripwire.md.
+//  Gap:      the log of how much likelier a point finds the swapped outcomes of a pair than the true ones.
+
+using FedActors.Core.Steps;
+using FedActors.Tables.Patients;
+
+namespace FedActors.Statistics.Fits;
+
+/// <summary>Judges a point that sums have chosen by a hospital's own patients, because no sum can forge those.
+/// </summary>
+internal static class Tripwire
+{
+    // Of the mean gap. A model that suits the patients stays below about 0.5, however strong it is.
+    private const double LargestMeanGap = 2;
+
+    // The widest gaps count only up to a limit. So a mistyped value does no harm, and one pair never trips the wire.
+    private const int Outliers = 2;
+    private const double LargestOutlier = 20;
+
+    // The mean gap of few pairs varies much. So it includes this many more pairs without a gap.
+    private const int SparePairs = 10;
+
+    /// <summary>For a model with one linear predictor, in which a larger one means a larger outcome or an earlier
+    /// event.</summary>
+    /// <param name="parameters">As <see cref="PatientTable.Score"/> takes them.</param>
+    /// <exception cref="SteeredFitException">The patients contradict the parameters.</exception>
+    public static void Check(PatientTable rows, double[] parameters) => Check(rows, pair =>
+    {
+        var gap = rows.Score(pair.Lower, parameters) - rows.Score(pair.Higher, parameters);
+        if (rows.Offsets is not { } offsets)
+            return gap;
+        // No sum has chosen the offsets. So they can excuse a gap, but never cause one.
+        var withoutOffsets = gap - (offsets[pair.Lower] - offsets[pair.Higher]);
+        return Math.Min(gap, withoutOffsets);
+    });
+
+    /// <summary>For a model with one linear predictor for each class.</summary>
+    /// <param name="score">Gives the linear predictor of a row for the class with a label.</param>
+    /// <inheritdoc cref="Check(PatientTable, double[])" path="/exception"/>
+    public static void CheckClasses(PatientTable rows, Func<int, int, double> score)
+    {
+        Check(rows, pair => Prefer(pair.Higher, pair.Lower) + Prefer(pair.Lower, pair.Higher));
+
+        double Prefer(int row, int other) => score(row, (int)rows.Labels[other]) - score(row, (int)rows.Labels[row]);
+    }
+
+    private static void Check(PatientTable rows, Func<OutcomePair, double> measureGap)
+    {
+        // A predictor beyond the range of a double is as steep as any.
+        var gaps = rows.Pairs.Select(measureGap).Select(gap => double.IsNaN(gap) ? double.PositiveInfinity : gap);
+        var widestFirst = gaps.Where(gap => gap > 0).OrderDescending().ToList();
+        var ofOutliers = widestFirst.Take(Outliers).Sum(gap => Math.Min(gap, LargestOutlier));
+        var total = ofOutliers + widestFirst.Skip(Outliers).Sum();
+        if (total > LargestMeanGap * (rows.Pairs.Count + SparePairs))
+            throw new SteeredFitException();
+    }
+}

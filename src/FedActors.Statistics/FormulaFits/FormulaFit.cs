@@ -1,0 +1,55 @@
+using FedActors.Core.Settings;
+using FedActors.Core.Steps;
+using FedActors.Statistics.Fits;
+using FedActors.Tables.Formulas;
+using FedActors.Tables.Groups;
+using FedActors.Tables.Patients;
+
+namespace FedActors.Statistics.FormulaFits;
+
+/// <summary>The main fit of a regression, and its rows. Further methods build on it.</summary>
+public sealed class FormulaFit
+{
+    private readonly Func<State, Records, double[]?> _weigh;
+
+    /// <param name="weigh">Gives the weight of each record; null if each counts once.</param>
+    public FormulaFit(JobContext job, FormulaModel model, CountCohort cohort, Func<State, Records, double[]?> weigh)
+    {
+        Job = job;
+        Model = model;
+        Cohort = cohort;
+        _weigh = weigh;
+        Fitting = new FitModel(job, "fit", MostSums, CreateInput) { Widest = model.WidestMethod };
+    }
+
+    public JobContext Job { get; }
+
+    public FormulaModel Model { get; }
+
+    public CountCohort Cohort { get; }
+
+    public FitModel Fitting { get; }
+
+    public int MostSums => Model.WidestMethod.MostSums;
+
+    public Design CreateDesign(State state) => Model.CreateDesign(Cohort.Read(state));
+
+    public FitInput CreateInput(State state) => CreateInput(state, Model);
+
+    /// <summary>Another model for the same rows.</summary>
+    public FitInput CreateInput(State state, FormulaModel model)
+    {
+        var design = model.CreateDesign(Cohort.Read(state));
+        return new FitInput(model.CreateMethod(design), (patients, _) =>
+        {
+            var records = Cohort.Selection.Apply(patients);
+            return new ValueTask<PatientTable>(model.Tabulate(design, records, Weigh(state, records)));
+        });
+    }
+
+    /// <summary>Null if each record counts once.</summary>
+    public double[]? Weigh(State state, Records records) => _weigh(state, records);
+
+    /// <summary>After <see cref="Fitting"/>.</summary>
+    public Estimates Estimate(State state) => new(CreateInput(state).Method, Fitting.Read(state));
+}

@@ -1,0 +1,166 @@
+using System.Collections.Immutable;
+using System.Runtime.CompilerServices;
+using FedActors.Core.Results;
+using FedActors.Protocol.Faults;
+using FedActors.Statistics.Fits;
+using FedActors.Tables.Formulas;
+using FedActors.Tables.Groups;
+using FedActors.Tables.Patients;
+
+namespace FedActors.Statistics.FormulaFits;
+
+/// <summary>A formula with its family: it turns a hospital's records into the rows of a fit.</summary>
+public sealed class FormulaModel
+{
+    private readonly ConditionalWeakTable<Records, Tabulated> _tables = [];
+
+    /// <exception cref="FaultException">FA-1070: the formula does not suit the family.</exception>
+    public FormulaModel(Formula formula, ModelForm form)
+    {
+        Formula = formula;
+        Form = form;
+        if (!form.Allows(ModelOptions.RandomIntercept))
+            formula.RequireFixed();
+        if (formula.Strata is [var stratum, ..] && !form.Allows(ModelOptions.Strata))
+            throw formula.Refuse($"Only a Cox model can be stratified by '{stratum.Name}'.", "Write it as a term.");
+        if (formula.HasHospitalStrata && !form.Allows(ModelOptions.HospitalStrata))
+            throw formula.Refuse("This family has no strata(hospital).", "Write hospital as a term.");
+        if (!formula.Offsets.IsEmpty && !form.Allows(ModelOptions.Offsets))
+            throw formula.Refuse("This family has no offset.", "Remove it.");
+    }
+
+    public Formula Formula { get; }
+    public ModelForm Form { get; }
+    public StandardErrors Errors { get; init; }
+    public WeightKind Weights { get; init; }
+
+    /// <inheritdoc cref="FitMethod.L2"/>
+    public double L2 { get; init; }
+
+    public Labels Labels => new(Formula.Binder.Dictionary);
+
+    /// <inheritdoc cref="ModelForm.Outcome"/>
+    public Expression Outcome => Form.Outcome;
+
+    /// <inheritdoc cref="ModelForm.Survival"/>
+    public SurvivalOutcome? Survival => Form.Survival;
+
+    /// <summary>The most columns, whatever levels the patients have.</summary>
+    public Design WidestDesign => Form.CreateDesign(Formula, ListAllLevels);
+
+    /// <summary>The method of the <see cref="WidestDesign"/>.</summary>
+    public FitMethod WidestMethod => CreateMethod(WidestDesign);
+
+    public static ImmutableArray<int> ListAllLevels(Variable variable) =>
+        [.. variable.Value.Levels.Select((_, level) => level)];
+
+    /// <summary>The same model with other terms. They have no further variable but those in the job's selection.
+    /// </summary>
+    public FormulaModel WithTerms(IEnumerable<Term> terms) =>
+        new(Formula with { Terms = [.. terms] }, Form) { Errors = Errors, Weights = Weights, L2 = L2 };
+
+    /// <summary>In the order of the result.</summary>
+    public List<Coefficient> ListCoefficients(Design design)
+    {
+        var columns = design.Columns.Select(one => new Coefficient(one.Name, Labels.Name(one, design), one.Term))
+            .ToList();
+        return [.. Form.ListCoefficients(design, columns, Labels)];
+    }
+
+    /// <summary>The result with the formula, and with the words for its outcome, terms and coefficients.</summary>
+    public JobResult AddNames(JobResult result, Design design)
+    {
+        var coefficients = ListCoefficients(design);
+        result = result with { Formula = Formula.Text, Ratio = Form.Ratio };
+        result = result.AddLabel(ResultRoles.Outcome, Form.NameOutcome(design, Labels))
+            .AddLabel(ResultRoles.Family, Form.PredictsRisks ? ResultRoles.Risk : "");
+        result = AddLead(result, coefficients);
+        result = coefficients.Aggregate(result, (soFar, one) => soFar.AddLabel(one.Name, one.Label));
+        result = Formula.Terms.Aggregate(result, (soFar, term) => soFar.AddLabel(term.Name, Labels.Name(term)));
+        string[] baselines = [.. coefficients.Where(one => !Formula.Terms.Contains(one.Term!)).Select(one => one.Name)];
+        return baselines is [] or [DesignColumn.Intercept] ? result : result.With(ResultRoles.Baselines, baselines);
+    }
+
+    /// <summary>Sentences that say what the coefficients mean.</summary>
+    /// <param name="levelsOf">The levels of a category that have a place in the design.</param>
+    public IEnumerable<string> DescribeTerms(Func<Variable, ImmutableArray<int>> levelsOf)
+    {
+        foreach (var sentence in Form.DescribeOutcome())
+            yield return sentence;
+        var references = Formula.Variables.Where(one => one.Value.Kind == ValueKind.Category)
+            .Select(one => $"{Labels.Name(one.Value)} = {Labels.NameLevel(one.Value, levelsOf(one)[0])}").ToList();
+        if (references.Count > 0)
+            yield return $"The reference categories are {string.Join(", ", references)}.";
+        if (Formula.Variables.Any(variable => variable.Spline is not null))
+            yield return "ns() is a natural cubic spline with the given knots.";
+    }
+
+    /// <summary>Adds the values that the model needs, its rules and its groups.</summary>
+    public void AddTo(Selection selection)
+    {
+        Form.AddTo(selection);
+        selection.Need(Formula);
+    }
+
+    /// <summary>The columns without empty levels.</summary>
+    public Design CreateDesign(CohortCounts counts) => Form.CreateDesign(Formula, counts.ListLevels);
+
+    public FitMethod CreateMethod(Design design) =>
+        new(Form.CreateLikelihood(design)) { Errors = Errors, Weights = Weights, L2 = L2 };
+
+    /// <summary>The rows of a fit. All sums of a job share them, because they take longer than a sum.</summary>
+    /// <param name="records">They have every value.</param>
+    /// <param name="weights">One for each record; null if each counts once.</param>
+    public PatientTable Tabulate(Design design, Records records, double[]? weights)
+    {
+        ImmutableArray<string> names = [.. design.Columns.Select(column => column.Name)];
+        var isKnown = _tables.TryGetValue(records, out var known) && known.Table.FeatureNames.SequenceEqual(names)
+            && known.Weights.AsSpan().SequenceEqual(weights);
+        if (isKnown)
+            return known!.Table;
+        var table = TabulateOnce(design, records, weights);
+        _tables.AddOrUpdate(records, new Tabulated(table, weights));
+        return table;
+    }
+
+    /// <summary>As <see cref="Tabulate"/>, but nothing keeps the rows.</summary>
+    public PatientTable TabulateOnce(Design design, Records records, double[]? weights) =>
+        Form.Expand(Evaluate(design, records, weights), records, design, Errors);
+
+    /// <summary>One row for each record.</summary>
+    /// <inheritdoc cref="Tabulate" path="/param"/>
+    public PatientTable Evaluate(Design design, Records records, double[]? weights, Assignment? assigned = null)
+    {
+        ImmutableArray<string> names = [.. design.Columns.Select(column => column.Name)];
+        var labels = Outcome.Evaluate(records);
+        var outcomes = Survival is null
+            ? Outcomes.Real(labels)
+            : Outcomes.Survival(Survival.Time.Evaluate(records), labels, Strata.Number(Formula.Strata, records),
+                Survival.Start?.Evaluate(records));
+        double[]? offsets = null;
+        foreach (var values in Formula.Offsets.Select(offset => offset.Evaluate(records)))
+            offsets = offsets is null ? values : [.. offsets.Zip(values, (sum, value) => sum + value)];
+        var patients = records.HasSeveralRows ? records.Patients : null;
+        return new PatientTable(names, design.Evaluate(records, assigned), outcomes, patients)
+        {
+            Weights = weights,
+            Offsets = offsets,
+        };
+    }
+
+    // The first coefficient that means something alone. One part of a curve does not.
+    private JobResult AddLead(JobResult result, List<Coefficient> coefficients)
+    {
+        var columns = Formula.Variables.SelectMany(variable => variable.Value.Columns).ToList();
+        var lead = coefficients.Find(
+            one => Formula.Terms.Contains(one.Term!) && one.Term!.Variables is [{ Spline: null } only]
+            && only.Value.Columns.All(own => columns.Count(other => other == own) == 1));
+        if (lead is null)
+            return result;
+        var interacts =
+            Formula.Terms.Any(term => term != lead.Term && term.Variables.Contains(lead.Term!.Variables[0]));
+        return result.AddLabel(interacts ? ResultRoles.InteractingLead : ResultRoles.Lead, lead.Name);
+    }
+
+    private sealed record Tabulated(PatientTable Table, double[]? Weights);
+}

@@ -1,0 +1,201 @@
+//  Multiple imputation by chained equations
+//      Column after column, the hospitals sum a regression on all other columns, over the patients who have a value.
+//      All nodes draw its parameters from their posterior. Each hospital then draws its own patients' values. All
+//      imputations run side by side in the same sums.
+//  Source:   van Buuren, "Flexible Imputation of Missing Data", 2018, algorithms 3.1 (norm), 3.4 (logreg) and 4.3.
+
+using System.Collections.Immutable;
+using System.Runtime.CompilerServices;
+using FedActors.Core.Numerics;
+using FedActors.Core.Results;
+using FedActors.Core.Steps;
+using FedActors.Core.VectorCodes;
+using FedActors.Statistics.Fits;
+using FedActors.Statistics.FormulaFits;
+using FedActors.Statistics.Numerics;
+using FedActors.Tables.Faults;
+using FedActors.Tables.Numerics;
+using FedActors.Tables.Patients;
+using FedActors.Tables.Questions;
+
+namespace FedActors.Statistics.Imputation;
+
+/// <summary>The sums that impute. See Imputation.md.</summary>
+internal sealed class ChainedEquations(ImputationPlan plan, FormulaFit main, MissingPatterns missing) : IAnalysis
+{
+    private const int MostSumsOfClasses = 15;
+
+    // A normal prior with a deviation of about 3. It keeps a model finite if it predicts a class perfectly.
+    private const double Prior = 0.1;
+
+    // The squared length of Newton's last step, in standard errors. That step then leaves no relevant error.
+    private const double NearEnough = 0.01;
+
+    private const double AliasTolerance = 1e-11;
+
+    private readonly ConditionalWeakTable<Records, CompletedRecords> _completed = [];
+
+    public Disclosure Limits { get; } = new(1 + plan.Settings.Maxit * plan.ListPredictors(FormulaModel.ListAllLevels)
+        .Take(plan.Imputed.Length).Sum(one => one.Classes.IsEmpty ? 1 : MostSumsOfClasses))
+    {
+        Sums = [FitQuestion.Sums],
+        Work = [$"imputes missing values {plan.Settings.M} times, and these values stay at the hospital"],
+    };
+
+    public VectorLengths Longest
+    {
+        get
+        {
+            var widest = new ImputationModels(plan.ListPredictors(FormulaModel.ListAllLevels), moments: []);
+            var moments = ImputationModels.MomentsOfPredictor * widest.Predictors.Count;
+            var models = plan.Imputed.Select((_, column) => (long)Imputations * Measure(widest, column));
+            return VectorLengths.OfReals(models.Append(moments).Max());
+        }
+    }
+
+    private int Imputations => plan.Settings.M;
+
+    /// <summary>The column of each draw, in order.</summary>
+    public int[] Schedule(State state)
+    {
+        int[] cycle = [.. missing.CountMissing(state).Index().Where(one => one.Item > 0).Select(one => one.Index)];
+        return [.. Enumerable.Repeat(cycle, cycle.Length > 1 ? plan.Settings.Maxit : 1).SelectMany(columns => columns)];
+    }
+
+    /// <summary>The columns whose last model had predictors that repeat each other.</summary>
+    public static IEnumerable<int> ListAliased(State state) => state.Find<Chains>()!.Aliased;
+
+    /// <summary>Runs at a hospital, after this part.</summary>
+    public Records Complete(State state, JobPatients patients, int imputation) =>
+        Open(state, patients).Complete(state.Find<Chains>()!.Draws, imputation);
+
+    public Step? NextStep(State state)
+    {
+        if (state.Find<Chains>() is not { } chains)
+            return AskForMoments(state);
+        if (Schedule(state).Skip(chains.Draws.Length).ToList() is not [var column, ..])
+            return null;
+        var question = TableQuestion.AskForReals(Imputations * Measure(ReadModels(state), column), (patients, stop) =>
+            new([.. Enumerable.Range(0, Imputations).SelectMany(k => Sum(state, patients, column, k, stop))]));
+        return new SumStep("impute", main.Job, question);
+    }
+
+    public State Update(State state, OpenSum sum)
+    {
+        var totals = WideNumbers.Read(sum.Totals.AsSpan());
+        if (state.Find<Chains>() is not { } chains)
+            return state.With(new Chains(Require(totals), Draws: [], Searches: [], Aliased: []));
+        var column = Schedule(state)[chains.Draws.Length];
+        var models = ReadModels(state);
+        var parts = totals?.Chunk(Measure(models, column)).ToArray();
+        if (models.FindLikelihood(column) is not { Parameters: var size })
+            return state.With(DrawNumbers(chains, column, Require(parts), models.CountInputs(column)));
+        // A number that is too large halves the step of each imputation.
+        var sums = parts?.Select(part => Derivatives.Read(part, size)).ToArray() ?? new Derivatives?[Imputations];
+        return state.With(AdvanceClasses(chains, column, sums, size));
+    }
+
+    public JobResult Finish(State state, JobResult result) => result;
+
+    private static T Require<T>(T? totals) where T : class => totals ?? throw Minimiser.RefuseScale("large");
+
+    private static int Measure(ImputationModels models, int column) => models.FindLikelihood(column) is { } likelihood
+        ? Derivatives.Measure(likelihood.Parameters)
+        : PackedUpper.Length(models.CountInputs(column) + 1);
+
+    // Each cycle begins where the last one has ended.
+    private static Search FindSearch(Chains chains, int column, int imputation, int parameters)
+    {
+        if (chains.Searches.Length > 0)
+            return chains.Searches[imputation];
+        var last = chains.Draws.LastOrDefault(draw => draw.Column == column);
+        return Search.Begin(last?.Parameters[imputation] ?? new double[parameters]);
+    }
+
+    private static Chains DrawNumbers(Chains chains, int column, double[][] products, int inputs)
+    {
+        var random = new PublicDraws(chains.Draws.Length);
+        var parameters = new List<double[]>();
+        var isAliased = false;
+        foreach (var own in products)
+        {
+            var factors = new Cholesky(Read, Enumerable.Range(0, inputs), AliasTolerance);
+            double[] right = [.. Enumerable.Range(0, inputs).Select(k => Read(k, inputs))];
+            var best = factors.Solve(right);
+            var squares = Math.Max(0, Read(inputs, inputs) - EightLanes.Dot(best, right));
+            var deviation = Math.Sqrt(squares / random.DrawChiSquare(Math.Max(2, Read(0, 0) - factors.Kept.Count)));
+            var errors = factors.Scatter(random.DrawNormals(inputs));
+            parameters.Add([.. best.Zip(errors, (estimate, error) => estimate + deviation * error), deviation]);
+            isAliased |= factors.Kept.Count < inputs;
+
+            double Read(int i, int j) => own[PackedUpper.Locate(inputs + 1, i, j)];
+        }
+        return chains.Add(new Draw(column, [.. parameters]), isAliased);
+    }
+
+    private Chains AdvanceClasses(Chains chains, int column, Derivatives?[] sums, int size)
+    {
+        var objective = new Objective(size, LossShape.Convex, new Ridge([.. Enumerable.Repeat(Prior, size)]));
+        var minimiser = new Minimiser(objective, MostSumsOfClasses);
+        Search[] searches = [.. sums.Select((own, k) => minimiser.Advance(FindSearch(chains, column, k, size), own))];
+        if (Array.TrueForAll(searches, search => search is { Halvings: 0, Decrement: < NearEnough }))
+        {
+            var random = new PublicDraws(chains.Draws.Length);
+            var parameters = searches.Zip(sums, double[] (search, own) =>
+            {
+                var errors = objective.Factorise(own!, Enumerable.Range(0, size)).Scatter(random.DrawNormals(size));
+                return [.. search.Propose().Zip(errors, (estimate, error) => estimate + error)];
+            });
+            return chains.Add(new Draw(column, [.. parameters]), Array.Exists(searches, one => one.Aliased.Length > 0));
+        }
+        if (searches[0].Sums < MostSumsOfClasses)
+            return chains with { Searches = searches };
+        throw SettingFault.Refuse(AnalysisFaults.ValueNotAllowed, "mice",
+            $"The model that imputes '{plan.Imputed[column].Name}' has not converged.",
+            "Look for extreme values in the other columns. Or add this column to the list mice.complete.");
+    }
+
+    private SumStep AskForMoments(State state)
+    {
+        var predictors = plan.ListPredictors(main.Cohort.Read(state).ListLevels);
+        return new SumStep("impute", main.Job, TableQuestion.AskForReals(
+            ImputationModels.MomentsOfPredictor * predictors.Count,
+            patients => ImputationModels.SumMoments(predictors, main.Cohort.Selection.Apply(patients))));
+    }
+
+    private ImputationModels ReadModels(State state) =>
+        new(plan.ListPredictors(main.Cohort.Read(state).ListLevels), state.Find<Chains>()!.Moments);
+
+    private CompletedRecords Open(State state, JobPatients patients) => _completed.GetValue(
+        main.Cohort.Selection.Apply(patients),
+        records => new CompletedRecords(records, plan, ReadModels(state), main.CreateDesign(state), main.Job.Name));
+
+    private double[] Sum(State state, JobPatients patients, int column, int imputation, CancellationToken stop)
+    {
+        stop.ThrowIfCancellationRequested();
+        var chains = state.Find<Chains>()!;
+        var models = ReadModels(state);
+        var known = Open(state, patients).ListKnown(chains.Draws, imputation, column);
+        if (models.FindLikelihood(column) is not { } likelihood)
+        {
+            var rows = Enumerable.Range(0, known.Rows)
+                .Select(double[] (row) => [.. known.Row(row), models.Standardise(column, known.Labels[row])]);
+            return OuterProducts.Sum(rows, known.Features + 1);
+        }
+        var point = FindSearch(chains, column, imputation, likelihood.Parameters).Propose();
+        likelihood.Judge(known, point);
+        return likelihood.Differentiate(known, point).ToNumbers();
+    }
+
+    /// <param name="Searches">Of the column in turn, if it has classes and has had a sum.</param>
+    [StatePart("chained-equations")]
+    private sealed record Chains(double[] Moments, ImmutableArray<Draw> Draws, Search[] Searches, int[] Aliased)
+    {
+        public Chains Add(Draw draw, bool isAliased) => this with
+        {
+            Draws = Draws.Add(draw),
+            Searches = [],
+            Aliased = isAliased ? [.. Aliased.Union([draw.Column])] : [.. Aliased.Except([draw.Column])],
+        };
+    }
+}

@@ -1,0 +1,115 @@
+using FedActors.Core.Numerics;
+using FedActors.Protocol.Numerics;
+using FedActors.Statistics.Families;
+using FedActors.Statistics.Fits;
+using FedActors.Tables.Patients;
+
+namespace FedActors.Statistics.Imputation;
+
+/// <summary>The public parameters from which hospitals impute one column once more.</summary>
+/// <param name="Column">Its place among the predictors.</param>
+/// <param name="Parameters">For each imputation. Those of a number end with the deviation of its errors.</param>
+internal sealed record Draw(int Column, double[][] Parameters);
+
+/// <summary>The regressions of each column on an intercept and all other predictors. A number has a linear model, and
+/// a category has a multinomial one. Numbers are standardised.</summary>
+/// <param name="moments">For each predictor: the patients with a value, its sum, and the sum of its squares.</param>
+internal sealed class ImputationModels(List<Predictor> predictors, double[] moments)
+{
+    public const int MomentsOfPredictor = 3;
+
+    // A perfect fit has only rounding errors.
+    private const double LeastDeviation = 1e-6;
+
+    public List<Predictor> Predictors => predictors;
+
+    /// <summary>The coefficients of a column's model.</summary>
+    public static int CountParameters(List<Predictor> predictors, int column) =>
+        predictors[column].Width * CountInputs(predictors, column);
+
+    /// <summary>One hospital's part of the moments.</summary>
+    public static double[] SumMoments(List<Predictor> predictors, Records records) =>
+    [
+        .. from predictor in predictors
+           let known = Array.FindAll(predictor.Read(records), double.IsFinite)
+           from moment in (double[])[known.Length, known.Sum(), EightLanes.Dot(known, known)]
+           select moment,
+    ];
+
+    public int CountInputs(int column) => CountInputs(predictors, column);
+
+    /// <summary>Null for a number.</summary>
+    public MultinomialLikelihood? FindLikelihood(int column) => predictors[column].Classes is [_, ..] classes
+        ? new MultinomialLikelihood(CountInputs(column), InterceptKind.FirstColumn, classes)
+        : null;
+
+    /// <summary>The inputs of a column's model for one record. A missing value counts as the mean, or as the first
+    /// class.
+    /// </summary>
+    /// <param name="values">For each predictor, one value for each record.</param>
+    public double[] Encode(double[][] values, int record, int column)
+    {
+        var inputs = new double[CountInputs(column)];
+        inputs[0] = 1;
+        var at = 1;
+        for (var k = 0; k < predictors.Count; k++)
+        {
+            if (k == column)
+                continue;
+            var value = values[k][record];
+            var classes = predictors[k].Classes;
+            if (classes.IsEmpty && !double.IsNaN(value))
+                inputs[at] = Standardise(k, value);
+            else if (!double.IsNaN(value) && classes.IndexOf((int)value) is > 0 and var place)
+                inputs[at + place - 1] = 1;
+            at += predictors[k].Width;
+        }
+        return inputs;
+    }
+
+    public double Standardise(int predictor, double value) => (value - ReadMean(predictor)) / ReadScale(predictor);
+
+    /// <summary>Gives parameters of a column's model to the <see cref="Tripwire"/>.</summary>
+    /// <param name="known">The patients who have the column.</param>
+    public void Judge(int column, PatientTable known, double[] parameters)
+    {
+        if (FindLikelihood(column) is { } likelihood)
+        {
+            likelihood.Judge(known, parameters);
+            return;
+        }
+        // A draw with small errors is steep: a cut of the imputed number would divide the patients sharply.
+        var deviation = Math.Max(Math.Abs(parameters[^1]), LeastDeviation);
+        Tripwire.Check(known, Array.ConvertAll(parameters[..^1], parameter => parameter / deviation));
+    }
+
+    /// <summary>One patient's value: the model's prediction, and a random error.</summary>
+    public double Impute(int column, double[] inputs, double[] parameters, SplitMix64 secret)
+    {
+        if (FindLikelihood(column) is not { } likelihood)
+        {
+            var predicted = EightLanes.Dot(inputs, parameters.AsSpan(0, inputs.Length));
+            return ReadMean(column) + ReadScale(column) * (predicted + parameters[^1] * secret.NextNormal());
+        }
+        var rest = secret.NextUniform();
+        var chances = likelihood.Predict(inputs, parameters);
+        var chosen = 0;
+        while (chosen < chances.Length - 1 && (rest -= chances[chosen]) >= 0)
+            chosen++;
+        return predictors[column].Classes[chosen];
+    }
+
+    private static int CountInputs(List<Predictor> predictors, int column) =>
+        1 + predictors.Sum(predictor => predictor.Width) - predictors[column].Width;
+
+    private double ReadMean(int predictor) => Average(predictor, power: 1);
+
+    private double ReadScale(int predictor)
+    {
+        var variance = Average(predictor, power: 2) - ReadMean(predictor) * ReadMean(predictor);
+        return variance > 0 ? Math.Sqrt(variance) : 1;
+    }
+
+    private double Average(int predictor, int power) =>
+        moments[MomentsOfPredictor * predictor + power] / moments[MomentsOfPredictor * predictor];
+}

@@ -1,0 +1,15 @@
+using FedActors.Core.Results;
+
+namespace FedActors.Statistics.Imputation;
+
+/// <summary>The patients whose value of a column was imputed.</summary>
+public sealed record ImputedRow(string Column, double Patients)
+{
+    public static TableSchema<ImputedRow> Table { get; } = new("missing");
+}
+
+/// <summary>The share of a coefficient's variance that lies between the imputations.</summary>
+public sealed record ImputationRow(string Name, double ShareOfVarianceBetween)
+{
+    public static TableSchema<ImputationRow> Table { get; } = new("imputation");
+}

@@ -1,0 +1,24 @@
+using System.Collections.Immutable;
+using FedActors.Protocol.Settings;
+
+namespace FedActors.Statistics.Imputation;
+
+/// <summary>The section <c>mice</c> of a regression.</summary>
+public sealed record MiceSettings
+{
+    [Setting("The number of imputations. Choose at least the percentage of patients with a missing value.",
+        Minimum = 2, Maximum = 200)]
+    public int M { get; init; } = 50;
+
+    [Setting("The cycles through the columns with missing values. One such column needs only one.", Minimum =
+        1, Maximum = 50)]
+    public int Maxit { get; init; } = 10;
+
+    [Setting("Further columns that help to predict the missing values.", Example = "[crp]", IsExpression = true)]
+    public ImmutableArray<string> Auxiliary { get; init; } = [];
+
+    [Setting(
+        "Columns that are not imputed. A patient with a missing value in one of them is left out.", Example = "[sex]",
+        IsExpression = true)]
+    public ImmutableArray<string> Complete { get; init; } = [];
+}

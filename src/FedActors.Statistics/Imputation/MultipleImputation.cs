@@ -1,0 +1,149 @@
+using FedActors.Core.Results;
+using FedActors.Core.Steps;
+using FedActors.Protocol.Faults;
+using FedActors.Statistics.Fits;
+using FedActors.Statistics.FormulaFits;
+using FedActors.Tables.Faults;
+using FedActors.Tables.Formulas;
+using FedActors.Tables.Patients;
+
+namespace FedActors.Statistics.Imputation;
+
+/// <summary>The section <c>mice</c>: count the missing values, impute, fit each imputation, and pool. See
+/// Imputation.md.
+/// </summary>
+internal sealed class MultipleImputation
+{
+    // White, Royston and Wood (Stat. Med. 2011;30:377) ask for one imputation for each percent of missing information.
+    private const double ImputationsForAll = 100;
+
+    private const int EnoughCycles = 5;
+
+    private readonly ImputationPlan _plan;
+    private readonly FormulaFit _main;
+    private readonly MissingPatterns _missing;
+    private readonly ChainedEquations _chains;
+    private readonly FitSeveral _fits;
+
+    /// <exception cref="FaultException">FA-4100: the sums would be too large.</exception>
+    public MultipleImputation(ImputationPlan plan, FormulaFit main, int patientsPerCoefficient)
+    {
+        var predictors = plan.ListPredictors(FormulaModel.ListAllLevels);
+        var widest = plan.Imputed.Select((_, column) => ImputationModels.CountParameters(predictors, column)).Max();
+        FitSeveral.CheckSize(plan.Settings.M, Math.Max(widest, plan.Model.WidestDesign.Columns.Length), "mice");
+        _plan = plan;
+        _main = main;
+        _missing = new MissingPatterns(plan, main.Cohort, main.Job, patientsPerCoefficient);
+        _chains = new ChainedEquations(plan, main, _missing);
+        _fits = new FitSeveral(main.Job, "fit", main.MostSums, ListInputs)
+        {
+            Widest = Enumerable.Repeat(plan.Model.WidestMethod, plan.Settings.M),
+        };
+    }
+
+    private int Imputations => _plan.Settings.M;
+
+    /// <summary>They take the place of the main fit.</summary>
+    public IEnumerable<IAnalysis> ListParts() => [_missing, _chains, _fits];
+
+    /// <summary>The fit whose warnings count: one that has failed, if there is any.</summary>
+    public Fit ChooseFit(State state) =>
+        _fits.Read(state).MaxBy(fit => (fit.Search!.Status, fit.Search.Aliased.Length))!;
+
+    public Coefficients Pool(State state) => ReadRules(state).Pool();
+
+    /// <summary>Replaces the terms of one fit with the pooled ones, and adds their tests.</summary>
+    public JobResult AddTo(JobResult result, State state)
+    {
+        var design = _main.CreateDesign(state);
+        var rules = ReadRules(state);
+        var pooled = rules.Pool();
+        var places = Enumerable.Range(0, design.Columns.Length).ToList();
+        result = result with { Terms = [.. places.Select(k => pooled.Publish(k, design.Columns[k].Name))] };
+        foreach (var term in _plan.Model.Formula.Terms)
+            result = result.Add(rules.Test(term.Name, [.. places.Where(k => design.Columns[k].Term == term)]));
+        var shares = places.ConvertAll(own => rules.MeasureShare(Coefficients.Pick(own, places.Count)));
+        var incomplete = _plan.Imputed.Zip(_missing.CountMissing(state)).Where(one => one.Second > 0).ToList();
+        result = result
+            .Add(ImputedRow.Table.Write(incomplete.Select(one => new ImputedRow(one.First.Name, one.Second))))
+            .Add(ImputationRow.Table.Write(
+                design.Columns.Zip(shares, (column, share) => new ImputationRow(column.Name, share))));
+        result = result with { Methods = [.. result.Methods, .. Describe(state, incomplete.Count)] };
+        var largestShare = shares.Where(double.IsFinite).DefaultIfEmpty().Max();
+        return ListDoubts(state, [.. incomplete.Select(one => one.First.Name)], largestShare)
+            .Aggregate(result, (soFar, text) => soFar.Warn(AnalysisFaults.AssumptionDoubtful, text));
+    }
+
+    private RubinsRules ReadRules(State state)
+    {
+        var fits = _fits.Estimate(state);
+        var counts = _main.Cohort.Read(state);
+        var observations = _plan.Model.Survival is null ? counts.Used : counts.WithEvent;
+        var freedom = observations - _main.CreateDesign(state).Columns.Length;
+        return new RubinsRules(fits.ConvertAll(fit => fit.ToCoefficients()), Math.Max(1, freedom));
+    }
+
+    private List<FitInput> ListInputs(State state)
+    {
+        var design = _main.CreateDesign(state);
+        var method = _plan.Model.CreateMethod(design);
+        return [.. Enumerable.Range(0, Imputations).Select(imputation => new FitInput(method, (patients, _) =>
+            new(Tabulate(design, _chains.Complete(state, patients, imputation)))))];
+    }
+
+    // A missing value that no draw could fill makes the sum unusable, so the job ends.
+    private PatientTable Tabulate(Design design, Records completed)
+    {
+        var rows = _plan.Model.TabulateOnce(design, completed, weights: null);
+        var hasMissing =
+            _plan.Model.Formula.Variables.Any(one => Array.Exists(one.Value.Evaluate(completed), double.IsNaN));
+        return hasMissing ? throw new FaultException(new Fault(AnalysisFaults.ValueNotAllowed,
+            "The imputation found no value that the formula can use.", "job.mice",
+            "Guard the term, as in log(pmax(crp, 0.1)), or add its column to the list mice.complete.")) : rows;
+    }
+
+    private IEnumerable<string> Describe(State state, int columns)
+    {
+        if (columns == 0)
+        {
+            yield return "No analysed patient had a missing value, so nothing was imputed.";
+            yield break;
+        }
+        var cycles = _chains.Schedule(state).Length / columns;
+        var outcome = _plan.Model.Survival is null ? "the outcome" : "the event, each hospital's Nelson-Aalen estimate";
+        var auxiliary = _plan.Settings.Auxiliary.IsEmpty ? "" : $", with {string.Join(", ", _plan.Settings.Auxiliary)}";
+        yield return $"Missing values were imputed {Imputations} times by chained equations, in {cycles} "
+            + $"{(cycles == 1 ? "cycle" : "cycles")}, assuming that they are missing at random. Any number had a "
+            + $"Bayesian linear model, and any category a logistic one. The predictors were {outcome} and all columns "
+            + $"of the formula{auxiliary}. Imputed values stayed at their hospital.";
+        yield return "Rubin's rules pooled the estimates. The 95 % intervals and two-sided p-values use Student's t, "
+            + "with the degrees of freedom of Barnard and Rubin. Each term has the joint test D1.";
+    }
+
+    private IEnumerable<string> ListDoubts(State state, string[] incomplete, double largestShare)
+    {
+        var formula = _plan.Model.Formula;
+        var columns = formula.Variables.SelectMany(one => one.Value.Columns).ToList();
+        var curved =
+            formula.Terms.Where(term => term.Variables.SelectMany(one => one.Value.Columns).Intersect(incomplete).Any()
+            && (term.Variables.Length > 1 || term.Variables[0].Spline is not null || SharesColumn(term.Variables[0])));
+        if (curved.Select(term => term.Name).ToArray() is [_, ..] terms)
+            yield return $"The imputation knows no interactions and no curves. So it weakens those of "
+                + $"{FitReport.Quote(terms)}. Compare the result with that of the complete cases.";
+        if (incomplete.Length > 0 && formula.HasHospitalStrata && _plan.Model.Survival is null)
+            yield return "The imputation does not know the hospital. If hospitals differ in their values, it can bias "
+                + "the result.";
+        if (ChainedEquations.ListAliased(state).Select(k => _plan.Imputed[k].Name).ToArray() is [_, ..] aliased)
+            yield return $"Among the patients who have {FitReport.Quote(aliased)}, a predictor never varies or repeats "
+                + "others. If that is not so for those with a missing value, nothing in the data says "
+                + "what it is.";
+        if (incomplete.Length > 1 && _plan.Settings.Maxit < EnoughCycles)
+            yield return $"The imputation may not have settled. Raise mice.maxit to at least {EnoughCycles}.";
+        if (Imputations < ImputationsForAll * largestShare)
+            yield return $"Missing values cause up to {100 * largestShare:0} % of a coefficient's variance, so chance "
+                + $"affects the result. Raise mice.m to at least {Math.Ceiling(ImputationsForAll * largestShare)}.";
+
+        bool SharesColumn(Variable variable) =>
+            variable.Value.Columns.Any(own => columns.Count(other => other == own) > 1);
+    }
+}

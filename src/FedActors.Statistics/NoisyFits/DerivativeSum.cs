@@ -1,0 +1,136 @@
+//  The clipped score, information and meat of a regression
+//      A row's score is shortened only if it is longer than its limit. So the sum is the ordinary score, but for a few
+//      rows. The meat is the score's outer product. The information gets the length that these two leave.
+//  Layout:   the score, the triangle of the information, and perhaps the triangle of the meat. A row's vector has a
+//            length of at most 1.
+//  Source:   Huber, Ann. Math. Stat. 1964;35:73. Avella-Medina, Bradshaw, Loh, Ann. Stat. 2023;51:2067.
+
+using System.Numerics.Tensors;
+using FedActors.Core.Steps;
+using FedActors.Statistics.Numerics;
+
+namespace FedActors.Statistics.NoisyFits;
+
+/// <summary>The most that one row adds, in the coordinates of a <see cref="Frame"/>.</summary>
+/// <param name="Score">The length of its score.</param>
+/// <param name="Information">The trace of its information, if its score is 0.</param>
+/// <param name="Meat">The trace of its meat; 0 if the sum has no meat.</param>
+[StatePart("row-limits")]
+internal sealed record RowLimits(double Score, double Information, double Meat)
+{
+    // The usual limit of the information, as a multiple of a row's mean trace.
+    private const double UsualRoom = 3;
+
+    // As a multiple of the needed limit.
+    private const double AmpleRoom = 5;
+
+    /// <summary>A limit of at least <paramref name="needed"/>. It grows to <paramref name="cheap"/>, whose noise does
+    /// little harm. Far beyond the need it grows more slowly, so that a larger epsilon also lowers the noise.</summary>
+    public static double Widen(double needed, double cheap) =>
+        Math.Max(needed, Math.Min(cheap, Math.Sqrt(AmpleRoom * needed * cheap)));
+
+    /// <summary>The limit of the information.</summary>
+    /// <param name="noise">The standard deviation of each number of the sum.</param>
+    /// <param name="harmless">The share of the information that its noise may have.</param>
+    public static double ChooseRoom(int size, double patients, double noise, double harmless) =>
+        Widen(UsualRoom * size, harmless * patients / (noise * Math.Sqrt(2 * size)));
+}
+
+/// <summary>The squared length that a row's score and meat take at their limits. Together they stay below 1.</summary>
+internal sealed record SumShares(double Score, double Meat);
+
+/// <summary>A sum of outer products, with noise.</summary>
+/// <param name="Noise">The standard deviation of each number on the diagonal.</param>
+internal sealed record NoisyMatrix(SymmetricMatrix Value, double Noise)
+{
+    /// <summary>The usual largest eigenvalue of the noise.</summary>
+    public double Edge => Noise * Math.Sqrt(2 * Value.Size);
+}
+
+/// <summary>Noisy totals in the coordinates of a <see cref="Frame"/>.</summary>
+/// <param name="ScoreNoise">The standard deviation of each number of the score.</param>
+/// <param name="Meat">Has no rows if the sum has no meat.</param>
+internal sealed record NoisyDerivatives(double[] Score, double ScoreNoise, NoisyMatrix Information, NoisyMatrix Meat);
+
+internal sealed class DerivativeSum(
+    NoisyModel model, ColumnScale[] scales, Frame frame, RowLimits limits, SumShares shares)
+{
+    // An element off the diagonal stands for two. So a triangle's length is the norm of its matrix.
+    private static readonly double OffDiagonal = Math.Sqrt(2);
+
+    private readonly int _size = model.Size;
+    private readonly int _triangle = model.Size * (model.Size + 1) / 2;
+    private readonly double _ofScore = Math.Sqrt(shares.Score) / limits.Score;
+    private readonly double _ofInformation = 1 / limits.Information;
+    private readonly double _ofMeat = shares.Meat > 0 ? Math.Sqrt(shares.Meat) / limits.Meat : 0;
+
+    /// <summary>Whether the score gets the weight of the information. That moves the target, but a step of Newton's
+    /// method then does not overshoot because the information was cut.</summary>
+    public bool HasOneWeight { get; init; }
+
+    public int Length => _size + _triangle + (HasMeat ? _triangle : 0);
+
+    private bool HasMeat => shares.Meat > 0;
+
+    public ModelRowWriter Bind()
+    {
+        var own = new RowDerivatives(model, scales, frame);
+        return (row, vector) =>
+        {
+            own.Evaluate(row);
+            Add(own, vector);
+        };
+    }
+
+    public NoisyDerivatives Read(OpenSum sum)
+    {
+        double[] score = [.. sum.Totals[.._size].Select(total => total / _ofScore)];
+        var information = ReadTriangle(sum, _size, _ofInformation);
+        var meat = HasMeat ? ReadTriangle(sum, _size + _triangle, _ofMeat) : new(new SymmetricMatrix([]), Noise: 0);
+        return new NoisyDerivatives(score, sum.Noise / _ofScore, information, meat);
+    }
+
+    // The largest weight, up to 1, that keeps a size within its limit.
+    private static double Clip(double size, double limit) => size <= limit ? 1 : limit / size;
+
+    private static void AddOuterProduct(double[] direction, double factor, Span<double> triangle)
+    {
+        var at = 0;
+        for (var i = 0; i < direction.Length; i++)
+        {
+            var scaled = factor * direction[i];
+            for (var j = 0; j < i; j++)
+                triangle[at++] += OffDiagonal * scaled * direction[j];
+            triangle[at++] += scaled * direction[i];
+        }
+    }
+
+    private NoisyMatrix ReadTriangle(OpenSum sum, int start, double factor)
+    {
+        var matrix = SymmetricMatrix.Create(
+            _size, (i, j) => sum.Totals[start + i * (i + 1) / 2 + j] / (i == j ? factor : factor * OffDiagonal));
+        return new NoisyMatrix(matrix, sum.Noise / factor);
+    }
+
+    private void Add(RowDerivatives row, Span<double> vector)
+    {
+        var square = row.Length * row.Length;
+        var scoreWeight = Clip(row.Length, limits.Score);
+        var meatWeight = Clip(square, limits.Meat);
+        var scoreLength = _ofScore * scoreWeight * row.Length;
+        var meatLength = _ofMeat * meatWeight * square;
+        var leftLength = Math.Sqrt(1 - scoreLength * scoreLength - meatLength * meatLength);
+        var informationWeight = Math.Min(scoreWeight, Clip(_ofInformation * row.Trace, leftLength));
+        if (HasOneWeight)
+            scoreWeight = informationWeight;
+
+        TensorPrimitives.MultiplyAdd(row.Score, _ofScore * scoreWeight, vector[.._size], vector[.._size]);
+        foreach (var part in row.Parts)
+        {
+            if (part.Variance > 0)
+                AddOuterProduct(part.Direction, _ofInformation * informationWeight * part.Variance, vector[_size..]);
+        }
+        if (HasMeat)
+            AddOuterProduct(row.Score, _ofMeat * meatWeight, vector[(_size + _triangle)..]);
+    }
+}

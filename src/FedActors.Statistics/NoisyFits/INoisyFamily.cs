@@ -1,0 +1,56 @@
+using FedActors.Tables.Formulas;
+
+namespace FedActors.Statistics.NoisyFits;
+
+/// <summary>The likelihood of a regression with noise. A row has one part for each intercept.</summary>
+public interface INoisyFamily
+{
+    int Intercepts { get; }
+
+    /// <summary>The numbers in the first count.</summary>
+    int Cells { get; }
+
+    /// <summary>Whether Newton's first step is exact, however long it is.</summary>
+    bool IsLinear { get; }
+
+    /// <summary>The public range of an outcome whose variance has a free factor, the dispersion. Null if the outcome is
+    /// an event.</summary>
+    ValueRange? Outcomes { get; }
+
+    /// <summary>The number of the first count to which a row adds 1.</summary>
+    int FindCell(ModelRow row);
+
+    /// <param name="noise">The standard deviation of each count.</param>
+    /// <param name="outcome">What the histograms have found. A family without <see cref="Outcomes"/> ignores it.
+    /// </param>
+    Census Read(double[] cells, double noise, ColumnScale outcome);
+
+    /// <summary>Sets the residual and the variance of each part.</summary>
+    /// <param name="predictor">The linear predictor without an intercept.</param>
+    void Evaluate(ModelRow row, double predictor, ReadOnlySpan<double> intercepts, RowPart[] parts);
+}
+
+/// <summary>What a row adds for one intercept: residual times direction to the score, and variance times the
+/// direction's outer product to the information.</summary>
+public sealed class RowPart(int size)
+{
+    public double[] Direction { get; } = new double[size];
+
+    public double Residual { get; set; }
+
+    public double Variance { get; set; }
+}
+
+/// <summary>What the first counts say about a model without terms.</summary>
+/// <param name="Events">Null unless the outcome is an event.</param>
+/// <param name="Variances">The information of a usual patient about each intercept.</param>
+public sealed record Census(double Patients, double? Events, double[] Intercepts, double[] Variances)
+{
+    /// <summary>The root of the dispersion.</summary>
+    public double Deviation { get; init; } = 1;
+
+    /// <summary>The least difference of two outcomes, such as one event; 0 if there is none.</summary>
+    public double OutcomeStep { get; init; } = 1;
+
+    public double Variance => Variances.Sum();
+}

@@ -1,0 +1,90 @@
+using FedActors.Tables.Formulas;
+using FedActors.Tables.Numerics;
+
+namespace FedActors.Statistics.NoisyFits;
+
+/// <summary>A generalised linear model with one intercept and its canonical link.</summary>
+internal abstract class NoisyGlm : INoisyFamily
+{
+    // Beyond this, a risk is 0 or 1 and a rate could overflow.
+    private const double LargestPredictor = 30;
+
+    public int Intercepts => 1;
+    public virtual int Cells => 1;
+    public virtual bool IsLinear => false;
+    public abstract ValueRange? Outcomes { get; }
+
+    public virtual int FindCell(ModelRow row) => 0;
+
+    public abstract Census Read(double[] cells, double noise, ColumnScale outcome);
+
+    public void Evaluate(ModelRow row, double predictor, ReadOnlySpan<double> intercepts, RowPart[] parts)
+    {
+        var mean = Predict(intercepts[0] + predictor);
+        parts[0].Residual = row.Outcome - mean;
+        parts[0].Variance = ComputeVariance(mean);
+    }
+
+    protected abstract double Predict(double score);
+
+    protected abstract double ComputeVariance(double mean);
+
+    private static double Limit(double score) => Math.Clamp(score, -LargestPredictor, LargestPredictor);
+
+    /// <summary>A logistic regression.</summary>
+    public sealed class Logistic : NoisyGlm
+    {
+        public override int Cells => 2;
+        public override ValueRange? Outcomes => null;
+
+        public override int FindCell(ModelRow row) => row.Outcome == 1 ? 1 : 0;
+
+        public override Census Read(double[] cells, double noise, ColumnScale outcome)
+        {
+            var counts = Array.ConvertAll(cells, count => Math.Max(count, noise));
+            var patients = counts.Sum();
+            var intercept = PortableMath.Log(counts[1] / counts[0]);
+            return new Census(patients, cells[1], [intercept], [ComputeVariance(counts[1] / patients)]);
+        }
+
+        protected override double Predict(double score) => 1 / (1 + Math.Exp(-Limit(score)));
+
+        protected override double ComputeVariance(double mean) => mean * (1 - mean);
+    }
+
+    /// <summary>A linear regression.</summary>
+    /// <param name="step">The least difference of two outcomes; 0 if there is none.</param>
+    public sealed class Linear(ValueRange outcomes, double step) : NoisyGlm
+    {
+        public override bool IsLinear => true;
+        public override ValueRange? Outcomes => outcomes;
+
+        public override Census Read(double[] cells, double noise, ColumnScale outcome) =>
+            new(Math.Max(cells[0], noise), Events: null, [outcome.Centre], Variances: [1])
+            {
+                Deviation = outcome.Scale,
+                OutcomeStep = Math.Min(step, outcomes.Width),
+            };
+
+        protected override double Predict(double score) => score;
+
+        protected override double ComputeVariance(double mean) => 1;
+    }
+
+    /// <summary>A Poisson regression.</summary>
+    public sealed class Counts(ValueRange outcomes) : NoisyGlm
+    {
+        public override ValueRange? Outcomes => outcomes;
+
+        public override Census Read(double[] cells, double noise, ColumnScale outcome) =>
+            new(Math.Max(cells[0], noise), Events: null, [PortableMath.Log(outcome.Centre)], [outcome.Centre])
+            {
+                Deviation = outcome.Scale / Math.Sqrt(outcome.Centre),
+                OutcomeStep = Math.Min(1, outcomes.Width),
+            };
+
+        protected override double Predict(double score) => Math.Exp(Limit(score));
+
+        protected override double ComputeVariance(double mean) => mean;
+    }
+}

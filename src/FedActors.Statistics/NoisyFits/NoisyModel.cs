@@ -1,0 +1,62 @@
+using FedActors.Core.Noise;
+using FedActors.Core.Settings;
+using FedActors.Core.Steps;
+using FedActors.Statistics.NoisySums;
+using FedActors.Tables.Formulas;
+using FedActors.Tables.Patients;
+
+namespace FedActors.Statistics.NoisyFits;
+
+/// <summary>A regression with noise: twelve sums locate its columns, approach its estimate, and measure it. Its
+/// parameters are the intercepts, and then one slope for each standardised column. See NoisyFits.md.</summary>
+/// <param name="Columns">The range of each column; null for an indicator.</param>
+/// <param name="BindRows">Runs at a hospital, and gives a function that reads one row of its table.</param>
+internal sealed record NoisyModel(
+    NoisyCohort Cohort, INoisyFamily Family, ValueRange?[] Columns, Func<Table, Func<int, ModelRow>> BindRows)
+{
+    /// <summary>More parameters would need millions of patients.</summary>
+    public const int MostParameters = 60;
+
+    /// <summary>The parts of all twelve sums.</summary>
+    public const int Parts = LocateColumns.Parts + RoughSteps.Parts + ChooseLimits.Parts + FineSteps.Parts;
+
+    // A rule of thumb. CoverageTests compares it with the coefficients that the fits show.
+    private const double PatientsPerNoise = 26;
+    private const double EventsPerNoise = 8;
+
+    /// <summary>The range of the offset; null if there is none.</summary>
+    public ValueRange? Offset { get; init; }
+
+    public int Size => Family.Intercepts + Columns.Length;
+
+    /// <summary>The parameters of the indicators.</summary>
+    public IEnumerable<int> Indicators =>
+        Enumerable.Range(Family.Intercepts, Columns.Length).Where(k => Columns[k - Family.Intercepts] is null);
+
+    /// <summary>The parameters of the other columns.</summary>
+    public IEnumerable<int> Numbers => Enumerable.Range(Family.Intercepts, Columns.Length).Except(Indicators);
+
+    public static NoiseBudget PlanBudget(JobContext job) =>
+        new(job.Privacy) { Parts = Parts, DearestSum = FineSteps.PartsOfStep };
+
+    /// <summary>What a fit needs to show its coefficients.</summary>
+    /// <param name="hasEvents">Whether the outcome is an event.</param>
+    public static NeedRule PlanNeed(int size, bool hasEvents) => noise =>
+    {
+        var patients = PatientsPerNoise * noise * size * Math.Sqrt(size);
+        var events = hasEvents ? EventsPerNoise * noise * size : 0;
+        return new PatientNeed($"to show its {size} coefficients", patients, events);
+    };
+
+    public Sequence ListSums() =>
+        new(new LocateColumns(this), new RoughSteps(this), new ChooseLimits(this), new FineSteps(this));
+
+    /// <summary>A sum over the rows of the model.</summary>
+    public SumStep Ask(string name, int length, int parts, Func<ModelRowWriter> bind) =>
+        Cohort.Ask(name, length, parts, Cohort.Read(table =>
+        {
+            var read = BindRows(table);
+            var add = bind();
+            return (row, vector) => add(read(row), vector);
+        }));
+}

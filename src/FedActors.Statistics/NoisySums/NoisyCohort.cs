@@ -1,0 +1,185 @@
+using System.Collections.Immutable;
+using FedActors.Core.Noise;
+using FedActors.Core.Privacy;
+using FedActors.Core.Results;
+using FedActors.Core.Settings;
+using FedActors.Core.Steps;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Numerics;
+using FedActors.Tables.Faults;
+using FedActors.Tables.Formulas;
+using FedActors.Tables.Groups;
+using FedActors.Tables.Patients;
+using FedActors.Tables.Questions;
+
+namespace FedActors.Statistics.NoisySums;
+
+/// <summary>Gives a hospital's rows for one sum.</summary>
+public delegate ValueTask<RowVectors> RowReader(JobPatients patients, CancellationToken stop);
+
+/// <summary>What an analysis needs.</summary>
+/// <param name="noise">The standard deviation of a count that takes the job's whole budget.</param>
+public delegate PatientNeed NeedRule(double noise);
+
+/// <summary>
+/// The first part of every analysis with noise, in the place of <see cref="CountCohort"/>. It asks nothing, and no row
+/// can end the job. All later sums come from <see cref="Ask"/>. See NoisySums.md.
+/// </summary>
+public sealed class NoisyCohort : IAnalysis
+{
+    // A count is shown if it is this many times as large as its noise.
+    private const double Clear = 4;
+
+    private readonly NoiseBudget _budget;
+    private readonly NeedRule _need;
+    private readonly ImmutableArray<string> _filtered;
+
+    /// <param name="selection">With all its rules. A row with a wrong value is left out.</param>
+    /// <param name="budget">Of the job's own guarantee.</param>
+    /// <param name="reached">The columns that the job reads. Null: those of filter and selection.</param>
+    /// <exception cref="FaultException">The job tunes its noise.</exception>
+    public NoisyCohort(
+        JobContext job, Selection selection, NoiseBudget budget, NeedRule need, ImmutableArray<string>? reached = null)
+    {
+        RequireOnlyEpsilon(job.Privacy);
+        Job = job;
+        Selection = selection;
+        _budget = budget;
+        _need = need;
+        _filtered = RowFilter.Parse(job).Columns;
+        selection.LeaveOutWrongValues();
+        Limits = new Disclosure(MostRounds: 0)
+        {
+            Columns = reached ?? [.. _filtered.Union(selection.Columns)],
+        };
+    }
+
+    public JobContext Job { get; }
+
+    public Selection Selection { get; }
+
+    public Disclosure Limits { get; }
+
+    private int MostRows => Job.Privacy.RowsPerPatient;
+
+    /// <summary>The range of an expression that the job sums.</summary>
+    /// <exception cref="FaultException">The dictionary does not bound it.</exception>
+    public static ValueRange RequireRange(Expression value, string key) =>
+        value.Range is { IsBounded: true, Width: > 0 }
+        ? value.Range
+        : throw SettingFault.Refuse(InputFaults.NotAllowedTogether, key,
+            $"The job has noise, but no range of '{value.Name}' follows from the dictionary.",
+            "Declare minimum and maximum of its columns. Or bound it in the job, as in pmin(visits, 20) or "
+            + "log(pmax(crp, 1)).");
+
+    /// <summary>The noise of sums that take so many parts of the budget each.</summary>
+    public StepNoise PlanNoise(int parts, int rounds) => StepNoise.ForSum(Job, _budget, length: 1, parts, rounds);
+
+    /// <summary>A sum in which each patient adds the mean of her rows, shortened to the length 1.</summary>
+    public SumStep Ask(string name, int length, int parts, RowReader read) =>
+        new(name, Job, new RowQuestion(this, length, read), StepNoise.ForSum(Job, _budget, length, parts));
+
+    /// <summary>Reads the rows that the <see cref="Selection"/> keeps.</summary>
+    /// <param name="bind">Finds its columns, and reads no value. Its writer gets one row of the table at a time, within
+    /// <see cref="ClippedSum"/>.</param>
+    public RowReader Read(Func<Table, RowWriter> bind) => (patients, _) =>
+    {
+        var records = Selection.Apply(patients);
+        var add = bind(records.Table);
+        return new(new RowVectors(records.Patients, (record, vector) => add(records.Rows[record], vector)));
+    };
+
+    /// <summary>A noisy count for readers; NaN unless it stands out from its noise.</summary>
+    public double Show(double count, double noise) =>
+        count >= Math.Max(Job.MinimumCount, Clear * noise) ? Math.Round(count) : double.NaN;
+
+    /// <summary>The result with its noisy numbers of patients.</summary>
+    /// <param name="events">Null unless the outcome is an event.</param>
+    public JobResult AddPatients(JobResult result, double used, double? events, double noise)
+    {
+        var shown = events is { } count ? Show(count, noise) : events;
+        var patients = new PatientCounts(Total: double.NaN, Show(used, noise), HeldOut: 0, shown, []);
+        return result with { Patients = patients with { Noise = Math.Ceiling(noise) } };
+    }
+
+    public PatientNeed MeasureNeed(int hospitals, IReadOnlyList<IJobData> data)
+    {
+        var noise = PlanNoise(_budget.Parts, rounds: 1).ComputeDeviation(hospitals);
+        if (data.Count == 0)
+            return _need(noise) with { GivenPatients = Job.Patients > 0 ? Job.Patients : null };
+        var all = data.Select(own => Selection.Apply((JobPatients)own)).ToList();
+        var patients = all.Sum(records => (long)records.Count);
+        var need = _need(noise) with { GivenPatients = patients };
+        if (Selection.Event?.Bind is not { } bind)
+            return need;
+        var events = all.Sum(records => (long)records.FirstRows.Select(bind(records.Table)).Count(value => value == 1));
+        var hasTime = Selection.Time is not null;
+        return need with { GivenEvents = hasTime ? events : Math.Min(events, patients - events) };
+    }
+
+    public Step? NextStep(State state) => null;
+
+    public State Update(State state, OpenSum sum) => state;
+
+    public JobResult Finish(State state, JobResult result)
+    {
+        var rows = MostRows == 1
+            ? "Patients with more than one row were left out."
+            : $"A patient with up to {MostRows} rows counted once, with the mean of her rows. Patients with more were "
+                + "left out. The intervals allow for any correlation between the rows of a patient.";
+        result = CountGroups.AddFilter(Job, result.Explain(DescribeGuarantee())).Explain(rows);
+        return Selection.RowRules.Count == 0
+            ? result
+            : result.Explain("Rows without a usable value in a needed variable were left out, and were not counted.");
+    }
+
+    private static void RequireOnlyEpsilon(PrivacyPlan privacy)
+    {
+        const string Reason = "an analysis with noise needs only epsilon, and chooses the rest itself";
+        if (privacy.NoiseMultiplier is not null)
+            throw SettingFault.Forbid("privacy.noise-multiplier", Reason);
+        if (privacy.SamplingRate != 1)
+            throw SettingFault.Forbid("privacy.sampling-rate", Reason);
+        if (privacy.Clip != 1)
+            throw SettingFault.Forbid("privacy.clip", Reason);
+    }
+
+    private string DescribeGuarantee()
+    {
+        var privacy = Job.Privacy;
+        var guarantee = $"The analysis was differentially private, with epsilon = "
+            + $"{NumberText.Of(privacy.Epsilon!.Value)} and delta = {NumberText.Of(privacy.Delta)} for adding or "
+            + "removing one patient of one hospital. Each patient's contribution to each sum was bounded. ";
+        var colluders = privacy.AssumedColluders;
+        return guarantee + (privacy.IsDistributed
+            ? "Each hospital added a share of discrete Gaussian noise within a secure sum. The guarantee holds if at "
+                + $"most {colluders} of the hospitals reveal{(colluders == 1 ? "s its" : " their")} share."
+            : "Each hospital added discrete Gaussian noise to its own sums.");
+    }
+
+    // Only the hospital itself learns that it has left rows out.
+    private PatientVectors Average(JobPatients patients, RowVectors rows)
+    {
+        if (rows.ListPatients().Exists(patient => patient.Count > MostRows))
+            patients.OnFinding(new OwnFinding(
+                $"Some patients have more than {MostRows} row{(MostRows == 1 ? "" : "s")}, so they add nothing.",
+                "The researcher can select one row of each patient with job.where, or raise "
+                + "job.privacy.rows-per-patient."));
+        var candidates = Selection.ListCandidates(patients);
+        foreach (var rule in Selection.ValueRules.Where(rule => rule.IsWrong.Evaluate(candidates).Contains(1)))
+            patients.OnFinding(new OwnFinding($"{rule.Fault.What} These rows add nothing.", rule.Fault.Fix));
+        return rows.AverageByPatient(MostRows);
+    }
+
+    private sealed record RowQuestion(NoisyCohort Cohort, int Length, RowReader Read) : ITableQuestion
+    {
+        public Readiness Check(JobPatients patients) =>
+            new(TableRules.FindMissing(Cohort.Limits.Columns.Except(Cohort._filtered), patients.Train.Table), 1);
+
+        public ValueTask AnswerAsync(JobPatients patients, Memory<double> answer, CancellationToken stop) =>
+            throw new NotSupportedException("This question has no answer without noise.");
+
+        public async ValueTask<IPatientVectors> SplitByPatientAsync(JobPatients patients, CancellationToken stop) =>
+            Cohort.Average(patients, await Read(patients, stop));
+    }
+}

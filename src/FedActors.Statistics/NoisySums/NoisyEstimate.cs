@@ -1,0 +1,56 @@
+using FedActors.Core.Results;
+using FedActors.Statistics.Numerics;
+using FedActors.Tables.Formulas;
+
+namespace FedActors.Statistics.NoisySums;
+
+/// <summary>An estimate from noisy sums, with the two parts of its variance.</summary>
+/// <param name="OfSampling">The variance that it would have without noise.</param>
+public readonly record struct NoisyEstimate(double Value, double OfSampling, double OfNoise)
+{
+    public double Variance => OfSampling + OfNoise;
+
+    public double Error => Math.Sqrt(Variance);
+
+    public Interval Interval => Interval.Around(Value, Error);
+
+    /// <summary>The share of the interval's width that the noise has added, from 0 to 1.</summary>
+    public double NoiseShare => 1 - Math.Sqrt(OfSampling / Variance);
+
+    /// <summary>The share of one cell among several noisy counts, by the delta method. Their sum must be clearly above
+    /// its noise.</summary>
+    /// <param name="noise">The standard deviation of each count.</param>
+    internal static NoisyEstimate MeasureShare(IReadOnlyList<double> counts, int cell, double noise)
+    {
+        var total = counts.Sum();
+        var share = counts[cell] / total;
+        var inside = Math.Clamp(share, 0, 1);
+        var slopes = (1 - share) * (1 - share) + (counts.Count - 1) * share * share;
+        return new NoisyEstimate(share, inside * (1 - inside) / total, noise * noise * slopes / (total * total));
+    }
+
+    /// <summary>Adds a row for each estimate to <see cref="NoiseRow.Table"/>.</summary>
+    internal static JobResult AddShares(JobResult result, IEnumerable<NamedEstimate> estimates)
+    {
+        var rows = estimates.Select(one => new NoiseRow(one.Name, one.Estimate.Error, one.Estimate.NoiseShare))
+            .ToList();
+        return rows.Count == 0 ? result : result.Add(NoiseRow.Table.Write(rows));
+    }
+
+    /// <summary>The value and its interval inside a range. The value moves first, so the interval never shrinks to a
+    /// point.</summary>
+    internal (double Value, double Low, double High) Limit(ValueRange range)
+    {
+        var value = Math.Clamp(Value, range.Low, range.High);
+        var (low, high) = Interval.Around(value, Error);
+        return (value, Math.Max(low, range.Low), Math.Min(high, range.High));
+    }
+
+    /// <summary>The estimate with its Wald interval and its p-value.</summary>
+    internal JobResult.Term Publish(string name) => Significance.Describe(name, Value, Error);
+}
+
+internal sealed record NamedEstimate(string Name, NoisyEstimate Estimate)
+{
+    public JobResult.Term Publish() => Estimate.Publish(Name);
+}

@@ -1,0 +1,64 @@
+using FedActors.Core.Noise;
+using FedActors.Core.Results;
+using FedActors.Core.Settings;
+using FedActors.Core.Steps;
+
+namespace FedActors.Statistics.NoisySums;
+
+/// <summary>What each row adds to a <see cref="RepeatedSum"/>.</summary>
+public sealed record NoisyCells(int Length, RowReader Read);
+
+/// <param name="Values">They need not be whole or positive.</param>
+/// <param name="Noise">The standard deviation of each value.</param>
+public sealed record NoisyTotals(double[] Values, double Noise);
+
+/// <summary>
+/// Asks the same question five times, and averages the sums. The mean is as precise as one sum with all their parts.
+/// But the reserve for a crash must pay for only one of the five.
+/// </summary>
+/// <param name="name">Of the steps.</param>
+/// <param name="phrase">For <see cref="Disclosure.Sums"/>.</param>
+/// <param name="plan">Gives null if the job skips the sums.</param>
+public sealed class RepeatedSum(NoisyCohort cohort, string name, string phrase, Func<State, NoisyCells?> plan)
+    : IAnalysis
+{
+    /// <summary>The parts of the budget that all repeats take.</summary>
+    public const int Parts = Repeats * PartsOfRepeat;
+
+    private const int Repeats = 5;
+    private const int PartsOfRepeat = 4;
+
+    public Disclosure Limits => field ??= new(Repeats)
+    {
+        Sums = [$"{phrase}, with noise"],
+        Noise = [cohort.PlanNoise(PartsOfRepeat, Repeats)],
+    };
+
+    /// <summary>The longest plan; 0 if it is shorter than <see cref="VectorLengths.Least"/>.</summary>
+    public VectorLengths Longest { get; init; }
+
+    /// <param name="otherParts">Those of the job's other sum, which is no dearer than a repeat.</param>
+    public static NoiseBudget PlanBudget(JobContext job, int otherParts = 0) =>
+        new(job.Privacy) { Parts = Parts + otherParts, DearestSum = PartsOfRepeat };
+
+    /// <summary>The mean of the sums; null if the job has skipped them.</summary>
+    public static NoisyTotals? Read(State state) => state.Find<Added>() is { } added
+        ? new NoisyTotals(Array.ConvertAll(added.Totals, total => total / Repeats), Math.Sqrt(added.Variance) / Repeats)
+        : null;
+
+    public Step? NextStep(State state) => state.Sums < Repeats && plan(state) is { } cells
+        ? cohort.Ask(name, cells.Length, PartsOfRepeat, cells.Read)
+        : null;
+
+    public State Update(State state, OpenSum sum)
+    {
+        var before = state.Find<Added>() ?? new Added(new double[sum.Totals.Length], 0);
+        double[] totals = [.. before.Totals.Zip(sum.Totals, (earlier, next) => earlier + next)];
+        return state.With(new Added(totals, before.Variance + sum.Noise * sum.Noise));
+    }
+
+    public JobResult Finish(State state, JobResult result) => result;
+
+    [StatePart("repeated-sum")]
+    private sealed record Added(double[] Totals, double Variance);
+}

@@ -1,0 +1,78 @@
+using FedActors.Core.Results;
+using FedActors.Statistics.Fits;
+using FedActors.Statistics.FormulaFits;
+using FedActors.Tables.Faults;
+using FedActors.Tables.Groups;
+
+namespace FedActors.Statistics.Regression;
+
+/// <summary>Publishes the coefficients of a formula with their tests and warnings. A regression and a training share
+/// this class.</summary>
+public sealed class FormulaReport(FormulaModel model, FinishedFit finished, FitRemedies remedies)
+{
+    private readonly List<Coefficient> _coefficients = model.ListCoefficients(finished.Design);
+
+    /// <inheritdoc cref="FitReport.IsPooled"/>
+    public bool IsPooled { get; init; }
+
+    /// <summary>Whether a patient has several records.</summary>
+    public bool HasSeveralRows { get; init; }
+
+    /// <summary>A term or an outcome with a group that is too small for robust errors; null if there is none.</summary>
+    public string? RareGroup { get; init; }
+
+    private Estimates Estimates => finished.Estimates;
+
+    /// <summary>Adds the coefficients, how their errors were computed, and what is doubtful about them.</summary>
+    public JobResult AddTerms(JobResult result)
+    {
+        string[] names = [.. _coefficients.Select(coefficient => coefficient.Name)];
+        result = new FitReport(Estimates, names, remedies) { IsPooled = IsPooled }.AddTo(result);
+        if (finished.Fit.Final is null)
+            return result;
+        foreach (var term in model.Formula.Terms.Except(finished.Design.Columns.Select(column => column.Term)))
+            result = result.Warn(
+                RegressionFaults.Aliased, $"'{term!.Name}' has no coefficient, because all patients have one value.");
+        result = WarnOfRows(result);
+        foreach (var doubt in model.Form.ListDoubts(finished))
+            result = result.Warn(AnalysisFaults.AssumptionDoubtful, doubt);
+        return result;
+    }
+
+    /// <summary>Adds the statistics and the tests of a fit that has ended with the sums at its estimates.</summary>
+    /// <param name="testsTerms">False if likelihood ratios test the terms.</param>
+    public JobResult AddTests(JobResult result, bool testsTerms)
+    {
+        if (testsTerms && !Estimates.IsPenalised && !finished.Method.Objective.IsWide)
+            result = TestTerms(result);
+        return model.Form.AddStatistics(result, finished);
+    }
+
+    private JobResult TestTerms(JobResult result)
+    {
+        var places = Enumerable.Range(0, _coefficients.Count).ToList();
+        foreach (var term in model.Formula.Terms)
+            result = result.Add(Estimates.Test(term.Name, places.Where(k => _coefficients[k].Term == term)));
+        var test = finished.Method.Likelihood.HasDispersion ? "F" : "Wald";
+        return result.Explain($"Each term has a joint {test} test of its coefficients.");
+    }
+
+    private JobResult WarnOfRows(JobResult result)
+    {
+        var method = finished.Method;
+        var errors = method.ChooseErrors(finished.Fit);
+        if (finished.Fit.Counts!.IsClustered && errors != StandardErrors.Cluster && Estimates.HasErrors)
+            result = result.Warn(AnalysisFaults.AssumptionDoubtful, "Some patients have several rows, but the standard "
+                + "errors treat all rows as independent. They are probably too small. Set errors = cluster.");
+        if (method is { Weights: WeightKind.Precision, Likelihood.HasDispersion: false, Errors: StandardErrors.Model })
+            result = result.Warn(AnalysisFaults.AssumptionDoubtful, "The standard errors take each weight for a number "
+                + "of patients, so they depend on the unit of the weights. Set errors = hc0.");
+        if (HasSeveralRows && model.Survival is { Start: null })
+            result = result.Warn(AnalysisFaults.EntryTimesMissing,
+                $"Patients have several rows, and each counts as at risk from time 0. {remedies.EntryTimes}");
+        if (errors != StandardErrors.Model && RareGroup is not null)
+            result = result.Warn(AnalysisFaults.FewClusters, $"A group of '{RareGroup}' has fewer than "
+                + $"{SmallCounts.EnoughForRobustErrors} patients. Robust errors can then be far too small.");
+        return result;
+    }
+}

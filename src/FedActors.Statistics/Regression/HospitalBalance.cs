@@ -1,0 +1,99 @@
+//  How the arms differ by hospital
+//      Give each patient her hospital's share of treated patients. The hospital's standardised difference is that of
+//      this number. It follows from Pearson's chi-square of arm by hospital, so no sum has a place for one hospital.
+
+using FedActors.Core.Results;
+using FedActors.Core.Steps;
+using FedActors.Statistics.Fits;
+using FedActors.Tables.Patients;
+
+namespace FedActors.Statistics.Regression;
+
+/// <param name="totals">The total of <see cref="Sum"/>.</param>
+internal sealed class HospitalBalance(double[] totals)
+{
+    /// <summary>The length of <see cref="Sum"/>.</summary>
+    public const int Length = WeightedAt + SumsOfArms;
+
+    private const int HospitalsAt = 0, OneArmAt = 1, WeightlessAt = 2, PlainAt = 3, WeightedAt = PlainAt + SumsOfArms;
+
+    // The weight of all rows, its squares, the weight of the treated rows, and its square divided by the first.
+    private const int SumsOfArms = 4;
+
+    // Chance explains a chi-square that lies fewer deviations above its mean.
+    private const double Deviations = 4;
+
+    /// <param name="rows">Their labels are the arms.</param>
+    public static bool HasOneArm(PatientTable rows) =>
+        rows.Rows > 0 && rows.Labels.IndexOfAnyExcept(rows.Labels[0]) < 0;
+
+    /// <summary>One hospital's part.</summary>
+    /// <param name="rows">Their labels are the arms, and their weights are the propensity weights.</param>
+    public static double[] Sum(PatientTable rows)
+    {
+        var weighted = SumArms(rows, rows.GetWeight);
+        var countsWithOneArm = HasOneArm(rows) && weighted[0] > 0;
+        var isWeightless = rows.Rows > 0 && weighted[0] == 0;
+        return
+        [
+            Math.Min(1, rows.Rows), countsWithOneArm ? 1 : 0, isWeightless ? 1 : 0,
+            .. SumArms(rows, _ => 1), .. weighted,
+        ];
+    }
+
+    /// <summary>The hospitals whose patients have a weight; null if that is true of all hospitals with patients.
+    /// </summary>
+    public RemainingHospitals? FindRemaining() => totals[WeightlessAt] == 0 ? null : new RemainingHospitals(
+        (int)Math.Round(totals[HospitalsAt] - totals[WeightlessAt]),
+        "At the others, all patients are in one arm, so the propensity weights are 0.");
+
+    /// <summary>The hospital's row in the table of balance. It has no means.</summary>
+    public BalanceRow Publish() =>
+        BalanceRow.Hide("hospital") with { SmdBefore = Standardise(PlainAt), SmdAfter = Standardise(WeightedAt) };
+
+    /// <param name="balanced">The largest standardised difference that needs no warning.</param>
+    /// <param name="hasStrata">Whether the propensity model has <c>strata(hospital)</c>.</param>
+    public JobResult AddTo(JobResult result, double balanced, bool hasStrata)
+    {
+        result = result.Explain("The difference of the hospital is that of each hospital's share of treated patients.");
+        if (hasStrata)
+            result = result.Explain("In the propensity model, each hospital has a fixed intercept of its own.");
+        if (hasStrata && totals[OneArmAt] > 0)
+            return result.Warn(RegressionFaults.HospitalConfounds, "At some hospitals, all patients are in one arm. No "
+                + "weight can balance these hospitals. Set estimand = overlap, which gives their patients no weight.");
+        if (hasStrata || !(Standardise(WeightedAt) > balanced) || IsChance())
+            return result;
+        return result.Warn(RegressionFaults.HospitalConfounds,
+            "After weighting, the arms still differ by hospital, so the "
+            + "hospital may be a confounder. Add strata(hospital) to job.propensity.formula.");
+    }
+
+    private static double[] SumArms(PatientTable rows, Func<int, double> weightOf)
+    {
+        var weights = Enumerable.Range(0, rows.Rows).Select(weightOf).ToList();
+        var all = weights.Sum();
+        var treated = weights.Where((_, row) => rows.Labels[row] == 1).Sum();
+        return [all, weights.Sum(weight => weight * weight), treated, all > 0 ? treated * treated / all : 0];
+    }
+
+    // The share of the arm's variance that lies between the hospitals: chi-square divided by the rows.
+    private double FindShareBetween(int at)
+    {
+        var share = totals[at + 2] / totals[at];
+        return Math.Clamp((totals[at + 3] / totals[at] - share * share) / (share * (1 - share)), 0, 1);
+    }
+
+    private double Standardise(int at)
+    {
+        var share = totals[at + 2] / totals[at];
+        var between = FindShareBetween(at);
+        return Math.Sqrt(between / (1 - between) / (share * (1 - share)));
+    }
+
+    private bool IsChance()
+    {
+        var freedom = totals[HospitalsAt] - 1;
+        var effectiveSize = totals[WeightedAt] * totals[WeightedAt] / totals[WeightedAt + 1];
+        return effectiveSize * FindShareBetween(WeightedAt) <= freedom + Deviations * Math.Sqrt(2 * freedom);
+    }
+}

@@ -1,0 +1,246 @@
+using FedActors.Core.Results;
+using FedActors.Core.Settings;
+using FedActors.Core.Steps;
+using FedActors.Protocol.Faults;
+using FedActors.Statistics.Effects;
+using FedActors.Statistics.Families;
+using FedActors.Statistics.Fits;
+using FedActors.Statistics.FormulaFits;
+using FedActors.Statistics.NoisyFits;
+using FedActors.Statistics.NoisySums;
+using FedActors.Statistics.Numerics;
+using FedActors.Tables.Faults;
+using FedActors.Tables.Formulas;
+using FedActors.Tables.Groups;
+using FedActors.Tables.Patients;
+
+namespace FedActors.Statistics.Regression;
+
+/// <summary>The analysis <c>regression</c> with noise. No sum counts the levels, so every declared one has a column.
+/// See NoisyFits.md.</summary>
+internal sealed class NoisyRegression
+{
+    private const string Key = "formula";
+
+    private readonly RegressionPlan _plan;
+    private readonly IProvenWithNoise _family;
+    private readonly Design _design;
+    private readonly NoisyModel _noisy;
+
+    // The design without its intercepts.
+    private readonly Design _slopes;
+
+    private NoisyRegression(RegressionPlan plan, IProvenWithNoise family, JobContext job)
+    {
+        _plan = plan;
+        _family = family;
+        _design = Model.WidestDesign;
+        if (_design.Columns.Length > NoisyModel.MostParameters)
+            throw Formula.Refuse($"With noise, a formula has at most {NoisyModel.MostParameters} coefficients.",
+                "Use fewer terms, or analysis = train.");
+        _slopes = new Design(Formula, hasOtherIntercept: true, FormulaModel.ListAllLevels);
+        var selection = SelectRows(Model, family);
+        var likelihood = family.CreateNoisy(Model);
+        var need = NoisyModel.PlanNeed(_design.Columns.Length, hasEvents: selection.Event is not null);
+        var cohort = new NoisyCohort(job, selection, NoisyModel.PlanBudget(job), need);
+        _noisy = new NoisyModel(cohort, likelihood, [.. _slopes.Columns.Select(FindRange)], BindRows)
+        {
+            Offset = Formula.Offsets.IsEmpty ? null : AddRanges(Formula.Offsets),
+        };
+    }
+
+    private FormulaModel Model => _plan.Model;
+
+    private Formula Formula => Model.Formula;
+
+    /// <exception cref="FaultException">The job has a fault, or a part that no proof covers.</exception>
+    public static IAnalysis Create(RegressionSettings settings, RegressionFamily family, JobContext job)
+    {
+        if (family is not IProvenWithNoise proven)
+            throw family.RefuseNoise();
+        RequireProvenKeys(settings);
+        var plan = new RegressionPlan(settings, family, job.Columns);
+        RequireProvenTerms(plan.Model);
+        if (settings.Effects is { } treatment)
+            return new NoisyEffects(plan, proven, treatment, job).Compose();
+        var regression = new NoisyRegression(plan, proven, job);
+        var names = plan.WidestCoefficients.ConvertAll(one => one.Name);
+        var contrasts = new Contrasts(settings.Contrasts, names);
+        var limits = plan.DescribeLimits(names.Count * names.Count + contrasts.Limits.MostCells);
+        var publication = new Publication(
+            limits, (state, result) => regression.AddSums(state, regression.Publish(state, result), contrasts));
+        return new Sequence(regression._noisy.Cohort, regression._noisy.ListSums(), publication);
+    }
+
+    /// <summary>The rows with every value.</summary>
+    public static Selection SelectRows(FormulaModel model, IProvenWithNoise family)
+    {
+        var selection = new Selection();
+        family.SelectOutcome(model, selection);
+        selection.Need(model.Formula);
+        return selection;
+    }
+
+    private static void RequireProvenKeys(RegressionSettings settings)
+    {
+        const string Remove = "Remove the key.";
+        if (settings.L2 > 0)
+            throw NoiseFaults.RefuseUnproven("l2", "a ridge penalty", Remove);
+        if (settings.Mice is not null)
+            throw NoiseFaults.RefuseUnproven("mice", "an imputation", "Remove it. The job then uses complete cases.");
+        if (!settings.Subgroups.IsEmpty)
+            throw NoiseFaults.RefuseUnproven("subgroups", "subgroups", "Write an interaction and a contrast.");
+        if (settings.Test == TestMethod.Lrt)
+            throw NoiseFaults.RefuseUnproven("test", "a likelihood-ratio test", Remove);
+        if (settings is { Effects: not null, Contrasts.IsEmpty: false })
+            throw SettingFault.Forbid("contrasts", "with noise, a job has either effects or contrasts");
+        if (settings.Firth)
+            throw NoiseFaults.RefuseUnproven("firth", "Firth's correction", "Remove the key, and join rare values.");
+        if (settings.Weights is not null)
+            throw NoiseFaults.RefuseUnproven("weights", "weights", Remove);
+        if (settings.Propensity is not null)
+            throw NoiseFaults.RefuseUnproven(
+                "propensity", "propensity weights", "Adjust for its terms in the formula.");
+        if (settings.Errors is not (null or ErrorMethod.Model))
+            throw NoiseFaults.RefuseUnproven("errors", "robust errors",
+                "Remove the key. For patients with several rows, set privacy.rows-per-patient.");
+        if (settings.ByHospital)
+            throw NoiseFaults.RefuseUnproven(
+                "by-hospital", "a fit at each hospital", "Remove the key, and write an interaction with hospital.");
+        if (settings.LeaveOneHospitalOut)
+            throw NoiseFaults.RefuseUnproven("leave-one-hospital-out", "a test at single hospitals", Remove);
+    }
+
+    private static void RequireProvenTerms(FormulaModel model)
+    {
+        if (model.Formula.HasHospitalStrata)
+            throw NoiseFaults.RefuseUnproven(
+                Key, "strata(hospital), because one patient changes her hospital's intercept",
+                "Write hospital as a term.");
+        if (model.Formula.HasRandomIntercept)
+            throw NoiseFaults.RefuseUnproven(Key, "a random intercept", "Write hospital as a term.");
+        if (!model.Formula.HasIntercept)
+            throw NoiseFaults.RefuseUnproven(Key, "a formula without an intercept", "Keep the intercept.");
+        if (model.Survival?.Start is not null)
+            throw NoiseFaults.RefuseUnproven(Key, "entry times", "Write Surv(days, died).");
+    }
+
+    private static ValueRange AddRanges(IEnumerable<Expression> values) => values
+        .Select(value => NoisyCohort.RequireRange(value, Key))
+        .Aggregate((sum, next) => new ValueRange(sum.Low + next.Low, sum.High + next.High));
+
+    // Null for an indicator.
+    private static ValueRange? FindRange(DesignColumn column)
+    {
+        if (column.Factors.All(IsIndicator))
+            return null;
+        return column.Factors.Select(FindRange)
+            .Aggregate((product, next) => ValueRange.Follow(x => x[0] * x[1], product, next));
+    }
+
+    private static ValueRange FindRange(DesignFactor factor)
+    {
+        if (IsIndicator(factor))
+            return ValueRange.YesOrNo;
+        var range = NoisyCohort.RequireRange(factor.Variable.Value, Key);
+        if (factor.Variable.Spline is not { } spline)
+            return range;
+
+        // The range of an input only guides the first histogram, so a grid is good enough.
+        var values = Enumerable.Range(0, 101).Select(k => spline.Evaluate(range.Low + range.Width * k / 100));
+        var own = values.Select(basis => basis[factor.Index]).ToList();
+        return new ValueRange(own.Min(), Math.Max(own.Max(), own.Min() + 1e-3));
+    }
+
+    private static bool IsIndicator(DesignFactor factor) => factor.Variable is { HasLevels: true }
+        or { Value.Kind: ValueKind.Boolean }
+        or { Spline: null, Value.Column: { Minimum: 0, Maximum: 1, Step: 1 } };
+
+    private Func<int, ModelRow> BindRows(Table table)
+    {
+        var writeColumns = _slopes.Bind(table);
+        var offsets = Formula.Offsets.Select(offset => offset.Bind(table)).ToArray();
+        var outcome = Model.Outcome.Bind(table);
+        var time = Model.Survival?.Time.Bind(table);
+        var columns = new double[_slopes.Columns.Length];
+        return row =>
+        {
+            writeColumns(row, columns);
+            var offset = 0.0;
+            foreach (var read in offsets)
+                offset += read(row);
+            return new ModelRow(columns, offset, outcome(row), time?.Invoke(row) ?? 0);
+        };
+    }
+
+    private JobResult Publish(State state, JobResult result)
+    {
+        var coefficients = new NoisyCoefficients(_noisy, state);
+        var named = _design.Columns.Select((column, k) => new NamedEstimate(column.Name, coefficients.Read(k)))
+            .ToList();
+        var hidden = named.Where((_, k) => !coefficients.IsShown(k)).ToList();
+        result = Model.AddNames(result, _design) with
+        {
+            Converged = coefficients.Objection is null ? true : null,
+            Terms = [.. named.Select(one => hidden.Contains(one) ? JobResult.Term.Hide(one.Name) : one.Publish())],
+            Methods = [.. result.Methods, .. DescribeMethod()],
+        };
+        result = NoisyEstimate.AddShares(result, named.Except(hidden));
+        foreach (var term in Formula.Terms)
+            result = Test(term, coefficients) is { } test ? result.Add(test) : result;
+        if (hidden.Count > 0)
+            return result.Warn(NoiseFaults.HiddenByNoise, ExplainHidden(coefficients, hidden));
+        var values = named.ConvertAll(one => (double?)one.Estimate.Value);
+        return ScoreText.AddTo(result, Model, _design, values, FormulaModel.ListAllLevels, _noisy.Cohort.Job);
+    }
+
+    // The noise has paid for every figure that follows from the sums.
+    private JobResult AddSums(State state, JobResult result, Contrasts contrasts)
+    {
+        var noisy = new NoisyCoefficients(_noisy, state);
+        var coefficients = new Coefficients(
+            [.. result.Terms.Select(term => term.Estimate ?? double.NaN)],
+            (i, j) => noisy.IsShown(i) && noisy.IsShown(j) ? noisy.ReadCovariance(i, j) : double.NaN, _ => null);
+        return contrasts.AddTo(result with { Covariance = coefficients.ListCovariances() }, coefficients);
+    }
+
+    // Null if a coefficient of the term is hidden.
+    private ResultTest? Test(Term term, NoisyCoefficients coefficients)
+    {
+        int[] own = [.. Enumerable.Range(0, _design.Columns.Length).Where(k => _design.Columns[k].Term == term)];
+        if (own.Length == 0 || !Array.TrueForAll(own, coefficients.IsShown))
+            return null;
+        var values = Array.ConvertAll(own, k => coefficients.Read(k).Value);
+        return Significance.TestAllZero(term.Name, values, (i, j) => coefficients.ReadCovariance(own[i], own[j]));
+    }
+
+    private string ExplainHidden(NoisyCoefficients coefficients, List<NamedEstimate> hidden)
+    {
+        const string More = "Include more patients, use fewer terms, or raise privacy.epsilon.";
+        if (coefficients.Objection is { } objection)
+        {
+            string?[] sentences = ["The noise hides all coefficients.", objection, _family.AdviseOnNoise(Model), More];
+            return string.Join(' ', sentences.OfType<string>());
+        }
+        string[] numbers = [.. coefficients.UnresolvedNumbers.Select(k => _design.Columns[k].Name)];
+        if (numbers.Length > 0)
+            return $"The noise hides all coefficients, because the fit could not adjust for "
+                + $"{FitReport.Quote(numbers)}. Such a number fills only a small part of its range, or resembles "
+                + $"another term. Declare a narrower range, or cap it with pmin() and pmax(). {More}";
+        return $"The noise hides {FitReport.Quote([.. hidden.Select(one => one.Name)])}. Such a term is rare, has few "
+            + $"events, or resembles another term. Join or remove rare values. {More}";
+    }
+
+    private IEnumerable<string> DescribeMethod()
+    {
+        yield return $"We fitted {Model.Form.Title}, {Formula.Text}, by a noisy Newton method (after Avella-Medina, "
+            + "Bradshaw and Loh 2023). Each patient's score was clipped, at a length that a noisy histogram gave.";
+        foreach (var sentence in Model.DescribeTerms(FormulaModel.ListAllLevels))
+            yield return sentence;
+        var dispersion = _noisy.Family.Outcomes is null ? "" : ", with one estimated dispersion";
+        yield return $"Standard errors are model-based{dispersion}, and were raised where the sandwich estimate was "
+            + "larger. They include the noise. So do the 95 % Wald intervals and the two-sided p-values.";
+        yield return "A rule on the noisy sums hid coefficients that the noise made unreliable. If a few patients have "
+            + "extreme values, clipping can shift an estimate from the ordinary one, and the rule does not see that.";
+    }
+}

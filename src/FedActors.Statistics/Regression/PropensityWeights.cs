@@ -1,0 +1,224 @@
+//  Propensity weights
+//      With the chance e of treatment, a treated row has the weight t/e, and an untreated one t/(1 - e).
+//      t is 1 (ate), e (att) or e (1 - e) (overlap).
+//  Source:   Li, Morgan, Zaslavsky, JASA 2018;113:390; Austin, Stuart, Stat. Med. 2015;34:3661 (balance).
+
+using FedActors.Core.Results;
+using FedActors.Core.Settings;
+using FedActors.Core.Steps;
+using FedActors.Core.VectorCodes;
+using FedActors.Protocol.Faults;
+using FedActors.Statistics.Families;
+using FedActors.Statistics.Fits;
+using FedActors.Statistics.FormulaFits;
+using FedActors.Tables.Faults;
+using FedActors.Tables.Formulas;
+using FedActors.Tables.Groups;
+using FedActors.Tables.Patients;
+using FedActors.Tables.Questions;
+
+namespace FedActors.Statistics.Regression;
+
+/// <summary>Weighs each row by its chance of treatment. After the fit of that chance, one sum gives the balance.
+/// </summary>
+internal sealed class PropensityWeights : IAnalysis
+{
+    // Austin's usual limit for a standardised difference.
+    private const double Balanced = 0.1;
+
+    private static readonly BinomialDistribution Logistic = new();
+
+    private readonly JobContext _job;
+    private readonly FormulaModel _model;
+    private readonly Estimand _estimand;
+    private readonly Selection _selection;
+    private readonly CountCohort _cohort;
+
+    public PropensityWeights(
+        JobContext job, FormulaModel model, Estimand estimand, Selection selection, CountCohort cohort)
+    {
+        _job = job;
+        _model = model;
+        _estimand = estimand;
+        _selection = selection;
+        _cohort = cohort;
+        var widest = model.WidestMethod;
+        Fitting = new FitModel(job, "propensity", widest.MostSums, CreateInput) { Widest = widest };
+    }
+
+    /// <summary>The part that must come before this one.</summary>
+    public FitModel Fitting { get; }
+
+    public Disclosure Limits { get; } = new(
+        MostRounds: 1)
+    { Sums = ["sums of the inputs among treated and untreated"] };
+
+    public VectorLengths Longest => VectorLengths.OfReals(MeasureBalance(_model.WidestDesign));
+
+    /// <exception cref="FaultException">FA-4060: the propensity model has no finite fit.</exception>
+    public State Start(State before)
+    {
+        if (Fitting.Read(before).Search!.Status == FitStatus.Converged)
+            return before;
+        throw new FaultException(new Fault(RegressionFaults.Separation,
+            "The propensity model has no finite fit: some kinds of patients always get the same treatment.",
+            "job.propensity.formula", "Leave those patients out with job.where, or join rare values of a term."));
+    }
+
+    public Step? NextStep(State state)
+    {
+        if (state.Sums > 0)
+            return null;
+        var length = MeasureBalance(CreateDesign(state));
+        return new SumStep("balance", _job, TableQuestion.AskForReals(length, patients => SumArms(state, patients)));
+    }
+
+    public State Update(State state, OpenSum sum)
+    {
+        var totals = WideNumbers.Read(sum.Totals.AsSpan()) ?? throw Minimiser.RefuseScale("large");
+        state = state.With(new BalanceTotals(totals));
+        return new HospitalBalance(totals[..HospitalBalance.Length]).FindRemaining()?.AddTo(state, _job) ?? state;
+    }
+
+    public JobResult Finish(State state, JobResult result)
+    {
+        var design = CreateDesign(state);
+        var totals = state.Find<BalanceTotals>()!.Numbers;
+        var hospitals = new HospitalBalance(totals[..HospitalBalance.Length]);
+        totals = totals[HospitalBalance.Length..];
+        ArmSums[] arms = [.. totals.Chunk(totals.Length / 2).Select(numbers => new ArmSums(numbers))];
+        var rows = design.Columns.Index().Where(column => column.Item.Term is not null)
+            .Select(column => Compare(column.Item.Name, arms[0], arms[1], column.Index)).ToList();
+        var sizes = arms.Zip([ArmSizeRow.Untreated, ArmSizeRow.Treated],
+            (arm, name) => new ArmSizeRow(name, arm.Rows, arm.EffectiveSize));
+        result = result.Add(BalanceRow.Table.Write([.. rows, hospitals.Publish()])).Add(ArmSizeRow.Table.Write(sizes))
+            .Explain($"Propensity scores came from the logistic regression {_model.Formula.Text}. Rows were weighted "
+                + $"for {DescribeEstimand()}, without trimming. The standard errors treat the weights as known. A "
+                + "standardised mean difference divides by the root of the mean of both arms' unweighted variances.");
+        if (_model.Outcome is { Column.Values: [_, var treated] })
+            result = result.Explain($"Treated means {_model.Outcome.Name} = {treated}.");
+        string[] unbalanced = [.. rows.Where(row => Math.Abs(row.SmdAfter) > Balanced).Select(row => row.Term)];
+        if (unbalanced.Length > 0)
+            result = result.Warn(AnalysisFaults.AssumptionDoubtful,
+                "After weighting, the arms still differ by more than "
+                + $"{Balanced} standard deviations in {FitReport.Quote(unbalanced)}. Improve the propensity model.");
+        if (arms.Any(arm => arm.EffectiveSize < arm.Rows / 10))
+            result = result.Warn(AnalysisFaults.AssumptionDoubtful, "A few patients have most of the weight of an arm: "
+                + "its effective size is below a tenth of its rows. Consider estimand = overlap.");
+        return hospitals.AddTo(result, Balanced, _model.Formula.HasHospitalStrata);
+    }
+
+    /// <summary>The weight of each record. It stays at the hospital.</summary>
+    public double[] Compute(State state, Records records)
+    {
+        var design = CreateDesign(state);
+        var method = _model.CreateMethod(design);
+        var fit = Fitting.Read(state);
+        var point = fit.Search!.Point;
+        var rows = method.Prepare(_model.Tabulate(design, records, weights: null), fit, point);
+        var weights = new double[rows.Rows];
+        // The own intercept of a hospital with one arm is infinite, so its patients are certain to be in that arm.
+        var isCertain = _model.Formula.HasHospitalStrata && HospitalBalance.HasOneArm(rows);
+        for (var row = 0; row < weights.Length; row++)
+        {
+            var treated = isCertain ? rows.Labels[row] : Logistic.Predict(rows.Score(row, point));
+            var untreated = isCertain ? 1 - treated : Logistic.Predict(-rows.Score(row, point));
+            var target = _estimand switch
+            {
+                Estimand.Ate => 1,
+                Estimand.Att => treated,
+                _ => treated * untreated,
+            };
+            weights[row] = target / (rows.Labels[row] == 1 ? treated : untreated);
+        }
+        return weights;
+    }
+
+    private static int MeasureBalance(Design design) =>
+        HospitalBalance.Length + 2 * ArmSums.Measure(design.Columns.Length);
+
+    private Design CreateDesign(State state) => _model.CreateDesign(_cohort.Read(state));
+
+    private FitInput CreateInput(State state)
+    {
+        var design = CreateDesign(state);
+        return new FitInput(_model.CreateMethod(design),
+            (patients, _) => new(_model.Tabulate(design, _selection.Apply(patients), weights: null)));
+    }
+
+    private string DescribeEstimand() => _estimand switch
+    {
+        Estimand.Ate => "the average treatment effect (inverse probability weights)",
+        Estimand.Att => "the average effect among the treated",
+        _ => "the average effect in the overlap population (overlap weights)",
+    };
+
+    private double[] SumArms(State state, JobPatients patients)
+    {
+        var records = _selection.Apply(patients);
+        var rows = _model.Tabulate(CreateDesign(state), records, Compute(state, records));
+        return [.. HospitalBalance.Sum(rows), .. ArmSums.Sum(rows, arm: 0), .. ArmSums.Sum(rows, arm: 1)];
+    }
+
+    // The mean of an indicator in one arm is a count, so it is hidden if that count is small.
+    private BalanceRow Compare(string term, ArmSums untreated, ArmSums treated, int column)
+    {
+        var small = new SmallCounts(_job.MinimumCount);
+        if (untreated.HasSmallSide(column, small) || treated.HasSmallSide(column, small))
+            return BalanceRow.Hide(term);
+        var deviation = Math.Sqrt((untreated.Variance(column) + treated.Variance(column)) / 2);
+        return new BalanceRow(term,
+            untreated.Mean(column), treated.Mean(column), (treated.Mean(column) - untreated.Mean(column)) / deviation,
+            untreated.WeightedMean(column), treated.WeightedMean(column),
+            (treated.WeightedMean(column) - untreated.WeightedMean(column)) / deviation);
+    }
+
+    [StatePart("balance-totals")]
+    private sealed record BalanceTotals(double[] Numbers);
+
+    // The sums of one arm: rows, weights, squared weights. Then for each column: values, squares, weighted values.
+    private sealed class ArmSums(double[] numbers)
+    {
+        private const int Width = 3;
+
+        public double Rows => numbers[0];
+
+        /// <summary>Source: Kish, Survey Sampling, 1965.</summary>
+        public double EffectiveSize => numbers[1] * numbers[1] / numbers[2];
+
+        public static int Measure(int columns) => Width * (1 + columns);
+
+        public static double[] Sum(PatientTable rows, int arm)
+        {
+            var sums = new double[Measure(rows.Features)];
+            foreach (var row in Enumerable.Range(0, rows.Rows).Where(row => rows.Labels[row] == arm))
+            {
+                var weight = rows.GetWeight(row);
+                sums[0]++;
+                sums[1] += weight;
+                sums[2] += weight * weight;
+                for (var k = 0; k < rows.Features; k++)
+                {
+                    var value = rows.Row(row)[k];
+                    sums[Measure(k)] += value;
+                    sums[Measure(k) + 1] += value * value;
+                    sums[Measure(k) + 2] += weight * value;
+                }
+            }
+            return sums;
+        }
+
+        public double Mean(int column) => numbers[Measure(column)] / Rows;
+
+        public double Variance(int column) =>
+            (numbers[Measure(column) + 1] - numbers[Measure(column)] * Mean(column)) / (Rows - 1);
+
+        public double WeightedMean(int column) => numbers[Measure(column) + 2] / numbers[1];
+
+        public bool HasSmallSide(int column, SmallCounts small)
+        {
+            var sum = numbers[Measure(column)];
+            return sum == numbers[Measure(column) + 1] && double.IsNaN(small.HidePart(sum, Rows));
+        }
+    }
+}

@@ -1,0 +1,64 @@
+//  Random-effects meta-analysis
+//      Cochran's Q measures how far the hospitals' estimates lie apart. Its excess over chance gives tau², the variance
+//      of the true effects. Each estimate then has the weight 1 / (its variance + tau²).
+//  Source:   DerSimonian, Laird, Control. Clin. Trials 1986;7:177; Higgins, Thompson, Stat. Med. 2002;21:1539 (I²).
+
+using FedActors.Protocol.Numerics;
+using FedActors.Statistics.Numerics;
+
+namespace FedActors.Statistics.Regression;
+
+/// <param name="Error">0 if the hospital has no estimate.</param>
+internal sealed record OwnEstimate(string Hospital, double Value, double Error)
+{
+    public bool Exists => Error > 0;
+}
+
+/// <summary>Combines the hospitals' estimates of one coefficient.</summary>
+internal sealed class RandomEffects
+{
+    private readonly OwnEstimate[] _estimates;
+    private readonly double _q;
+    private readonly double _tau2;
+
+    /// <param name="estimates">All exist. Fewer than two have no summary.</param>
+    public RandomEffects(OwnEstimate[] estimates)
+    {
+        _estimates = estimates;
+        var weights = Array.ConvertAll(estimates, one => 1 / (one.Error * one.Error));
+        var total = weights.Sum();
+        var mean = estimates.Zip(weights, (one, weight) => weight * one.Value).Sum() / total;
+        _q = estimates.Zip(weights, (one, weight) => weight * (one.Value - mean) * (one.Value - mean)).Sum();
+        var spread = total - weights.Sum(weight => weight * weight) / total;
+        _tau2 = estimates.Length < 2 ? double.NaN : Math.Max(0, (_q - Freedom) / spread);
+    }
+
+    private int Freedom => _estimates.Length - 1;
+
+    /// <param name="digits">The significant digits of each number.</param>
+    public HospitalEstimateRow Describe(string term, OwnEstimate one, int digits)
+    {
+        var (low, high) = Interval.Around(one.Value, one.Error);
+        var weight = Weigh(one) / _estimates.Sum(Weigh);
+        return new HospitalEstimateRow(
+            term, one.Hospital, Round(one.Value), Round(one.Error), Round(low), Round(high), Round(weight));
+
+        double Round(double value) => NumberText.Round(value, digits);
+    }
+
+    public HeterogeneityRow Summarise(string name)
+    {
+        const double None = double.NaN;
+        if (double.IsNaN(_tau2))
+            return new HeterogeneityRow(name, None, None, None, None, None, None, None, None, None, _estimates.Length);
+        var total = _estimates.Sum(Weigh);
+        var mean = _estimates.Sum(one => Weigh(one) * one.Value) / total;
+        var term = Significance.Describe("", mean, 1 / Math.Sqrt(total));
+        var share = _q > Freedom ? 100 * (_q - Freedom) / _q : 0;
+        return new HeterogeneityRow(
+            name, mean, term.StandardError!.Value, term.Low!.Value, term.High!.Value, term.P!.Value,
+            _tau2, share, _q, Significance.TestChiSquare("", _q, Freedom).P, _estimates.Length);
+    }
+
+    private double Weigh(OwnEstimate one) => 1 / (one.Error * one.Error + _tau2);
+}

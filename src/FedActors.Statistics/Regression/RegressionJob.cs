@@ -1,0 +1,178 @@
+using FedActors.Core.Results;
+using FedActors.Core.Settings;
+using FedActors.Core.Steps;
+using FedActors.Protocol.Faults;
+using FedActors.Statistics.Effects;
+using FedActors.Statistics.Families;
+using FedActors.Statistics.Fits;
+using FedActors.Statistics.FormulaFits;
+using FedActors.Statistics.Imputation;
+using FedActors.Tables.Checks;
+using FedActors.Tables.Faults;
+using FedActors.Tables.Formulas;
+using FedActors.Tables.Groups;
+
+namespace FedActors.Statistics.Regression;
+
+/// <summary>The analysis <c>regression</c>: count, weigh, fit, publish. See Regression.md.</summary>
+internal sealed class RegressionJob
+{
+    private readonly PropensityWeights? _propensity;
+    private readonly Treatment? _treatment;
+    private readonly Subgroups? _subgroups;
+    private readonly Contrasts _contrasts;
+    private readonly CovarianceRule _covariance;
+
+    /// <exception cref="FaultException">The job's settings or formulas have a fault.</exception>
+    public RegressionJob(RegressionSettings settings, RegressionFamily family, JobContext job)
+    {
+        Job = job;
+        Settings = settings;
+        Plan = new RegressionPlan(settings, family, job.Columns);
+        var imputation = settings.Mice is { } mice ? new ImputationPlan(Plan.Model, mice) : null;
+        _treatment = settings.Effects is { } arms ? new Treatment(Plan.Model, arms) : null;
+        _subgroups = settings.Subgroups.IsEmpty ? null : new Subgroups(Plan.Model, _treatment!, settings.Subgroups);
+        Selection = new Selection { Imputed = imputation?.Imputed ?? [] };
+        SelectRows();
+        imputation?.AddTo(Selection);
+        foreach (var model in Models.Where(IsTooWide))
+            throw model.Formula.Refuse($"The formula has {Derivatives.MostForHessian} coefficients or more.",
+                "Use fewer terms, or analysis = train.");
+
+        _contrasts = new Contrasts(settings.Contrasts, Plan.WidestCoefficients.ConvertAll(one => one.Name));
+        _covariance = new CovarianceRule(Plan.Model.Formula, Plan.WidestCoefficients.Count, Selection);
+        Cohort = new CountCohort(job, Selection) { Check = CheckCounts, ImputesValues = imputation is not null };
+        if (Plan.Propensity is { } treatment)
+            _propensity = new PropensityWeights(job, treatment, settings.Propensity!.Estimand, Selection, Cohort);
+        Main = new FormulaFit(job, Plan.Model, Cohort,
+            (state, records) => _propensity?.Compute(state, records) ?? Plan.Weights?.Evaluate(records));
+        if (imputation is not null)
+            Imputation = new MultipleImputation(imputation, Main, settings.PatientsPerCoefficient);
+    }
+
+    public JobContext Job { get; }
+
+    public RegressionSettings Settings { get; }
+
+    public RegressionPlan Plan { get; }
+
+    public Selection Selection { get; }
+
+    public CountCohort Cohort { get; }
+
+    public FormulaFit Main { get; }
+
+    /// <summary>Null if the job uses complete cases.</summary>
+    public MultipleImputation? Imputation { get; }
+
+    private IEnumerable<FormulaModel> Models =>
+        Plan.Propensity is null ? [Plan.Model] : [Plan.Model, Plan.Propensity];
+
+    public IEnumerable<IAnalysis> ListParts()
+    {
+        var cells = _covariance.Limits.MostCells + _contrasts.Limits.MostCells;
+        var limits = Plan.DescribeLimits(cells) with { PatientsPerCoefficient = Settings.PatientsPerCoefficient };
+        return
+        [
+            Cohort,
+            .. ListFits(),
+            new Publication(limits, (state, result) => new RegressionReport(this, state).AddTo(result)),
+            .. ListEffects(),
+            new Publication(new Disclosure(0), AddSums),
+            .. ListChecks(),
+        ];
+    }
+
+    /// <summary>The published coefficients, after all fits.</summary>
+    public Coefficients ReadCoefficients(State state) =>
+        Imputation?.Pool(state) ?? Main.Estimate(state).ToCoefficients();
+
+    private static bool IsTooWide(FormulaModel model) =>
+        model.CreateMethod(model.WidestDesign).Parameters >= Derivatives.MostForHessian;
+
+    private IEnumerable<IAnalysis> ListFits()
+    {
+        var form = Plan.Model.Form;
+        IEnumerable<IAnalysis> weighting = _propensity is null ? [] : [_propensity.Fitting, _propensity];
+        var fits = Imputation?.ListParts() ?? [Main.Fitting];
+        return
+        [
+            .. form.ListPartsBefore(Main),
+            new CheckHospitals(Job, Cohort),
+            .. weighting,
+            .. fits,
+            .. form.ListPartsAfter(Main),
+        ];
+    }
+
+    private IEnumerable<IAnalysis> ListEffects()
+    {
+        var testsLikelihood = Settings.Test == TestMethod.Lrt;
+        if (testsLikelihood)
+            yield return new Sequence(new LikelihoodRatios(Main).ListParts());
+        if (_treatment is not null && Plan.Model.Form.Allows(ModelOptions.Means))
+            yield return new MarginalEffects(Main, _treatment);
+        if (_subgroups is not null)
+            yield return new Sequence(_subgroups.ListParts(Main, testsLikelihood));
+    }
+
+    private IEnumerable<IAnalysis> ListChecks()
+    {
+        var keys = Plan.Propensity is null ? "job.formula" : "job.formula and job.propensity.formula";
+        if (CheckIntercepts.Suits(Plan.Model.Form) && Imputation is null)
+            yield return new CheckIntercepts(Job, Main.Fitting, Main.CreateDesign, $"add strata(hospital) to {keys}");
+        if (Settings.ByHospital)
+            yield return new ByHospital(this);
+        if (Settings.LeaveOneHospitalOut)
+            yield return new Sequence(new LeaveOneHospitalOut(this).ListParts());
+    }
+
+    private JobResult AddSums(State state, JobResult result)
+    {
+        var coefficients = ReadCoefficients(state);
+        return _contrasts.AddTo(_covariance.AddTo(result, coefficients, Cohort.Read(state)), coefficients);
+    }
+
+    private void SelectRows()
+    {
+        foreach (var model in Models)
+            model.AddTo(Selection);
+        Plan.Model.Form.DeclareOutcome(Selection);
+        if (Plan.Weights is { } weights)
+            NeedWeights(weights);
+        _treatment?.AddTo(Selection);
+        _subgroups?.AddTo(Selection);
+    }
+
+    private void NeedWeights(Expression weights)
+    {
+        Selection.Need("weights", weights);
+        Selection.Keep($"the weight '{weights.Name}' is 0", weights.Test(weight => weight != 0));
+        Selection.Refuse(weights.Test(weight => weight < 0), "weights", $"The weight '{weights.Name}' is below 0 for "
+            + "some patients.", "Correct the weights, or leave these patients out with job.where.");
+        if (Plan.Model.Weights == WeightKind.Frequency)
+            Selection.Refuse(weights.Test(weight => !double.IsInteger(weight)), "weights-are",
+                $"The weight '{weights.Name}' is not a whole number for some patients, so it is no frequency.",
+                "Write weights-are = sampling or precision.");
+    }
+
+    private void CheckCounts(CohortCounts counts)
+    {
+        Plan.Model.Form.Check(counts);
+        foreach (var model in Models)
+        {
+            var coefficients = model.ListCoefficients(model.CreateDesign(counts)).Count;
+            if (coefficients == 0)
+                throw model.Formula.Refuse(
+                    "The formula has no coefficient for these patients.", "Add a term that varies.");
+            var key = $"job.{model.Formula.Binder.Source.Key}";
+            CoefficientRule.Check(coefficients, counts.Used, Settings.PatientsPerCoefficient, key);
+        }
+        var needsSingleRows = Imputation is not null || _subgroups is not null || Plan.Model.Form.NeedsSingleRows;
+        if (needsSingleRows && counts.Rows > counts.Used)
+            throw SettingFault.Refuse(AnalysisFaults.ValueNotAllowed, "where",
+                "Some patients have several rows, but this method takes each row for another patient.",
+                "Select one row of each patient.");
+        _subgroups?.Check(counts, Settings.PatientsPerCoefficient);
+    }
+}

@@ -1,0 +1,56 @@
+using System.Collections.Immutable;
+using FedActors.Core.Settings;
+using FedActors.Core.Steps;
+using FedActors.Statistics.Families;
+
+namespace FedActors.Statistics.Regression;
+
+/// <summary>The analysis <c>regression</c>. See Regression.md.</summary>
+public sealed class RegressionKind : AnalysisKind<RegressionSettings>
+{
+    public const string Key = "regression";
+
+    private readonly FamilyCatalog? _families;
+
+    /// <summary>With the families of FedActors.</summary>
+    public RegressionKind()
+    {
+    }
+
+    internal RegressionKind(FamilyCatalog families) => _families = families;
+
+    public override string Name => Key;
+    public override string Summary => "Fits a formula exactly, as R does with pooled data, or with noise.";
+    protected override bool AllowsNoise => true;
+
+    // The search for the families costs time at a program's start, so only a regression pays for it.
+    private FamilyCatalog Families => _families ?? FamilyCatalog.BuiltIn;
+
+    public override ImmutableArray<string> ListChoices(string key) => key == "family" ? Families.Names : [];
+
+    protected override JobContext AddDefaults(RegressionSettings settings, JobContext job, Func<string, bool> isGiven)
+    {
+        job = base.AddDefaults(settings, job, isGiven);
+        if (settings.Errors is null || !Families.Names.Contains(settings.Family))
+            return job;
+        var isDefault = settings.Errors == settings.ChooseErrors(Families.Find(settings.Family));
+        return isDefault ? job.WithOwn(settings with { Errors = null }) : job;
+    }
+
+    protected override IEnumerable<IdleSetting> ListIdleSettings(RegressionSettings settings, JobContext job)
+    {
+        var idle = base.ListIdleSettings(settings, job);
+        if (!job.HasNoise)
+            return idle;
+        return idle.Append(new IdleSetting(
+            "patients-per-coefficient", "no count of patients ends a job with noise", "set privacy.mode = off"));
+    }
+
+    protected override IAnalysis Create(RegressionSettings settings, JobContext job)
+    {
+        var family = Families.Find(settings.Family);
+        if (job.HasNoise)
+            return NoisyRegression.Create(settings, family, job);
+        return new Sequence(new RegressionJob(settings, family, job).ListParts());
+    }
+}

@@ -1,0 +1,112 @@
+using FedActors.Core.Dictionaries;
+using FedActors.Core.Steps;
+using FedActors.Protocol.Faults;
+using FedActors.Statistics.Families;
+using FedActors.Statistics.Fits;
+using FedActors.Statistics.FormulaFits;
+using FedActors.Tables.Faults;
+using FedActors.Tables.Formulas;
+
+namespace FedActors.Statistics.Regression;
+
+/// <summary>The <see cref="RegressionSettings"/> with their formulas bound to the job's dictionary.</summary>
+internal sealed class RegressionPlan
+{
+    // A coefficient has an estimate, an error, two ends, a p-value, and a ratio with two ends.
+    private const int CellsOfCoefficient = 8;
+
+    private readonly RegressionSettings _settings;
+
+    /// <exception cref="FaultException">A formula is wrong, or a key does not fit another.</exception>
+    public RegressionPlan(RegressionSettings settings, RegressionFamily family, DataDictionary dictionary)
+    {
+        _settings = settings;
+        var weights = ReadWeightKind();
+        var formula = Formula.Parse(settings.Formula, "formula", dictionary);
+        var form = family.Bind(formula, ReadFamilyKeys());
+        var errors = ChooseErrors(family, form);
+        Model = new FormulaModel(formula, form) { Errors = errors, Weights = weights, L2 = settings.L2 };
+        if (settings.Weights is { } text)
+            Weights = ExpressionText.Read(text, "weights", dictionary);
+        if (settings.Propensity is { } propensity)
+        {
+            var treatment = Formula.Parse(propensity.Formula, "propensity.formula", dictionary).RequireFixed();
+            Propensity = new FormulaModel(treatment, new BinomialFamily().Bind(treatment, new FamilyKeys()));
+        }
+        CheckWeights();
+        if (!settings.Subgroups.IsEmpty && settings.Effects is null)
+            throw SettingFault.Refuse(
+                InputFaults.MissingKey, "effects", "The subgroups need a treatment.", "Write effects = arm.");
+        OptionRules.Check(settings, Model);
+    }
+
+    public FormulaModel Model { get; }
+
+    public Expression? Weights { get; }
+
+    /// <summary>The model of the treatment; null without propensity weights.</summary>
+    public FormulaModel? Propensity { get; }
+
+    /// <summary>The most that the model can have, whatever levels the patients have.</summary>
+    public List<Coefficient> WidestCoefficients => Model.ListCoefficients(Model.WidestDesign);
+
+    /// <summary>What officers must know of the models.</summary>
+    /// <param name="further">The published numbers beside the coefficients.</param>
+    public Disclosure DescribeLimits(long further = 0)
+    {
+        var work = $"fits a regression ({_settings.Family})";
+        var widest = Math.Max(WidestCoefficients.Count, Propensity?.WidestDesign.Columns.Length ?? 0);
+        return new Disclosure(MostRounds: 0) { Work = [work], MostCells = CellsOfCoefficient * widest + further };
+    }
+
+    private FamilyKeys ReadFamilyKeys() => new()
+    {
+        Times = _settings.Times,
+        Etype = _settings.Etype,
+        IsBreslow = _settings.Ties == TieMethod.Breslow,
+        Firth = _settings.Firth,
+        Nagq = _settings.Nagq,
+        Reml = _settings.Reml,
+    };
+
+    private StandardErrors ChooseErrors(RegressionFamily family, ModelForm form) =>
+        (_settings.Errors ?? _settings.ChooseErrors(family)) switch
+        {
+            ErrorMethod.Hc0 => form.RobustErrors,
+            ErrorMethod.Cluster => StandardErrors.Cluster,
+            _ => StandardErrors.Model,
+        };
+
+    private WeightKind ReadWeightKind()
+    {
+        if (_settings is { Weights: null, WeightsAre: not null })
+            throw SettingFault.Forbid("weights-are", "the job has no weights");
+        if (_settings is { Weights: not null, WeightsAre: null })
+            throw SettingFault.Refuse(InputFaults.MissingKey, "weights-are",
+                "The job does not say what its weights mean, and the standard errors depend on that.",
+                "Write weights-are = frequency if a row stands for several equal observations, sampling if it was "
+                + "drawn with a known probability, or precision if its outcome is measured more or less exactly.");
+        return _settings.WeightsAre switch
+        {
+            WeightMeaning.Frequency => WeightKind.Frequency,
+            WeightMeaning.Sampling => WeightKind.Sampling,
+            WeightMeaning.Precision => WeightKind.Precision,
+            _ => WeightKind.None,
+        };
+    }
+
+    private void CheckWeights()
+    {
+        if (Weights is { Kind: ValueKind.Category })
+            throw SettingFault.Forbid("weights", $"'{Weights.Name}' is a category");
+        if (Propensity is not null && Weights is not null)
+            throw SettingFault.Forbid("weights", "the propensity model gives the weights");
+        if (Propensity is not null && Model.Errors == StandardErrors.Model)
+            throw SettingFault.Forbid("errors", "propensity weights need robust errors, so write hc0 or cluster");
+        if (Model is { Weights: WeightKind.Sampling, Errors: StandardErrors.Model })
+            throw SettingFault.Forbid("errors", "sampling weights need robust errors, so write hc0 or cluster");
+        if (Model is { Survival: not null, Weights: WeightKind.Frequency } && Model.Errors == Model.Form.RobustErrors)
+            throw SettingFault.Forbid(
+                "errors", "a survival model would take each row for one patient, whatever its frequency");
+    }
+}

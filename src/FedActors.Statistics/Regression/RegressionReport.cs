@@ -1,0 +1,78 @@
+using FedActors.Core.Results;
+using FedActors.Core.Steps;
+using FedActors.Protocol.Faults;
+using FedActors.Statistics.Fits;
+using FedActors.Statistics.FormulaFits;
+using FedActors.Tables.Faults;
+using FedActors.Tables.Formulas;
+using FedActors.Tables.Groups;
+
+namespace FedActors.Statistics.Regression;
+
+/// <summary>Publishes a regression: its <see cref="FormulaReport"/>, its methods, its labels and its predictor.
+/// </summary>
+internal sealed class RegressionReport(RegressionJob job, State state)
+{
+    private readonly Design _design = job.Main.CreateDesign(state);
+    private readonly CohortCounts _counts = job.Cohort.Read(state);
+
+    private FormulaModel Model => job.Plan.Model;
+    private bool IsPooled => job.Imputation is not null;
+
+    public JobResult AddTo(JobResult result)
+    {
+        var fit = job.Imputation?.ChooseFit(state) ?? job.Main.Fitting.Read(state);
+        var hasWeights = job.Plan.Weights is not null || job.Plan.Propensity is not null;
+        var finished = new FinishedFit(_design, new Estimates(Model.CreateMethod(_design), fit), state, hasWeights);
+        var report = new FormulaReport(Model, finished, ListRemedies())
+        {
+            IsPooled = IsPooled,
+            HasSeveralRows = _counts.Rows > _counts.Used,
+            RareGroup = _counts.ListSmallGroups(SmallCounts.EnoughForRobustErrors).FirstOrDefault().Grouping?.Name,
+        };
+        result = Model.AddNames(result, _design) with { Methods = [.. result.Methods, .. DescribeModel(finished)] };
+        result = report.AddTerms(result);
+        if (fit.Final is null)
+            return result;
+
+        result = WarnOfTreatment(result);
+        result = job.Imputation?.AddTo(result, state) ?? report.AddTests(result, job.Settings.Test == TestMethod.Wald);
+        if (Model.Formula.Terms.Any(term => term.Variables.Length > 1))
+            result = result.Explain("A term that is part of an interaction describes patients whose other variables "
+                + "are at their reference, or 0.");
+        if (!finished.Estimates.IsConverged)
+            return result;
+        var values = job.ReadCoefficients(state).Values.Select(value => double.IsNaN(value) ? (double?)null : value);
+        return ScoreText.AddTo(result, Model, _design, [.. values], _counts.ListLevels, job.Job);
+    }
+
+    private JobResult WarnOfTreatment(JobResult result)
+    {
+        var columns = Model.Formula.Inputs.SelectMany(input => input.Columns);
+        if (job.Plan.Propensity?.Outcome is not { } treatment || treatment.Columns.Intersect(columns).Any())
+            return result;
+        return result.Warn(AnalysisFaults.EstimateMissing, $"The rows are weighted to compare '{treatment.Name}', but "
+            + "the formula has no such term. Add it to estimate its effect.");
+    }
+
+    private IEnumerable<string> DescribeModel(FinishedFit finished)
+    {
+        var form = Model.Form;
+        yield return $"We fitted {form.NameFitted(finished)}, {Model.Formula.Text}, by {form.Criterion}. "
+            + (IsPooled ? "We imputed no outcome." : "The same model gives the same estimates on the pooled rows.");
+        foreach (var sentence in form.Describe(_design).Concat(Model.DescribeTerms(_counts.ListLevels)))
+            yield return sentence;
+        if (job.Plan.Weights is { } weights)
+            yield return $"Rows had the {EnumText.Of(Model.Weights)} weights '{weights.Name}'.";
+    }
+
+    private FitRemedies ListRemedies()
+    {
+        var firth = Model.Form.Allows(ModelOptions.Firth) && Model.L2 == 0 ? " Or set firth = on." : "";
+        return new FitRemedies(
+            Separation: $"Join rare values, or leave the term out.{firth}",
+            Unfinished: "Look for separation, and for extreme values of the terms.",
+            EntryTimes: "If the rows are periods of one follow-up, write Surv(start, stop, event).",
+            PenaltyKey: "l2");
+    }
+}

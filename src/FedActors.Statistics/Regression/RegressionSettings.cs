@@ -1,0 +1,118 @@
+using System.Collections.Immutable;
+using FedActors.Protocol.Settings;
+using FedActors.Statistics.Effects;
+using FedActors.Statistics.Families;
+using FedActors.Statistics.Fits;
+using FedActors.Statistics.Imputation;
+
+namespace FedActors.Statistics.Regression;
+
+/// <summary>What the weights of a regression mean.</summary>
+public enum WeightMeaning { Frequency = 1, Sampling = 2, Precision = 3 }
+
+/// <summary>The standard errors that a job can ask for.</summary>
+public enum ErrorMethod { Model = 1, Hc0 = 2, Cluster = 3 }
+
+/// <summary>How a regression tests its terms: by Wald's test, or by the likelihood ratio.</summary>
+public enum TestMethod { Wald = 1, Lrt = 2 }
+
+/// <summary>How a Cox model treats tied times.</summary>
+public enum TieMethod { Efron = 1, Breslow = 2 }
+
+/// <summary>The patients for whom propensity weights estimate an effect: all, the treated, or the overlap.</summary>
+public enum Estimand { Ate = 1, Att = 2, Overlap = 3 }
+
+/// <summary>The keys of <c>analysis = regression</c>. docs/analyses.md explains them.</summary>
+public sealed record RegressionSettings(
+    [Setting("The kind of regression. Required.", Example = "binomial", IsInWords = true)]
+    string Family,
+    [Setting("The model, as R writes it. Required.", Example = "\"died ~ arm + age\"", IsExpression = true)]
+    string Formula)
+{
+    [Setting("piecewise-exponential: the ends of the intervals with a hazard of their own, the smallest first. "
+        + "Follow-up ends at the last one. They are multiples of the column's step.", Example = "[7, 30, 90]")]
+    public ImmutableArray<double> Times { get; init; } = [];
+
+    [Setting("The term of the treatment. The result then has each arm's mean outcome, and its difference and ratio to "
+        + "the first arm. With noise, the formula has only this term.", Example = "arm", IsExpression = true)]
+    public string? Effects { get; init; }
+
+    [Setting("Categories or conditions. The result has the effect of the treatment in each of their levels, and tests "
+        + "whether these differ. It needs effects.", Example = "[sex, \"age >= 75\"]", IsExpression = true)]
+    public ImmutableArray<string> Subgroups { get; init; } = [];
+
+    [Setting("Sums of coefficients, each with a name.", Example = "{ men = \"armB + armB:sexM\" }")]
+    public ImmutableArray<NamedContrast> Contrasts { get; init; } = [];
+
+    [Setting("The tests of terms and interactions: wald, or lrt for likelihood ratios.")]
+    public TestMethod Test { get; init; } = TestMethod.Wald;
+
+    [Setting("fine-gray: the cause whose incidence the model describes.", Example = "relapse")]
+    public string? Etype { get; init; }
+
+    [Setting("binomial or poisson with (1 | hospital): the points of the quadrature.", Key = "nAGQ", Minimum = 1,
+        Maximum = 25)]
+    public int Nagq { get; init; } = FamilyKeys.UsualPoints;
+
+    [Setting("gaussian with (1 | hospital): restricted maximum likelihood.", Key = "REML")]
+    public bool Reml { get; init; } = true;
+
+    [Setting("A column or an expression that weighs each row. It needs weights-are.", Example = "weight",
+        IsExpression = true)]
+    public string? Weights { get; init; }
+
+    [Setting("What the weights mean. frequency: a row stands for several equal observations. sampling: it was drawn "
+        + "with a known probability. precision: its outcome is measured more or less exactly.", Example = "sampling")]
+    public WeightMeaning? WeightsAre { get; init; }
+
+    [Setting("The standard errors: model, hc0, or cluster by the dataset's column patient. auto: hc0 for fine-gray, "
+        + "with propensity, with sampling weights, and with precision weights outside gaussian. Else model.",
+        IsAutomatic = true)]
+    public ErrorMethod? Errors { get; init; }
+
+    [Setting("cox, fine-gray: the method for tied times, efron or breslow.")]
+    public TieMethod Ties { get; init; } = TieMethod.Efron;
+
+    [Setting("binomial: Firth's correction.")]
+    public bool Firth { get; init; }
+
+    [Setting("The strength of a ridge penalty, as training.l2 of a training: l2 / 2 times the sum of the squared "
+        + "coefficients. It takes numbers in standard deviations, and columns of 0 and 1 as they are. The intercept "
+        + "has none. A result with a penalty has no p-values of terms.", Key = "l2", Maximum = 1e12)]
+    public double L2 { get; init; }
+
+    [Setting("Also publishes each hospital's own estimates under its name, with a forest plot.")]
+    public bool ByHospital { get; init; }
+
+    [Setting("gaussian, binomial: tests how well the model predicts at a hospital that took no part.")]
+    public bool LeaveOneHospitalOut { get; init; }
+
+    [Setting("The job ends unless all hospitals together have this many patients for each coefficient. A hospital "
+        + "refuses a number below the patients-per-coefficient of its policy.", Minimum = 1, Maximum = 1_000_000)]
+    public int PatientsPerCoefficient { get; init; } = CoefficientRule.UsualPatients;
+
+    /// <summary>Null without propensity weights.</summary>
+    public PropensitySettings? Propensity { get; init; }
+
+    /// <summary>Null if the job uses complete cases.</summary>
+    public MiceSettings? Mice { get; init; }
+
+    /// <summary>The <see cref="Errors"/> of a job that leaves them out.</summary>
+    internal ErrorMethod ChooseErrors(RegressionFamily family)
+    {
+        // The errors of the model take weights for numbers of patients. Only a dispersion frees them of their unit.
+        var hasOtherWeights = Propensity is not null || WeightsAre == WeightMeaning.Sampling
+            || WeightsAre == WeightMeaning.Precision && !family.HasDispersion;
+        return hasOtherWeights || family.NeedsRobustErrors ? ErrorMethod.Hc0 : ErrorMethod.Model;
+    }
+}
+
+/// <summary>The section <c>propensity</c> of a regression.</summary>
+public sealed record PropensitySettings(
+    [Setting("The logistic regression of the treatment. Its fit gives each row a weight.",
+        Example = "\"arm ~ age + sex\"", IsExpression = true)]
+    string Formula)
+{
+    [Setting("The effect to estimate. ate: among all patients. att: among the treated. overlap: overlap weights.")]
+    public Estimand Estimand { get; init; } = Estimand.Ate;
+}

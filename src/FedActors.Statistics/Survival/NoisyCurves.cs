@@ -1,0 +1,165 @@
+//  Kaplan-Meier curves from noisy counts
+//      A patient adds 1 to one cell of her group: censored or dead in an interval, or observed until the last time.
+//      Negative counts stay, so the noise has the mean 0.
+//  Error:    the delta method. A cell's variance is its count plus that of the noise. Without noise, this is
+//            Greenwood's formula.
+
+using FedActors.Core.Results;
+using FedActors.Core.Steps;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Numerics;
+using FedActors.Statistics.NoisySums;
+using FedActors.Tables.Faults;
+using FedActors.Tables.Formulas;
+using FedActors.Tables.Groups;
+using FedActors.Tables.Patients;
+using FedActors.Tables.Questions;
+
+namespace FedActors.Statistics.Survival;
+
+/// <summary>The analysis <c>survival</c> with noise.</summary>
+internal sealed class NoisyCurves
+{
+    // A point needs so many times the noise of the patients who are observed beyond it.
+    private const double ObservedPerNoise = 5;
+
+    private readonly SurvivalJob _survival;
+    private readonly TimeGrid _grid;
+    private readonly NoisyCohort _cohort;
+
+    /// <exception cref="FaultException">The job has a part that no proof covers.</exception>
+    public NoisyCurves(SurvivalJob survival)
+    {
+        _survival = survival;
+        _grid = survival.Grid ?? throw NoiseFaults.RefuseUnproven(
+            "times", "times that the job chooses, or the log-rank test",
+            "Write times = [30, 90, 180] for curves. A regression with family = piecewise-exponential tests a ratio.");
+        if (survival.Formula.HasHospitalStrata || !survival.Formula.Strata.IsEmpty)
+            throw NoiseFaults.RefuseUnproven("formula", "strata(), which only the log-rank test reads", "Remove it.");
+        if (survival.Causes > 1)
+            throw NoiseFaults.RefuseUnproven("formula", "competing risks",
+                "Compare the status with one value, or with a list of values.");
+        _cohort = new NoisyCohort(survival.Job, survival.Selection, RepeatedSum.PlanBudget(survival.Job), MeasureNeed);
+    }
+
+    // Censored and dead in each interval, and then those who are observed until the end.
+    private int GroupLength => 2 * _grid.Intervals + 1;
+
+    public IEnumerable<IAnalysis> ListParts()
+    {
+        var cells = new NoisyCells(_survival.Groups * GroupLength, _cohort.Read(Bind));
+        var counts = new RepeatedSum(_cohort, "curves", CurvesOnGrid.Sums, _ => cells) { Longest = new(cells.Length) };
+        var limits = CurvesOnGrid.DescribeLimits(_survival, _grid.Intervals);
+        return
+        [
+            _cohort, _survival.Description, counts, new Publication(limits, Publish),
+        ];
+    }
+
+    /// <summary>The survival at the end of each interval, as long as enough patients are observed.</summary>
+    /// <param name="cells">Of one group.</param>
+    /// <param name="noise">The standard deviation of each cell.</param>
+    public static IEnumerable<NoisyEstimate> Estimate(double[] cells, double noise, int minimum)
+    {
+        // How each cell moves the logarithm of the survival.
+        var slopes = new double[cells.Length];
+        var survival = 1.0;
+        for (var at = 0; at + 2 < cells.Length; at += 2)
+        {
+            var later = cells[(at + 2)..];
+            var atRisk = cells[at..].Sum();
+            var surviving = atRisk - cells[at + 1];
+            var least = Math.Max(minimum, ObservedPerNoise * noise * Math.Sqrt(later.Length));
+            if (Math.Min(later.Sum(), Math.Min(atRisk, surviving)) < least)
+                yield break;
+            survival *= surviving / atRisk;
+            for (var cell = at; cell < cells.Length; cell++)
+                slopes[cell] += (cell == at + 1 ? 0 : 1 / surviving) - 1 / atRisk;
+            var squares = Array.ConvertAll(slopes, slope => survival * survival * slope * slope);
+            var ofSampling = squares.Zip(cells, (square, count) => square * Math.Max(0, count)).Sum();
+            yield return new NoisyEstimate(survival, ofSampling, squares.Sum() * noise * noise);
+        }
+    }
+
+    // Noise can make a curve rise. Each point becomes the middle of the highest later value and the lowest earlier one.
+    private static double Smooth(List<NoisyEstimate> curve, int k) =>
+        (curve[k..].Max(point => point.Value) + curve[..(k + 1)].Min(point => point.Value)) / 2;
+
+    private static JobResult WarnOfRounding(JobResult result, double bias) => bias > CurvesOnGrid.VisibleBias
+        ? result.Warn(AnalysisFaults.AssumptionDoubtful, "Many patients are censored between two times of the grid. So "
+            + $"the survival can be too high by up to {NumberText.Above(100 * bias, 2)} percentage points. List more "
+            + "times.")
+        : result;
+
+    private PatientNeed MeasureNeed(double noise) => new(
+        "for a noise that is smaller than the sampling error at the last time",
+        _survival.Groups * Math.Max(2 * _grid.Intervals * noise * noise, 2 * ObservedPerNoise * noise),
+        _survival.Groups * _grid.Intervals * noise * noise);
+
+    private RowWriter Bind(Table table)
+    {
+        var groups = _survival.BindGroups(table);
+        var times = _survival.Outcome.Time.Bind(table);
+        var events = _survival.Outcome.Event.Bind(table);
+        return (row, cells) => cells[groups(row) * GroupLength + FindCell(times(row), events(row) == 1)] += 1;
+    }
+
+    private int FindCell(double time, bool hasEvent)
+    {
+        var lasts = hasEvent ? time > _grid.Times[^1] : time >= _grid.Times[^1];
+        if (lasts)
+            return GroupLength - 1;
+        return 2 * _grid.Find(time) + (hasEvent ? 1 : 0);
+    }
+
+    private JobResult Publish(State state, JobResult result)
+    {
+        var (totals, noise) = RepeatedSum.Read(state)!;
+        var groups = totals.Chunk(GroupLength).ToList();
+        var events = groups.Sum(cells => cells.Where((_, cell) => cell % 2 == 1).Sum());
+        result = _cohort.AddPatients(result, totals.Sum(), events, noise * Math.Sqrt(totals.Length));
+
+        var named = new List<NamedEstimate>();
+        var bias = 0.0;
+        foreach (var (group, cells) in groups.Index())
+        {
+            var name = _survival.NameGroup(group);
+            var curve = Estimate(cells, noise, result.MinimumCount).ToList();
+            named.AddRange(curve.Select((point, k) => new NamedEstimate($"{name}, time {NameTime(k)}", point)));
+            result = result.Add(Trace(cells, curve) with { Group = name });
+            bias = Math.Max(bias, BoundRounding(cells, curve));
+            if (curve.Count < _grid.Intervals)
+                result = result.Warn(NoiseFaults.HiddenByNoise, $"The noise hides the curve of {name} from time "
+                    + $"{NameTime(curve.Count)} on. Too few of its patients were observed for so long. List fewer or "
+                    + "earlier times, include more patients, or raise privacy.epsilon.");
+        }
+        return WarnOfRounding(NoisyEstimate.AddShares(result, named), bias).Explain(
+            $"Survival was estimated by Kaplan-Meier from noisy counts. Each time was rounded up to a grid of "
+            + $"{_grid.Intervals} times, and the curves were made monotone. The pointwise 95 % intervals (delta "
+            + "method) include the noise. The numbers at risk contain noise, and the groups were not tested.");
+    }
+
+    private string NameTime(int interval) => NumberText.Of(_grid.Times[interval]);
+
+    // How much lower the curve would be if the censored patients had left at the start of their interval.
+    private static double BoundRounding(double[] cells, List<NoisyEstimate> curve)
+    {
+        var lowest = 1.0;
+        for (var at = 0; at < 2 * curve.Count; at += 2)
+            lowest *= 1 - cells[at + 1] / Math.Max(1, cells[(at + 1)..].Sum());
+        return curve.Count == 0 ? 0 : curve[^1].Value - lowest;
+    }
+
+    private ResultCurve Trace(double[] cells, List<NoisyEstimate> curve)
+    {
+        var points = curve.Select((point, k) =>
+        {
+            var smooth = point with { Value = Smooth(curve, k) };
+            var (value, low, high) = smooth.Limit(ValueRange.YesOrNo);
+            return new SurvivalPoint(
+                _grid.Times[k], value, point.Error, low, high,
+                AtRisk: Math.Round(cells[(2 * k)..].Sum()), Remaining: Math.Round(cells[(2 * k + 2)..].Sum()));
+        });
+        return SurvivalPoint.Survival.Write(points);
+    }
+}

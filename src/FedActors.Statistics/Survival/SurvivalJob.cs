@@ -1,0 +1,173 @@
+using FedActors.Core.Results;
+using FedActors.Core.Settings;
+using FedActors.Core.Steps;
+using FedActors.Protocol.Faults;
+using FedActors.Statistics.NoisySums;
+using FedActors.Tables.Checks;
+using FedActors.Tables.Faults;
+using FedActors.Tables.Formulas;
+using FedActors.Tables.Groups;
+using FedActors.Tables.Patients;
+
+namespace FedActors.Statistics.Survival;
+
+/// <summary>The analysis <c>survival</c>: curves by group, and the log-rank test. See Survival.md.</summary>
+internal sealed class SurvivalJob
+{
+    private const int MostGroups = 50;
+
+    private readonly Grouping _grouping;
+    private readonly double? _rmean;
+
+    /// <exception cref="FaultException">The job's settings or its formula have a fault.</exception>
+    public SurvivalJob(SurvivalSettings settings, JobContext job)
+    {
+        Job = job;
+        Formula = Formula.Parse(settings.Formula, "formula", job.Columns).RequireFixed();
+        Outcome = SurvivalOutcome.Bind(Formula);
+        if (Outcome.Start is not null)
+            throw Formula.Refuse(
+                "Curves on a grid cannot have entry times.", "Use analysis = regression, family = cox.");
+        if (!Formula.Offsets.IsEmpty)
+            throw Formula.Refuse("Curves have no offset.", "Remove it.");
+        _grouping = new Grouping("formula", [.. Formula.Variables.Select(BindGroup)]);
+        if (_grouping.Cells > MostGroups)
+            throw Formula.Refuse($"The formula makes more than {MostGroups} groups.", "Use fewer terms.");
+        _rmean = settings.Rmean;
+        if (_rmean is not null && job.HasNoise)
+            throw NoiseFaults.RefuseUnproven("rmean", "a restricted mean", "Remove the key, and compare the curves.");
+        if (_rmean is not null && Causes > 1)
+            throw SettingFault.Forbid("rmean", "it needs one event, and no competing causes");
+        if (!settings.Times.IsEmpty)
+            Grid = new TimeGrid(settings.Times, Outcome.Time, Formula.Binder);
+        Selection.Need("formula", Outcome);
+        Selection.Need("formula", _grouping.Variables.Concat(Formula.Strata).Select(variable => variable.Value));
+        Selection.Count(_grouping);
+        foreach (var stratum in Formula.Strata)
+            Selection.Count(new Grouping("formula", stratum));
+        Cohort = new CountCohort(job, Selection) { Check = RequireSingleRows };
+    }
+
+    public JobContext Job { get; }
+
+    public Formula Formula { get; }
+
+    public SurvivalOutcome Outcome { get; }
+
+    /// <summary>The times to print. Null if the job chooses them.</summary>
+    public TimeGrid? Grid { get; }
+
+    public Selection Selection { get; } = new();
+
+    public CountCohort Cohort { get; }
+
+    /// <summary>All combinations of the terms' levels, also empty ones.</summary>
+    public int Groups => (int)_grouping.Cells;
+
+    /// <summary>Causes count from 1.</summary>
+    public int Causes => Outcome.Event.Levels.Length - 1;
+
+    /// <summary>The part that says what the job does.</summary>
+    public IAnalysis Description =>
+        new Publication(new(MostRounds: 0) { Work = ["compares survival"] }, Describe);
+
+    public IEnumerable<IAnalysis> ListParts()
+    {
+        yield return Cohort;
+        yield return new CheckHospitals(Job, Cohort);
+        yield return Description;
+        yield return new CurvesOnGrid(this);
+        if (Groups > 1)
+            yield return new LogRank(this);
+        if (_rmean is { } end)
+            yield return new RestrictedMeans(this, end);
+    }
+
+    /// <summary>The group of each record.</summary>
+    public int[] FindGroups(Records records) => records.Map(BindGroups(records.Table));
+
+    /// <summary>The group as a function of a row's number.</summary>
+    public Func<int, int> BindGroups(Table table)
+    {
+        var variables = _grouping.Variables;
+        var levels = Array.ConvertAll(variables, variable => variable.Value.Bind(table));
+        return row =>
+        {
+            var group = 0;
+            for (var k = 0; k < levels.Length; k++)
+                group = group * variables[k].Value.Levels.Length + (int)levels[k](row);
+            return group;
+        };
+    }
+
+    /// <summary>The patients of each group.</summary>
+    public double[] CountGroups(State state) => Cohort.Read(state).Read(_grouping.Variables);
+
+    /// <summary>The causes that a patient has.</summary>
+    public IEnumerable<int> ListCauses(State state) =>
+        Causes == 1 ? [1] : Cohort.Read(state).ListLevels(new Variable(Outcome.Event)).Remove(0);
+
+    /// <summary>As R names it: <c>arm=A, sex=F</c>.</summary>
+    public string NameGroup(int group) =>
+        NameParts(group, (value, level) => $"{value.Name}={value.Levels[level]}", "all");
+
+    /// <summary>As the effects name it: <c>A, F</c>.</summary>
+    public string NameLevels(int group) => NameParts(group, (value, level) => value.Levels[level], "all");
+
+    public string NameCause(int cause) => $"{Outcome.Event.Name}={Outcome.Event.Levels[cause]}";
+
+    private string NameParts(int group, Func<Expression, int, string> name, string ofAll) =>
+        _grouping.Variables.Length == 0
+            ? ofAll
+            : string.Join(
+                ", ", _grouping.Variables.Zip(_grouping.Split(group), (one, level) => name(one.Value, level)));
+
+    private JobResult AddNames(JobResult result)
+    {
+        var labels = new Labels(Job.Columns);
+        result = result.AddLabel(ResultRoles.Outcome, labels.NameEvent(Outcome.Event))
+            .AddLabel(ResultRoles.Time, labels.NameTime(Outcome.Time))
+            .AddLabel(ResultRoles.TimeUnit, labels.FindUnit(Outcome.Time))
+            .With(ResultRoles.Groups, Enumerable.Range(0, Groups).Select(NameGroup).ToList())
+            .AddLabel(ResultRoles.Treatment,
+                string.Join(", ", _grouping.Variables.Select(one => labels.Name(one.Value))));
+        foreach (var group in Enumerable.Range(0, Groups))
+        {
+            var label = NameParts(group, labels.NameAlone, "All patients");
+            result = result.AddLabel(NameGroup(group), label).AddLabel(ResultRoles.NameArm(NameLevels(group)), label);
+        }
+        foreach (var cause in Enumerable.Range(1, Causes))
+            result = result.AddLabel(
+                NameCause(cause),
+                Causes > 1 ? labels.NameAlone(Outcome.Event, cause) : labels.NameEvent(Outcome.Event));
+        return result;
+    }
+
+    private Variable BindGroup(Variable variable)
+    {
+        if (variable.Spline is not null)
+            throw Formula.Refuse("A spline makes no groups.", "Compare the column with a value: age >= 80 in I().");
+        return new Variable(Formula.Binder.MakeCategory(variable.Value, variable.At));
+    }
+
+    private static void RequireSingleRows(CohortCounts counts)
+    {
+        if (counts.Rows > counts.Used)
+            throw new FaultException(new Fault(AnalysisFaults.EntryTimesMissing,
+                "Some patients have several rows, but a survival curve needs one row for each patient.", "job.where",
+                "Select one row of each patient. Or use analysis = regression, family = cox, with Surv(start, stop, "
+                    + "event)."));
+    }
+
+    private JobResult Describe(State state, JobResult result)
+    {
+        result = AddNames(result) with { Formula = Formula.Text };
+        result = result.Explain(
+            $"The time was '{Outcome.Time.Name}'. Patients with {NameCause(0)} counted as censored.");
+        if (Groups == 1 && (Formula.HasHospitalStrata || !Formula.Strata.IsEmpty))
+            result = result.Warn(AnalysisFaults.EstimateMissing,
+                "strata() only affects the test between groups, and this "
+                + "job has no groups. For a curve of each value, write the column as a term.");
+        return result;
+    }
+}

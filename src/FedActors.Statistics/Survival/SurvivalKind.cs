@@ -1,0 +1,22 @@
+using FedActors.Core.Settings;
+using FedActors.Core.Steps;
+
+namespace FedActors.Statistics.Survival;
+
+/// <summary>The analysis <c>survival</c>. See Survival.md.</summary>
+public sealed class SurvivalKind : AnalysisKind<SurvivalSettings>
+{
+    public const string Key = "survival";
+
+    public override string Name => Key;
+
+    public override string Summary => "Compares the survival of groups: curves, and the log-rank test.";
+
+    protected override bool AllowsNoise => true;
+
+    protected override IAnalysis Create(SurvivalSettings settings, JobContext job)
+    {
+        var survival = new SurvivalJob(settings, job);
+        return new Sequence(job.HasNoise ? new NoisyCurves(survival).ListParts() : survival.ListParts());
+    }
+}

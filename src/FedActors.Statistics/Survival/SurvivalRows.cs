@@ -1,0 +1,24 @@
+using FedActors.Core.Results;
+
+namespace FedActors.Statistics.Survival;
+
+/// <summary>A point of a Kaplan-Meier curve, or of a cumulative incidence.</summary>
+/// <param name="AtRisk">The patients who enter the interval that ends at this time, as in R.</param>
+/// <param name="Remaining">The patients who are observed beyond this time.</param>
+public sealed record SurvivalPoint(
+    double Time, [ColumnName(ColumnNameAttribute.OfTable)] double Share, double StandardError, double Low, double High,
+    double AtRisk, double Remaining)
+{
+    /// <summary>The numbers that a point publishes beside its time.</summary>
+    public const int Cells = 6;
+
+    public static CurveSchema<SurvivalPoint> Survival { get; } = new("survival");
+
+    public static CurveSchema<SurvivalPoint> Incidence { get; } = new("incidence");
+}
+
+/// <summary>The events of one cause in one group, and those that the log-rank test expects.</summary>
+public sealed record LogRankRow(string Group, string Event, double Patients, double Observed, double Expected)
+{
+    public static TableSchema<LogRankRow> Table { get; } = new("log-rank");
+}

@@ -1,0 +1,26 @@
+using FedActors.Protocol.Faults;
+
+namespace FedActors.Tables.Checks;
+
+/// <summary>The faults and warnings of the folder Checks.</summary>
+public static class CheckFaults
+{
+    /// <summary>A warning in a result. The values of a column look as if they had two units or two spellings, or some
+    /// lie far from the rest.</summary>
+    /// <remedy>Ask the hospitals to check the column against its dictionary.</remedy>
+    public static readonly FaultNumber ColumnDoubtful = new(4086, ExitCode.Done);
+
+    /// <summary>A warning in a result. At some hospitals, a column differs widely from that of the others: it is empty
+    /// or constant, has a heap at one value, lies far away as with another unit, or has swapped values. The result uses
+    /// these values as they are. A real difference of the patients can cause it too.</summary>
+    /// <remedy>Ask the data officers. The console of each such hospital shows the details under "Check your data". A
+    /// hospital corrects its query or declares the code under <c>missing</c>, and renews the study. Then run the job
+    /// under a new name.</remedy>
+    public static readonly FaultNumber HospitalDiffers = new(4108, ExitCode.Done);
+
+    /// <summary>A warning in a result. At some hospitals, the outcome goes against the model of the others, or against
+    /// their relation to one column.</summary>
+    /// <remedy>As for FA-4108. The hospital should check whether it has swapped yes and no, and whether its joins keep
+    /// each patient's values together.</remedy>
+    public static readonly FaultNumber OutcomeContradicts = new(4112, ExitCode.Done);
+}

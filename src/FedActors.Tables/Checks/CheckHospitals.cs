@@ -1,0 +1,72 @@
+using FedActors.Core.Results;
+using FedActors.Core.Settings;
+using FedActors.Core.Steps;
+using FedActors.Core.VectorCodes;
+using FedActors.Tables.Groups;
+using FedActors.Tables.Questions;
+
+namespace FedActors.Tables.Checks;
+
+/// <summary>
+/// The hospitals look at their data for the researcher. One sum adds the moments of each column. Each hospital then
+/// compares itself with the others, and adds 0 or 1 for each finding to a second sum. Every job on a table without
+/// noise has this part, after its <see cref="CountCohort"/>. It warns, and changes no number. See Checks.md.
+/// </summary>
+public sealed class CheckHospitals(JobContext job, CountCohort cohort) : IAnalysis
+{
+    public Disclosure Limits { get; } = new(MostRounds: 2)
+    {
+        Sums =
+        [
+            "the moments of each column, and its correlation with the outcome",
+            "whether a column differs from that of the other hospitals",
+        ],
+    };
+
+    public VectorLengths Longest => DataComparison.MeasureLongest(cohort.Selection);
+
+    public Step? NextStep(State state)
+    {
+        if (state.Sums >= Limits.MostRounds || !HasEnoughData(state))
+            return null;
+        var comparison = Plan(state);
+        if (state.Sums == 0)
+            return new SumStep("moments", job, TableQuestion.AskForReals(comparison.Moments, comparison.Sum));
+        if (state.Find<PooledMoments>() is not { } moments)
+            return null;
+        var question = TableQuestion.AskForCounts(comparison.Flags, own => comparison.Flag(own, moments.Numbers));
+        return new SumStep("compare", job, question);
+    }
+
+    public State Update(State state, OpenSum sum)
+    {
+        if (state.Sums == 0)
+            return WideNumbers.Read(sum.Totals.AsSpan()) is { } totals ? state.With(new PooledMoments(totals)) : state;
+        state = state.With(new RaisedFlags([.. sum.Totals]));
+        return state with { Parts = state.Parts.Without<PooledMoments>() };
+    }
+
+    public JobResult Finish(State state, JobResult result)
+    {
+        var relations = cohort.Selection.Outcome is null ? "" : ", and their relation to the outcome,";
+        if (state.Find<RaisedFlags>() is { } flags)
+            return Plan(state).Warn(result, flags.Hospitals).Explain($"Each hospital compared its columns{relations} "
+                + "with those of the other hospitals. These checks changed no number.");
+        if (HasEnoughData(state))
+            return result.Warn(CheckFaults.ColumnDoubtful, "Some numbers are so large that the hospitals could not "
+                + "compare their data. Declare the range of each column in the dictionary.");
+        return result.Explain("The hospitals did not compare their data. That needs columns of at least "
+            + $"{CheckedColumn.EnoughPatients} patients.");
+    }
+
+    private bool HasEnoughData(State state) =>
+        !cohort.Selection.Watched.IsEmpty && cohort.Read(state).Used >= CheckedColumn.EnoughPatients;
+
+    private DataComparison Plan(State state) => new(cohort.Selection, cohort.Read(state), job.MinimumCount);
+
+    [StatePart("pooled-moments")]
+    private sealed record PooledMoments(double[] Numbers);
+
+    [StatePart("raised-flags")]
+    private sealed record RaisedFlags(double[] Hospitals);
+}

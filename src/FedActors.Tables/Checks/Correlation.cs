@@ -1,0 +1,85 @@
+using FedActors.Core.Numerics;
+using FedActors.Protocol.Numerics;
+
+namespace FedActors.Tables.Checks;
+
+/// <summary>Pearson's correlation within one hospital, or the mean of such correlations, weighted by their patients.
+/// Another unit or case mix at one hospital does not change it.</summary>
+/// <param name="Weighted">The correlation times the patients.</param>
+public readonly record struct Correlation(double Patients, double Weighted)
+{
+    /// <summary>The length of <see cref="ToNumbers"/>.</summary>
+    public const int Length = 2;
+
+    // A correlation of fewer patients says little about the data, and much about these patients.
+    private const int EnoughPatients = 10;
+
+    // A smaller difference of two correlations is no large difference, however many patients there are.
+    private const double LeastDifference = 0.15;
+
+    // A relation has gone if at most this share of it is left.
+    private const double Remnant = 0.25;
+
+    public double Value => Patients > 0 ? Weighted / Patients : 0;
+
+    /// <summary>The standard error if there is no correlation. Otherwise it is smaller.</summary>
+    public double Error => 1 / Math.Sqrt(Math.Max(1, Patients));
+
+    /// <summary>Of the rows that have both values. It has no patients if one of the values does not vary.</summary>
+    /// <param name="patients">The patients of all the rows.</param>
+    public static Correlation Measure(double[] x, double[] y, int patients)
+    {
+        int[] rows = [.. Enumerable.Range(0, x.Length).Where(row => !double.IsNaN(x[row] + y[row]))];
+        patients = Math.Min(patients, rows.Length);
+        if (patients < EnoughPatients)
+            return default;
+        var first = Standardise(Array.ConvertAll(rows, row => x[row]));
+        var second = Standardise(Array.ConvertAll(rows, row => y[row]));
+        if (first is null || second is null)
+            return default;
+        return new Correlation(patients, patients * EightLanes.Dot(first, second) / rows.Length);
+    }
+
+    /// <summary>The values in deviations from their mean; 0 for a missing one. Null if they do not vary.</summary>
+    public static double[]? Standardise(double[] values)
+    {
+        var known = Array.FindAll(values, value => !double.IsNaN(value));
+        if (known.Length == 0 || known.AsSpan().IndexOfAnyExcept(known[0]) < 0)
+            return null;
+        var mean = known.Average();
+        var deviation = Math.Sqrt(known.Average(value => (value - mean) * (value - mean)));
+        return deviation > 0 ? Array.ConvertAll(values, x => double.IsNaN(x) ? 0 : (x - mean) / deviation) : null;
+    }
+
+    public double[] ToNumbers() => [Patients, Weighted];
+
+    /// <summary>Whether chance cannot explain it.</summary>
+    public bool IsReal(SignificanceLevel chance) => Math.Abs(Value) > chance.ErrorsOfEach * Error;
+
+    /// <summary>Whether it is clearly below 0.</summary>
+    public bool IsNegative(SignificanceLevel chance) => IsReal(chance) && Value < -LeastDifference / 2;
+
+    /// <summary>Whether the others' relation is reversed here, or has gone.</summary>
+    public bool Contradicts(Correlation others, SignificanceLevel chance)
+    {
+        if (Patients == 0 || !others.IsReal(chance))
+            return false;
+        var aligned = Math.Sign(others.Value) * Value;
+        var leastOfOthers = Math.Abs(others.Value) - chance.ErrorsOfEach * others.Error;
+        return aligned + chance.ErrorsOfEach * Error < Remnant * leastOfOthers
+            && Math.Abs(others.Value) - aligned > LeastDifference;
+    }
+
+    /// <summary>Null unless the outcomes contradict the scores.</summary>
+    /// <param name="patients">The patients of these rows.</param>
+    public static Finding? FindContradiction(
+        double[] scores, double[] outcomes, int patients, SignificanceLevel chance)
+    {
+        var correlation = Measure(scores, outcomes, patients);
+        return correlation.IsNegative(chance)
+            ? new Finding(Difference.Contradiction, $"Here, its correlation with the model's score is {correlation}.")
+            : null;
+    }
+
+    public override string ToString() => NumberText.Of(Math.Round(Value, 2));
+}

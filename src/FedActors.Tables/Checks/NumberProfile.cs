@@ -1,0 +1,143 @@
+//  Compares one hospital's numbers with those of the others. See Checks.md.
+//      constant:   no patient differs from one value, although the others' patients do.
+//      heap:       one value is far more frequent than the next, and the others have no such value.
+//      far:        the means lie far apart, as they are or as logarithms. Another unit shifts the logarithms.
+
+using FedActors.Protocol.Numerics;
+
+namespace FedActors.Tables.Checks;
+
+/// <summary>The sums of one column of numbers, at one hospital or at several.</summary>
+/// <param name="Logarithms">Of the sizes of the numbers, without zeros.</param>
+/// <param name="Mode">The patients with a hospital's most frequent value. A constant hospital adds nothing, so that it
+/// hides no other hospital's heap.</param>
+/// <param name="Excess">How many more patients have that value than the next most frequent one.</param>
+internal sealed record NumberProfile(PowerSums Values, PowerSums Logarithms, Proportion Mode, double Excess)
+{
+    /// <summary>The length of <see cref="ToNumbers"/>.</summary>
+    public const int Length = 2 * PowerSums.Length + 3;
+
+    // A heap holds this share of the patients more than the others' heaps, and this many times their share.
+    private const double LeastHeap = 0.05, HeapFactor = 2.5;
+
+    // Rounded values are frequent too, but no single one is this many times as frequent as the next.
+    private const double Peak = 3;
+
+    // Means lie far apart if they differ by this many deviations, or by this factor.
+    private const double FarDeviations = 1.6, FarFactor = 4;
+
+    // The others are a mixture of unlike hospitals if their deviation is this many times the hospital's own.
+    private const double Mixed = 1.5;
+
+    // A hospital is not blamed for a unit that clearly most patients have.
+    private const double AboutHalf = 0.44;
+
+    // An officer reads the others' mean. That of fewer patients would tell too much, and prove nothing.
+    private const int EnoughOthers = 20;
+
+    private Proportion Heap => new(Excess, Mode.Total);
+
+    /// <summary>The most frequent value. Only a hospital's own profile has it.</summary>
+    private double MostFrequent { get; init; }
+
+    /// <param name="values">One for each row of the sample.</param>
+    public static NumberProfile Add(PatientSample sample, double[] values)
+    {
+        var logarithms = Array.ConvertAll(values, value => value == 0 ? double.NaN : Math.Log(Math.Abs(value)));
+        var sums = PowerSums.Add(sample, values);
+        var frequent = sample.Records.Patients.Zip(values).Where(row => !double.IsNaN(row.Second)).Distinct()
+            .CountBy(row => row.Second).OrderByDescending(value => value.Value).Take(2).ToList();
+        var profile = new NumberProfile(sums, PowerSums.Add(sample, logarithms), Mode: default, Excess: 0)
+        {
+            MostFrequent = frequent.FirstOrDefault().Key,
+        };
+        return frequent is [var first, var second]
+            ? profile with { Mode = new Proportion(first.Value, sums.Patients), Excess = first.Value - second.Value }
+            : profile;
+    }
+
+    public static NumberProfile Read(ReadOnlySpan<double> numbers) => new(
+        PowerSums.Read(numbers), PowerSums.Read(numbers[PowerSums.Length..]),
+        new Proportion(numbers[Length - 3], numbers[Length - 2]), numbers[Length - 1]);
+
+    public double[] ToNumbers() => [.. Values.ToNumbers(), .. Logarithms.ToNumbers(), Mode.Count, Mode.Total, Excess];
+
+    /// <summary>How this hospital's numbers differ from the others'; null if they do not.</summary>
+    public Finding? Compare(NumberProfile others, SignificanceLevel chance)
+    {
+        var isConstant = Mode.Total == 0;
+        if (isConstant && chance.IsAbsent(new Proportion(0, Values.Patients), others.Mode.Rest))
+            return new Finding(Difference.Constant, $"All patients here have the value {Write(MostFrequent)}.");
+        if (HasHeap(others, chance))
+            return new Finding(Difference.Heap, $"{Mode} of the patients here have the value {Write(MostFrequent)}.");
+        if (LiesFar(others, chance))
+            return new Finding(Difference.Far,
+                $"The mean is {NumberText.Of(NumberText.Round(Values.Mean, Finding.Digits))} here, and "
+                + $"{NumberText.Of(NumberText.Round(others.Values.Mean, Finding.Digits))} at the other hospitals.");
+        // If most hospitals have the heap, only those without it notice.
+        if (!isConstant && chance.BoundBelow(others.Heap) > Peak * Math.Max(LeastHeap, chance.BoundAbove(Mode)))
+            return new Finding(Difference.Shares, "Other hospitals have a heap at one value, and this one has none.");
+        return null;
+    }
+
+    private static string Write(double value) => NumberText.Of(value);
+
+    private static bool CanCompare(PowerSums own, PowerSums others) =>
+        own.Patients > 0 && others.Patients >= EnoughOthers;
+
+    // The median lies within one deviation of the mean (Cantelli). So a hospital beyond that distance differs from
+    // most patients of the others, and a sound hospital is not blamed for a faulty one among them.
+    private static bool IsApart(PowerSums own, PowerSums others, SignificanceLevel chance)
+    {
+        if (!CanCompare(own, others) || IsWithMajority(own, others))
+            return false;
+        return Math.Abs(own.Mean - others.Mean) > Math.Max(others.Deviation, chance.Errors * FindError(own, others));
+    }
+
+    // One large faulty hospital can be most of the others. Their values then spread widely, and this hospital lies
+    // within one deviation of the mean of all.
+    private static bool IsWithMajority(PowerSums own, PowerSums others)
+    {
+        var share = own.Patients / (own.Patients + others.Patients);
+        var distance = own.Mean - others.Mean;
+        var variance = share * own.Deviation * own.Deviation + (1 - share) * others.Deviation * others.Deviation
+            + share * (1 - share) * distance * distance;
+        return others.Deviation > Mixed * own.Deviation && (1 - share) * Math.Abs(distance) < Math.Sqrt(variance);
+    }
+
+    // Another faulty hospital widens the others' deviation. So the hospital's own deviation counts too.
+    private static bool IsDistant(PowerSums own, PowerSums others) =>
+        Math.Abs(own.Mean - others.Mean) > FarDeviations * Math.Sqrt(own.Deviation * others.Deviation);
+
+    private bool HasHeap(NumberProfile others, SignificanceLevel chance)
+    {
+        var isPeak = Mode.Count >= Peak * (Mode.Count - Excess);
+        var isLarge = Heap.Value >= Math.Max(others.Heap.Value + LeastHeap, HeapFactor * others.Heap.Value);
+        return isPeak && isLarge && chance.BoundBelow(Heap) > chance.BoundAbove(others.Heap);
+    }
+
+    private bool LiesFar(NumberProfile others, SignificanceLevel chance)
+    {
+        if (IsApart(Values, others.Values, chance) && IsDistant(Values, others.Values))
+            return true;
+        if (IsApart(Logarithms, others.Logarithms, chance) && IsDistant(Logarithms, others.Logarithms))
+            return true;
+        return HasOtherSize(Logarithms, others.Logarithms, chance);
+    }
+
+    // The others may be a mixture of hospitals with this one's unit and with another. If a share p of them lies a gap
+    // g away, their mean is p·g away, and their variance is larger by p(1 - p)g². That gives both p and g.
+    private static bool HasOtherSize(PowerSums own, PowerSums others, SignificanceLevel chance)
+    {
+        var distance = Math.Abs(own.Mean - others.Mean);
+        if (!CanCompare(own, others) || distance <= chance.Errors * FindError(own, others))
+            return false;
+        var excess = Math.Max(0, others.Deviation * others.Deviation - own.Deviation * own.Deviation);
+        var unlike = distance * distance / (distance * distance + excess);
+        var shareOfAll = unlike * others.Patients / (own.Patients + others.Patients);
+        return distance / unlike > Math.Log(FarFactor) && shareOfAll > AboutHalf;
+    }
+
+    private static double FindError(PowerSums own, PowerSums others) =>
+        others.Deviation * Math.Sqrt(1 / own.Patients + 1 / others.Patients);
+}

@@ -1,0 +1,159 @@
+using FedActors.Protocol.Faults;
+
+namespace FedActors.Tables.Faults;
+
+/// <summary>The faults and warnings that several analyses share.</summary>
+public static class AnalysisFaults
+{
+    /// <summary>The query lacks a column that it needs: <c>hospital</c> in a simulation, or any column that can be an
+    /// input.</summary>
+    /// <remedy>Add the column to the query. [data.md](data.md#columns-with-a-special-meaning) lists the columns with a
+    /// special meaning.</remedy>
+    public static readonly FaultNumber MissingColumn = new(2002, ExitCode.BadInput);
+
+    /// <summary>A value is infinite, or larger than any measurement of a patient. Or a target that should be a number
+    /// is none.</summary>
+    /// <remedy>Correct the value in the table, or let the query treat it as missing.</remedy>
+    public static readonly FaultNumber NotANumber = new(2004, ExitCode.BadInput);
+
+    /// <summary>A column holds values that its use does not allow. For example, the target has other values than true
+    /// and false, a column is a date, or ids of patients are numbers with decimals, which could make two patients
+    /// one.</summary>
+    /// <remedy>Convert the column in the query, as the message says.</remedy>
+    public static readonly FaultNumber ValueNotAllowed = new(2005, ExitCode.BadInput);
+
+    /// <summary>The query returns no row, no patient is left to train on, or no patient is left to test the
+    /// models.</summary>
+    /// <remedy>Check the conditions of the query, and its columns <c>hospital</c> and <c>held_out</c>.</remedy>
+    public static readonly FaultNumber EmptyHospital = new(2006, ExitCode.BadInput);
+
+    /// <summary>The target has the same value for all patients of all hospitals, or no patient has the event of a
+    /// survival model. There is nothing to learn.</summary>
+    /// <remedy>Check the condition in the query that makes the target.</remedy>
+    public static readonly FaultNumber OneClassOnly = new(2007, ExitCode.BadInput);
+
+    /// <summary>A row has a value that the dictionary does not allow, or the query lacks a declared column. No snapshot
+    /// is taken. Other datasets and running jobs continue.</summary>
+    /// <remedy>Correct the data or the query, or declare the code for a missing value. <c>fedactors data check</c>
+    /// shows the first such row. If a value only looks like an allowed one, the message names the character that
+    /// differs, and the <c>replace</c> that repairs it.</remedy>
+    public static readonly FaultNumber DictionaryBroken = new(2070, ExitCode.BadInput);
+
+    /// <summary>The job lists a column that cannot be an input: it is empty or constant, or holds dates, names or
+    /// files.</summary>
+    /// <remedy>Remove the column from <c>inputs</c>, or convert it in the query.</remedy>
+    public static readonly FaultNumber InputUnusable = new(2075, ExitCode.BadInput);
+
+    /// <summary>The job's first sum found a group with fewer patients than the minimum count, and the job cannot do
+    /// without it: those that <c>where</c> selects or excludes, the patients that the job can use, or a class of the
+    /// target. Further sums would reveal them. The fault names all such groups. The exit code is 2.
+    /// [disclosure.md](disclosure.md) lists all groups.</summary>
+    /// <remedy>Choose a filter with enough patients on both sides. Join rare classes in the query, or choose a more
+    /// frequent outcome.</remedy>
+    public static readonly FaultNumber GroupTooSmall = new(2076, ExitCode.Refused);
+
+    /// <summary>A hospital does not meet the job's requirements. Its inputs or target have another meaning, or it
+    /// lacks the job's program or the memory for its inputs.
+    /// The round continues without this hospital and records the reason. The job ends if too few hospitals are left.
+    /// The last committed model is kept.</summary>
+    /// <remedy>Check the key that the message names. Each hospital's query must return the inputs and the target that
+    /// the job names, with the same kind of values.</remedy>
+    public static readonly FaultNumber HospitalUnfit = new(4010, ExitCode.BadInput);
+
+    /// <summary>A warning in a result. A sum showed that a column, a value or some patients cannot be used. The model
+    /// was trained without them.</summary>
+    /// <remedy>Check that the model still answers your question. The text names the column and the remedy.</remedy>
+    public static readonly FaultNumber InputsChanged = new(4034, ExitCode.Done);
+
+    /// <summary>The hospital's own training program cannot start: one of its files, its command or a GPU is missing. Or
+    /// the hospital starts the program itself, and it did not connect. Or the node file has had a fault since the
+    /// node's start.</summary>
+    /// <remedy>The message names what is missing. Check <c>node.hospital.trainers</c> in the hospital's node file, or
+    /// <c>job.data.trainer</c> in a simulation.</remedy>
+    public static readonly FaultNumber TrainerMissing = new(4050, ExitCode.BadInput);
+
+    /// <summary>After scaling, the squares of an input or of the target add up to more than 2e39 or less than 4e-21. An
+    /// exact sum cannot hold such a number, so the job ends.</summary>
+    /// <remedy>Remove <c>centre</c> and <c>scale</c> from the job. The hospitals then compute them.</remedy>
+    public static readonly FaultNumber ScaleUnusable = new(4063, ExitCode.BadInput);
+
+    /// <summary>Patients have several rows in a Cox regression, but the job names no entry time. If the rows are
+    /// periods of one follow-up, a treatment that begins late seems to prolong life. An exact fit ends if no patient
+    /// has several events, because that is typical of such periods. In all other cases, this is a warning in the
+    /// result. A description of the patients has this warning too if the job names entry times, because its survival
+    /// curve does not use them.</summary>
+    /// <remedy>Write <c>target { start = tstart, time = tstop, event = died }</c>. If each row really begins at time 0,
+    /// name a column of zeros.</remedy>
+    public static readonly FaultNumber EntryTimesMissing = new(4064, ExitCode.BadInput);
+
+    /// <summary>A warning in a result. Patients have several rows, so the standard errors are cluster-robust. Such
+    /// errors can be far too small for an input that fewer than 10 patients have, or lack.</summary>
+    /// <remedy>Leave the input out, or do not publish its interval.</remedy>
+    public static readonly FaultNumber FewClusters = new(4065, ExitCode.Done);
+
+    /// <summary>A warning in a result. The patients who tested the model also trained or chose it.</summary>
+    /// <remedy>For odds ratios, nothing. To judge predictions, hold patients out with
+    /// <c>evaluation.held-out</c>.</remedy>
+    public static readonly FaultNumber MetricsTooGood = new(4081, ExitCode.Done);
+
+    /// <summary>A warning in a result. The model is trained, but the result has no metrics. The message gives the
+    /// cause.</summary>
+    /// <remedy>Hold out more patients. If a hospital could not apply the model, read that hospital's log.</remedy>
+    public static readonly FaultNumber NotEvaluated = new(4082, ExitCode.Done);
+
+    /// <summary>A warning in a result. The predicted risks are too high or too low on average, or they are for an
+    /// earlier time than the job asks for. Or a program sent other outcomes than the target has, or no trained model
+    /// was better than the first one. Or the whole interval of the AUROC lies below 0.5, which points to a swapped
+    /// outcome or sign.</summary>
+    /// <remedy>Train more rounds, and check whether the held-out patients differ from the others. With noise, raise
+    /// <c>privacy.epsilon</c>. For a time, choose an earlier <c>evaluation.horizon</c>.</remedy>
+    public static readonly FaultNumber ModelDoubtful = new(4083, ExitCode.Done);
+
+    /// <summary>A warning in a result. The patients are too few for the noise, or it keeps running statistics at
+    /// the hospitals. Or a test with noise has a limit that the warning names.</summary>
+    /// <remedy>Compare other settings with <c>fedactors privacy plan</c>. See [privacy.md](privacy.md).</remedy>
+    public static readonly FaultNumber NoiseCaveat = new(4084, ExitCode.Done);
+
+    /// <summary>A warning in a result. Some rows have no target, no value for an input with <c>missing = drop</c>, or
+    /// no valid time: it is below 0, or not after its start. Their patients have other rows, so they do not count as
+    /// left out.</summary>
+    /// <remedy>Correct the rows in the query. For an event on the day of the start, add half a day to the
+    /// time.</remedy>
+    public static readonly FaultNumber RowsLeftOut = new(4093, ExitCode.Done);
+
+    /// <summary>A warning in a result. The hospitals' program gave a declared metric for only some held-out patients,
+    /// or it gave one mean for a whole hospital. In the first case, the mean leaves the other patients out. In the
+    /// second case, the mean has no interval. The warning also names a range that is too wide for its values, and
+    /// evaluations that could not choose the model because they lacked patients.</summary>
+    /// <remedy>Send one value for each held-out patient. If a metric is undefined for some patients, say so when you
+    /// publish it.</remedy>
+    public static readonly FaultNumber MetricIncomplete = new(4095, ExitCode.Done);
+
+    /// <summary>The job's table can have more cells than a hospital's <c>maximum-cells</c> allows. A simulation uses
+    /// the default, 10,000. Or an exact fit has fewer patients for each coefficient than
+    /// <c>patients-per-coefficient</c>. The exit code is 2.</summary>
+    /// <remedy>List fewer inputs, terms or times, or leave out categories with many values.</remedy>
+    public static readonly FaultNumber TableTooLarge = new(4100, ExitCode.Refused);
+
+    /// <summary>A warning in a description. Only a few patients have a value of a column, or a class of the target. So
+    /// no sum asked about them. Or a survival curve has only a few events, and is not shown.</summary>
+    /// <remedy>Select more patients, or join rare values in the query.</remedy>
+    public static readonly FaultNumber GroupHidden = new(4101, ExitCode.Done);
+
+    /// <summary>A warning in a result. The figures are those that R gives, but the patients do not fit an assumption of
+    /// the method: independent rows, proportional hazards, Poisson's variance, balanced arms, a fine grid, or enough
+    /// patients in each cell.</summary>
+    /// <remedy>Follow the advice of the warning, or report the limit in your paper.</remedy>
+    public static readonly FaultNumber AssumptionDoubtful = new(4102, ExitCode.Done);
+
+    /// <summary>A warning in a result. A part that the job asked for does not exist, such as the figures of single
+    /// hospitals. The other figures hold.</summary>
+    /// <remedy>The warning names the cause. Say in your paper what is missing.</remedy>
+    public static readonly FaultNumber EstimateMissing = new(4103, ExitCode.Done);
+
+    /// <summary>A warning in a result. Some hospitals took part, but gave no patient that the job could use. The
+    /// warning names the column or the filter.</summary>
+    /// <remedy>Report the smaller number of hospitals. To include the others, leave the column out, or let them correct
+    /// their data.</remedy>
+    public static readonly FaultNumber HospitalWithoutPatients = new(4116, ExitCode.Done);
+}

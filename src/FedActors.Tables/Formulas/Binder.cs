@@ -1,0 +1,370 @@
+//  From syntax to values
+//      A comparison has a declared column on one side. The other side is a declared value, or a multiple of the
+//      column's step. Knots are such multiples too. So a job cannot aim a cut at one measurement.
+//  Missing:  as in R. "false & missing" is false, "true | missing" is true, and a missing value is in no list.
+
+using System.Collections.Concurrent;
+using System.Globalization;
+using FedActors.Core.Dictionaries;
+using FedActors.Protocol.Numerics;
+using FedActors.Protocol.Studies;
+using FedActors.Tables.Patients;
+
+namespace FedActors.Tables.Formulas;
+
+/// <summary>Checks syntax against a dictionary, and turns it into an <see cref="Expression"/>. Every method throws
+/// FA-1070 with the place of a fault.</summary>
+public sealed class Binder(Source source, DataDictionary dictionary)
+{
+    public const int MostLevels = 50;
+
+    // Variables that use each other twice could double the work with each line.
+    private const int LargestSize = 20_000;
+
+    private static readonly Dictionary<string, Func<double, double>> Functions = new()
+    {
+        ["log"] = Math.Log,
+        ["log2"] = Math.Log2,
+        ["log10"] = Math.Log10,
+        ["sqrt"] = Math.Sqrt,
+        ["exp"] = Math.Exp,
+        ["abs"] = Math.Abs,
+        ["plogis"] = x => 1 / (1 + Math.Exp(-x)),
+        ["qlogis"] = p => Math.Log(p / (1 - p)),
+    };
+
+    // Each sign, and the sign that means the same if the two sides change places.
+    private static readonly Dictionary<string, string> Mirrored = new()
+    {
+        ["=="] = "==",
+        ["!="] = "!=",
+        ["<"] = ">",
+        ["<="] = ">=",
+        [">"] = "<",
+        [">="] = "<=",
+    };
+
+    // Some calls look at an argument twice. Nested, they would double the work with each level.
+    private readonly ConcurrentDictionary<Syntax, Expression> _bound = new(ReferenceEqualityComparer.Instance);
+
+    public Source Source => source;
+
+    public DataDictionary Dictionary => dictionary;
+
+    private CategoryBinder Categories => new(this);
+
+    public Expression Bind(Syntax syntax)
+    {
+        if (_bound.TryGetValue(syntax, out var known))
+            return known;
+        var expression = syntax.IsCall ? BindCall(syntax) : BindLeaf(syntax);
+        if (expression.Size > LargestSize)
+            throw source.Refuse(
+                syntax, $"With its variables, the text has more than {LargestSize} parts.", "Shorten it.");
+        var computes = syntax is { IsCall: true, Token.Text: not ("(" or "I" or "factor" or "as.factor") };
+        return _bound[syntax] = expression with { Name = $"{syntax}", IsOwn = expression.IsOwn || computes };
+    }
+
+    /// <summary>An expression or a spline.</summary>
+    public Variable BindTerm(Syntax syntax)
+    {
+        if (syntax.IsName && dictionary.Find(syntax.Token.Text) is DerivedColumn { Spline: { } known } named)
+            return new Variable(named.Value with { Name = $"{syntax}", IsOwn = false }, known);
+        if (!syntax.Calls("ns"))
+            return new Variable(Bind(syntax));
+        var (input, spline) = BindSpline(syntax);
+        return new Variable(input with { Name = $"{syntax}", IsOwn = true }, spline);
+    }
+
+    /// <summary>The value of <c>ifelse</c>.</summary>
+    public static double Choose(double[] parts) => parts[0] switch
+    {
+        1 => parts[1],
+        0 => parts[2],
+        _ => double.NaN,
+    };
+
+    /// <summary>A constant as the name of a level.</summary>
+    public static string ReadText(Syntax value) => value.IsCall ? $"{value}" : value.Token.Text;
+
+    /// <summary>An expression that arithmetic can use: anything but a category.</summary>
+    public Expression BindNumber(Syntax syntax)
+    {
+        var expression = Bind(syntax);
+        if (expression.Kind == ValueKind.Category)
+            throw source.Refuse(syntax, $"'{syntax}' is a category, but a number is needed here.",
+                $"Compare it with a value: {syntax} == '{expression.Levels.LastOrDefault()}'.");
+        return expression;
+    }
+
+    public Expression BindCondition(Syntax syntax)
+    {
+        var expression = Bind(syntax);
+        return expression.IsYesOrNo ? expression : throw source.Refuse(syntax, $"'{syntax}' is not true or false.");
+    }
+
+    /// <summary>An expression with levels. The levels of a number are the multiples of its step.</summary>
+    public Expression BindCategory(Syntax syntax) => MakeCategory(Bind(syntax), syntax.At);
+
+    /// <inheritdoc cref="BindCategory"/>
+    /// <param name="at">The expression's place in the text.</param>
+    public Expression MakeCategory(Expression expression, int at)
+    {
+        if (expression.Kind == ValueKind.Boolean)
+            return expression with { Kind = ValueKind.Category, Levels = ["0", "1"], Column = null };
+        if (expression.Kind != ValueKind.Number)
+            return expression;
+        var values = expression.Outcomes ?? Cuts.ListValues(expression.Column, MostLevels) ?? throw source.Refuse(at,
+            $"'{expression.Name}' is a number, but a category is needed here.",
+            "Write I(age >= 80) or cut(age, c(0, 60, 120)). Or declare it with a range of at most "
+            + $"{MostLevels} steps, or as a category.");
+        var levels = Expression.Combine(ValueKind.Category,
+            value => double.IsNaN(value[0]) ? double.NaN : Array.IndexOf(values, value[0]), expression);
+        return levels with { Name = expression.Name, Levels = [.. values.Select(value => NumberText.Of(value))] };
+    }
+
+    public DeclaredColumn BindColumn(Syntax syntax)
+    {
+        if (!syntax.IsName)
+            throw source.Refuse(syntax, $"The text needs a column here, but has '{syntax}'.");
+        var name = syntax.Token.Text;
+        if (dictionary.Find(name) is DerivedColumn { Spline: not null })
+            throw source.Refuse(syntax, $"'{name}' is a spline, so it can only be a term of a formula.");
+        if (dictionary.Find(name) is { Type: not ColumnType.File } column)
+            return column;
+        if (StudyPlan.IsHospital(name))
+            throw DataDictionary.RefuseUnknownHospitals($"job.{source.Key}");
+        if (DataDictionary.IsReserved(name))
+            throw source.Refuse(syntax, $"'{name}' has a special meaning, and no job can read it.", "Leave it out.");
+        var nearest = NearestName.Of(name, dictionary.Entries.Select(entry => entry.Name));
+        throw source.Refuse(syntax, $"The dictionary declares no number, category or boolean '{name}'.",
+            nearest is null ? null : $"Did you mean '{nearest}'?");
+    }
+
+    /// <summary>The declarations of the columns that an expression reads. A variable with a step stands for itself.
+    /// </summary>
+    public IEnumerable<DeclaredColumn> ListDeclared(Expression expression) =>
+        expression.Column is { Step: not null } own
+        ? [own]
+        : expression.Columns.Select(column => dictionary.Find(column)!);
+
+    // Reads ns(column, knots = c(...), Boundary.knots = c(low, high)).
+    private (Expression Input, NaturalSpline Spline) BindSpline(Syntax call)
+    {
+        const string Form = "Write ns(age, knots = c(60, 75), Boundary.knots = c(40, 90)). Knots cannot follow from "
+            + "the patients, so df is not supported.";
+        var labels = call.Arguments.Select(argument => argument.Label).ToList();
+        if (labels is not (["", "knots", "Boundary.knots"] or ["", "Boundary.knots", "knots"]))
+            throw source.Refuse(call, "A spline needs a column, knots and Boundary.knots.", Form);
+        var column = BindColumn(call.Arguments[0]);
+        var knots = ReadKnots(call.Arguments[labels.IndexOf("knots")]);
+        var ends = ReadKnots(call.Arguments[labels.IndexOf("Boundary.knots")]);
+        if (ends is not [var low, var high] || knots[0] <= low || knots[^1] >= high)
+            throw source.Refuse(call, "The knots must lie between two different Boundary.knots.", Form);
+        if (knots.Length > NaturalSpline.MostKnots || knots.Distinct().Count() < knots.Length)
+            throw source.Refuse(call, $"A spline has up to {NaturalSpline.MostKnots} different knots.", Form);
+        return (Expression.Read(column) with { HasArithmetic = true }, new NaturalSpline(low, knots, high));
+
+        double[] ReadKnots(Syntax list) => [.. ListItems(list).Select(knot => ReadCut(column, knot)).Order()];
+    }
+
+    /// <summary>The arguments of a call, if there are so many and none has a name.</summary>
+    public Syntax[] RequireArguments(Syntax call, int count)
+    {
+        if (call.Arguments.Length != count || call.Arguments.Any(argument => argument.Label.Length > 0))
+            throw source.Refuse(call, $"{call.Token.Text}() takes {count} value{(count == 1 ? "" : "s")}, without a "
+                + "name. To compare, write ==.");
+        return [.. call.Arguments];
+    }
+
+    private Expression BindLeaf(Syntax leaf)
+    {
+        if (leaf.Token.Kind == TokenKind.Text)
+            throw source.Refuse(leaf, $"The value {leaf} can only be compared with a category.");
+        if (leaf is { IsName: true, Token.Text: not "NA" })
+            return Expression.Read(BindColumn(leaf));
+        var constant = leaf.IsName ? double.NaN : double.Parse(leaf.Token.Text, CultureInfo.InvariantCulture);
+        if (double.IsInfinity(constant))
+            throw source.Refuse(leaf, $"{leaf.Token.Text} is too large.");
+        return Expression.Combine(ValueKind.Number, _ => constant) with
+        {
+            Range = new ValueRange(constant, constant),
+            Outcomes = leaf.IsName ? [] : [constant],
+            IsOwn = true,
+        };
+    }
+
+    private Expression BindCall(Syntax call) => call.Token.Text switch
+    {
+        "(" or "I" => Bind(RequireArguments(call, 1)[0]),
+        "factor" or "as.factor" => Categories.BindFactor(call),
+        "cut" => Categories.BindCut(call),
+        "is.na" => BindIsMissing(call),
+        "ifelse" when CategoryBinder.GivesText(call) => Categories.BindTexts(call),
+        "ifelse" => BindChoice(call),
+        "[" => BindSplineColumn(call),
+        "%in%" => BindList(call),
+        "!" => BindCondition(RequireArguments(call, 1)[0]).Test(value => value == 0),
+        "&" => BindLogic(call, decisive: 0),
+        "|" => BindLogic(call, decisive: 1),
+        var sign when Mirrored.ContainsKey(sign) => BindComparison(call),
+        _ => BindArithmetic(call),
+    };
+
+    private Expression BindArithmetic(Syntax call) => call.Token.Text switch
+    {
+        "+" when call.Arguments.Length == 1 => Compute(call, 1, x => x[0]),
+        "-" when call.Arguments.Length == 1 => Compute(call, 1, x => -x[0]),
+        "+" => Compute(call, 2, x => x[0] + x[1]),
+        "-" => Compute(call, 2, x => x[0] - x[1]),
+        "*" => Compute(call, 2, x => x[0] * x[1]),
+        "/" => Compute(call, 2, x => x[0] / x[1]),
+        "^" => Compute(call, 2, x => Math.Pow(x[0], x[1])),
+        "pmin" => Compute(call, 2, x => Math.Min(x[0], x[1]), picks: true),
+        "pmax" => Compute(call, 2, x => Math.Max(x[0], x[1]), picks: true),
+        var name when Functions.TryGetValue(name, out var function) => Compute(call, 1, x => function(x[0])),
+        var other => throw source.Refuse(call.Token.At, $"'{other}' cannot be used here.",
+            $"Functions of a row are: I, factor, cut, is.na, ifelse, pmin, pmax, {string.Join(", ", Functions.Keys)}. "
+            + "In a formula, ns, offset and strata are terms of their own."),
+    };
+
+    // "picks" says that the result is one of the arguments.
+    private Expression Compute(Syntax call, int arguments, Func<double[], double> function, bool picks = false)
+    {
+        var parts = Array.ConvertAll(RequireArguments(call, arguments), BindNumber);
+        var steps = parts.Where(part => part.Outcomes is null).Select(part => part.Step).Distinct().ToList();
+        return Expression.Combine(ValueKind.Number, function, parts) with
+        {
+            HasArithmetic = true,
+            Range = ValueRange.Follow(function, Array.ConvertAll(parts, part => part.Range)),
+            Step = picks && steps is [var only] ? only : null,
+            Outcomes = ListOutcomes(function, parts),
+        };
+    }
+
+    // Only exact results can name a level on every platform.
+    private static double[]? ListOutcomes(Func<double[], double> function, Expression[] parts)
+    {
+        if (Array.Exists(parts, part => part.Outcomes is null))
+            return null;
+        IEnumerable<double[]> cases = [[]];
+        foreach (var part in parts)
+            cases = cases.SelectMany(
+                _ => part.Outcomes!.Append(double.NaN), double[] (before, next) => [.. before, next]);
+        double[] values = [.. cases.Select(function).Where(double.IsFinite).Distinct().Order()];
+        return values.Length <= MostLevels && Array.TrueForAll(values, value => value == (float)value) ? values : null;
+    }
+
+    private Expression BindIsMissing(Syntax call)
+    {
+        var column = Expression.Read(BindColumn(RequireArguments(call, 1)[0]));
+        return Expression.Combine(ValueKind.Condition, value => double.IsNaN(value[0]) ? 1 : 0, column);
+    }
+
+    private Expression BindChoice(Syntax call)
+    {
+        BindCondition(RequireArguments(call, 3)[0]);
+        return Compute(call, 3, Choose, picks: true);
+    }
+
+    private Expression BindSplineColumn(Syntax call)
+    {
+        var arguments = RequireArguments(call, 2);
+        if (BindTerm(arguments[0]) is not (var input, { } spline))
+            throw source.Refuse(call.Token.At, "Only a spline has several columns.");
+        if (!int.TryParse(arguments[1].Token.Text, out var column) || column < 1 || column > spline.Columns)
+            throw source.Refuse(arguments[1], $"The spline has the columns 1 to {spline.Columns}.");
+        return Expression.Combine(ValueKind.Number, x => spline.Evaluate(x[0])[column - 1], input);
+    }
+
+    // One side with the decisive value decides, even if the other side is missing.
+    private Expression BindLogic(Syntax call, double decisive) => Expression.Combine(ValueKind.Condition, sides =>
+    {
+        if (sides[0] == decisive || sides[1] == decisive)
+            return decisive;
+        return double.IsNaN(sides[0] + sides[1]) ? double.NaN : 1 - decisive;
+    }, Array.ConvertAll(RequireArguments(call, 2), BindCondition));
+
+    private Expression BindComparison(Syntax call)
+    {
+        var sides = RequireArguments(call, 2);
+        var sign = call.Token.Text;
+        if (!sides[0].IsName && sides[1].IsName)
+        {
+            Array.Reverse(sides);
+            sign = Mirrored[sign];
+        }
+        var column = BindCompared(sides[0]);
+        if (column.Type != ColumnType.Number && sign is not ("==" or "!="))
+            throw source.Refuse(sides[1], $"'{column.Name}' is not a number, so its values have no order.",
+                "Use ==, != or %in%.");
+        var constant = ReadValue(column, sides[1]);
+        return Expression.Read(column).Test(value => sign switch
+        {
+            "==" => value == constant,
+            "!=" => value != constant,
+            "<" => value < constant,
+            "<=" => value <= constant,
+            ">" => value > constant,
+            _ => value >= constant,
+        });
+    }
+
+    private Expression BindList(Syntax call)
+    {
+        var sides = RequireArguments(call, 2);
+        var column = BindCompared(sides[0]);
+        var values = ListItems(sides[1]).Select(item => ReadValue(column, item)).ToHashSet();
+        return Expression.Combine(ValueKind.Condition, x => values.Contains(x[0]) ? 1 : 0, Expression.Read(column));
+    }
+
+    // A computed category has only its levels, so a comparison with it makes no new cut.
+    private DeclaredColumn BindCompared(Syntax side)
+    {
+        if (!side.IsCall || Bind(side) is not { Kind: ValueKind.Category } category)
+            return BindColumn(side);
+        return DerivedColumn.Declare(new Definition(category.Name, category.Name), new Variable(category));
+    }
+
+    /// <summary>The values of <c>c(...)</c>. A single value is a list too.</summary>
+    public Syntax[] ListItems(Syntax list) =>
+        list.Calls("c") ? RequireArguments(list, Math.Max(1, list.Arguments.Length)) : [list];
+
+    private double ReadValue(DeclaredColumn column, Syntax value)
+    {
+        if (column.Type == ColumnType.Number)
+            return ReadCut(column, value);
+        if (column.Type == ColumnType.Boolean)
+            return ReadTruth(value);
+        var text = ReadText(value);
+        if (value.IsName)
+            throw source.Refuse(value, $"The text needs a value in quotes here, but has '{text}'.");
+        if (column.Values.Contains(text))
+            return column.Values.IndexOf(text);
+        var what = $"'{text}' is not a declared value of '{column.Name}'.";
+        if (LookAlikes.Find(text, column.Values, mayQuote: true) is { } alike)
+            what += $" It looks like one, but has {alike.Describe()}.";
+        throw source.Refuse(value, what, $"The values are: {string.Join(", ", column.Values)}.");
+    }
+
+    /// <summary>1 or 0.</summary>
+    public double ReadTruth(Syntax value) => ReadText(value) switch
+    {
+        "TRUE" or "true" or "1" => 1,
+        "FALSE" or "false" or "0" => 0,
+        var text => throw source.Refuse(value, $"The text needs TRUE or FALSE here, but has '{text}'."),
+    };
+
+    /// <summary>A multiple of the column's step.</summary>
+    public double ReadCut(DeclaredColumn column, Syntax value)
+    {
+        var isNegative = value.Calls("-") && value.Arguments.Length == 1;
+        var digits = isNegative ? value.Arguments[0] : value;
+        if (digits.Token.Kind != TokenKind.Number)
+            throw source.Refuse(value, $"The text needs a number here, but has '{value with { Label = "" }}'.");
+        var text = isNegative ? $"-{digits.Token.Text}" : digits.Token.Text;
+        if (Cuts.Check(column, text) is { } objection)
+            throw source.Refuse(value, objection.What, objection.Fix);
+        return Cuts.Read(text);
+    }
+}

@@ -1,0 +1,155 @@
+using System.Collections.Immutable;
+using FedActors.Protocol.Numerics;
+
+namespace FedActors.Tables.Formulas;
+
+/// <summary>Binds the calls that make a category: <c>cut</c>, <c>factor</c>, and <c>ifelse</c> with texts.</summary>
+internal sealed class CategoryBinder(Binder binder)
+{
+    private const string CutForm = "Write cut(age, c(0, 60, 80, Inf)). You can add labels = c('a', 'b', 'c'), "
+        + "right = FALSE and include.lowest = TRUE.";
+
+    private const string FactorForm = "Write factor(stage), or factor(stage, levels = c('late', 'early')).";
+
+    private Source Source => binder.Source;
+
+    /// <summary>Whether this is a text, or a choice that can give one.</summary>
+    public static bool GivesText(Syntax syntax) => ListTexts(syntax).Any();
+
+    /// <summary>As in R, an interval includes its upper end, and a value outside all intervals is missing.</summary>
+    public Expression BindCut(Syntax call)
+    {
+        var arguments = MatchArguments(call, CutForm, "x", "breaks", "labels", "include.lowest", "right");
+        if (arguments is not [{ } input, { } list, var labels, var lowest, var right])
+            throw Source.Refuse(call, "cut() needs a column and its breaks.", CutForm);
+        var column = binder.BindColumn(input);
+        double[] breaks =
+            [.. binder.ListItems(list).Select(one => ReadInfinity(one) ?? binder.ReadCut(column, one)).Order()];
+        if (breaks.Length is < 3 or > Binder.MostLevels || breaks.Distinct().Count() < breaks.Length)
+            throw Source.Refuse(list, $"cut() needs 3 to {Binder.MostLevels} different breaks. They cannot follow "
+                + "from the patients.", CutForm);
+
+        var intervals = new CutIntervals(breaks, ReadSwitch(right) ?? true, ReadSwitch(lowest) ?? false);
+        var levels = labels is null ? intervals.ListNames() : ReadTexts(labels);
+        if (levels.Length != breaks.Length - 1)
+            throw Source.Refuse(labels!, $"The breaks make {breaks.Length - 1} intervals. Give each one a label.");
+        var cut = Expression.Combine(ValueKind.Category, value => intervals.Find(value[0]), Expression.Read(column));
+        return cut with { Levels = levels, HasArithmetic = true };
+    }
+
+    /// <summary>With <c>levels</c>, the first is the reference, and any other value is missing.</summary>
+    public Expression BindFactor(Syntax call)
+    {
+        if (MatchArguments(call, FactorForm, "x", "levels") is not [{ } input, var list])
+            throw Source.Refuse(call, "factor() needs a value.", FactorForm);
+        var category = binder.BindCategory(input with { Label = "" });
+        if (list is null)
+            return category;
+        var levels = ReadTexts(list);
+        if (levels.Except(category.Levels).FirstOrDefault() is { } unknown)
+            throw Source.Refuse(list, $"'{unknown}' is not a value of '{category.Name}'.",
+                $"The values are: {string.Join(", ", category.Levels)}.");
+        double[] places =
+            [.. category.Levels.Select(level => levels.IndexOf(level) is >= 0 and var k ? k : double.NaN)];
+        var ordered = Expression.Combine(
+            ValueKind.Category, level => level[0] >= 0 ? places[(int)level[0]] : level[0], category);
+        var dropsLevel = places.Contains(double.NaN);
+        return ordered with { Levels = levels, HasArithmetic = true, IsOwn = ordered.IsOwn || dropsLevel };
+    }
+
+    /// <summary>As in R, the levels are in alphabetical order.</summary>
+    public Expression BindTexts(Syntax choice) =>
+        BindTexts(choice, [.. ListTexts(choice).Distinct().Order(StringComparer.OrdinalIgnoreCase)]);
+
+    private static IEnumerable<string> ListTexts(Syntax syntax)
+    {
+        if (syntax.Calls("ifelse"))
+            return syntax.Arguments.Skip(1).SelectMany(ListTexts);
+        return syntax is { IsCall: false, Token.Kind: TokenKind.Text } ? [syntax.Token.Text] : [];
+    }
+
+    private static double? ReadInfinity(Syntax number) => $"{number}" switch
+    {
+        "Inf" => double.PositiveInfinity,
+        "-Inf" => double.NegativeInfinity,
+        _ => null,
+    };
+
+    private Expression BindTexts(Syntax syntax, ImmutableArray<string> levels)
+    {
+        if (syntax.Calls("ifelse"))
+        {
+            var parts = binder.RequireArguments(syntax, 3);
+            var choice = Expression.Combine(ValueKind.Category, Binder.Choose,
+                binder.BindCondition(parts[0]), BindTexts(parts[1], levels), BindTexts(parts[2], levels));
+            return choice with { Levels = levels, HasArithmetic = true };
+        }
+        if (!GivesText(syntax) && $"{syntax}" != "NA")
+            throw Source.Refuse(syntax, $"The text needs a value in quotes here, but has '{syntax}'.");
+        var level = GivesText(syntax) ? levels.IndexOf(syntax.Token.Text) : double.NaN;
+        return Expression.Combine(ValueKind.Category, _ => level);
+    }
+
+    // As R does: first by name, and the others in their order.
+    private Syntax?[] MatchArguments(Syntax call, string form, params string[] names)
+    {
+        var matched = new Syntax?[names.Length];
+        foreach (var argument in call.Arguments.OrderBy(argument => argument.Label.Length == 0))
+        {
+            var place = argument.Label.Length > 0 ? Array.IndexOf(names, argument.Label) : Array.IndexOf(matched, null);
+            if (place < 0 || matched[place] is not null)
+                throw Source.Refuse(argument, $"{call.Token.Text}() does not take '{argument}'.", form);
+            matched[place] = argument;
+        }
+        return matched;
+    }
+
+    private bool? ReadSwitch(Syntax? value) => value is null ? null : binder.ReadTruth(value with { Label = "" }) == 1;
+
+    private ImmutableArray<string> ReadTexts(Syntax list)
+    {
+        ImmutableArray<string> texts = [.. binder.ListItems(list).Select(Binder.ReadText)];
+        return texts.Length > 1 && texts.Distinct().Count() == texts.Length
+            ? texts
+            : throw Source.Refuse(list, "A category needs at least two values, and they must differ.");
+    }
+
+    /// <param name="IsRight">Whether an interval includes its upper end, and not its lower one.</param>
+    /// <param name="IncludesLowest">Whether the outermost interval also includes its other end.</param>
+    private sealed record CutIntervals(double[] Breaks, bool IsRight, bool IncludesLowest)
+    {
+        private int Last => Breaks.Length - 2;
+
+        public double Find(double value)
+        {
+            for (var k = 0; k <= Last; k++)
+            {
+                var isAbove = value > Breaks[k] || value == Breaks[k] && HasLowerEnd(k);
+                var isBelow = value < Breaks[k + 1] || value == Breaks[k + 1] && HasUpperEnd(k);
+                if (isAbove && isBelow)
+                    return k;
+            }
+            return double.NaN;
+        }
+
+        public ImmutableArray<string> ListNames() => [.. Enumerable.Range(0, Last + 1).Select(Name)];
+
+        private static string Write(double end) => end switch
+        {
+            double.PositiveInfinity => "Inf",
+            double.NegativeInfinity => "-Inf",
+            _ => NumberText.Of(end),
+        };
+
+        private bool HasLowerEnd(int k) => !IsRight || IncludesLowest && k == 0;
+
+        private bool HasUpperEnd(int k) => IsRight || IncludesLowest && k == Last;
+
+        private string Name(int k)
+        {
+            var opening = HasLowerEnd(k) ? '[' : '(';
+            var closing = HasUpperEnd(k) ? ']' : ')';
+            return $"{opening}{Write(Breaks[k])},{Write(Breaks[k + 1])}{closing}";
+        }
+    }
+}

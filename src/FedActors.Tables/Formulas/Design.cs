@@ -1,0 +1,173 @@
+//  The columns of a model, as R's model.matrix makes them
+//      A number is one column, and a spline has several. A category has one column for each level but the first
+//      (treatment contrasts). It has one for every level if no earlier term holds the rest of its term, or if it is
+//      the first category of a model without an intercept. In a product, the first variable changes fastest.
+//  Missing:  a number with a Scaling gets its filled value. A category counts as its reference.
+//  Source:   Chambers, Hastie, "Statistical Models in S", 1992, ch. 2.4.
+
+using System.Collections.Immutable;
+using System.Runtime.CompilerServices;
+using FedActors.Tables.Patients;
+
+namespace FedActors.Tables.Formulas;
+
+/// <summary>One factor of a column.</summary>
+/// <param name="Index">The level of a category, or the basis function of a spline, from 0.</param>
+public sealed record DesignFactor(Variable Variable, int Index)
+{
+    public string Name => Variable switch
+    {
+        { HasLevels: true } => Variable.Name + Variable.Value.Levels[Index],
+        { Spline: not null } => $"{Variable.Name}{Index + 1}",
+        _ => Variable.Name,
+    };
+
+    /// <summary>An expression with the factor's value.</summary>
+    public string Code => Variable switch
+    {
+        { Spline: not null } => $"{Variable.Name}[, {Index + 1}]",
+        { HasLevels: false } => Variable.Name,
+        { Value.Kind: ValueKind.Condition } => Index == 1 ? Variable.Name : $"(!{Variable.Name})",
+        _ => $"({Design.WriteMembership(Variable, [Index])})",
+    };
+}
+
+/// <summary>One column of a model: the product of its factors.</summary>
+/// <param name="Term">Null for the intercept.</param>
+public sealed record DesignColumn(Term? Term, ImmutableArray<DesignFactor> Factors)
+{
+    public const string Intercept = "(Intercept)";
+
+    public string Name => Term is null ? Intercept : string.Join(':', Factors.Select(factor => factor.Name));
+}
+
+/// <summary>One value for a variable, such as the same treatment for all patients.</summary>
+public sealed record Assignment(Variable Variable, double Value);
+
+/// <summary>Turns rows into the columns of a formula.</summary>
+public sealed class Design
+{
+    // A product can overflow. A sum of such numbers is refused as too large.
+    private const double Largest = 1e100;
+
+    // A thread takes this many cells at once. Fewer are not worth a second thread.
+    private const int CellsInPart = 1 << 16;
+
+    private readonly Func<Variable, ImmutableArray<int>> _levelsOf;
+
+    /// <param name="hasOtherIntercept">Whether strata take the place of the intercept.</param>
+    /// <param name="levelsOf">The levels of a category that patients have.</param>
+    public Design(Formula formula, bool hasOtherIntercept, Func<Variable, ImmutableArray<int>> levelsOf)
+    {
+        _levelsOf = levelsOf;
+        HasIntercept = formula.HasIntercept && !hasOtherIntercept;
+        var columns = new List<DesignColumn>(HasIntercept ? [new DesignColumn(null, [])] : []);
+        var spansIntercept = formula.HasIntercept || hasOtherIntercept;
+        foreach (var (place, term) in formula.Terms.Index())
+        {
+            IEnumerable<ImmutableArray<DesignFactor>> products = [[]];
+            foreach (var variable in term.Variables)
+            {
+                var rest = term.Variables.Except([variable]).ToList();
+                var hasRest = rest.Count == 0
+                    || formula.Terms[..place].Any(earlier => !rest.Except(earlier.Variables).Any());
+                var hasReference = spansIntercept && hasRest;
+                spansIntercept |= variable.HasLevels;
+                var before = products;
+                products = ListFactors(variable, hasReference).SelectMany(next => before.Select(one => one.Add(next)));
+            }
+            columns.AddRange(products.Select(factors => new DesignColumn(term, factors)));
+        }
+        Columns = [.. columns];
+    }
+
+    /// <summary>Whether the first column is the intercept.</summary>
+    public bool HasIntercept { get; }
+
+    public ImmutableArray<DesignColumn> Columns { get; }
+
+    /// <summary>The levels of a category that patients have.</summary>
+    public ImmutableArray<int> ListLevels(Variable variable) => _levelsOf(variable);
+
+    /// <summary>A condition that holds for these levels of a category.</summary>
+    public static string WriteMembership(Variable variable, IEnumerable<int> levels)
+    {
+        var value = variable.Value;
+        var isText = value.Column is not null || value.HasArithmetic || value.IsOwn;
+        var names = levels.Select(level => isText ? Syntax.QuoteText(value.Levels[level]) : value.Levels[level]);
+        var column = isText ? value.Name : Syntax.QuoteName(value.Columns[0]);
+        return names.ToList() is [var only] ? $"{column} == {only}" : $"{column} %in% c({string.Join(", ", names)})";
+    }
+
+    /// <summary>All columns of these records, row after row.</summary>
+    /// <param name="records">They have a value in every variable that fills none.</param>
+    /// <param name="assigned">A value that every record gets instead of its own; null for none.</param>
+    public double[] Evaluate(Records records, Assignment? assigned = null)
+    {
+        var matrix = new double[checked(records.Rows.Length * Columns.Length)];
+        Write(records, matrix, assigned);
+        return matrix;
+    }
+
+    /// <summary>As <see cref="Evaluate"/>, into a given matrix.</summary>
+    public void Write(Records records, ArraySegment<double> matrix, Assignment? assigned = null)
+    {
+        var width = Columns.Length;
+        var ordered = records.InTableOrder;
+        var rowsInPart = 1 + CellsInPart / Math.Max(1, width);
+        var parts = (ordered.Rows.Length + rowsInPart - 1) / rowsInPart;
+
+        // A bound expression has buffers, so each thread needs its own.
+        Parallel.For(0, parts, () => Bind(records.Table, assigned), WritePart, _ => { });
+
+        Action<int, Span<double>> WritePart(int part, ParallelLoopState _, Action<int, Span<double>> write)
+        {
+            var end = Math.Min(ordered.Rows.Length, (part + 1) * rowsInPart);
+            for (var i = part * rowsInPart; i < end; i++)
+                write(ordered.Rows[i], matrix.AsSpan(ordered.Places[i] * width, width));
+            return write;
+        }
+    }
+
+    /// <summary>Gives a function that writes all columns of one row of the table.</summary>
+    /// <inheritdoc cref="Evaluate" path="/param[@name='assigned']"/>
+    public Action<int, Span<double>> Bind(Table table, Assignment? assigned = null)
+    {
+        var uses = Columns.SelectMany((column, place) => column.Factors.Select(factor => new Use(place, factor)))
+            .GroupBy(use => use.Factor.Variable, (_, same) => same.ToArray()).ToArray();
+        var variables = Array.ConvertAll(uses, same => same[0].Factor.Variable);
+        var readers = Array.ConvertAll(
+            variables, variable => variable == assigned?.Variable ? _ => assigned.Value : variable.Value.Bind(table));
+        return (row, cells) =>
+        {
+            cells.Fill(1);
+            for (var k = 0; k < variables.Length; k++)
+                Multiply(variables[k], readers[k](row), uses[k], cells);
+        };
+    }
+
+    // Code that is compiled ahead would call a method for each small step.
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
+    private static void Multiply(Variable variable, double value, Use[] uses, Span<double> cells)
+    {
+        var basis = variable.Spline?.Evaluate(value);
+        var scaled = variable.Scaling?.Apply(value) ?? value;
+        foreach (var use in uses)
+        {
+            var number = basis?[use.Factor.Index] ?? scaled;
+            if (variable.HasLevels)
+                number = value == use.Factor.Index ? 1 : 0;
+            cells[use.Column] = Math.Clamp(cells[use.Column] * number, -Largest, Largest);
+        }
+    }
+
+    private List<DesignFactor> ListFactors(Variable variable, bool hasReference)
+    {
+        var indices = variable.HasLevels
+            ? _levelsOf(variable).Skip(hasReference ? 1 : 0)
+            : Enumerable.Range(0, variable.Spline?.Columns ?? 1);
+        return [.. indices.Select(index => new DesignFactor(variable, index))];
+    }
+
+    private sealed record Use(int Column, DesignFactor Factor);
+}

@@ -1,0 +1,142 @@
+using System.Collections.Immutable;
+using FedActors.Protocol.Studies;
+using FedActors.Tables.Patients;
+
+namespace FedActors.Tables.Formulas;
+
+/// <summary>What the values of an expression mean.</summary>
+public enum ValueKind
+{
+    Number,
+
+    /// <summary>A column of yes and no. It counts as 1 or 0, and keeps its plain name in a model.</summary>
+    Boolean,
+
+    /// <summary>The result of a comparison: 1 or 0. A model treats it as a category, as R does.</summary>
+    Condition,
+
+    /// <summary>The number of a level, from 0.</summary>
+    Category,
+}
+
+/// <summary>A checked expression. It gives one number for each row. NaN is a missing value, and so is the result of an
+/// arithmetic error.</summary>
+/// <param name="Bind">Gives the value as a function of a row's number. The table follows the dictionary.</param>
+public sealed record Expression(ValueKind Kind, Func<Table, Func<int, double>> Bind)
+{
+    /// <summary>The value of a number that is read as a category, and is none of its levels.</summary>
+    public const double NoLevel = InputValues.NoLevel;
+
+    /// <summary>The expression as R writes it.</summary>
+    public string Name { get; init; } = "";
+
+    /// <summary>Why a row without a value is left out; null to name the expression.</summary>
+    public string? Reason { get; init; }
+
+    /// <summary>The names of the values of a category or a condition; else empty.</summary>
+    public ImmutableArray<string> Levels { get; init; } = [];
+
+    /// <summary>The columns that it reads, as the dictionary spells them.</summary>
+    public ImmutableArray<string> Columns { get; init; } = [];
+
+    /// <summary>The declaration, if the expression is only a column.</summary>
+    public DeclaredColumn? Column { get; init; }
+
+    /// <summary>Whether it can lack a value although all its columns have one.</summary>
+    public bool HasArithmetic { get; init; }
+
+    /// <summary>Whether its own text has a number, a comparison or arithmetic. The name of a variable has none.
+    /// </summary>
+    public bool IsOwn { get; init; }
+
+    /// <summary>The operations for one row, including those of its variables.</summary>
+    public long Size { get; init; } = 1;
+
+    /// <summary>For a number that only picks among columns and constants: the step of these columns. Else null.
+    /// </summary>
+    public double? Step { get; init; }
+
+    /// <summary>For a number that follows from conditions and constants: all its values, ascending. Else null.
+    /// </summary>
+    public double[]? Outcomes
+    {
+        get => IsYesOrNo ? [0, 1] : field;
+        init;
+    }
+
+    /// <summary>The values that it can have. Those of a category are the numbers of its levels.</summary>
+    public ValueRange Range
+    {
+        get => Kind switch
+        {
+            ValueKind.Number => field,
+            ValueKind.Category => new ValueRange(0, Levels.Length - 1),
+            _ => ValueRange.YesOrNo,
+        };
+        init;
+    } = ValueRange.Any;
+
+    public bool IsYesOrNo => Kind is ValueKind.Boolean or ValueKind.Condition;
+
+    /// <summary>A declared column or a variable. The type must not be file.</summary>
+    public static Expression Read(DeclaredColumn declared)
+    {
+        var expression = declared.Type switch
+        {
+            ColumnType.Category => new Expression(ValueKind.Category, table => Find(table).BindLevels(declared.Values)),
+            ColumnType.Boolean => new Expression(ValueKind.Boolean, table => Find(table).Number),
+            _ => new Expression(ValueKind.Number, table => Find(table).Number),
+        };
+        expression = declared is DerivedColumn { Value: var value }
+            ? value with { Kind = expression.Kind, IsOwn = false, HasArithmetic = true }
+            : expression with { Columns = [declared.Name] };
+        return expression with
+        {
+            Name = Syntax.QuoteName(declared.Name),
+            Levels = declared.Values,
+            Column = declared,
+            Step = declared.Step,
+            Range = new(declared.Minimum ?? double.NegativeInfinity, declared.Maximum ?? double.PositiveInfinity),
+        };
+
+        Column Find(Table table) => table.Find(declared.Name)!;
+    }
+
+    /// <summary>A function of other expressions. A result that is not finite is missing.</summary>
+    /// <param name="compute">Gets one value of each part.</param>
+    public static Expression Combine(ValueKind kind, Func<double[], double> compute, params Expression[] parts)
+    {
+        return new Expression(kind, Bind)
+        {
+            Levels = kind == ValueKind.Condition ? ["FALSE", "TRUE"] : [],
+            Columns = [.. parts.SelectMany(part => part.Columns).Distinct()],
+            HasArithmetic = parts.Any(part => part.HasArithmetic),
+            IsOwn = parts.Any(part => part.IsOwn),
+            Size = 1 + parts.Sum(part => part.Size),
+        };
+
+        Func<int, double> Bind(Table table)
+        {
+            var readers = Array.ConvertAll(parts, part => part.Bind(table));
+            var values = new double[parts.Length];
+            return row =>
+            {
+                for (var k = 0; k < values.Length; k++)
+                    values[k] = readers[k](row);
+                var result = compute(values);
+                return double.IsFinite(result) ? result : double.NaN;
+            };
+        }
+    }
+
+    /// <summary>A condition on this value. It is missing where the value is.</summary>
+    public Expression Test(Func<double, bool> holds) => Combine(ValueKind.Condition, values =>
+    {
+        if (double.IsNaN(values[0]))
+            return double.NaN;
+        return holds(values[0]) ? 1 : 0;
+    }, this);
+
+    /// <summary>The values of some rows, in their order.</summary>
+    public double[] Evaluate(Records records) => records.Map(Bind(records.Table));
+}

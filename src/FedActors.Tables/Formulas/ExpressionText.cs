@@ -1,0 +1,60 @@
+using FedActors.Core.Dictionaries;
+using FedActors.Protocol.Faults;
+
+namespace FedActors.Tables.Formulas;
+
+/// <summary>Reads and writes the text of an expression or a formula.</summary>
+public static class ExpressionText
+{
+    private const string Example = "Write a column, or an expression such as plogis(0.04 * age - 5).";
+
+    /// <summary>The text as R writes it. Spaces and other layout cannot hide a part of it.</summary>
+    /// <exception cref="FaultException">FA-1070: the text cannot be parsed.</exception>
+    public static string Normalise(string text) => $"{Parse(text)}";
+
+    /// <summary>As <see cref="Normalise"/>, with words for people in the place of names and logical signs.</summary>
+    /// <param name="label">Gives null to keep a name.</param>
+    /// <inheritdoc cref="Normalise" path="/exception"/>
+    public static string Label(string text, Func<string, string?> label) =>
+        Parse(text).Write(token => token.Kind == TokenKind.Name ? label(token.Text) : NameSign(token.Text));
+
+    /// <summary>All names in a text, whether it can be parsed or not.</summary>
+    public static IEnumerable<string> ListNames(string text) =>
+        Token.Split(text).Where(token => token.Kind == TokenKind.Name).Select(token => token.Text);
+
+    /// <summary>Reads a setting that holds a column's name, or an expression.</summary>
+    /// <param name="key">The setting's key below <c>job</c>, for faults.</param>
+    /// <exception cref="FaultException">FA-1070, with the place in the text.</exception>
+    public static Expression Read(string text, string key, DataDictionary dictionary)
+    {
+        if (dictionary.Entries.Any(entry => entry.Name == text))
+            text = Syntax.QuoteName(text);
+        var source = new Source(text, key, Example);
+        var expression = new Binder(source, dictionary).Bind(Parser.Read(source));
+        return expression.Columns.IsEmpty ? throw source.Refuse(0, $"'{text}' reads no column.") : expression;
+    }
+
+    /// <summary>As <see cref="Read"/>, for a value that divides the patients into groups.</summary>
+    public static Expression ReadCategory(string text, string key, DataDictionary dictionary) =>
+        new Binder(new Source(text, key, Example), dictionary).MakeCategory(Read(text, key, dictionary), at: 0);
+
+    /// <summary>The text without a call around it that changes no value, such as <c>I()</c>.</summary>
+    public static string Unwrap(string text) =>
+        Parse(text) is { IsCall: true, Token.Text: "I" or "(" or "factor" or "as.factor", Arguments: [var inner, ..] }
+            ? $"{inner with { Label = "" }}"
+            : text;
+
+    private static string? NameSign(string sign) => sign switch
+    {
+        "!" => "not ",
+        "&" => "and",
+        "|" => "or",
+        "==" => "is",
+        "!=" => "is not",
+        "%in%" => "is one of",
+        "~" => "explained by",
+        _ => null,
+    };
+
+    private static Syntax Parse(string text) => Parser.Read(new Source(text, "variables", Example));
+}

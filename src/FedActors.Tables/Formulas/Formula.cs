@@ -1,0 +1,68 @@
+using System.Collections.Immutable;
+using FedActors.Core.Dictionaries;
+using FedActors.Protocol.Faults;
+
+namespace FedActors.Tables.Formulas;
+
+/// <summary>A model's formula in R's notation, such as <c>died ~ arm * sex + log(crp + 1)</c>.</summary>
+/// <param name="Response">The left side. Each analysis binds it in its own way.</param>
+/// <param name="Terms">In R's order: main effects first, then interactions.</param>
+public sealed record Formula(Binder Binder, Syntax Response, ImmutableArray<Term> Terms)
+{
+    public const string RandomIntercept = "(1 | hospital)";
+
+    private const string Example = "Write the outcome, ~ and the terms: died ~ arm * sex + log(crp + 1).";
+
+    /// <summary>The whole formula as R writes it.</summary>
+    public required string Text { get; init; }
+
+    public required bool HasIntercept { get; init; }
+
+    public required ImmutableArray<Expression> Offsets { get; init; }
+
+    /// <summary>The categories in <c>strata()</c>, without the hospital.</summary>
+    public required ImmutableArray<Variable> Strata { get; init; }
+
+    /// <summary>Whether the formula has <c>strata(hospital)</c>.</summary>
+    public required bool HasHospitalStrata { get; init; }
+
+    /// <summary>Whether the formula has <see cref="RandomIntercept"/>.</summary>
+    public required bool HasRandomIntercept { get; init; }
+
+    public IEnumerable<Variable> Variables => Terms.SelectMany(term => term.Variables).Distinct();
+
+    /// <summary>Everything on the right side that needs a value.</summary>
+    public IEnumerable<Expression> Inputs => Variables.Concat(Strata).Select(one => one.Value).Concat(Offsets);
+
+    /// <param name="key">The formula's key below <c>job</c>, for faults.</param>
+    /// <exception cref="FaultException">FA-1070, with the place in the text.</exception>
+    public static Formula Parse(string text, string key, DataDictionary dictionary)
+    {
+        var source = new Source(text, key, Example);
+        var syntax = Parser.Read(source);
+        if (!syntax.Calls("~") || syntax.Arguments is not [var response, var right])
+            throw source.Refuse(syntax, "The formula has no ~ between its outcome and its terms.");
+        var binder = new Binder(source, dictionary);
+        var reader = new TermReader(binder, response);
+        var terms = reader.Read(right);
+        return new Formula(binder, response, terms)
+        {
+            Text = $"{syntax}",
+            HasIntercept = reader.HasIntercept,
+            Offsets = [.. reader.Offsets.DistinctBy(offset => offset.Name)],
+            Strata = [.. reader.Strata.DistinctBy(stratum => stratum.Name)],
+            HasHospitalStrata = reader.HasHospitalStrata,
+            HasRandomIntercept = reader.HasRandomIntercept,
+        };
+    }
+
+    /// <summary>This formula, for an analysis without random effects.</summary>
+    /// <exception cref="FaultException">FA-1070: it has a random intercept.</exception>
+    public Formula RequireFixed() => HasRandomIntercept
+        ? throw Refuse($"This formula cannot have {RandomIntercept}.",
+            "Write strata(hospital). A random intercept needs family = gaussian, binomial or poisson, and no noise.")
+        : this;
+
+    /// <summary>FA-1070 for a formula that does not suit its analysis.</summary>
+    public FaultException Refuse(string what, string fix) => Binder.Source.Refuse(Response, what, fix);
+}

@@ -1,0 +1,103 @@
+using System.Collections.Immutable;
+using System.Runtime.CompilerServices;
+using FedActors.Core.Dictionaries;
+using FedActors.Core.Results;
+using FedActors.Core.Settings;
+using FedActors.Core.Steps;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Studies;
+using FedActors.Tables.Faults;
+using FedActors.Tables.Patients;
+
+namespace FedActors.Tables.Formulas;
+
+/// <summary>Lets a variable serve wherever a column does. It becomes an entry of the dictionary. A formula computes it
+/// from its columns, and an analysis that lists its inputs finds it in the table.</summary>
+public static class JobVariables
+{
+    private const string Key = KeptVariables.Key;
+    private const string Example =
+        "Write a term of a formula, such as age >= 80, log(crp + 1) or cut(age, c(0, 60, 120)).";
+    private const int MostVariables = 500;
+
+    private static readonly ConditionalWeakTable<JobSettings, DataDictionary> Known = [];
+
+    extension(JobContext job)
+    {
+        /// <summary>The job's dictionary, the column <c>hospital</c> if the job reads it, and its variables.</summary>
+        /// <exception cref="FaultException">A variable has a fault.</exception>
+        public DataDictionary Columns => Known.GetValue(
+            job.Settings, settings => Declare(settings.Variables, job.DeclareColumns()));
+    }
+
+    /// <summary>The dictionary with these variables. Each can use the ones before it.</summary>
+    /// <exception cref="FaultException">FA-1070, with the variable and the place in its text.</exception>
+    public static DataDictionary Declare(ImmutableArray<Definition> variables, DataDictionary dictionary)
+    {
+        if (variables.Length > MostVariables)
+            throw SettingFault.Refuse(
+                InputFaults.ValueOutOfRange, Key, $"There are more than {MostVariables} variables.", "Define fewer.");
+        foreach (var variable in variables)
+            dictionary = new DataDictionary(dictionary.Entries.Add(Declare(variable, dictionary)));
+        return dictionary;
+    }
+
+    /// <summary>These columns, and those that the variables among them read.</summary>
+    public static IEnumerable<string> AddSources(this DataDictionary dictionary, IEnumerable<string> columns) => columns
+        .SelectMany(name => dictionary.Find(name) is DerivedColumn own ? own.Value.Columns.Insert(0, name) : [name])
+        .Distinct(StringComparer.OrdinalIgnoreCase);
+
+    /// <summary>The table with a column for each variable that the job lists as an input or a target.</summary>
+    /// <param name="table">With the columns that the job reaches.</param>
+    public static Table AddVariables(this Table table, AnalysisRun job)
+    {
+        var listed = job.Limits.Variables.Select(job.Job.Columns.Find).OfType<DerivedColumn>().ToList();
+        if (TableRules.FindMissing([.. listed.SelectMany(variable => variable.Value.Columns)], table) is { } missing)
+            throw new FaultException(missing with { Where = $"job.{Key}" });
+        var others = table.Columns.RemoveAll(column => listed.Exists(own => own.Definition.HasName(column.Name)));
+        return table with { Columns = [.. others, .. listed.Select(variable => variable.Compute(table))] };
+    }
+
+    /// <summary>Puts the definitions into the result.</summary>
+    public static JobResult Publish(JobContext job, JobResult result)
+    {
+        if (job.Settings.Variables.IsEmpty)
+            return result;
+        var variables = job.Settings.Variables.Select(one => one with { Is = ExpressionText.Normalise(one.Is) })
+            .ToList();
+        var named = variables.Where(one => one.Name != one.Is).Select(one => $"{one.Name} = {one.Is}").ToList();
+        if (named.Count > 0)
+            result = result.Explain($"We derived these variables: {string.Join("; ", named)}.");
+        var sources = job.Columns.Entries.OfType<DerivedColumn>().SelectMany(variable => variable.Value.Columns);
+        var declared = sources.Distinct().Select(name => job.Columns.Find(name)! with { Name = name });
+        return result.With(Key, new KeptVariables(job.Settings.Variables, [.. declared]).ToJson());
+    }
+
+    private static DerivedColumn Declare(Definition definition, DataDictionary dictionary)
+    {
+        var key = PeerText.Safe($"{Key}.{definition.Name}");
+        CheckName(definition, key, dictionary);
+        var source = new Source(definition.Is, key, Example);
+        var syntax = Parser.Read(source);
+        var variable = new Binder(source, dictionary).BindTerm(syntax);
+        if (variable.Value.Columns.IsEmpty)
+            throw source.Refuse(syntax, "The variable reads no column.");
+        if (variable.Value.Kind != ValueKind.Number && definition is not { Unit: "", Step: null })
+            throw SettingFault.Forbid(key, "only a number has a unit or a step");
+        var column = DerivedColumn.Declare(definition, variable);
+        return DeclarationRules.FindFaults(column).FirstOrDefault() is { } fault
+            ? throw SettingFault.Refuse(fault.Number, key, fault.What, fault.Fix)
+            : column;
+    }
+
+    private static void CheckName(Definition variable, string key, DataDictionary dictionary)
+    {
+        var name = variable.Name;
+        if (name.Length is 0 or > StudyRules.LongestColumn || name.AsSpan().ContainsAny("*`") || name is "NA" or "Inf")
+            throw SettingFault.Refuse(InputFaults.ValueOutOfRange, key, "No variable can have this name.",
+                "Define it in the section variables, with a short name of letters, digits and '_'.");
+        if (DataDictionary.IsReserved(name) || dictionary.Find(name) is not null)
+            throw SettingFault.Refuse(InputFaults.DuplicateName, key,
+                PeerText.Safe($"'{name}' is already the name of a column or a variable."), "Choose another name.");
+    }
+}

@@ -1,0 +1,103 @@
+using FedActors.Core.Dictionaries;
+using FedActors.Core.Results;
+using FedActors.Protocol.Studies;
+using FedActors.Tables.Patients;
+
+namespace FedActors.Tables.Formulas;
+
+/// <summary>Names expressions, groups and coefficients for readers, with the labels of the job's dictionary.</summary>
+public sealed class Labels(DataDictionary dictionary)
+{
+    /// <summary>The result with the labels of these columns and variables, and of their values.</summary>
+    public JobResult AddColumns(JobResult result, IEnumerable<string> names)
+    {
+        foreach (var column in names.Select(dictionary.Find).OfType<DeclaredColumn>().Where(one => !one.IsPattern))
+        {
+            result = result.AddLabel(column.Name, column.Label);
+            foreach (var (value, label) in column.Values.Zip(column.Labels))
+                result = result.AddLabel($"{column.Name}={value}", label);
+        }
+        return result;
+    }
+
+    /// <summary>Such as "Age", or "Age >= 75".</summary>
+    public string Name(Expression value) => ExpressionText.Label(ExpressionText.Unwrap(value.Name), Name);
+
+    /// <summary>Such as "Age (years)".</summary>
+    public string NameWithUnit(Expression value) =>
+        FindUnit(value) is { Length: > 0 } unit ? $"{Name(value)} ({unit})" : Name(value);
+
+    /// <summary>Empty if it has none.</summary>
+    public string FindUnit(Expression value)
+    {
+        var sources = value.Columns.Select(dictionary.Find).Where(column => column is { Unit.Length: > 0 }).ToList();
+        // An expression with a step only picks among columns and constants, so it has their unit.
+        return value.Column?.Unit ?? (value.Step is not null && sources is [var only] ? only!.Unit : "");
+    }
+
+    /// <summary>Such as "Female", or "yes".</summary>
+    public string NameLevel(Expression value, int level)
+    {
+        var declared = value.Columns is [var only] && !value.HasArithmetic ? dictionary.Find(only) : value.Column;
+        var isYesOrNo = value.IsYesOrNo || value.Levels is ["0", "1"] && IsBoolean(value.Name);
+        if (isYesOrNo)
+            return level == 1 ? "yes" : "no";
+        var place = declared?.Values.IndexOf(value.Levels[level]) ?? -1;
+        return place >= 0 && !declared!.Labels.IsEmpty ? declared.Labels[place] : value.Levels[level];
+    }
+
+    /// <summary>Such as "Sex: Female".</summary>
+    public string NameGroup(Expression value, int level) => $"{Name(value)}: {NameLevel(value, level)}";
+
+    /// <summary>A group that stands without a heading: "Aspirin", but "Diabetes: yes".</summary>
+    public string NameAlone(Expression value, int level)
+    {
+        var word = NameLevel(value, level);
+        var isUnclear = word is "yes" or "no" or { Length: 1 } || double.IsFinite(Column.NumberOf(word));
+        return isUnclear ? NameGroup(value, level) : word;
+    }
+
+    /// <summary>Such as "Death", or "Status: dead".</summary>
+    public string NameEvent(Expression value) =>
+        value is { Kind: ValueKind.Category, Levels: [_, _] } && NameLevel(value, 1) != "yes"
+            ? NameGroup(value, 1)
+            : NameWithUnit(value);
+
+    /// <summary>A follow-up that is cut at some time keeps the name of its column.</summary>
+    public string NameTime(Expression time) => NameWithUnit(
+        time is { Column: null, Step: not null, Columns: [var only] } ? Expression.Read(dictionary.Find(only)!) : time);
+
+    public string Name(Term term) => string.Join(" × ", term.Variables.Select(variable => Name(variable.Value)));
+
+    /// <summary>Such as "Sex: Male vs Female", "Age, per 10 years", or "Aspirin × Sex: Male".</summary>
+    public string Name(DesignColumn column, Design design)
+    {
+        if (column.Term is null)
+            return "Intercept";
+        if (column.Factors is not [{ Variable: { Value.Kind: ValueKind.Category } category } only])
+            return string.Join(" × ", column.Factors.Select(Name));
+        var first = design.ListLevels(category)[0];
+        var hasReference =
+            !design.Columns.Any(other => other.Factors is [var one] && one == only with { Index = first });
+        return hasReference ? $"{Name(only)} vs {NameLevel(category.Value, first)}" : Name(only);
+    }
+
+    private string Name(DesignFactor factor)
+    {
+        var value = factor.Variable.Value;
+        if (factor.Variable.Spline is not null)
+            return $"{Name(value.Column?.Name ?? value.Columns[0])}, spline {factor.Index + 1}";
+        if (factor.Variable.HasLevels)
+            return value.Kind == ValueKind.Condition && factor.Index == 1
+                ? Name(value)
+                : NameGroup(value, factor.Index);
+        if (value.Name.Split('(', '/', ')') is not ["I", var name, var divisor, ""] || !(Column.NumberOf(divisor) > 0)
+            || dictionary.Find(name) is not { } divided)
+            return NameWithUnit(value);
+        return $"{Name(name)}, per {divisor} {divided.Unit}".TrimEnd();
+    }
+
+    private string Name(string column) => dictionary.Find(column) is { Label: not "" and var label } ? label : column;
+
+    private bool IsBoolean(string name) => dictionary.Find(name.Trim('`'))?.Type == ColumnType.Boolean;
+}

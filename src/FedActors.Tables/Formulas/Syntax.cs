@@ -1,0 +1,92 @@
+using System.Collections.Immutable;
+using System.Globalization;
+using System.Text.RegularExpressions;
+
+namespace FedActors.Tables.Formulas;
+
+/// <summary>A name, a constant or a call, as it was written. As in R, operators and brackets are calls.</summary>
+/// <param name="Token">The name or constant itself, or the function or operator of a call.</param>
+public sealed partial record Syntax(Token Token)
+{
+    public bool IsCall { get; private init; }
+
+    public ImmutableArray<Syntax> Arguments { get; private init; } = [];
+
+    /// <summary>The name of an argument, such as <c>knots</c>; empty if it has none.</summary>
+    public string Label { get; init; } = "";
+
+    /// <summary>The length of the longest path to a leaf. Code that walks the tree recurses this deep.</summary>
+    public int Height { get; private init; } = 1;
+
+    /// <summary>The place of the first character, from 0.</summary>
+    public int At => IsCall && Arguments is [var first, ..] ? Math.Min(Token.At, first.At) : Token.At;
+
+    public bool IsName => !IsCall && Token.Kind == TokenKind.Name;
+
+    public static Syntax Call(Token function, params ImmutableArray<Syntax> arguments) => new(function)
+    {
+        IsCall = true,
+        Arguments = arguments,
+        Height = 1 + arguments.Select(argument => argument.Height).DefaultIfEmpty().Max(),
+    };
+
+    /// <summary>A column's name as R writes it in a formula.</summary>
+    public static string QuoteName(string name) => PlainName().IsMatch(name) ? name : $"`{name}`";
+
+    /// <summary>A value of a category as a constant.</summary>
+    public static string QuoteText(string text) => text.Contains('"') ? $"'{text}'" : $"\"{text}\"";
+
+    public bool Calls(string function) => IsCall && Token.Text == function;
+
+    /// <summary>The text as R's <c>deparse</c> writes it. R names coefficients in this way.</summary>
+    public override string ToString() => Write(_ => null);
+
+    /// <inheritdoc cref="ToString"/>
+    /// <param name="rename">Gives the words for a name, or for a sign; null to keep it.</param>
+    public string Write(Func<Token, string?> rename)
+    {
+        var text = IsCall ? WriteCall(rename) : WriteLeaf(rename);
+        return Label.Length == 0 ? text : $"{Label} = {text}";
+    }
+
+    private string WriteLeaf(Func<Token, string?> rename) => Token.Kind switch
+    {
+        TokenKind.Name => rename(Token) ?? QuoteName(Token.Text),
+        TokenKind.Text => QuoteText(Token.Text),
+        _ => WriteNumber(double.Parse(Token.Text, CultureInfo.InvariantCulture)),
+    };
+
+    private string WriteCall(Func<Token, string?> rename)
+    {
+        // The bar of a random effect is no "or".
+        if (Calls("|") && Arguments is [{ Token.Text: "1" }, { IsName: true, Token.Text: "hospital" }])
+            rename = _ => null;
+        string[] arguments = [.. Arguments.Select(argument => argument.Write(rename))];
+        return (Token.Text, arguments) switch
+        {
+            _ when Token.Kind == TokenKind.Name => $"{Token.Text}({string.Join(", ", arguments)})",
+            ("(", [var inner]) => $"({inner})",
+            ("[", [var spline, var column]) => $"{spline}[, {column}]",
+            ("!", [var only]) => $"{rename(Token) ?? Token.Text}{only}",
+            (var sign, [var only]) => $"{sign}{only}",
+            ("/" or "^" or ":", _) => string.Join(Token.Text, arguments),
+            _ => string.Join($" {rename(Token) ?? Token.Text} ", arguments),
+        };
+    }
+
+    // R writes up to 15 digits, with an exponent only if that is shorter.
+    private static string WriteNumber(double number)
+    {
+        var scientific = number.ToString("0.##############e+00", CultureInfo.InvariantCulture);
+        var plain = number.ToString("0.##############################", CultureInfo.InvariantCulture);
+        var isLost = number is > 0 and < 1e-15;
+        var rounded = plain.Length <= scientific.Length && !isLost ? plain : scientific;
+        // R writes 15 digits. But two numbers must never have the same text.
+        return double.Parse(rounded, CultureInfo.InvariantCulture) == number
+            ? rounded
+            : number.ToString("R", CultureInfo.InvariantCulture).ToLowerInvariant();
+    }
+
+    [GeneratedRegex(@"^\p{L}[\w.]*\z")]
+    private static partial Regex PlainName();
+}

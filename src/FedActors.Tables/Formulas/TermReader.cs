@@ -1,0 +1,147 @@
+//  The terms of a formula
+//      a + b  both          a:b  the product          a * b  a + b + a:b
+//      a - b  a without b   -1, 0  no intercept       (a + b + c)^2  all products of up to two
+//  Source:   Wilkinson, Rogers, Appl. Statist. 1973;22:392; R's terms.formula for the order.
+
+using System.Collections.Immutable;
+using System.Numerics;
+
+namespace FedActors.Tables.Formulas;
+
+/// <summary>Expands the right side of a formula. A term is a set of variables, one bit for each. Use each object once.
+/// </summary>
+internal sealed class TermReader(Binder binder, Syntax response)
+{
+    private const int MostTerms = 500;
+    private const int MostInTerm = 5;
+
+    private readonly List<Variable> _variables = [];
+
+    public bool HasIntercept { get; private set; } = true;
+
+    public bool HasHospitalStrata { get; private set; }
+
+    public bool HasRandomIntercept { get; private set; }
+
+    public List<Expression> Offsets { get; } = [];
+
+    public List<Variable> Strata { get; } = [];
+
+    public ImmutableArray<Term> Read(Syntax right)
+    {
+        var terms = ReadSum(right).OrderBy(BigInteger.PopCount);
+        return [.. terms.Select(bits => new Term([.. _variables.Where((_, k) => !(bits >> k).IsEven)]))];
+    }
+
+    // Only the outermost sum may have an intercept, offsets and strata.
+    private List<BigInteger> ReadSum(Syntax syntax)
+    {
+        if (syntax.Calls("+"))
+            return Limit(syntax, syntax.Arguments.SelectMany(ReadSum));
+        if (syntax.Calls("-"))
+            return Subtract(syntax.Arguments.Length == 1 ? [] : ReadSum(syntax.Arguments[0]), syntax.Arguments[^1]);
+        if (ReadIntercept(syntax) is { } hasIntercept)
+            HasIntercept = hasIntercept;
+        else if (syntax.Calls("offset"))
+            Offsets.Add(binder.BindNumber(binder.RequireArguments(syntax, 1)[0]));
+        else if (syntax.Calls("strata"))
+            ReadStrata(syntax);
+        else if ($"{syntax}".Equals(Formula.RandomIntercept, StringComparison.OrdinalIgnoreCase))
+            HasRandomIntercept = true;
+        else
+            return Expand(syntax);
+        return [];
+    }
+
+    private List<BigInteger> Subtract(List<BigInteger> terms, Syntax removed)
+    {
+        if (ReadIntercept(removed) is not { } hasIntercept)
+            return [.. terms.Except(Expand(removed))];
+        HasIntercept = !hasIntercept;
+        return terms;
+    }
+
+    private static bool? ReadIntercept(Syntax syntax) => syntax.Token switch
+    {
+        { Kind: TokenKind.Number, Text: "1" } => true,
+        { Kind: TokenKind.Number, Text: "0" } => false,
+        _ => null,
+    };
+
+    private void ReadStrata(Syntax call)
+    {
+        foreach (var stratum in binder.RequireArguments(call, Math.Max(1, call.Arguments.Length)))
+        {
+            if (stratum.IsName && stratum.Token.Text.Equals("hospital", StringComparison.OrdinalIgnoreCase))
+                HasHospitalStrata = true;
+            else
+                Strata.Add(new Variable(binder.BindCategory(stratum)));
+        }
+    }
+
+    private List<BigInteger> Expand(Syntax syntax)
+    {
+        if (!syntax.IsCall || syntax.Token.Kind == TokenKind.Name)
+            return [BigInteger.One << Register(syntax)];
+        if (syntax.Calls("^"))
+            return Raise(syntax);
+        if (syntax.Calls("|"))
+            throw binder.Source.Refuse(syntax.Token.At, "The only random effect is the hospital's intercept.",
+                $"Write + {Formula.RandomIntercept}. For a condition, write I(a | b).");
+        if (syntax.Token.Text is not ("(" or "+" or "-" or ":" or "*") || syntax is { Token.Text: "-", Arguments: [_] })
+            throw binder.Source.Refuse(syntax.Token.At, $"'{syntax.Token.Text}' does not join terms.",
+                "Put a computation or a comparison into I(), as in I(age / 10) or I(age >= 80).");
+        var left = Expand(syntax.Arguments[0]);
+        if (syntax.Arguments.Length == 1)
+            return left;
+        var right = Expand(syntax.Arguments[1]);
+        return Limit(syntax, syntax.Token.Text switch
+        {
+            "+" => left.Concat(right),
+            "-" => left.Except(right),
+            ":" => Cross(left, right),
+            _ => left.Concat(right).Concat(Cross(left, right)),
+        });
+    }
+
+    // R reads age^2 as age, without a word. Nobody means that.
+    private List<BigInteger> Raise(Syntax power)
+    {
+        var terms = Expand(power.Arguments[0]);
+        var isOrder = int.TryParse($"{power.Arguments[1]}", out var order) && order is >= 2 and <= MostInTerm;
+        if (terms.Count < 2 || !isOrder)
+            throw binder.Source.Refuse(power.Token.At, "In a formula, ^ joins several terms, as in (a + b + c)^2.",
+                $"For a power, write I({power}).");
+        var products = terms;
+        for (var k = 1; k < order; k++)
+            products = Limit(power, Cross(terms, products));
+        return products;
+    }
+
+    private static IEnumerable<BigInteger> Cross(List<BigInteger> left, List<BigInteger> right) =>
+        left.SelectMany(first => right.Select(second => first | second));
+
+    private List<BigInteger> Limit(Syntax syntax, IEnumerable<BigInteger> all)
+    {
+        var terms = all.Distinct().Take(MostTerms + 1).ToList();
+        if (terms.Count > MostTerms || terms.Exists(term => BigInteger.PopCount(term) > MostInTerm))
+            throw binder.Source.Refuse(syntax.Token.At,
+                $"A formula has at most {MostTerms} terms, each of at most {MostInTerm} variables.",
+                "Use fewer terms and interactions.");
+        return terms;
+    }
+
+    private int Register(Syntax syntax)
+    {
+        var name = $"{syntax}";
+        if (_variables.FindIndex(variable => variable.Name == name) is >= 0 and var known)
+            return known;
+        if (name.Equals($"{response}", StringComparison.OrdinalIgnoreCase))
+            throw binder.Source.Refuse(syntax, $"'{name}' is the outcome, so it cannot be a term.", "Remove the term.");
+        var variable = binder.BindTerm(syntax) with { At = syntax.At };
+        if (variable.Value.Columns.IsEmpty)
+            throw binder.Source.Refuse(syntax, $"The term '{name}' reads no column.");
+        _variables.Add(variable);
+        return _variables.Count - 1;
+    }
+}

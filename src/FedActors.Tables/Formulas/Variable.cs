@@ -1,0 +1,24 @@
+namespace FedActors.Tables.Formulas;
+
+/// <summary>One part of a term: a number, a category or a spline.</summary>
+/// <param name="Value">For a spline: its input.</param>
+public sealed record Variable(Expression Value, NaturalSpline? Spline = null)
+{
+    /// <summary>As R names it.</summary>
+    public string Name => Value.Name;
+
+    /// <summary>Its first place in the formula, from 0.</summary>
+    public int At { get; init; }
+
+    /// <summary>Null if a number enters the design matrix as it is, and every row needs a value.</summary>
+    public Scaling? Scaling { get; init; }
+
+    public bool HasLevels => !Value.Levels.IsEmpty;
+}
+
+/// <summary>A variable, or the product of several.</summary>
+/// <param name="Variables">In the order of their first appearance in the formula.</param>
+public sealed record Term(Variable[] Variables)
+{
+    public string Name => string.Join(':', Variables.Select(variable => variable.Name));
+}

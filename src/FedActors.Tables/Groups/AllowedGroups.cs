@@ -1,0 +1,32 @@
+using System.Collections.Immutable;
+using FedActors.Core.Steps;
+using FedActors.Tables.Inputs;
+
+namespace FedActors.Tables.Groups;
+
+/// <summary>The finding of <see cref="CountGroups"/>. It holds no small count.</summary>
+/// <param name="Form">The job's inputs and target, without small groups.</param>
+/// <param name="Excluded">The patients that the filter excludes.</param>
+/// <param name="Cohort">The patients that a model learns from, or that a table describes.</param>
+/// <param name="Rows">The rows of the cohort.</param>
+[StatePart("allowed-groups")]
+public sealed record AllowedGroups(ShortForm Form, long Excluded, long Cohort, long Rows)
+{
+    /// <summary>Whether the target has only yes and no, or classes, and none of them is small.</summary>
+    public bool OutcomeMakesGroups { get; init; }
+
+    /// <summary>Whether the hospitals must not test a model.</summary>
+    public bool HasSmallTest { get; init; }
+
+    /// <summary>The first column that has a group with too few patients for robust errors; null if none has.</summary>
+    public string? RareColumn { get; init; }
+
+    /// <summary>What a description lists without figures.</summary>
+    public ImmutableArray<HiddenColumn> Hidden { get; init; } = [];
+
+    /// <summary>What was left out, and why.</summary>
+    public ImmutableArray<string> Notes { get; init; } = [];
+}
+
+/// <param name="Values">The values that later sums count as one group; empty if no later sum reads the column.</param>
+public sealed record HiddenColumn(string Column, ImmutableArray<string> Values);

@@ -1,0 +1,222 @@
+using System.Collections.Immutable;
+using FedActors.Tables.Formulas;
+using FedActors.Tables.Inputs;
+using FedActors.Tables.Patients;
+using FedActors.Tables.Questions;
+
+namespace FedActors.Tables.Groups;
+
+/// <summary>What one rule for rows has left out.</summary>
+/// <param name="Patients">Those without a usable row.</param>
+/// <param name="LostRows">The rows of patients who stay with other rows.</param>
+/// <param name="Hospitals">Those that it has left without a patient.</param>
+public sealed record RuleLoss(
+    RowRule Rule, double Patients, double LostRows, double PatientsWithLostRows, double Hospitals);
+
+/// <summary>Who has a value in one watched column.</summary>
+/// <param name="Used">Its groups among the used patients.</param>
+/// <param name="Given">The candidates with a value, also if a rule leaves them out.</param>
+/// <param name="EmptyHospitals">Those that have candidates, but no value.</param>
+public sealed record WatchedCounts(ColumnSizes Used, double Given, double EmptyHospitals)
+{
+    public string Name => Used.Input.Column;
+}
+
+/// <summary>The counts of a <see cref="Selection"/>, at one hospital or at all. Every job without noise begins with
+/// their sum. They hold no measurement. They count patients, unless their name says otherwise.</summary>
+public sealed class CohortCounts(Selection selection, double[] numbers)
+{
+    private const int LossesAt = 10;
+
+    // Within the counts of one rule for rows.
+    private const int LeftOutAt = 0, LostRowsAt = 1, WithLostRowsAt = 2, RemovedAt = 3, CountsOfRule = 4;
+
+    // Before the groups of one watched column.
+    private const int CountsOfGiven = 2;
+
+    /// <summary>Those that the filter keeps.</summary>
+    public double Selected => numbers[0];
+
+    /// <summary>Those that the filter excludes.</summary>
+    public double Excluded => numbers[1];
+
+    /// <summary>Those that the filter keeps, and that are not held out.</summary>
+    public double Candidates => numbers[2];
+
+    /// <summary>Those with a row that the analysis uses.</summary>
+    public double Used => numbers[3];
+
+    /// <summary>The rows that the analysis uses.</summary>
+    public double Rows => numbers[4];
+
+    public double WithEvent => numbers[5];
+
+    /// <summary>Those with a usable row that only tests a model.</summary>
+    public double HeldOut => numbers[6];
+
+    /// <summary>The hospitals in the sum.</summary>
+    public int Hospitals => (int)numbers[7];
+
+    /// <summary>The hospitals that gave a used patient.</summary>
+    public int HospitalsWithPatients => (int)numbers[8];
+
+    /// <summary>The hospitals whose patients the filter excludes.</summary>
+    public int HospitalsExcluded => (int)numbers[9];
+
+    public IEnumerable<RuleLoss> Losses => selection.RowRules.Zip(numbers[LossesAt..UncomputableAt].Chunk(CountsOfRule),
+        (rule, lost) => new RuleLoss(rule, lost[LeftOutAt], lost[LostRowsAt], lost[WithLostRowsAt], lost[RemovedAt]));
+
+    /// <summary>For each needed value: those with a row that has all its columns, and yet no value.</summary>
+    public double[] Uncomputable => numbers[UncomputableAt..WrongAt];
+
+    /// <summary>For each rule for values: those who break it.</summary>
+    public double[] Wrong => numbers[WrongAt..CellsAt];
+
+    /// <inheritdoc cref="Selection.Joint"/>
+    public double[] Joint => numbers[JointAt..WatchedAt];
+
+    private int UncomputableAt => LossesAt + CountsOfRule * selection.RowRules.Count;
+
+    private int WrongAt => UncomputableAt + selection.Needed.Count;
+
+    private int CellsAt => WrongAt + selection.ValueRules.Count;
+
+    private int JointAt => CellsAt + (int)selection.Groupings.Sum(grouping => grouping.Cells);
+
+    private int WatchedAt => JointAt + selection.Joint.Length;
+
+    /// <summary>The length of <see cref="Count"/>.</summary>
+    public static int Measure(Selection selection) =>
+        new CohortCounts(selection, []).WatchedAt
+        + selection.Watched.Sum(column => CountsOfGiven + ColumnSizes.Measure(column));
+
+    /// <summary>One hospital's numbers.</summary>
+    public static double[] Count(Selection selection, JobPatients patients)
+    {
+        var candidates = selection.ListCandidates(patients);
+        var tests = selection.ListHeldOut(patients);
+        var used = selection.Keep(candidates);
+        var selected = candidates.Count + tests.Count;
+        var withEvent = selection.Event is null ? 0 : CountWhere(used, selection.Event);
+        var isExcluded = selected == 0 && patients.Excluded > 0;
+        var watched = new double[selection.Watched.Length][];
+        // PLINQ would wait for a free thread. In a simulation, a thousand hospitals are in the queue before it.
+        Parallel.For(0, watched.Length, k => watched[k] = CountWatched(selection.Watched[k], candidates, used));
+        return
+        [
+            selected, patients.Excluded, candidates.Count, used.Count, used.Rows.Length, withEvent,
+            selection.Keep(tests).Count, 1, Math.Min(1, used.Count), isExcluded ? 1 : 0,
+            .. CountLosses(selection, candidates, tests, isRemoved: used.Count == 0),
+            .. selection.Needed.Select(value => CountUncomputable(candidates, value)),
+            .. selection.ValueRules.Select(rule => CountWhere(used, rule.IsWrong)),
+            .. selection.Groupings.SelectMany(grouping => grouping.Count(used)),
+            .. selection.Joint.Count(used),
+            .. watched.SelectMany(counts => counts),
+        ];
+    }
+
+    /// <summary>In the order of <see cref="Selection.Watched"/>.</summary>
+    public IEnumerable<WatchedCounts> ListWatched()
+    {
+        var at = WatchedAt;
+        foreach (var column in selection.Watched)
+        {
+            var used = ColumnSizes.Read(column, numbers.AsSpan(at + CountsOfGiven));
+            yield return new WatchedCounts(used, numbers[at], numbers[at + 1]);
+            at += CountsOfGiven + ColumnSizes.Measure(column);
+        }
+    }
+
+    /// <summary>Each grouping with the patients of its groups.</summary>
+    public IEnumerable<(Grouping Grouping, double[] Patients)> ListGroups()
+    {
+        var at = CellsAt;
+        foreach (var grouping in selection.Groupings)
+        {
+            yield return (grouping, numbers[at..(at + (int)grouping.Cells)]);
+            at += (int)grouping.Cells;
+        }
+    }
+
+    /// <summary>The patients of each group. The selection counts this grouping.</summary>
+    public double[] Read(params Variable[] variables)
+    {
+        var wanted = new Grouping("", variables);
+        return ListGroups().First(one => one.Grouping.Name == wanted.Name && one.Grouping.Cells == wanted.Cells)
+            .Patients;
+    }
+
+    /// <summary>The levels of a category that patients have. As in R, a condition always has both.</summary>
+    public ImmutableArray<int> ListLevels(Variable variable) => variable.Value.Kind == ValueKind.Condition
+        ? [0, 1]
+        : [.. Read(variable).Index().Where(level => level.Item > 0).Select(level => level.Index)];
+
+    /// <summary>The groups with more than 0 and fewer than so many patients.</summary>
+    public IEnumerable<(Grouping Grouping, int Cell)> ListSmallGroups(int minimum) =>
+        from groups in ListGroups()
+        from cell in groups.Patients.Index()
+        where new SmallCounts(minimum).IsSmall(cell.Item)
+        select (groups.Grouping, cell.Index);
+
+    private static double[] CountLosses(Selection selection, Records candidates, Records tests, bool isRemoved)
+    {
+        var counts = new double[CountsOfRule * selection.RowRules.Count];
+        AddLosses(selection, candidates, counts);
+        AddLosses(selection, tests, counts);
+        if (!isRemoved || candidates.Count == 0)
+            return counts;
+        // A rule that no row keeps is the cause. Without such a rule, several have removed the hospital together.
+        var kept = selection.RowRules.Select(rule => CountWhere(candidates, rule.Keeps)).ToList();
+        var hasSingleCause = kept.Contains(0);
+        for (var k = 0; k < kept.Count; k++)
+        {
+            var isCause = hasSingleCause ? kept[k] == 0 : kept[k] < candidates.Count;
+            counts[CountsOfRule * k + RemovedAt] = isCause ? 1 : 0;
+        }
+        return counts;
+    }
+
+    private static void AddLosses(Selection selection, Records records, double[] counts)
+    {
+        var reasons = records.Map(selection.BindReasons(records.Table));
+        var patients = records.Patients.Zip(reasons).Where(row => row.Second >= 0)
+            .GroupBy(row => row.First, row => row.Second);
+        var staying = records.Patients.Where((_, row) => reasons[row] < 0).ToHashSet();
+        foreach (var lost in patients)
+        {
+            if (!staying.Contains(lost.Key))
+            {
+                counts[CountsOfRule * lost.Min() + LeftOutAt]++;
+                continue;
+            }
+            foreach (var (reason, rows) in lost.CountBy(reason => reason))
+            {
+                counts[CountsOfRule * reason + LostRowsAt] += rows;
+                counts[CountsOfRule * reason + WithLostRowsAt]++;
+            }
+        }
+    }
+
+    private static double[] CountWatched(InputPlan column, Records candidates, Records used)
+    {
+        var groups = ColumnSizes.Count(column, used);
+        var ofCandidates = used.Rows.Length == candidates.Rows.Length ? groups : ColumnSizes.Count(column, candidates);
+        var given = ColumnSizes.Read(column, ofCandidates).Known;
+        return [given, given == 0 && candidates.Count > 0 ? 1 : 0, .. groups];
+    }
+
+    private static double CountWhere(Records records, Expression condition)
+    {
+        var value = condition.Bind(records.Table);
+        return records.Where(row => value(row) == 1).Count;
+    }
+
+    private static double CountUncomputable(Records records, Expression expression)
+    {
+        if (!expression.HasArithmetic)
+            return 0;
+        var value = expression.Bind(records.Table);
+        var columns = expression.Columns.Select(name => records.Table.Find(name)!).ToList();
+        return records.Where(row => double.IsNaN(value(row)) && !columns.Exists(one => one.IsMissing(row))).Count;
+    }
+}

@@ -1,0 +1,194 @@
+using System.Collections.Immutable;
+using System.Runtime.CompilerServices;
+using FedActors.Core.Dictionaries;
+using FedActors.Protocol.Studies;
+using FedActors.Tables.Formulas;
+using FedActors.Tables.Inputs;
+using FedActors.Tables.Patients;
+
+namespace FedActors.Tables.Groups;
+
+//  From the short form to a formula
+//      inputs { sex {}, crp { transform = log } }, target = died   becomes   died ~ sex + log(crp) + is.na(crp).
+//      The term is.na() exists only for an input that marks its missing values.
+//  Rows:     a row needs its target, and each input with missing = drop. Other missing values are filled.
+
+/// <summary>The formula, the rows and the design matrix of a <see cref="ShortForm"/>.</summary>
+public sealed class CompiledForm
+{
+    private const string Key = "inputs";
+
+    // Every hospital asks in every round. A form never changes.
+    private static readonly ConditionalWeakTable<ShortForm, CompiledForm> Known = [];
+
+    private readonly ShortForm _form;
+
+    private CompiledForm(ShortForm form) => _form = form;
+
+    /// <summary>One term for each input, and one for each marker of missing values. The form must be decided.</summary>
+    public Formula Formula => field ??= CreateFormula();
+
+    /// <summary>The model's inputs. A model has its own bias, so the matrix has no intercept.</summary>
+    public Design Design => field ??= new Design(Formula, hasOtherIntercept: true, ListLevels);
+
+    /// <summary>The rows with every value that the form needs.</summary>
+    public Selection Usable => field ??= SelectRows(new Selection());
+
+    /// <summary>Those of <see cref="Usable"/> whose target a model can learn.</summary>
+    public Selection Learnable => field ??= SelectLearnable();
+
+    private TargetPlan Target => _form.Target;
+
+    public static CompiledForm Of(ShortForm form) => Known.GetValue(form, _ => new CompiledForm(form));
+
+    /// <summary>The rows of a job, with what the first sum and the checks must know of its outcome.</summary>
+    public static Selection Select(JobInputs job)
+    {
+        var target = job.Form.Target;
+        var selection = new Selection
+        {
+            UsesHeldOut = job.Use == InputUse.Description,
+            Outcome = ReadDeclared(job.Job.Columns, target.Name),
+            Time = ReadDeclared(job.Job.Columns, target.Time),
+        };
+        if (target.Name.Length > 0)
+            selection.Event = Test(target.Name, (column, row) => column.Number(row) == 1);
+        return Of(job.Form).SelectRows(selection);
+    }
+
+    /// <summary>The rows of a model.</summary>
+    /// <param name="values">Receives the design matrix. Owned by the table from now on.</param>
+    public PatientTable Tabulate(Records records, Outcomes outcomes, ArraySegment<double> values)
+    {
+        Design.Write(records, values);
+
+        var names = ImmutableArray.CreateBuilder<string>();
+        var shares = ImmutableArray.CreateBuilder<(int Feature, double Share)>();
+        foreach (var input in _form.Inputs)
+        {
+            var own = input.Inputs;
+            shares.AddRange(input.Shares.Take(own.Length).Select((share, k) => (names.Count + k, share)));
+            names.AddRange(own);
+        }
+        return new PatientTable(names.ToImmutable(), outcomes, values, records.HasSeveralRows ? records.Patients : null)
+        {
+            Shares = shares.ToImmutable(),
+            OutcomeShare = Target.Share,
+        };
+    }
+
+    private static ImmutableArray<int> ListLevels(Variable variable) =>
+        [.. Enumerable.Range(0, variable.Value.Levels.Length)];
+
+    private static Expression? ReadDeclared(DataDictionary dictionary, string name)
+    {
+        if (name.Length == 0 || dictionary.Find(name) is not { Type: not ColumnType.File } column)
+            return null;
+        return Expression.Read(column);
+    }
+
+    private static DeclaredColumn Declare(InputPlan input)
+    {
+        var type = input switch
+        {
+            { Kind: ColumnKind.Category } => ColumnType.Category,
+            { IsBoolean: true } => ColumnType.Boolean,
+            _ => ColumnType.Number,
+        };
+        return new DeclaredColumn(input.Column, type) { Values = input.Values, Unit = input.Unit };
+    }
+
+    private static IEnumerable<Variable> ListVariables(InputPlan input)
+    {
+        var column = Expression.Read(Declare(input));
+        var value = column;
+        if (input.Transform == Transform.Log)
+            value = Expression.Combine(ValueKind.Number, x => Math.Log(x[0]), column) with
+            {
+                Name = $"log({column.Name})",
+                HasArithmetic = true,
+            };
+
+        var isCategory = input.Kind == ColumnKind.Category;
+        var scaling = new Scaling(input.Centre ?? 0, input.Scale ?? 1, input.Fill);
+        yield return new Variable(value) { Scaling = isCategory ? null : scaling };
+        if (!input.MarksMissing)
+            yield break;
+
+        // A value that the category does not list counts as missing.
+        var marker = Expression.Combine(ValueKind.Boolean, x => IsMissing(x[0]) ? 1 : 0, value);
+        yield return new Variable(marker with { Name = $"is.na({column.Name})" });
+
+        bool IsMissing(double x) => double.IsNaN(x) || isCategory && x == Expression.NoLevel;
+    }
+
+    private static Expression Test(string name, Func<Column, int, bool> holds)
+    {
+        return new Expression(ValueKind.Condition, Bind) { Columns = [name] };
+
+        Func<int, double> Bind(Table table)
+        {
+            var column = table.Find(name)!;
+            return row => holds(column, row) ? 1 : 0;
+        }
+    }
+
+    private static Expression ReadNumber(string name) => Expression.Read(new DeclaredColumn(name, ColumnType.Number));
+
+    private static Syntax WriteName(string name) => new(new Token(TokenKind.Name, name, At: 0));
+
+    private Formula CreateFormula()
+    {
+        ImmutableArray<Term> terms = [.. _form.Inputs.SelectMany(ListVariables).Select(one => new Term([one]))];
+        var response = WriteResponse();
+        var text = $"{response} ~ {string.Join(" + ", terms.Select(term => term.Name))}";
+        var dictionary = new DataDictionary(_form.Inputs.Select(Declare).Concat(DeclareTarget()));
+        var binder = new Binder(new Source(text, Key, "Correct the inputs or the target."), dictionary);
+        return new Formula(binder, response, terms)
+        {
+            Text = text,
+            HasIntercept = true,
+            Offsets = [],
+            Strata = [],
+            HasHospitalStrata = false,
+            HasRandomIntercept = false,
+        };
+    }
+
+    private Syntax WriteResponse()
+    {
+        if (Target.Time.Length == 0)
+            return WriteName(Target.Name);
+        string?[] columns = [Target.Start, Target.Time, Target.Event];
+        return Syntax.Call(WriteName("Surv").Token, [.. columns.OfType<string>().Select(WriteName)]);
+    }
+
+    private IEnumerable<DeclaredColumn> DeclareTarget() => Target.Columns.Select(name => Target.Kind switch
+    {
+        OutcomeKind.Class => new DeclaredColumn(name, ColumnType.Category) { Values = Target.Classes },
+        OutcomeKind.Binary or OutcomeKind.Survival when name == Target.Name => new(name, ColumnType.Boolean),
+        _ => new DeclaredColumn(name, ColumnType.Number),
+    });
+
+    private Selection SelectRows(Selection selection)
+    {
+        foreach (var name in Target.Columns)
+            selection.Keep($"no value in the target '{name}'", Test(name, (column, row) => !column.IsMissing(row)));
+        foreach (var input in _form.Inputs.Where(input => input.Missing == MissingRule.Drop))
+        {
+            var hasValue = Test(input.Column, (column, row) => !input.IsMissing(column, row));
+            selection.Keep($"no value in '{input.Column}'", hasValue);
+        }
+        if (Target.Time.Length > 0)
+            selection.KeepAtRisk(Target.Start is { } start ? ReadNumber(start) : null, ReadNumber(Target.Time));
+        return selection;
+    }
+
+    private Selection SelectLearnable()
+    {
+        var selection = SelectRows(new Selection());
+        if (Target.Columns is [.., var last])
+            selection.Keep($"another value in the target '{last}'", Test(last, Target.IsLearnable));
+        return selection;
+    }
+}

@@ -1,0 +1,195 @@
+using System.Collections.Immutable;
+using FedActors.Core.Results;
+using FedActors.Core.Settings;
+using FedActors.Core.Steps;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Studies;
+using FedActors.Tables.Faults;
+using FedActors.Tables.Formulas;
+using FedActors.Tables.Patients;
+using FedActors.Tables.Questions;
+
+namespace FedActors.Tables.Groups;
+
+/// <summary>
+/// The first part of every job without noise. One sum only counts patients and hospitals, and the result says whose
+/// data it holds. A small group of a formula ends the job, because a formula says exactly what the researcher wants to
+/// publish. A training or a description can do without such a group, so <see cref="CountGroups"/> extends this part.
+/// </summary>
+public sealed class CountCohort : IAnalysis
+{
+    private readonly JobContext _job;
+    private readonly ImmutableArray<string> _filtered;
+
+    /// <param name="selection">With all its rules and groups.</param>
+    /// <param name="reached">The columns whose data the hospitals compare. Null: those of filter and selection.</param>
+    public CountCohort(JobContext job, Selection selection, ImmutableArray<string>? reached = null)
+    {
+        _job = job;
+        _filtered = RowFilter.Parse(job).Columns;
+        Selection = selection;
+        Limits = new Disclosure(MostRounds: 1)
+        {
+            Columns = [.. _filtered.Union(selection.Columns)],
+            Sums = [CountGroups.Sums],
+            IsExact = true,
+        };
+        selection.Watch(job.Columns, reached ?? Limits.Columns);
+    }
+
+    public Disclosure Limits { get; }
+
+    public VectorLengths Longest => new(CohortCounts.Measure(Selection));
+
+    public Selection Selection { get; }
+
+    /// <summary>Whether the job's inputs have their own rules for missing values. A formula needs every value.
+    /// </summary>
+    public bool ImputesValues { get; init; }
+
+    /// <summary>Further rules about the totals. They throw a <see cref="FaultException"/> to end the job.</summary>
+    public Action<CohortCounts> Check { get; init; } = _ => { };
+
+    /// <summary>The totals of all hospitals, after this part.</summary>
+    public CohortCounts Read(State state) => new(Selection, [.. state.Find<CohortTotals>()!.Numbers]);
+
+    public Step? NextStep(State state)
+    {
+        if (state.Sums > 0)
+            return null;
+        var question = TableQuestion.AskForCounts(
+            CohortCounts.Measure(Selection), patients => CohortCounts.Count(Selection, patients));
+        return new SumStep("groups", _job, question with { Columns = Selection.Columns });
+    }
+
+    public State Update(State state, OpenSum sum)
+    {
+        var counts = new CohortCounts(Selection, [.. sum.Totals]);
+        SmallGroupRule.CheckSelected(_job, counts.Selected);
+        if (counts.Used < _job.MinimumCount)
+            throw SmallGroupRule.Refuse(new Fault(AnalysisFaults.GroupTooSmall,
+                $"The job can use fewer than {_job.MinimumCount} patients. {ListReasons(counts)}".TrimEnd(), "job",
+                "Select more patients, or leave out a column with many missing values."));
+        if (Array.FindIndex(counts.Wrong, patients => patients > 0) is >= 0 and var broken)
+            throw new FaultException(Selection.ValueRules[broken].Fault);
+        // Without the removed hospitals, groups are often small. So their cause comes first.
+        state = Keep(state, sum.Totals);
+        List<Fault> small = [.. SmallGroupRule.CheckExcluded(_job, counts.Excluded), .. DescribeSmallGroups(counts)];
+        if (small.Count > 0)
+            throw SmallGroupRule.Refuse(small);
+        Check(counts);
+        return state;
+    }
+
+    /// <summary>The state with the <see cref="CohortCounts"/> at the beginning of these totals.</summary>
+    /// <exception cref="FaultException">FA-6016: too few hospitals gave a used patient.</exception>
+    public State Keep(State state, ImmutableArray<double> totals)
+    {
+        state = state.With(new CohortTotals(totals[..CohortCounts.Measure(Selection)]));
+        var counts = Read(state);
+        if (counts.Used == 0 || counts.HospitalsWithPatients == counts.Hospitals)
+            return state;
+        var remaining = new RemainingHospitals(counts.HospitalsWithPatients, DescribeRemoval(counts))
+        {
+            AreSelected = SelectsHospitals(counts),
+        };
+        return remaining.AddTo(state, _job);
+    }
+
+    public JobResult Finish(State state, JobResult result)
+    {
+        var counts = Read(state);
+        result = result with { Patients = PublishPatients(counts) };
+        var hospitals = counts.HospitalsWithPatients == 1 ? "hospital" : "hospitals";
+        result = result.Explain(FormattableString.Invariant(
+            $"We analysed {counts.Used:#,0} patients of {counts.HospitalsWithPatients:#,0} {hospitals}. ")
+            + "Each hospital sent sums over its patients, and only their totals were used.");
+        result = CountGroups.AddFilter(_job, result);
+        if (state.Find<RemainingHospitals>() is { } remaining)
+            result = result.Warn(AnalysisFaults.HospitalWithoutPatients, $"Only {remaining.Hospitals} of "
+                + $"{counts.Hospitals} hospitals gave a used patient, so the result does not describe the others. "
+                + remaining.Causes);
+        if (!ImputesValues && counts.Losses.Any(loss => loss.Patients + loss.LostRows > 0))
+            result = result.Explain("Rows without a usable value in every variable were left out (complete cases).");
+        return DescribeLosses(counts).Aggregate(result, (soFar, text) => soFar.Warn(AnalysisFaults.RowsLeftOut, text));
+    }
+
+    private static string Shorten(string text) => text.Length > 80 ? $"{text[..77]}..." : text;
+
+    private static string Quote(IEnumerable<string> columns) => HospitalChecks.Some([.. columns.Select(c => $"'{c}'")]);
+
+    private static string ListReasons(CohortCounts counts)
+    {
+        var reasons = counts.Losses.Where(loss => loss.Patients > 0).Select(loss => loss.Rule.Reason).ToList();
+        return reasons.Count == 0 ? "" : $"Others are left out: {string.Join("; ", reasons)}.";
+    }
+
+    private IEnumerable<Fault> DescribeSmallGroups(CohortCounts counts) =>
+        from small in counts.ListSmallGroups(_job.MinimumCount)
+        group small.Cell by small.Grouping into cells
+        let grouping = cells.Key
+        select new Fault(AnalysisFaults.GroupTooSmall,
+            $"In '{grouping.Name}', fewer than {_job.MinimumCount} patients have "
+                + $"{string.Join(", or ", cells.Select(grouping.Describe))}.",
+            $"job.{grouping.Key}",
+            "Select more patients, join the group with another, as in I(type %in% c('A', 'B')), "
+                + "or leave the term out.");
+
+    // By the filter, or by a value that only some hospitals have, such as factor(hospital, levels = c('a', 'b')).
+    private bool SelectsHospitals(CohortCounts counts) =>
+        _filtered.Any(StudyPlan.IsHospital)
+        || counts.Losses.Any(loss => loss.Hospitals > 0 && loss.Rule.Keeps.Columns is [StudyPlan.HospitalColumn]);
+
+    private string DescribeRemoval(CohortCounts counts)
+    {
+        var empty = counts.ListWatched().Where(column => column.EmptyHospitals > 0).Select(column => column.Name)
+            .ToHashSet(StringComparer.OrdinalIgnoreCase);
+        var causes = new List<string>();
+        if (counts.HospitalsExcluded > 0)
+            causes.Add($"The filter on {Quote(_filtered)} selects no patient at some hospitals.");
+        foreach (var rule in counts.Losses.Where(loss => loss.Hospitals > 0).Select(loss => loss.Rule))
+        {
+            var lacking = rule.Keeps.Columns.RemoveAll(column => !empty.Contains(column));
+            var read = rule.Keeps.Columns.IsEmpty ? "" : $" (it reads {Quote(rule.Keeps.Columns)})";
+            causes.Add(lacking.IsEmpty
+                ? $"Some hospitals lose their patients to this rule: {Shorten(rule.Reason)}{read}."
+                : $"Some hospitals have no value in {Quote(lacking)}.");
+        }
+        return causes.Count > 0
+            ? string.Join(' ', causes.Distinct())
+            : "Some hospitals have no patients, or hold all of them out.";
+    }
+
+    private PatientCounts PublishPatients(CohortCounts counts)
+    {
+        var leftOut = counts.Losses.Select(loss => new LeftOutPatients(loss.Rule.Reason, loss.Patients))
+            .Prepend(new LeftOutPatients("where", counts.Excluded));
+        double? events = Selection.Event is null ? null : counts.WithEvent;
+        var patients = new SmallCounts(_job.MinimumCount).Publish(counts.Used, counts.HeldOut, events, leftOut);
+        return patients with
+        {
+            Hospitals = counts.HospitalsWithPatients,
+            Rows = counts.Rows > counts.Used ? counts.Rows : null,
+        };
+    }
+
+    private IEnumerable<string> DescribeLosses(CohortCounts counts)
+    {
+        foreach (var loss in counts.Losses.Where(loss => loss.LostRows > 0))
+        {
+            var rows = loss.PatientsWithLostRows < _job.MinimumCount
+                ? $"rows of fewer than {_job.MinimumCount}"
+                : FormattableString.Invariant($"{loss.LostRows:#,0} rows of {loss.PatientsWithLostRows:#,0}");
+            yield return $"The job left out {rows} patients: {Shorten(loss.Rule.Reason)}. Their other rows count, but "
+                + "an event in a lost row does not. This can bias the result.";
+        }
+        foreach (var loss in counts.Losses.Where(loss => loss.Rule.Warns && loss.Patients > 0))
+            yield return $"Some patients are left out, because {loss.Rule.Reason}.";
+        foreach (var (value, _) in Selection.Needed.Zip(counts.Uncomputable).Where(one => one.Second > 0))
+            yield return $"'{Shorten(value.Name)}' has no value for some patients who have all its columns, as with "
+                + "the logarithm of 0, or a category that a model does not know. These rows are left out.";
+    }
+
+    [StatePart("cohort-totals")]
+    private sealed record CohortTotals(ImmutableArray<double> Numbers);
+}

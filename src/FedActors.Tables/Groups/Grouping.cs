@@ -1,0 +1,95 @@
+using FedActors.Tables.Formulas;
+using FedActors.Tables.Patients;
+
+namespace FedActors.Tables.Groups;
+
+/// <summary>
+/// The groups of patients that an outcome or a term tells apart: all combinations of its variables' classes. The
+/// classes of a category are its levels, and those of a spline lie between its knots. A number has the classes "not 1"
+/// and "not 0". For yes and no, these are the two sides. Otherwise they show if only a few patients differ from 0.
+/// </summary>
+/// <param name="Key">The key of the job that asks for these groups.</param>
+public sealed record Grouping(string Key, params Variable[] Variables)
+{
+    public string Name => new Term(Variables).Name;
+
+    /// <summary>The number of groups. A double cannot overflow.</summary>
+    public double Cells => Variables.Aggregate(1.0, (cells, variable) => cells * CountClasses(variable));
+
+    /// <summary>The patients of each group. The class of the last variable changes fastest.</summary>
+    public double[] Count(Records records)
+    {
+        var counter = new PatientCounter((int)Cells);
+        var visit = Bind(records, (i, cell) => counter.Add(cell, records.Patients[i]));
+        for (var i = 0; i < records.Rows.Length; i++)
+            visit(i);
+        return counter.Counts;
+    }
+
+    /// <summary>Gives a function that finds the groups of a record. A record with a missing value is in no
+    /// group.</summary>
+    /// <param name="found">Gets the place of the record, and one of its groups.</param>
+    public Action<int> Bind(Records records, Action<int, int> found)
+    {
+        var values = Array.ConvertAll(Variables, variable => variable.Value.Evaluate(records));
+        return i => Add(i, place: 0, cell: 0);
+
+        void Add(int i, int place, int cell)
+        {
+            if (place == Variables.Length)
+            {
+                found(i, cell);
+                return;
+            }
+            var variable = Variables[place];
+            var value = values[place][i];
+            if (double.IsNaN(value))
+                return;
+            var first = cell * CountClasses(variable);
+            if (variable.HasLevels || variable.Spline is not null)
+            {
+                Add(i, place + 1, first + FindClass(variable, value));
+                return;
+            }
+            if (value != 1)
+                Add(i, place + 1, first + ColumnSizes.No);
+            if (value != 0)
+                Add(i, place + 1, first + ColumnSizes.Yes);
+        }
+    }
+
+    /// <summary>The patients of a group, in words that follow "patients have".</summary>
+    public string Describe(int cell) => string.Join(" and ", Variables.Zip(Split(cell), Describe));
+
+    /// <summary>The class of each variable in a group.</summary>
+    public int[] Split(int cell)
+    {
+        var classes = new int[Variables.Length];
+        for (var k = classes.Length - 1; k >= 0; k--)
+            cell = Math.DivRem(cell, CountClasses(Variables[k]), out classes[k]);
+        return classes;
+    }
+
+    private static int FindClass(Variable variable, double value) =>
+        variable.HasLevels ? (int)Math.Max(0, value) : CountKnotsBelow(variable.Spline!, value);
+
+    // A method of its own, so that other variables allocate no closure for each row.
+    private static int CountKnotsBelow(NaturalSpline spline, double value) =>
+        spline.InnerKnots.Count(knot => knot < value);
+
+    private static int CountClasses(Variable variable) =>
+        variable.HasLevels ? variable.Value.Levels.Length : variable.Spline?.Columns ?? 2;
+
+    private static string Describe(Variable variable, int index)
+    {
+        if (variable.HasLevels)
+            return $"{variable.Name} = {variable.Value.Levels[index]}";
+        if (variable.Spline is { InnerKnots: var knots })
+        {
+            var from = index > 0 ? $" above {knots[index - 1]}" : "";
+            var to = index < knots.Length ? $" up to {knots[index]}" : "";
+            return $"{variable.Value.Columns[0]}{from}{to}";
+        }
+        return variable.Value.IsYesOrNo ? $"{variable.Name} = {index}" : $"{variable.Name} other than {1 - index}";
+    }
+}

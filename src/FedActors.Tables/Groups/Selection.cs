@@ -1,0 +1,208 @@
+using System.Collections.Immutable;
+using System.Runtime.CompilerServices;
+using FedActors.Core.Dictionaries;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Studies;
+using FedActors.Tables.Faults;
+using FedActors.Tables.Formulas;
+using FedActors.Tables.Inputs;
+using FedActors.Tables.Patients;
+using FedActors.Tables.Questions;
+
+namespace FedActors.Tables.Groups;
+
+/// <summary>A row is left out unless the condition is true.</summary>
+/// <param name="Warns">Whether the rule finds faults in the data, and not only missing ones.</param>
+public sealed record RowRule(string Reason, Expression Keeps, bool Warns = false);
+
+/// <summary>The job ends if the condition is true for a row that it uses.</summary>
+public sealed record ValueRule(Expression IsWrong, Fault Fault);
+
+/// <summary>Which of the filtered rows an analysis uses, and which groups of patients its sums tell apart. As in R, a
+/// row needs a value in every expression.</summary>
+public sealed class Selection
+{
+    private const int MostCells = 20_000;
+
+    // A category with more values holds names or codes. The checks only count who has a value in it.
+    private const int MostWatchedLevels = 50;
+
+    private readonly List<Expression> _needed = [];
+    private readonly HashSet<string> _categories = [];
+    private readonly List<RowRule> _rowRules = [];
+    private readonly List<ValueRule> _valueRules = [];
+    private readonly List<Grouping> _groupings = [];
+    private readonly ConditionalWeakTable<Records, Records> _kept = [];
+
+    public IReadOnlyList<Expression> Needed => _needed;
+
+    /// <summary>In order. The first rule that a row breaks is its reason.</summary>
+    public IReadOnlyList<RowRule> RowRules => _rowRules;
+
+    public IReadOnlyList<ValueRule> ValueRules => _valueRules;
+
+    public IReadOnlyList<Grouping> Groupings => _groupings;
+
+    /// <summary>Is true for a row with an event; null if the outcome is no event.</summary>
+    public Expression? Event { get; set; }
+
+    /// <summary>What the job predicts, or groups its patients by; null if there is no such value.</summary>
+    public Expression? Outcome { get; set; }
+
+    /// <summary>The time until the <see cref="Outcome"/>; null unless that is an event of survival.</summary>
+    public Expression? Time { get; set; }
+
+    /// <summary>Pairs of groups that the first sum counts. A small one does not end the job.</summary>
+    public JointGroups Joint { get; set; } = JointGroups.None;
+
+    /// <summary>The columns whose missing values the job fills. A row stays if it only lacks one of these.</summary>
+    public ImmutableArray<DeclaredColumn> Imputed { get; init; } = [];
+
+    /// <summary>Whether held-out patients count like all others, as in a description.</summary>
+    public bool UsesHeldOut { get; init; }
+
+    /// <summary>Every column of values that the job reads, as the dictionary declares it and without any transform.
+    /// </summary>
+    public ImmutableArray<InputPlan> Watched { get; private set; } = [];
+
+    public ImmutableArray<string> Columns => [.. _needed.SelectMany(value => value.Columns).Distinct()];
+
+    /// <param name="key">The key of the job that reads these values.</param>
+    public void Need(string key, params IEnumerable<Expression> values)
+    {
+        foreach (var value in values)
+        {
+            if (!_needed.Exists(known => known.Name == value.Name))
+            {
+                _needed.Add(value);
+                Keep(value.Reason ?? $"no value in '{value.Name}'", TestPresence(value));
+            }
+            // One text can be a number in one place of a job, and a category in another.
+            if (value.Kind == ValueKind.Category && _categories.Add(value.Name))
+                Refuse(value.Test(level => level == Expression.NoLevel), key,
+                    $"'{value.Name}' counts as a category, but has values between the multiples of its step.",
+                    "Use it as a number, or correct the step in the dictionary.");
+        }
+    }
+
+    /// <summary>Needs the right side of a formula, and counts the groups of each of its terms.</summary>
+    public void Need(Formula formula)
+    {
+        var key = formula.Binder.Source.Key;
+        Need(key, formula.Inputs);
+        foreach (var variable in formula.Variables.Concat(formula.Strata))
+            Count(new Grouping(key, variable));
+        foreach (var term in formula.Terms)
+            Count(new Grouping(key, term.Variables));
+    }
+
+    /// <summary>Needs a time and an event, and counts the patients of each cause.</summary>
+    public void Need(string key, SurvivalOutcome outcome)
+    {
+        var (start, time, status) = outcome;
+        Need(key, outcome.Values);
+        KeepAtRisk(start, time);
+        Count(new Grouping(key, new Variable(status)));
+        Event = status.Test(level => level > 0);
+        Outcome = status;
+        Time = time;
+    }
+
+    /// <summary>Leaves out the rows whose times make no period of observation.</summary>
+    /// <param name="start">Null if every row is at risk from the beginning.</param>
+    public void KeepAtRisk(Expression? start, Expression time)
+    {
+        _rowRules.Add(new RowRule($"'{time.Name}' is below 0", time.Test(value => value >= 0), Warns: true));
+        if (start is null)
+            return;
+        var isAtRisk = Expression.Combine(ValueKind.Condition, times => times[0] < times[1] ? 1 : 0, start, time);
+        _rowRules.Add(new RowRule($"'{start.Name}' is not before '{time.Name}'", isAtRisk, Warns: true));
+    }
+
+    public void Keep(string reason, Expression condition) => _rowRules.Add(new RowRule(reason, condition));
+
+    /// <summary>Sets <see cref="Watched"/>. Files and patterns are left out. So is the hospital, which differs by
+    /// nature.</summary>
+    public void Watch(DataDictionary dictionary, IEnumerable<string> columns) => Watched =
+    [
+        .. columns.Select(dictionary.Find).OfType<DeclaredColumn>().DistinctBy(column => column.Name)
+            .Where(column => column is { Type: not ColumnType.File, IsPattern: false })
+            .Where(column => !StudyPlan.IsHospital(column.Name))
+            .Select(column => new InputPlan(column.Name)
+            {
+                Kind = column.Type == ColumnType.Category ? ColumnKind.Category : ColumnKind.Number,
+                Values = column.Values.Length <= MostWatchedLevels ? column.Values : [],
+            }),
+    ];
+
+    public void Refuse(Expression isWrong, string key, string what, string fix) => _valueRules.Add(
+        new ValueRule(isWrong, new Fault(AnalysisFaults.ValueNotAllowed, PeerText.Safe(what), $"job.{key}", fix)));
+
+    /// <summary>Leaves out the rows that break a <see cref="ValueRule"/>. With noise, no row may end a job.</summary>
+    public void LeaveOutWrongValues()
+    {
+        foreach (var rule in _valueRules)
+            Keep(rule.Fault.What, rule.IsWrong.Test(isWrong => isWrong == 0));
+    }
+
+    /// <exception cref="FaultException">FA-4100: the job has too many groups.</exception>
+    public void Count(Grouping grouping)
+    {
+        if (_groupings.Exists(known => known.Name == grouping.Name && known.Cells == grouping.Cells))
+            return;
+        _groupings.Add(grouping);
+        if (_groupings.Sum(one => one.Cells) > MostCells)
+            throw new FaultException(new Fault(AnalysisFaults.TableTooLarge,
+                $"The formula divides the patients into more than {MostCells} groups.", $"job.{grouping.Key}",
+                "Use fewer interactions, or categories with fewer values."));
+    }
+
+    /// <summary>The rows that the analysis uses.</summary>
+    public Records Apply(JobPatients patients) => Keep(ListCandidates(patients));
+
+    /// <summary>The rows that the filter has kept, and that the analysis uses unless they break a rule.</summary>
+    public Records ListCandidates(JobPatients patients) =>
+        UsesHeldOut ? Records.All([patients.Train, patients.Test]) : patients.Train;
+
+    /// <summary>The rows that the filter has kept, and that only test a model.</summary>
+    public Records ListHeldOut(JobPatients patients) => UsesHeldOut ? patients.Test.Where(_ => false) : patients.Test;
+
+    /// <summary>The rows that break no rule. All sums of a job share them, so add no rule afterwards.</summary>
+    public Records Keep(Records records) => _kept.GetValue(records, all =>
+    {
+        var findReason = BindReasons(all.Table);
+        return all.Where(row => findReason(row) < 0);
+    });
+
+    /// <summary>The patients without a usable row, by the first rule that one of their rows breaks.</summary>
+    public IEnumerable<KeyValuePair<string, int>> CountLeftOut(Records records) =>
+        records.Patients.Zip(records.Map(BindReasons(records.Table)))
+            .GroupBy(row => row.First, (_, rows) => rows.Min(row => row.Second))
+            .Where(reason => reason >= 0)
+            .CountBy(reason => _rowRules[reason].Reason);
+
+    /// <summary>Gives the place of the first rule that a row breaks; -1 if it breaks none.</summary>
+    public Func<int, int> BindReasons(Table table)
+    {
+        var rules = _rowRules.ConvertAll(rule => rule.Keeps.Bind(table));
+        return row =>
+        {
+            for (var k = 0; k < rules.Count; k++)
+            {
+                if (rules[k](row) != 1)
+                    return k;
+            }
+            return -1;
+        };
+    }
+
+    // A value that arithmetic has lost is no missing value.
+    private Expression TestPresence(Expression value)
+    {
+        var missing = Imputed.Where(column => value.Columns.Contains(column.Name)).Select(Expression.Read);
+        return Expression.Combine(ValueKind.Condition, HasValueOrIsMissing, [value, .. missing]);
+
+        static double HasValueOrIsMissing(double[] parts) =>
+            !double.IsNaN(parts[0]) || Array.FindIndex(parts, startIndex: 1, double.IsNaN) > 0 ? 1 : double.NaN;
+    }
+}

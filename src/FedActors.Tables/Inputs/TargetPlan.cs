@@ -1,0 +1,66 @@
+using System.Collections.Immutable;
+using System.Text.Json.Serialization;
+
+namespace FedActors.Tables.Inputs;
+
+/// <summary>What the model learns to predict. Column names are empty if they do not apply.</summary>
+public sealed record TargetPlan
+{
+    public string Column { get; init; } = "";
+
+    public string Time { get; init; } = "";
+
+    public string Event { get; init; } = "";
+
+    public string? Start { get; init; }
+
+    /// <summary>Null until the target's column is known. Only perceptrons and programs have a choice.</summary>
+    public OutcomeKind? Kind { get; init; }
+
+    /// <summary>For <see cref="OutcomeKind.Labels"/>: the column of each label.</summary>
+    public ImmutableArray<string> Classes { get; init; } = [];
+
+    public double? Centre { get; init; }
+
+    public double? Scale { get; init; }
+
+    /// <summary>A target of yes and no: the share of positive training records, to two digits. Null if no statistics
+    /// ran, or if the job has noise.</summary>
+    public double? Share { get; init; }
+
+    /// <summary>The declared unit of a number, or of the time until an event; null if there is none.</summary>
+    public string? Unit { get; init; }
+
+    /// <summary>The target's name for readers.</summary>
+    [JsonIgnore]
+    public string Name => Column.Length > 0 ? Column : Event;
+
+    /// <summary>The columns that hold the target.</summary>
+    [JsonIgnore]
+    public ImmutableArray<string> Columns => this switch
+    {
+        { Kind: OutcomeKind.Labels } => Classes,
+        { Column.Length: > 0 } => [Column],
+        { Time: "", Event: "" } => [],
+        { Start: null } => [Time, Event],
+        _ => [Time, Start, Event],
+    };
+
+    /// <summary>The <see cref="Column"/>, for sums that treat it like an input.</summary>
+    public InputPlan AsInput() => new(Column)
+    {
+        Kind = Classes.IsEmpty ? ColumnKind.Number : ColumnKind.Category,
+        Values = Classes,
+    };
+
+    /// <summary>Whether the job's statistics have nothing left to decide.</summary>
+    [JsonIgnore]
+    public bool IsDecided => Kind switch
+    {
+        null => false,
+        OutcomeKind.Class or OutcomeKind.Labels => !Classes.IsEmpty,
+        OutcomeKind.Real => Centre is not null && Scale is not null,
+        OutcomeKind.Binary or OutcomeKind.Survival or OutcomeKind.Nothing => true,
+        _ => false,
+    };
+}

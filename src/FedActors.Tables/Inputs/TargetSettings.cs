@@ -1,0 +1,103 @@
+using System.Collections.Immutable;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Settings;
+using FedActors.Tables.Faults;
+
+namespace FedActors.Tables.Inputs;
+
+/// <summary>What a job says about its target: <c>job.target</c>. A job without a target leaves everything out.
+/// </summary>
+public sealed record TargetSettings
+{
+    /// <summary>Marks the keys of a time until an event.</summary>
+    public const string OfSurvival = "cox";
+
+    [Setting("The column of a label, a class or a number.", Example = "stage")]
+    public string Column { get; init; } = "";
+
+    [Setting("cox: the column of the time until the event, or until the end of observation.",
+        Example = "days", OnlyFor = OfSurvival)]
+    public string Time { get; init; } = "";
+
+    [Setting("cox: the column that tells whether the event happened.", Example = "died", OnlyFor = OfSurvival)]
+    public string Event { get; init; } = "";
+
+    [Setting("cox: the column of the time after which a row is at risk, for late entry or for several periods of one "
+        + "patient. Left out: all rows are at risk from the beginning.", Example = "entry", OnlyFor = OfSurvival)]
+    public string? Start { get; init; }
+
+    [Setting("Names of the classes, in the order of their numbers.", Example = "[early, late]")]
+    public ImmutableArray<string> Classes { get; init; } = [];
+
+    [Setting("For a number: the value that becomes 0.", Example = "120", Minimum = double.MinValue)]
+    public double? Centre { get; init; }
+
+    [Setting("For a number: the distance from centre that becomes 1. Left out: statistics decide.",
+        Example = "20", Minimum = 1e-300)]
+    public double? Scale { get; init; }
+
+    /// <summary>The columns of <c>target = [tumour, oedema]</c>. Only a program can learn several labels.</summary>
+    public ImmutableArray<string> Labels { get; init; } = [];
+
+    /// <summary>Whether the job names no target.</summary>
+    public bool IsEmpty => Labels.IsEmpty && !IsSurvival && !IsOneColumn;
+
+    private bool IsSurvival => Time.Length > 0 || Event.Length > 0 || Start is not null;
+
+    private bool IsOneColumn => Column.Length > 0 || !Classes.IsEmpty || Centre is not null || Scale is not null;
+
+    /// <summary>The target before the dictionary or a sum has added anything.</summary>
+    /// <param name="usualKind">The kind if the settings imply none. Null: the dictionary decides.</param>
+    /// <exception cref="FaultException">The keys do not fit together.</exception>
+    public TargetPlan ToPlan(OutcomeKind? usualKind)
+    {
+        if (IsEmpty)
+            return new TargetPlan { Kind = usualKind };
+        if (!Labels.IsEmpty)
+            return PlanLabels();
+        return IsSurvival ? PlanSurvival() : PlanColumn(usualKind);
+    }
+
+    private static FaultException RefuseMixture() => SettingFault.Refuse(InputFaults.NotAllowedTogether, "target",
+        "The target has keys of different kinds of target.", "Give a column, or a time and an event, or labels.");
+
+    private static void RequireName(string column, string key)
+    {
+        if (column.Length == 0)
+            throw SettingFault.Refuse(
+                InputFaults.MissingKey, $"target.{key}", $"The key '{key}' is missing.", "Name a column of the query.");
+    }
+
+    private TargetPlan PlanLabels()
+    {
+        if (IsSurvival || IsOneColumn)
+            throw RefuseMixture();
+        if (Labels is [var column])
+            return new TargetPlan { Column = column };
+        return new TargetPlan { Kind = OutcomeKind.Labels, Classes = Labels };
+    }
+
+    private TargetPlan PlanSurvival()
+    {
+        if (IsOneColumn)
+            throw RefuseMixture();
+        RequireName(Time, "time");
+        RequireName(Event, "event");
+        return new TargetPlan { Kind = OutcomeKind.Survival, Time = Time, Event = Event, Start = Start };
+    }
+
+    private TargetPlan PlanColumn(OutcomeKind? usualKind)
+    {
+        RequireName(Column, "column");
+        if (Classes.Distinct().Count() < Classes.Length)
+            throw SettingFault.Refuse(
+                InputFaults.DuplicateName, "target.classes", "A class appears twice.", "Name each class once.");
+
+        var target = new TargetPlan { Column = Column, Classes = Classes, Centre = Centre, Scale = Scale };
+        if (!Classes.IsEmpty)
+            return target with { Kind = OutcomeKind.Class };
+        if (Scale is not null)
+            return target with { Kind = OutcomeKind.Real, Centre = Centre ?? 0 };
+        return target with { Kind = usualKind };
+    }
+}

@@ -1,0 +1,85 @@
+using System.Collections.Immutable;
+using FedActors.Core.Privacy;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
+
+namespace FedActors.Tables.Patients;
+
+/// <summary>One hospital's records.</summary>
+public sealed record HospitalRecords(HospitalId Hospital, Records Train, Records Test)
+{
+    /// <summary>The patients that the job's <c>where</c> excludes.</summary>
+    public int Excluded { get; init; }
+
+    /// <summary>The records that a filter keeps, with the columns of <paramref name="table"/>.</summary>
+    public HospitalRecords Select(Func<Records, Records> filter, Table table)
+    {
+        var train = filter(Train) with { Table = table };
+        var test = filter(Test) with { Table = table };
+        return this with { Train = train, Test = test, Excluded = Train.Count + Test.Count - train.Count - test.Count };
+    }
+}
+
+/// <summary>The patients of a query, by hospital.</summary>
+/// <param name="Hospitals">Sorted by id. In a simulation, each has training patients.</param>
+/// <param name="OfNoHospital">Patients without a hospital. They only test models.</param>
+/// <param name="Table">All rows, without the columns that have a special meaning.</param>
+public sealed record Cohort(ImmutableArray<HospitalRecords> Hospitals, Records OfNoHospital, Table Table)
+{
+    /// <summary>Patients in the whole table. A patient of several hospitals counts once.</summary>
+    public int Patients { get; internal init; }
+
+    /// <summary>Whether the query says which rows are of one patient.</summary>
+    public bool HasPatientIds => PatientIds is not null;
+
+    /// <summary>The query's column patient; null if it has none.</summary>
+    public Column? PatientIds { get; internal init; }
+
+    /// <summary>For each row, its patient's <see cref="KeyedHoldout.Place(IReadOnlyList{string})">place</see>. Null if
+    /// the column held_out decides.</summary>
+    public Lazy<double[]>? Places { get; internal init; }
+
+    /// <summary>What the user should know, one sentence each.</summary>
+    public ImmutableArray<string> Notes { get; internal init; } = [];
+
+    /// <summary>The records that a filter keeps, with only the columns of a dictionary.</summary>
+    public Cohort Select(Func<Records, Records> filter, Table table)
+    {
+        return this with
+        {
+            Hospitals = [.. Hospitals.Select(one => one.Select(filter, table))],
+            OfNoHospital = filter(OfNoHospital) with { Table = table },
+            Table = table,
+        };
+    }
+
+    /// <summary>The training records and the test records of each hospital.</summary>
+    public IEnumerable<Records> OfHospitals => Hospitals.SelectMany(one => (Records[])[one.Train, one.Test]);
+
+    internal int[] PatientOf { get; init; } = [];
+
+    /// <summary>The records as if one hospital had them all. A patient of several hospitals is one patient.</summary>
+    public Records Together(IEnumerable<Records> records)
+    {
+        int[] rows = [.. records.SelectMany(one => one.Rows)];
+        var order = CountingSort.OrderOf(Array.ConvertAll(rows, row => PatientOf[row]), Patients);
+        return Records.Of(Table, Array.ConvertAll(order, i => rows[i]), PatientOf);
+    }
+
+    /// <summary>How many patients these records belong to. A patient of several hospitals counts once.</summary>
+    public int PatientsOf(IEnumerable<Records> records)
+    {
+        var isAmongThem = new bool[Patients];
+        foreach (var row in records.SelectMany(one => one.InTableOrder.Rows))
+            isAmongThem[PatientOf[row]] = true;
+        return isAmongThem.Count(isOne => isOne);
+    }
+
+    /// <param name="only">The hospital of all rows; null if the column hospital names it.</param>
+    /// <param name="where">The query, for faults.</param>
+    /// <param name="isFold">Whether this is one part of a cross-validation. Each patient then tests in one part only.
+    /// Rows without a hospital would test in every part, so they are left out.</param>
+    /// <exception cref="FaultException">FA-20nn: a column with a special meaning is missing or wrong.</exception>
+    public static Cohort Of(Table table, HospitalId? only, KeyedHoldout holdout, string where, bool isFold = false) =>
+        new CohortBuilder(table, only, holdout, where, isFold).Build();
+}

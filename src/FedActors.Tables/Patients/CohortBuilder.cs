@@ -1,0 +1,194 @@
+//  Who trains, who tests, and in which order
+//      Each decision depends on one patient alone. All rows of a patient are on one side, also if the patient appears
+//      at several hospitals: if one row only tests, all do.
+//  Order:    patients by the hash of their id, and rows by the hash of their values. So the order of the rows in a
+//            file, or of a database's answer, never changes a model, and a simulation trains the same model as a
+//            federation.
+
+using System.Collections.Immutable;
+using FedActors.Core.Privacy;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
+using FedActors.Tables.Faults;
+
+namespace FedActors.Tables.Patients;
+
+/// <summary>Makes one <see cref="Cohort"/>. The parameters are those of <see cref="Cohort.Of"/>.</summary>
+internal sealed class CohortBuilder(Table table, HospitalId? only, KeyedHoldout holdout, string where, bool isFold)
+{
+    // No measurement of a patient is larger. Sums of squares stay exact below it.
+    private const double Largest = 1e15;
+
+    private readonly PatientRoles _roles = new(table, where);
+    private readonly CohortNotes _notes = new(table);
+    private int[] _patientOf = [];
+    private int _patients;
+
+    // A hash of each row; null if the ids already tell the order.
+    private UInt128[]? _rowKeys;
+
+    public Cohort Build()
+    {
+        var hospitals = only is { } own ? [own] : ReadHospitals();
+        CheckNumbers();
+        Identify();
+        var orderKeys = _rowKeys?.ToArray();
+        var copies = _roles.PatientColumn is null ? RowKeys.TellApart(_rowKeys!, HospitalAt) : 0;
+        _notes.CheckCopies(copies);
+        if (_patients < table.Rows)
+            _notes.CheckRecords(_rowKeys!, _patientOf);
+        var isTested = ChooseTested();
+        if (only is null)
+            _notes.CheckShared(_patientOf, _patients, HospitalAt, hospitals);
+        _notes.CheckSpellings(_roles.PatientColumn);
+        // The order of the training rows must not depend on which of several equal rows only tests.
+        if (copies > 0)
+            RowKeys.TellApart(orderKeys!, row => 2 * HospitalAt(row) + (isTested[row] ? 1 : 0));
+        return Divide(hospitals, isTested, orderKeys);
+    }
+
+    // -1 for a row without a hospital.
+    private int HospitalAt(int row) => only is not null ? 0 : _roles.HospitalColumn!.Code(row);
+
+    private HospitalId[] ReadHospitals()
+    {
+        if (_roles.HospitalColumn is not { } column)
+            throw new FaultException(new Fault(AnalysisFaults.MissingColumn,
+                "The query has no column 'hospital', which says whose patient each row is.", where,
+                "Name the hospital of each row: SELECT *, ward AS hospital. To try a table without hospitals, "
+                + "deal the rows to three: SELECT *, 'h' || (row_number() OVER () % 3 + 1) AS hospital."));
+        if (!column.Words.All(HospitalId.IsValid))
+            throw new FaultException(new Fault(AnalysisFaults.ValueNotAllowed,
+                $"A name in the column hospital has a line break, a tab, or more than {HospitalId.Longest} characters.",
+                where,
+                "Check that the column holds the names of hospitals. Correct the name in the file or the query."));
+        _notes.CheckHospitals(column);
+        return [.. column.Words.Select(word => new HospitalId(word))];
+    }
+
+    private void CheckNumbers()
+    {
+        var fault = table.Columns.AsParallel().AsOrdered().Select(FaultOf).FirstOrDefault(one => one is not null);
+        if (fault is not null)
+            throw new FaultException(fault);
+
+        Fault? FaultOf(Column column)
+        {
+            if (PatientRoles.IsRole(column.Name) || column.HoldsWords
+                || column.Range(table.Rows) is ( >= -Largest, <= Largest))
+                return null;
+            for (var row = 0; row < table.Rows; row++)
+            {
+                if (Math.Abs(column.Number(row)) > Largest)
+                    return new Fault(AnalysisFaults.NotANumber,
+                        $"'{column.Name}' has a value that is infinite or larger than any measurement"
+                            + (_roles.HospitalColumn?.Text(row) is { } hospital ? $", at hospital {hospital}." : "."),
+                        where, "Correct the value, or treat it as missing: "
+                            + Sql.Replacing(column.Name,
+                                $"if(abs({Sql.Name(column.Name)}) > 1e15, NULL, {Sql.Name(column.Name)})") + ".");
+            }
+            return null;
+        }
+    }
+
+    private void Identify()
+    {
+        _patientOf = new int[table.Rows];
+        for (var row = 0; row < _patientOf.Length; row++)
+            _patientOf[row] = _roles.PatientColumn?.Code(row) ?? row;
+        _patients = _roles.PatientColumn?.Words.Length ?? table.Rows;
+        if (_roles.PatientColumn is null || _patients < table.Rows)
+            _rowKeys = RowKeys.OfRows(table);
+    }
+
+    // For each patient, whether she is held out.
+    private bool[] ChooseTested()
+    {
+        var tests = new bool[_patients];
+        var trains = new bool[_patients];
+        var isHeldOut = ReadHoldout();
+        for (var row = 0; row < table.Rows; row++)
+        {
+            var isTest = HospitalAt(row) < 0 && !isFold || isHeldOut(row);
+            (isTest ? tests : trains)[_patientOf[row]] = true;
+        }
+        _notes.CheckSides(tests, trains);
+        return tests;
+    }
+
+    // Says for a row whether it is held out.
+    private Func<int, bool> ReadHoldout()
+    {
+        if (_roles.HeldOutColumn is { } column)
+            return row => column.Number(row) == 1 && holdout.Share != 0;
+        var isHeldOut = _roles.PatientColumn is { } ids ? holdout.HoldsOut(ids.Words) : holdout.HoldsOut(_rowKeys!);
+        return row => isHeldOut[_patientOf[row]];
+    }
+
+    private Cohort Divide(HospitalId[] hospitals, bool[] isTested, UInt128[]? orderKeys)
+    {
+        // Names of patients and places leave the table here. No job can ask for them.
+        var content = table with
+        {
+            Columns = [.. table.Columns.Where(column => !PatientRoles.IsRole(column.Name))],
+            Lots = new Lazy<ulong[]>(DrawLots),
+        };
+        var sets = new List<int>[hospitals.Length + 1, 2];
+        for (var row = 0; row < table.Rows; row++)
+            (sets[HospitalAt(row) + 1, isTested[_patientOf[row]] ? 1 : 0] ??= []).Add(row);
+        var sorted = new Records[hospitals.Length, 2];
+        Parallel.For(0, sorted.Length, k => sorted[k / 2, k % 2] = Sort(content, sets[k / 2 + 1, k % 2], orderKeys));
+        var records = hospitals.Select((one, h) => new HospitalRecords(one, sorted[h, 0], sorted[h, 1])).ToList();
+        _notes.CheckTraining(records);
+        var training = records.Where(Stays).OrderBy(one => one.Hospital).ToImmutableArray();
+        if (training.IsEmpty)
+            throw new FaultException(new Fault(AnalysisFaults.EmptyHospital, "No patient is left to train on.", where,
+                "Check the columns hospital and held_out: a patient trains if the hospital is not NULL and held_out is "
+                    + "false."));
+        var others = sets[0, 1] ?? [];
+        others.AddRange(records.Where(one => !Stays(one)).SelectMany(empty => empty.Test.Rows));
+        return new Cohort(training, Sort(content, isFold ? [] : others, orderKeys), content)
+        {
+            Patients = _patients,
+            PatientOf = _patientOf,
+            PatientIds = _roles.PatientColumn,
+            Places = _roles.HeldOutColumn is null ? new Lazy<double[]>(PlaceRows) : null,
+            Notes = _notes.ToList(),
+        };
+    }
+
+    // The job chooses the held-out share. A node's refusal would reveal something about the patients.
+    private bool Stays(HospitalRecords one) =>
+        one.Train.Rows.Length > 0 || only is not null && _roles.HeldOutColumn is null && holdout.Share is not null;
+
+    private Records Sort(Table content, List<int>? rows, UInt128[]? orderKeys)
+    {
+        int[] order = [.. rows ?? []];
+        var keys = _roles.PatientColumn is { } ids
+            ? KeyByPatient(ids, order)
+            : Array.ConvertAll(order, row => orderKeys![row]);
+        return Records.Of(content, Array.ConvertAll(CountingSort.OrderOf(keys), i => order[i]), _patientOf);
+    }
+
+    private UInt128[] KeyByPatient(Column ids, int[] rows)
+    {
+        var patientKeys = RowKeys.OfPatients(ids, rows);
+        var keys = new UInt128[rows.Length];
+        // Without row keys, each patient has one row.
+        for (var i = 0; i < keys.Length; i++)
+            keys[i] = new UInt128(patientKeys[i], _rowKeys is null ? 0 : (ulong)(_rowKeys[rows[i]] >> 64));
+        return keys;
+    }
+
+    private ulong[] DrawLots()
+    {
+        var lots = _roles.PatientColumn is { } ids ? holdout.LotsOf(ids.Words) : holdout.LotsOf(_rowKeys!);
+        return Array.ConvertAll(_patientOf, patient => lots[patient]);
+    }
+
+    private double[] PlaceRows()
+    {
+        var places = _roles.PatientColumn is { } ids ? holdout.Place(ids.Words) : holdout.Place(_rowKeys!);
+        return Array.ConvertAll(_patientOf, patient => places[patient]);
+    }
+}

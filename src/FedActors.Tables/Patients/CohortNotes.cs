@@ -1,0 +1,132 @@
+using System.Collections.Immutable;
+using FedActors.Protocol.Identity;
+
+namespace FedActors.Tables.Patients;
+
+/// <summary>Collects the <see cref="Cohort.Notes"/>: signs that a query's patients or hospitals are not as meant.
+/// </summary>
+internal sealed class CohortNotes(Table table)
+{
+    private const int MostSpellings = 200_000;
+    private const int MostNamed = 10;
+
+    // Fewer equal rows can be chance.
+    private const int Enough = 20;
+
+    private readonly List<string> _notes = [];
+
+    /// <summary>The notes about the table's columns, and then those of the checks.</summary>
+    public ImmutableArray<string> ToList()
+    {
+        var ofColumns = table.Columns.AsParallel().AsOrdered()
+            .Select(column => (column.Name, Advice: ColumnChecks.PointsAdvice(column, table)))
+            .Where(one => one.Advice is not null)
+            .Select(one => $"The numbers of '{one.Name}' may be too small. {one.Advice}");
+        return [.. ofColumns, .. table.Notes, .. _notes];
+    }
+
+    public void CheckHospitals(Column column)
+    {
+        if (ColumnChecks.CaseAdvice(column.Name, column.Words) is { } advice)
+            _notes.Add($"Hospitals: {advice}");
+        else if (column.Words.GroupBy(word => string.Concat(word.Where(letter => !char.IsWhiteSpace(letter))))
+            .FirstOrDefault(same => same.Count() > 1)?.ToList() is [var one, var other, ..])
+            _notes.Add($"Hospitals: '{one}' and '{other}' differ only in spaces, but count as two hospitals.");
+        if (column.Words.FirstOrDefault(word => word.Length > 1 && ColumnChecks.IsMissingMark(word)) is { } mark)
+            _notes.Add($"Hospitals: '{mark}' counts as a hospital. If it means unknown, leave these rows out.");
+    }
+
+    /// <param name="copies">The rows that equal another row of their hospital, in a table without ids.</param>
+    public void CheckCopies(int copies)
+    {
+        if (copies > table.Rows / 50 && copies > Enough + 10 * CopiesByChance())
+            _notes.Add($"{copies:#,0} rows are exact copies of another row at the same hospital. "
+                + "If these patients were exported twice, write: SELECT DISTINCT.");
+    }
+
+    /// <summary>For a table in which a patient can have several records.</summary>
+    public void CheckRecords(UInt128[] rowKeys, int[] patientOf)
+    {
+        var repeated = table.Rows - rowKeys.Zip(patientOf).Distinct().Count();
+        if (repeated > Enough && repeated > table.Rows / 20)
+            _notes.Add(
+                $"{repeated:#,0} rows are exact copies of another row of the same patient. Such a patient counts "
+                + "several times in the model. If a join or the export has repeated the rows, write: SELECT DISTINCT.");
+        var largest = patientOf.CountBy(patient => patient).Select(one => one.Value).OrderDescending().Take(2).ToList();
+        if (largest is [>= Enough and var most, var next] && most > 10 * next)
+            _notes.Add($"One id in the column patient has {most:#,0} records, and no other has more than {next:#,0}. "
+                + "If this id stands for unknown patients, give them ids of their own, or leave them out.");
+    }
+
+    /// <summary>Both arrays have one entry for each patient.</summary>
+    public void CheckSides(bool[] tests, bool[] trains)
+    {
+        var both = Enumerable.Range(0, tests.Length).Count(patient => tests[patient] && trains[patient]);
+        if (both > 0)
+            _notes.Add($"{both:#,0} patients have records for training and records for testing. "
+                + "All of their records only test, so that no patient is on both sides.");
+    }
+
+    /// <param name="hospitalAt">A row's place in <paramref name="hospitals"/>; -1 if it has no hospital.</param>
+    public void CheckShared(int[] patientOf, int patients, Func<int, int> hospitalAt, HospitalId[] hospitals)
+    {
+        var isShared = AtSeveralHospitals(patientOf, patients, hospitalAt);
+        var shared = isShared.AsSpan().Count(true);
+        if (shared > patients / 2)
+            _notes.Add("Most patients have records at several hospitals. If each hospital counts its own patients, "
+                + "different people share an id. Then write in the query: hospital || '-' || patient AS patient.");
+        else if (shared > 0)
+            _notes.Add($"Patients with records at several hospitals: {shared:#,0}. Each counts once, and either trains "
+                + $"or tests everywhere. {string.Join(' ', SharedByHospital().Take(MostNamed))}");
+
+        // Names rows instead of patients, because the report repeats the notes.
+        IEnumerable<string> SharedByHospital() => Enumerable.Range(0, table.Rows)
+            .Where(row => isShared[patientOf[row]] && hospitalAt(row) >= 0).GroupBy(hospitalAt)
+            .Select(rows => $"At {hospitals[rows.Key]}: {rows.DistinctBy(row => patientOf[row]).Count():#,0}, "
+                + $"the first in row {rows.First() + 1:#,0} of the query.");
+    }
+
+    /// <param name="ids">The column patient, if there is one.</param>
+    public void CheckSpellings(Column? ids)
+    {
+        // With very many ids, this check would take too long.
+        if (ids is not { Words: { Length: <= MostSpellings } words })
+            return;
+        var people = words.Select(id => id.TrimStart('0')).Distinct(StringComparer.OrdinalIgnoreCase).Count();
+        var twins = words.Length - people;
+        if (twins > 0)
+            _notes.Add($"{twins:#,0} ids in the column patient differ from another one only in upper and lower case, "
+                + "or in zeros at the front. "
+                + "If they mean the same person, write for example: ltrim(lower(id), '0') AS patient.");
+    }
+
+    public void CheckTraining(IEnumerable<HospitalRecords> records)
+    {
+        foreach (var empty in records.Where(one => one.Train.Rows.Length == 0))
+            _notes.Add($"All patients of {empty.Hospital} are held out, so {empty.Hospital} does not train.");
+    }
+
+    private static bool[] AtSeveralHospitals(int[] patientOf, int patients, Func<int, int> hospitalAt)
+    {
+        var firstOf = new int[patients];
+        var isAtSeveral = new bool[patients];
+        for (var row = 0; row < patientOf.Length; row++)
+        {
+            ref var first = ref firstOf[patientOf[row]];
+            var hospital = hospitalAt(row) + 2;                                 // 1: no hospital; 0: not seen yet
+            isAtSeveral[patientOf[row]] |= first != 0 && first != hospital;
+            first = hospital;
+        }
+        return isAtSeveral;
+    }
+
+    // How many rows would be equal to another one if columns had nothing to do with each other. The first rows decide.
+    private double CopiesByChance()
+    {
+        var rows = Math.Min(table.Rows, 1000);
+        return table.Columns.Where(column => !PatientRoles.IsRole(column.Name))
+            .Aggregate(0.5 * table.Rows * table.Rows, (pairs, column) =>
+                pairs * Enumerable.Range(0, rows).CountBy(row => column.IsText ? column.Code(row) : column.Number(row))
+                    .Sum(one => (double)one.Value * one.Value) / rows / rows);
+    }
+}

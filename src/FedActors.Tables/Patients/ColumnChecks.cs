@@ -1,0 +1,485 @@
+//  Columns that would mislead a model
+//      copy:         a column that alone tells the target without an error. Most often the target was made from it.
+//      patient id:   whole numbers, all different, though chance would repeat some of them in their range. That
+//                    is the birthday problem: n numbers out of R have about n*n / 2R equal pairs. A few repeated or
+//                    missing numbers are allowed, because real exports have them.
+//      thousands:    numbers such as 1.234 in a table with decimal commas. The point probably separates thousands.
+//      No sentence contains a patient's value, because a node writes these sentences to its log. Only the advice about
+//      spellings quotes words. People get this advice for tables that they can see, or for words in the
+//      job's plan.
+
+using System.Text.RegularExpressions;
+using FedActors.Protocol.Faults;
+using FedActors.Tables.Faults;
+using FedActors.Tables.Inputs;
+using MathNet.Numerics.Statistics;
+
+namespace FedActors.Tables.Patients;
+
+/// <summary>Finds columns that would ruin a model, and says why.</summary>
+public static partial class ColumnChecks
+{
+    [GeneratedRegex(@"^(\d{4}[-./]\d\d?[-./]\d\d?|\d\d?[-./]\d\d?[-./]\d{4}|\d\d[A-Z]{3}\d{4})([ T]\d.*)?$")]
+    private static partial Regex WholeDate();
+
+    [GeneratedRegex(
+        """
+        ^((first|last|middle|sur|fore|given|family|full|maiden|patient|pat|patienten|vor|nach|familien)[ _.-]*)?name$
+        |^(nom|pr[eé]nom|apellidos?|cognome)$
+        """, RegexOptions.IgnoreCase | RegexOptions.IgnorePatternWhitespace)]
+    private static partial Regex NameOfPerson();
+
+    [GeneratedRegex(@"(?i:[ _.-](id|nr))$|\p{Ll}(I[Dd]|Nr)$")]
+    private static partial Regex NameOfId();
+
+    [GeneratedRegex("(^|(?<!not|non)[_ .])(censor|zens|cnsr)", RegexOptions.IgnoreCase)]
+    private static partial Regex NameOfCensoring();
+
+    // Names such as relapse_free_survival or dead_or_alive usually have 1 for the event.
+    [GeneratedRegex("(free|frei)$|^(is_?)?(alive|survived|survivor)$", RegexOptions.IgnoreCase)]
+    private static partial Regex NameOfSurvivor();
+
+    // An item of a SELECT that at most changes the type of a column, up to the item's AS.
+    private const string PlainColumn =
+        @"(SELECT|[,(])\s*((TRY_)?CAST\s*\(\s*)?(\w+\.)?""?(?<column>\w+)""?(\s*::\s*\w+|\s+AS\s+\w+\s*\))?\s+";
+
+    // With fewer records, chance can make any column look suspicious.
+    private const int Enough = 20;
+
+    // By chance, n whole numbers in a range of n * n / 20 all differ once in 22,000 columns.
+    private const double Different = 20;
+
+    // Months and days of the same time have this share of their variance in common, also if months have one decimal.
+    private const double OnLine = 0.999;
+
+    private const int Glance = 1000;
+
+    private const string NumberOfPerson =
+        "has a different whole number for almost every patient, so it looks like a patient id";
+
+    private const string NamesOfPeople = "looks like the names of people";
+
+    /// <summary>Whether a word usually stands for a missing value.</summary>
+    public static bool IsMissingMark(string word) =>
+        word.ToUpperInvariant() is "NA" or "N/A" or "#N/A" or "NAN" or "NULL" or "?" or "."
+            or ['.', >= 'A' and <= 'Z'];                                        // Stata and SAS
+
+    /// <summary>Inputs that seem to repeat the target or to number the patients, one sentence each.</summary>
+    /// <param name="records">The hospital's training records.</param>
+    public static IEnumerable<string> ListSuspicions(ShortForm form, Records records)
+    {
+        var rows = records.InTableOrder.Rows;
+        var firstRows = records.FirstRows;
+        return from input in form.Inputs
+               let column = records.Table.Find(input.Column)!
+               let why = Suspicion(column, form.Target, records.Table, rows, firstRows)
+                   ?? NearCopy(column, form.Target, records.Table, rows)
+               where why is not null
+               select $"'{input.Column}' {why}. Ask the researchers whether the job needs it.";
+    }
+
+    /// <summary>Whether a word stands for a missing value in a column of numbers. Elsewhere, a dash can mean no.
+    /// </summary>
+    public static bool IsMissingAmongNumbers(string word) =>
+        IsMissingMark(word) || word.ToUpperInvariant() is "-" or "--" or "–" or "N.A." or "K.A." or @"\N";
+
+    /// <summary>What to do about a column whose points may separate thousands, so that its numbers are far too small.
+    /// Null if they do not.</summary>
+    public static string? PointsAdvice(Column column, Table table)
+    {
+        var texts = table.Columns.Where(other => other.IsText && !PatientRoles.IsRole(other.Name)).ToList();
+        if (column.IsText || texts is [])
+            return null;
+        // 191.500 has become 191.5.
+        var hasThreeDigits = column.HadPoints;
+        var isAny = false;
+        for (var row = 0; row < table.Rows; row++)
+        {
+            var value = Math.Abs(column.Number(row));
+            isAny |= !double.IsNaN(value);
+            if (double.IsNaN(value) || value == Math.Floor(value))
+                continue;
+            if (value is < 1 or > 1000 || Math.Round(value, 3) != value)
+                return null;
+            hasThreeDigits |= Math.Round(value, 2) != value;
+        }
+        // Most columns end above, so that the words of all other columns are rarely read.
+        return hasThreeDigits && isAny && texts.Exists(other =>
+            other.Words.Any(word => word.Contains(',', StringComparison.Ordinal)) && !other.HoldsWords)
+            ? "Other columns have decimal commas, so points in this column probably separate thousands. Then write: "
+                + "read_csv('FILE', thousands = '.', decimal_separator = ',')."
+            : null;
+    }
+
+    /// <summary>The fault of the first column with dates; null if there is none.</summary>
+    public static Fault? DateFault(IEnumerable<Column> columns, string where) =>
+        columns.FirstOrDefault(column => column.HoldsDates) is { } dates
+            ? new Fault(AnalysisFaults.ValueNotAllowed,
+                $"'{dates.Name}' is neither a number nor a word, but a {DateKind(dates)}.",
+                where, $"{DateAdvice(dates)} Or leave the column out.")
+            : null;
+
+    /// <summary>Whether a column holds dates, also as text among years or other words.</summary>
+    public static bool LooksLikeDates(Column column) => column.HoldsDates
+        || 2 * column.Words.Take(Glance).Count(WholeDate().IsMatch) > Math.Min(Glance, column.Words.Length);
+
+    /// <summary>For a column that <see cref="LooksLikeDates"/>: "time" for values such as 2:15, else "date".</summary>
+    public static string DateKind(Column column) => column.Words is [[_, _, ':', ..], ..] ? "time" : "date";
+
+    /// <summary>What to do about a column of dates or times.</summary>
+    public static string DateAdvice(Column column)
+    {
+        if (!column.HoldsDates)
+            return "The dates are text. 'fedactors data describe' shows how to convert them.";
+        if (DateKind(column) == "time")
+            return $"Compute a number in the query. This gives minutes: extract(epoch FROM {Sql.Name(column.Name)}) / 60.";
+        return $"Compute a number in the query, for example date_diff('day', {Sql.Name(column.Name)}, another_date). "
+            + "In PostgreSQL, subtract two dates.";
+    }
+
+    /// <summary>Whether a column with this name usually has 1 for patients without an event. CNSR is the name in
+    /// CDISC. The tables of R have a column cens in which 1 is the event.</summary>
+    public static bool IsCensoring(string name) => NameOfCensoring().IsMatch(name);
+
+    /// <summary>Whether 1 in a column with this name usually means that the event has not happened.</summary>
+    public static bool DeniesEvent(string name) => IsCensoring(name) || NameOfSurvivor().IsMatch(name);
+
+    /// <summary>A sentence about an event that probably means the opposite. Null if the name is unsuspicious, or if the
+    /// query computes the column.</summary>
+    public static string? CensoredEvent(TargetPlan target, string query)
+    {
+        var alias = $@"\bAS\s+""?{Regex.Escape(target.Event)}(?!\w)";
+        var column = target.Event;
+        if (Regex.Match(query, PlainColumn + alias, RegexOptions.IgnoreCase) is { Success: true } renamed)
+            column = renamed.Groups["column"].Value;
+        else if (Regex.IsMatch(query, alias, RegexOptions.IgnoreCase))
+            column = "";
+        return target.Event.Length > 0 && DeniesEvent(column)
+            ? $"The job takes 1 in '{column}' as the event. If 1 means censored, all results are wrong. "
+                + $"Then write in the query: {Sql.Name(column)} = 0 AS {Sql.Name(target.Event)}."
+                + (column == target.Event ? " After a *, put this into REPLACE (...)." : "")
+            : null;
+    }
+
+    /// <summary>What to do about a column that has one value for some patients, and is empty for the others.</summary>
+    public static string TickAdvice(string column) =>
+        $"If empty means no, write: {Sql.Replacing(column, $"{Sql.Name(column)} IS NOT NULL")}.";
+
+    /// <summary>What to do about words that differ only in upper and lower case. Null if there are none.</summary>
+    public static string? CaseAdvice(string column, IEnumerable<string> words) =>
+        words.GroupBy(word => word, StringComparer.OrdinalIgnoreCase)
+            .FirstOrDefault(group => group.Count() > 1)?.Take(2).ToList()
+            is [var one, var other]
+            ? $"'{one}' and '{other}' are different values. To make them one, write: "
+                + $"{Sql.Replacing(column, $"lower({Sql.Name(column)})")}."
+            : null;
+
+    /// <summary>Why a column should not be an input; null if nothing is suspicious.</summary>
+    /// <param name="rows">Training records of all hospitals.</param>
+    /// <param name="rowsOf">The same by hospital. Each hospital can number its own patients.</param>
+    public static string? Suspicion(Column column, TargetPlan target, Table table, int[] rows,
+        params IReadOnlyList<int[]> rowsOf)
+    {
+        if (rows.Length < Enough)
+            return null;
+        if (HoldsNames(column))
+            return NamesOfPeople;
+        if (!column.HoldsWords && IsNumberOfPerson(column, rows) || NumbersPatients(column, rowsOf) is not null)
+            return NumberOfPerson;
+        var labels = target.Column.Length + target.Event.Length > 0
+            ? table.Find(target.Column.Length > 0 ? target.Column : target.Event)
+            : null;
+        return RepeatsNumber(column, target, table, labels, rows) ?? RepeatsLabel(column, target, labels, rows);
+    }
+
+    private static string? RepeatsNumber(Column column, TargetPlan target, Table table, Column? labels, int[] rows)
+    {
+        var numbers = target.Kind is null or OutcomeKind.Real ? labels : null;
+        if (target.Time.Length > 0)
+            numbers = table.Find(target.Time);
+        if (numbers is not { HoldsWords: false } || column.HoldsWords)
+            return null;
+        var pairs = PairsOf(column, numbers, rows);
+        if (IsMultiple(pairs))
+            return $"gives the values of '{numbers.Name}' in other units, so it repeats the target";
+        if (HasSameOrder(pairs))
+            return $"orders the patients exactly as '{numbers.Name}' does, so it probably repeats the target";
+        return null;
+    }
+
+    private static string? RepeatsLabel(Column column, TargetPlan target, Column? labels, int[] rows)
+    {
+        var hasClasses = target.Kind == OutcomeKind.Class || target.Kind is null && labels is { HoldsWords: true };
+        if (labels is null || !hasClasses && (labels.IsText || target.Kind == OutcomeKind.Real))
+            return null;
+        // The label of each row that has one, as a number.
+        var labelled = rows.Where(row => !column.IsMissing(row))
+            .Select(row => (Row: row, Label: labels.IsText ? labels.Code(row) : labels.Number(row)))
+            .Where(one => hasClasses ? !labels.IsMissing(one.Row) : one.Label is 0 or 1);
+        var tells = !hasClasses && MissingTellsTarget(column, labels, rows)
+            || (column.HoldsWords ? WordsTellTarget(column, labelled, rows.Length) : TellsTarget(column, labelled));
+        return tells ? $"alone tells '{labels.Name}' without an error, so it probably repeats the target" : null;
+    }
+
+    /// <summary>Why a column with two values seems to be made from a target of yes and no; null if it does not. Unlike
+    /// <see cref="Suspicion"/>, this check allows one error in 50 patients of the rarer outcome.</summary>
+    /// <param name="rows">The training records of one hospital.</param>
+    public static string? NearCopy(Column column, TargetPlan target, Table table, int[] rows)
+    {
+        if (target.Kind is not (OutcomeKind.Binary or OutcomeKind.Survival)
+            || table.Find(target.Name) is not { } labels)
+            return null;
+        var equal = 0;
+        var unequal = 0;
+        var positive = 0;
+        var hasWords = column.HoldsWords;
+        foreach (var row in rows.Where(row => !column.IsMissing(row) && labels.Number(row) is 0 or 1))
+        {
+            var value = hasWords ? column.Code(row) : column.Number(row);
+            (value == labels.Number(row) ? ref equal : ref unequal)++;
+            positive += (int)labels.Number(row);
+            if (value is not (0 or 1) || Math.Min(equal, unequal) > rows.Length / 100)
+                return null;
+        }
+        var rarer = Math.Min(positive, equal + unequal - positive);
+        return rarer >= Enough && Math.Min(equal, unequal) <= rarer / 50
+            ? $"tells '{labels.Name}' for almost every patient of this hospital, so it may repeat the target"
+            : null;
+    }
+
+    /// <summary>Why a column seems to number the patients of each hospital; null if it does not.</summary>
+    /// <param name="column">Any column.</param>
+    /// <param name="rowsOf">For each hospital, one row of each patient.</param>
+    public static string? NumbersPatients(Column column, params IReadOnlyList<int[]> rowsOf) =>
+        !column.HoldsWords && rowsOf.Where(own => own.Length >= Enough).ToList() is [_, ..] large
+        && large.TrueForAll(own => IsNumberOfPerson(column, own)) ? NumberOfPerson : null;
+
+    // A column 'name' with a few words holds something else, such as the names of drugs.
+    private static bool HoldsNames(Column column) =>
+        column.HoldsWords && column.Words.Length > Enough / 2 && NameOfPerson().IsMatch(column.Name);
+
+    /// <summary>Which columns of a hospital no model can learn from, one sentence each.</summary>
+    public static IEnumerable<string> Useless(Records records)
+    {
+        var rows = records.InTableOrder.Rows;
+        var firstRows = records.FirstRows;
+        foreach (var column in records.Table.Columns.Where(one => rows.Length >= Enough && !one.HoldsPaths))
+        {
+            var values = rows.Where(row => !column.IsMissing(row))
+                .Select(row => column.IsText ? column.Code(row) : column.Number(row)).Distinct().Take(2).Count();
+            var why = values switch
+            {
+                0 => "has no value",
+                1 => "has the same value for all patients",
+                _ when HoldsNames(column) => NamesOfPeople,
+                _ when column.HoldsWords && !column.HoldsDates
+                    && column.Words.Length > Math.Max(Enough / 2, records.Count / 2) =>
+                    "has another word for most patients, so it looks like a name or an id",
+                _ => NumbersPatients(column, firstRows),
+            };
+            if (why is not null)
+                yield return $"'{column.Name}' {why}. Correct the query, or leave the column out.";
+        }
+    }
+
+    /// <summary>A sentence about the rows that have no target; null if there are none.</summary>
+    /// <param name="target">The job's target.</param>
+    /// <param name="table">All rows of a query.</param>
+    /// <param name="mayQuote">Whether the sentence may give the names of files instead of the numbers of rows.</param>
+    public static string? WithoutTarget(TargetPlan target, Table table, bool mayQuote)
+    {
+        var column = table.Find(target.Name);
+        var files = mayQuote ? table.Files : null;
+        string[] rows = [.. Enumerable.Range(0, column is null ? 0 : table.Rows).Where(row => column!.IsMissing(row))
+            .Select(row => files?.Text(row) ?? $"row {row + 1}")];
+        return rows.Length == 0 ? null : $"Records without a value in the target '{column!.Name}': {rows.Length:#,0} "
+            + $"({HospitalChecks.Some(rows)}). They are left out.";
+    }
+
+    /// <summary>Which columns of numbers have values that are not numbers, one sentence each.</summary>
+    public static IEnumerable<string> WordsAmongNumbers(ShortForm form, Records records)
+    {
+        foreach (var input in form.Inputs.Where(input => input.Kind == ColumnKind.Number))
+        {
+            var column = records.Table.Find(input.Column)!;
+            var words = !column.IsText ? 0 : records.Rows.Count(row =>
+                !column.IsMissing(row) && double.IsNaN(column.Number(row)));
+            var limit = $"ltrim({Sql.Name(column.Name)}, '<>= ')";
+            if (words > 0)
+                yield return $"Words in '{input.Column}': {words:#,0}. "
+                    + "The job needs numbers, so they count as missing."
+                    + (!column.Words.Any(word => word is ['<' or '>', ..]) ? ""
+                        : " Some begin with < or >. To take the limit as the value, write: " + Sql.Replacing(
+                            column.Name, $"TRY_CAST({limit} AS DOUBLE)") + ".");
+        }
+    }
+
+    /// <summary>One sentence for each input with missing = drop that some rows lack.</summary>
+    public static IEnumerable<string> RowsThatTrainingDrops(ShortForm form, Table table)
+    {
+        foreach (var input in form.Inputs.Where(input => input.Missing == MissingRule.Drop))
+        {
+            var column = table.Find(input.Column)!;
+            var rows = Enumerable.Range(0, table.Rows).Count(row => input.IsMissing(column, row));
+            if (rows > 0)
+                yield return $"Rows without a value in '{input.Column}': {rows:#,0}. The training left such rows out, "
+                    + "so nobody has tested the answers for them.";
+        }
+    }
+
+    /// <summary>Which columns have numbers that the job's logarithm makes missing, one sentence each.</summary>
+    public static IEnumerable<string> OutOfRange(ShortForm form, Table table)
+    {
+        foreach (var input in form.Inputs.Where(input => input.Transform == Transform.Log))
+        {
+            var column = table.Find(input.Column)!;
+            var notPositive = Enumerable.Range(0, table.Rows).Count(row => column.Number(row) <= 0);
+            if (notPositive > 0)
+                yield return $"Values of '{input.Column}' that are 0 or less: {notPositive:#,0}. They have no "
+                    + "logarithm, so they count as missing. To keep a 0, add a small number in the query.";
+        }
+    }
+
+    /// <summary>For new patients: numbers far from those that the model has learnt from, one sentence each.</summary>
+    public static IEnumerable<string> FarFromModel(ShortForm form, Records records)
+    {
+        const int Deviations = 10;
+        foreach (var input in form.Inputs.Where(input => input.Kind == ColumnKind.Number))
+        {
+            var column = records.Table.Find(input.Column)!;
+            var far = records.Rows.Select(row => input.ReadNumber(column, row)).Count(IsFar);
+            if (far > 0)
+                yield return $"Values of '{input.Column}' that lie far from those of the training: {far:#,0}. They "
+                    + "count as they are. Check their unit. If they mean unknown, make them NULL with --query.";
+
+            bool IsFar(double value) => input.Shares.IsEmpty
+                ? Math.Abs((value - input.Centre!.Value) / input.Scale!.Value) > Deviations
+                : value is < 0 or > 1;
+        }
+    }
+
+    /// <summary>For new patients: cells that the model accepts, but probably misreads. One sentence each.</summary>
+    public static IEnumerable<string> UnusualCells(ShortForm form, Records records)
+    {
+        foreach (var input in form.Inputs.Where(input => input.Missing == MissingRule.Mean))
+        {
+            var column = records.Table.Find(input.Column)!;
+            var empty = records.Rows.Count(column.IsMissing);
+            if (input.Kind == ColumnKind.Number && empty > 0 && !input.MarksMissing)
+                yield return $"Empty cells in '{input.Column}': {empty:#,0}. The training had few or none. "
+                    + $"They count as the mean.{(input.Shares.IsEmpty ? "" : $" {TickAdvice(input.Column)}")}";
+            else if (input.MarksMissing && empty == records.Rows.Length && empty >= Enough)
+                yield return $"'{input.Column}' is empty in every row.";
+        }
+    }
+
+    /// <summary>Which columns of words have values that the model has never seen, one sentence each.</summary>
+    public static IEnumerable<string> UnknownWords(ShortForm form, Records records)
+    {
+        foreach (var input in form.Inputs.Where(input => input.Kind == ColumnKind.Category))
+        {
+            var column = records.Table.Find(input.Column)!;
+            if (!input.MarksMissing && records.Rows.Count(column.IsMissing) is > 0 and var empty)
+                yield return $"Empty cells in '{input.Column}': {empty:#,0}. They count as '{input.Values[0]}'.";
+            if (records.Rows.Select(column.BindLevels(input.Values)).Count(
+                level => level == InputValues.NoLevel) is > 0 and var unknown)
+                yield return $"Words in '{input.Column}' that the model does not know: {unknown:#,0}. They count as "
+                    + (input.MarksMissing ? "missing." : $"'{input.Values[0]}'.");
+        }
+    }
+
+    public static bool IsNumberOfPerson(Column column, int[] rows)
+    {
+        var seen = new HashSet<double>();
+        var least = double.PositiveInfinity;
+        var most = double.NegativeInfinity;
+        var missing = 0;
+        var repeated = 0;
+        foreach (var row in rows)
+        {
+            var value = column.Number(row);
+            if (double.IsNaN(value) ? ++missing > rows.Length / 10
+                : value != Math.Floor(value) || !seen.Add(value) && ++repeated > rows.Length / 50)
+                return false;
+            least = double.MinNumber(least, value);
+            most = double.MaxNumber(most, value);
+        }
+        return HospitalChecks.IsPatientName(column.Name) || NameOfId().IsMatch(column.Name)
+            || most - least < (double)seen.Count * seen.Count / Different / (1 + repeated);
+    }
+
+    // Values of both columns in rows from all over the table, ordered by the target. Empty if the target has few
+    // different values.
+    private static (double Target, double Own)[] PairsOf(Column column, Column target, int[] rows)
+    {
+        var step = 1 + rows.Length / Glance;
+        (double Target, double Own)[] pairs = [.. Enumerable.Range(0, rows.Length / step).Select(k => rows[k * step])
+            .Select(row => (Target: target.Number(row), Own: column.Number(row)))
+            .Where(pair => !double.IsNaN(pair.Target + pair.Own)).OrderBy(pair => pair.Target)];
+        return pairs.Length >= Enough && pairs.DistinctBy(pair => pair.Target).Count() >= Enough / 2 ? pairs : [];
+    }
+
+    // One patient with huge values would put any two columns on a line. So the line must also hold without the ends.
+    private static bool IsMultiple((double Target, double Own)[] pairs) =>
+        IsLine(pairs) && IsLine(pairs[(pairs.Length / 10)..^(pairs.Length / 10)]);
+
+    private static bool IsLine((double Target, double Own)[] pairs) => pairs.Length > 0
+        && Math.Pow(Correlation.Pearson(pairs.Select(one => one.Target), pairs.Select(one => one.Own)), 2) > OnLine;
+
+    // Whether many different numbers only rise or only fall with the target, as its logarithm does.
+    private static bool HasSameOrder((double Target, double Own)[] pairs) =>
+        pairs.Zip(pairs.Skip(1), (one, next) => Math.Sign(next.Own - one.Own)).Where(step => step != 0).ToList()
+            is { Count: >= Enough / 2 } steps
+        && steps.TrueForAll(step => step == steps[0]);
+
+    // Whether only the patients with one label have a value, such as a cause of death.
+    private static bool MissingTellsTarget(Column column, Column labels, int[] rows)
+    {
+        var known = new int[2];
+        var missing = new int[2];
+        foreach (var row in rows)
+        {
+            if (labels.Number(row) is 0 or 1)
+                (column.IsMissing(row) ? missing : known)[(int)labels.Number(row)]++;
+            if (known[0] > 0 && known[1] > 0)
+                return false;
+        }
+        return Math.Min(known.Sum(), missing.Sum()) >= Enough / 4
+            && (known[0] == 0 && missing[1] == 0 || known[1] == 0 && missing[0] == 0);
+    }
+
+    // Whether each word occurs with one label only. With many words, chance alone can do that.
+    private static bool WordsTellTarget(Column column, IEnumerable<(int Row, double Label)> labelled, int rows)
+    {
+        var labelOf = new Dictionary<int, double>();
+        return labelled.All(one => labelOf.TryAdd(column.Code(one.Row), one.Label)
+                || labelOf[column.Code(one.Row)] == one.Label)
+            && HasTwoFrequentLabels(labelled) && labelOf.Count <= rows / 10;
+    }
+
+    // Whether thresholds divide the labels without an error.
+    private static bool TellsTarget(Column column, IEnumerable<(int Row, double Label)> labelled)
+    {
+        var ranges = new Dictionary<double, (double Least, double Most)>();
+        var count = 0;
+        foreach (var (row, label) in labelled.Where(one => !double.IsNaN(column.Number(one.Row))))
+        {
+            var value = column.Number(row);
+            var (least, most) = ranges.GetValueOrDefault(label, (value, value));
+            (least, most) = ranges[label] = (Math.Min(least, value), Math.Max(most, value));
+            count++;
+            foreach (var (other, range) in ranges)
+            {
+                if (other != label && most >= range.Least && range.Most >= least)
+                    return false;
+            }
+        }
+        // Among few patients, a good marker can divide the labels too. But it leaves no wide gap.
+        var ordered = ranges.Values.Order().ToList();
+        return HasTwoFrequentLabels(labelled) && (count >= 5 * Enough || ordered.Zip(ordered.Skip(1))
+            .All(pair => pair.Second.Least - pair.First.Most > ordered.Max(range => range.Most - range.Least)));
+    }
+
+    private static bool HasTwoFrequentLabels(IEnumerable<(int Row, double Label)> labelled) =>
+        labelled.CountBy(one => one.Label).Count(label => label.Value >= Enough / 4) >= 2;
+}

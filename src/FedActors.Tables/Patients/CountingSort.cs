@@ -1,0 +1,50 @@
+//  Counting sort
+//      Counts the entries of each group. The counts tell where each group begins.
+//  Source:   Knuth, The Art of Computer Programming, volume 3, 5.2, algorithm D.
+//  Why:      Array.Sort needs a third of a second for a million hashes, because it is not compiled ahead.
+
+using System.Runtime.CompilerServices;
+using FedActors.Core.Privacy;
+
+namespace FedActors.Tables.Patients;
+
+/// <summary>Sorts in linear time.</summary>
+internal static class CountingSort
+{
+    /// <summary>The places of the entries, by group. The entries of one group keep their order.</summary>
+    /// <param name="groupOf">The group of each entry: at least 0, and less than <paramref name="groups"/>.</param>
+    public static int[] OrderOf(int[] groupOf, int groups)
+    {
+        var next = new int[groups + 1];
+        var order = new int[groupOf.Length];
+        foreach (var group in groupOf)
+            next[group + 1]++;
+        for (var group = 0; group < groups; group++)
+            next[group + 1] += next[group];
+        for (var i = 0; i < order.Length; i++)
+            order[next[groupOf[i]]++] = i;
+        return order;
+    }
+
+    /// <summary>The places of the hashes, from the smallest hash to the largest one.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
+    public static int[] OrderOf(UInt128[] hashes)
+    {
+        // Hashes are spread evenly. So with one group for each hash, most groups hold at most one hash.
+        var groupOf = new int[hashes.Length];
+        for (var i = 0; i < groupOf.Length; i++)
+            groupOf[i] = KeyedHoldout.PartOf((ulong)(hashes[i] >> 64), hashes.Length);
+        var order = OrderOf(groupOf, hashes.Length);
+        Comparison<int> byHash = [MethodImpl(MethodImplOptions.AggressiveOptimization)] (one, other) =>
+            hashes[one].CompareTo(hashes[other]);
+        for (int first = 0, next; first < order.Length; first = next)
+        {
+            next = first + 1;
+            while (next < order.Length && groupOf[order[next]] == groupOf[order[first]])
+                next++;
+            if (next - first > 1)
+                order.AsSpan(first..next).Sort(byHash);
+        }
+        return order;
+    }
+}

@@ -1,0 +1,162 @@
+using FedActors.Tables.Inputs;
+
+namespace FedActors.Tables.Patients;
+
+/// <summary>The true outcomes of the patients of a table, one for each row. Immutable.</summary>
+public sealed class Outcomes
+{
+    private readonly double[] _labels;
+    private readonly double[] _times;
+    private readonly double[] _entries;
+    private readonly int[] _strata;
+    private readonly int[] _riskOrder;
+    private readonly int[] _riskRank;
+
+    private Outcomes(
+        OutcomeKind kind, int classes, double unit, double[] labels, double[] times, int[] strata,
+        double[]? entries = null)
+    {
+        _entries = entries ?? [];
+        Kind = kind;
+        Classes = classes;
+        Unit = unit;
+        _labels = labels;
+        _times = times;
+        _strata = strata;
+        (_riskOrder, _riskRank) = kind == OutcomeKind.Survival ? RiskOrderOf(times, strata) : ([], []);
+    }
+
+    /// <param name="labels">0 or 1. Owned from now on.</param>
+    /// <exception cref="ArgumentException">A label is neither 0 nor 1.</exception>
+    public static Outcomes Binary(double[] labels) =>
+        new(OutcomeKind.Binary, 2, 1, Bits(labels, nameof(labels)), [], []);
+
+    /// <param name="labels">0 to <paramref name="classes"/> - 1. Owned from now on.</param>
+    /// <param name="classes">At least 2.</param>
+    /// <exception cref="ArgumentException">A label is not the number of a class,
+    /// or there are fewer than 2 classes.</exception>
+    public static Outcomes Class(double[] labels, int classes)
+    {
+        ArgumentOutOfRangeException.ThrowIfLessThan(classes, 2);
+        return Array.TrueForAll(labels, label => label >= 0 && label < classes && label == Math.Floor(label))
+            ? new Outcomes(OutcomeKind.Class, classes, 1, labels, [], [])
+            : throw new ArgumentException("A label is not the number of a class.", nameof(labels));
+    }
+
+    /// <param name="labels">Row after row, 0 or 1 for each label. Owned from now on.</param>
+    /// <param name="count">The number of labels in a row.</param>
+    /// <exception cref="ArgumentException">A label is neither 0 nor 1.</exception>
+    public static Outcomes SeveralLabels(double[] labels, int count) =>
+        new(OutcomeKind.Labels, count, 1, Bits(labels, nameof(labels)), [], []);
+
+    /// <summary>For rows without a target.</summary>
+    public static Outcomes None(int rows) => new(OutcomeKind.Nothing, 1, 1, new double[rows], [], []);
+
+    /// <param name="labels">All finite. Owned from now on.</param>
+    /// <param name="unit">The size of a label of 1 in the original units. Errors are reported in these
+    /// units.</param>
+    /// <exception cref="ArgumentException">A label or the unit is not finite, or the unit is 0.</exception>
+    public static Outcomes Real(double[] labels, double unit = 1)
+    {
+        if (!double.IsFinite(unit) || unit == 0)
+            throw new ArgumentException("The unit must be finite and not 0.", nameof(unit));
+        return Array.TrueForAll(labels, double.IsFinite)
+            ? new Outcomes(OutcomeKind.Real, 1, unit, labels, [], [])
+            : throw new ArgumentException("A label is not finite.", nameof(labels));
+    }
+
+    /// <param name="times">At least 0, finite. Owned from now on.</param>
+    /// <param name="events">1 if the time ended with the event, 0 if the observation ended.
+    /// Owned from now on.</param>
+    /// <param name="strata">Patients are compared only within a stratum. Null puts all into one
+    /// stratum. Owned from now on.</param>
+    /// <param name="entries">See <see cref="Entries"/>. Owned from now on.</param>
+    /// <exception cref="ArgumentException">Lengths differ, a time is below 0 or not after its entry,
+    /// or an event is neither 0 nor 1.</exception>
+    public static Outcomes Survival(double[] times, double[] events, int[]? strata = null, double[]? entries = null)
+    {
+        if (entries is not null && (entries.Length != times.Length || entries.Where((at, i) => !(at < times[i])).Any()))
+            throw new ArgumentException("Each time needs an entry before it.", nameof(entries));
+        if (times.Length != events.Length || (strata is not null && strata.Length != times.Length))
+            throw new ArgumentException($"{times.Length} times do not fit {events.Length} events.", nameof(times));
+        return Array.TrueForAll(times, time => time >= 0 && double.IsFinite(time))
+            ? new Outcomes(
+                OutcomeKind.Survival, 1, 1, Bits(events, nameof(events)), times, strata ?? new int[times.Length],
+                entries)
+            : throw new ArgumentException("A time is not a finite number from 0 on.", nameof(times));
+    }
+
+    public OutcomeKind Kind { get; }
+
+    /// <summary>The number of classes or labels: 2 if binary, 1 if there are no classes.</summary>
+    public int Classes { get; }
+
+    /// <summary>For numbers: the size of a label of 1 in the original units. Else 1.</summary>
+    public double Unit { get; }
+
+    public int Rows => Kind == OutcomeKind.Labels ? _labels.Length / Classes : _labels.Length;
+
+    /// <summary>Whether a row belongs to class <paramref name="k"/>, or has that label.</summary>
+    public bool Has(int row, int k) => Kind == OutcomeKind.Labels ? _labels[row * Classes + k] == 1 : _labels[row] == k;
+
+    /// <summary>The labels: 0 or 1, the index of the class, a number, or 1 for an event. Several labels stand
+    /// row after row.</summary>
+    public ReadOnlySpan<double> Labels => _labels;
+
+    /// <summary>Survival only; else empty.</summary>
+    public ReadOnlySpan<double> Times => _times;
+
+    /// <summary>The time after which each row is at risk. Empty if all rows are at risk from the beginning.</summary>
+    public ReadOnlySpan<double> Entries => _entries;
+
+    /// <summary>Survival only; else empty.</summary>
+    public ReadOnlySpan<int> Strata => _strata;
+
+    /// <summary>Survival only: the rows by stratum, and within a stratum the longest time first.</summary>
+    public ReadOnlySpan<int> RiskOrder => _riskOrder;
+
+    /// <summary>Survival only: the index of each row in <see cref="RiskOrder"/>.</summary>
+    public ReadOnlySpan<int> RiskRank => _riskRank;
+
+    /// <summary>The first rows.</summary>
+    public Outcomes Take(int rows)
+    {
+        var labels = _labels[..(Kind == OutcomeKind.Labels ? rows * Classes : rows)];
+        return new Outcomes(
+            Kind, Classes, Unit, labels, [.. _times.Take(rows)], [.. _strata.Take(rows)], [.. _entries.Take(rows)]);
+    }
+
+    /// <summary>The outcomes of all tables, one after the other. Strata of different tables stay different: the
+    /// patients of two hospitals are not compared.</summary>
+    /// <exception cref="ArgumentException">None, or outcomes of different kinds.</exception>
+    public static Outcomes Concat(IReadOnlyList<Outcomes> all)
+    {
+        if (all.Count == 0
+            || all.Any(one => (one.Kind, one.Classes, one.Unit) != (all[0].Kind, all[0].Classes, all[0].Unit)))
+            throw new ArgumentException("Outcomes must be non-empty and of the same kind.", nameof(all));
+        var strata = new List<int>();
+        foreach (var one in all)
+        {
+            var first = strata.Count == 0 ? 0 : strata.Max() + 1;
+            var own = one._strata.Distinct().Order().ToList();
+            strata.AddRange(one._strata.Select(stratum => first + own.IndexOf(stratum)));
+        }
+        return new Outcomes(
+            all[0].Kind, all[0].Classes, all[0].Unit, [.. all.SelectMany(one => one._labels)],
+            [.. all.SelectMany(one => one._times)], [.. strata], [.. all.SelectMany(one => one._entries)]);
+    }
+
+    private static double[] Bits(double[] labels, string name) => Array.TrueForAll(labels, label => label is 0 or 1)
+        ? labels
+        : throw new ArgumentException("A label is neither 0 nor 1.", name);
+
+    private static (int[] Order, int[] Rank) RiskOrderOf(double[] times, int[] strata)
+    {
+        int[] order =
+            [.. Enumerable.Range(0, times.Length).OrderBy(row => strata[row]).ThenByDescending(row => times[row])];
+        var rank = new int[order.Length];
+        for (var i = 0; i < order.Length; i++)
+            rank[order[i]] = i;
+        return (order, rank);
+    }
+}

@@ -1,0 +1,300 @@
+using System.Collections.Immutable;
+using System.Globalization;
+using System.Runtime.CompilerServices;
+using System.Text.RegularExpressions;
+using FedActors.Core.Dictionaries;
+using FedActors.Core.Privacy;
+using FedActors.Protocol.Studies;
+
+namespace FedActors.Tables.Patients;
+
+/// <summary>The result of a query, column by column.</summary>
+/// <param name="Columns">In the order of the query. Their names differ, also without upper and lower case.</param>
+public sealed record Table(ImmutableArray<Column> Columns, int Rows)
+{
+    /// <summary>For each row, its patient's <see cref="KeyedHoldout.LotsOf(IReadOnlyList{string})">lot</see>. Null if
+    /// the rows have not been assigned to patients.</summary>
+    public Lazy<ulong[]>? Lots { get; init; }
+
+    /// <summary>What the user should know about the query's files.</summary>
+    public ImmutableArray<string> Notes { get; init; } = [];
+
+    /// <summary>The column that names a file for each row, such as an image; null if there is none.</summary>
+    public Column? Files => Columns.FirstOrDefault(column => column.NamesFiles);
+
+    /// <summary>The column with this name, in upper or lower case; null if there is none.</summary>
+    public Column? Find(string name) =>
+        Columns.FirstOrDefault(column => string.Equals(column.Name, name, StringComparison.OrdinalIgnoreCase));
+
+    /// <summary>The table with only the columns that a dictionary declares.</summary>
+    public Table Keep(DataDictionary dictionary) =>
+        this with { Columns = Columns.RemoveAll(column => dictionary.Find(column.Name) is null) };
+
+    /// <summary>The names and declared types of the columns, without any row or word.</summary>
+    public Table WithoutRows()
+    {
+        var columns = Columns.Select(column => column.IsText
+            ? new Column(column.Name, codes: [], words: []) { Declared = column.Declared }
+            : new Column(column.Name, numbers: []));
+        return new Table([.. columns], Rows: 0) { Lots = new Lazy<ulong[]>(() => []) };
+    }
+
+    /// <summary>The table with a change to some of its columns of text.</summary>
+    public Table WithTexts(Func<Column, bool> which, Func<Column, Column> change) => this with
+    {
+        Columns = [.. Columns.Select(column => column.IsText && which(column) ? change(column) : column)],
+    };
+
+    /// <summary>1 for a word that means yes, 0 for one that means no, else NaN.</summary>
+    public static double AnswerOf(string word) => word.ToUpperInvariant() switch
+    {
+        "TRUE" or "YES" => 1,
+        "FALSE" or "NO" => 0,
+        _ => Column.NumberOf(word) is var number and (0 or 1) ? number : double.NaN,
+    };
+}
+
+/// <summary>A column of numbers, or of words. Immutable.</summary>
+public sealed partial class Column
+{
+    // Codes with so few values can contain a letter.
+    private const int FewWords = 20;
+
+    private const int ShortScale = 6;
+
+    private const int RowsInSample = 10_000;
+
+    // Making one long array longer would copy it, which takes about as long as reading the values.
+    private const int BlockBits = 16;
+
+    // Swiss and French thousands: an apostrophe, or a space that does not break.
+    private const string OtherMark = @"['\u2019\u00A0\u202F\u2009]";
+
+    private readonly double[][]? _numbers;
+    private readonly int[] _codes = [];
+    private double[]? _numbersOfWords;
+    private bool _isGuessedText;
+    private Tuple<double, double>? _range;
+
+    [GeneratedRegex(@"^[+-]?[1-9]\d{0,2}(,\d{3})+(\.\d+)?$")]
+    private static partial Regex EnglishThousands();
+
+    [GeneratedRegex(@"^[+-]?[1-9]\d{0,2}(\.\d{3})+,\d+$")]
+    private static partial Regex GermanThousands();
+
+    [GeneratedRegex(@"(?<=^[+-]?[1-9]\d{0,2}(" + OtherMark + @"\d{3})*)" + OtherMark + @"(?=\d{3}(\D|$))")]
+    private static partial Regex OtherThousands();
+
+    /// <param name="numbers">One for each row; NaN if it is missing.</param>
+    public Column(string name, double[] numbers)
+        : this([.. numbers.Chunk(RowsInBlock)], name)
+    {
+    }
+
+    /// <param name="blocks">One number for each row, and then anything; NaN if it is missing. Each block but the last
+    /// has <see cref="RowsInBlock"/> rows. Owned by the column from now on.</param>
+    public Column(double[][] blocks, string name) => (Name, _numbers, Words) = (name, blocks, []);
+
+    /// <param name="codes">The index of each row's word; -1 if it is missing. Owned by the column from now on.</param>
+    /// <param name="words">All different words.</param>
+    public Column(string name, int[] codes, ImmutableArray<string> words) =>
+        (Name, _codes, Words) = (name, codes, words);
+
+    public static int RowsInBlock => 1 << BlockBits;
+
+    public string Name { get; }
+
+    /// <summary>Whether the database read numbers with a point, even if they are whole.</summary>
+    public bool HadPoints { get; init; }
+
+    /// <summary>The first rows whose word had spaces around it. The database may take such a word for
+    /// text.</summary>
+    public IReadOnlyList<int> PaddedRows { get; init; } = [];
+
+    /// <summary>Whether the words are dates or times of day. No model can use them as they are.</summary>
+    public bool HoldsDates { get; init; }
+
+    /// <summary>Whether this is the column <see cref="PatientRoles.File"/>. It is never an input. A variable of
+    /// that name is a category, so a job cannot choose files.</summary>
+    public bool NamesFiles =>
+        IsText && Declared != ColumnType.Category && Name.Equals(PatientRoles.File, StringComparison.OrdinalIgnoreCase);
+
+    /// <summary>Whether the values name files or folders for a training program.</summary>
+    public bool HoldsPaths => NamesFiles || Declared == ColumnType.File;
+
+    /// <summary>The type that the values were checked against; null before the check.</summary>
+    public ColumnType? Declared { get; init; }
+
+    /// <summary>Whether the database returned true and false. It also reads yes, no, T and F in this way.</summary>
+    public bool HadTruthValues { get; init; }
+
+    /// <summary>Whether the database returned text.</summary>
+    public bool IsText => _numbers is null;
+
+    /// <summary>
+    /// Whether the values count as words. Text counts as numbers if it has decimal commas, or if nearly all of many
+    /// different words are numbers. If all words are numbers with a point, the query made them text on purpose. But the
+    /// database also makes text of numbers because of spaces, or of marks for missing values. These count as numbers.
+    /// </summary>
+    public bool HoldsWords
+    {
+        get
+        {
+            if (!IsText)
+                return false;
+            if (Declared is not null)
+                return true;
+            var words = Words.Where((word, k) => double.IsNaN(NumbersOfWords[k]) && !HasUnclearComma(word)).Count();
+            if (_isGuessedText && (words > 0 || PaddedRows.Count > 0) && words < Words.Length
+                && HasOnlyNumbersOrMissing)
+                return false;
+            return words > 0
+                ? words > Words.Length / 10 || Words.Length <= FewWords
+                : !Words.Any(word => word.Contains(',', StringComparison.Ordinal) || HasOtherThousands(word));
+        }
+    }
+
+    // Beside a short scale, a dash can mean no. Zeros at the front, or a few large numbers, suggest codes.
+    private bool HasOnlyNumbersOrMissing => Words.Zip(NumbersOfWords).All(one => double.IsNaN(one.Second)
+        ? ColumnChecks.IsMissingMark(one.First)
+            || ColumnChecks.IsMissingAmongNumbers(one.First) && Words.Length > ShortScale
+        : !HasZeroInFront(one.First) && (Words.Length > FewWords || Math.Abs(one.Second) <= 100));
+
+    /// <summary>Whether each word spells another number, and none has a zero at the front.</summary>
+    public bool HasOnlyPlainNumbers =>
+        NumbersOfWords.Where(double.IsFinite).Distinct().Count() == Words.Length && !Words.Any(HasZeroInFront);
+
+    private static bool HasZeroInFront(string word) => word is ['0', >= '0' and <= '9', ..];
+
+    /// <summary>The different words of a text column.</summary>
+    public ImmutableArray<string> Words { get; }
+
+    /// <summary>The number that each of <see cref="Words"/> spells; NaN if it spells none.</summary>
+    public IReadOnlyList<double> NumbersOfWords => _numbersOfWords ??= NumbersOf(Words);
+
+    /// <summary>The same column, if the database and not the query made text of it.</summary>
+    public Column AsGuessedText() =>
+        new(Name, _codes, Words) { _isGuessedText = true, HoldsDates = HoldsDates, PaddedRows = PaddedRows };
+
+    /// <summary>The index of a row's word in <see cref="Words"/>; -1 if it is missing. Only for text.</summary>
+    public int Code(int row) => _codes[row];
+
+    /// <summary>The number in a row; NaN if it is missing. A word counts as the number that it spells.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    public double Number(int row) =>
+        _numbers is not null ? _numbers[row >> BlockBits][row & (RowsInBlock - 1)] : NumberOfWord(row);
+
+    private double NumberOfWord(int row) => _codes[row] < 0 ? double.NaN : NumbersOfWords[_codes[row]];
+
+    /// <summary>The numbers in some rows, as <see cref="Number"/> gives them.</summary>
+    /// <param name="into">As long as <paramref name="rows"/>; overwritten.</param>
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
+    public void Numbers(ReadOnlySpan<int> rows, Span<double> into)
+    {
+        for (var i = 0; i < rows.Length; i++)
+            into[i] = Number(rows[i]);
+    }
+
+    /// <summary>The smallest and the largest number; NaN if there is none.</summary>
+    /// <param name="all">The number of rows in the table.</param>
+    public Tuple<double, double> Range(int all)
+    {
+        if (_range is not null)
+            return _range;
+        var least = double.NaN;
+        var most = double.NaN;
+        foreach (var (k, block) in (_numbers ?? [[.. NumbersOfWords]]).Index())
+        {
+            var numbers = block.AsSpan(0, Math.Min(block.Length, all - k * RowsInBlock));
+            foreach (var value in numbers)
+            {
+                // False for nearly all values, so that the processor can work ahead.
+                if (!(value >= least && value <= most))
+                    (least, most) = (double.MinNumber(least, value), double.MaxNumber(most, value));
+            }
+        }
+        return _range = Tuple.Create(least, most);
+    }
+
+    /// <summary>The numbers of some thousand rows from all over the table, the smallest first.</summary>
+    /// <param name="all">The number of rows in the table.</param>
+    internal List<double> SortedSample(int all)
+    {
+        var values = new List<double>();
+        for (var row = 0; row < all; row += 1 + all / RowsInSample)
+        {
+            if (!double.IsNaN(Number(row)))
+                values.Add(Number(row));
+        }
+        values.Sort();
+        return values;
+    }
+
+    /// <summary>The value of a row as text; null if it is missing.</summary>
+    public string? Text(int row)
+    {
+        if (_numbers is null)
+            return _codes[row] < 0 ? null : Words[_codes[row]];
+        if (IsMissing(row))
+            return null;
+        return Number(row).ToString("R", CultureInfo.InvariantCulture);
+    }
+
+    public bool IsMissing(int row) => _numbers is null ? _codes[row] < 0 : double.IsNaN(Number(row));
+
+    /// <summary>The same column with other words.</summary>
+    /// <param name="wordFor">Two words can become one. Null stands for a missing value.</param>
+    public Column With(Func<string, string?> wordFor)
+    {
+        var different = new OrderedDictionary<string, int>();
+        int[] codes = [.. Words.Select(wordFor).Select(Number)];
+        return new Column(Name, Array.ConvertAll(_codes, code => code < 0 ? code : codes[code]), [.. different.Keys]);
+
+        int Number(string? word)
+        {
+            if (word is null)
+                return -1;
+            different.TryAdd(word, different.Count);
+            return different[word];
+        }
+    }
+
+    /// <summary>
+    /// The number that a word spells, with a decimal point or a decimal comma; else NaN. A comma before exactly three
+    /// digits may separate thousands, so such a word alone is not a number. The rest of its column decides.
+    /// </summary>
+    public static double NumberOf(string word)
+    {
+        if (double.TryParse(word, NumberStyles.Float, CultureInfo.InvariantCulture, out var number))
+            return double.IsFinite(number) ? number : double.NaN;
+        if (word is ['\u2212', .. var rest])                                     // the minus sign of typesetters
+            return -NumberOf(rest);
+        if (HasOtherThousands(word))
+            return NumberOf(OtherThousands().Replace(word, "").Replace(',', '.'));
+        if (!word.Contains(',', StringComparison.Ordinal))
+            return double.NaN;
+        if (GermanThousands().IsMatch(word))
+            return NumberOf(word.Replace(".", "", StringComparison.Ordinal).Replace(',', '.'));
+        return !EnglishThousands().IsMatch(word) && !word.Contains('.', StringComparison.Ordinal)
+            ? NumberOf(word.Replace(',', '.'))
+            : double.NaN;
+    }
+
+    /// <summary>Whether a comma can mean decimals or thousands, as in 7,411.</summary>
+    public static bool HasUnclearComma(string word) => EnglishThousands().IsMatch(word);
+
+    /// <summary>Whether a word is a number as <see cref="Text"/> spells it: 1, but not 1.0 or 01.</summary>
+    public static bool IsShortestNumber(string word) =>
+        NumberOf(word) is var number && !double.IsNaN(number)
+        && number.ToString("R", CultureInfo.InvariantCulture) == word;
+
+    private static bool HasOtherThousands(string word) =>
+        word is [>= '+' and <= '9', ..] && OtherThousands().IsMatch(word);
+
+    // Commas mean the same in all words of a column: 2,125 beside 2,5 has a decimal comma. Nothing else is guessed.
+    private static double[] NumbersOf(ImmutableArray<string> words)
+    {
+        var areDecimal = words.Any(word => word.Contains(',') && !double.IsNaN(NumberOf(word)));
+        return [.. words.Select(word => NumberOf(areDecimal && HasUnclearComma(word) ? word.Replace(',', '.') : word))];
+    }
+}

@@ -1,0 +1,68 @@
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Numerics;
+using FedActors.Tables.Faults;
+using FedActors.Tables.Inputs;
+
+namespace FedActors.Tables.Patients;
+
+/// <summary>Checks that a table has the columns of a job, each with the right kind of value.</summary>
+public static class TableRules
+{
+    /// <summary>The fault of the columns that the table lacks, or of one that holds dates; else null.</summary>
+    public static Fault? FindMissing(IEnumerable<string> columns, Table table)
+    {
+        var names = columns.Distinct().ToList();
+        if (names.FindAll(name => table.Find(name) is null) is not [var missing, .. var others])
+            return ColumnChecks.DateFault(names.Select(name => table.Find(name)!), "job.inputs");
+
+        var what = $"The job needs a column '{missing}', which the query does not return.";
+        var fix = "Add the column to the query.";
+        if (others.Count > 0)
+        {
+            what += $" Also missing: {HospitalChecks.Some([.. others.Select(one => $"'{one}'")])}.";
+            fix = "Add the columns to the query.";
+        }
+        var unused = table.Columns.Select(column => column.Name).Except(names, StringComparer.OrdinalIgnoreCase);
+        if (NearestName.Of(missing, unused) is { } nearest)
+            fix = $"Did you mean '{nearest}'?";
+        return Refuse(what, fix);
+    }
+
+    /// <summary>Why the table does not suit these inputs and this target; null if it does.</summary>
+    /// <param name="isPrivate">Whether the job has noise. The answer then depends on the names only, because it leaves
+    /// the hospital, and the values of one patient can change the kind of a column.</param>
+    public static Fault? FindMismatch(ShortForm form, Table table, bool isPrivate = false)
+    {
+        if (FindMissing(form.ListColumns(), table) is { } missing)
+            return missing;
+        if (isPrivate)
+            return null;
+        return form.Inputs.Select(
+            input => CheckKind(input, table.Find(input.Column)!)).OfType<Fault>().FirstOrDefault();
+    }
+
+    private static Fault? CheckKind(InputPlan input, Column column)
+    {
+        const string SameKind = "Let the query of every hospital return the same kind of value.";
+        if (input.Kind == ColumnKind.Number && HasOnlyWords(column))
+            return Refuse($"'{input.Column}' is a number in the job and a word here.", SameKind);
+        if (input.Kind != ColumnKind.Category || column.IsText)
+            return null;
+
+        var asText = $"read_csv('FILE', types = {{'{input.Column}': 'VARCHAR'}})";
+        var numbers = input.Values.Select(Column.NumberOf).Where(number => !double.IsNaN(number)).ToList();
+        if (numbers.Distinct().Count() < numbers.Count)
+            return Refuse($"'{input.Column}' is read as numbers here, so two of the job's values would be one.",
+                $"Read it as text: {asText}.");
+        if (numbers.Count == 0)
+            return Refuse($"'{input.Column}' is a word in the job and a number here.",
+                $"{SameKind} Words such as F can be read as false: {asText}.");
+        return null;
+    }
+
+    private static bool HasOnlyWords(Column column) =>
+        column.IsText && column.NumbersOfWords.All(double.IsNaN)
+            && !column.Words.All(ColumnChecks.IsMissingAmongNumbers);
+
+    private static Fault Refuse(string what, string fix) => new(AnalysisFaults.HospitalUnfit, what, "job.inputs", fix);
+}

@@ -1,0 +1,73 @@
+using FedActors.Core.Privacy;
+using FedActors.Core.Steps;
+using FedActors.Protocol.Identity;
+using FedActors.Tables.Patients;
+
+namespace FedActors.Tables.Questions;
+
+/// <summary>The rows that one job may use at one hospital. Each question brings the code that answers it.</summary>
+/// <param name="Train">The patients that a model learns from.</param>
+/// <param name="Test">The held-out patients, of the same table; may be empty.</param>
+public record JobPatients(Records Train, Records Test) : IJobData, IHospitalData
+{
+    /// <summary>The patients of the dataset that the job's <c>where</c> excludes.</summary>
+    public int Excluded { get; init; }
+
+    /// <summary>Whether the hospital has a log of its own for advice about its data. A simulation has none.</summary>
+    public bool WantsAdvice { get; init; }
+
+    /// <summary>Hears what a check has found here, perhaps more than once. It never throws.</summary>
+    public Action<OwnFinding> OnFinding { get; init; } = _ => { };
+
+    /// <summary>Closes the job at a node. A simulation keeps its trainer until it ends.</summary>
+    public Func<Task> Close { get; init; } = () => Task.CompletedTask;
+
+    /// <summary>Reads the real patients, if this view has none. Else null.</summary>
+    public Func<JobPatients>? ReadLater { get; init; }
+
+    public IJobData ReadPatients() => ReadLater?.Invoke() ?? this;
+
+    public Readiness Check(IQuestion question) => ((ITableQuestion)question).Check(this);
+
+    public async ValueTask AnswerAsync(IQuestion question, Memory<double> answer, CancellationToken stop)
+    {
+        try
+        {
+            await ((ITableQuestion)question).AnswerAsync(this, answer, stop);
+        }
+        catch (SteeredFitException)
+        {
+            OnFinding(OwnFinding.ContradictedFit);
+            throw;
+        }
+    }
+
+    public ValueTask<IPatientVectors> SplitByPatientAsync(IQuestion question, CancellationToken stop) =>
+        ((ITableQuestion)question).SplitByPatientAsync(this, stop);
+
+    public ValueTask CloseAsync() => new(Close());
+
+    /// <summary>A simulated hospital has only these rows.</summary>
+    public ValueTask<IJobData> OpenAsync(
+        HospitalId hospital, AnalysisRun job, Digest snapshot, CancellationToken stop) => new(this);
+
+    public virtual ValueTask DisposeAsync()
+    {
+        GC.SuppressFinalize(this);
+        return ValueTask.CompletedTask;
+    }
+}
+
+/// <summary>The hospital's half of an analysis of a table.</summary>
+public interface ITableQuestion : IQuestion
+{
+    /// <inheritdoc cref="IJobData.Check"/>
+    Readiness Check(JobPatients patients) => new(null, 1);
+
+    /// <inheritdoc cref="IJobData.AnswerAsync"/>
+    ValueTask AnswerAsync(JobPatients patients, Memory<double> answer, CancellationToken stop);
+
+    /// <inheritdoc cref="IJobData.SplitByPatientAsync"/>
+    ValueTask<IPatientVectors> SplitByPatientAsync(JobPatients patients, CancellationToken stop) =>
+        throw new NotSupportedException("This question has no answer with noise.");
+}

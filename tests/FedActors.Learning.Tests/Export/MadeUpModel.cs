@@ -1,0 +1,83 @@
+using FedActors.Core.VectorCodes;
+using FedActors.Learning.Export;
+using FedActors.Learning.Models;
+using FedActors.Learning.Numerics;
+using FedActors.Protocol.Numerics;
+using FedActors.Tables.Inputs;
+using FedActors.Tables.Patients;
+
+namespace FedActors.Learning.Tests.Export;
+
+/// <summary>Trained models of every kind, with every way to prepare a column, and patients for them.</summary>
+internal static class MadeUpModel
+{
+    public static readonly string[] Names =
+        ["logistic", "linear", "softmax", "cox", "cox without a baseline", "mlp binary", "mlp class relu", "mlp real"];
+
+    private static readonly InputPlan[] Inputs =
+    [
+        new("Alter (Jahre)") { Kind = ColumnKind.Number, Centre = 61.5, Scale = 12.25, Fill = 61.5 },
+        new("crp")
+        {
+            Kind = ColumnKind.Number, Transform = Transform.Log, MissingCodes = ["500"], Centre = 1.5, Scale = 0.7,
+            Fill = 1.4, MarksMissing = true,
+        },
+        new("sex") { Kind = ColumnKind.Category, Values = ["F", "M"] },
+        new("ward") { Kind = ColumnKind.Category, Values = ["A", "B", "C"], MarksMissing = true },
+        new("grade") { Kind = ColumnKind.Category, Values = ["1", "2", "3"], MarksMissing = true },
+        new("site") { Kind = ColumnKind.Category, Values = ["left", "right"] },
+    ];
+
+    public static TrainedModel Of(string name)
+    {
+        var kind = name.Split(' ')[0] switch
+        {
+            "logistic" => ModelKind.LogisticRegression,
+            "linear" => ModelKind.LinearRegression,
+            "softmax" => ModelKind.Softmax,
+            "cox" => ModelKind.Cox,
+            _ => ModelKind.Mlp,
+        };
+        var outcome = name.Contains("class") ? OutcomeKind.Class
+            : name.Contains("real") ? OutcomeKind.Real
+            : ModelTraits.Of(kind).Outcomes[0];
+        var target = outcome switch
+        {
+            OutcomeKind.Survival => new TargetPlan { Time = "days", Event = "died", Kind = outcome },
+            OutcomeKind.Class => new TargetPlan { Column = "stage", Kind = outcome, Classes = ["I", "II", "III"] },
+            OutcomeKind.Real => new TargetPlan { Column = "pressure", Kind = outcome, Centre = 140, Scale = 22.5 },
+            _ => new TargetPlan { Column = "ill", Kind = outcome },
+        };
+        var plan = new ModelPlan(kind, [])
+        {
+            Hidden = kind == ModelKind.Mlp ? [5, 3] : [],
+            Activation = name.Contains("relu") ? Activation.Relu : Activation.Tanh,
+        }.With(new ShortForm([.. Inputs], target));
+        var weights = GlobalModel.Of(MadeUpPatients.Normals(new SplitMix64(5), plan.Layout.Length));
+        return new TrainedModel("made-up", plan, weights, $"{ModelHash.Of(plan, weights.As(plan.Layout).ParametersHash)}")
+        {
+            Baseline = name == "cox" ? new Baseline([10, 365, 700], [0.01, 0.2, 0.5], 400) : null,
+            Threshold = outcome == OutcomeKind.Binary ? 0.35 : null,
+        };
+    }
+
+    /// <summary>Known, missing and impossible values in every column.</summary>
+    public static Table Patients(int rows)
+    {
+        var random = new SplitMix64(3);
+        return new Table(
+        [
+            new Column("Alter (Jahre)", Numbers(() => 40 + 50 * random.NextUniform())),
+            new Column("crp", Numbers(() => Math.Min(500, 900 * random.NextUniform() * random.NextUniform() - 50))),
+            Words("sex", "F", "M"), Words("ward", "A", "B", "C", "D"), Words("grade", "1", "2", "3", "4"),
+            Words("site", "left", "right", "both"),
+        ], rows);
+
+        double[] Numbers(Func<double> next) =>
+            [.. Enumerable.Range(0, rows).Select(_ => random.NextUniform() < 0.2 ? double.NaN : next())];
+
+        Column Words(string name, params string[] words) => MadeUpColumns.Words(name, Enumerable.Range(0, rows)
+            .Select(_ => (int)((words.Length + 1) * random.NextUniform()))
+                .Select(k => k < words.Length ? words[k] : null));
+    }
+}

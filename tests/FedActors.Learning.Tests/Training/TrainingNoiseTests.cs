@@ -1,0 +1,170 @@
+using FedActors.Core.Faults;
+using FedActors.Core.Privacy;
+using FedActors.Core.Settings;
+using FedActors.Core.VectorCodes;
+using FedActors.Learning.Models;
+using FedActors.Learning.Training;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.Studies;
+using FedActors.Tables.Inputs;
+using FedActors.TestKit.Tables;
+
+namespace FedActors.Learning.Tests.Training;
+
+public sealed class TrainingNoiseTests
+{
+    private static readonly SmallJob Local = Plans.Small(rounds: 20, features: 1, patients: 1000)
+        .WithTraining(_ => SameSteps.Take(20, 5, 1, null, 0))
+        .With(new PrivacyPlan(PrivacyMode.PatientLocal, Epsilon: 2, SamplingRate: 0.2));
+
+    private static readonly SmallJob Shared = Local.WithTraining(training => training with { LocalSteps = 1 })
+        .WithPrivacy(privacy => privacy with { Mode = PrivacyMode.PatientDistributed });
+
+    private static readonly SmallJob Whole =
+        Local.WithPrivacy(privacy => privacy with { Mode = PrivacyMode.Hospital, SamplingRate = 1 });
+
+    [Test]
+    public void The_noise_is_the_least_that_keeps_epsilon_over_all_rounds_spare_ones_included()
+    {
+        var terms = Local.Bind().Noise!.Budget.Terms;
+        Assert.That(terms.Releases, Is.EqualTo(22));
+        Assert.That(terms.Release.Steps, Is.EqualTo(5));
+        Assert.That(terms.Cost.Epsilon, Is.LessThanOrEqualTo(2).And.GreaterThan(2 - 1e-6));
+    }
+
+    [Test]
+    public void A_given_noise_is_taken_as_it_is()
+    {
+        var job = Local.WithPrivacy(privacy => privacy with { Epsilon = null, NoiseMultiplier = 3 });
+        Assert.That(job.Bind().Noise!.Budget.Terms.Release, Is.EqualTo(new DpEvent.SampledGaussian(0.2, 3, 5)));
+    }
+
+    [Test]
+    public void A_whole_hospital_releases_one_sum_a_round_however_many_steps_it_takes() =>
+        Assert.That(Whole.Bind().Noise!.SumsPerRound, Is.EqualTo(1));
+
+    [Test]
+    public void All_rounds_of_a_job_share_one_calibration()
+    {
+        var run = Local.Open(AnalysisCatalog.BuiltIn.Create);
+        Assert.That(run.NextStep(run.Start(GlobalModel.None))!.Noise, Is.SameAs(run.Limits.Noise.Single()));
+    }
+
+    [Test]
+    public void The_evaluation_and_the_training_divide_the_budget()
+    {
+        var run = Shared.WithPrivacy(privacy => privacy with { EvaluationShare = 0.25 })
+            .WithEvaluation(evaluation => evaluation with { ByHospitals = true })
+            .Open(AnalysisCatalog.BuiltIn.Create);
+
+        var parts = run.Limits.Noise.Select(noise => noise.Parts * noise.Rounds);
+
+        Assert.That(parts, Is.EquivalentTo([1, 20, 7]), "the count, the training and the test");
+        Assert.That(run.Budget!.Terms.Cost.Epsilon, Is.InRange(2 - 1e-6, 2));
+    }
+
+    private static IEnumerable<PrivacyPlan> Changes()
+    {
+        var usual = Local.Settings.Privacy;
+        return
+        [
+            usual with { Mode = PrivacyMode.PatientDistributed },
+            usual with { Epsilon = 1 },
+            usual with { Epsilon = null, NoiseMultiplier = 2 },
+            usual with { Delta = 1e-7 },
+            usual with { Clip = 2 },
+            usual with { DerivesClip = true },
+            usual with { SamplingRate = 0.1 },
+            usual with { Spare = 0.2 },
+            usual with { MinimumSurvivors = 4 },
+            usual with { AssumedColluders = 0 },
+            usual with { MinimumSurvivorShare = 0.5 },
+            usual with { PatientId = "patient" },
+            usual with { EvaluationShare = 0.1 },
+        ];
+    }
+
+    [TestCaseSource(nameof(Changes))]
+    public void Each_privacy_setting_is_part_of_the_jobs_hash(PrivacyPlan changed) =>
+        Assert.That(Local.With(changed).Compile().Hash, Is.Not.EqualTo(Local.Compile().Hash));
+
+    private static IEnumerable<TestCaseData> Misfits()
+    {
+        var survival = Local.WithModel(model => model with { Kind = ModelKind.Cox }).WithTarget(
+            new TargetSettings { Time = "days", Event = "y" }, new DeclaredColumn("days", ColumnType.Number));
+        var others = PrivacyFaults.ModeNeedsOtherSettings;
+        var untrained = TrainingFaults.PrivacyNotTrained;
+        return
+        [
+            new(Local.WithPrivacy(p => p with { Delta = 1.1e-3 }), PrivacyFaults.DeltaOutOfRange, "delta"),
+            new(Shared.WithTraining(t => t with { LocalSteps = 2 }), others, "mode"),
+            new(Shared.WithPrivacy(p => p with { MinimumSurvivors = 11 }), others, "minimum-survivors"),
+            new(Shared.WithPrivacy(p => p with { MinimumSurvivorShare = 0.5, AssumedColluders = 5 }), others,
+                "assumed-colluders"),
+            new(Local.WithTraining(t => t.As(Algorithm.Newton)), untrained, "mode"),
+            new(survival, untrained, "mode"),
+            new(Local.WithModel(m => m with { Kind = ModelKind.Mlp, Hidden = [1 << 13, 1 << 13] }), untrained, "mode"),
+            new(Whole.WithPrivacy(p => p with { PatientId = "patient" }), others, "patient-id"),
+            new(Whole.WithPrivacy(p => p with { SamplingRate = 0.01 }), others, "sampling-rate"),
+            new(Whole.WithPrivacy(p => p with { EvaluationShare = 0.5 }), others, "evaluation-share"),
+            new(Local.WithPrivacy(p => p with { Epsilon = null, NoiseMultiplier = 2, EvaluationShare = 0.5 }), others,
+                "evaluation-share"),
+            new(Local.WithTraining(t => t with { BatchSize = 32 }), others, "sampling-rate"),
+            new(Shared.WithSums(s => s with { WeightCap = 1 << 24 }).WithPrivacy(p => p with { MinimumSurvivors = 10 }),
+                PrivacyFaults.NoiseShareTooSmall, "noise-multiplier"),
+        ];
+    }
+
+    [TestCaseSource(nameof(Misfits))]
+    public void Privacy_settings_that_conflict_with_the_rest_of_the_job_are_refused(
+        SmallJob job, FaultNumber number, string key) =>
+        Assert.That(job.FindFaults(hospitals: 10).Select(fault => (fault.Number, fault.Where)),
+            Is.EqualTo([(number, $"job.privacy.{key}")]));
+
+    [Test]
+    public void A_delta_of_one_over_the_patients_is_still_allowed() =>
+        Assert.That(Local.WithPrivacy(privacy => privacy with { Delta = 1e-3 }).FindFaults(), Is.Empty);
+
+    [Test]
+    public void A_share_of_survivors_is_rounded_up_and_the_larger_of_share_and_number_holds()
+    {
+        var privacy = Shared.Settings.Privacy with { MinimumSurvivorShare = 0.9 };
+        Assert.That(new[] { 49, 5, 10, 3 }.Select(privacy.SurvivorsOf), Is.EqualTo((int[])[45, 5, 9, 3]));
+        Assert.That(privacy.HonestSharesOf(49), Is.EqualTo(44));
+    }
+
+    [Test]
+    public void Shared_noise_is_charged_for_the_honest_shares_alone_and_costs_no_more_than_was_asked_for()
+    {
+        var run = Shared.WithPrivacy(privacy => privacy with { MinimumSurvivors = 7, AssumedColluders = 2 }).Open();
+        var noise = run.Limits.Noise.Single();
+        var budget = noise.Budget;
+        var terms = budget.Terms;
+        Assert.That(noise.ChooseGrid(10).Shares, Is.EqualTo(5));
+        Assert.That(terms.Cost.Epsilon, Is.InRange(2 - 1e-6, 2));
+        Assert.That(budget.ComputeEpsilon(budget.Releases), Is.EqualTo(terms.Cost.Epsilon));
+        Assert.That(budget.ComputeEpsilon(1), Is.LessThan(terms.Cost.Epsilon));
+        Assert.That(budget.ComputeEpsilon(0), Is.Zero);
+        Assert.That(PrivacyForecast.Of(run, size: null).Shown, Is.LessThanOrEqualTo(terms.Cost.Epsilon));
+    }
+
+    [Test]
+    public void Hospital_level_privacy_warns_if_the_noise_prevents_learning()
+    {
+        var job = Whole.WithPrivacy(privacy => privacy with { Epsilon = 0.2 }).Bind();
+        Assert.That(TrainingCheck.ListNoiseWarnings(job, 10).Single(), Does.Contain("hardly learn"));
+        Assert.That(TrainingCheck.ListNoiseWarnings(Shared.Bind(), 10), Is.Empty);
+    }
+
+    [TestCase(PrivacyMode.Hospital, 0)]
+    [TestCase(PrivacyMode.PatientDistributed, 1)]
+    public void Noise_for_patients_says_what_it_trusts_in_a_program(PrivacyMode mode, int sentences)
+    {
+        var job = Shared.WithPrivacy(privacy => privacy with { Mode = mode, SamplingRate = 1 })
+            .ForProgram("chest", "weight 4").WithModel(model => model with { Sha256 = $"{Digest.Of("files"u8)}" });
+
+        Assert.That(job.FindFaults(10), Is.Empty);
+        Assert.That(job.Open().Limits.Trusted, Has.Length.EqualTo(sentences));
+    }
+}

@@ -1,0 +1,63 @@
+using FedActors.Tables.Patients;
+
+namespace FedActors.Tables.Tests.Patients;
+
+/// <summary>The checks detect rows of the same patient, and hospitals that record values differently.</summary>
+public sealed class HospitalChecksTests
+{
+    private const int Rows = 200;
+
+    private static readonly int[] All = [.. Enumerable.Range(0, Rows)];
+
+    [Test]
+    public void A_column_that_groups_matching_rows_is_suggested_as_the_patient_id(
+        [Values("x", "record_id")] string name)
+    {
+        var visits = new Column(name, [.. All.Select(i => 1000.0 + i / 4)]);
+        Assert.That(HospitalChecks.TellsPatients(visits, With(visits), All), Does.Contain($"\"{name}\" AS patient"));
+    }
+
+    [Test]
+    public void A_measurement_is_not_suggested_as_the_patient_id()
+    {
+        var crp = new Column("crp", [.. All.Select(i => i * 37 % 50 + 0.5)]);
+        Assert.That(HospitalChecks.TellsPatients(crp, With(crp), All), Is.Null);
+    }
+
+    [TestCase("record_id", true)]
+    [TestCase("USUBJID", true)]
+    [TestCase("Fallnummer", true)]
+    [TestCase("Pat.-Nr.", false)]
+    [TestCase("Pat.-Nr", true)]
+    [TestCase("id_paciente", true)]
+    [TestCase("nhs_number", true)]
+    [TestCase("nr", true)]
+    [TestCase("number", false)]
+    [TestCase("case", false)]
+    [TestCase("record", false)]
+    [TestCase("albumin", false)]
+    [TestCase("nodes_no", false)]
+    public void Common_names_of_patient_id_columns_are_recognised(string name, bool isKnown) =>
+        Assert.That(HospitalChecks.IsPatientName(name), Is.EqualTo(isKnown));
+
+    [TestCase("1,2,3", "I,II,III", "has numbers at ulm, and words at bern")]
+    [TestCase("M,F", "m,w", "No other hospital has the values of 'stage' at ulm, bern")]
+    [TestCase("M,F", "F,M,other", null)]
+    [TestCase("12,7", "60 y,70 y", "has numbers at ulm, and words at bern")]
+    public void A_hospital_that_writes_in_its_own_way_is_named(string ulm, string bern, string? says)
+    {
+        var (one, other) = (ulm.Split(','), bern.Split(','));
+        var stage = MadeUpColumns.Words("stage", All.Select(i => i < 100 ? one[i % one.Length] : other[i % other.Length]));
+        var advice = HospitalChecks.OwnWords(stage, [("ulm", All[..100]), ("bern", All[100..])]);
+        Assert.That(advice, says is null ? Is.Null : Does.Contain(says).And.Contain("CASE \"stage\""));
+    }
+
+    // Each patient has four consecutive rows.
+    private static Table With(Column column) => new(
+        [
+            column,
+            new Column("age", [.. All.Select(i => 30.0 + i / 4 * 7 % 50)]),
+            MadeUpColumns.Words("sex", All.Select(i => i / 4 % 3 == 0 ? "F" : "M")),
+            new Column("albumin", [.. All.Select(i => i * 13 % 17 + 0.5)]),
+        ], Rows);
+}
