@@ -157,7 +157,6 @@ public sealed class HandWrittenJobTests
     private static IEnumerable<TestCaseData> ForgedInputs() =>
     [
         new(Decide(input => input with { Column = "x1" })) { TestName = "The hub cannot name another column" },
-        new(Decide(input => input with { Minimum = 97 })) { TestName = "The hub cannot narrow a range" },
         new(Decide(input => input with { Missing = MissingRule.Drop })) { TestName = "The hub cannot drop rows" },
         new(Decide(input => input with { Values = ["rare"] })) { TestName = "The hub cannot add a value" },
         new(Decide(input => input with { Scale = null })) { TestName = "The hub cannot leave a scale open" },

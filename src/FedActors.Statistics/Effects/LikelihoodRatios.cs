@@ -14,7 +14,7 @@ namespace FedActors.Statistics.Effects;
 internal sealed class LikelihoodRatios
 {
     private readonly FormulaFit _main;
-    private readonly List<Term> _tested;
+    private readonly List<FormulaTerm> _tested;
     private readonly FitSeveral _fits;
 
     /// <exception cref="FaultException">FA-4100: the formula has too many terms.</exception>
@@ -44,7 +44,7 @@ internal sealed class LikelihoodRatios
     }
 
     // The fit leaves out a column of zeros.
-    private FitInput Remove(State state, Term term)
+    private FitInput Remove(State state, FormulaTerm term)
     {
         var input = _main.CreateInput(state);
         double[] scales =

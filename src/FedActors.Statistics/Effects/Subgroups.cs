@@ -84,7 +84,8 @@ internal sealed class Subgroups
     }
 
     private FormulaModel RemoveInteraction(Subgroup subgroup) =>
-        subgroup.Model.WithTerms(subgroup.Model.Formula.Terms.SkipLast(1).Append(new Term([_treatment.Variable])));
+        subgroup.Model.WithTerms(
+            subgroup.Model.Formula.Terms.SkipLast(1).Append(new FormulaTerm([_treatment.Variable])));
 
     private Subgroup Bind(FormulaModel model, string text)
     {
@@ -94,11 +95,11 @@ internal sealed class Subgroups
             throw SettingFault.Forbid(Key, $"'{value.Name}' reads the treatment or the outcome");
         var subgroup = new Variable(value);
         var terms = formula.Terms.Where(term => !term.Variables.Contains(_treatment.Variable))
-            .Select(term => new Term([.. term.Variables.Select(one => IsSame(one) ? subgroup : one)])).ToList();
+            .Select(term => new FormulaTerm([.. term.Variables.Select(one => IsSame(one) ? subgroup : one)])).ToList();
         if (!terms.Exists(term => term.Variables is [var only] && only == subgroup))
-            terms.Add(new Term([subgroup]));
+            terms.Add(new FormulaTerm([subgroup]));
         // Without a main effect of the treatment, each level gets an effect of its own.
-        return new Subgroup(subgroup, model.WithTerms([.. terms, new Term([subgroup, _treatment.Variable])]));
+        return new Subgroup(subgroup, model.WithTerms([.. terms, new FormulaTerm([subgroup, _treatment.Variable])]));
 
         bool IsSame(Variable known) => known.Spline is null && Treatment.IsNamed(known, value.Name);
     }

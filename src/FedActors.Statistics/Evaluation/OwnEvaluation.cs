@@ -10,11 +10,11 @@ namespace FedActors.Statistics.Evaluation;
 /// <param name="IsHeldOut">False if the patients also trained the model.</param>
 /// <param name="Figures">The leading metrics. A metric that these patients cannot give is left out.</param>
 public sealed record OwnEvaluation(
-    string WeightsSha256, int Patients, bool IsHeldOut, ImmutableArray<OwnEvaluation.OwnMetric> Figures)
+    string WeightsSha256, int Patients, bool IsHeldOut, ImmutableArray<OwnEvaluation.MetricValue> Figures)
 {
     /// <param name="Metric">The metric's name in a job.</param>
     /// <param name="Interval">With 95 % confidence; null if it is not known.</param>
-    public sealed record OwnMetric(string Metric, double Value, Interval? Interval);
+    public sealed record MetricValue(string Metric, double Value, Interval? Interval);
 
     public static OwnEvaluation Measure(string weightsSha256, Predictions rows, bool isHeldOut)
     {
@@ -23,7 +23,7 @@ public sealed record OwnEvaluation(
         var ofOutcomes = hasOutcomes ? Evaluator.Estimate(rows) : null;
         var metrics = Metrics.AddOwn(ofOutcomes, rows.Own, fewestPatients: 1) ?? new Metrics();
         var figures = metrics.ListLeading().Where(metric => double.IsFinite(metrics.Of(metric)))
-            .Select(metric => new OwnMetric(metric.Name, metrics.Of(metric), metrics.FindInterval(metric)));
+            .Select(metric => new MetricValue(metric.Name, metrics.Of(metric), metrics.FindInterval(metric)));
         var patients = hasOutcomes ? rows.PatientsOf(rows.Truth.Rows) : (int)metrics.N;
         return new OwnEvaluation(weightsSha256, patients, isHeldOut, [.. figures]);
     }

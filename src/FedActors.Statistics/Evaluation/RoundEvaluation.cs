@@ -6,7 +6,7 @@ namespace FedActors.Statistics.Evaluation;
 //  The metrics in whole numbers, so that they can travel beside an update
 //      Each ratio of the evaluator has three sums: numerator, denominator and patients. Their variances stay behind.
 //  Layout:   the hospitals that counted; a histogram of the log odds from -8 to 8 for each ranked output; the sums.
-//  Error:    a hospital rounds each sum to 2^-24. Rows in one bin count as tied: see Metrics.AurocError.
+//  Error:    a hospital rounds each sum to 2^-48. Rows in one bin count as tied: see Metrics.AurocError.
 
 /// <summary>Evaluates predictions in one sum of small whole numbers. The metrics have no intervals.</summary>
 public sealed class RoundEvaluation(Evaluator evaluator)
@@ -16,10 +16,10 @@ public sealed class RoundEvaluation(Evaluator evaluator)
     private const int HistogramAt = 1;
 
     // A sum lies within ±2^58. Each hospital adds the offset, so that no digit is negative.
-    private const int Digits = 7, FractionBits = 24;
+    private const int Digits = 9, FractionBits = 48;
     private const double Largest = 1L << 58;
 
-    private static readonly Int128 Offset = Int128.One << 83;
+    private static readonly Int128 Offset = Int128.One << 107;
 
     public int Length => SumsAt + Digits * Places.Length;
 

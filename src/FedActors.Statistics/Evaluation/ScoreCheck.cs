@@ -38,7 +38,7 @@ internal static class ScoreCheck
         return result.Warn(CheckFaults.OutcomeContradicts, Difference.Contradiction.Warn(hospitals, subject));
     }
 
-    private static Finding? CompareOutput(Predictions rows, int output)
+    private static DataFinding? CompareOutput(Predictions rows, int output)
     {
         var scores = new double[rows.Truth.Rows];
         var outcomes = new double[scores.Length];

@@ -52,7 +52,7 @@ internal sealed class PiecewiseFamily : RegressionFamily, IProvenWithNoise
         public override Design CreateDesign(Formula terms, Func<Variable, ImmutableArray<int>> levelsOf)
         {
             var interval = intervals.Variable;
-            var whole = terms with { Terms = terms.Terms.Insert(0, new Term([interval])) };
+            var whole = terms with { Terms = terms.Terms.Insert(0, new FormulaTerm([interval])) };
             return base.CreateDesign(whole, one => one == interval ? FormulaModel.ListAllLevels(one) : levelsOf(one));
         }
 

@@ -56,7 +56,7 @@ public sealed class FormulaModel
 
     /// <summary>The same model with other terms. They have no further variable but those in the job's selection.
     /// </summary>
-    public FormulaModel WithTerms(IEnumerable<Term> terms) =>
+    public FormulaModel WithTerms(IEnumerable<FormulaTerm> terms) =>
         new(Formula with { Terms = [.. terms] }, Form) { Errors = Errors, Weights = Weights, L2 = L2 };
 
     /// <summary>In the order of the result.</summary>

@@ -12,7 +12,7 @@ namespace FedActors.Statistics.FormulaFits;
 /// <summary>One row of a regression's table.</summary>
 /// <param name="Name">As R names it.</param>
 /// <param name="Term">Null for an intercept or a threshold.</param>
-public sealed record Coefficient(string Name, string Label, Term? Term);
+public sealed record Coefficient(string Name, string Label, FormulaTerm? Term);
 
 /// <summary>What a report knows of a fit.</summary>
 /// <param name="HasWeights">Whether the rows had weights of any kind.</param>

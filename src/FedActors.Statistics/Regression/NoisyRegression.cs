@@ -205,7 +205,7 @@ internal sealed class NoisyRegression
     }
 
     // Null if a coefficient of the term is hidden.
-    private ResultTest? Test(Term term, NoisyCoefficients coefficients)
+    private ResultTest? Test(FormulaTerm term, NoisyCoefficients coefficients)
     {
         int[] own = [.. Enumerable.Range(0, _design.Columns.Length).Where(k => _design.Columns[k].Term == term)];
         if (own.Length == 0 || !Array.TrueForAll(own, coefficients.IsShown))

@@ -57,12 +57,12 @@ internal sealed class CheckedColumn
     /// <summary>The first way in which this hospital differs; null if there is none.</summary>
     /// <param name="own">This hospital's counts of the column.</param>
     /// <param name="others">The total of <see cref="Sum"/>, without this hospital's part.</param>
-    public Finding? Compare(OwnData data, WatchedCounts own, ReadOnlySpan<double> others)
+    public DataFinding? Compare(OwnData data, WatchedCounts own, ReadOnlySpan<double> others)
     {
         var given = new Proportion(own.Given, data.Counts.Candidates);
         var givenByOthers = new Proportion(_all.Given, data.Totals.Candidates).Without(given);
         if (IsEmpty(given, givenByOthers, data.Chance))
-            return new Finding(Difference.Empty,
+            return new DataFinding(Difference.Empty,
                 $"{given} of the patients here have a value, and {givenByOthers} at the other hospitals.");
         if (_all.Used.Others == 0)
             return new LevelShares(own.Used, _all.Used).Compare(data.Chance);
@@ -79,7 +79,7 @@ internal sealed class CheckedColumn
 
     private Expression Indicate(int level) => _expression.Test(value => value == level);
 
-    private Finding? FindOutliers(Records used, double[] values)
+    private DataFinding? FindOutliers(Records used, double[] values)
     {
         var sorted = values.Where(value => !double.IsNaN(value)).Order().ToList();
         if (sorted.Count < EnoughPatients)
@@ -90,7 +90,7 @@ internal sealed class CheckedColumn
         sorted[^1] = all.Max();
         if (!NumberChecks.HasFarGroup(sorted) && !NumberChecks.HaveTwoScales(sorted))
             return null;
-        return new Finding(Difference.Outliers, "Look at the smallest and the largest values.");
+        return new DataFinding(Difference.Outliers, "Look at the smallest and the largest values.");
     }
 }
 

@@ -72,12 +72,13 @@ public readonly record struct Correlation(double Patients, double Weighted)
 
     /// <summary>Null unless the outcomes contradict the scores.</summary>
     /// <param name="patients">The patients of these rows.</param>
-    public static Finding? FindContradiction(
+    public static DataFinding? FindContradiction(
         double[] scores, double[] outcomes, int patients, SignificanceLevel chance)
     {
         var correlation = Measure(scores, outcomes, patients);
         return correlation.IsNegative(chance)
-            ? new Finding(Difference.Contradiction, $"Here, its correlation with the model's score is {correlation}.")
+            ? new DataFinding(
+                Difference.Contradiction, $"Here, its correlation with the model's score is {correlation}.")
             : null;
     }
 

@@ -119,9 +119,9 @@ internal sealed class DataComparison
     private double[] Sum(PatientSample sample) =>
         [.. _columns.SelectMany(column => column.Sum(sample)), .. _relations.Sum(sample)];
 
-    private Dictionary<string, Finding> CompareColumns(OwnData data, double[] others)
+    private Dictionary<string, DataFinding> CompareColumns(OwnData data, double[] others)
     {
-        var findings = new Dictionary<string, Finding>();
+        var findings = new Dictionary<string, DataFinding>();
         var at = 0;
         foreach (var (column, own) in _columns.Zip(data.Counts.ListWatched()))
         {

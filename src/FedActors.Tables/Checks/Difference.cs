@@ -66,7 +66,7 @@ public sealed record Difference(string Says, string Cause)
 
 /// <summary>One difference at this hospital.</summary>
 /// <param name="Figures">The hospital's own figures beside those of the others, as sentences.</param>
-public sealed record Finding(Difference Kind, string Figures)
+public sealed record DataFinding(Difference Kind, string Figures)
 {
     /// <summary>The significant digits of a figure.</summary>
     public const int Digits = 2;

@@ -35,31 +35,31 @@ internal sealed class LevelShares
     }
 
     /// <summary>How this hospital's shares differ from the others'; null if they do not.</summary>
-    public Finding? Compare(SignificanceLevel chance)
+    public DataFinding? Compare(SignificanceLevel chance)
     {
         if (Array.FindAll(_levels, level => level.Own.Count > 0) is [var only]
             && chance.IsAbsent(only.Own.Rest, only.Others.Rest))
-            return new Finding(Difference.Constant, $"{only}");
+            return new DataFinding(Difference.Constant, $"{only}");
         foreach (var (k, first) in _levels.Index())
         {
             if (Array.Find(_levels[..k], second => IsSwapped(first, second, chance)) is { } swapped)
-                return new Finding(Difference.Swapped, $"{swapped} {first}");
+                return new DataFinding(Difference.Swapped, $"{swapped} {first}");
         }
         var unlike = Array.Find(
             _levels, level => IsRare(level.Own, level.Others, chance) || IsRare(level.Others, level.Own, chance));
-        return unlike is null ? null : new Finding(Difference.Shares, $"{unlike}");
+        return unlike is null ? null : new DataFinding(Difference.Shares, $"{unlike}");
     }
 
     /// <summary>Compares the shares of 0 and of 1 in a column of numbers. These are the usual defaults, and a score or
     /// a heap that all hospitals share can hide them from <see cref="NumberProfile"/>.</summary>
-    public static Finding? CompareDefaults(ColumnSizes own, ColumnSizes all, SignificanceLevel chance)
+    public static DataFinding? CompareDefaults(ColumnSizes own, ColumnSizes all, SignificanceLevel chance)
     {
         var levels = (Level[])[CompareValue("0", ColumnSizes.Yes), CompareValue("1", ColumnSizes.No)];
         if (Array.Find(levels, level => IsRare(level.Others, level.Own, chance)) is { } heap)
-            return new Finding(Difference.Heap, $"{heap}");
+            return new DataFinding(Difference.Heap, $"{heap}");
         // If several hospitals have the heap, only those without it notice.
         var lacked = Array.Find(levels, level => IsRare(level.Own, level.Others, chance));
-        return lacked is null ? null : new Finding(Difference.Shares, $"{lacked}");
+        return lacked is null ? null : new DataFinding(Difference.Shares, $"{lacked}");
 
         Level CompareValue(string name, int unequal)
         {

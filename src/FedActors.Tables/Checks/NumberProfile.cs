@@ -63,20 +63,22 @@ internal sealed record NumberProfile(PowerSums Values, PowerSums Logarithms, Pro
     public double[] ToNumbers() => [.. Values.ToNumbers(), .. Logarithms.ToNumbers(), Mode.Count, Mode.Total, Excess];
 
     /// <summary>How this hospital's numbers differ from the others'; null if they do not.</summary>
-    public Finding? Compare(NumberProfile others, SignificanceLevel chance)
+    public DataFinding? Compare(NumberProfile others, SignificanceLevel chance)
     {
         var isConstant = Mode.Total == 0;
         if (isConstant && chance.IsAbsent(new Proportion(0, Values.Patients), others.Mode.Rest))
-            return new Finding(Difference.Constant, $"All patients here have the value {Write(MostFrequent)}.");
+            return new DataFinding(Difference.Constant, $"All patients here have the value {Write(MostFrequent)}.");
         if (HasHeap(others, chance))
-            return new Finding(Difference.Heap, $"{Mode} of the patients here have the value {Write(MostFrequent)}.");
+            return new DataFinding(
+                Difference.Heap, $"{Mode} of the patients here have the value {Write(MostFrequent)}.");
         if (LiesFar(others, chance))
-            return new Finding(Difference.Far,
-                $"The mean is {NumberText.Of(NumberText.Round(Values.Mean, Finding.Digits))} here, and "
-                + $"{NumberText.Of(NumberText.Round(others.Values.Mean, Finding.Digits))} at the other hospitals.");
+            return new DataFinding(Difference.Far,
+                $"The mean is {NumberText.Of(NumberText.Round(Values.Mean, DataFinding.Digits))} here, and "
+                + $"{NumberText.Of(NumberText.Round(others.Values.Mean, DataFinding.Digits))} at the other hospitals.");
         // If most hospitals have the heap, only those without it notice.
         if (!isConstant && chance.BoundBelow(others.Heap) > Peak * Math.Max(LeastHeap, chance.BoundAbove(Mode)))
-            return new Finding(Difference.Shares, "Other hospitals have a heap at one value, and this one has none.");
+            return new DataFinding(
+                Difference.Shares, "Other hospitals have a heap at one value, and this one has none.");
         return null;
     }
 

@@ -49,17 +49,17 @@ internal sealed class OutcomeRelations
 
     /// <summary>The columns whose relation to the outcome differs here.</summary>
     /// <param name="others">The total of <see cref="Sum"/>, without this hospital's part.</param>
-    public IEnumerable<(string Column, Finding Finding)> CompareColumns(OwnData data, double[] others) =>
+    public IEnumerable<(string Column, DataFinding Finding)> CompareColumns(OwnData data, double[] others) =>
         from outcome in _outcomes.Zip(ReadOthers(others))
         from one in _features.Zip(Correlate(data.Sample, outcome.First(data.Sample)), outcome.Second)
         where one.Second.Contradicts(one.Third, data.Chance)
-        select (one.First.Column, new Finding(Difference.Relation,
+        select (one.First.Column, new DataFinding(Difference.Relation,
             $"Its correlation with the outcome is {one.Second} here, and {one.Third} at the other hospitals."));
 
     /// <summary>Tests the others' model on this hospital's patients; null if they agree with it.</summary>
     /// <inheritdoc cref="CompareColumns" path="/param"/>
     /// <param name="faulty">Columns with another finding. They would make a sound outcome look wrong.</param>
-    public Finding? CompareOutcome(OwnData data, double[] others, IReadOnlySet<string> faulty)
+    public DataFinding? CompareOutcome(OwnData data, double[] others, IReadOnlySet<string> faulty)
     {
         foreach (var (read, correlations) in _outcomes.Zip(ReadOthers(others)))
         {

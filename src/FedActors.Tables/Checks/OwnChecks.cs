@@ -26,7 +26,7 @@ public static class OwnChecks
             var values = records.Rows.Select(column.Text).OfType<string>().Distinct().Take(2).Count();
             if (values > 1)
                 continue;
-            var finding = new Finding(values == 0 ? Difference.Empty : Difference.Constant, Figures: "");
+            var finding = new DataFinding(values == 0 ? Difference.Empty : Difference.Constant, Figures: "");
             patients.OnFinding(finding.Describe($"'{column.Name}'"));
         }
     }

@@ -34,7 +34,7 @@ public sealed record DesignFactor(Variable Variable, int Index)
 
 /// <summary>One column of a model: the product of its factors.</summary>
 /// <param name="Term">Null for the intercept.</param>
-public sealed record DesignColumn(Term? Term, ImmutableArray<DesignFactor> Factors)
+public sealed record DesignColumn(FormulaTerm? Term, ImmutableArray<DesignFactor> Factors)
 {
     public const string Intercept = "(Intercept)";
 

@@ -7,7 +7,7 @@ namespace FedActors.Tables.Formulas;
 /// <summary>A model's formula in R's notation, such as <c>died ~ arm * sex + log(crp + 1)</c>.</summary>
 /// <param name="Response">The left side. Each analysis binds it in its own way.</param>
 /// <param name="Terms">In R's order: main effects first, then interactions.</param>
-public sealed record Formula(Binder Binder, Syntax Response, ImmutableArray<Term> Terms)
+public sealed record Formula(Binder Binder, Syntax Response, ImmutableArray<FormulaTerm> Terms)
 {
     public const string RandomIntercept = "(1 | hospital)";
 

@@ -67,7 +67,7 @@ public sealed class Labels(DataDictionary dictionary)
     public string NameTime(Expression time) => NameWithUnit(
         time is { Column: null, Step: not null, Columns: [var only] } ? Expression.Read(dictionary.Find(only)!) : time);
 
-    public string Name(Term term) => string.Join(" × ", term.Variables.Select(variable => Name(variable.Value)));
+    public string Name(FormulaTerm term) => string.Join(" × ", term.Variables.Select(variable => Name(variable.Value)));
 
     /// <summary>Such as "Sex: Male vs Female", "Age, per 10 years", or "Aspirin × Sex: Male".</summary>
     public string Name(DesignColumn column, Design design)

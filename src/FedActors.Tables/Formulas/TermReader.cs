@@ -27,10 +27,10 @@ internal sealed class TermReader(Binder binder, Syntax response)
 
     public List<Variable> Strata { get; } = [];
 
-    public ImmutableArray<Term> Read(Syntax right)
+    public ImmutableArray<FormulaTerm> Read(Syntax right)
     {
         var terms = ReadSum(right).OrderBy(BigInteger.PopCount);
-        return [.. terms.Select(bits => new Term([.. _variables.Where((_, k) => !(bits >> k).IsEven)]))];
+        return [.. terms.Select(bits => new FormulaTerm([.. _variables.Where((_, k) => !(bits >> k).IsEven)]))];
     }
 
     // Only the outermost sum may have an intercept, offsets and strata.

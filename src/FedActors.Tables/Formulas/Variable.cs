@@ -18,7 +18,7 @@ public sealed record Variable(Expression Value, NaturalSpline? Spline = null)
 
 /// <summary>A variable, or the product of several.</summary>
 /// <param name="Variables">In the order of their first appearance in the formula.</param>
-public sealed record Term(Variable[] Variables)
+public sealed record FormulaTerm(Variable[] Variables)
 {
     public string Name => string.Join(':', Variables.Select(variable => variable.Name));
 }

@@ -139,7 +139,8 @@ public sealed class CompiledForm
 
     private Formula CreateFormula()
     {
-        ImmutableArray<Term> terms = [.. _form.Inputs.SelectMany(ListVariables).Select(one => new Term([one]))];
+        ImmutableArray<FormulaTerm> terms =
+            [.. _form.Inputs.SelectMany(ListVariables).Select(one => new FormulaTerm([one]))];
         var response = WriteResponse();
         var text = $"{response} ~ {string.Join(" + ", terms.Select(term => term.Name))}";
         var dictionary = new DataDictionary(_form.Inputs.Select(Declare).Concat(DeclareTarget()));

@@ -11,7 +11,7 @@ namespace FedActors.Tables.Groups;
 /// <param name="Key">The key of the job that asks for these groups.</param>
 public sealed record Grouping(string Key, params Variable[] Variables)
 {
-    public string Name => new Term(Variables).Name;
+    public string Name => new FormulaTerm(Variables).Name;
 
     /// <summary>The number of groups. A double cannot overflow.</summary>
     public double Cells => Variables.Aggregate(1.0, (cells, variable) => cells * CountClasses(variable));

@@ -49,13 +49,11 @@ public static class DeclaredInputs
     }
 
     /// <summary>Whether an input stays within its declaration. A hospital checks this, because the input of an
-    /// earlier or a finished model comes from elsewhere. It cannot add values or narrow a range.</summary>
+    /// earlier or a finished model comes from elsewhere. It cannot add values.</summary>
     public static bool Follows(InputPlan input, DeclaredColumn declared) =>
         declared.Type != ColumnType.File
         && (input.Kind == ColumnKind.Category) == (declared.Type == ColumnType.Category)
-        && !input.Values.Except(declared.Values).Any()
-        && (input.Minimum is null || input.Minimum == PublicConstants.FindMinimum(declared))
-        && (input.Maximum is null || input.Maximum == PublicConstants.FindMaximum(declared));
+        && !input.Values.Except(declared.Values).Any();
 
     // Each input of a pattern gets a copy of its declaration. A short text must not become a huge model in this way.
     private static void RequireShortDeclarations(

@@ -52,12 +52,6 @@ public sealed record InputPlan(string Column)
     /// <summary>Whether the column is declared as yes or no.</summary>
     public bool IsBoolean { get; init; }
 
-    /// <summary>For counts in ranges: the smallest number that counts. The inputs of a model have none.</summary>
-    public double? Minimum { get; init; }
-
-    /// <summary>For counts in ranges: the largest number that counts.</summary>
-    public double? Maximum { get; init; }
-
     public Transform Transform { get; init; }
 
     public MissingRule Missing { get; init; }

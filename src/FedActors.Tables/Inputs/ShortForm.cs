@@ -60,7 +60,6 @@ public sealed record ShortForm(ImmutableArray<InputPlan> Inputs, TargetPlan Targ
 
     private static bool Completes(InputPlan input, InputPlan asked) =>
         (input.Kind, input.Transform, input.Missing) == (asked.Kind, asked.Transform, asked.Missing)
-        && (input.Minimum, input.Maximum) == (asked.Minimum, asked.Maximum)
         && (input.Centre, input.Scale) == (asked.Centre ?? input.Centre, asked.Scale ?? input.Scale)
         && !input.MissingCodes.Except(asked.MissingCodes).Any()
         && !input.Values.Except(asked.Values).Any();

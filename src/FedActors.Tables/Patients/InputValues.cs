@@ -34,7 +34,7 @@ public static class InputValues
     public static void ReadNumbers(this InputPlan input, Column column, ReadOnlySpan<int> rows, Span<double> into)
     {
         column.Numbers(rows, into);
-        if (input is { Minimum: null, Maximum: null, Transform: Transform.None })
+        if (input.Transform == Transform.None)
             return;
         foreach (ref var value in into)
             value = ApplyTransform(input, value);
@@ -80,8 +80,6 @@ public static class InputValues
 
     private static double ApplyTransform(InputPlan input, double value)
     {
-        if (value < input.Minimum || value > input.Maximum)
-            return double.NaN;
         if (input.Transform == Transform.None)
             return value;
         return value > 0 ? Math.Log(value) : double.NaN;

@@ -120,7 +120,7 @@ public sealed class PartialLikelihood(PatientTable patients, int[] rows, bool is
 
         public RiskSets Sets { get; }
 
-        public RiskSets.Likelihood Likelihood { get; }
+        public RiskSets.CoxLoss Likelihood { get; }
 
         /// <summary>For each row: how much its event counts.</summary>
         public double[] RowWeights { get; }

@@ -59,7 +59,7 @@ public sealed class RiskSets
     /// <summary>Computes the partial likelihood.</summary>
     /// <param name="scores">For each row: the log of its relative hazard.</param>
     /// <param name="weights">For each row: how often it counts; null for once.</param>
-    public Likelihood Weigh(double[] scores, double[]? weights = null)
+    public CoxLoss Weigh(double[] scores, double[]? weights = null)
     {
         var largest = TensorPrimitives.Max<double>(scores);
         var risks = Array.ConvertAll(scores, score => Math.Exp(score - largest));
@@ -73,7 +73,7 @@ public sealed class RiskSets
             var own = (weights?[_events[e]] ?? 1) * (scores[_events[e]] - largest);
             loss += (shared?[e] ?? 1) * Math.Log(totals[e]) - own;
         }
-        return new Likelihood(loss, risks, totals);
+        return new CoxLoss(loss, risks, totals);
     }
 
     /// <summary>For each event: the weighted sum over the rows at risk.</summary>
@@ -174,7 +174,7 @@ public sealed class RiskSets
     /// <param name="Loss">Minus the log partial likelihood. Not finite if the hazards are too far apart.</param>
     /// <param name="Risks">For each row: its weight times its hazard, relative to the largest hazard.</param>
     /// <param name="Totals">For each event: the sum of the risks of its risk set.</param>
-    public sealed record Likelihood(double Loss, double[] Risks, double[] Totals);
+    public sealed record CoxLoss(double Loss, double[] Risks, double[] Totals);
 
     private readonly record struct EventRange(int First, int End);
 }

@@ -237,12 +237,12 @@ public sealed class QueryRulesTests
         Assert.That(() => PatientFiles.Read(source), Throws.TypeOf<FaultException>().With.Message.Contain("FA-2040"));
     }
 
-    // The job leaves out all patients but the old ones, and lets something fail for a patient of stage 2.
+    // The job lets something fail for a patient of stage 2.
     [TestCase("an unlisted value")]
     [TestCase("an event without a time")]
     public async Task With_noise_a_hospital_answers_alike_whether_or_not_it_has_a_patient(string trap)
     {
-        var old = new InputPlan("age") { Kind = ColumnKind.Number, Centre = 0, Scale = 1, Minimum = 97, Missing = MissingRule.Drop };
+        var old = new InputPlan("age") { Kind = ColumnKind.Number, Centre = 0, Scale = 1, Missing = MissingRule.Drop };
         var stage = new InputPlan("stage") { Kind = ColumnKind.Category, Values = ["1", "9"], Missing = MissingRule.Drop };
         var form = trap == "an unlisted value"
             ? new ShortForm([old, stage], new TargetPlan { Column = "y", Kind = OutcomeKind.Binary })

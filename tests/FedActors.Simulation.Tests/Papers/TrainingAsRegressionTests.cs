@@ -1,3 +1,4 @@
+using System.Text;
 using FedActors.Core.Results;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Numerics;
@@ -49,6 +50,24 @@ public sealed class TrainingAsRegressionTests
 
         AssertSame(trained, fitted);
         Assert.That(trained.Warnings.Select(warning => warning.Code), Is.SupersetOf(codes.Split(' ')));
+    }
+
+    [TestCase("logistic-regression", "target = sick", "sick", "")]
+    [TestCase("linear-regression", "target = sbp", "sbp", "")]
+    [TestCase("softmax", "target = arm", "arm", "")]
+    [TestCase("cox", "target { time = days, event = died }", "Surv(days, died)", "")]
+    [TestCase("logistic-regression", "target = sick", "sick", "training { algorithm = fedavg, rounds = 5 }")]
+    public async Task A_short_form_and_its_formula_give_the_same_result_json(
+        string kind, string target, string outcome, string keys)
+    {
+        const string Inputs = "inputs { sex.missing = drop, age { transform = log, missing = drop } }";
+
+        var ofShortForm = await Paper.RunAsync($"model.kind = {kind}, {target}, {Inputs}, {keys}");
+        var ofFormula = await Paper.RunAsync($"model.kind = {kind}, formula = \"{outcome} ~ sex + log(age)\", {keys}");
+
+        Assert.That(ofShortForm.Model, Is.Not.Null);
+        Assert.That(Encoding.UTF8.GetString(ofFormula.ToBytes()),
+            Is.EqualTo(Encoding.UTF8.GetString(ofShortForm.ToBytes())));
     }
 
     // A training has no key errors. It clusters them by itself.

@@ -174,7 +174,7 @@ public class ShortFormTests
     {
         ImmutableArray<InputPlan> inputs =
         [
-            Age with { Minimum = -1, Maximum = 0, Transform = Transform.Log, Missing = MissingRule.Drop,
+            Age with { Transform = Transform.Log, Missing = MissingRule.Drop,
                 Unit = "µmol/l" },
             Sex with { MarksMissing = true, Missing = MissingRule.Drop },
         ];
