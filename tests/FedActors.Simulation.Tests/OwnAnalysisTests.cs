@@ -9,7 +9,6 @@ using FedActors.Protocol.Identity;
 using FedActors.Protocol.Studies;
 using FedActors.Simulation.Federation;
 using FedActors.Tables.Patients;
-using FedActors.Tables.Questions;
 
 namespace FedActors.Simulation.Tests;
 
@@ -108,7 +107,7 @@ public sealed class OwnAnalysisTests
         return InProcessFederation.AnalyseAsync(job, hospitals, new FederationSetup { Analyses = Catalog.Create });
     }
 
-    private static JobPatients WithAges(double[] ages)
+    private static ModelPatients WithAges(double[] ages)
     {
         var table = new Table([new Column("age", ages)], ages.Length);
         int[] rows = [.. Enumerable.Range(0, ages.Length)];

@@ -6,7 +6,6 @@ using FedActors.Reports.Papers;
 using FedActors.Reports.Wording;
 using FedActors.Simulation.Federation;
 using FedActors.Tables.Patients;
-using FedActors.Tables.Questions;
 
 namespace FedActors.Simulation.Tests;
 
@@ -41,7 +40,7 @@ public sealed class ShareAboveTests
     }
 
     // Together, the four hospitals have one patient of each age from 0 to 99.
-    private static JobPatients CreatePatients(int hospital)
+    private static ModelPatients CreatePatients(int hospital)
     {
         int[] rows = [.. Enumerable.Range(0, 25)];
         var table = new Table([new Column("age", [.. rows.Select(row => 4.0 * row + hospital)])], rows.Length);

@@ -19,15 +19,6 @@ public static class Simulated
         public string LeftOut => job.Training!.LeftOut;
     }
 
-    extension(RunOutcome outcome)
-    {
-        public RunSummary Summary => outcome.Comparison!.Summary;
-
-        public ImmutableArray<RoundLine> Rounds => outcome.Comparison!.Rounds;
-
-        public Fault? Warning => outcome.Comparison!.Warning;
-    }
-
     /// <summary>Runs a job in a folder of its own, and deletes that folder.</summary>
     public static async Task<RunOutcome> RunAsync(SimulationOptions options, CancellationToken cancel = default)
     {
@@ -41,5 +32,18 @@ public static class Simulated
         {
             folder.Delete(recursive: true);
         }
+    }
+}
+
+/// <summary>Short ways to the comparison of a simulated training.</summary>
+public static class ComparedOutcome
+{
+    extension(RunOutcome outcome)
+    {
+        public RunSummary Summary => outcome.Comparison!.Summary;
+
+        public ImmutableArray<RoundLine> Rounds => outcome.Comparison!.Rounds;
+
+        public Fault? Warning => outcome.Comparison!.Warning;
     }
 }

@@ -90,8 +90,11 @@ public sealed record JobContext(JobTerms Terms, JobSettings Settings)
     {
         if (isGiven("participation.deadline"))
             return this;
-        return this with { Terms =
-            Terms with { Participation = Participation with { Deadline = TimeSpan.FromDays(1) } } };
+        return this with
+        {
+            Terms =
+            Terms with { Participation = Participation with { Deadline = TimeSpan.FromDays(1) } }
+        };
     }
 
     public override string ToString() => $"job {Name}";

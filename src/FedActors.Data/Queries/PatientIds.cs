@@ -159,11 +159,11 @@ internal sealed class PatientIds
     // An equality after OR or NOT need not hold.
     private IEnumerable<(QueryTerm One, QueryTerm Other)> EqualitiesIn(JsonNode? condition) =>
         condition.Text("type") switch
-    {
-        "CONJUNCTION_AND" => condition.Items("children").SelectMany(EqualitiesIn),
-        "COMPARE_EQUAL" or "COMPARE_NOT_DISTINCT_FROM" => [(TermOf(condition!["left"]!), TermOf(condition["right"]!))],
-        _ => [],
-    };
+        {
+            "CONJUNCTION_AND" => condition.Items("children").SelectMany(EqualitiesIn),
+            "COMPARE_EQUAL" or "COMPARE_NOT_DISTINCT_FROM" => [(TermOf(condition!["left"]!), TermOf(condition["right"]!))],
+            _ => [],
+        };
 
     // A natural join compares all columns. An ASOF join compares its last column with >=.
     private IEnumerable<(QueryTerm One, QueryTerm Other)> EqualitiesOfUsing(JsonNode join, List<QueryTerm> ids)

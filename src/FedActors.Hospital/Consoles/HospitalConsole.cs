@@ -185,9 +185,9 @@ public sealed class HospitalConsole(IRunningHospital hospital, TimeProvider cloc
         var test = Snapshots.FindEvaluation(name);
         var model =
             new HospitalJobPage.Model(review, review.Read(job), text, result, test, Snapshots.ListFindings(name))
-        {
-            Failure = _results.FindFailure(name),
-        };
+            {
+                Failure = _results.FindFailure(name),
+            };
         return visit.Show<HospitalJobPage>($"Job {job}", model);
     }
 

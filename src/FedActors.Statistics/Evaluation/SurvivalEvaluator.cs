@@ -93,7 +93,8 @@ internal sealed class SurvivalEvaluator(Spread times) : Evaluator
 
     internal override Metrics ReadRound(Tally tally, Ranks[] ranks) =>
         AddCounts(
-            ReadMetrics(tally, ranks), tally).ToPlain() with { PartialLogLoss = RatioSums.Read(tally, Loss).Value };
+            ReadMetrics(tally, ranks), tally).ToPlain() with
+        { PartialLogLoss = RatioSums.Read(tally, Loss).Value };
 
     // Minus the log partial likelihood.
     private static double MeasureLoss(Predictions rows) =>

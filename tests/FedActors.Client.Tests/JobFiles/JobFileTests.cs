@@ -117,8 +117,8 @@ public sealed class JobFileTests
         Assert.That((training.Rounds, training.LocalSteps), Is.EqualTo((80, 1)));
 
         Assert.That(ReadOwn(Profiles, new("job.training.rounds", "9"), mode, epsilon).Training.Rounds, Is.EqualTo(9));
-        Assert.That(ReadOwn(Profiles, mode, epsilon, new("job.training.local-steps", "5")).Training,
-            Has.Property(nameof(LocalSgd.LocalSteps)).EqualTo(5));
+        var withSteps = (LocalSgd)ReadOwn(Profiles, mode, epsilon, new("job.training.local-steps", "5")).Training;
+        Assert.That(withSteps.LocalSteps, Is.EqualTo(5));
         Assert.That(ReadOwn(Profiles, new("job.privacy.mode", "patient-local"), epsilon).Training.Rounds,
             Is.EqualTo(7));
     }

@@ -101,7 +101,7 @@ internal static class ReferenceFile
     }
 
     // Each key is explained once. Then each option lists its own keys, with their defaults.
-    private static IEnumerable<string> ListChoice(SettingChoice choice, int depth)
+    private static List<string> ListChoice(SettingChoice choice, int depth)
     {
         var fields = choice.Options.SelectMany(option => SettingFields.Of(option.Type)).DistinctBy(field => field.Key);
         var meanings = fields.Select(field => $"{field.Key}: {field.Setting!.Meaning}");

@@ -70,8 +70,11 @@ public sealed class AnalysisRunTests
     [Test]
     public void A_sum_with_too_small_a_share_of_the_patients_does_not_count()
     {
-        var job = Plain with { Terms =
-            Plain.Terms with { Participation = new ParticipationRules { MinimumSampleShare = 0.5 } } };
+        var job = Plain with
+        {
+            Terms =
+            Plain.Terms with { Participation = new ParticipationRules { MinimumSampleShare = 0.5 } }
+        };
         var round = Open(job, planned: null, new Count(Budget: null) { FullWeight = 100 })
             .PlanRound(State.Empty, Hospitals);
         var sum = AddZeros(round);

@@ -75,10 +75,10 @@ public sealed class JournalSerializerTests : ActorTest
 
     private static readonly SchedulerEvent.SchedulerSnapshot Snapshot =
         new(At, [Scheduled], [new(At, A, "why")], [Head], "job")
-    {
-        Studies = [new(At, Study)],
-        Records = [Records],
-    };
+        {
+            Studies = [new(At, Study)],
+            Records = [Records],
+        };
 
     private static readonly (object Event, string Manifest)[] Golden =
     [

@@ -53,7 +53,7 @@ public sealed class DealtPatients(CompiledJob job, Table table)
         return (await DirectFederation.RunAsync(run, [.. hospitals])).Result;
     }
 
-    private JobPatients Open(RowFilter filter, int hospital, int[] rows)
+    private ModelPatients Open(RowFilter filter, int hospital, int[] rows)
     {
         var all = new Records(table, rows, [.. Enumerable.Range(0, rows.Length)]);
         var selected = filter.Apply(all);

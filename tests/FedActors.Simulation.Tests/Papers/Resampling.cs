@@ -3,7 +3,6 @@ using FedActors.Core.Results;
 using FedActors.Learning.Trainers;
 using FedActors.Protocol.Numerics;
 using FedActors.Tables.Patients;
-using FedActors.Tables.Questions;
 
 namespace FedActors.Simulation.Tests.Papers;
 
@@ -48,7 +47,7 @@ internal sealed record Resampling(string Family, string Formula, string Table, i
         return drawn;
     }
 
-    private static JobPatients Draw(Records all, int count, Func<double> uniform)
+    private static ModelPatients Draw(Records all, int count, Func<double> uniform)
     {
         int[] rows = [.. Enumerable.Range(0, count).Select(_ => all.Rows[(int)(uniform() * all.Rows.Length)])];
         var columns = all.Table.Columns.Select(column => column.IsText
