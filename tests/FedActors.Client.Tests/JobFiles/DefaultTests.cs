@@ -4,6 +4,7 @@ using FedActors.Client.JobFiles;
 using FedActors.Core.Settings;
 using FedActors.Learning;
 using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
 using FedActors.Protocol.Settings;
 
 namespace FedActors.Client.Tests.JobFiles;
@@ -14,14 +15,15 @@ public sealed class DefaultTests
 {
     private const string Dictionary = """
         dictionary {
-          age { type = number, range = [18, 100] }
-          days { type = number, range = [0, 400], step = 1 }
+          age { type = number, minimum = 18, maximum = 100 }
+          days { type = number, minimum = 0, maximum = 400, step = 1 }
           died { type = boolean }
           arm { type = category, values = [a, b] }
         }
         """;
 
-    private const string Train = "inputs = [age], target = died";
+    private const string Train = "inputs = [age], target.column = died";
+    private const string Describe = "analysis = describe, target.column = died";
     private const string Local = "patients = 900, privacy { mode = patient-local, epsilon = 2 }";
     private const string Shared = "patients = 900, privacy { mode = patient-distributed, epsilon = 2 }";
     private const string Regression = "analysis = regression, formula = \"died ~ age\", family = binomial";
@@ -37,22 +39,24 @@ public sealed class DefaultTests
         $"{Train}, privacy {{ mode = hospital, noise-multiplier = 1 }}",
         .. ((string[])["fedavg", "fedprox", "fedavgm", "fedadam", "fedyogi", "fedadagrad"])
             .Select(name => $"{Train}, training.algorithm = {name}"),
-        "analysis = describe", $"analysis = describe, {Shared}", Regression, $"{Regression}, {Shared}", Cox, Mixed,
-            Glmm,
+        Describe, $"{Describe}, {Shared}", Regression, $"{Regression}, {Shared}", Cox, Mixed, Glmm,
         $"{Regression}, mice {{ m = 5 }}", "analysis = survival, formula = \"Surv(days, died) ~ arm\"", Validate,
         $"{Validate}, {Shared}",
     ];
 
     [TestCaseSource(nameof(Jobs))]
+    [Category("Slow")]
     public void Writing_out_any_default_in_any_spelling_leaves_the_hash_unchanged(string keys)
     {
         var job = Read(keys);
         var own = AnalysisCatalog.BuiltIn.Find(job.Settings.Analysis)!.ReadOwnSettings(job);
         var lines = new[] { job.Terms, job.Settings, own }.SelectMany(record => WriteOut(record, "")).ToList();
 
-        var accepted = lines.Where(line => HasEffect(keys, line)).ToList();
+        var accepted = lines.Where(line => !keys.Contains($"{line.Split(' ')[0]} ="))
+            .Select(line => (Line: line, Hash: TryHash($"{keys}\n{line}"))).Where(one => one.Hash is not null).ToList();
 
-        Assert.That(accepted.Where(line => Hash($"{keys}\n{line}") != Hash(keys)), Is.Empty);
+        var expected = Hash(keys);
+        Assert.That(accepted.Where(one => one.Hash != expected).Select(one => one.Line), Is.Empty);
         Assert.That(accepted, Has.Count.GreaterThan(30));
     }
 
@@ -63,7 +67,7 @@ public sealed class DefaultTests
     [TestCase(Glmm, "nAGQ = 11")]
     [TestCase(Train + ", model.kind = mlp", "model.hidden = [16]")]
     [TestCase(Train, "inputs = null, inputs { age { transform = none, missing = mean, centre = auto } }")]
-    [TestCase(Train, "target = null, target { column = died }")]
+    [TestCase(Train, "target = null, target = died")]
     [TestCase(Validate, "thresholds = [0.01, 0.02, 0.05, 0.1, 0.15, 0.2, 0.25, 0.3, 0.35, 0.4, 0.45, 0.5, 0.55, 0.6, "
         + "0.65, 0.7, 0.75, 0.8, 0.85, 0.9, 0.95]")]
     public void A_default_that_has_no_value_in_the_job_can_be_written_out_too(string keys, string line)
@@ -83,17 +87,16 @@ public sealed class DefaultTests
     private static string Hash(string keys) => $"{Read(keys).Compile().Hash}";
 
     // A key that the job would never read is refused with any value. Every other fault fails the test.
-    private static bool HasEffect(string keys, string line)
+    private static string? TryHash(string keys)
     {
         try
         {
-            Read($"{keys}\n{line}");
-            return true;
+            return Hash(keys);
         }
         catch (FaultException e) when (e.Faults is [{ What: var what }]
             && (what.Contains("has no effect") || what.Contains("is a key only for")))
         {
-            return false;
+            return null;
         }
     }
 
@@ -119,7 +122,7 @@ public sealed class DefaultTests
         if (setting is null)
             return [];
         if (setting.Default is { } written)
-            return [written];
+            return written == setting.Word ? [written] : [written, .. Spell(value)];
         if (setting.Word is { } word && value is null or 0 or 0.0)
             return [word, $"\"{word}\""];
         return setting.IsAutomatic ? [SettingAttribute.Auto, .. Spell(value)] : Spell(value);
@@ -132,7 +135,7 @@ public sealed class DefaultTests
         TimeSpan time => [$"{time.TotalSeconds}s", $"{time.TotalMilliseconds} ms", $"{time.TotalSeconds} seconds"],
         int or long or double => SpellNumber(Convert.ToDecimal(value, CultureInfo.InvariantCulture)),
         string { Length: > 0 } text => [$"\"{text}\""],
-        ICollection { Count: 0 } => ["[]"],
+        ICollection { Count: 0 } and (IEnumerable<string> or IEnumerable<double> or IEnumerable<HospitalId>) => ["[]"],
         _ => [],
     };
 

@@ -54,6 +54,7 @@ public sealed class PlanHashTests
         ImmutableArray<Metric> metrics => metrics.Add(Metric.Auroc),
         ImmutableArray<HospitalId> hospitals => hospitals.Add(new HospitalId("other")),
         _ when type == typeof(ImmutableArray<int>) => ImmutableArray.Create(77),
+        _ when type == typeof(ImmutableArray<string>) => ImmutableArray.Create("other"),
         _ when type == typeof(Digest) => Digest.Of([77]),
         _ => Convert.ChangeType(77, type, null),
     };

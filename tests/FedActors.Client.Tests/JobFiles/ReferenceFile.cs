@@ -103,9 +103,14 @@ internal static class ReferenceFile
     // Each key is explained once. Then each option lists its own keys, with their defaults.
     private static List<string> ListChoice(SettingChoice choice, int depth)
     {
-        var fields = choice.Options.SelectMany(option => SettingFields.Of(option.Type)).DistinctBy(field => field.Key);
-        var meanings = fields.Select(field => $"{field.Key}: {field.Setting!.Meaning}");
-        var lines = meanings.Prepend($"{choice.Key}: {choice.Meaning}").SelectMany(text => Wrap(text, depth)).ToList();
+        var lines = Wrap($"{choice.Key}: {choice.Meaning}", depth).ToList();
+        var keys = choice.Options.SelectMany(
+            option => SettingFields.Of(option.Type), (option, field) => (Declared: option.Create(), Field: field));
+        foreach (var (declared, field) in keys.DistinctBy(key => key.Field.Key))
+        {
+            var value = field.Setting!.Word ?? Write(field.Property.GetValue(declared), field.Setting);
+            lines.AddRange([.. Wrap(field.Setting.Meaning, depth), $"{field.Key} = {value}"]);
+        }
         foreach (var option in choice.Options)
         {
             var declared = option.Create();

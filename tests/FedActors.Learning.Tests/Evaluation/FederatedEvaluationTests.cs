@@ -214,7 +214,7 @@ public class FederatedEvaluationTests
         // More hospitals than the sum has, and then a first sum or a bin that no patients can give.
         Assert.That(FederatedEvaluation.Of(plan, [code.Parties + 1, .. counts[1..]], code), Is.Null);
         var isNumber = model.Layout.Outcome == OutcomeKind.Real;
-        counts[isNumber ? 7 : 4] += isNumber ? -1 : 1000;
+        counts[isNumber ? 9 : 6] += isNumber ? -1 : 1000;
         Assert.That(FederatedEvaluation.Of(plan, counts, code), Is.Null);
         Assert.That(FederatedEvaluation.Of(plan, new long[counts.Length], code), Is.Null, "all counts are zero");
         Assert.That(FederatedEvaluation.Of(plan, [], code), Is.Null);

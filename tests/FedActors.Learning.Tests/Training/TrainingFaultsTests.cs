@@ -34,7 +34,7 @@ public class TrainingFaultsTests
     [Test]
     public void A_job_whose_evaluation_counts_would_overflow_the_ring_is_refused()
     {
-        var fine = Job.WithSums(sums => sums with { Range = 0.5 });
+        var fine = Job.WithSums(sums => sums with { RingBits = 32, Range = 1e-6, WeightCap = 1 << 20 });
         var untested = fine.WithEvaluation(evaluation => evaluation with { ByHospitals = false });
 
         Assert.That(fine.FindFaults(hospitals: 8000).Single().Where, Is.EqualTo("job.evaluation.by-hospitals"));
