@@ -161,7 +161,8 @@ internal sealed class PatientIds
         condition.Text("type") switch
         {
             "CONJUNCTION_AND" => condition.Items("children").SelectMany(EqualitiesIn),
-            "COMPARE_EQUAL" or "COMPARE_NOT_DISTINCT_FROM" => [(TermOf(condition!["left"]!), TermOf(condition["right"]!))],
+            "COMPARE_EQUAL" or "COMPARE_NOT_DISTINCT_FROM" =>
+                [(TermOf(condition!["left"]!), TermOf(condition["right"]!))],
             _ => [],
         };
 

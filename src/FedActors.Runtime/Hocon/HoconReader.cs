@@ -348,7 +348,7 @@ public sealed class HoconReader : ISectionReader
     private static TimeSpan? DurationOf(string text)
     {
         var digits = text.Length - text.TrimStart([.. "0123456789."]).Length;
-        if (digits == 0 || !double.TryParse(text[..digits], out var amount) || amount > 1e6)
+        if (digits == 0 || !double.TryParse(text[..digits], out var amount))
             return null;
         TimeSpan? unit = text[digits..].Trim() switch
         {
@@ -359,7 +359,7 @@ public sealed class HoconReader : ISectionReader
             "d" or "day" or "days" => TimeSpan.FromDays(1),
             _ => null,
         };
-        return unit * amount;
+        return unit?.TotalDays * amount <= 1e6 ? unit * amount : null;
     }
 
     private static string Show(HoconValue value)
