@@ -1,10 +1,12 @@
 using System.Collections.Immutable;
+using FedActors.Core.Results;
 using FedActors.Core.Settings;
 using FedActors.Core.Steps;
 using FedActors.Learning.Training;
 using FedActors.Learning.Validation;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
+using FedActors.Protocol.Studies;
 using FedActors.Statistics.Describe;
 using FedActors.Statistics.Regression;
 using FedActors.Statistics.Survival;
@@ -69,6 +71,20 @@ public sealed class AnalysisCatalog
         var names = analysis.Limits.Columns.AddRange(job.Settings.Variables.Select(variable => variable.Name));
         var population = job.Settings.Where.Length == 0 ? job.Settings.Population?.Label ?? "" : "";
         return new Sequence(analysis, new Publication(new Disclosure(0), (_, result) =>
-            labels.AddColumns(JobVariables.Publish(job, result), names).AddLabel(ResultRoles.Population, population)));
+            labels.AddColumns(JobVariables.Publish(job, CountSelectedHospitals(job, result)), names)
+                .AddLabel(ResultRoles.Population, population)));
+    }
+
+    // With noise, no count says which hospitals have patients. But a filter may name those that have none.
+    private static JobResult CountSelectedHospitals(JobContext job, JobResult result)
+    {
+        if (result.Patients is not { Hospitals: null } patients)
+            return result;
+        var filter = RowFilter.Parse(job);
+        if (!filter.Columns.Any(StudyPlan.IsHospital))
+            return result;
+        var column = Expression.Read(job.Columns.Find(StudyPlan.HospitalColumn)!);
+        var selected = filter.ListPossibleLevels(column).Select(level => column.Levels[level]);
+        return result with { Patients = patients with { Hospitals = selected.Intersect(result.Hospitals).Count() } };
     }
 }

@@ -187,6 +187,16 @@ public sealed class DataOfficerTests : IDisposable
     }
 
     [Test]
+    public void An_amendment_cannot_slip_in_after_the_page_of_a_study_that_could_not_be_approved()
+    {
+        Officer.Refuse("trial", "The vote is missing.");
+        Officer.Show("trial");
+        Receive("trial", plan => plan with { Version = 2, Reason = "More." });
+
+        Assert.That(FindRefusal(() => Officer.Approve("trial")), Is.EqualTo(HospitalFaults.DecisionImpossible));
+    }
+
+    [Test]
     public void A_study_warns_of_later_opt_outs_until_it_is_renewed()
     {
         Officer.Approve("trial");

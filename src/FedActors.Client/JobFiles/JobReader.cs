@@ -239,6 +239,8 @@ internal sealed class JobReader(JobText text, AnalysisCatalog catalog, List<Faul
     {
         if (!text.IsOverridden(idle.Key) && !text.IsWritten(idle.Key))
             return;
+        if (_records.KeysAtDefault.Contains($"job.{idle.Key}"))
+            return;
         if (!text.IsOverridden(idle.Key) && IsUsedWithoutOverrides(idle.Key))
             ReplacedKeys.Add(idle.Key);
         else

@@ -1,3 +1,4 @@
+using System.Collections;
 using System.Collections.Immutable;
 using System.Globalization;
 using System.Reflection;
@@ -41,6 +42,9 @@ internal sealed class SettingReader
     /// <inheritdoc cref="Core.Steps.AnalysisKind.ListChoices"/>
     public Func<string, ImmutableArray<string>> ListChoices { get; set; } = _ => [];
 
+    /// <summary>The paths of the keys that the file gives with their default. They change nothing.</summary>
+    public HashSet<string> KeysAtDefault { get; } = [];
+
     /// <summary>The sections that were read. Several records can share one, so the caller reports their unknown keys.
     /// </summary>
     public IEnumerable<HoconReader> Sections => _sections.Distinct();
@@ -69,7 +73,24 @@ internal sealed class SettingReader
             else if (IsRead(section, field))
                 field.Property.SetValue(record, ReadValue(section, field));
         }
+        NoteDefaults(section, record, CreateDefaults(type));
         return Complete(record, section);
+    }
+
+    private object CreateDefaults(Type type)
+    {
+        var arguments = SettingFields.Of(type).Where(field => field.Parameter is not null).Select(ReadDefault);
+        return SettingFields.ConstructorOf(type).Invoke([.. arguments]);
+    }
+
+    private void NoteDefaults(HoconReader section, object record, object defaults)
+    {
+        foreach (var field in SettingFields.Of(record.GetType()).Where(field => field.Setting is not null))
+        {
+            var (value, usual) = (field.Property.GetValue(record), field.Property.GetValue(defaults));
+            if (StructuralComparisons.StructuralEqualityComparer.Equals(value, usual))
+                KeysAtDefault.Add(Locate(section, field).PathOf(field.Key));
+        }
     }
 
     private static string? FindKind(ImmutableArray<SettingField> fields, object record)
@@ -135,16 +156,20 @@ internal sealed class SettingReader
     {
         if (IsRead(section, field))
             return ReadValue(section, field);
-        if (field.Setting?.Default is { } text)
-        {
-            var written = HoconFile.Parse($"default {{ {field.Key} = {text} }}", "a default");
-            return ReadPlain(HoconReader.Of(written, "default", "a default", []), field);
-        }
-        if (field.Parameter!.HasDefaultValue)
-            return field.Parameter.DefaultValue;
+        if (field.Setting?.Default is not null || field.Parameter!.HasDefaultValue)
+            return ReadDefault(field);
         var isOptional = _nullability.Create(field.Parameter).WriteState == NullabilityState.Nullable;
         // This reports the missing key.
         return field.Setting is null || isOptional ? null : ReadValue(section, field);
+    }
+
+    // Null if the parameter has no default.
+    private object? ReadDefault(SettingField field)
+    {
+        if (field.Setting?.Default is not { } text)
+            return field.Parameter!.HasDefaultValue ? field.Parameter.DefaultValue : null;
+        var written = HoconFile.Parse($"default {{ {field.Key} = {text} }}", "a default");
+        return ReadPlain(HoconReader.Of(written, "default", "a default", []), field);
     }
 
     private object? ReadValue(HoconReader section, SettingField field)

@@ -9,7 +9,7 @@ namespace FedActors.Core.Results;
 public sealed record PatientCounts(
     double Total, double Used, double HeldOut, double? Events, ImmutableArray<LeftOutPatients> LeftOut)
 {
-    /// <summary>The hospitals that gave a used patient; null with noise.</summary>
+    /// <summary>The hospitals that gave a used patient. With noise: those that the filter names, or null.</summary>
     public int? Hospitals { get; init; }
 
     /// <summary>The rows of the used patients; null if each has one row.</summary>

@@ -114,7 +114,8 @@ public sealed class DataOfficer
     public StudyReview Show(string name)
     {
         var review = Review(name);
-        if (review.MayApprove && !_shown.Keep(name, review.Asked.Plan.Version))
+        var isSettled = review.Verdict == Verdict.Approved && review.Amendment is null && !review.MayApprove;
+        if (!isSettled && !_shown.Keep(name, review.Asked.Plan.Version))
             Log("The node's folder cannot be written. To approve what you read, use the command on this page.");
         return review;
     }

@@ -6,6 +6,7 @@ using FedActors.Core.VectorCodes;
 using FedActors.Learning.Models;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
+using FedActors.Protocol.Studies;
 using FedActors.Tables.Faults;
 using FedActors.Tables.Formulas;
 using FedActors.Tables.Groups;
@@ -266,6 +267,7 @@ public sealed record TrainedModel(string Job, ModelPlan Model, GlobalModel Weigh
                     + "read_csv('FILE', decimal_separator = ','), or read_csv('FILE', thousands = ',').",
             });
         int[] rows = [.. Enumerable.Range(0, table.Rows)];
+        RequireKnownHospitals(table, rows);
         var patients = form.TabulateInputs(new Records(table, rows, rows));
         var answers = new double[table.Rows * Model.Layout.Outputs];
         ModelCatalog.Create(Model).Predict(Weights.Parameters, patients, answers);
@@ -281,6 +283,19 @@ public sealed record TrainedModel(string Job, ModelPlan Model, GlobalModel Weigh
                 _ => throw new InvalidOperationException($"Unknown kind of outcome: {Model.Outcome}."),
             };
         return answers;
+    }
+
+    // Any other unknown value counts as the reference. But another hospital's risk would be a guess.
+    private void RequireKnownHospitals(Table table, int[] rows)
+    {
+        if (Form.Inputs.FirstOrDefault(input => StudyPlan.IsHospital(input.Column)) is not { } input)
+            return;
+        var unknown = rows.Select(table.Find(input.Column)!.BindLevels(input.Values)).Count(level => !(level >= 0));
+        if (unknown > 0)
+            throw new FaultException(new Fault(AnalysisFaults.ValueNotAllowed,
+                $"The model has a term for each of its hospitals, and {unknown:#,0} rows name none of them.",
+                "the new patients", $"Give only patients of: {string.Join(", ", input.Values)}. For other hospitals, "
+                    + "train without the input hospital."));
     }
 
     /// <summary>Writes <c>model.safetensors</c>, in the model's own number type.</summary>

@@ -49,7 +49,8 @@ public sealed record RehearsedStudy(string Name, string Purpose, ImmutableArray<
     public bool IsFromFile => Plan is not null;
 
     /// <summary>The job that gives the hospitals their rows. Only a training says who is held out.</summary>
-    public RehearsedJob Setup => Jobs.FirstOrDefault(job => job.Opened.Trains) ?? Jobs[0];
+    public RehearsedJob Setup => Jobs.FirstOrDefault(job => job.Opened.Run.Limits.HeldOut > 0)
+        ?? Jobs.FirstOrDefault(job => job.Opened.Trains) ?? Jobs[0];
 
     /// <summary>Reads a job, or a study with its jobs, and their patients. Writes nothing.</summary>
     /// <inheritdoc cref="RehearsedJob.Load"/>

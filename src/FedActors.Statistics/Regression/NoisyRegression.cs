@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using FedActors.Core.Results;
 using FedActors.Core.Settings;
 using FedActors.Core.Steps;
@@ -24,6 +25,7 @@ internal sealed class NoisyRegression
 
     private readonly RegressionPlan _plan;
     private readonly IProvenWithNoise _family;
+    private readonly RowFilter _filter;
     private readonly Design _design;
     private readonly NoisyModel _noisy;
 
@@ -34,11 +36,12 @@ internal sealed class NoisyRegression
     {
         _plan = plan;
         _family = family;
-        _design = Model.WidestDesign;
+        _filter = RowFilter.Parse(job);
+        _design = Model.Form.CreateDesign(Formula, ListLevels);
         if (_design.Columns.Length > NoisyModel.MostParameters)
             throw Formula.Refuse($"With noise, a formula has at most {NoisyModel.MostParameters} coefficients.",
                 "Use fewer terms, or analysis = train.");
-        _slopes = new Design(Formula, hasOtherIntercept: true, FormulaModel.ListAllLevels);
+        _slopes = new Design(Formula, hasOtherIntercept: true, ListLevels);
         var selection = SelectRows(Model, family);
         var likelihood = family.CreateNoisy(Model);
         var need = NoisyModel.PlanNeed(_design.Columns.Length, hasEvents: selection.Event is not null);
@@ -64,7 +67,7 @@ internal sealed class NoisyRegression
         if (settings.Effects is { } treatment)
             return new NoisyEffects(plan, proven, treatment, job).Compose();
         var regression = new NoisyRegression(plan, proven, job);
-        var names = plan.WidestCoefficients.ConvertAll(one => one.Name);
+        var names = plan.Model.ListCoefficients(regression._design).ConvertAll(one => one.Name);
         var contrasts = new Contrasts(settings.Contrasts, names);
         var limits = plan.DescribeLimits(names.Count * names.Count + contrasts.Limits.MostCells);
         var publication = new Publication(
@@ -156,6 +159,15 @@ internal sealed class NoisyRegression
         or { Value.Kind: ValueKind.Boolean }
         or { Spline: null, Value.Column: { Minimum: 0, Maximum: 1, Step: 1 } };
 
+    // No count may say which levels occur. But a level that the filter excludes would only leave a column of zeros.
+    private ImmutableArray<int> ListLevels(Variable variable)
+    {
+        var levels = _filter.ListPossibleLevels(variable.Value);
+        if (levels.Length < Math.Min(2, variable.Value.Levels.Length))
+            throw Formula.Refuse($"job.where leaves '{variable.Name}' fewer than two values.", "Remove its terms.");
+        return levels;
+    }
+
     private Func<int, ModelRow> BindRows(Table table)
     {
         var writeColumns = _slopes.Bind(table);
@@ -191,7 +203,7 @@ internal sealed class NoisyRegression
         if (hidden.Count > 0)
             return result.Warn(NoiseFaults.HiddenByNoise, ExplainHidden(coefficients, hidden));
         var values = named.ConvertAll(one => (double?)one.Estimate.Value);
-        return ScoreText.AddTo(result, Model, _design, values, FormulaModel.ListAllLevels, _noisy.Cohort.Job);
+        return ScoreText.AddTo(result, Model, _design, values, ListLevels, _noisy.Cohort.Job);
     }
 
     // The noise has paid for every figure that follows from the sums.
@@ -214,12 +226,18 @@ internal sealed class NoisyRegression
         return Significance.TestAllZero(term.Name, values, (i, j) => coefficients.ReadCovariance(own[i], own[j]));
     }
 
+    private string? AdviseOnLevels() =>
+        Formula.Variables.Any(variable => variable.Value.Kind == ValueKind.Category)
+            ? "A rare value of a category can hide all others. Leave it out with where."
+            : null;
+
     private string ExplainHidden(NoisyCoefficients coefficients, List<NamedEstimate> hidden)
     {
         const string More = "Include more patients, use fewer terms, or raise privacy.epsilon.";
         if (coefficients.Objection is { } objection)
         {
-            string?[] sentences = ["The noise hides all coefficients.", objection, _family.AdviseOnNoise(Model), More];
+            string?[] sentences =
+                ["The noise hides all coefficients.", objection, _family.AdviseOnNoise(Model), AdviseOnLevels(), More];
             return string.Join(' ', sentences.OfType<string>());
         }
         string[] numbers = [.. coefficients.UnresolvedNumbers.Select(k => _design.Columns[k].Name)];
@@ -235,7 +253,7 @@ internal sealed class NoisyRegression
     {
         yield return $"We fitted {Model.Form.Title}, {Formula.Text}, by a noisy Newton method (after Avella-Medina, "
             + "Bradshaw and Loh 2023). Each patient's score was clipped, at a length that a noisy histogram gave.";
-        foreach (var sentence in Model.DescribeTerms(FormulaModel.ListAllLevels))
+        foreach (var sentence in Model.DescribeTerms(ListLevels))
             yield return sentence;
         var dispersion = _noisy.Family.Outcomes is null ? "" : ", with one estimated dispersion";
         yield return $"Standard errors are model-based{dispersion}, and were raised where the sandwich estimate was "

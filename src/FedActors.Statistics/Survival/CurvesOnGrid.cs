@@ -22,9 +22,17 @@ internal sealed class CurvesOnGrid(SurvivalJob survival) : IAnalysis
     private const int SharedPoints = 1000 / SurvivalPoint.Cells;
     private const int LeastPoints = 3;
 
-    private readonly TimeSteps _steps = new(survival.Outcome.Time, survival.Formula.Binder);
+    private readonly TimeSteps _steps = new(survival.Outcome.Time);
 
-    public Disclosure Limits => DescribeLimits(survival, MostPrinted) with { MostRounds = 2, Sums = [Sums] };
+    public Disclosure Limits => DescribeLimits(survival, MostPrinted) with
+    {
+        MostRounds = 2,
+        Sums =
+        [
+            "counts of patients by their time, to three digits",
+            $"{Sums}, in up to {TimeSteps.MostSteps:#,0} short intervals that can hold a single patient of a group",
+        ],
+    };
 
     public VectorLengths Longest =>
         new(Math.Max(_steps.Length, survival.Groups * MeasureGroup(_steps.MostEnds + MostPrinted)));
@@ -66,8 +74,10 @@ internal sealed class CurvesOnGrid(SurvivalJob survival) : IAnalysis
     public JobResult Finish(State state, JobResult result)
     {
         var times = state.Find<ChosenTimes>()!;
-        var curves = state.Find<GridCounts>()!.Numbers.Chunk(MeasureGroup(times.ListCuts().Length))
-            .Select((counts, group) => Follow(group, new LifeTable(counts, survival.Causes), times))
+        var tables = state.Find<GridCounts>()!.Numbers.Chunk(MeasureGroup(times.ListCuts().Length))
+            .Select(counts => new LifeTable(counts, survival.Causes)).ToList();
+        var printed = survival.Grid is null ? KeepApart(times, tables) : times.Printed;
+        var curves = tables.Select((table, group) => Follow(group, table, times, printed))
             .Where(curve => curve.Printed.CountAtRisk(0) > 0).ToList();
         foreach (var cause in survival.ListCauses(state))
         {
@@ -75,7 +85,7 @@ internal sealed class CurvesOnGrid(SurvivalJob survival) : IAnalysis
                 result = Publish(curve, cause, result);
         }
         foreach (var curve in curves)
-            result = WarnOfEarlyEnd(curve, times.Printed, result);
+            result = WarnOfEarlyEnd(curve, printed, result);
         var bias = curves.SelectMany(curve => curve.Points).Select(point => point.Until.BoundRounding());
         result = WarnOfRounding(result, bias.DefaultIfEmpty().Max());
         var estimator = survival.Causes == 1
@@ -83,9 +93,9 @@ internal sealed class CurvesOnGrid(SurvivalJob survival) : IAnalysis
             : "The cumulative incidence of each cause was estimated by Aalen-Johansen, "
                 + "with delta-method standard errors";
         return result.Explain($"{estimator} and pointwise 95 % intervals on the logarithmic scale. The times were "
-            + $"grouped into {times.Steps.Length} steps of at least {Small.Minimum} patients, and a patient who was "
-            + "censored within a step counted for half of it. The curves pool the patients of all hospitals, and have "
-            + $"a point only where at least {Small.Minimum} are still observed.");
+            + $"grouped into {times.Steps.Length} steps of at least {Small.Minimum} patients of all groups together. "
+            + "A patient who was censored within a step counted for half of it. The curves pool the patients of all "
+            + $"hospitals, and have a point only where at least {Small.Minimum} are still observed.");
     }
 
     private static JobResult WarnOfRounding(JobResult result, double bias) => bias > VisibleBias
@@ -96,13 +106,32 @@ internal sealed class CurvesOnGrid(SurvivalJob survival) : IAnalysis
 
     private int MeasureGroup(int cuts) => (cuts + 1) * LifeTable.MeasureInterval(survival.Causes);
 
+    // The first sum knows no groups. So leave out each chosen time that only a few patients of one curve have left by,
+    // since the time before it.
+    private double[] KeepApart(ChosenTimes times, List<LifeTable> tables)
+    {
+        var cuts = times.ListCuts();
+        var kept = new List<double>();
+        var first = 0;
+        foreach (var time in times.Printed)
+        {
+            var cut = cuts.BinarySearch(time);
+            var curves = tables.Where(table => table.CountObserved(cut) >= Small.Minimum);
+            if (curves.Any(table => Small.IsSmall(table.CountAtRisk(first) - table.CountAtRisk(cut + 1))))
+                continue;
+            kept.Add(time);
+            first = cut + 1;
+        }
+        return [.. kept];
+    }
+
     // A point rests on the whole steps before it, and on the part of a step up to it. So no point depends on which
     // other times the job prints.
-    private GroupCurve Follow(int group, LifeTable table, ChosenTimes times)
+    private GroupCurve Follow(int group, LifeTable table, ChosenTimes times, double[] shown)
     {
         var cuts = times.ListCuts();
         var steps = Array.ConvertAll(times.Steps, end => cuts.BinarySearch(end));
-        var printed = Array.ConvertAll(times.Printed, time => cuts.BinarySearch(time));
+        var printed = Array.ConvertAll(shown, time => cuts.BinarySearch(time));
         var points = printed.TakeWhile(cut => table.CountObserved(cut) >= Small.Minimum)
             .Select(cut => new CurvePoint(cuts[cut], table.Join([.. steps.Where(end => end < cut), cut])));
         return new GroupCurve(survival.NameGroup(group), table.Join(printed), [.. points]);

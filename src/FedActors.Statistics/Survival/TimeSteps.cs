@@ -7,7 +7,7 @@ namespace FedActors.Statistics.Survival;
 /// </summary>
 internal sealed class TimeSteps
 {
-    private const int MostSteps = 1000;
+    public const int MostSteps = 1000;
 
     // The fixed times have three significant digits, and lie between these.
     private const decimal ShortestTime = 0.01m;
@@ -17,10 +17,10 @@ internal sealed class TimeSteps
     private readonly decimal _step;
     private readonly ImmutableArray<double> _times;
 
-    public TimeSteps(Expression time, Binder binder)
+    public TimeSteps(Expression time)
     {
-        var declared = binder.ListDeclared(time).Max(column => column.Step) ?? 0;
-        _step = (decimal)Math.Clamp(declared, 0, (double)LongestTime);
+        // After arithmetic, such as days / 365.25, a column's step says nothing about the time.
+        _step = (decimal)Math.Clamp(time.Step ?? 0, 0, (double)LongestTime);
         if (_step == 0)
             _step = ShortestTime / 100;
         var longest = time.Column?.Maximum ?? double.PositiveInfinity;

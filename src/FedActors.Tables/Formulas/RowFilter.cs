@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using FedActors.Core.Dictionaries;
 using FedActors.Core.Settings;
 using FedActors.Protocol.Faults;
+using FedActors.Protocol.Studies;
 using FedActors.Tables.Faults;
 using FedActors.Tables.Patients;
 
@@ -18,7 +19,17 @@ public sealed class RowFilter
 
     private readonly Expression? _condition;
 
-    private RowFilter(Expression? condition) => _condition = condition;
+    // The conditions that & joins at the top. A row must meet each one.
+    private readonly Expression[] _parts;
+
+    private readonly DataDictionary _dictionary;
+
+    private RowFilter(DataDictionary dictionary, Expression? condition, params Expression[] parts)
+    {
+        _dictionary = dictionary;
+        _condition = condition;
+        _parts = parts;
+    }
 
     /// <summary>The columns that the filter reads, as the dictionary spells them.</summary>
     public ImmutableArray<string> Columns => _condition?.Columns.Sort(StringComparer.Ordinal) ?? [];
@@ -37,9 +48,30 @@ public sealed class RowFilter
     public static RowFilter Parse(string text, DataDictionary dictionary)
     {
         if (text.Length == 0)
-            return new RowFilter(null);
+            return new RowFilter(dictionary, condition: null);
         var source = new Source(text, "where", Example);
-        return new RowFilter(new Binder(source, dictionary).BindCondition(Parser.Read(source)));
+        var binder = new Binder(source, dictionary);
+        var syntax = Parser.Read(source);
+        return new RowFilter(dictionary, binder.BindCondition(syntax), [.. Split(syntax).Select(binder.BindCondition)]);
+    }
+
+    /// <summary>The levels of a category that a kept row can have. This reads no patient. It finds the parts of the
+    /// filter that read nothing but the same declared category, such as <c>hospital != 'lyon'</c>.</summary>
+    public ImmutableArray<int> ListPossibleLevels(Expression category)
+    {
+        ImmutableArray<int> all = [.. Enumerable.Range(0, category.Levels.Length)];
+        if (category.Columns is not [var name] || _dictionary.Find(name) is not { Type: ColumnType.Category } declared)
+            return all;
+
+        // One row for each declared value, and one without a value.
+        int[] codes = [.. Enumerable.Range(-1, declared.Values.Length + 1)];
+        var values = new Table([new Column(name, codes, declared.Values) { Declared = declared.Type }], codes.Length);
+        var conditions = _parts.Where(part => part.Columns.SequenceEqual([name])).Select(part => part.Bind(values));
+        var kept = conditions.Aggregate(
+            Enumerable.Range(0, codes.Length), (rows, holds) => rows.Where(row => holds(row) == 1));
+        var levelOf = category.Bind(values);
+        var lost = Enumerable.Range(0, codes.Length).Select(levelOf).Except(kept.Select(levelOf));
+        return [.. all.Except(lost.Where(double.IsFinite).Select(level => (int)level))];
     }
 
     /// <summary>The records for which the filter is true. As with R's subset, an unknown row is left out.</summary>
@@ -51,4 +83,7 @@ public sealed class RowFilter
         var value = _condition.Bind(records.Table);
         return records.Where(row => value(row) == 1);
     }
+
+    private static IEnumerable<Syntax> Split(Syntax condition) =>
+        condition.Calls("&") || condition.Calls("(") ? condition.Arguments.SelectMany(Split) : [condition];
 }

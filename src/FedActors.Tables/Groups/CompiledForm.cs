@@ -60,8 +60,6 @@ public sealed class CompiledForm
     /// <param name="values">Receives the design matrix. Owned by the table from now on.</param>
     public PatientTable Tabulate(Records records, Outcomes outcomes, ArraySegment<double> values)
     {
-        Design.Write(records, values);
-
         var names = ImmutableArray.CreateBuilder<string>();
         var shares = ImmutableArray.CreateBuilder<(int Feature, double Share)>();
         foreach (var input in _form.Inputs)
@@ -70,6 +68,10 @@ public sealed class CompiledForm
             shares.AddRange(input.Shares.Take(own.Length).Select((share, k) => (names.Count + k, share)));
             names.AddRange(own);
         }
+        // This must fail without rows too. Else the failure would reveal that a hospital has a patient.
+        if (names.Count != Design.Columns.Length)
+            throw new InvalidOperationException("The inputs of the model do not fit their design matrix.");
+        Design.Write(records, values);
         return new PatientTable(names.ToImmutable(), outcomes, values, records.HasSeveralRows ? records.Patients : null)
         {
             Shares = shares.ToImmutable(),

@@ -176,7 +176,7 @@ public sealed class SmallGroupRule(JobInputs asked, GroupSizes sizes)
         if (rare.Count > 0)
             _notes.Add($"Values of '{input.Column}' with {Few} patients get no input: {Name(rare)}. "
                 + $"They count as {(isMarked ? "missing" : $"'{large[0]}'")}.");
-        if (large[0] != input.Values[0])
+        if (rare.Contains(input.Values[0]))
             _notes.Add($"Too few patients have '{input.Values[0]}' in '{input.Column}', so the reference is "
                 + $"'{large[0]}'.");
         return input with { Values = large, Shares = [] };

@@ -105,7 +105,8 @@ public sealed record ShortForm(ImmutableArray<InputPlan> Inputs, TargetPlan Targ
     private static bool IsWellFormed(InputPlan? input) =>
         input is not null
         && Enum.IsDefined(input.Kind) && Enum.IsDefined(input.Transform) && Enum.IsDefined(input.Missing)
-        && !input.Values.Contains(null!) && !input.MissingCodes.Contains(null!);
+        && !input.Values.Contains(null!) && !input.MissingCodes.Contains(null!)
+        && (input.Kind == ColumnKind.Category ? input.Transform == Transform.None : input.Values.IsEmpty);
 
     private static void LeaveOutEmptyLists(JsonTypeInfo type)
     {

@@ -86,15 +86,14 @@ public sealed class DefaultTests
 
     private static string Hash(string keys) => $"{Read(keys).Compile().Hash}";
 
-    // A key that the job would never read is refused with any value. Every other fault fails the test.
+    // The keys of other kinds of model are unknown. Every other fault fails the test.
     private static string? TryHash(string keys)
     {
         try
         {
             return Hash(keys);
         }
-        catch (FaultException e) when (e.Faults is [{ What: var what }]
-            && (what.Contains("has no effect") || what.Contains("is a key only for")))
+        catch (FaultException e) when (e.Faults is [{ What: var what }] && what.Contains("is a key only for"))
         {
             return null;
         }

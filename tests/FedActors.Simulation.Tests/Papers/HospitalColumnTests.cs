@@ -1,6 +1,9 @@
 using FedActors.Core.Faults;
+using FedActors.Core.VectorCodes;
+using FedActors.Learning.Export;
 using FedActors.Protocol.Faults;
 using FedActors.Statistics.Fits;
+using FedActors.Tables.Patients;
 
 namespace FedActors.Simulation.Tests.Papers;
 
@@ -109,14 +112,31 @@ public sealed class HospitalColumnTests
     }
 
     [Test]
-    [Category("Slow")]
-    public async Task A_regression_with_noise_estimates_each_hospital()
+    public async Task A_model_with_the_input_hospital_predicts_for_no_other_hospital()
     {
-        const string Job = $"{Logistic}, formula = \"sick ~ hospital\"";
-        const string Many = "SELECT hospital, sick FROM 'ward.csv', range(20)";
+        var outcome = await Paper.RunAsync("inputs = [hospital], target = sick");
+        var plan = TrainedModel.ReadPlan(outcome);
+        var model = new TrainedModel("job", plan, GlobalModel.Of(new double[plan.Layout.Length]), Sha256: "");
 
-        var noisy = await Paper.RunAsync($"{Job}, {Noise}", Many);
-        var exact = await Paper.RunAsync(Job, Many);
+        Assert.That(model.Predict(OneRowAt("b")), Has.Length.EqualTo(1));
+        Assert.That(() => model.Predict(OneRowAt("z")), Throws.InstanceOf<FaultException>());
+
+        static Table OneRowAt(string hospital) => new([new Column("hospital", [0], [hospital])], Rows: 1);
+    }
+
+    [TestCase("")]
+    [TestCase("hospital != 'a'")]
+    [TestCase("(hospital %in% c('b', 'd')) & !is.na(sick)")]
+    [Category("Slow")]
+    public async Task A_regression_with_noise_estimates_each_hospital_that_the_filter_keeps(string where)
+    {
+        const string Many = "SELECT hospital, sick FROM 'ward.csv', range(20)";
+        var job = $"{Logistic}, formula = \"sick ~ hospital\", where = \"{where}\"";
+
+        var noisy = await Paper.RunAsync($"{job}, {Noise}", Many);
+        var exact = await Paper.RunAsync(job, Many);
+
+        Assert.That(noisy.CountHospitals(), Is.EqualTo(exact.CountHospitals()));
 
         Assert.That(noisy.Terms.Select(term => term.Estimate),
             Is.EqualTo(exact.Terms.Select(term => term.Estimate)).Within(0.1));

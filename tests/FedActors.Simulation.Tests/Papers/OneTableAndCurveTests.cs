@@ -50,6 +50,28 @@ public sealed class OneTableAndCurveTests
         Assert.That(points.Select(point => point[0]), Is.EqualTo([0, days, 2 * days]));
     }
 
+    [Test]
+    public async Task No_step_of_a_group_holds_only_a_few_patients_if_the_job_chooses_the_times()
+    {
+        var result = await Paper.RunAsync("analysis = survival, formula = \"Surv(days, died) ~ sex\"");
+
+        foreach (var group in SurvivalPoint.Survival.ListGroups(result))
+        {
+            var leaving = SurvivalPoint.Survival.Read(result, group).Select(point => point.AtRisk - point.Remaining);
+            Assert.That(leaving, Is.Not.Empty.And.None.InRange(1, 4));
+        }
+        Assert.That(result.Curves, Has.Length.EqualTo(2));
+    }
+
+    [Test]
+    public async Task A_time_in_years_gives_the_curve_of_the_time_in_days()
+    {
+        var days = await Paper.RunAsync($"{Curve}, times = [200]");
+        var scaled = await Paper.RunAsync($"{Curve.Replace("days", "days / 200")}, times = [1]");
+
+        Assert.That(scaled.Curves[0].Points[0][1], Is.EqualTo(days.Curves[0].Points[0][1]).Within(0.002));
+    }
+
     [TestCase(1)]
     [TestCase(5)]
     [TestCase(40)]
@@ -60,7 +82,7 @@ public sealed class OneTableAndCurveTests
         var dictionary = new DataDictionary(
             [new("days", ColumnType.Number) { Step = 1 }, new("died", ColumnType.Boolean)]);
         var formula = Formula.Parse("Surv(days, died) ~ 1", "formula", dictionary);
-        var steps = new TimeSteps(SurvivalOutcome.Bind(formula).Time, formula.Binder);
+        var steps = new TimeSteps(SurvivalOutcome.Bind(formula).Time);
 
         var ends = steps.ChooseEnds(steps.Count(times), minimum);
         var printed = steps.ChoosePrinted(steps.Count(times), minimum, most: 50);

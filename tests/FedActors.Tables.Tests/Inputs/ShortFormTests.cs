@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Text.Json;
 using FedActors.Learning.Models;
 using FedActors.Protocol.Faults;
 using FedActors.Tables.Faults;
@@ -167,6 +168,15 @@ public class ShortFormTests
         var empty = new Table([MadeUpColumns.Words("age", null, null), .. Patients.Table.Columns.Skip(1)], 2);
         Assert.That(TableRules.FindMismatch(new ShortForm([Age, Sex], Ill), empty), Is.Null,
             "an empty column fits any kind");
+    }
+
+    [Test]
+    public void A_model_whose_input_contradicts_its_kind_is_refused_before_it_reads_a_patient()
+    {
+        InputPlan[] forged = [Sex with { Transform = Transform.Log }, Age with { Values = ["a", "b", "c"] }];
+
+        foreach (var form in forged.Select(input => new ShortForm([input], new TargetPlan())))
+            Assert.Throws<JsonException>(() => ShortForm.Read(form.WriteInputs(), form.WriteTarget()));
     }
 
     [Test]
