@@ -24,8 +24,8 @@ public sealed class DefaultTests
 
     private const string Train = "inputs = [age], target.column = died";
     private const string Describe = "analysis = describe, target.column = died";
-    private const string Local = "patients = 900, privacy { mode = patient-local, epsilon = 2 }";
-    private const string Shared = "patients = 900, privacy { mode = patient-distributed, epsilon = 2 }";
+    private const string Local = "patients = 900, privacy.mode = patient-local, privacy.epsilon = 2";
+    private const string Shared = "patients = 900, privacy.mode = patient-distributed, privacy.epsilon = 2";
     private const string Regression = "analysis = regression, formula = \"died ~ age\", family = binomial";
     private const string Cox = "analysis = regression, formula = \"Surv(days, died) ~ age\", family = cox";
     private const string Mixed = "analysis = regression, formula = \"age ~ arm + (1 | hospital)\", family = gaussian";
@@ -36,7 +36,7 @@ public sealed class DefaultTests
     [
         Train, $"{Train}, {Local}", $"{Train}, {Shared}", $"{Train}, model.kind = mlp",
         $"{Train}, {Shared}, model.kind = mlp", $"{Train}, {Shared}, participation.minimum = 5",
-        $"{Train}, privacy {{ mode = hospital, noise-multiplier = 1 }}",
+        $"{Train}, privacy.mode = hospital, privacy.noise-multiplier = 1",
         .. ((string[])["fedavg", "fedprox", "fedavgm", "fedadam", "fedyogi", "fedadagrad"])
             .Select(name => $"{Train}, training.algorithm = {name}"),
         Describe, $"{Describe}, {Shared}", Regression, $"{Regression}, {Shared}", Cox, Mixed, Glmm,

@@ -60,10 +60,10 @@ public sealed class TrainingAsRegressionTests
     public async Task A_short_form_and_its_formula_give_the_same_result_json(
         string kind, string target, string outcome, string keys)
     {
-        const string Inputs = "inputs { sex.missing = drop, age { transform = log, missing = drop } }";
+        const string Inputs = "inputs { age { transform = log, missing = drop }, sex.missing = drop }";
 
         var ofShortForm = await Paper.RunAsync($"model.kind = {kind}, {target}, {Inputs}, {keys}");
-        var ofFormula = await Paper.RunAsync($"model.kind = {kind}, formula = \"{outcome} ~ sex + log(age)\", {keys}");
+        var ofFormula = await Paper.RunAsync($"model.kind = {kind}, formula = \"{outcome} ~ log(age) + sex\", {keys}");
 
         Assert.That(ofShortForm.Model, Is.Not.Null);
         Assert.That(Encoding.UTF8.GetString(ofFormula.ToBytes()),
