@@ -42,13 +42,17 @@ public sealed class ActorTests
     private static IEnumerable<string> FindStatefulActors(CSharpCompilation compilation) =>
         from type in compilation.GetSymbolsWithName(_ => true, SymbolFilter.Type).OfType<INamedTypeSymbol>()
         where Inherits(type, nameof(Akka.Actor.ActorBase))
-        let fields = type.GetMembers().OfType<IFieldSymbol>().Where(field => !field.IsStatic)
+        let fields = type.GetMembers().OfType<IFieldSymbol>().Where(field => !field.IsStatic && !IsOfAkka(field))
         where fields.Count(IsMutable) > MostMutableFields && !HostsMachine(type, fields)
         select type.Name;
 
     private static bool HostsMachine(INamedTypeSymbol actor, IEnumerable<IFieldSymbol> fields) =>
         Inherits(actor, nameof(Runtime.Actors.MachineActor)) || Inherits(actor, "JournalingActor")
         || fields.Any(field => Inherits(field.Type, nameof(StateMachine)));
+
+    // Akka sets these once.
+    private static bool IsOfAkka(IFieldSymbol field) =>
+        field.Type.Name is nameof(Akka.Actor.ITimerScheduler) or nameof(Akka.Actor.IStash);
 
     // A collection changes even in a read-only field.
     private static bool IsMutable(IFieldSymbol field) =>

@@ -119,7 +119,11 @@ public sealed class AnalysisTests
             return false;
         var symbol = model.GetSymbolInfo(node).Symbol;
         var type = symbol as INamedTypeSymbol ?? symbol?.ContainingType;
-        return type is not null && TypesOfAnalyses.Contains($"{type.ContainingNamespace}.{type.MetadataName}");
+        if (type is null || !TypesOfAnalyses.Contains($"{type.ContainingNamespace}.{type.MetadataName}"))
+            return false;
+        // The folder of an analysis reads its own settings.
+        var folder = Source.FindFolder(node.SyntaxTree);
+        return !type.Locations.Any(place => place.SourceTree is { } file && Source.FindFolder(file) == folder);
     }
 
     private static bool TestsForKey(SemanticModel model, ExpressionSyntax node) =>

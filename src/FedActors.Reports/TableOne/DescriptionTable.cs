@@ -58,9 +58,8 @@ internal sealed class DescriptionTable
             AddNumbers(column, title);
         else
             AddCategory(column, title);
-        var missing = Read(column, "missing");
-        if (missing[0] != 0)
-            _rows.AddMissing(missing);
+        if (ReadOverall(column, "missing") != 0)
+            _rows.AddMissing(Read(column, "missing"));
     }
 
     private void AddYesOrNo(string column, string title)
@@ -87,7 +86,7 @@ internal sealed class DescriptionTable
             return;
         var quartiles = Read(name, "lower quartile").Zip(Read(name, "median"), Read(name, "upper quartile"))
             .Select(one => new Quartiles(one.First, one.Second, one.Third));
-        _rows.AddMedians(quartiles, Read(name, "deviation")[0]);
+        _rows.AddMedians(quartiles, ReadOverall(name, "deviation"));
         AddTest(name, difference: "", "Kruskal-Wallis");
     }
 
@@ -112,6 +111,9 @@ internal sealed class DescriptionTable
 
     private IEnumerable<CountAndShare> ReadShares(string column, string value) =>
         Read(column, "patients", value).Zip(Read(column, "share", value), (n, share) => new CountAndShare(n, share));
+
+    private double ReadOverall(string column, string statistic) =>
+        _byColumn[column].FirstOrDefault(row => row.Value == "" && row.Statistic == statistic)?.All ?? double.NaN;
 
     private double[] Read(string column, string statistic, string value = "")
     {

@@ -32,7 +32,7 @@ public sealed class ProgramTrainerTests
 
     // The program gets the tensors of a logistic regression, and no target.
     private static readonly TrainingJob Plan =
-        Small.Bind() with { Model = new ModelPlan(ModelKind.LogisticRegression, ["a", "b", "c"]) };
+        Small.Bind() with { Model = new ModelPlan(ModelKind.External, []) { Tensors = ["weight 3", "bias 1"] } };
 
     private readonly PatientFiles _disk = new();
     private readonly List<string> _log = [];
