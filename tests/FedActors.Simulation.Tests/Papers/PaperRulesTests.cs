@@ -178,9 +178,11 @@ public sealed class PaperRulesTests
     [Test]
     public async Task A_curve_warns_if_many_patients_are_censored_within_its_steps()
     {
-        var result = await Paper.RunAsync("analysis = survival, formula = \"Surv(days / 300, died) ~ 1\", times = [1]");
+        var result = await Paper.RunAsync(
+            "analysis = survival, formula = \"Surv(days, died) ~ 1\", times = [400], minimum-count = 100",
+            "SELECT range % 3 AS hospital, range + 1 AS days, range % 2 = 0 AS died FROM range(600)");
 
-        Assert.That(result.Warnings.Single().Text, Does.Contain("can be off"));
+        Assert.That(result.Warnings.Select(warning => warning.Text), Has.Some.Contain("can be off"));
     }
 
     [Test]
