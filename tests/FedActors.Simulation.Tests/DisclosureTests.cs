@@ -361,7 +361,7 @@ public sealed class DisclosureTests : IDisposable
         var rows = result.FindTable("patients")!.Rows.ToLookup(row => row.Labels[0], row => row.Values[0]);
         Assert.That(rows["x"], Is.Not.Empty.And.All.NaN);
         Assert.That(rows["age"], Has.None.NaN);
-        Assert.That(result.Warnings.Select(warning => warning.Code), Has.Member(AnalysisFaults.GroupHidden.Code()));
+        Assert.That(result.Warnings.Select(warning => warning.Code), Has.Member(AnalysisFaults.InputsChanged.Code()));
     }
 
     [Test]

@@ -183,7 +183,9 @@ public sealed class AnalysisRun
         var quorum = state.Find<FixedHospitals>() is { } all ? Quorum.NeedingAll(all.ToIds()) : Quorum;
         var summary = new RoundSummary(this, quorum, rounds);
         var result = summary.Complete(_analysis.Finish(state, summary.Begin()));
-        return summary.WarnOfUninvited(_analysis.Review(state, result, rounds), members);
+        result = summary.WarnOfUninvited(_analysis.Review(state, result, rounds), members);
+        // With noise, no true count may decide anything.
+        return Job.HasNoise ? result.ForgetCells() : CellSuppression.Apply(result);
     }
 
     // The inputs of an earlier model follow from that job's sums. So only the job as it is signed counts.

@@ -34,9 +34,12 @@ public sealed class Sequence : IAnalysis
         };
     }
 
-    /// <summary>None of them is a sequence. All sequences of a job share one position, so a part must not hide one.
+    /// <summary>None of them is a sequence. A part may hide a sequence only if that one <see cref="IsInner"/>.
     /// </summary>
     public ImmutableArray<IAnalysis> Parts => _parts;
+
+    /// <summary>Whether it runs within one part of another sequence, and so needs a position of its own.</summary>
+    public bool IsInner { get; init; }
 
     public Disclosure Limits { get; }
 
@@ -55,7 +58,7 @@ public sealed class Sequence : IAnalysis
 
     public Step? NextStep(State state)
     {
-        var (part, sumsBefore) = state.Find<Position>() ?? new Position(0, 0);
+        var (part, sumsBefore) = FindPosition(state);
         if (part == _parts.Length)
             return null;
         return _parts[part].NextStep(state with { Sums = state.Sums - sumsBefore });
@@ -63,7 +66,7 @@ public sealed class Sequence : IAnalysis
 
     public State Update(State state, OpenSum sum)
     {
-        var (part, sumsBefore) = state.Find<Position>() ?? new Position(0, 0);
+        var (part, sumsBefore) = FindPosition(state);
         var ownSums = state.Sums - sumsBefore;
         var folded = _parts[part].Update(state with { Sums = ownSums }, sum);
         if (_parts[part].NextStep(folded with { Sums = ownSums + 1 }) is not null)
@@ -86,8 +89,17 @@ public sealed class Sequence : IAnalysis
             if (_parts[part].NextStep(state) is not null)
                 break;
         }
-        return part == 0 ? state : state.With(new Position(part, sumsBefore));
+        if (part == 0)
+            return state;
+        var position = new Position(part, sumsBefore);
+        return IsInner ? state.With(new InnerPosition(position)) : state.With(position);
     }
+
+    private Position FindPosition(State state) =>
+        (IsInner ? state.Find<InnerPosition>()?.Position : state.Find<Position>()) ?? new Position(0, 0);
+
+    [StatePart("inner-position")]
+    private sealed record InnerPosition(Position Position);
 
     [StatePart("position")]
     private sealed record Position(int Part, int SumsBefore);

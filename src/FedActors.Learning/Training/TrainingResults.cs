@@ -29,9 +29,10 @@ public static class TrainingResults
             return Math.Min(result.CountHospitals(), training?.Hospitals.Length ?? int.MaxValue);
         }
 
-        public JobResult WithTraining(TrainingSummary training) => result.With("training", training);
+        public JobResult WithTraining(TrainingSummary training) =>
+            result.With("training", training).NameCells("training", Cells.None);
 
-        public JobResult WithKeptRound(int round) => result.With("keptRound", round);
+        public JobResult WithKeptRound(int round) => result.With("keptRound", round).NameCells("keptRound", Cells.None);
 
         /// <summary>The result of a job that trains this model.</summary>
         /// <param name="decided">With its inputs decided.</param>

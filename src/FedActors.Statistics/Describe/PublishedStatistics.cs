@@ -28,6 +28,7 @@ public static class PublishedStatistics
         var patients = new SmallCounts(result.MinimumCount).Publish(statistics.Patients, 0, events, leftOut);
         patients = patients with { Hospitals = result.Patients?.Hospitals };
         result = result with { Patients = patients, Description = JsonSerializer.SerializeToNode(shown, Json) };
+        result = result.NameCells("description", Cells.None); // TEMPORARY
         result = new TableOne(statistics, shown, refined, result.MinimumCount).AddTo(result);
         return Caveats.AddTo(result, shown);
     }

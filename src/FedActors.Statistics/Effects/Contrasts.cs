@@ -40,8 +40,12 @@ internal sealed class Contrasts
 
     public Disclosure Limits => new(0) { MostCells = CellsOfContrast * _all.Count };
 
+    /// <summary>The coefficients that any contrast has.</summary>
+    public IEnumerable<string> Names => _all.SelectMany(one => one.Parts).Select(part => part.Name);
+
     /// <param name="result">Its terms name the coefficients.</param>
-    public JobResult AddTo(JobResult result, Coefficients coefficients)
+    /// <param name="cellsOf">Gets the places of the coefficients in one sum.</param>
+    public JobResult AddTo(JobResult result, Coefficients coefficients, Func<int[], Cells> cellsOf)
     {
         var names = result.Terms.Select(term => term.Name).ToList();
         foreach (var (name, parts) in _all)
@@ -51,7 +55,8 @@ internal sealed class Contrasts
             var effect = isKnown ? coefficients.Publish(factors, name) : JobResult.Term.Hide(name);
             var sum = string.Join(" + ",
                 parts.Select(part => part.Factor == 1 ? part.Name : $"{NumberText.Of(part.Factor)} × {part.Name}"));
-            result = result.AddEffects(effect).Explain($"The contrast {name} is {sum}.");
+            int[] places = [.. Enumerable.Range(0, names.Count).Where(place => factors[place] != 0)];
+            result = result.AddEffect(effect, cellsOf(places)).Explain($"The contrast {name} is {sum}.");
             if (effect.Estimate is null)
                 result = result.Warn(
                     AnalysisFaults.EstimateMissing, $"The contrast {name} needs a coefficient that has no estimate.");

@@ -8,6 +8,16 @@ public sealed record MarginalRow(string Name, double UnconditionalStandardError,
     public static TableSchema<MarginalRow> Table { get; } = new("marginal");
 }
 
+/// <summary>The patients and events of one arm, as they were counted. The interval of the risk is Clopper and
+/// Pearson's, at 95 %.</summary>
+public sealed record ArmRow(string Arm, double Patients, double Events, double Risk, double Low, double High)
+{
+    /// <summary>The name of the exact test that compares two arms.</summary>
+    public const string Fisher = "Fisher";
+
+    public static TableSchema<ArmRow> Table { get; } = new("arms");
+}
+
 /// <summary>The patients and events of both arms in one level of a subgroup.</summary>
 /// <param name="Name">That of its effect: <see cref="All"/>, or such as <c>sex: F</c>.</param>
 /// <param name="Events">NaN unless the outcome is an event.</param>

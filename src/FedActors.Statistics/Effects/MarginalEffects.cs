@@ -1,5 +1,6 @@
 //  Marginal effects
 //      Each hospital predicts for its patients as if all were in one arm. The mean is that arm's standardised outcome.
+//      With strata(hospital), each hospital predicts with its own intercept, and adds the error of that intercept.
 //  Source:   Lane, Nelder, Biometrics 1982;38:613; Ye, Bannick, Yi, Shao, Stat. Theory Relat. Fields 2023;7:159
 //            (the unconditional error).
 
@@ -13,13 +14,14 @@ using FedActors.Statistics.FormulaFits;
 using FedActors.Statistics.Numerics;
 using FedActors.Tables.Faults;
 using FedActors.Tables.Numerics;
+using FedActors.Tables.Patients;
 using FedActors.Tables.Questions;
 
 namespace FedActors.Statistics.Effects;
 
 /// <summary>One sum after the fit gives each arm's mean outcome, and its difference and ratio to the first arm.
 /// </summary>
-internal sealed class MarginalEffects(FormulaFit main, Treatment treatment) : IAnalysis
+internal sealed class MarginalEffects(FormulaFit main, Treatment treatment, bool hasWeights) : IAnalysis
 {
     // An estimate, its error, two ends, a p-value, a second error and the number needed to treat.
     private const int CellsOfEffect = 7;
@@ -27,7 +29,7 @@ internal sealed class MarginalEffects(FormulaFit main, Treatment treatment) : IA
     public Disclosure Limits { get; } = new(MostRounds: 1)
     {
         Sums = ["the model's predictions with every patient in each arm"],
-        MostCells = 3L * CellsOfEffect * treatment.Arms.Value.Levels.Length,
+        MostCells = 4L * CellsOfEffect * treatment.Arms.Value.Levels.Length,
     };
 
     public VectorLengths Longest =>
@@ -35,7 +37,7 @@ internal sealed class MarginalEffects(FormulaFit main, Treatment treatment) : IA
 
     public Step? NextStep(State state)
     {
-        if (state.Sums > 0 || main.Fitting.Read(state).Search!.Status != FitStatus.Converged)
+        if (state.Sums > 0 || !CanPredict(state))
             return null;
         var question = TableQuestion.AskForReals(Measure(state).Length, patients => Sum(state, patients));
         return new SumStep("effects", main.Job, question);
@@ -47,8 +49,12 @@ internal sealed class MarginalEffects(FormulaFit main, Treatment treatment) : IA
     public JobResult Finish(State state, JobResult result)
     {
         var estimates = main.Estimate(state);
+        var counts = main.Cohort.Read(state);
+        var cells = main.NameCells(state);
+        if (main.Model.Form is { PredictsRisks: true, Event: not null } && !hasWeights && counts.Rows == counts.Used)
+            result = treatment.AddCounts(treatment.AddNames(result), counts, cells);
         if (state.Find<Predicted>() is not { } predicted || !estimates.HasErrors)
-            return result.AddEffects().Warn(AnalysisFaults.EstimateMissing,
+            return result.ExpectEffects().Warn(AnalysisFaults.EstimateMissing,
                 "The result has no mean for each arm, because the fit has no finite estimates.");
         var sums = new Totals(Measure(state), predicted.Numbers);
         var effects = ListEffects(state, sums).ToList();
@@ -59,14 +65,35 @@ internal sealed class MarginalEffects(FormulaFit main, Treatment treatment) : IA
 
         // Weights need not be those of a sample.
         var isSample = main.Fitting.Read(state).Moments!.MeanWeight == 1 && main.Model.Weights == WeightKind.None;
-        var rows = effects.Zip(terms).Where(one => one.Second.Estimate is not null).Select(one => new MarginalRow(
-            one.First.Name,
-            isSample ? sums.MeasureUnconditional(one.First.Slopes, estimates) : double.NaN, FindNeeded(one.First)));
-        return treatment.AddNames(result).AddEffects(terms)
-            .Add(MarginalRow.Table.Write(rows))
+        var found = effects.Where((_, k) => terms[k].Estimate is not null).ToList();
+        var rows = found.Select(effect => new MarginalRow(
+            effect.Name,
+            isSample ? sums.MeasureUnconditional(effect.Slopes, estimates) : double.NaN,
+            FindNeeded(effect)));
+        var arms = treatment.ListArms(counts);
+        foreach (var (effect, term) in effects.Zip(terms))
+            result = result.AddEffect(term, NameCells(effect, arms, cells));
+        return treatment.AddNames(result)
+            .Add(MarginalRow.Table.Write(rows), (row, _) => NameCells(found[row], arms, cells))
             .Explain($"For each value of {treatment.Arms.Name}, we averaged the model's predictions as if all patients "
                 + "had that value (standardisation). The intervals of means, differences and ratios come from the "
                 + "delta method, with the patients' other values as fixed.");
+    }
+
+    // A hospital without events has the risk 0 in every arm.
+    private bool CanPredict(State state) => main.Fitting.Read(state).Search!.Status switch
+    {
+        FitStatus.Converged => true,
+        FitStatus.Separated => main.Model.SeparatesOnlyHospitals(main.CreateDesign(state), main.Estimate(state)),
+        _ => false,
+    };
+
+    // In a saturated model with an interaction, a mean adds up the risks of all its cells.
+    private Cells NameCells(Effect effect, int[] arms, ModelCells cells)
+    {
+        var compared = arms.Where((_, k) => effect.Slopes[k] != 0);
+        var own = cells.Settle(cells.Tabulate(treatment.Arms).Select(compared, cells.Classes));
+        return cells.IsSaturatedInteraction ? Cells.Join(own, cells.Whole) : own;
     }
 
     private double FindNeeded(Effect effect) =>
@@ -81,7 +108,7 @@ internal sealed class MarginalEffects(FormulaFit main, Treatment treatment) : IA
         if (!double.IsFinite(effect.Value) || !estimates.IsEstimable(Array.ConvertAll(slopes, slope => slope / size)))
             return JobResult.Term.Hide(effect.Name);
         var term = Significance.Describe(
-            effect.Name, effect.Value, Math.Sqrt(estimates.ReadVariance(slopes)), estimates.Freedom);
+            effect.Name, effect.Value, Math.Sqrt(sums.MeasureVariance(effect.Slopes, estimates)), estimates.Freedom);
         if (!effect.Name.StartsWith("mean", StringComparison.Ordinal))
             return term;
         return main.Model.Form.PredictsRisks
@@ -116,50 +143,107 @@ internal sealed class MarginalEffects(FormulaFit main, Treatment treatment) : IA
         var fit = main.Fitting.Read(state);
         var design = main.CreateDesign(state);
         var method = main.Model.CreateMethod(design);
+        var likelihood = (GlmLikelihood)method.Likelihood;
         var point = fit.Search!.Point;
-        var distribution = ((GlmLikelihood)method.Likelihood).FindDistribution(point);
         var records = main.Cohort.Selection.Apply(patients);
         var weights = main.Weigh(state, records);
-        var rows = method.Prepare(main.Model.Tabulate(design, records, weights), fit, point);
-
+        var observed = main.Model.Tabulate(design, records, weights);
         var shape = Measure(state);
-        double[][] parts = [.. method.Likelihood.ListScores(rows, point).Select(
-            double[] (score) => [.. new double[shape.Arms + 1], .. score])];
-        for (var row = 0; row < rows.Rows; row++)
-            parts[rows.UnitOf(row)][shape.Arms] += rows.GetWeight(row);
-        var slopes = new double[shape.Arms * shape.Columns];
+        var sum = new OwnSum(shape, likelihood, point, method.Prepare(observed, fit, point));
         // The true rows have passed the tripwire. The outcomes do not belong to the rows of another arm.
-        var imagined = method with { IsJudged = false };
+        var scaling = method with { IsJudged = false, Likelihood = likelihood with { Intercept = InterceptKind.None } };
+        var hasOwnIntercept = likelihood.Intercept == InterceptKind.EachHospital;
+        var own = hasOwnIntercept ? OwnIntercept.Find(likelihood, scaling.Prepare(observed, fit, point), point) : null;
+        if (hasOwnIntercept && own is null)
+            return sum.PredictOutcomes(observed);
         foreach (var (k, arm) in treatment.ListArms(main.Cohort.Read(state)).Index())
         {
             var assigned =
-                imagined.Prepare(main.Model.Evaluate(design, records, weights, treatment.Assign(arm)), fit, point);
-            var own = slopes.AsSpan(k * shape.Columns, shape.Columns);
-            for (var row = 0; row < rows.Rows; row++)
-            {
-                var score = assigned.Score(row, point.AsSpan(0, shape.Columns));
-                var weight = rows.GetWeight(row);
-                parts[rows.UnitOf(row)][k] += weight * distribution.Predict(score);
-                TensorPrimitives.MultiplyAdd(assigned.Row(row), weight * distribution.Slope(score), own, own);
-            }
+                scaling.Prepare(main.Model.Evaluate(design, records, weights, treatment.Assign(arm)), fit, point);
+            sum.Predict(k, own?.Apply(assigned) ?? assigned);
         }
-        var totals = Enumerable.Range(0, shape.Arms + 1).Select(k => parts.Sum(part => part[k]));
-        return [.. totals, .. slopes, .. OuterProducts.Sum(parts, shape.Part)];
+        if (own is { Information: > 0 })
+            sum.AddIntercept(own.Information);
+        return sum.ToNumbers(observed);
     }
 
     /// <param name="Slopes">Of the value, by each arm's mean.</param>
     private sealed record Effect(string Name, double Value, double[] Slopes);
 
-    /// <summary>The sum holds each arm's predictions and the weight. Then each arm's slopes by the parameters. Then
-    /// the products of the patients' parts.</summary>
+    /// <summary>The sum holds each arm's predictions and the weight. Then each arm's slopes by the parameters. Then the
+    /// covariance that the hospitals' own intercepts give the predictions. Then the products of the patients' parts.
+    /// </summary>
     private sealed record Shape(int Arms, int Columns)
     {
-        /// <summary>The length of one patient's part: her predictions, her weight and her score.</summary>
-        public int Part => Arms + 1 + Columns;
+        /// <summary>One patient's part has her predictions, her weight and her score. Then it has how she moves the
+        /// predictions through her hospital's intercept.</summary>
+        public int Part => MovesAt + Arms;
 
-        public int ProductsAt => Arms + 1 + Arms * Columns;
+        public int MovesAt => Arms + 1 + Columns;
+
+        public int InterceptsAt => Arms + 1 + Arms * Columns;
+
+        public int ProductsAt => InterceptsAt + PackedUpper.Length(Arms);
 
         public int Length => ProductsAt + PackedUpper.Length(Part);
+    }
+
+    /// <summary>Builds one hospital's numbers.</summary>
+    /// <param name="rows">The true rows, as the fit has them.</param>
+    private sealed class OwnSum(Shape shape, GlmLikelihood likelihood, double[] point, PatientTable rows)
+    {
+        private readonly double[][] _parts = [.. likelihood.ListScores(rows, point).Select(
+            double[] (score) => [.. new double[shape.Arms + 1], .. score, .. new double[shape.Arms]])];
+
+        private readonly double[] _slopes = new double[shape.Arms * shape.Columns];
+        private readonly double[] _byIntercept = new double[shape.Arms];
+        private readonly double[] _ofIntercept = new double[PackedUpper.Length(shape.Arms)];
+
+        private Distribution Distribution => field ??= likelihood.FindDistribution(point);
+
+        public void Predict(int arm, PatientTable assigned)
+        {
+            var slopes = _slopes.AsSpan(arm * shape.Columns, shape.Columns);
+            for (var row = 0; row < rows.Rows; row++)
+            {
+                var score = assigned.Score(row, point.AsSpan(0, shape.Columns));
+                var slope = rows.GetWeight(row) * Distribution.Slope(score);
+                _parts[rows.UnitOf(row)][arm] += rows.GetWeight(row) * Distribution.Predict(score);
+                TensorPrimitives.MultiplyAdd(assigned.Row(row), slope, slopes, slopes);
+                _byIntercept[arm] += slope;
+            }
+        }
+
+        /// <summary>With an infinite intercept, every arm has the outcome that all patients have.</summary>
+        public double[] PredictOutcomes(PatientTable observed)
+        {
+            for (var row = 0; row < observed.Rows; row++)
+            {
+                var predictions = _parts[observed.UnitOf(row)].AsSpan(0, shape.Arms);
+                TensorPrimitives.Add(predictions, observed.GetWeight(row) * observed.Labels[row], predictions);
+            }
+            return ToNumbers(observed);
+        }
+
+        public void AddIntercept(double information)
+        {
+            OuterProducts.Add(_byIntercept, 1 / information, _ofIntercept);
+            for (var row = 0; row < rows.Rows; row++)
+            {
+                var score = rows.Score(row, point.AsSpan(0, shape.Columns));
+                var step = -rows.GetWeight(row) * Distribution.Evaluate(rows.Labels[row], score).Residual / information;
+                var moves = _parts[rows.UnitOf(row)].AsSpan(shape.MovesAt);
+                TensorPrimitives.MultiplyAdd(_byIntercept, step, moves, moves);
+            }
+        }
+
+        public double[] ToNumbers(PatientTable observed)
+        {
+            for (var row = 0; row < observed.Rows; row++)
+                _parts[observed.UnitOf(row)][shape.Arms] += observed.GetWeight(row);
+            var totals = Enumerable.Range(0, shape.Arms + 1).Select(k => _parts.Sum(part => part[k]));
+            return [.. totals, .. _slopes, .. _ofIntercept, .. OuterProducts.Sum(_parts, shape.Part)];
+        }
     }
 
     private sealed class Totals(Shape shape, double[] numbers)
@@ -175,16 +259,35 @@ internal sealed class MarginalEffects(FormulaFit main, Treatment treatment) : IA
                 byMeans.Select((slope, arm) => slope * numbers[first + arm * shape.Columns]).Sum() / Weight),
         ];
 
+        /// <summary>The delta method, with the patients' inputs as fixed.</summary>
+        public double MeasureVariance(double[] byMeans, Estimates estimates)
+        {
+            var ofSlopes = estimates.ReadVariance(Differentiate(byMeans));
+            if (estimates.Method.Likelihood.Intercept != InterceptKind.EachHospital)
+                return ofSlopes;
+            if (estimates.Method.ChooseErrors(estimates.Fit) != StandardErrors.Model)
+                return AddUpInfluence(new double[shape.Arms + 1], byMeans, estimates);
+            var ofIntercepts = Square(numbers[shape.InterceptsAt..shape.ProductsAt], byMeans) / (Weight * Weight);
+            return ofSlopes + estimates.Dispersion * ofIntercepts;
+        }
+
         /// <summary>The sandwich error that also counts the sampling of the inputs.</summary>
         public double MeasureUnconditional(double[] byMeans, Estimates estimates)
         {
-            double[] influence =
-            [
-                .. byMeans.Select(slope => slope / Weight), -EightLanes.Dot(byMeans, Means) / Weight,
-                .. estimates.SolveInformation(Differentiate(byMeans)).Select(step => -step),
-            ];
-            return Math.Sqrt(EightLanes.Dot(influence, OuterProducts.Multiply(numbers[shape.ProductsAt..], influence)));
+            double[] ofInputs = [.. byMeans.Select(slope => slope / Weight), -EightLanes.Dot(byMeans, Means) / Weight];
+            return Math.Sqrt(AddUpInfluence(ofInputs, byMeans, estimates));
         }
+
+        private static double Square(double[] matrix, double[] vector) =>
+            EightLanes.Dot(vector, OuterProducts.Multiply(matrix, vector));
+
+        private double AddUpInfluence(double[] ofInputs, double[] byMeans, Estimates estimates) => Square(
+            numbers[shape.ProductsAt..],
+            [
+                .. ofInputs,
+                .. estimates.SolveInformation(Differentiate(byMeans)).Select(step => -step),
+                .. byMeans.Select(slope => slope / Weight),
+            ]);
     }
 
     [StatePart("predicted-means")]

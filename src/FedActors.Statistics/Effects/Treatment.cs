@@ -1,7 +1,9 @@
 using System.Globalization;
 using FedActors.Core.Results;
 using FedActors.Protocol.Faults;
+using FedActors.Statistics.Describe;
 using FedActors.Statistics.FormulaFits;
+using FedActors.Statistics.Numerics;
 using FedActors.Tables.Faults;
 using FedActors.Tables.Formulas;
 using FedActors.Tables.Groups;
@@ -13,7 +15,7 @@ internal sealed class Treatment
 {
     private const string Key = "effects";
 
-    private readonly Labels _labels;
+    private readonly FormulaModel _model;
 
     /// <exception cref="FaultException">It is no term of the formula, or no category.</exception>
     public Treatment(FormulaModel model, string name)
@@ -29,7 +31,7 @@ internal sealed class Treatment
                 $"'{other.Name}' reads the treatment too, so it would not change with it.",
                 $"Write an interaction as {Variable.Name}:age.");
         Arms = new Variable(formula.Binder.MakeCategory(Variable.Value, Variable.At));
-        _labels = model.Labels;
+        _model = model;
     }
 
     /// <summary>As the formula has it.</summary>
@@ -38,38 +40,43 @@ internal sealed class Treatment
     /// <summary>The same as a category.</summary>
     public Variable Arms { get; }
 
-    /// <summary>Is true for a row with an event; null if the outcome is no event.</summary>
-    public Variable? Event { get; private set; }
-
     /// <summary>Whether a text names a variable, with or without <c>I()</c> around it.</summary>
     public static bool IsNamed(Variable variable, string text) => variable.Name == Syntax.QuoteName(text)
         || ExpressionText.Unwrap(variable.Name)
             .Equals(ExpressionText.Unwrap(ExpressionText.Normalise(text)), StringComparison.OrdinalIgnoreCase);
 
-    /// <summary>The effects tell the events of each arm, so these are groups.</summary>
-    /// <param name="selection">It has the model's outcome.</param>
+    /// <summary>Lets the first sum count the arms, and their outcomes.</summary>
     public void AddTo(Selection selection)
     {
-        if ((selection.Event ?? (selection.Outcome!.IsYesOrNo ? selection.Outcome : null)) is { } happened)
-            Event = new Variable(
-                happened.Test(value => value == 1) with { Name = $"(event in {selection.Outcome!.Name})" });
         selection.Refuse(Arms.Value.Test(level => level == Expression.NoLevel), Key,
             $"'{Arms.Name}' has values between the multiples of its step.", "Declare it as a category.");
-        selection.Count(new Grouping(Key, Arms));
-        CountCells(selection, Key);
+        selection.Count(new Grouping(Key, Arms) { Role = GroupRole.Cells });
+        selection.Count(new Grouping(Key, Arms, _model.Form.CellOutcome) { Role = GroupRole.Cells });
     }
 
-    /// <summary>Lets the first sum count these variables by arm and outcome.</summary>
-    public void CountCells(Selection selection, string key, params Variable[] first)
+    /// <summary>Adds each arm's events with their exact interval, and Fisher's test of two arms. The outcome is an
+    /// event, and each patient has one row.</summary>
+    public JobResult AddCounts(JobResult result, CohortCounts counts, ModelCells cells)
     {
-        selection.Count(new Grouping(key, Divide(first)));
-        // A mean of counts tells of the few patients who differ from 0.
-        if (Event is null && selection.Outcome is { Kind: not ValueKind.Category } outcome)
-            selection.Count(new Grouping(key, [.. first, Arms, new Variable(outcome)]));
-    }
+        var table = cells.Tabulate(Arms);
+        var arms = ListArms(counts);
+        result = result.Add(ArmRow.Table.Write(arms.Select(Count)), (row, column) =>
+            column == "patients" ? table[arms[row], CrossTable.Any] : table.Select([arms[row]], null));
+        if (arms.Length != 2)
+            return result.Explain("The crude risks have exact intervals (Clopper-Pearson).");
+        var test = GroupTests.TestExactly(
+            ArmRow.Fisher, Array.ConvertAll(arms, double[] (arm) => [table.Count(arm, 0), table.Count(arm, 1)]));
+        return result.Add(test, table.Select(arms, null)).Explain(
+            "The crude risks have exact intervals (Clopper-Pearson), and were compared by Fisher's exact test.");
 
-    /// <summary>These variables, the arms, and the event if there is one.</summary>
-    public Variable[] Divide(params Variable[] first) => Event is null ? [.. first, Arms] : [.. first, Arms, Event];
+        ArmRow Count(int arm)
+        {
+            var patients = table.Count(arm, CrossTable.Any);
+            var events = table.Count(arm, 1);
+            var (low, high) = Interval.OfCount(events, patients);
+            return new ArmRow(Arms.Value.Levels[arm], patients, events, events / patients, low, high);
+        }
+    }
 
     /// <summary>The arms that have patients. The first is the reference.</summary>
     public int[] ListArms(CohortCounts counts) =>
@@ -81,7 +88,7 @@ internal sealed class Treatment
         : arm);
 
     /// <summary>The result with the words for the treatment and its arms.</summary>
-    public JobResult AddNames(JobResult result) => AddNames(result, Arms.Value, _labels);
+    public JobResult AddNames(JobResult result) => AddNames(result, Arms.Value, _model.Labels);
 
     /// <inheritdoc cref="AddNames(JobResult)"/>
     public static JobResult AddNames(JobResult result, Expression arms, Labels labels) => arms.Levels.Index().Aggregate(

@@ -14,9 +14,11 @@ public static class EvaluationResults
         /// <summary>Who the metrics come from.</summary>
         public EvaluatedPatients? Evaluation => result.Find<EvaluatedPatients>("evaluation");
 
-        public JobResult WithMetrics(EvaluatedMetrics metrics) => result.With("metrics", metrics, MetricsJson.Compact);
+        public JobResult WithMetrics(EvaluatedMetrics metrics) =>
+            result.With("metrics", metrics, MetricsJson.Compact).NameCells("metrics", Cells.None); // TEMPORARY
 
-        public JobResult WithEvaluation(EvaluatedPatients patients) => result.With("evaluation", patients);
+        public JobResult WithEvaluation(EvaluatedPatients patients) =>
+            result.With("evaluation", patients).NameCells("evaluation", Cells.None); // TEMPORARY
     }
 
     /// <summary>The hospitals' own test of the model that the round started from; null if they made none.</summary>

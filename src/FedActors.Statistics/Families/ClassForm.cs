@@ -10,12 +10,13 @@ namespace FedActors.Statistics.Families;
 public abstract class ClassForm : ModelForm
 {
     /// <exception cref="FaultException">FA-1070: the outcome is no category.</exception>
-    protected ClassForm(Formula formula)
+    protected ClassForm(Formula formula, bool isOrdered)
         : base(formula)
     {
         if (formula.Response.Calls("Surv"))
             throw formula.Refuse("Surv() needs a survival model.", "Set family = cox.");
-        Outcome = formula.Binder.BindCategory(formula.Response);
+        var classes = formula.Binder.BindCategory(formula.Response);
+        Outcome = formula.Changes.Join(formula.Key, classes with { IsOrdered = isOrdered || classes.IsOrdered });
     }
 
     public override Expression Outcome { get; }

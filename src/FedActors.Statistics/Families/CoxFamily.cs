@@ -56,5 +56,5 @@ public class CoxForm(Formula formula, SurvivalOutcome outcome, bool isBreslow) :
     }
 
     public override JobResult AddStatistics(JobResult result, FinishedFit finished) =>
-        new CoxTests(finished.Design, finished.Estimates).AddTo(result);
+        new CoxTests(finished).AddTo(result);
 }

@@ -7,40 +7,43 @@ using FedActors.Core.Numerics;
 using FedActors.Core.Results;
 using FedActors.Protocol.Numerics;
 using FedActors.Statistics.Fits;
+using FedActors.Statistics.FormulaFits;
 using FedActors.Statistics.Numerics;
 using FedActors.Tables.Faults;
-using FedActors.Tables.Formulas;
 
 namespace FedActors.Statistics.Families;
 
 /// <summary>The tests of a finished Cox model.</summary>
-internal sealed class CoxTests(Design design, Estimates estimates)
+internal sealed class CoxTests(FinishedFit finished)
 {
     public const string Proportional = "proportional hazards";
 
     private const double Level = 0.05;
 
-    private readonly int[] _free = [.. Enumerable.Range(0, design.Columns.Length).Except(estimates.Search.Aliased)];
+    private readonly int[] _free =
+        [.. Enumerable.Range(0, finished.Design.Columns.Length).Except(finished.Estimates.Search.Aliased)];
 
-    private FitMethod Method => estimates.Method;
-    private Derivatives AtEstimate => estimates.Fit.Final!.Derivatives;
+    private Estimates Estimates => finished.Estimates;
+
+    private FitMethod Method => Estimates.Method;
+    private Derivatives AtEstimate => Estimates.Fit.Final!.Derivatives;
 
     public JobResult AddTo(JobResult result)
     {
-        if (estimates.Fit.First is not { } atZero)
+        if (Estimates.Fit.First is not { } atZero)
             return result.Explain("Proportional hazards were not tested, because the model has too many coefficients.");
         StatisticRow[] rows =
         [
             new("logLikelihood", -AtEstimate.Loss),
             new("nullLogLikelihood", -atZero.Loss),
-            new("events", Math.Round(estimates.Fit.Moments!.OutcomeMean * atZero.Rows)),
+            new("events", Math.Round(Estimates.Fit.Moments!.OutcomeMean * atZero.Rows)),
         ];
-        result = result.Add(StatisticRow.Fit.Write(rows));
-        if (!estimates.IsPenalised)
+        result = finished.AddStatistics(result, rows);
+        if (!Estimates.IsPenalised)
             result = AddOverallTests(result, atZero);
-        if (!estimates.IsConverged)
+        if (!Estimates.IsConverged)
             return result;
-        var trend = TimeTrend.Read(estimates.Fit.Final!.Diagnostics, Method.Columns);
+        var trend = TimeTrend.Read(Estimates.Fit.Final!.Diagnostics, Method.Columns);
         if (trend.EventsAtZero > 0)
             return result.Warn(AnalysisFaults.EstimateMissing, "Proportional hazards were not tested, because some "
                 + "events have the time 0, which has no logarithm. Add 1 to all times. A formula can say "
@@ -50,12 +53,15 @@ internal sealed class CoxTests(Design design, Estimates estimates)
 
     private JobResult AddOverallTests(JobResult result, Derivatives atZero)
     {
-        result = result
-            .Add(Significance.TestChiSquare("likelihood ratio", 2 * (atZero.Loss - AtEstimate.Loss), _free.Length))
-            .Add(estimates.Test("Wald", _free))
-            .Add(Significance.TestAllZero(
-                "score", Pick(atZero.Gradient, _free), (i, j) => atZero.ReadCurvature(_free[i], _free[j])));
-        if (Method.ChooseErrors(estimates.Fit) == StandardErrors.Model)
+        ResultTest[] tests =
+        [
+            Significance.TestChiSquare("likelihood ratio", 2 * (atZero.Loss - AtEstimate.Loss), _free.Length),
+            Estimates.Test("Wald", _free),
+            Significance.TestAllZero(
+                "score", Pick(atZero.Gradient, _free), (i, j) => atZero.ReadCurvature(_free[i], _free[j])),
+        ];
+        result = tests.Aggregate(result, (soFar, test) => soFar.Add(test, finished.Cells));
+        if (Method.ChooseErrors(Estimates.Fit) == StandardErrors.Model)
             return result;
         return result.Explain("Only the Wald tests are robust. The others assume independent, unweighted rows.");
     }
@@ -65,14 +71,15 @@ internal sealed class CoxTests(Design design, Estimates estimates)
         // What the trends share with the coefficients is taken out of their information. It is also taken out of their
         // scores, because the coefficients' own scores are not 0 after a penalty.
         var information = (Method.Objective with { Penalty = Ridge.None }).Factorise(AtEstimate, _free);
-        double[][] mixed = [.. design.Columns.Select((_, j) => ReadColumn(trend.Hessian, j))];
+        double[][] mixed = [.. finished.Design.Columns.Select((_, j) => ReadColumn(trend.Hessian, j))];
         var explained = Array.ConvertAll(mixed, information.Solve);
         double[] scores = [.. trend.Gradient.Zip(
             explained, (score, shares) => score - EightLanes.Dot(shares, AtEstimate.Gradient))];
-        foreach (var term in _free.GroupBy(column => design.Columns[column].Term!))
-            result = result.Add(Test($"{Proportional}: {term.Key.Name}", [.. term]));
+        foreach (var term in _free.GroupBy(column => finished.Design.Columns[column].Term!))
+            result = result.Add(Test($"{Proportional}: {term.Key.Name}", [.. term]), Cells.None);
         var overall = Test(Proportional, _free);
-        result = result.Add(overall).Explain("Proportional hazards were tested by score tests for effects that change "
+        result = result.Add(overall, Cells.None).Explain(
+            "Proportional hazards were tested by score tests for effects that change "
             + "with the logarithm of time (Grambsch and Therneau).");
         if (!(overall.P < Level))
             return result;
@@ -88,7 +95,7 @@ internal sealed class CoxTests(Design design, Estimates estimates)
     }
 
     private double[] ReadColumn(double[] matrix, int column) =>
-        [.. design.Columns.Select((_, row) => matrix[PackedUpper.Locate(Method.Columns, row, column)])];
+        [.. finished.Design.Columns.Select((_, row) => matrix[PackedUpper.Locate(Method.Columns, row, column)])];
 
     private static double[] Pick(double[] values, int[] places) => Array.ConvertAll(places, place => values[place]);
 }

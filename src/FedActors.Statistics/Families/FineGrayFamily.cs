@@ -61,13 +61,22 @@ internal sealed class Subdistribution(
     public override ModelOptions Options => ModelOptions.Offsets | ModelOptions.Strata | ModelOptions.HospitalStrata
         | ModelOptions.RobustErrors | ModelOptions.Subgroups | ModelOptions.Ties | ModelOptions.Cause;
 
+    private Variable Competing => Define("competing event", level => level != 0 && level != cause);
+
+    private Variable Censored => Define("censored", level => level == 0);
+
     public override string NameOutcome(Design design, Labels labels) => labels.NameGroup(status, cause);
 
     public override void AddTo(Selection selection)
     {
         base.AddTo(selection);
         selection.Need("formula", status);
-        selection.Count(new Grouping("formula", new Variable(status)));
+        var changes = Formula.Changes;
+        if (changes.LeavesOut("formula", Competing.Name) || changes.LeavesOut("formula", Censored.Name))
+            return;
+        selection.Count(new Grouping("formula", Competing) { Consequence = "So they count as censored." });
+        selection.Count(
+            new Grouping("formula", Censored) { Consequence = "So they join those with a competing event." });
     }
 
     public override IEnumerable<string> Describe(Design design) =>
@@ -82,7 +91,7 @@ internal sealed class Subdistribution(
 
     public override PatientTable Expand(PatientTable rows, Records records, Design design, StandardErrors errors)
     {
-        var pieces = ListPieces(rows.Outcomes.Times.ToArray(), status.Evaluate(records)).ToList();
+        var pieces = ListPieces(rows.Outcomes.Times.ToArray(), ReadCauses(records)).ToList();
         var values = new double[checked(pieces.Count * rows.Features)];
         foreach (var (place, piece) in pieces.Index())
             rows.Row(piece.Record).CopyTo(values.AsSpan(place * rows.Features));
@@ -112,6 +121,20 @@ internal sealed class Subdistribution(
             share *= censored == 0 ? 1 : (double)later / (later + censored);
         }
         return before;
+    }
+
+    private Variable Define(string name, Func<double, bool> holds) =>
+        new(status.Test(holds) with { Name = $"({name} in {status.Name})" });
+
+    // A small group of competing events joins the censored patients, or the other way round.
+    private double[] ReadCauses(Records records)
+    {
+        var causes = status.Evaluate(records);
+        if (Formula.Changes.LeavesOut("formula", Competing.Name))
+            return Array.ConvertAll(causes, level => level == cause ? level : 0);
+        if (Formula.Changes.LeavesOut("formula", Censored.Name))
+            causes.AsSpan().Replace(0, status.Levels.Length);
+        return causes;
     }
 
     private IEnumerable<Piece> ListPieces(double[] times, double[] causes)

@@ -9,6 +9,8 @@ namespace FedActors.Statistics.Families;
 internal class GlmForm(GlmFamily family, Formula formula) : ModelForm(formula)
 {
     public override Expression Outcome { get; } = BindOutcome(formula, family);
+    public override Expression? Event => IsYesOrNo ? Outcome : base.Event;
+
     public override string Title => family.Title;
     public override string? InverseLink => Formula.HasHospitalStrata ? null : family.InverseLink;
     public override bool PredictsRisks => IsYesOrNo || (Outcome.IsYesOrNo && Formula.Offsets.IsEmpty);
@@ -30,7 +32,7 @@ internal class GlmForm(GlmFamily family, Formula formula) : ModelForm(formula)
             var options = ModelOptions.Usual | ModelOptions.HospitalStrata | ModelOptions.Imputation
                 | ModelOptions.ByHospital | ModelOptions.Penalty | OwnOptions;
             if (Formula.HasHospitalStrata)
-                options &= ~(ModelOptions.Means | ModelOptions.LeaveOneHospitalOut | ModelOptions.Firth);
+                options &= ~(ModelOptions.LeaveOneHospitalOut | ModelOptions.Firth);
             if (!KnowsMaximum)
                 options &= ~ModelOptions.LikelihoodRatios;
             return options;

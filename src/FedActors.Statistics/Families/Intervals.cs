@@ -16,6 +16,7 @@ namespace FedActors.Statistics.Families;
 internal sealed class Intervals
 {
     private const int MostIntervals = 50;
+    private const string Key = "times", Name = "interval";
 
     // An event at time 0 has no time at risk, which has no logarithm. This share of the interval changes no estimate.
     private const double Instant = 1e-10;
@@ -23,32 +24,41 @@ internal sealed class Intervals
     private readonly SurvivalOutcome _outcome;
 
     /// <exception cref="FaultException">The times have a fault.</exception>
-    public Intervals(ImmutableArray<double> times, SurvivalOutcome outcome, Binder binder)
+    public Intervals(ImmutableArray<double> times, SurvivalOutcome outcome, Formula formula)
     {
-        Grid = new TimeGrid(times, outcome.Time, binder);
+        Grid = new TimeGrid(times, outcome.Time, formula.Binder);
         if (times[0] <= 0 || times.Length > MostIntervals)
             throw SettingFault.Refuse(
                 InputFaults.ValueOutOfRange, "times", "An interval is empty, or there are too many.",
                 $"List up to {MostIntervals} times above 0.");
         _outcome = outcome;
-        Variable = Categorise("interval", ListNames(), values => Math.Min(Grid.Find(values[0]), Grid.Intervals - 1));
+        Grid = new TimeGrid(JoinIntervals(times, formula.Changes), outcome.Time, formula.Binder);
+        var last = Expression.Combine(
+            ValueKind.Category, time => Math.Min(Grid.Find(time[0]), Grid.Intervals - 1), outcome.Time);
+        ImmutableArray<string> names = [.. Enumerable.Range(0, Grid.Intervals).Select(Grid.Name)];
+        Variable = new Variable(last with { Name = Name, Levels = names, IsOrdered = true });
+        Event = Expression.Combine(ValueKind.Condition,
+            values => FindEvent(values[0], values[1]) < Grid.Intervals ? 1 : 0, outcome.Time, outcome.Event);
     }
+
+    /// <summary>Is true for a row with an event until the last time.</summary>
+    public Expression Event { get; }
 
     public TimeGrid Grid { get; }
 
     /// <summary>The last interval of a record.</summary>
     public Variable Variable { get; }
 
-    /// <summary>Adds the rules of the grid. The coefficients tell the events of each interval, so these are groups.
+    /// <summary>Adds the rules of the grid. The sums tell the patients who leave in an interval from the others.
     /// </summary>
     public void AddTo(Selection selection)
     {
         if (_outcome.Start is { } start)
             selection.Keep($"'{start.Name}' is not before the last time", start.Test(entry => entry < Grid.Times[^1]));
-        var events = Categorise(
-            "interval of the event", ListNames().Add("none"), values => FindEvent(values[0], values[1]));
-        selection.Count(new Grouping("times", events));
-        selection.Event = events.Value.Test(interval => interval < Grid.Intervals);
+        selection.Count(new Grouping(Key, Variable) { Consequence = "So the baseline hazard has only one interval." });
+        var events = new Variable(Event with { Name = "(event until the last time)" });
+        selection.Count(new Grouping(Key, events) { Role = GroupRole.Outcome });
+        selection.Event = Event;
     }
 
     /// <summary>One row for each record and interval.</summary>
@@ -77,17 +87,16 @@ internal sealed class Intervals
         T[]? Repeat<T>(T[]? ofRecords) => ofRecords is null ? null : [.. pieces.Select(one => ofRecords[one.Record])];
     }
 
-    private ImmutableArray<string> ListNames() => [.. Enumerable.Range(0, Grid.Intervals).Select(Grid.Name)];
+    // Joined intervals end where the last of them does.
+    private static ImmutableArray<double> JoinIntervals(ImmutableArray<double> times, ModelChanges changes)
+    {
+        if (changes.LeavesOut(Key, Name))
+            return [times[^1]];
+        return changes.ListJoins(Key, Name)
+            .Aggregate(times, (ends, joined) => [.. joined.Levels.Select(level => ends[level.Places.Max()])]);
+    }
 
     private int FindEvent(double time, double status) => status == 1 ? Grid.Find(time) : Grid.Intervals;
-
-    // "choose" gets the time and the status.
-    private Variable Categorise(string name, ImmutableArray<string> levels, Func<double[], double> choose) =>
-        new(Expression.Combine(ValueKind.Category, choose, _outcome.Time, _outcome.Event) with
-        {
-            Name = Syntax.QuoteName(name),
-            Levels = levels,
-        });
 
     private IEnumerable<Piece> ListPieces(PatientTable whole)
     {

@@ -22,7 +22,7 @@ public sealed class MultinomialFamily : RegressionFamily
 }
 
 /// <summary>A multinomial model, bound to a formula.</summary>
-public sealed class MultinomialForm(Formula formula) : ClassForm(formula)
+public sealed class MultinomialForm(Formula formula) : ClassForm(formula, isOrdered: false)
 {
     public override string Title => "a multinomial logistic regression";
 
@@ -39,9 +39,12 @@ public sealed class MultinomialForm(Formula formula) : ClassForm(formula)
         Design design, List<Coefficient> columns, Labels labels) =>
         from level in ListClasses(design).Skip(1)
         from column in columns
-        select new Coefficient(
-            $"{Outcome.Levels[level]}:{column.Name}", $"{labels.NameLevel(Outcome, level)} – {column.Label}",
-            column.Term);
+        select column with
+        {
+            Name = $"{Outcome.Levels[level]}:{column.Name}",
+            Label = $"{labels.NameLevel(Outcome, level)} – {column.Label}",
+            Classes = [ListClasses(design)[0], level],
+        };
 
     public override IEnumerable<string> Describe(Design design) =>
         [$"Each value of the outcome is compared with {Outcome.Levels[ListClasses(design)[0]]}."];

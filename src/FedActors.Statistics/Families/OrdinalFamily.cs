@@ -5,6 +5,7 @@
 using System.Collections.Immutable;
 using System.Numerics.Tensors;
 using FedActors.Core.Numerics;
+using FedActors.Core.Results;
 using FedActors.Statistics.Fits;
 using FedActors.Statistics.FormulaFits;
 using FedActors.Tables.Formulas;
@@ -28,7 +29,7 @@ internal sealed class OrdinalFamily : RegressionFamily
 }
 
 /// <summary>A proportional-odds model, bound to a formula.</summary>
-internal sealed class OrdinalForm(Formula formula) : ClassForm(formula)
+internal sealed class OrdinalForm(Formula formula) : ClassForm(formula, isOrdered: true)
 {
     public override string Title => "a proportional-odds logistic regression";
     public override ModelOptions Options => ModelOptions.Usual | ModelOptions.Penalty;
@@ -36,6 +37,10 @@ internal sealed class OrdinalForm(Formula formula) : ClassForm(formula)
 
     public override Likelihood CreateLikelihood(Design design) =>
         new ProportionalOdds(design.Columns.Length, ListClasses(design));
+
+    // One odds ratio describes all classes together, so it tells no single class.
+    public override IEnumerable<int>? ListCellClasses(Design design) =>
+        ListClasses(design).Length > 2 ? [CrossTable.Any] : null;
 
     // The checks take an ordered outcome as a number. Its middle classes differ between hospitals by nature.
     public override void DeclareOutcome(Selection selection) => selection.Outcome = Outcome with { Levels = [] };

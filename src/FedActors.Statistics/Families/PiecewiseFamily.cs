@@ -18,7 +18,7 @@ internal sealed class PiecewiseFamily : RegressionFamily, IProvenWithNoise
     public override ModelForm Bind(Formula formula, FamilyKeys keys)
     {
         var outcome = CoxFamily.BindOneEvent(formula);
-        return new Form(formula, outcome, new Intervals(keys.Times, outcome, formula.Binder));
+        return new Form(formula, outcome, new Intervals(keys.Times, outcome, formula));
     }
 
     public void SelectOutcome(FormulaModel model, Selection selection) => model.Form.AddTo(selection);
@@ -33,6 +33,8 @@ internal sealed class PiecewiseFamily : RegressionFamily, IProvenWithNoise
         public TimeGrid Grid => intervals.Grid;
         public override SurvivalOutcome Survival => outcome;
         public override Expression Outcome => outcome.Event;
+        public override Expression Event => intervals.Event;
+
         public override string Title => "a piecewise-exponential proportional-hazards model";
         public override string Ratio => "hazard ratio";
         public override StandardErrors RobustErrors => StandardErrors.Cluster;

@@ -6,7 +6,6 @@ using FedActors.Statistics.FormulaFits;
 using FedActors.Tables.Faults;
 using FedActors.Tables.Formulas;
 using FedActors.Tables.Groups;
-using FedActors.Tables.Questions;
 
 namespace FedActors.Statistics.Families;
 
@@ -30,7 +29,15 @@ internal abstract class RandomIntercept : GlmForm
     public override ModelOptions Options =>
         ModelOptions.RandomIntercept | ModelOptions.Offsets | ModelOptions.ModelErrors | OwnOptions;
 
-    public override IEnumerable<IAnalysis> ListPartsBefore(FormulaFit main) => [new CountSmallHospitals(main)];
+    public override IEnumerable<IAnalysis> ListPartsBefore(FormulaFit main)
+    {
+        var limits = new Disclosure(MostRounds: 0)
+        {
+            Work = ["estimates how the hospitals differ, which can reveal each one's means"],
+            ShowsHospitals = true,
+        };
+        return [new Publication(limits, (_, result) => result)];
+    }
 
     public override IEnumerable<string> Describe(Design design) =>
         ["Each hospital has a random intercept from a normal distribution."];
@@ -49,34 +56,6 @@ internal abstract class RandomIntercept : GlmForm
 
     /// <summary>The standard deviation of the intercepts.</summary>
     protected abstract double MeasureDeviation(FinishedFit finished);
-
-    private sealed class CountSmallHospitals(FormulaFit main) : IAnalysis
-    {
-        public Disclosure Limits { get; } = new(MostRounds: 1)
-        {
-            Sums = ["whether this hospital has too few patients for an intercept of its own"],
-            Work = ["estimates how the hospitals differ, which can reveal each one's means"],
-            ShowsHospitals = true,
-        };
-
-        public Step? NextStep(State state) => state.Sums > 0
-            ? null
-            : new SumStep("withhold", main.Job, TableQuestion.AskForCounts(1, patients => [IsSmall(patients) ? 1 : 0]));
-
-        public State Update(State state, OpenSum sum) => sum.Totals[0] == 0
-            ? state
-            : throw SmallGroupRule.Refuse(new Fault(AnalysisFaults.GroupTooSmall,
-                $"A hospital has fewer than {main.Job.MinimumCount} usable patients, and a random intercept would "
-                    + "reveal their mean. The job drops no hospital.", "job.formula",
-                $"Replace {Formula.RandomIntercept} with strata(hospital). Or select more patients, or amend the "
-                    + "study's hospitals."));
-
-        public JobResult Finish(State state, JobResult result) => result;
-
-        // A hospital without any selected patient is no part of the question. The first sum has warned of it.
-        private bool IsSmall(JobPatients patients) =>
-            patients.Train.Count > 0 && main.Cohort.Selection.Apply(patients).Count < main.Job.MinimumCount;
-    }
 }
 
 /// <summary>A linear model with a random intercept. <see cref="VarianceSearch"/> follows its plain fit.</summary>

@@ -1,5 +1,6 @@
 using FedActors.Core.Results;
 using FedActors.Protocol.Numerics;
+using FedActors.Tables.Faults;
 
 namespace FedActors.Statistics.Fits;
 
@@ -19,6 +20,10 @@ public sealed class FitReport(Estimates estimates, string[] names, FitRemedies r
     /// <summary>Whether a later part replaces the intervals, and says how it has computed them.</summary>
     public bool IsPooled { get; init; }
 
+    /// <summary>Whether all infinite coefficients belong to single hospitals. The other ones are then as they would be
+    /// without those hospitals.</summary>
+    public bool OnlyHospitalsSeparate { get; init; }
+
     private FitMethod Method => estimates.Method;
     private FitStatus Status => estimates.Search.Status;
 
@@ -29,12 +34,14 @@ public sealed class FitReport(Estimates estimates, string[] names, FitRemedies r
         return names.Length > MostNamed ? $"{first} and {names.Length - MostNamed} more" : first;
     }
 
-    public JobResult AddTo(JobResult result)
+    /// <param name="cellsOf">Gets the place of a coefficient.</param>
+    public JobResult AddTo(JobResult result, Func<int, Cells> cellsOf)
     {
+        foreach (var (column, name) in names.Index())
+            result = result.AddTerm(estimates.Publish(column, name), cellsOf(column));
         result = result with
         {
-            Converged = estimates.Converged,
-            Terms = [.. names.Select((name, column) => estimates.Publish(column, name))],
+            Converged = OnlyHospitalsSeparate ? true : estimates.Converged,
             Methods = [.. result.Methods, .. DescribePenalty(), .. DescribeErrors()],
         };
         return WarnOfTerms(WarnOfConvergence(result));
@@ -75,6 +82,10 @@ public sealed class FitReport(Estimates estimates, string[] names, FitRemedies r
 
     private JobResult WarnOfConvergence(JobResult result)
     {
+        if (OnlyHospitalsSeparate)
+            return result.Warn(
+                AnalysisFaults.EstimateMissing, $"No finite estimate exists for {Name(estimates.IsInfinite)}, "
+                + "because such a hospital has no event, or only events. The other estimates hold.");
         if (Status == FitStatus.Separated)
             return result.Warn(RegressionFaults.Separation,
                 $"Separation: no finite estimate exists for {Name(estimates.IsInfinite)}. The outcome of some "

@@ -19,24 +19,30 @@ internal static class OwnIntercept
     /// those of the profile likelihood.</summary>
     public static PatientTable Absorb(GlmLikelihood likelihood, PatientTable rows, double[] point)
     {
+        if (Find(likelihood, rows, point) is { } own)
+            return own.Apply(rows);
+        // These rows say nothing about the slopes.
+        var kept = ColumnScales.Keep(rows.Features);
+        return rows.Rescale(kept.Centres, kept.Scales, weights: new double[rows.Rows], rows.Offsets);
+    }
+
+    /// <summary>Null if the hospital has no rows, or if its intercept is infinite, as it is without events.</summary>
+    public static Centring? Find(GlmLikelihood likelihood, PatientTable rows, double[] point)
+    {
         var distribution = likelihood.FindDistribution(point);
         var slopes = point[..likelihood.Columns];
-        var ones = Enumerable.Repeat(1.0, rows.Features).ToArray();
-        var centres = new double[rows.Features];
         var outcomes = rows.Labels.ToArray();
-        // The intercept of a hospital without events is infinite. Its rows say nothing about the slopes.
         if (rows.Rows == 0 || !double.IsFinite(distribution.Link(outcomes.Average())))
-            return rows.Rescale(centres, ones, weights: new double[rows.Rows], rows.Offsets);
+            return null;
         double[] scores = [.. outcomes.Select((_, row) => rows.Score(row, slopes))];
         var start = distribution.Link(outcomes.Average()) - scores.Average();
         var intercept = Solve(distribution, likelihood.Shape, rows, scores, start);
         double[] curvatures = [.. scores.Select((score, row) =>
             rows.GetWeight(row) * distribution.Evaluate(outcomes[row], score + intercept).Curvature)];
-        if (curvatures.Sum() is > 0 and < double.PositiveInfinity)
-            centres = Average(rows, curvatures);
-        var shift = intercept + EightLanes.Dot(centres, slopes);
-        return rows.Rescale(
-            centres, ones, rows.Weights, [.. scores.Select((_, row) => (rows.Offsets?[row] ?? 0) + shift)]);
+        var centres = curvatures.Sum() is > 0 and < double.PositiveInfinity
+            ? Average(rows, curvatures)
+            : new double[rows.Features];
+        return new Centring(centres, intercept + EightLanes.Dot(centres, slopes), curvatures.Sum());
     }
 
     // Newton's method. The slope rises with the intercept, so each value also narrows a bracket.
@@ -80,5 +86,17 @@ internal static class OwnIntercept
         }
         var total = weights.Sum();
         return [.. first.Zip(sums, (value, sum) => value + sum / total)];
+    }
+
+    /// <param name="Intercept">For the centred columns. Its estimate is uncorrelated with those of the slopes.</param>
+    /// <param name="Information">The curvature of the loss by that intercept.</param>
+    public sealed record Centring(double[] Centres, double Intercept, double Information)
+    {
+        /// <summary>Rows of the same hospital with centred columns, and with the intercept in their offsets.</summary>
+        public PatientTable Apply(PatientTable rows)
+        {
+            double[] offsets = [.. Enumerable.Range(0, rows.Rows).Select(row => (rows.Offsets?[row] ?? 0) + Intercept)];
+            return rows.Rescale(Centres, ColumnScales.Keep(rows.Features).Scales, rows.Weights, offsets);
+        }
     }
 }

@@ -34,6 +34,8 @@ public sealed class FormulaFit
 
     public Design CreateDesign(State state) => Model.CreateDesign(Cohort.Read(state));
 
+    public ModelCells NameCells(State state) => new(Model, CreateDesign(state), Cohort.Read(state), Job.MinimumCount);
+
     public FitInput CreateInput(State state) => CreateInput(state, Model);
 
     /// <summary>Another model for the same rows.</summary>

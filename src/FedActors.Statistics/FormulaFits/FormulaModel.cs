@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.Runtime.CompilerServices;
 using FedActors.Core.Results;
 using FedActors.Protocol.Faults;
+using FedActors.Protocol.Studies;
 using FedActors.Statistics.Fits;
 using FedActors.Tables.Formulas;
 using FedActors.Tables.Groups;
@@ -46,7 +47,7 @@ public sealed class FormulaModel
     public SurvivalOutcome? Survival => Form.Survival;
 
     /// <summary>The most columns, whatever levels the patients have.</summary>
-    public Design WidestDesign => Form.CreateDesign(Formula, ListAllLevels);
+    public Design WidestDesign => field ??= Form.CreateDesign(Formula, ListAllLevels);
 
     /// <summary>The method of the <see cref="WidestDesign"/>.</summary>
     public FitMethod WidestMethod => CreateMethod(WidestDesign);
@@ -62,7 +63,8 @@ public sealed class FormulaModel
     /// <summary>In the order of the result.</summary>
     public List<Coefficient> ListCoefficients(Design design)
     {
-        var columns = design.Columns.Select(one => new Coefficient(one.Name, Labels.Name(one, design), one.Term))
+        var columns =
+            design.Columns.Select(one => new Coefficient(one.Name, Labels.Name(one, design), one.Term) { Column = one })
             .ToList();
         return [.. Form.ListCoefficients(design, columns, Labels)];
     }
@@ -100,6 +102,15 @@ public sealed class FormulaModel
     {
         Form.AddTo(selection);
         selection.Need(Formula);
+        ModelCells.AddTo(selection, this);
+    }
+
+    /// <summary>Whether some coefficients are infinite, and each of these belongs to one hospital.</summary>
+    public bool SeparatesOnlyHospitals(Design design, Estimates estimates)
+    {
+        var infinite = ListCoefficients(design).Where((_, place) => estimates.IsInfinite(place)).ToList();
+        return infinite.Count > 0 && infinite.TrueForAll(coefficient =>
+            coefficient.Term?.Variables.Any(variable => StudyPlan.IsHospital(variable.Name)) == true);
     }
 
     /// <summary>The columns without empty levels.</summary>

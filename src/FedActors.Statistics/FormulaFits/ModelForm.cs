@@ -12,14 +12,39 @@ namespace FedActors.Statistics.FormulaFits;
 /// <summary>One row of a regression's table.</summary>
 /// <param name="Name">As R names it.</param>
 /// <param name="Term">Null for an intercept or a threshold.</param>
-public sealed record Coefficient(string Name, string Label, FormulaTerm? Term);
+public sealed record Coefficient(string Name, string Label, FormulaTerm? Term)
+{
+    /// <summary>Null for a threshold.</summary>
+    public DesignColumn? Column { get; init; }
+
+    /// <summary>The classes of the outcome that it compares; null for those of the whole model.</summary>
+    public IEnumerable<int>? Classes { get; init; }
+}
 
 /// <summary>What a report knows of a fit.</summary>
 /// <param name="HasWeights">Whether the rows had weights of any kind.</param>
-public sealed record FinishedFit(Design Design, Estimates Estimates, State State, bool HasWeights)
+/// <param name="ModelCells">Null with noise, where no count hides a figure.</param>
+public sealed record FinishedFit(
+    Design Design, Estimates Estimates, State State, bool HasWeights, ModelCells? ModelCells)
 {
     public Fit Fit => Estimates.Fit;
+
     public FitMethod Method => Estimates.Method;
+
+    /// <inheritdoc cref="ModelCells.Whole"/>
+    public Cells Cells => field ??= ModelCells?.Whole ?? Cells.None;
+
+    /// <summary>The result with the table <c>fit</c>.</summary>
+    public JobResult AddStatistics(JobResult result, IReadOnlyList<StatisticRow> rows) => rows.Count == 0
+        ? result
+        : result.Add(StatisticRow.Fit.Write(rows), (row, _) => DependsOnTerms(rows[row]) ? Cells : Cells.None);
+
+    private bool DependsOnTerms(StatisticRow row) => row.Statistic switch
+    {
+        "nullDeviance" or "nullLogLikelihood" or "residualDf" or "events" => false,
+        "dispersion" => Method.Likelihood.HasDispersion,
+        _ => true,
+    };
 }
 
 /// <summary>A family of regression, bound to a formula: its outcome, its likelihood, its options and its words. The
@@ -63,7 +88,16 @@ public abstract class ModelForm(Formula formula)
     /// <summary>Whether the model would take each row of a patient for another patient.</summary>
     public virtual bool NeedsSingleRows => false;
 
+    /// <summary>Is 1 for a row with the event, and else 0. Null if the outcome is no event.</summary>
+    public virtual Expression? Event => Survival?.Event ?? (Outcome.IsYesOrNo ? Outcome : null);
+
+    /// <summary>Divides the groups of a term into the cells that its figures rest on.</summary>
+    public Variable CellOutcome => field ??= new Variable(NameEvent() ?? Outcome);
+
     protected Formula Formula => formula;
+
+    // A job's other model only weighs the rows.
+    private bool IsMain => Formula.Key == "formula";
 
     public bool Allows(ModelOptions option) => Options.HasFlag(option);
 
@@ -72,18 +106,27 @@ public abstract class ModelForm(Formula formula)
     /// <summary>Adds the values, rules and groups of the outcome.</summary>
     public virtual void AddTo(Selection selection)
     {
-        var key = Formula.Binder.Source.Key;
+        var key = Formula.Key;
         if (Survival is not null)
         {
             selection.Need(key, Survival);
             return;
         }
         selection.Need(key, Outcome);
-        selection.Count(new Grouping(key, new Variable(Outcome)));
+        selection.Count(new Grouping(key, new Variable(Outcome))
+        {
+            Role = IsMain ? GroupRole.Outcome : GroupRole.Term,
+            Consequence = $"So the job does without job.{key}.",
+        });
     }
 
     /// <summary>Makes the outcome that of the whole job, for its counts and its checks of the data.</summary>
     public virtual void DeclareOutcome(Selection selection) => selection.Outcome = Outcome;
+
+    /// <summary>The classes of <see cref="CellOutcome"/> that a coefficient rests on, as
+    /// <see cref="CrossTable.Select"/> takes them. That of a survival model says nothing of the censored
+    /// patients.</summary>
+    public virtual IEnumerable<int>? ListCellClasses(Design design) => Survival is null ? null : [ColumnSizes.Yes];
 
     /// <summary>Runs after the first sum.</summary>
     /// <exception cref="FaultException">The model does not suit the patients.</exception>
@@ -134,11 +177,8 @@ public abstract class ModelForm(Formula formula)
     public virtual IEnumerable<string> ListDoubts(FinishedFit finished) => [];
 
     /// <summary>Adds the table <c>fit</c>, and the model's own tests.</summary>
-    public virtual JobResult AddStatistics(JobResult result, FinishedFit finished)
-    {
-        var rows = ListStatistics(finished).ToList();
-        return rows.Count == 0 ? result : result.Add(StatisticRow.Fit.Write(rows));
-    }
+    public virtual JobResult AddStatistics(JobResult result, FinishedFit finished) =>
+        finished.AddStatistics(result, [.. ListStatistics(finished)]);
 
     /// <summary>The rows of the table <c>fit</c>.</summary>
     protected virtual IEnumerable<StatisticRow> ListStatistics(FinishedFit finished) =>
@@ -155,5 +195,12 @@ public abstract class ModelForm(Formula formula)
             yield break;
         yield return new StatisticRow("logLikelihood", estimates.LogLikelihood);
         yield return new StatisticRow("aic", 2 * (estimates.Rank + furtherParameters - estimates.LogLikelihood));
+    }
+
+    // The flow of patients counts the same events.
+    private Expression? NameEvent()
+    {
+        var name = IsMain ? Dimension.Event.Name : $"(event in {Outcome.Name})";
+        return Event is null ? null : Event.Test(value => value == 1) with { Name = name };
     }
 }

@@ -10,6 +10,7 @@ using FedActors.Core.Numerics;
 using FedActors.Core.Results;
 using FedActors.Core.Steps;
 using FedActors.Core.VectorCodes;
+using FedActors.Protocol.Faults;
 using FedActors.Statistics.Fits;
 using FedActors.Statistics.FormulaFits;
 using FedActors.Statistics.Numerics;
@@ -21,7 +22,7 @@ using FedActors.Tables.Questions;
 namespace FedActors.Statistics.Imputation;
 
 /// <summary>The sums that impute. See Imputation.md.</summary>
-internal sealed class ChainedEquations(ImputationPlan plan, FormulaFit main, MissingPatterns missing) : IAnalysis
+internal sealed class ChainedEquations(ImputationPlan plan, FormulaFit main, int patientsPerCoefficient) : IAnalysis
 {
     private const int MostSumsOfClasses = 15;
 
@@ -55,10 +56,14 @@ internal sealed class ChainedEquations(ImputationPlan plan, FormulaFit main, Mis
 
     private int Imputations => plan.Settings.M;
 
+    /// <summary>The patients who lack each of the plan's columns.</summary>
+    public double[] CountMissing(State state) =>
+        RarePatterns.CountMissing(main.Cohort.Read(state), plan.Imputed.Length);
+
     /// <summary>The column of each draw, in order.</summary>
     public int[] Schedule(State state)
     {
-        int[] cycle = [.. missing.CountMissing(state).Index().Where(one => one.Item > 0).Select(one => one.Index)];
+        int[] cycle = [.. CountMissing(state).Index().Where(one => one.Item > 0).Select(one => one.Index)];
         return [.. Enumerable.Repeat(cycle, cycle.Length > 1 ? plan.Settings.Maxit : 1).SelectMany(columns => columns)];
     }
 
@@ -68,6 +73,24 @@ internal sealed class ChainedEquations(ImputationPlan plan, FormulaFit main, Mis
     /// <summary>Runs at a hospital, after this part.</summary>
     public Records Complete(State state, JobPatients patients, int imputation) =>
         Open(state, patients).Complete(state.Find<Chains>()!.Draws, imputation);
+
+    /// <exception cref="FaultException">Too few patients have a column to fit its model.</exception>
+    public State Start(State before)
+    {
+        var counts = main.Cohort.Read(before);
+        var predictors = plan.ListPredictors(counts.ListLevels);
+        foreach (var (column, missing) in CountMissing(before).Index().Where(one => one.Item > 0))
+        {
+            var known = counts.Used - missing;
+            if (known == 0 || predictors[column].Width == 0)
+                throw SettingFault.Refuse(AnalysisFaults.ValueNotAllowed, "mice",
+                    $"'{plan.Imputed[column].Name}' has at most one value, so nothing can predict its missing values.",
+                    "Leave it out of the job.");
+            CoefficientRule.Check(
+                ImputationModels.CountParameters(predictors, column), known, patientsPerCoefficient, "job.mice");
+        }
+        return before;
+    }
 
     public Step? NextStep(State state)
     {

@@ -14,6 +14,13 @@ namespace FedActors.Statistics.Imputation;
 /// <param name="Classes">The values of a category, or of yes and no. Empty for a number.</param>
 internal sealed record Predictor(Func<Records, double[]> Read, ImmutableArray<int> Classes)
 {
+    /// <summary>For each level of a category: the one of <see cref="Classes"/> that it counts as. Empty if no levels
+    /// are joined.</summary>
+    public ImmutableArray<int> Joined { get; init; } = [];
+
+    /// <summary>The value as the models see it.</summary>
+    public double Classify(double value) => Joined.IsEmpty || !(value >= 0) ? value : Joined[(int)value];
+
     /// <summary>Its columns in a model.</summary>
     public int Width => Classes.IsEmpty ? 1 : Classes.Length - 1;
 }
@@ -26,29 +33,22 @@ internal sealed class ImputationPlan
 
     private readonly List<Expression> _given;
 
-    /// <exception cref="FaultException">A list has an unknown column, or the model has entry times.</exception>
-    public ImputationPlan(FormulaModel model, MiceSettings settings)
+    private ImputationPlan(FormulaModel model, MiceSettings settings)
     {
         Model = model;
         Settings = settings;
-        if (model.Survival?.Start is not null)
-            throw SettingFault.Forbid(Key, "the imputation knows no entry times");
         var formula = model.Formula;
         List<Expression> fixedValues = [model.Outcome, .. formula.Offsets, .. formula.Strata.Select(one => one.Value)];
         var ofOutcome = ListColumns(model.Survival?.Values ?? [model.Outcome]);
-        var read = ListColumns(
-            formula.Variables.Select(one => one.Value).Concat(Bind(settings.Auxiliary, "auxiliary")));
+        var read =
+            ListColumns(formula.Variables.Select(one => one.Value).Concat(Bind(settings.Auxiliary, "auxiliary")));
         var complete = ListColumns(Bind(settings.Complete, "complete"));
-        if (complete.Except(read).FirstOrDefault() is { } unused)
+        if (IsAsked && complete.Except(read).FirstOrDefault() is { } unused)
             throw SettingFault.Forbid($"{Key}.complete", $"neither a term nor auxiliary reads '{unused.Name}'");
+        read.RemoveAll(column => Changes.LeavesOut(Key, Expression.Read(column).Name));
         Imputed = [.. read.Except(ofOutcome).Except(ListColumns(fixedValues)).Except(complete)];
-        _given = [.. fixedValues, .. read.Except(Imputed).Except(ofOutcome).Select(Expression.Read)];
-        _given = [.. _given.DistinctBy(value => value.Name)];
-        if (Imputed.IsEmpty)
-            throw SettingFault.Forbid(Key, "the formula has no column to impute");
-        if (formula.Variables.FirstOrDefault(variable => FillsMissing(variable.Value)) is { } filling)
-            throw SettingFault.Forbid(
-                Key, $"'{filling.Name}' gives missing values a value of its own, as is.na() does");
+        var given = fixedValues.Concat(read.Except(Imputed).Except(ofOutcome).Select(Expression.Read));
+        _given = [.. given.DistinctBy(value => value.Name).Where(value => !Changes.LeavesOut(Key, value.Name))];
     }
 
     public FormulaModel Model { get; }
@@ -61,6 +61,26 @@ internal sealed class ImputationPlan
 
     private IEnumerable<Expression> Values => Imputed.Select(Expression.Read).Concat(_given);
 
+    private ModelChanges Changes => Model.Formula.Changes;
+
+    // Small groups have not changed the job.
+    private bool IsAsked => Changes.Recounts == 0;
+
+    /// <summary>Null if small groups have left no column to impute.</summary>
+    /// <exception cref="FaultException">A list has an unknown column, or the model has entry times.</exception>
+    public static ImputationPlan? Bind(FormulaModel model, MiceSettings settings)
+    {
+        if (model.Survival?.Start is not null)
+            throw SettingFault.Forbid(Key, "the imputation knows no entry times");
+        var plan = new ImputationPlan(model, settings);
+        if (plan.Imputed.IsEmpty)
+            return plan.IsAsked ? throw SettingFault.Forbid(Key, "the formula has no column to impute") : null;
+        if (model.Formula.Variables.FirstOrDefault(variable => plan.FillsMissing(variable.Value)) is { } filling)
+            throw SettingFault.Forbid(
+                Key, $"'{filling.Name}' gives missing values a value of its own, as is.na() does");
+        return plan;
+    }
+
     /// <summary>The declarations of the columns that these values read.</summary>
     public List<DeclaredColumn> ListColumns(IEnumerable<Expression> values) =>
         [.. values.SelectMany(value => value.Columns).Distinct().Select(
@@ -71,23 +91,27 @@ internal sealed class ImputationPlan
     {
         selection.Need(Key, Values);
         foreach (var value in Values)
-            selection.Count(new Grouping(Key, new Variable(value)));
+            selection.Count(new Grouping(Key, Join(value))
+            {
+                Consequence = $"So job.{Key} neither imputes '{value.Name}', nor predicts from it.",
+            });
+        RarePatterns.AddTo(selection, Imputed, Changes);
     }
 
     /// <param name="levelsOf">The levels of a category that patients have.</param>
     public List<Predictor> ListPredictors(Func<Variable, ImmutableArray<int>> levelsOf)
     {
-        var predictors = Values.Select(value => new Predictor(value.Evaluate, ListClasses(value))).ToList();
+        var predictors = Values.Select(Describe).ToList();
         if (Model.Survival is { } outcome)
             predictors.Add(new Predictor(
                 records => EstimateHazards(outcome.Time.Evaluate(records), outcome.Event.Evaluate(records)), []));
         return predictors;
 
-        ImmutableArray<int> ListClasses(Expression value) => value switch
+        Predictor Describe(Expression value) => value switch
         {
-            { Kind: ValueKind.Category } => levelsOf(new Variable(value)),
-            { IsYesOrNo: true } or { Column: { Minimum: 0, Maximum: 1, Step: 1 } } => [0, 1],
-            _ => [],
+            { Kind: ValueKind.Category } => DescribeCategory(value, Join(value), levelsOf),
+            { IsYesOrNo: true } or { Column: { Minimum: 0, Maximum: 1, Step: 1 } } => new(value.Evaluate, [0, 1]),
+            _ => new(value.Evaluate, []),
         };
     }
 
@@ -106,6 +130,25 @@ internal sealed class ImputationPlan
         }
         return Array.ConvertAll(times, time => hazards[time]);
     }
+
+    // A joined class is imputed as its most frequent value.
+    private static Predictor DescribeCategory(
+        Expression value, Variable joined, Func<Variable, ImmutableArray<int>> levelsOf)
+    {
+        if (ReferenceEquals(joined.Value, value))
+            return new Predictor(value.Evaluate, levelsOf(joined));
+        var classes = joined.Value.Joined;
+        return new Predictor(value.Evaluate, [.. levelsOf(joined).Select(level => Represent(classes[level]))])
+        {
+            Joined = [.. value.Levels.Select((_, level) =>
+                Represent(classes.Single(one => one.Members.Contains(value.ListMembers(level)[0]))))],
+        };
+
+        int Represent(JoinedLevel level) =>
+            Enumerable.Range(0, value.Levels.Length).First(own => value.ListMembers(own).Contains(level.Largest));
+    }
+
+    private Variable Join(Expression value) => new(Changes.Join(Key, value));
 
     private bool FillsMissing(Expression value)
     {

@@ -9,7 +9,7 @@ using FedActors.Tables.Patients;
 
 namespace FedActors.Statistics.Imputation;
 
-/// <summary>The section <c>mice</c>: count the missing values, impute, fit each imputation, and pool. See
+/// <summary>The section <c>mice</c>: impute, fit each imputation, and pool. See
 /// Imputation.md.
 /// </summary>
 internal sealed class MultipleImputation
@@ -21,7 +21,6 @@ internal sealed class MultipleImputation
 
     private readonly ImputationPlan _plan;
     private readonly FormulaFit _main;
-    private readonly MissingPatterns _missing;
     private readonly ChainedEquations _chains;
     private readonly FitSeveral _fits;
 
@@ -33,8 +32,7 @@ internal sealed class MultipleImputation
         FitSeveral.CheckSize(plan.Settings.M, Math.Max(widest, plan.Model.WidestDesign.Columns.Length), "mice");
         _plan = plan;
         _main = main;
-        _missing = new MissingPatterns(plan, main.Cohort, main.Job, patientsPerCoefficient);
-        _chains = new ChainedEquations(plan, main, _missing);
+        _chains = new ChainedEquations(plan, main, patientsPerCoefficient);
         _fits = new FitSeveral(main.Job, "fit", main.MostSums, ListInputs)
         {
             Widest = Enumerable.Repeat(plan.Model.WidestMethod, plan.Settings.M),
@@ -44,7 +42,7 @@ internal sealed class MultipleImputation
     private int Imputations => _plan.Settings.M;
 
     /// <summary>They take the place of the main fit.</summary>
-    public IEnumerable<IAnalysis> ListParts() => [_missing, _chains, _fits];
+    public IEnumerable<IAnalysis> ListParts() => [_chains, _fits];
 
     /// <summary>The fit whose warnings count: one that has failed, if there is any.</summary>
     public Fit ChooseFit(State state) =>
@@ -60,14 +58,18 @@ internal sealed class MultipleImputation
         var pooled = rules.Pool();
         var places = Enumerable.Range(0, design.Columns.Length).ToList();
         result = result with { Terms = [.. places.Select(k => pooled.Publish(k, design.Columns[k].Name))] };
+        var cells = _main.NameCells(state);
         foreach (var term in _plan.Model.Formula.Terms)
-            result = result.Add(rules.Test(term.Name, [.. places.Where(k => design.Columns[k].Term == term)]));
+            result = result.Add(
+                rules.Test(term.Name, [.. places.Where(k => design.Columns[k].Term == term)]), cells.Find(term));
         var shares = places.ConvertAll(own => rules.MeasureShare(Coefficients.Pick(own, places.Count)));
-        var incomplete = _plan.Imputed.Zip(_missing.CountMissing(state)).Where(one => one.Second > 0).ToList();
+        var incomplete = _plan.Imputed.Zip(_chains.CountMissing(state)).Where(one => one.Second > 0).ToList();
         result = result
-            .Add(ImputedRow.Table.Write(incomplete.Select(one => new ImputedRow(one.First.Name, one.Second))))
+            .Add(ImputedRow.Table.Write(incomplete.Select(one => new ImputedRow(one.First.Name, one.Second))),
+                (row, _) => Cells.Of(incomplete[row].Second))
             .Add(ImputationRow.Table.Write(
-                design.Columns.Zip(shares, (column, share) => new ImputationRow(column.Name, share))));
+                design.Columns.Zip(shares, (column, share) => new ImputationRow(column.Name, share))),
+                (_, _) => Cells.None);
         result = result with { Methods = [.. result.Methods, .. Describe(state, incomplete.Count)] };
         var largestShare = shares.Where(double.IsFinite).DefaultIfEmpty().Max();
         return ListDoubts(state, [.. incomplete.Select(one => one.First.Name)], largestShare)

@@ -1,3 +1,5 @@
+using MathNet.Numerics;
+
 namespace FedActors.Statistics.Numerics;
 
 /// <summary>A confidence interval of 95 %. NaN at both ends if there is none.</summary>
@@ -26,6 +28,12 @@ public readonly record struct Interval(double Low, double High)
             : new Interval(double.NaN, double.NaN);
     }
 
+    /// <summary>The exact interval of a share, as R's binom.test gives it. Source: Clopper, Pearson, Biometrika
+    /// 1934;26:404.</summary>
+    public static Interval OfCount(double count, double cases) => new(
+        count == 0 ? 0 : FindBetaQuantile(count, cases - count + 1, 0.025),
+        count == cases ? 1 : FindBetaQuantile(count + 1, cases - count, 0.975));
+
     /// <summary>The interval of an AUROC or a C-index, on the logit scale. If the smaller group has few patients, or
     /// all pairs are right, the error says nothing. The value then counts as a share of that group.</summary>
     /// <param name="smallerGroup">The patients with the rarer outcome.</param>
@@ -35,5 +43,21 @@ public readonly record struct Interval(double Low, double High)
             return OfShare(value, smallerGroup);
         var logit = Around(Math.Log(value / (1 - value)), error / (value * (1 - value)));
         return new Interval(1 / (1 + Math.Exp(-logit.Low)), 1 / (1 + Math.Exp(-logit.High)));
+    }
+
+    // Bisection, because the library's quantile gives up for large counts.
+    private static double FindBetaQuantile(double a, double b, double share)
+    {
+        const int Halvings = 60;
+        double low = 0, high = 1;
+        for (var k = 0; k < Halvings; k++)
+        {
+            var middle = (low + high) / 2;
+            if (SpecialFunctions.BetaRegularized(a, b, middle) < share)
+                low = middle;
+            else
+                high = middle;
+        }
+        return low;
     }
 }

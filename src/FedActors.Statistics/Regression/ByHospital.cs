@@ -1,152 +1,224 @@
+using System.Collections.Immutable;
 using FedActors.Core.Results;
 using FedActors.Core.Steps;
 using FedActors.Core.VectorCodes;
 using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
 using FedActors.Statistics.Fits;
+using FedActors.Statistics.FormulaFits;
 using FedActors.Tables.Faults;
 using FedActors.Tables.Formulas;
-using FedActors.Tables.Groups;
 using FedActors.Tables.Patients;
 using FedActors.Tables.Questions;
 
 namespace FedActors.Statistics.Regression;
 
-/// <summary>
-/// Each hospital fits the model to its own patients. The figures are all or none, because the main model minus the
-/// others' figures would reveal a hospital that withholds. So the first sum counts such hospitals. Only if there is
-/// none, each hospital writes its estimates into its own place in a second sum, which makes them public.
+/// <summary>The key <c>by-hospital</c>. Each hospital fits the model to its own patients, and writes the estimates into
+/// its own place in a sum. Small hospitals fit one model together. A centre without an estimate loses only its row.
 /// </summary>
-internal sealed class ByHospital(RegressionJob regression) : IAnalysis
+internal sealed class ByHospital : IAnalysis
 {
-    private const int Digits = 3;
+    private readonly RegressionJob _regression;
+    private readonly Centres _centres;
+    private readonly JointFit _others;
 
-    public Disclosure Limits { get; } = new(MostRounds: 2)
+    public ByHospital(RegressionJob regression)
     {
-        Sums =
-        [
-            "whether this hospital must withhold its own coefficients",
-            "this hospital's own coefficients and their errors, which are published under its name",
-        ],
+        _regression = regression;
+        _centres = new Centres(regression.Main);
+        _others = new JointFit(this);
+    }
+
+    public Disclosure Limits { get; } = new(MostRounds: 1)
+    {
+        Sums = ["this hospital's own coefficients and their errors, which are published under its name"],
         ShowsHospitals = true,
     };
 
     public VectorLengths Longest =>
-        new(Numbers: 1) { PerHospital = WideNumbers.Measure(2 * regression.Plan.Model.WidestMethod.Columns) };
+        new(Numbers: 1) { PerHospital = WideNumbers.Measure(2 * Main.Model.WidestMethod.Columns) };
+
+    private FormulaFit Main => _regression.Main;
+
+    public IEnumerable<IAnalysis> ListParts() => [_centres, _others, this];
 
     public Step? NextStep(State state)
     {
-        if (state.Sums == 0)
-            return new SumStep("withhold", regression.Job, AskWhoWithholds(regression.Main.CreateInput(state)));
-        if (state.Sums > 1 || state.Find<Withholding>()!.Hospitals > 0)
+        if (state.Sums > 0)
             return null;
-        var hospitals = state.Find<FixedHospitals>()!.ToIds();
-        var input = regression.Main.CreateInput(state);
-        var question = new OwnFigures(
-            hospitals, 2 * input.Method.Columns, (patients, stop) => FitAsync(input, patients, stop));
-        return new SumStep("by-hospital", regression.Job, question);
+        var width = 2 * Main.CreateDesign(state).Columns.Length;
+        var question = _centres.Ask(state, width, (patients, centre) => FitAlone(state, patients, centre));
+        return new SumStep("by-hospital", Main.Job, question);
     }
 
-    public State Update(State state, OpenSum sum)
-    {
-        if (state.Sums == 0)
-            return state.With(new Withholding(sum.Totals[0]));
-        var numbers = WideNumbers.Read(sum.Totals.AsSpan()) ?? throw Minimiser.RefuseScale("large");
-        return state.With(new HospitalEstimates(numbers));
-    }
+    public State Update(State state, OpenSum sum) =>
+        state.With(
+            new HospitalEstimates(WideNumbers.Read(sum.Totals.AsSpan()) ?? throw Minimiser.RefuseScale("large")));
 
     public JobResult Finish(State state, JobResult result)
     {
-        if (state.Find<HospitalEstimates>() is not { } estimates)
-            return WarnOfWithholding(result);
-        var design = regression.Main.CreateDesign(state);
-        var hospitals = state.Find<FixedHospitals>()!.Names;
-        var places = estimates.Numbers.Chunk(2 * design.Columns.Length).ToList();
-        var single = new List<HospitalEstimateRow>();
-        var pooled = new List<HeterogeneityRow>();
-        foreach (var (k, column) in design.Columns.Index().Where(column => column.Item.Term is not null))
+        var coefficients = Main.Model.ListCoefficients(Main.CreateDesign(state));
+        var numbers = state.Find<HospitalEstimates>()!.Numbers.Chunk(2 * coefficients.Count);
+        var centres = _centres.List(state).Zip(numbers, _centres.NameCells(state))
+            .Where(one => Centres.CountPatients(state, one.First) > 0)
+            .Select(one =>
+                new Centre(one.First.Name, one.First.Places.Length > 1 ? _others.Read(state) : one.Second, one.Third))
+            .ToList();
+        var single = new List<CentreRow>();
+        var pooled = new List<PooledRow>();
+        foreach (var (k, coefficient) in coefficients.Index().Where(one => one.Item.Term is not null))
         {
-            var studies = hospitals.Zip(places, (name, own) => new OwnEstimate(name, own[2 * k], own[2 * k + 1]))
-                .ToArray();
-            // A hospital still withholds if the first sum was forged.
-            if (!Array.TrueForAll(studies, study => study.Exists))
-                return WarnOfWithholding(result);
-            var meta = new RandomEffects(studies);
-            single.AddRange(studies.Select(study => meta.Describe(column.Name, study, Digits)));
-            pooled.Add(meta.Summarise(column.Name));
+            var found = centres.FindAll(centre => centre.Read(k).Exists);
+            var meta = new RandomEffects([.. found.Select(centre => centre.Read(k))]);
+            var all = Cells.Join(found.Select(centre => centre.Cells.Find(coefficient)));
+            single.AddRange(centres.Select(centre => new CentreRow(meta.Describe(coefficient.Name, centre.Read(k)),
+                centre.Cells.Find(coefficient).Mention($"'{coefficient.Name}' at {centre.Name}"), all)));
+            pooled.Add(new PooledRow(meta.Summarise(coefficient.Name), all.Mention("the heterogeneity")));
         }
-        return result.Add(HospitalEstimateRow.Table.Write(single)).Add(HeterogeneityRow.Table.Write(pooled))
+        result = WarnOfMissing(result, single.ConvertAll(row => row.Figures));
+        return result
+            .Add(HospitalEstimateRow.Table.Write(single.Select(row => row.Figures)),
+                (row, column) => column == "weight" ? single[row].OfAll : single[row].Own)
+            .Add(HeterogeneityRow.Table.Write(pooled.Select(row => row.Figures)),
+                (row, column) => column == "hospitals" ? Cells.None : pooled[row].Cells)
             .Explain("Each hospital also fitted the model alone. For each coefficient, these estimates were combined "
                 + "with random effects (DerSimonian and Laird), which gives tau², I² and Cochran's Q.");
     }
 
-    private static JobResult WarnOfWithholding(JobResult result) => result.Warn(AnalysisFaults.EstimateMissing,
-        "The result has no figures of single hospitals, because at least one hospital must withhold its own. Such a "
-        + $"hospital has fewer than {result.MinimumCount} patients in a group or in a cell of outcome by term, too few "
-        + "patients, or no finite estimate of a term. The main model includes all hospitals. Use fewer terms, or join "
-        + "rare values.");
-
-    private TableQuestion AskWhoWithholds(FitInput input) => new(Length: 1, async (patients, stop) =>
-        [await FitAsync(input, patients, stop) is null ? 1 : 0]);
-
-    // An estimate and its error for each column; null if this hospital withholds. The intercept gets zeros.
-    private async ValueTask<double[]?> FitAsync(FitInput input, JobPatients patients, CancellationToken stop)
+    private static JobResult WarnOfMissing(JobResult result, List<HospitalEstimateRow> rows)
     {
-        var method = input.Method;
-        if (HasFewPatients(patients, method.Columns))
-            return null;
-        if (TryFit(method, await input.Read(patients, stop)) is not { } estimates)
-            return null;
-        var numbers = new double[2 * method.Columns];
-        for (var k = method.HasIntercept ? 1 : 0; k < method.Columns; k++)
+        string[] names = [.. rows.Where(row => double.IsNaN(row.Estimate)).Select(row => row.Hospital).Distinct()];
+        if (names.Length == 0)
+            return result;
+        return result.Warn(AnalysisFaults.EstimateMissing,
+            $"These centres lack an own estimate: {FitReport.Quote(names)}. Such a centre has a cell of fewer than "
+            + $"{result.MinimumCount} patients, too few patients for the model, or no finite estimate. The "
+            + "heterogeneity leaves it out. The main model includes all hospitals.");
+    }
+
+    // An estimate and its error for each column. Both are 0 if it has none.
+    private static double[] ListNumbers(Estimates estimates)
+    {
+        var numbers = new double[2 * estimates.Method.Columns];
+        for (var k = estimates.Method.HasIntercept ? 1 : 0; k < estimates.Method.Columns; k++)
         {
-            if (estimates.Publish(k, "") is not { Estimate: { } value, StandardError: > 0 and { } error })
-                return null;
-            if (!estimates.KeepsItsMeaning(k))
-                return null;
+            if (estimates.Publish(k, "") is not { Estimate: { } value, StandardError: > 0 and { } error }
+                || !estimates.KeepsItsMeaning(k))
+                continue;
             numbers[2 * k] = value;
             numbers[2 * k + 1] = error;
         }
         return numbers;
     }
 
-    // An estimate and its error can determine the table of outcome by term. So its cells are groups too.
-    private bool HasFewPatients(JobPatients patients, int coefficients)
+    private bool HasEnoughPatients(State state, JoinedLevel centre) => Centres.CountPatients(state, centre)
+        >= (double)Main.CreateDesign(state).Columns.Length * _regression.Settings.PatientsPerCoefficient;
+
+    // The other hospitals see the sum, so the estimates of small cells stay out of it.
+    private IEnumerable<int> ListSmall(State state, int centre)
     {
-        var selection = regression.Selection;
-        var counts = new CohortCounts(selection, CohortCounts.Count(selection, patients));
-        var minimum = regression.Job.MinimumCount;
-        var fewest = Math.Max(minimum, (double)coefficients * regression.Settings.PatientsPerCoefficient);
-        if (counts.Used < fewest || counts.ListSmallGroups(minimum).Any())
-            return true;
-        var records = selection.Apply(patients);
-        var outcome = new Variable(regression.Plan.Model.Outcome);
-        var tables = selection.Groupings.Select(grouping =>
-            new Grouping("", [.. grouping.Variables.Prepend(outcome).Select(one => ReadAsIndicator(one, records))]));
-        return tables.SelectMany(table => table.Count(records)).Any(new SmallCounts(minimum).IsSmall);
+        var cells = _centres.NameCells(state)[centre];
+        return Main.Model.ListCoefficients(Main.CreateDesign(state)).Index()
+            .Where(one => cells.Find(one.Item).HasSmall(Main.Job.MinimumCount)).Select(one => one.Index);
     }
 
-    // A number with two values at this hospital tells two groups apart, whatever its codes are.
-    private static Variable ReadAsIndicator(Variable variable, Records records) =>
-        !variable.HasLevels && variable.Value.Evaluate(records).Distinct().Take(3).ToArray() is [var first, _]
-            ? new Variable(variable.Value.Test(value => value == first))
-            : variable;
+    private PatientTable Tabulate(State state, Records records) =>
+        Main.Model.Tabulate(Main.CreateDesign(state), records, Main.Weigh(state, records));
 
-    // A failure depends on the patients, so it must look like any other reason to withhold.
-    private static Estimates? TryFit(FitMethod method, PatientTable rows)
+    private double[]? FitAlone(State state, JobPatients patients, int place)
     {
+        var centre = _centres.List(state)[place];
+        if (centre.Places.Length > 1 || !HasEnoughPatients(state, centre))
+            return null;
+        var method = Main.CreateInput(state).Method;
+        var rows = Tabulate(state, Main.Cohort.Selection.Apply(patients));
         try
         {
-            return new Estimates(method, method.Run(rows));
+            var numbers = ListNumbers(new Estimates(method, method.Run(rows)));
+            foreach (var column in ListSmall(state, place))
+                numbers.AsSpan(2 * column, 2).Clear();
+            return numbers;
         }
         catch (FaultException)
         {
+            // As without any event. It must look like every other reason to have no estimate.
             return null;
         }
     }
 
-    [StatePart("withholding")]
-    private sealed record Withholding(double Hospitals);
+    private sealed record Centre(string Name, double[] Numbers, ModelCells Cells)
+    {
+        public OwnEstimate Read(int column) => new(Name, Numbers[2 * column], Numbers[2 * column + 1]);
+    }
+
+    /// <param name="OfAll">A weight depends on the estimates of all centres.</param>
+    private sealed record CentreRow(HospitalEstimateRow Figures, Cells Own, Cells OfAll);
+
+    private sealed record PooledRow(HeterogeneityRow Figures, Cells Cells);
 
     [StatePart("hospital-estimates")]
     private sealed record HospitalEstimates(double[] Numbers);
+
+    /// <summary>The fit of "other centres". All further hospitals answer without rows.</summary>
+    private sealed class JointFit(ByHospital owner) : IAnalysis
+    {
+        private readonly FitModel _fitting =
+            new(owner.Main.Job, "by-hospital", owner.Main.MostSums, owner.Main.CreateInput);
+
+        public Disclosure Limits => _fitting.Limits;
+
+        public double[] Read(State state) => _fitting.Read(state) is { Stage: FitStage.Finished, Search: not null } fit
+            ? ListNumbers(new Estimates(_fitting.ReadInput(state)!.Method, fit))
+            : new double[2 * owner.Main.CreateDesign(state).Columns.Length];
+
+        public State Start(State before)
+        {
+            var joined = owner._centres.List(before).Index().Where(centre => centre.Item.Places.Length > 1);
+            var canFit = joined.Any(
+                centre => owner.HasEnoughPatients(before, centre.Item) && !owner.ListSmall(before, centre.Index).Any());
+            return canFit ? before : GiveUp(before);
+        }
+
+        public Step? NextStep(State state)
+        {
+            if (_fitting.Ask(state) is not { } question)
+                return null;
+            var members = owner._centres.List(state).Single(centre => centre.Places.Length > 1).Members;
+            var withoutRows = question.Input with
+            {
+                Read = (patients, _) => new(owner.Tabulate(state, patients.Train.Where(_ => false))),
+            };
+            return new SumStep(
+                "by-hospital", owner.Main.Job, new OnlyAt(members, question, question with { Input = withoutRows }));
+        }
+
+        public State Update(State state, OpenSum sum)
+        {
+            try
+            {
+                return _fitting.Update(state, sum);
+            }
+            catch (FaultException)
+            {
+                return GiveUp(state);
+            }
+        }
+
+        public JobResult Finish(State state, JobResult result) => result;
+
+        private State GiveUp(State state) => _fitting.Keep(state, new Fit(FitStage.Finished));
+    }
+
+    private sealed record OnlyAt(ImmutableArray<string> Hospitals, FitQuestion Own, FitQuestion OfOthers)
+        : ITableQuestion
+    {
+        public int Length => Own.Length;
+
+        public IQuestion For(HospitalId hospital) => Hospitals.Contains($"{hospital}") ? Own : OfOthers;
+
+        public double[] AnswerTooLarge() => Own.AnswerTooLarge();
+
+        public ValueTask AnswerAsync(JobPatients patients, Memory<double> answer, CancellationToken stop) =>
+            OfOthers.AnswerAsync(patients, answer, stop);
+    }
 }

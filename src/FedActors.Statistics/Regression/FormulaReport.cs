@@ -27,7 +27,12 @@ public sealed class FormulaReport(FormulaModel model, FinishedFit finished, FitR
     public JobResult AddTerms(JobResult result)
     {
         string[] names = [.. _coefficients.Select(coefficient => coefficient.Name)];
-        result = new FitReport(Estimates, names, remedies) { IsPooled = IsPooled }.AddTo(result);
+        var report = new FitReport(Estimates, names, remedies)
+        {
+            IsPooled = IsPooled,
+            OnlyHospitalsSeparate = model.SeparatesOnlyHospitals(finished.Design, Estimates),
+        };
+        result = report.AddTo(result, place => finished.ModelCells?.Find(_coefficients[place]) ?? Cells.None);
         if (finished.Fit.Final is null)
             return result;
         foreach (var term in model.Formula.Terms.Except(finished.Design.Columns.Select(column => column.Term)))
@@ -52,7 +57,8 @@ public sealed class FormulaReport(FormulaModel model, FinishedFit finished, FitR
     {
         var places = Enumerable.Range(0, _coefficients.Count).ToList();
         foreach (var term in model.Formula.Terms)
-            result = result.Add(Estimates.Test(term.Name, places.Where(k => _coefficients[k].Term == term)));
+            result = result.Add(Estimates.Test(term.Name, places.Where(k => _coefficients[k].Term == term)),
+                finished.ModelCells?.Find(term) ?? Cells.None);
         var test = finished.Method.Likelihood.HasDispersion ? "F" : "Wald";
         return result.Explain($"Each term has a joint {test} test of its coefficients.");
     }

@@ -62,7 +62,7 @@ internal sealed class NoisyRegression
         if (family is not IProvenWithNoise proven)
             throw family.RefuseNoise();
         RequireProvenKeys(settings);
-        var plan = new RegressionPlan(settings, family, job.Columns);
+        var plan = new RegressionPlan(settings, family, job.Columns, ModelChanges.None);
         RequireProvenTerms(plan.Model);
         if (settings.Effects is { } treatment)
             return new NoisyEffects(plan, proven, treatment, job).Compose();
@@ -199,11 +199,11 @@ internal sealed class NoisyRegression
         };
         result = NoisyEstimate.AddShares(result, named.Except(hidden));
         foreach (var term in Formula.Terms)
-            result = Test(term, coefficients) is { } test ? result.Add(test) : result;
+            result = Test(term, coefficients) is { } test ? result.Add(test, Cells.None) : result;
         if (hidden.Count > 0)
             return result.Warn(NoiseFaults.HiddenByNoise, ExplainHidden(coefficients, hidden));
         var values = named.ConvertAll(one => (double?)one.Estimate.Value);
-        return ScoreText.AddTo(result, Model, _design, values, ListLevels, _noisy.Cohort.Job);
+        return ScoreText.AddTo(result, Model, _design, values, ListLevels, _noisy.Cohort.Job, Cells.None);
     }
 
     // The noise has paid for every figure that follows from the sums.
@@ -213,7 +213,8 @@ internal sealed class NoisyRegression
         var coefficients = new Coefficients(
             [.. result.Terms.Select(term => term.Estimate ?? double.NaN)],
             (i, j) => noisy.IsShown(i) && noisy.IsShown(j) ? noisy.ReadCovariance(i, j) : double.NaN, _ => null);
-        return contrasts.AddTo(result with { Covariance = coefficients.ListCovariances() }, coefficients);
+        return contrasts.AddTo(
+            result with { Covariance = coefficients.ListCovariances() }, coefficients, _ => Cells.None);
     }
 
     // Null if a coefficient of the term is hidden.

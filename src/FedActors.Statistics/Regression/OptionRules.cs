@@ -24,8 +24,8 @@ internal static class OptionRules
         new("REML", ModelOptions.Reml, job => !job.Reml,
             $"it needs {Formula.RandomIntercept}, and family = gaussian"),
         new("effects", ModelOptions.Means, job => job is { Effects: not null, Subgroups.IsEmpty: true },
-            "only a generalised linear model predicts each arm's mean, and only without firth, strata(hospital) and a "
-            + "random intercept. For survival, write rmean in analysis = survival"),
+            "only a generalised linear model predicts each arm's mean, and only without firth. In place of a random "
+            + "intercept, write strata(hospital). For survival, write rmean in analysis = survival"),
         new("by-hospital", ModelOptions.ByHospital, job => job.ByHospital),
         new("leave-one-hospital-out", ModelOptions.LeaveOneHospitalOut, job => job.LeaveOneHospitalOut,
             $"it needs family = binomial or gaussian, without firth, strata(hospital) and {Formula.RandomIntercept}"),
@@ -65,6 +65,9 @@ internal static class OptionRules
             Forbid(["leave-one-hospital-out"], "propensity");
         if (model.Errors != StandardErrors.Model)
             Forbid(["firth", "test"], "robust errors, which most weights need");
+        if (model is { Weights: WeightKind.Frequency, Errors: not StandardErrors.Model }
+            && model.Formula.HasHospitalStrata)
+            Forbid(["effects"], "frequency weights, robust errors and strata(hospital) together");
         if (job.L2 > 0 && model.Form.Intercept == InterceptKind.None)
             throw SettingFault.Forbid("l2", "the formula has no intercept, so its columns cannot be standardised");
 

@@ -87,11 +87,14 @@ internal sealed class PropensityWeights : IAnalysis
         var hospitals = new HospitalBalance(totals[..HospitalBalance.Length]);
         totals = totals[HospitalBalance.Length..];
         ArmSums[] arms = [.. totals.Chunk(totals.Length / 2).Select(numbers => new ArmSums(numbers))];
-        var rows = design.Columns.Index().Where(column => column.Item.Term is not null)
-            .Select(column => Compare(column.Item.Name, arms[0], arms[1], column.Index)).ToList();
+        var columns = design.Columns.Index().Where(column => column.Item.Term is not null).ToList();
+        var rows = columns.ConvertAll(column => Compare(column.Item.Name, arms[0], arms[1], column.Index));
+        var cells = new ModelCells(_model, design, _cohort.Read(state), _job.MinimumCount);
+        List<Cells> named = [.. columns.Select(column => cells.FindMeans(column.Item)), Cells.None];
         var sizes = arms.Zip([ArmSizeRow.Untreated, ArmSizeRow.Treated],
             (arm, name) => new ArmSizeRow(name, arm.Rows, arm.EffectiveSize));
-        result = result.Add(BalanceRow.Table.Write([.. rows, hospitals.Publish()])).Add(ArmSizeRow.Table.Write(sizes))
+        result = result.Add(BalanceRow.Table.Write([.. rows, hospitals.Publish()]), (row, _) => named[row])
+            .Add(ArmSizeRow.Table.Write(sizes), (_, _) => Cells.None)
             .Explain($"Propensity scores came from the logistic regression {_model.Formula.Text}. Rows were weighted "
                 + $"for {DescribeEstimand()}, without trimming. The standard errors treat the weights as known. A "
                 + "standardised mean difference divides by the root of the mean of both arms' unweighted variances.");
@@ -160,12 +163,8 @@ internal sealed class PropensityWeights : IAnalysis
         return [.. HospitalBalance.Sum(rows), .. ArmSums.Sum(rows, arm: 0), .. ArmSums.Sum(rows, arm: 1)];
     }
 
-    // The mean of an indicator in one arm is a count, so it is hidden if that count is small.
-    private BalanceRow Compare(string term, ArmSums untreated, ArmSums treated, int column)
+    private static BalanceRow Compare(string term, ArmSums untreated, ArmSums treated, int column)
     {
-        var small = new SmallCounts(_job.MinimumCount);
-        if (untreated.HasSmallSide(column, small) || treated.HasSmallSide(column, small))
-            return BalanceRow.Hide(term);
         var deviation = Math.Sqrt((untreated.Variance(column) + treated.Variance(column)) / 2);
         return new BalanceRow(term,
             untreated.Mean(column), treated.Mean(column), (treated.Mean(column) - untreated.Mean(column)) / deviation,
@@ -214,11 +213,5 @@ internal sealed class PropensityWeights : IAnalysis
             (numbers[Measure(column) + 1] - numbers[Measure(column)] * Mean(column)) / (Rows - 1);
 
         public double WeightedMean(int column) => numbers[Measure(column) + 2] / numbers[1];
-
-        public bool HasSmallSide(int column, SmallCounts small)
-        {
-            var sum = numbers[Measure(column)];
-            return sum == numbers[Measure(column) + 1] && double.IsNaN(small.HidePart(sum, Rows));
-        }
     }
 }

@@ -3,7 +3,6 @@
 //      of the true effects. Each estimate then has the weight 1 / (its variance + tau²).
 //  Source:   DerSimonian, Laird, Control. Clin. Trials 1986;7:177; Higgins, Thompson, Stat. Med. 2002;21:1539 (I²).
 
-using FedActors.Protocol.Numerics;
 using FedActors.Statistics.Numerics;
 
 namespace FedActors.Statistics.Regression;
@@ -35,15 +34,15 @@ internal sealed class RandomEffects
 
     private int Freedom => _estimates.Length - 1;
 
-    /// <param name="digits">The significant digits of each number.</param>
-    public HospitalEstimateRow Describe(string term, OwnEstimate one, int digits)
+    /// <param name="one">It need not exist.</param>
+    public HospitalEstimateRow Describe(string term, OwnEstimate one)
     {
+        const double None = double.NaN;
+        if (!one.Exists)
+            return new HospitalEstimateRow(term, one.Hospital, None, None, None, None, None);
         var (low, high) = Interval.Around(one.Value, one.Error);
         var weight = Weigh(one) / _estimates.Sum(Weigh);
-        return new HospitalEstimateRow(
-            term, one.Hospital, Round(one.Value), Round(one.Error), Round(low), Round(high), Round(weight));
-
-        double Round(double value) => NumberText.Round(value, digits);
+        return new HospitalEstimateRow(term, one.Hospital, one.Value, one.Error, low, high, weight);
     }
 
     public HeterogeneityRow Summarise(string name)

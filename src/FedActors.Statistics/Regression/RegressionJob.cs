@@ -20,27 +20,38 @@ internal sealed class RegressionJob
     private readonly PropensityWeights? _propensity;
     private readonly Treatment? _treatment;
     private readonly Subgroups? _subgroups;
-    private readonly Contrasts _contrasts;
-    private readonly CovarianceRule _covariance;
+    private readonly CoefficientSums _sums;
+    private readonly RegressionFamily _family;
+
+    // Null unless small groups have changed the job.
+    private readonly RegressionJob? _asked;
 
     /// <exception cref="FaultException">The job's settings or formulas have a fault.</exception>
     public RegressionJob(RegressionSettings settings, RegressionFamily family, JobContext job)
+        : this(settings, family, job, ModelChanges.None, asked: null)
+    {
+    }
+
+    private RegressionJob(
+        RegressionSettings settings, RegressionFamily family, JobContext job, ModelChanges changes,
+            RegressionJob? asked)
     {
         Job = job;
         Settings = settings;
-        Plan = new RegressionPlan(settings, family, job.Columns);
-        var imputation = settings.Mice is { } mice ? new ImputationPlan(Plan.Model, mice) : null;
-        _treatment = settings.Effects is { } arms ? new Treatment(Plan.Model, arms) : null;
-        _subgroups = settings.Subgroups.IsEmpty ? null : new Subgroups(Plan.Model, _treatment!, settings.Subgroups);
+        _family = family;
+        _asked = asked;
+        Plan = new RegressionPlan(settings, family, job.Columns, changes);
+        var imputation = settings.Mice is { } mice ? ImputationPlan.Bind(Plan.Model, mice) : null;
+        _treatment = settings.Effects is { } arms && !HasLostTreatment ? new Treatment(Plan.Model, arms) : null;
+        if (_treatment is not null && !settings.Subgroups.IsEmpty)
+            _subgroups = new Subgroups(Plan.Model, _treatment, settings.Subgroups);
         Selection = new Selection { Imputed = imputation?.Imputed ?? [] };
         SelectRows();
         imputation?.AddTo(Selection);
         foreach (var model in Models.Where(IsTooWide))
             throw model.Formula.Refuse($"The formula has {Derivatives.MostForHessian} coefficients or more.",
                 "Use fewer terms, or analysis = train.");
-
-        _contrasts = new Contrasts(settings.Contrasts, Plan.WidestCoefficients.ConvertAll(one => one.Name));
-        _covariance = new CovarianceRule(Plan.Model.Formula, Plan.WidestCoefficients.Count, Selection);
+        _sums = new CoefficientSums(Plan.Model, (asked ?? this).Plan.Model, settings.Contrasts, Selection);
         Cohort = new CountCohort(job, Selection) { Check = CheckCounts, ImputesValues = imputation is not null };
         if (Plan.Propensity is { } treatment)
             _propensity = new PropensityWeights(job, treatment, settings.Propensity!.Estimand, Selection, Cohort);
@@ -65,22 +76,35 @@ internal sealed class RegressionJob
     /// <summary>Null if the job uses complete cases.</summary>
     public MultipleImputation? Imputation { get; }
 
-    private IEnumerable<FormulaModel> Models =>
-        Plan.Propensity is null ? [Plan.Model] : [Plan.Model, Plan.Propensity];
+    /// <summary>Whether the rows have weights of any kind.</summary>
+    public bool HasWeights => Plan.Weights is not null || Plan.Propensity is not null;
 
-    public IEnumerable<IAnalysis> ListParts()
+    private IEnumerable<FormulaModel> Models => Plan.Propensity is null ? [Plan.Model] : [Plan.Model, Plan.Propensity];
+
+    private bool HasLostTreatment => _asked?._treatment is { } asked
+        && !Plan.Model.Formula.Variables.Any(variable => variable.Name == asked.Variable.Name);
+
+    private bool HasLostAllTerms => _asked is not null && Plan.WidestCoefficients.Count == 0;
+
+    /// <summary>The same job without its small groups.</summary>
+    public RegressionJob Change(ModelChanges changes) =>
+        changes.Recounts == 0 ? this : new RegressionJob(Settings, _family, Job, changes, this);
+
+    public CountedJob Compose()
     {
-        var cells = _covariance.Limits.MostCells + _contrasts.Limits.MostCells;
-        var limits = Plan.DescribeLimits(cells) with { PatientsPerCoefficient = Settings.PatientsPerCoefficient };
-        return
+        var limits =
+            Plan.DescribeLimits(_sums.MostCells) with { PatientsPerCoefficient = Settings.PatientsPerCoefficient };
+        if (HasLostAllTerms)
+            return new CountedJob(Cohort, [new Publication(limits, (_, result) => WarnOfEmptyModel(result))]);
+        return new CountedJob(Cohort,
         [
-            Cohort,
             .. ListFits(),
             new Publication(limits, (state, result) => new RegressionReport(this, state).AddTo(result)),
             .. ListEffects(),
-            new Publication(new Disclosure(0), AddSums),
+            new Publication(
+                new Disclosure(0), (state, result) => _sums.AddTo(result, ReadCoefficients(state), Main, state)),
             .. ListChecks(),
-        ];
+        ]);
     }
 
     /// <summary>The published coefficients, after all fits.</summary>
@@ -111,7 +135,9 @@ internal sealed class RegressionJob
         if (testsLikelihood)
             yield return new Sequence(new LikelihoodRatios(Main).ListParts());
         if (_treatment is not null && Plan.Model.Form.Allows(ModelOptions.Means))
-            yield return new MarginalEffects(Main, _treatment);
+            yield return new MarginalEffects(Main, _treatment, HasWeights);
+        if (HasLostTreatment)
+            yield return new Publication(new Disclosure(0), WarnOfLostTreatment);
         if (_subgroups is not null)
             yield return new Sequence(_subgroups.ListParts(Main, testsLikelihood));
     }
@@ -122,16 +148,16 @@ internal sealed class RegressionJob
         if (CheckIntercepts.Suits(Plan.Model.Form) && Imputation is null)
             yield return new CheckIntercepts(Job, Main.Fitting, Main.CreateDesign, $"add strata(hospital) to {keys}");
         if (Settings.ByHospital)
-            yield return new ByHospital(this);
+            yield return new Sequence(new ByHospital(this).ListParts());
         if (Settings.LeaveOneHospitalOut)
             yield return new Sequence(new LeaveOneHospitalOut(this).ListParts());
     }
 
-    private JobResult AddSums(State state, JobResult result)
-    {
-        var coefficients = ReadCoefficients(state);
-        return _contrasts.AddTo(_covariance.AddTo(result, coefficients, Cohort.Read(state)), coefficients);
-    }
+    private JobResult WarnOfEmptyModel(JobResult result) => (result with { Formula = Plan.Model.Formula.Text })
+        .Warn(AnalysisFaults.EstimateMissing, "No term is left, so nothing was fitted.");
+
+    private JobResult WarnOfLostTreatment(State state, JobResult result) => result.ExpectEffects().Warn(
+        AnalysisFaults.EstimateMissing, $"The result has no effects, because '{Settings.Effects}' is left out.");
 
     private void SelectRows()
     {
@@ -142,6 +168,10 @@ internal sealed class RegressionJob
             NeedWeights(weights);
         _treatment?.AddTo(Selection);
         _subgroups?.AddTo(Selection);
+        ReferenceCentre.AddTo(Selection, Plan.Model);
+        // A random intercept would reveal the mean of a small hospital.
+        if (Plan.Model.Formula.HasRandomIntercept)
+            Selection.LeaveOutSmallHospitals(Job.MinimumCount);
     }
 
     private void NeedWeights(Expression weights)
@@ -158,6 +188,8 @@ internal sealed class RegressionJob
 
     private void CheckCounts(CohortCounts counts)
     {
+        if (HasLostAllTerms)
+            return;
         Plan.Model.Form.Check(counts);
         foreach (var model in Models)
         {
@@ -165,7 +197,7 @@ internal sealed class RegressionJob
             if (coefficients == 0)
                 throw model.Formula.Refuse(
                     "The formula has no coefficient for these patients.", "Add a term that varies.");
-            var key = $"job.{model.Formula.Binder.Source.Key}";
+            var key = $"job.{model.Formula.Key}";
             CoefficientRule.Check(coefficients, counts.Used, Settings.PatientsPerCoefficient, key);
         }
         var needsSingleRows = Imputation is not null || _subgroups is not null || Plan.Model.Form.NeedsSingleRows;

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using FedActors.Core.Settings;
 using FedActors.Core.Steps;
 using FedActors.Statistics.Families;
+using FedActors.Tables.Groups;
 
 namespace FedActors.Statistics.Regression;
 
@@ -51,6 +52,7 @@ public sealed class RegressionKind : AnalysisKind<RegressionSettings>
         var family = Families.Find(settings.Family);
         if (job.HasNoise)
             return NoisyRegression.Create(settings, family, job);
-        return new Sequence(new RegressionJob(settings, family, job).ListParts());
+        var asked = new RegressionJob(settings, family, job);
+        return new Replanning(changes => asked.Change(changes).Compose());
     }
 }

@@ -18,21 +18,20 @@ internal sealed class RegressionPlan
     private readonly RegressionSettings _settings;
 
     /// <exception cref="FaultException">A formula is wrong, or a key does not fit another.</exception>
-    public RegressionPlan(RegressionSettings settings, RegressionFamily family, DataDictionary dictionary)
+    public RegressionPlan(
+        RegressionSettings settings, RegressionFamily family, DataDictionary dictionary, ModelChanges changes)
     {
         _settings = settings;
         var weights = ReadWeightKind();
-        var formula = Formula.Parse(settings.Formula, "formula", dictionary);
+        var formula = Formula.Parse(settings.Formula, "formula", dictionary).Change(changes);
         var form = family.Bind(formula, ReadFamilyKeys());
         var errors = ChooseErrors(family, form);
         Model = new FormulaModel(formula, form) { Errors = errors, Weights = weights, L2 = settings.L2 };
         if (settings.Weights is { } text)
             Weights = ExpressionText.Read(text, "weights", dictionary);
         if (settings.Propensity is { } propensity)
-        {
-            var treatment = Formula.Parse(propensity.Formula, "propensity.formula", dictionary).RequireFixed();
-            Propensity = new FormulaModel(treatment, new BinomialFamily().Bind(treatment, new FamilyKeys()));
-        }
+            Propensity =
+                BindPropensity(Formula.Parse(propensity.Formula, "propensity.formula", dictionary).Change(changes));
         CheckWeights();
         if (!settings.Subgroups.IsEmpty && settings.Effects is null)
             throw SettingFault.Refuse(
@@ -57,6 +56,15 @@ internal sealed class RegressionPlan
         var work = $"fits a regression ({_settings.Family})";
         var widest = Math.Max(WidestCoefficients.Count, Propensity?.WidestDesign.Columns.Length ?? 0);
         return new Disclosure(MostRounds: 0) { Work = [work], MostCells = CellsOfCoefficient * widest + further };
+    }
+
+    // Null if small groups have left nothing to weigh by.
+    private static FormulaModel? BindPropensity(Formula formula)
+    {
+        var model = new FormulaModel(formula.RequireFixed(), new BinomialFamily().Bind(formula, new FamilyKeys()));
+        var hasLostTerms =
+            model.WidestDesign.Columns.IsEmpty && formula.Changes.LeftOut.Any(one => one.Key == formula.Key);
+        return hasLostTerms || formula.Changes.LeavesOut(formula.Key, model.Outcome.Name) ? null : model;
     }
 
     private FamilyKeys ReadFamilyKeys() => new()

@@ -22,8 +22,9 @@ internal sealed class RegressionReport(RegressionJob job, State state)
     public JobResult AddTo(JobResult result)
     {
         var fit = job.Imputation?.ChooseFit(state) ?? job.Main.Fitting.Read(state);
-        var hasWeights = job.Plan.Weights is not null || job.Plan.Propensity is not null;
-        var finished = new FinishedFit(_design, new Estimates(Model.CreateMethod(_design), fit), state, hasWeights);
+        var cells = job.Main.NameCells(state);
+        var estimates = new Estimates(Model.CreateMethod(_design), fit);
+        var finished = new FinishedFit(_design, estimates, state, job.HasWeights, cells);
         var report = new FormulaReport(Model, finished, ListRemedies())
         {
             IsPooled = IsPooled,
@@ -43,7 +44,8 @@ internal sealed class RegressionReport(RegressionJob job, State state)
         if (!finished.Estimates.IsConverged)
             return result;
         var values = job.ReadCoefficients(state).Values.Select(value => double.IsNaN(value) ? (double?)null : value);
-        return ScoreText.AddTo(result, Model, _design, [.. values], _counts.ListLevels, job.Job);
+        var all = Cells.Join(Model.ListCoefficients(_design).Select(cells.Find));
+        return ScoreText.AddTo(result, Model, _design, [.. values], _counts.ListLevels, job.Job, all);
     }
 
     private JobResult WarnOfTreatment(JobResult result)

@@ -34,9 +34,10 @@ public static class ScoreResults
             ? SettingsJson.Read<LinearPredictor>(json.ToJsonString())
             : null;
 
-        public JobResult WithScore(Score score) => result.With("score", score);
+        public JobResult WithScore(Score score, Cells cells) => result.With("score", score).NameCells("score", cells);
 
-        internal JobResult WithPredictor(LinearPredictor predictor) =>
-            result.With("predictor", JsonNode.Parse(SettingsJson.Write(predictor)));
+        internal JobResult WithPredictor(LinearPredictor predictor, Cells cells) => result
+            .With("predictor", JsonNode.Parse(SettingsJson.Write(predictor)))
+            .NameCells("predictor", cells.Mention("the formula that predicts for new patients"));
     }
 }

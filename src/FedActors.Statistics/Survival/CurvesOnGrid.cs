@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using FedActors.Core.Results;
 using FedActors.Core.Steps;
+using FedActors.Protocol.Faults;
 using FedActors.Protocol.Numerics;
 using FedActors.Tables.Faults;
 using FedActors.Tables.Groups;
@@ -146,7 +147,7 @@ internal sealed class CurvesOnGrid(SurvivalJob survival) : IAnalysis
             return result.Add(Trace(curve, cause) with { Group = name });
         // With the other curves, the total of the events would reveal those of the hidden curve.
         return (result with { Patients = result.Patients! with { Events = double.NaN } }).Warn(
-            AnalysisFaults.GroupHidden,
+            JobFaults.FiguresHidden,
             $"The curve of {name} is hidden, because it has fewer than {Small.Minimum} events.");
     }
 

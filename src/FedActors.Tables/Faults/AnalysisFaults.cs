@@ -44,12 +44,12 @@ public static class AnalysisFaults
     /// <remedy>Remove the column from <c>inputs</c>, or convert it in the query.</remedy>
     public static readonly FaultNumber InputUnusable = new(2075, ExitCode.BadInput);
 
-    /// <summary>The job's first sum found a group with fewer patients than the minimum count, and the job cannot do
-    /// without it: those that <c>where</c> selects or excludes, the patients that the job can use, or a class of the
-    /// target. Further sums would reveal them. The fault names all such groups. The exit code is 2.
-    /// [disclosure.md](disclosure.md) lists all groups.</summary>
-    /// <remedy>Choose a filter with enough patients on both sides. Join rare classes in the query, or choose a more
-    /// frequent outcome.</remedy>
+    /// <summary>Too few patients are left for the study's <c>minimum-count</c>. That ends a job in three cases: all
+    /// its patients are fewer, one side of its <c>where</c> is, or its outcome is left with fewer than two classes.
+    /// The exit code is 2. [disclosure.md](disclosure.md#small-counts) says what happens to other small groups.
+    /// </summary>
+    /// <remedy>Choose a filter with enough patients on both sides, or a more frequent outcome. If the patients' consent
+    /// allows small counts, amend the study's <c>minimum-count</c>.</remedy>
     public static readonly FaultNumber GroupTooSmall = new(2076, ExitCode.Refused);
 
     /// <summary>A hospital does not meet the job's requirements. Its inputs or target have another meaning, or it
@@ -60,9 +60,10 @@ public static class AnalysisFaults
     /// the job names, with the same kind of values.</remedy>
     public static readonly FaultNumber HospitalUnfit = new(4010, ExitCode.BadInput);
 
-    /// <summary>A warning in a result. A sum showed that a column, a value or some patients cannot be used. The model
-    /// was trained without them.</summary>
-    /// <remedy>Check that the model still answers your question. The text names the column and the remedy.</remedy>
+    /// <summary>A warning in a result. A sum showed that a column, a value or some patients cannot be used, most often
+    /// because they are fewer than the study's <c>minimum-count</c>. The job has joined them with others, or has left
+    /// them out. The text says how the model or the table has changed.</summary>
+    /// <remedy>Check that the result still answers your question, and report the change in your paper.</remedy>
     public static readonly FaultNumber InputsChanged = new(4034, ExitCode.Done);
 
     /// <summary>The hospital's own training program cannot start: one of its files, its command or a GPU is missing. Or
@@ -134,11 +135,6 @@ public static class AnalysisFaults
     /// <c>patients-per-coefficient</c>. The exit code is 2.</summary>
     /// <remedy>List fewer inputs, terms or times, or leave out categories with many values.</remedy>
     public static readonly FaultNumber TableTooLarge = new(4100, ExitCode.Refused);
-
-    /// <summary>A warning in a description. Only a few patients have a value of a column, or a class of the target. So
-    /// no sum asked about them. Or a survival curve has only a few events, and is not shown.</summary>
-    /// <remedy>Select more patients, or join rare values in the query.</remedy>
-    public static readonly FaultNumber GroupHidden = new(4101, ExitCode.Done);
 
     /// <summary>A warning in a result. The figures are those that R gives, but the patients do not fit an assumption of
     /// the method: independent rows, proportional hazards, Poisson's variance, balanced arms, a fine grid, or enough

@@ -34,7 +34,7 @@ internal sealed class CategoryBinder(Binder binder)
         if (levels.Length != breaks.Length - 1)
             throw Source.Refuse(labels!, $"The breaks make {breaks.Length - 1} intervals. Give each one a label.");
         var cut = Expression.Combine(ValueKind.Category, value => intervals.Find(value[0]), Expression.Read(column));
-        return cut with { Levels = levels, HasArithmetic = true };
+        return cut with { Levels = levels, HasArithmetic = true, IsOrdered = true };
     }
 
     /// <summary>With <c>levels</c>, the first is the reference, and any other value is missing.</summary>

@@ -94,7 +94,8 @@ public sealed class Design
     {
         var value = variable.Value;
         var isText = value.Column is not null || value.HasArithmetic || value.IsOwn;
-        var names = levels.Select(level => isText ? Syntax.QuoteText(value.Levels[level]) : value.Levels[level]);
+        var names = levels.SelectMany(level => value.ListMembers(level))
+            .Select(member => isText ? Syntax.QuoteText(member) : member);
         var column = isText ? value.Name : Syntax.QuoteName(value.Columns[0]);
         return names.ToList() is [var only] ? $"{column} == {only}" : $"{column} %in% c({string.Join(", ", names)})";
     }

@@ -36,6 +36,18 @@ public sealed record Expression(ValueKind Kind, Func<Table, Func<int, double>> B
     /// <summary>The names of the values of a category or a condition; else empty.</summary>
     public ImmutableArray<string> Levels { get; init; } = [];
 
+    /// <summary>What each of the <see cref="Levels"/> stands for, if small ones were joined; else empty.</summary>
+    public ImmutableArray<JoinedLevel> Joined { get; init; } = [];
+
+    /// <summary>Whether its levels follow each other, as ranges of a number and the classes of an ordinal outcome do.
+    /// So do levels that are all numbers, unless they name hospitals.</summary>
+    public bool IsOrdered
+    {
+        get => field || !Columns.Any(StudyPlan.IsHospital)
+            && Levels.All(level => double.IsFinite(Patients.Column.NumberOf(level)));
+        init;
+    }
+
     /// <summary>The columns that it reads, as the dictionary spells them.</summary>
     public ImmutableArray<string> Columns { get; init; } = [];
 
@@ -128,6 +140,28 @@ public sealed record Expression(ValueKind Kind, Func<Table, Func<int, double>> B
             };
         }
     }
+
+    /// <summary>The same category with other levels.</summary>
+    public Expression Join(ImmutableArray<JoinedLevel> levels)
+    {
+        var places = new double[Levels.Length];
+        foreach (var (place, level) in levels.Index())
+        {
+            foreach (var before in level.Places)
+                places[before] = place;
+        }
+        var joined = Combine(Kind, level => level[0] >= 0 ? places[(int)level[0]] : level[0], this);
+        return this with
+        {
+            Bind = joined.Bind,
+            Levels = [.. levels.Select(level => level.Name)],
+            Joined = levels,
+            IsOrdered = IsOrdered,
+        };
+    }
+
+    /// <summary>The original values that a level stands for.</summary>
+    public ImmutableArray<string> ListMembers(int level) => Joined.IsEmpty ? [Levels[level]] : Joined[level].Members;
 
     /// <summary>A condition on this value. It is missing where the value is.</summary>
     public Expression Test(Func<double, bool> holds) => Combine(ValueKind.Condition, values =>

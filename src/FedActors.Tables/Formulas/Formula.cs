@@ -29,6 +29,12 @@ public sealed record Formula(Binder Binder, Syntax Response, ImmutableArray<Form
     /// <summary>Whether the formula has <see cref="RandomIntercept"/>.</summary>
     public required bool HasRandomIntercept { get; init; }
 
+    /// <summary>Those that the terms and strata have had. A form applies them to what it binds itself.</summary>
+    public ModelChanges Changes { get; private init; } = ModelChanges.None;
+
+    /// <summary>The formula's key below <c>job</c>.</summary>
+    public string Key => Binder.Source.Key;
+
     public IEnumerable<Variable> Variables => Terms.SelectMany(term => term.Variables).Distinct();
 
     /// <summary>Everything on the right side that needs a value.</summary>
@@ -56,6 +62,24 @@ public sealed record Formula(Binder Binder, Syntax Response, ImmutableArray<Form
         };
     }
 
+    /// <summary>The formula with joined levels, and without the terms and strata that are left out.</summary>
+    public Formula Change(ModelChanges changes)
+    {
+        var joined = Variables.ToDictionary(variable => variable, Join);
+        var terms = Terms.RemoveAll(term => changes.LeavesOut(Key, [.. term.Variables.Select(one => one.Name)]));
+        var strata = Strata.RemoveAll(stratum => changes.LeavesOut(Key, stratum.Name));
+        var changed = this with
+        {
+            Terms = [.. terms.Select(term => new FormulaTerm(Array.ConvertAll(term.Variables, one => joined[one])))],
+            Strata = [.. strata.Select(Join)],
+            Changes = changes,
+        };
+        var isWhole = terms.Length == Terms.Length && strata.Length == Strata.Length;
+        return isWhole ? changed : changed with { Text = changed.Write() };
+
+        Variable Join(Variable variable) => variable with { Value = changes.Join(Key, variable.Value) };
+    }
+
     /// <summary>This formula, for an analysis without random effects.</summary>
     /// <exception cref="FaultException">FA-1070: it has a random intercept.</exception>
     public Formula RequireFixed() => HasRandomIntercept
@@ -65,4 +89,21 @@ public sealed record Formula(Binder Binder, Syntax Response, ImmutableArray<Form
 
     /// <summary>FA-1070 for a formula that does not suit its analysis.</summary>
     public FaultException Refuse(string what, string fix) => Binder.Source.Refuse(Response, what, fix);
+
+    private string Write()
+    {
+        List<string> parts =
+        [
+            .. Terms.Select(term => term.Name),
+            .. Offsets.Select(offset => $"offset({offset.Name})"),
+            .. Strata.Select(stratum => $"strata({stratum.Name})"),
+        ];
+        if (HasHospitalStrata)
+            parts.Add("strata(hospital)");
+        if (HasRandomIntercept)
+            parts.Add(RandomIntercept);
+        if (!HasIntercept)
+            parts.Insert(0, "0");
+        return $"{Response} ~ {string.Join(" + ", parts.DefaultIfEmpty("1"))}";
+    }
 }

@@ -38,12 +38,21 @@ public sealed class Labels(DataDictionary dictionary)
     /// <summary>Such as "Female", or "yes".</summary>
     public string NameLevel(Expression value, int level)
     {
+        const int MostMembers = 3;
         var declared = value.Columns is [var only] && !value.HasArithmetic ? dictionary.Find(only) : value.Column;
         var isYesOrNo = value.IsYesOrNo || value.Levels is ["0", "1"] && IsBoolean(value.Name);
         if (isYesOrNo)
             return level == 1 ? "yes" : "no";
-        var place = declared?.Values.IndexOf(value.Levels[level]) ?? -1;
-        return place >= 0 && !declared!.Labels.IsEmpty ? declared.Labels[place] : value.Levels[level];
+        var members = value.ListMembers(level);
+        if (members.Length > MostMembers || StudyPlan.IsHospital(value.Name))
+            return value.Levels[level];
+        return string.Join(" or ", members.Select(NameMember));
+
+        string NameMember(string member)
+        {
+            var place = declared?.Values.IndexOf(member) ?? -1;
+            return place >= 0 && !declared!.Labels.IsEmpty ? declared.Labels[place] : member;
+        }
     }
 
     /// <summary>Such as "Sex: Female".</summary>

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using FedActors.Core.Results;
 using FedActors.Tables.Formulas;
 using FedActors.Tables.Inputs;
 using FedActors.Tables.Patients;
@@ -73,7 +74,10 @@ public sealed class CohortCounts(Selection selection, double[] numbers)
     public double[] Wrong => numbers[WrongAt..CellsAt];
 
     /// <inheritdoc cref="Selection.Joint"/>
-    public double[] Joint => numbers[JointAt..WatchedAt];
+    public double[] Joint => numbers[JointAt..FurtherAt];
+
+    /// <inheritdoc cref="Selection.Further"/>
+    public double[] Further => numbers[FurtherAt..WatchedAt];
 
     private int UncomputableAt => LossesAt + CountsOfRule * selection.RowRules.Count;
 
@@ -83,7 +87,9 @@ public sealed class CohortCounts(Selection selection, double[] numbers)
 
     private int JointAt => CellsAt + (int)selection.Groupings.Sum(grouping => grouping.Cells);
 
-    private int WatchedAt => JointAt + selection.Joint.Length;
+    private int FurtherAt => JointAt + selection.Joint.Length;
+
+    private int WatchedAt => FurtherAt + selection.Further.Length;
 
     /// <summary>The length of <see cref="Count"/>.</summary>
     public static int Measure(Selection selection) =>
@@ -111,6 +117,7 @@ public sealed class CohortCounts(Selection selection, double[] numbers)
             .. selection.ValueRules.Select(rule => CountWhere(used, rule.IsWrong)),
             .. selection.Groupings.SelectMany(grouping => grouping.Count(used)),
             .. selection.Joint.Count(used),
+            .. selection.Further.Count(used),
             .. watched.SelectMany(counts => counts),
         ];
     }
@@ -142,9 +149,15 @@ public sealed class CohortCounts(Selection selection, double[] numbers)
     public double[] Read(params Variable[] variables)
     {
         var wanted = new Grouping("", variables);
-        return ListGroups().First(one => one.Grouping.Name == wanted.Name && one.Grouping.Cells == wanted.Cells)
-            .Patients;
+        var at = CellsAt + (int)selection.Groupings.TakeWhile(one => !one.CountsLike(wanted)).Sum(one => one.Cells);
+        return at < JointAt
+            ? numbers[at..(at + (int)wanted.Cells)]
+            : throw new InvalidOperationException($"The first sum has not counted '{wanted.Name}'.");
     }
+
+    /// <summary>The same groups, as cells that figures can rest on.</summary>
+    public CrossTable Tabulate(params Variable[] variables) =>
+        new(new Grouping("", variables).ListDimensions(), Read(variables));
 
     /// <summary>The levels of a category that patients have. As in R, a condition always has both.</summary>
     public ImmutableArray<int> ListLevels(Variable variable) => variable.Value.Kind == ValueKind.Condition
@@ -154,6 +167,7 @@ public sealed class CohortCounts(Selection selection, double[] numbers)
     /// <summary>The groups with more than 0 and fewer than so many patients.</summary>
     public IEnumerable<(Grouping Grouping, int Cell)> ListSmallGroups(int minimum) =>
         from groups in ListGroups()
+        where groups.Grouping.Role != GroupRole.Cells
         from cell in groups.Patients.Index()
         where new SmallCounts(minimum).IsSmall(cell.Item)
         select (groups.Grouping, cell.Index);
@@ -166,7 +180,7 @@ public sealed class CohortCounts(Selection selection, double[] numbers)
         if (!isRemoved || candidates.Count == 0)
             return counts;
         // A rule that no row keeps is the cause. Without such a rule, several have removed the hospital together.
-        var kept = selection.RowRules.Select(rule => CountWhere(candidates, rule.Keeps)).ToList();
+        var kept = selection.RowRules.Select(rule => selection.CountKept(candidates, rule)).ToList();
         var hasSingleCause = kept.Contains(0);
         for (var k = 0; k < kept.Count; k++)
         {
@@ -178,7 +192,7 @@ public sealed class CohortCounts(Selection selection, double[] numbers)
 
     private static void AddLosses(Selection selection, Records records, double[] counts)
     {
-        var reasons = records.Map(selection.BindReasons(records.Table));
+        var reasons = selection.ListReasons(records);
         var patients = records.Patients.Zip(reasons).Where(row => row.Second >= 0)
             .GroupBy(row => row.First, row => row.Second);
         var staying = records.Patients.Where((_, row) => reasons[row] < 0).ToHashSet();

@@ -13,8 +13,8 @@ namespace FedActors.Tables.Groups;
 
 /// <summary>
 /// The first part of every job without noise. One sum only counts patients and hospitals, and the result says whose
-/// data it holds. A small group of a formula ends the job, because a formula says exactly what the researcher wants to
-/// publish. A training or a description can do without such a group, so <see cref="CountGroups"/> extends this part.
+/// data it holds. <see cref="Replanning"/> repeats it until no group of a formula is small. A training or a
+/// description has no formula, so <see cref="CountGroups"/> extends this part.
 /// </summary>
 public sealed class CountCohort : IAnalysis
 {
@@ -64,21 +64,23 @@ public sealed class CountCohort : IAnalysis
 
     public State Update(State state, OpenSum sum)
     {
-        var counts = new CohortCounts(Selection, [.. sum.Totals]);
-        SmallGroupRule.CheckSelected(_job, counts.Selected);
-        if (counts.Used < _job.MinimumCount)
-            throw SmallGroupRule.Refuse(new Fault(AnalysisFaults.GroupTooSmall,
-                $"The job can use fewer than {_job.MinimumCount} patients. {ListReasons(counts)}".TrimEnd(), "job",
-                "Select more patients, or leave out a column with many missing values."));
-        if (Array.FindIndex(counts.Wrong, patients => patients > 0) is >= 0 and var broken)
-            throw new FaultException(Selection.ValueRules[broken].Fault);
-        // Without the removed hospitals, groups are often small. So their cause comes first.
-        state = Keep(state, sum.Totals);
-        List<Fault> small = [.. SmallGroupRule.CheckExcluded(_job, counts.Excluded), .. DescribeSmallGroups(counts)];
-        if (small.Count > 0)
-            throw SmallGroupRule.Refuse(small);
+        state = Admit(state, sum);
+        var counts = Read(state);
+        if (counts.ListSmallGroups(_job.MinimumCount).FirstOrDefault().Grouping is { } small)
+            throw SmallGroupRule.Refuse($"'{small.Name}' still has a group of fewer than {_job.MinimumCount} patients, "
+                + "the study's minimum-count.", $"job.{small.Key}", "Leave the term out.");
         Check(counts);
         return state;
+    }
+
+    /// <summary>The changes that this sum makes necessary; the same object if it needs none.</summary>
+    /// <exception cref="FaultException">The sum ends the job.</exception>
+    internal ModelChanges Revise(State state, OpenSum sum, ModelChanges before)
+    {
+        var counts = Read(Admit(state, sum));
+        var revised = Selection.Revisions.Select(revise => revise(counts, before, _job.MinimumCount))
+            .Prepend(new FormulaRule(counts, before, _job.MinimumCount).Apply());
+        return revised.FirstOrDefault(changes => !ReferenceEquals(changes, before), before);
     }
 
     /// <summary>The state with the <see cref="CohortCounts"/> at the beginning of these totals.</summary>
@@ -124,16 +126,20 @@ public sealed class CountCohort : IAnalysis
         return reasons.Count == 0 ? "" : $"Others are left out: {string.Join("; ", reasons)}.";
     }
 
-    private IEnumerable<Fault> DescribeSmallGroups(CohortCounts counts) =>
-        from small in counts.ListSmallGroups(_job.MinimumCount)
-        group small.Cell by small.Grouping into cells
-        let grouping = cells.Key
-        select new Fault(AnalysisFaults.GroupTooSmall,
-            $"In '{grouping.Name}', fewer than {_job.MinimumCount} patients have "
-                + $"{string.Join(", or ", cells.Select(grouping.Describe))}.",
-            $"job.{grouping.Key}",
-            "Select more patients, join the group with another, as in I(type %in% c('A', 'B')), "
-                + "or leave the term out.");
+    private State Admit(State state, OpenSum sum)
+    {
+        var counts = new CohortCounts(Selection, [.. sum.Totals]);
+        SmallGroupRule.CheckSelected(_job, counts.Selected);
+        if (counts.Used < _job.MinimumCount)
+            throw SmallGroupRule.RefuseCohort(ListReasons(counts), _job.MinimumCount);
+        if (Array.FindIndex(counts.Wrong, patients => patients > 0) is >= 0 and var broken)
+            throw new FaultException(Selection.ValueRules[broken].Fault);
+        // Without the removed hospitals, groups are often small. So their cause comes first.
+        state = Keep(state, sum.Totals);
+        if (SmallGroupRule.CheckExcluded(_job, counts.Excluded).ToList() is [_, ..] small)
+            throw SmallGroupRule.Refuse(small);
+        return state;
+    }
 
     // By the filter, or by a value that only some hospitals have, such as factor(hospital, levels = c('a', 'b')).
     private bool SelectsHospitals(CohortCounts counts) =>
@@ -165,8 +171,9 @@ public sealed class CountCohort : IAnalysis
         var leftOut = counts.Losses.Select(loss => new LeftOutPatients(loss.Rule.Reason, loss.Patients))
             .Prepend(new LeftOutPatients("where", counts.Excluded));
         double? events = Selection.Event is null ? null : counts.WithEvent;
-        var patients = new SmallCounts(_job.MinimumCount).Publish(counts.Used, counts.HeldOut, events, leftOut);
-        return patients with
+        ImmutableArray<LeftOutPatients> reasons = [.. leftOut.Where(one => one.Patients > 0)];
+        var total = counts.Used + counts.HeldOut + reasons.Sum(one => one.Patients);
+        return new PatientCounts(total, counts.Used, counts.HeldOut, events, reasons)
         {
             Hospitals = counts.HospitalsWithPatients,
             Rows = counts.Rows > counts.Used ? counts.Rows : null,

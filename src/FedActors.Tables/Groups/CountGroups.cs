@@ -54,9 +54,8 @@ public sealed class CountGroups(JobInputs inputs) : IAnalysis
     {
         if (state.Find<AllowedGroups>() is not { } allowed)
             return AddFilter(inputs.Job, result);
-        var warning = inputs.Use == InputUse.Description ? AnalysisFaults.GroupHidden : AnalysisFaults.InputsChanged;
         foreach (var note in allowed.Notes)
-            result = result.Warn(warning, note);
+            result = result.Warn(AnalysisFaults.InputsChanged, note);
         return Cohort.Finish(state, result);
     }
 

@@ -1,16 +1,41 @@
+using System.Collections.Immutable;
+using FedActors.Core.Results;
+using FedActors.Protocol.Numerics;
 using FedActors.Tables.Formulas;
 using FedActors.Tables.Patients;
 
 namespace FedActors.Tables.Groups;
 
+/// <summary>What happens if one of the groups is small.</summary>
+public enum GroupRole
+{
+    /// <summary>Levels are joined, or the term is left out.</summary>
+    Term,
+
+    /// <summary>The same, but only the first variable may change.</summary>
+    Subgroup,
+
+    /// <summary>Classes are joined, or the job ends.</summary>
+    Outcome,
+
+    /// <summary>Nothing. These are no groups of any sum, but cells that figures rest on.</summary>
+    Cells,
+}
+
 /// <summary>
 /// The groups of patients that an outcome or a term tells apart: all combinations of its variables' classes. The
 /// classes of a category are its levels, and those of a spline lie between its knots. A number has the classes "not 1"
-/// and "not 0". For yes and no, these are the two sides. Otherwise they show if only a few patients differ from 0.
+/// and "not 0". For yes and no, these are the two sides. A number with two other declared values has those instead of 0
+/// and 1. Otherwise they show if only a few patients differ from 0.
 /// </summary>
 /// <param name="Key">The key of the job that asks for these groups.</param>
 public sealed record Grouping(string Key, params Variable[] Variables)
 {
+    public GroupRole Role { get; init; }
+
+    /// <summary>A sentence that says what happens without the term; null if it is simply left out.</summary>
+    public string? Consequence { get; init; }
+
     public string Name => new FormulaTerm(Variables).Name;
 
     /// <summary>The number of groups. A double cannot overflow.</summary>
@@ -32,6 +57,7 @@ public sealed record Grouping(string Key, params Variable[] Variables)
     public Action<int> Bind(Records records, Action<int, int> found)
     {
         var values = Array.ConvertAll(Variables, variable => variable.Value.Evaluate(records));
+        var sides = Array.ConvertAll(Variables, FindSides);
         return i => Add(i, place: 0, cell: 0);
 
         void Add(int i, int place, int cell)
@@ -51,9 +77,9 @@ public sealed record Grouping(string Key, params Variable[] Variables)
                 Add(i, place + 1, first + FindClass(variable, value));
                 return;
             }
-            if (value != 1)
+            if (value != sides[place].High)
                 Add(i, place + 1, first + ColumnSizes.No);
-            if (value != 0)
+            if (value != sides[place].Low)
                 Add(i, place + 1, first + ColumnSizes.Yes);
         }
     }
@@ -68,6 +94,32 @@ public sealed record Grouping(string Key, params Variable[] Variables)
         for (var k = classes.Length - 1; k >= 0; k--)
             cell = Math.DivRem(cell, CountClasses(Variables[k]), out classes[k]);
         return classes;
+    }
+
+    /// <summary>Whether both count the same groups.</summary>
+    public bool CountsLike(Grouping other) => Variables.Length == other.Variables.Length
+        && Variables.Zip(other.Variables).All(pair => pair.First.Name == pair.Second.Name
+            && pair.First.Value.Levels.SequenceEqual(pair.Second.Value.Levels));
+
+    /// <summary>The variables as dimensions of a <see cref="CrossTable"/>.</summary>
+    public ImmutableArray<Dimension> ListDimensions() =>
+        [.. Variables.Select(variable => new Dimension(variable.Name, NameClasses(variable)))];
+
+    /// <summary>The two values whose patients the classes of a number tell apart.</summary>
+    public static ValueRange FindSides(Variable variable)
+    {
+        var values = variable.Value.Outcomes ?? Cuts.ListValues(variable.Value.Column, most: 1);
+        return values is [var low, var high] ? new ValueRange(low, high) : ValueRange.YesOrNo;
+    }
+
+    private static ImmutableArray<string> NameClasses(Variable variable)
+    {
+        if (variable.HasLevels)
+            return variable.Value.Levels;
+        if (variable.Spline is { } spline)
+            return [.. Enumerable.Range(0, spline.Columns).Select(index => $"{index}")];
+        var (low, high) = FindSides(variable);
+        return [NumberText.Of(low), NumberText.Of(high)];
     }
 
     private static int FindClass(Variable variable, double value) =>
@@ -90,6 +142,9 @@ public sealed record Grouping(string Key, params Variable[] Variables)
             var to = index < knots.Length ? $" up to {knots[index]}" : "";
             return $"{variable.Value.Columns[0]}{from}{to}";
         }
-        return variable.Value.IsYesOrNo ? $"{variable.Name} = {index}" : $"{variable.Name} other than {1 - index}";
+        if (variable.Value.IsYesOrNo)
+            return $"{variable.Name} = {index}";
+        var (low, high) = FindSides(variable);
+        return $"{variable.Name} other than {NumberText.Of(index == ColumnSizes.No ? high : low)}";
     }
 }

@@ -15,6 +15,14 @@ public sealed class JointGroups(IReadOnlyList<Grouping> terms)
     /// <summary>The length of <see cref="Count"/>.</summary>
     public int Length => PackedUpper.Length((int)Groups);
 
+    /// <summary>The patients in each group of one term and each group of another.</summary>
+    /// <param name="counts">The sum of <see cref="Count"/>.</param>
+    /// <param name="first">The place of a term.</param>
+    public IEnumerable<double> ListPairs(double[] counts, int first, int second) =>
+        from one in ListGroups(first)
+        from other in ListGroups(second)
+        select counts[PackedUpper.Locate((int)Groups, one, other)];
+
     public double[] Count(Records records)
     {
         var counter = new PatientCounter(Length);
@@ -33,6 +41,9 @@ public sealed class JointGroups(IReadOnlyList<Grouping> terms)
         }
         return counter.Counts;
     }
+
+    private IEnumerable<int> ListGroups(int term) =>
+        Enumerable.Range((int)terms.Take(term).Sum(earlier => earlier.Cells), (int)terms[term].Cells);
 
     private void AddPairs(PatientCounter counter, List<int> groups, int patient)
     {

@@ -18,11 +18,18 @@ public sealed record RowRule(string Reason, Expression Keeps, bool Warns = false
 /// <summary>The job ends if the condition is true for a row that it uses.</summary>
 public sealed record ValueRule(Expression IsWrong, Fault Fault);
 
+/// <summary>Counts of an analysis's own in the first sum.</summary>
+/// <param name="Count">Gets the used records of one hospital.</param>
+public sealed record FurtherCounts(int Length, Func<Records, double[]> Count);
+
+/// <summary>Changes a job after a count, or returns the same object.</summary>
+public delegate ModelChanges Revision(CohortCounts counts, ModelChanges before, int minimum);
+
 /// <summary>Which of the filtered rows an analysis uses, and which groups of patients its sums tell apart. As in R, a
 /// row needs a value in every expression.</summary>
 public sealed class Selection
 {
-    private const int MostCells = 20_000;
+    private const int MostCells = 60_000;
 
     // A category with more values holds names or codes. The checks only count who has a value in it.
     private const int MostWatchedLevels = 50;
@@ -33,6 +40,8 @@ public sealed class Selection
     private readonly List<ValueRule> _valueRules = [];
     private readonly List<Grouping> _groupings = [];
     private readonly ConditionalWeakTable<Records, Records> _kept = [];
+    private RowRule? _hospitalRule;
+    private int _leastAtHospital;
 
     public IReadOnlyList<Expression> Needed => _needed;
 
@@ -54,6 +63,12 @@ public sealed class Selection
 
     /// <summary>Pairs of groups that the first sum counts. A small one does not end the job.</summary>
     public JointGroups Joint { get; set; } = JointGroups.None;
+
+    /// <summary>What a <see cref="Revisions"/> needs beside the groups.</summary>
+    public FurtherCounts Further { get; set; } = new(0, _ => []);
+
+    /// <summary>Further rules that change the job. They apply once no grouping has a small group.</summary>
+    public List<Revision> Revisions { get; } = [];
 
     /// <summary>The columns whose missing values the job fills. A row stays if it only lacks one of these.</summary>
     public ImmutableArray<DeclaredColumn> Imputed { get; init; } = [];
@@ -102,7 +117,7 @@ public sealed class Selection
         var (start, time, status) = outcome;
         Need(key, outcome.Values);
         KeepAtRisk(start, time);
-        Count(new Grouping(key, new Variable(status)));
+        Count(new Grouping(key, new Variable(status)) { Role = GroupRole.Outcome });
         Event = status.Test(level => level > 0);
         Outcome = status;
         Time = time;
@@ -120,6 +135,15 @@ public sealed class Selection
     }
 
     public void Keep(string reason, Expression condition) => _rowRules.Add(new RowRule(reason, condition));
+
+    /// <summary>Leaves out the patients of each hospital at which the other rules keep only a small group.</summary>
+    public void LeaveOutSmallHospitals(int minimum)
+    {
+        _leastAtHospital = minimum;
+        _hospitalRule = new RowRule($"their hospital has fewer than {minimum} usable patients",
+            Expression.Combine(ValueKind.Condition, _ => 1), Warns: true);
+        _rowRules.Add(_hospitalRule);
+    }
 
     /// <summary>Sets <see cref="Watched"/>. Files and patterns are left out. So is the hospital, which differs by
     /// nature.</summary>
@@ -148,7 +172,9 @@ public sealed class Selection
     /// <exception cref="FaultException">FA-4100: the job has too many groups.</exception>
     public void Count(Grouping grouping)
     {
-        if (_groupings.Exists(known => known.Name == grouping.Name && known.Cells == grouping.Cells))
+        // Each key counts for itself, because it joins its levels alone.
+        if (_groupings.Exists(
+            known => (known.Key, known.Role) == (grouping.Key, grouping.Role) && known.CountsLike(grouping)))
             return;
         _groupings.Add(grouping);
         if (_groupings.Sum(one => one.Cells) > MostCells)
@@ -170,19 +196,37 @@ public sealed class Selection
     /// <summary>The rows that break no rule. All sums of a job share them, so add no rule afterwards.</summary>
     public Records Keep(Records records) => _kept.GetValue(records, all =>
     {
-        var findReason = BindReasons(all.Table);
-        return all.Where(row => findReason(row) < 0);
+        var kept = KeepRows(all);
+        return kept.Count < _leastAtHospital ? kept.Where(_ => false) : kept;
     });
+
+    /// <summary>The patients whom one rule alone would keep.</summary>
+    public int CountKept(Records records, RowRule rule)
+    {
+        if (ReferenceEquals(rule, _hospitalRule))
+            return IsSmallHospital(records) ? 0 : records.Count;
+        var keeps = rule.Keeps.Bind(records.Table);
+        return records.Where(row => keeps(row) == 1).Count;
+    }
+
+    /// <summary>For each record: the place of the first rule that it breaks; -1 if it breaks none.</summary>
+    public int[] ListReasons(Records records)
+    {
+        var reasons = records.Map(BindReasons(records.Table));
+        if (IsSmallHospital(records))
+            reasons.AsSpan().Replace(-1, _rowRules.IndexOf(_hospitalRule!));
+        return reasons;
+    }
 
     /// <summary>The patients without a usable row, by the first rule that one of their rows breaks.</summary>
     public IEnumerable<KeyValuePair<string, int>> CountLeftOut(Records records) =>
-        records.Patients.Zip(records.Map(BindReasons(records.Table)))
+        records.Patients.Zip(ListReasons(records))
             .GroupBy(row => row.First, (_, rows) => rows.Min(row => row.Second))
             .Where(reason => reason >= 0)
             .CountBy(reason => _rowRules[reason].Reason);
 
-    /// <summary>Gives the place of the first rule that a row breaks; -1 if it breaks none.</summary>
-    public Func<int, int> BindReasons(Table table)
+    // Gives the place of the first rule that a row breaks; -1 if it breaks none.
+    private Func<int, int> BindReasons(Table table)
     {
         var rules = _rowRules.ConvertAll(rule => rule.Keeps.Bind(table));
         return row =>
@@ -195,6 +239,15 @@ public sealed class Selection
             return -1;
         };
     }
+
+    private Records KeepRows(Records records)
+    {
+        var findReason = BindReasons(records.Table);
+        return records.Where(row => findReason(row) < 0);
+    }
+
+    private bool IsSmallHospital(Records records) =>
+        _hospitalRule is not null && new SmallCounts(_leastAtHospital).IsSmall(KeepRows(records).Count);
 
     // A value that arithmetic has lost is no missing value.
     private Expression TestPresence(Expression value)

@@ -80,7 +80,8 @@ public sealed class SmallGroupRule(JobInputs asked, GroupSizes sizes)
     {
         if (job.Where.Length > 0 && selected < job.MinimumCount)
             throw Refuse(Describe(
-                $"The filter selects fewer than {job.MinimumCount} patients.", "job.where", "Select a larger group."));
+                $"The filter selects fewer than {job.MinimumCount} patients, the study's minimum-count.", "job.where",
+                    "Select a larger group."));
     }
 
     /// <summary>One fault if the job's filter excludes a small group; else none.</summary>
@@ -88,7 +89,8 @@ public sealed class SmallGroupRule(JobInputs asked, GroupSizes sizes)
     {
         if (new SmallCounts(job.MinimumCount).IsSmall(excluded))
             yield return Describe(
-                $"The filter excludes fewer than {job.MinimumCount} patients. A job without it would reveal them.",
+                $"The filter excludes fewer than {job.MinimumCount} patients, the study's minimum-count. A job without "
+                + "it would reveal them.",
                 "job.where", "Remove the filter, or exclude a larger group.");
     }
 
@@ -104,6 +106,21 @@ public sealed class SmallGroupRule(JobInputs asked, GroupSizes sizes)
         string Join(string separator, Func<Fault, string> part) =>
             string.Join(separator, groups.Select(part).Distinct());
     }
+
+    /// <summary>FA-2076 for one group.</summary>
+    public static FaultException Refuse(string what, string where, string fix) => Refuse(Describe(what, where, fix));
+
+    /// <summary>FA-2076 for a job whose patients are a small group.</summary>
+    /// <param name="reasons">A sentence about those who are left out, or nothing.</param>
+    public static FaultException RefuseCohort(string reasons, int minimum) => Refuse(
+        $"The job can use fewer than {minimum} patients, the study's minimum-count. {reasons}".TrimEnd(),
+        "job", "Select more patients, or leave out a column with many missing values.");
+
+    /// <summary>FA-2076 for an outcome that is left with fewer than two classes.</summary>
+    /// <param name="finding">A sentence that names the small class.</param>
+    public static FaultException RefuseOutcome(string finding, string where, int minimum) => Refuse(
+        $"{finding} So the outcome has no two classes that reach the study's minimum-count of {minimum}.",
+        where, "Select more patients, or choose a more frequent outcome.");
 
     private static Fault Describe(string what, string where, string fix) =>
         new(AnalysisFaults.GroupTooSmall, what, where, fix);

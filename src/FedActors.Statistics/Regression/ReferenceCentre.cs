@@ -1,0 +1,39 @@
+using FedActors.Protocol.Studies;
+using FedActors.Statistics.FormulaFits;
+using FedActors.Tables.Formulas;
+using FedActors.Tables.Groups;
+
+namespace FedActors.Statistics.Regression;
+
+/// <summary>Chooses the reference of the term <c>hospital</c>. Only the alphabet has put a hospital first. If that one
+/// has no finite estimate, no other hospital would have one either.</summary>
+internal sealed class ReferenceCentre(FormulaModel model, Variable hospital)
+{
+    private Variable Outcome => model.Form.CellOutcome;
+
+    /// <summary>Does nothing unless the model has that term, and gives ratios of events.</summary>
+    public static void AddTo(Selection selection, FormulaModel model)
+    {
+        var hospital = model.Formula.Variables.FirstOrDefault(variable => StudyPlan.IsHospital(variable.Name));
+        if (hospital is null || model.Form.Ratio is null || model.Form.CellOutcome.Value.Kind == ValueKind.Category)
+            return;
+        selection.Count(new Grouping(model.Formula.Key, hospital, model.Form.CellOutcome) { Role = GroupRole.Cells });
+        selection.Revisions.Add(new ReferenceCentre(model, hospital).Revise);
+    }
+
+    private ModelChanges Revise(CohortCounts counts, ModelChanges before, int minimum)
+    {
+        var table = counts.Tabulate(hospital, Outcome);
+        var levels = counts.ListLevels(hospital);
+        var reference = levels.FirstOrDefault(IsFinite, levels[0]);
+        if (reference == levels[0])
+            return before;
+        var names = hospital.Value.Levels;
+        var moved = LevelJoin.MoveToFront(hospital.Value, reference);
+        return before.Add(new JoinedCategory(model.Formula.Key, hospital.Name, moved),
+            $"'{names[levels[0]]}' has no event, or only events. So the reference hospital is '{names[reference]}'.");
+
+        bool IsFinite(int level) => table.Count(level, ColumnSizes.Yes) > 0
+            && (table.Count(level, ColumnSizes.No) > 0 || !model.Form.PredictsRisks);
+    }
+}

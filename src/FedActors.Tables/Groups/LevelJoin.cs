@@ -1,0 +1,122 @@
+//  Small levels join others
+//      unordered:  all small levels become one, and it takes the next smallest until it is large enough.
+//      ordered:    a small level joins its smaller neighbour, until none is left.
+//      A level that is only left out would follow from the others and their total.
+
+using System.Collections.Immutable;
+using FedActors.Protocol.Studies;
+using FedActors.Tables.Formulas;
+using FedActors.Tables.Patients;
+
+namespace FedActors.Tables.Groups;
+
+/// <summary>Joins the small levels of one category.</summary>
+/// <param name="cells">For each level: its patients, or its patients in each cell of an interaction. A level is small
+/// if one of these is.</param>
+public sealed class LevelJoin(Expression category, IReadOnlyList<double[]> cells, int minimum)
+{
+    /// <summary>The name of joined hospitals.</summary>
+    public const string OtherCentres = "other centres";
+
+    /// <summary>Whether a patient can be in several levels. Then only a large level makes a joined one certainly large.
+    /// </summary>
+    public bool Overlaps { get; init; }
+
+    /// <summary>The new levels, with the empty ones as they were. "other" is the last. Fewer than two of them may have
+    /// patients, and a single one may still be small.</summary>
+    public ImmutableArray<JoinedLevel> Join()
+    {
+        var groups = cells.Select((_, level) => new List<int> { level }).ToList();
+        if (category.IsOrdered)
+            JoinNeighbours(groups);
+        else
+            JoinSmallest(groups);
+        return [.. groups.Select(Describe)];
+    }
+
+    /// <summary>As <see cref="Join"/>; null if that leaves nothing to compare.</summary>
+    public ImmutableArray<JoinedLevel>? TryJoin()
+    {
+        var levels = Join();
+        return levels.Count(level => Measure(level.Places) > 0) >= 2 ? levels : null;
+    }
+
+    /// <summary>Sentences that say which values are joined.</summary>
+    public static string Explain(ImmutableArray<JoinedLevel> levels) => string.Join(' ',
+        from level in levels
+        where level.Places.Length > 1
+        let members = HospitalChecks.Some([.. level.Members.Select(member => $"'{member}'")], most: 20)
+        select $"The values {members} count as one, '{level.Name}'.");
+
+    /// <summary>The levels of a category, with one of them moved to the front.</summary>
+    public static ImmutableArray<JoinedLevel> MoveToFront(Expression category, int reference) =>
+    [
+        .. from level in Enumerable.Range(0, category.Levels.Length)
+           orderby level != reference
+           select new JoinedLevel(
+               category.Levels[level], [level], category.ListMembers(level), FindLargest(category, level)),
+    ];
+
+    private static string FindLargest(Expression category, int level) =>
+        category.Joined.IsEmpty ? category.Levels[level] : category.Joined[level].Largest;
+
+    private double Measure(IEnumerable<int> group) => group.Sum(level => cells[level].Sum());
+
+    private bool IsSmall(List<int> group) => cells[0]
+        .Select((_, cell) => Overlaps ? group.Max(level => cells[level][cell]) : group.Sum(level => cells[level][cell]))
+        .Any(new SmallCounts(minimum).IsSmall);
+
+    private void JoinNeighbours(List<List<int>> groups)
+    {
+        while (groups.FindAll(group => Measure(group) > 0) is [_, _, ..] occupied
+            && occupied.Where(IsSmall).MinBy(Measure) is { } small)
+        {
+            var place = occupied.IndexOf(small);
+            var neighbour = occupied.Where((_, k) => Math.Abs(k - place) == 1).MinBy(Measure)!;
+            // Empty levels between the two join as well, so that each level stays one range.
+            var first = Math.Min(groups.IndexOf(small), groups.IndexOf(neighbour));
+            var count = Math.Abs(groups.IndexOf(small) - groups.IndexOf(neighbour));
+            groups[first].AddRange(groups.GetRange(first + 1, count).SelectMany(group => group));
+            groups.RemoveRange(first + 1, count);
+        }
+    }
+
+    // A category has one level "other", also if it is joined again.
+    private void JoinSmallest(List<List<int>> groups)
+    {
+        var other = new List<int>();
+        var smallFirst = groups.Where(group => Measure(group) > 0).OrderBy(group => !MustJoin(group)).ThenBy(Measure);
+        foreach (var group in smallFirst.ToList())
+        {
+            if (!MustJoin(group) && (other.Count == 0 || !IsSmall(other)))
+                break;
+            other.AddRange(group);
+            groups.Remove(group);
+        }
+        if (other.Count > 0)
+            groups.Add([.. other.Order()]);
+
+        bool MustJoin(List<int> group) => IsSmall(group) || category.ListMembers(group[0]).Length > 1;
+    }
+
+    private JoinedLevel Describe(List<int> group)
+    {
+        ImmutableArray<string> members = [.. group.SelectMany(level => category.ListMembers(level))];
+        var fullest = group.MaxBy(level => cells[level].Sum());
+        return new JoinedLevel(Name(group, members), [.. group], members, FindLargest(category, fullest));
+    }
+
+    private string Name(List<int> group, ImmutableArray<string> members)
+    {
+        if (group is [var only])
+            return category.Levels[only];
+        if (category.IsOrdered)
+            return $"{members[0]} to {members[^1]}";
+        var name = category.Columns is [var column] && StudyPlan.IsHospital(column) ? OtherCentres : "other";
+        // Many tables have a value "other" of their own.
+        var kept = category.Levels.Where((_, level) => !group.Contains(level)).ToList();
+        while (kept.Contains(name, StringComparer.OrdinalIgnoreCase))
+            name = $"{name} (joined)";
+        return name;
+    }
+}
