@@ -24,7 +24,7 @@ internal sealed class NotebookCommands(Terminal terminal, Simulate simulate)
 
     public Command Create() => new("notebook", "Serves the packages for Python and R. See docs/python-and-r.md.")
     {
-        CreateRun(), CreatePropose(), CreateReport(), CreatePredict(), CreateDictionary(), CreateMock(),
+        CreateRun(), CreatePropose(), CreateWrite(), CreateReport(), CreatePredict(), CreateDictionary(), CreateMock(),
     };
 
     private CommandWithExample CreateRun()
@@ -53,9 +53,33 @@ internal sealed class NotebookCommands(Terminal terminal, Simulate simulate)
         });
     }
 
+    private CommandWithExample CreateWrite()
+    {
+        var command = Begin("write", "Writes the files or the dossier of a study. With a dictionary, it needs no hub.");
+        var hub = new HubOptions(command);
+        return Serve(command, async (request, parsed, cancel) =>
+        {
+            if (request.Dictionary is not null)
+                return Write(request, new StudyDraft(request.Study, person: null), request.ReadDictionary().Entries);
+            using var endpoint = await hub.ConnectAsync(parsed, terminal, cancel);
+            var draft = new StudyDraft(request.Study, endpoint.RequirePerson().Name);
+            var columns = await new NotebookStudy(endpoint, Progress).FetchColumnsAsync(draft.WithoutJobs, cancel);
+            return Write(request, draft, columns);
+        });
+    }
+
+    private object Write(NotebookRequest request, StudyDraft draft, ImmutableArray<DeclaredColumn> columns)
+    {
+        if (request.Dossier is not { } dossier)
+            return new { File = draft.WriteFiles(request.Folder, columns, Progress) };
+        OutputFile.RequireNew(dossier);
+        StudyDossier.Write(draft.Compile(columns), new DataDictionary(columns), dossier);
+        return new { File = dossier };
+    }
+
     private CommandWithExample CreateReport()
     {
-        var command = Begin("report", "Runs all planned jobs of a study, and answers with their results.");
+        var command = Begin("report", "Runs all planned jobs of a study, and answers with their results and faults.");
         var hub = new HubOptions(command);
         return Serve(command, async (request, parsed, cancel) =>
         {
@@ -64,12 +88,18 @@ internal sealed class NotebookCommands(Terminal terminal, Simulate simulate)
             var folder = new NotebookStudy(endpoint, Progress).Locate(request, name);
             var run = new StudyRun(endpoint, Progress).RunAsync(name, folder, cancel);
             var outcomes = await ResearcherCommands.WaitAsync(name, run);
-            StudyCommands.RequireResults(outcomes);
             return new
             {
                 Page = Path.Combine(folder, ResultFolder.StudyPage),
                 Document = Path.Combine(folder, ResultFolder.StudyDocument),
-                Results = outcomes.ToDictionary(one => one.Job, one => Describe(new(one.Result!, one.Folder))),
+                Supplement = Path.Combine(folder, ResultFolder.StudySupplement),
+                Results = outcomes.Where(one => one.Result is not null)
+                    .ToDictionary(one => one.Job, one => Describe(new(one.Result!, one.Folder))),
+                Failures = outcomes.Where(one => one.Fault is not null).ToDictionary(one => one.Job, one => new
+                {
+                    ExitCode = (int)one.Fault!.Number.ExitCode,
+                    Faults = new[] { new { one.Fault.Code, one.Fault.What, one.Fault.Where, one.Fault.Fix } },
+                }),
             };
         });
     }

@@ -19,7 +19,7 @@ internal static class PaperText
         foreach (var (reason, patients) in result.Patients?.LeftOut ?? [])
             console.WriteLine(PeerText.Safe($"Left out: {ResultText.Count(patients)} ({reason})"));
         PrintTables(console, result, explains);
-        if (result.Description is not null && !explains)
+        if (result.Description is not null && !explains && result.MinimumCount > 1)
             console.WriteLine($"A dash hides a number that tells of fewer than {result.MinimumCount} patients.");
         if (result.Privacy.Epsilon is { } epsilon)
             console.WriteLine(

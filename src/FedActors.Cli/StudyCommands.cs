@@ -102,8 +102,7 @@ internal sealed class StudyCommands(Terminal terminal, Option<bool> json)
         return (int)ExitCode.Done;
     }
 
-    /// <inheritdoc cref="Report" path="/exception"/>
-    public static void RequireResults(List<PlannedOutcome> outcomes)
+    private static void RequireResults(List<PlannedOutcome> outcomes)
     {
         var faults = outcomes.Where(one => one.Fault is not null)
             .Select(one => one.Fault! with { Where = $"job {one.Job}: {one.Fault!.Where}".TrimEnd(':', ' ') }).ToList();

@@ -56,7 +56,7 @@ public sealed class ContentNameTests
     }
 
     private static string Name(string job, string columns) =>
-        ContentName.Give(ContentName.KeepUsedColumns(Compile(job, columns), Study)).Terms.Name;
+        ContentName.Give(UsedColumns.Keep(Compile(job, columns), Study)).Terms.Name;
 
     private static CompiledJob Compile(string job, string columns)
     {

@@ -28,6 +28,13 @@ public static class StudyDossier
         var columns = dictionary is null && ofJobs.Count > 0
             ? new DataDictionary(ofJobs)
             : DictionaryFile.Read(dictionary ?? beside, DictionarySection.Read);
+        Write(plan, columns, output);
+    }
+
+    /// <exception cref="FaultException">The study has faults, or the document cannot be written.</exception>
+    public static void Write(StudyPlan plan, DataDictionary columns, string output)
+    {
+        var planned = StudyFile.Check(plan, AnalysisCatalog.BuiltIn);
         StudyColumns.RequireDefinitions(plan, columns);
 
         var colluders = planned.Where(job => job.Job.Privacy.IsDistributed)

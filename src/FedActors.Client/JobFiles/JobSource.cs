@@ -45,6 +45,9 @@ public sealed record JobSource(string Text, string Path)
     /// <summary>The job's own name; empty if it has none.</summary>
     public string FindName() => Parse().Peek("name");
 
+    /// <summary>The content of the section <c>job</c>, as <see cref="HoconWriter"/> takes it.</summary>
+    public JsonObject ListKeys() => HoconReader.Of(Parse().Given, "job", Path, []).ToTree();
+
     /// <inheritdoc cref="JobFile.Of"/>
     public JobFile Open(StudyPlan? study = null) => JobFile.Of(Text, Path, Overrides, AnalysisCatalog.BuiltIn, study);
 

@@ -21,21 +21,6 @@ public static class ContentName
     /// <summary>Such as <c>regression-3fa2c1d09b</c>.</summary>
     public static string Write(string start, Digest content) => $"{start}-{$"{content}"[..Digits]}";
 
-    /// <summary>The job with only the columns that it uses. So it stays the same if a dataset or a study gains a
-    /// column. A job that takes all columns takes those of its study.</summary>
-    public static CompiledJob KeepUsedColumns(CompiledJob compiled, StudyPlan study)
-    {
-        var job = JobContext.Read(compiled);
-        var used = ListColumns(compiled);
-        if (AnalysisCatalog.BuiltIn.FindShortForm(job) is { TakesAllColumns: true } wanted)
-            used = used.Where(column => study.Covers(column) || wanted.ListColumns().Contains(column));
-        var mentioned = job.Settings.Variables.Select(variable => variable.Is).Append(job.Where)
-            .SelectMany(ExpressionText.ListNames);
-        var columns = used.Concat(mentioned).Distinct(StringComparer.OrdinalIgnoreCase);
-        var dictionary = new DataDictionary(job.Dictionary).Expand(columns);
-        return (job with { Settings = job.Settings with { Dictionary = dictionary.Entries } }).Compile();
-    }
-
     /// <summary>The job under its own name, or else under that of its content.</summary>
     public static CompiledJob Give(CompiledJob compiled)
     {
@@ -53,7 +38,7 @@ public static class ContentName
         var content = HashWithoutDictionary(job);
         return study.Jobs.Where(planned => job.Terms.Name == None || job.Terms.Name == planned.Terms.Name)
             .Where(planned => HashWithoutDictionary(planned) == content)
-            .FirstOrDefault(planned => ListColumns(planned).SequenceEqual(ListColumns(job)));
+            .FirstOrDefault(planned => UsedColumns.List(planned).SequenceEqual(UsedColumns.List(job)));
     }
 
     // R rewrites spaces and quotes, so they must not change the name of a job.
@@ -74,7 +59,4 @@ public static class ContentName
         var job = Normalise(JobContext.Read(compiled));
         return (job with { Settings = job.Settings with { Dictionary = [] } }).Compile().Rename(None).Hash;
     }
-
-    private static IEnumerable<string> ListColumns(CompiledJob job) =>
-        AnalysisRun.Open(job, AnalysisCatalog.BuiltIn.Create).Limits.Columns.Order(StringComparer.Ordinal);
 }

@@ -18,7 +18,7 @@ public sealed record NotebookRequest
 
     public JsonNode? Job { get; init; }
 
-    /// <summary>For <c>propose</c>, the whole study. Else its name; null in a simulation.</summary>
+    /// <summary>For <c>propose</c> and <c>write</c>, the whole study. Else its name; null in a simulation.</summary>
     public JsonNode? Study { get; init; }
 
     /// <summary>Why the study is amended; null for a new study.</summary>
@@ -30,7 +30,7 @@ public sealed record NotebookRequest
     /// <summary>The patients of a simulation or a prediction.</summary>
     public DataFrame? Frame { get; init; }
 
-    /// <summary>In a simulation, it replaces the job's own.</summary>
+    /// <summary>In a simulation, it replaces the job's own. For <c>write</c>, it replaces the hospitals'.</summary>
     public JsonNode? Dictionary { get; init; }
 
     /// <summary>What a study would give to all jobs of a simulation.</summary>
@@ -38,6 +38,9 @@ public sealed record NotebookRequest
 
     /// <inheritdoc cref="Variables"/>
     public JsonObject? Populations { get; init; }
+
+    /// <summary>For <c>write</c>: the new dossier. Null to write the study's files into <see cref="Folder"/>.</summary>
+    public string? Dossier { get; init; }
 
     /// <summary>The folder below which results go. For <c>predict</c>, the folder of the result.</summary>
     public string Folder { get; init; } = "out";

@@ -20,6 +20,7 @@ public sealed record NotebookResult(JobResult Result, string Folder)
         Json = JsonNode.Parse(Result.ToBytes()),
         Text = text,
         Tables = CsvTables.List(Result).DistinctBy(table => table.Name).ToDictionary(table => table.Name, ListColumns),
+        Fit = Result.Formula is null || Result.Terms.IsEmpty ? null : new FitSummary(Result),
         Printed = PaperTables.List(Result),
         Figures = Figures.List(Result).Select(Describe),
     };

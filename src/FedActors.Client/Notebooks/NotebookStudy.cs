@@ -16,10 +16,7 @@ namespace FedActors.Client.Notebooks;
 /// </summary>
 public sealed class NotebookStudy(HubEndpoint hub, ProgressLog progress)
 {
-    private const string JobsKey = "jobs";
-
     private readonly Researcher _researcher = new(hub, progress);
-    private string? _dictionary;
 
     /// <summary>Signs and submits the request's job. If the hub knows it already, nothing changes.</summary>
     /// <exception cref="FaultException">The job has faults, or the hub refuses it.</exception>
@@ -28,8 +25,9 @@ public sealed class NotebookStudy(HubEndpoint hub, ProgressLog progress)
         var study = await _researcher.FetchStudyAsync($"{request.Study}", cancel);
         var plan = study.Plan;
         var source = NotebookRequest.ReadJob(request.Job);
-        var submission = await _researcher.PrepareAsync(await CompleteAsync(source, plan, cancel), study, cancel);
-        var job = Trim(submission.Job, source, plan);
+        var columns = source.Has(DictionaryFile.Key) ? [] : await FetchColumnsAsync(plan, cancel);
+        var submission = await _researcher.PrepareAsync(StudyDraft.Complete(source, columns), study, cancel);
+        var job = StudyDraft.Trim(submission.Job, source, plan);
         var named = ContentName.Give(job);
         // An amendment can plan a job that the hub has already. A second run would spend its budget again.
         var wasAsked = job.Terms.Name == ContentName.None
@@ -60,12 +58,7 @@ public sealed class NotebookStudy(HubEndpoint hub, ProgressLog progress)
     /// <exception cref="FaultException">The study or one of its jobs has faults, or the hub refuses it.</exception>
     public async Task<StudyDetails> ProposeAsync(NotebookRequest request, CancellationToken cancel)
     {
-        var plan = request.Study switch
-        {
-            JsonObject keys => await ReadPlanAsync(keys, cancel),
-            JsonValue path => StudyFile.Read($"{path}"),
-            _ => throw NotebookRequest.Refuse("A study is a file, or has a name for each of its keys."),
-        };
+        var plan = request.Study is JsonValue path ? StudyFile.Read($"{path}") : await CompileAsync(request, cancel);
         var signed = request.Reason is { } reason
             ? await _researcher.SignAmendmentAsync(plan, HoconReader.Notebook, reason, cancel)
             : _researcher.Sign(plan);
@@ -79,6 +72,13 @@ public sealed class NotebookStudy(HubEndpoint hub, ProgressLog progress)
     public async Task<JsonObject> FetchDictionaryAsync(string name, CancellationToken cancel) =>
         DictionaryFile.Describe(await FetchColumnsAsync(new OperatorRequest.ShowDataset(name), cancel));
 
+    /// <summary>The dictionary of a study's hospitals, with the labels that this machine has first seen.</summary>
+    public async Task<ImmutableArray<DeclaredColumn>> FetchColumnsAsync(StudyPlan study, CancellationToken cancel)
+    {
+        var request = new OperatorRequest.ShowDataset(study.Dataset, string.Join(',', study.Hospitals));
+        return hub.Memory!.KeepLabels(study.Name, await FetchColumnsAsync(request, cancel));
+    }
+
     private async Task<ImmutableArray<DeclaredColumn>> FetchColumnsAsync(
         OperatorRequest.ShowDataset request, CancellationToken cancel)
     {
@@ -88,46 +88,9 @@ public sealed class NotebookStudy(HubEndpoint hub, ProgressLog progress)
         return dataset.Columns;
     }
 
-    private async Task<StudyPlan> ReadPlanAsync(JsonObject study, CancellationToken cancel)
+    private async Task<StudyPlan> CompileAsync(NotebookRequest request, CancellationToken cancel)
     {
-        var keys = study.Where(key => key.Key != JobsKey).ToDictionary();
-        keys.TryAdd("people", HoconWriter.List([hub.RequirePerson().Name]));
-        var config = HoconFile.Parse(NotebookRequest.WriteFile(StudyFile.Key, keys), HoconReader.Notebook);
-        var plan = StudyFile.ReadWithoutJobs(config, HoconReader.Notebook);
-        var jobs = new List<CompiledJob>();
-        foreach (var source in ListJobs(study[JobsKey]))
-        {
-            var file = (await CompleteAsync(source, plan, cancel)).Open(plan);
-            jobs.Add(ContentName.Give(Trim(JobSubmission.Prepare(file, plan).Job, source, plan)));
-        }
-        return plan with { Jobs = [.. jobs] };
+        var draft = new StudyDraft(request.Study, hub.RequirePerson().Name);
+        return draft.Compile(draft.NeedsDictionary ? await FetchColumnsAsync(draft.WithoutJobs, cancel) : []);
     }
-
-    // An object gives each job its name.
-    private static IEnumerable<JobSource> ListJobs(JsonNode? jobs) => jobs switch
-    {
-        null => [],
-        JsonArray list => list.Select(NotebookRequest.ReadJob),
-        JsonObject named => named.Select(job => NotebookRequest.ReadJob(job.Value).Rename(job.Key)),
-        _ => [NotebookRequest.ReadJob(jobs)],
-    };
-
-    private async Task<JobSource> CompleteAsync(JobSource job, StudyPlan study, CancellationToken cancel)
-    {
-        if (!job.Has("name"))
-            job = job.Rename(ContentName.None);
-        if (job.Has(DictionaryFile.Key))
-            return job;
-        if (_dictionary is null)
-        {
-            var request = new OperatorRequest.ShowDataset(study.Dataset, string.Join(',', study.Hospitals));
-            var columns = hub.Memory!.KeepLabels(study.Name, await FetchColumnsAsync(request, cancel));
-            _dictionary = HoconWriter.WriteValue(DictionaryFile.Describe(columns));
-        }
-        return job.Set(DictionaryFile.Key, _dictionary);
-    }
-
-    // A job with its own dictionary must stay as 'job run' would sign it.
-    private static CompiledJob Trim(CompiledJob job, JobSource source, StudyPlan study) =>
-        source.Has(DictionaryFile.Key) ? job : ContentName.KeepUsedColumns(job, study);
 }

@@ -25,7 +25,7 @@ namespace FedActors.Client.Results;
 public sealed class ResultFolder(string path)
 {
     /// <summary>The reports of a whole study.</summary>
-    public const string StudyPage = "study.html", StudyDocument = "study.docx";
+    public const string StudyPage = "study.html", StudyDocument = "study.docx", StudySupplement = "supplement.docx";
 
     private const string OutdatedMark = "OUTDATED.txt";
 
@@ -102,21 +102,34 @@ public sealed class ResultFolder(string path)
     /// <summary>The warning of <see cref="MarkOutdated"/>; null if the folder has none.</summary>
     public string? ReadOutdated() => File.Exists(Locate(OutdatedMark)) ? Read(OutdatedMark, text => text.Trim()) : null;
 
-    /// <summary>Writes <c>study.html</c> and <c>study.docx</c> beside the folders of a study's jobs.</summary>
+    /// <summary>Writes a study's page, manuscript and supplement beside the folders of its jobs.</summary>
     /// <exception cref="FaultException">FA-3001: a file could not be written.</exception>
     public void WriteStudy(StudyPaper paper)
     {
         Write(StudyPage, Encoding.UTF8.GetBytes(Pages.Render(paper)));
-        var word = new WordFile(paper.Title);
-        word.Add(new Passage("Methods", paper.ListMethods()));
-        foreach (var (place, chapter) in paper.Chapters.Index())
+
+        var manuscript = new WordFile(paper.Title);
+        manuscript.AddParagraph(paper.Purpose);
+        manuscript.Add(paper.History);
+        manuscript.Add(paper.Methods);
+        manuscript.AddHeading("Results");
+        if (paper.Flow is { } flow)
+            manuscript.Add(flow);
+        foreach (var section in paper.Results)
+            manuscript.Add(section);
+        manuscript.Write(Locate(StudyDocument));
+
+        var supplement = new WordFile($"Supplement: {paper.Title}");
+        if (paper.Evidence is { } evidence)
+            supplement.Add(evidence);
+        if (paper.OtherJobs is { } others)
+            supplement.Add(others);
+        foreach (var section in paper.Supplement)
         {
-            var warnings = chapter.Warnings.Select(warning => $"Warning: {warning}");
-            word.Add(new Passage($"{place + 1}. {chapter.Job}", [$"{chapter.Lead} {chapter.Patients}", .. warnings]));
-            foreach (var table in chapter.Tables)
-                word.Add(table);
+            supplement.AddHeading(section.Title);
+            supplement.Add(section);
         }
-        word.Write(Locate(StudyDocument));
+        supplement.Write(Locate(StudySupplement));
     }
 
     /// <summary>Adds the signatures to an export. <c>result.json</c> gets exactly the signed bytes.</summary>

@@ -18,12 +18,23 @@ public sealed class WordFile
     private const int TextWidth = PageWidth - 2 * Margin;
     private const int NameWidth = 2500;
 
+    // It leaves room for the caption.
+    private const int FigureHeight = PageHeight - 2 * Margin - 1100;
+
+    // A pixel of a figure is at most so wide. Pictures have their size in English metric units (EMU).
+    private const int Pixel = 12, EmuPerTwentieth = 635;
+
+    // A longer table may go on over the end of a page.
+    private const int MostRowsTogether = 30;
+
     private const string TitleStyle = "Title";
     private const string HeadingStyle = "Heading1";
     private const string CaptionStyle = "Caption";
     private const string CellStyle = "TableText";
+    private const string NoteStyle = "Note";
 
     private readonly Body _body = new();
+    private readonly List<byte[]> _pictures = [];
 
     public WordFile(string title) => _body.Append(WriteParagraph(title, TitleStyle));
 
@@ -31,7 +42,7 @@ public sealed class WordFile
     {
         if (passage.IsEmpty())
             return;
-        _body.Append(WriteParagraph(passage.Heading, HeadingStyle));
+        AddHeading(passage.Heading);
         _body.Append(passage.Paragraphs.Select(text => WriteParagraph(text)));
         if (passage.Facts.IsEmpty)
             return;
@@ -39,6 +50,35 @@ public sealed class WordFile
         var table = BeginTable(widths, hasInnerRules: true);
         table.Append(passage.Facts.Select(fact => WriteRow([fact.Name, fact.Text], widths)));
         _body.Append(table);
+    }
+
+    public void AddHeading(string text) => _body.Append(WriteParagraph(text, HeadingStyle));
+
+    public void AddParagraph(string text) => _body.Append(WriteParagraph(text));
+
+    /// <summary>A job's text, tables and figures, without its title.</summary>
+    public void Add(PaperSection section)
+    {
+        foreach (var text in section.Paragraphs.Concat(section.Cautions))
+            AddParagraph(text);
+        if (section.Tables.IsEmpty && section.Mark.Length > 0)
+            AddParagraph(section.Mark);
+        foreach (var table in section.Tables)
+            Add(table with { Note = $"{section.Mark} {table.Note}" });
+        foreach (var figure in section.Figures)
+            Add(figure);
+    }
+
+    /// <summary>A figure as a vector picture that fits the page, and its caption below.</summary>
+    public void Add(Figure figure)
+    {
+        var picture = new Metafile(Pages.Render(figure));
+        _pictures.Add(picture.ToBytes());
+        var scale = Math.Min(Pixel, Math.Min(TextWidth / picture.Width, FigureHeight / picture.Height));
+        var drawing = Draw(_pictures.Count, figure.Name,
+            (long)(EmuPerTwentieth * scale * picture.Width), (long)(EmuPerTwentieth * scale * picture.Height));
+        _body.Append(new Paragraph(new ParagraphProperties(new KeepNext()), new Run(drawing)));
+        _body.Append(WriteParagraph(figure.Caption, NoteStyle));
     }
 
     /// <summary>A table as a journal prints it: its title above, three rules, and its note below.</summary>
@@ -49,11 +89,15 @@ public sealed class WordFile
             _body.Append(WriteParagraph(place == 0 ? table.Title : $"{table.Title} (continued)", CaptionStyle));
             var widths = ChooseWidths(part);
             var written = BeginTable(widths, hasInnerRules: false);
-            written.Append(WriteFigures([.. part.Head], widths, isHead: true));
-            written.Append(part.Rows.Select(row => WriteFigures(row, widths, isHead: false)));
+            written.Append(WriteFigures([.. part.Head], widths, isHead: true, keepsNext: true));
+            foreach (var row in part.Rows)
+            {
+                var keepsNext = part.Rows.Length <= MostRowsTogether || !row[0].StartsWith(' ');
+                written.Append(WriteFigures(row, widths, isHead: false, keepsNext));
+            }
             _body.Append(written);
         }
-        _body.Append(WriteParagraph(table.Note, CellStyle));
+        _body.Append(WriteParagraph(table.Note, NoteStyle));
     }
 
     /// <exception cref="FaultException">FA-3001: the file cannot be written.</exception>
@@ -64,6 +108,11 @@ public sealed class WordFile
         {
             var main = file.AddMainDocumentPart();
             main.AddNewPart<StyleDefinitionsPart>().Styles = DefineStyles();
+            foreach (var (place, picture) in _pictures.Index())
+            {
+                using var content = new MemoryStream(picture);
+                main.AddImagePart(ImagePartType.Emf, NamePicture(place + 1)).FeedData(content);
+            }
             var body = (Body)_body.CloneNode(deep: true);
             body.Append(new SectionProperties(
                 new PageSize { Width = PageWidth, Height = PageHeight },
@@ -79,6 +128,33 @@ public sealed class WordFile
             ParagraphProperties = style is null ? null : new ParagraphProperties(new ParagraphStyleId { Val = style }),
         };
 
+    private static string NamePicture(int number) => $"picture{number}";
+
+    // As XML, because the SDK's classes for pictures have the same names in four namespaces.
+    private static DocumentFormat.OpenXml.Wordprocessing.Drawing Draw(int number, string name, long width, long height)
+    {
+        const string Schemas = "http://schemas.openxmlformats.org";
+        return new($"""
+            <w:drawing xmlns:w="{Schemas}/wordprocessingml/2006/main" xmlns:a="{Schemas}/drawingml/2006/main"
+                xmlns:wp="{Schemas}/drawingml/2006/wordprocessingDrawing" xmlns:pic="{Schemas}/drawingml/2006/picture"
+                xmlns:r="{Schemas}/officeDocument/2006/relationships">
+              <wp:inline>
+                <wp:extent cx="{width}" cy="{height}"/><wp:docPr id="{number}" name="{name}"/>
+                <a:graphic><a:graphicData uri="{Schemas}/drawingml/2006/picture"><pic:pic>
+                  <pic:nvPicPr><pic:cNvPr id="{number}" name="{name}"/><pic:cNvPicPr/></pic:nvPicPr>
+                  <pic:blipFill>
+                    <a:blip r:embed="{NamePicture(number)}"/><a:stretch><a:fillRect/></a:stretch>
+                  </pic:blipFill>
+                  <pic:spPr>
+                    <a:xfrm><a:off x="0" y="0"/><a:ext cx="{width}" cy="{height}"/></a:xfrm>
+                    <a:prstGeom prst="rect"><a:avLst/></a:prstGeom>
+                  </pic:spPr>
+                </pic:pic></a:graphicData></a:graphic>
+              </wp:inline>
+            </w:drawing>
+            """);
+    }
+
     private static Table BeginTable(int[] widths, bool hasInnerRules)
     {
         var borders = new TableBorders(Rule<TopBorder>(), Rule<BottomBorder>());
@@ -93,30 +169,37 @@ public sealed class WordFile
     private static T Rule<T>() where T : BorderType, new() =>
         new() { Val = BorderValues.Single, Size = 4, Color = "888888" };
 
-    // No word or number may break. The remaining room goes to the columns whose cells would take several lines.
+    // No word may break, and no estimate with its interval. The remaining room goes to the columns whose texts would
+    // take several lines.
     private static int[] ChooseWidths(TextTable table)
     {
-        const int Letter = 110, Padding = 240;
+        const int Letter = 88, Padding = 260;
         var columns = table.Head.Select((head, k) => table.Rows.Select(row => row[k]).Append(head).ToList()).ToList();
-        var words = columns.ConvertAll(cells => cells.SelectMany(cell => Join(cell).Split(' ', '-')));
-        var least = words.ConvertAll(own => Padding + Letter * own.Max(word => word.Length));
+        var least = columns.ConvertAll(cells => Padding + Letter * cells.Max(MeasureUnbroken));
         var wanted = columns.Zip(least, (cells, own) => 2 * Padding + Letter * cells.Max(cell => cell.Length) - own);
         var room = Math.Max(0, TextWidth - least.Sum());
         var widths = least.Zip(wanted, (own, more) => own + (double)room * more / wanted.Sum()).ToList();
         return [.. widths.Select(width => (int)(width * TextWidth / widths.Sum()))];
     }
 
+    // Letters are wider than digits.
+    private static int MeasureUnbroken(string cell)
+    {
+        var isFigure = !cell.Replace(" to ", "").Any(char.IsLetter);
+        return isFigure ? cell.Length : Join(cell).Split(' ', '-').Max(word => word.Length) * 9 / 8;
+    }
+
     // Signs stay on their number's line.
     private static string Join(string text) => Passage.Clean(text)
         .Replace(" %", "\u00a0%").Replace("< ", "<\u00a0").Replace("(n = ", "(n\u00a0=\u00a0");
 
-    private static TableRow WriteFigures(string[] cells, int[] widths, bool isHead)
+    private static TableRow WriteFigures(string[] cells, int[] widths, bool isHead, bool keepsNext)
     {
         var row = new TableRow(new TableRowProperties(isHead ? new TableHeader() : new CantSplit()));
         foreach (var (column, text) in cells.Index())
         {
             var paragraph = WriteParagraph(text, CellStyle);
-            paragraph.ParagraphProperties!.KeepNext = new KeepNext();
+            paragraph.ParagraphProperties!.KeepNext = new KeepNext { Val = keepsNext };
             if (text.StartsWith(' '))
                 paragraph.ParagraphProperties.Indentation = new Indentation { Left = "200" };
             if (column > 0)
@@ -151,9 +234,16 @@ public sealed class WordFile
             Type = StyleValues.Paragraph,
             StyleId = CellStyle,
         };
+        var notes = new Style(
+            new StyleName { Val = "Note" }, new StyleParagraphProperties(new SpacingBetweenLines { After = "280" }),
+            new StyleRunProperties(new FontSize { Val = "17" }))
+        {
+            Type = StyleValues.Paragraph,
+            StyleId = NoteStyle,
+        };
         return new Styles(usual, DefineHeading(TitleStyle, "Title", size: 36),
             DefineHeading(HeadingStyle, "heading 1", size: 26), DefineHeading(CaptionStyle, "caption", size: 20),
-            cells);
+            cells, notes);
     }
 
     private static Style DefineHeading(string id, string name, int size) => new(

@@ -38,6 +38,11 @@ public sealed class CheckedStudy
     /// <summary>The present snapshot of each hospital that has approved the study.</summary>
     public IEnumerable<SignedSnapshot> Snapshots => Uses.Select(use => use.Snapshot);
 
+    /// <summary>The signed diary of each hospital that has approved the study, and whose answer the hub has passed on.
+    /// </summary>
+    public IReadOnlyDictionary<HospitalId, StudyDiary> Diaries => _answers.Where(entry => entry.Answer.Use is not null)
+        .ToDictionary(entry => entry.Hospital, entry => entry.Answer.Use!.Diary);
+
     /// <summary>For people. Its dates, its stages and the absence of hospitals are the hub's word.</summary>
     internal StudyDetails Shown { get; }
 
@@ -115,7 +120,7 @@ public sealed class CheckedStudy
     {
         var hospitals = FindVersion(job.Study)!.Plan.Hospitals.Intersect(Plan.Hospitals);
         var denials = _answers.Where(entry => entry.Answer.DeniesBeginning(job.Terms.FullName));
-        var hasOneBegun = Uses.Any(use => use.Begun.Contains(job.Terms.FullName));
+        var hasOneBegun = Uses.Any(use => use.Diary.HasBegun(job.Terms.FullName));
         return hasOneBegun || hospitals.Except(denials.Select(entry => entry.Hospital)).Any();
     }
 
@@ -177,7 +182,7 @@ public sealed class CheckedStudy
         if (!members.HasFormerKeySigned(job.Author, job.ComputeHash(), job.Signature))
             throw HubsWord.Refuse("The hub lists a job that no researcher has signed.");
         var planned = study.Jobs.FirstOrDefault(one => one.Terms.Name == JobRun.Parse(job.Terms.Name).Job);
-        var hasBegun = present.Answers.Any(entry => entry.Answer.Use?.Begun.Contains(job.Terms.FullName) == true);
+        var hasBegun = present.Answers.Any(entry => entry.Answer.Use?.Diary.HasBegun(job.Terms.FullName) == true);
         return hasBegun && planned?.Rename(job.Terms.Name).Hash == job.Plan;
     }
 }

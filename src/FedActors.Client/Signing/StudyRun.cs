@@ -12,17 +12,27 @@ namespace FedActors.Client.Signing;
 /// <param name="Job">Its name in the study.</param>
 public sealed record PlannedOutcome(string Job, string Folder, JobResult? Result, Fault? Fault)
 {
+    /// <inheritdoc cref="Chapter.Run"/>
+    public string Run { get; init; } = "";
+
     /// <summary>Writes the report of a whole study, with its failed jobs.</summary>
+    /// <param name="planned">The planned jobs, as a hospital reads them.</param>
+    /// <param name="history">Null for a simulation.</param>
     /// <exception cref="FaultException">FA-3001: a file could not be written.</exception>
     public static void Report(
-        StudyPlan study, IEnumerable<PlannedOutcome> outcomes, string folder, ProgressLog progress)
+        StudyPlan study, IEnumerable<StudyJob> planned, IEnumerable<PlannedOutcome> outcomes, StudyHistory? history,
+        string folder, ProgressLog progress)
     {
-        var chapters = outcomes.Select(one => new Chapter(
-            one.Job, one.Result, one.Fault is null ? new ResultFolder(one.Folder).ReadOutdated() : $"{one.Fault}"));
-        var title = study.Title.Length > 0 ? study.Title : study.Name;
-        new ResultFolder(folder).WriteStudy(new StudyPaper(title, study.Purpose, chapters));
+        var byHospital = planned.Where(job => job.Limits.ShowsHospitals).Select(job => job.Job.ShortName).ToHashSet();
+        var chapters = outcomes.Select(one => new Chapter(one.Job, one.Result)
+        {
+            Fault = one.Fault,
+            Run = one.Run,
+            ShowsHospitals = byHospital.Contains(one.Job),
+        });
+        new ResultFolder(folder).WriteStudy(new StudyPaper(study, [.. chapters], history));
         progress.Say($"The study's report is {Path.Combine(folder, ResultFolder.StudyPage)}. "
-            + $"{ResultFolder.StudyDocument} beside it has the tables and the methods.");
+            + $"{ResultFolder.StudyDocument} and {ResultFolder.StudySupplement} beside it are for your manuscript.");
     }
 }
 
@@ -52,11 +62,37 @@ public sealed class StudyRun(HubEndpoint hub, ProgressLog progress)
         var outcomes = new List<PlannedOutcome>();
         foreach (var (job, submission) in planned.Zip(submissions))
             outcomes.Add(await FinishAsync(job.Terms.Name, submission, folder, cancel));
-        PlannedOutcome.Report(study.Plan, outcomes, folder, progress);
+
+        // Only now do the hospitals' diaries have these jobs.
+        var record = await _researcher.FetchStudyAsync(name, cancel);
+        if (record.Signed.Hash != study.Signed.Hash)
+            throw new FaultException(new Fault(StudyFaults.ResultOutdated,
+                "The study was amended while its jobs ran, so their results have no report.", name,
+                "Run this command again."));
+        var history = new StudyHistory(record.Versions, record.Diaries, Identify)
+        {
+            Submitted = [.. record.Jobs.Select(job => job.Terms.FullName)],
+        };
+        var jobs = new StudyReader(AnalysisCatalog.BuiltIn.Create).ReadPlanned(study.Signed).Known;
+        PlannedOutcome.Report(study.Plan, jobs, outcomes, history, folder, progress);
         return outcomes;
 
         async Task<string> SubmitAsync(CompiledJob job) =>
             (await _researcher.SubmitPlannedAsync(study, job, cancel)).Job;
+    }
+
+    // A column that a dictionary gains changes the hash of each job, but none of their questions.
+    private static Digest Identify(CompiledJob job, StudyPlan study)
+    {
+        try
+        {
+            return UsedColumns.Keep(job, study).Hash;
+        }
+        catch (FaultException)
+        {
+            // This program cannot read the job of an earlier version. So the job counts as changed.
+            return job.Hash;
+        }
     }
 
     // An absent or a lying hub stops the whole command.
@@ -67,20 +103,21 @@ public sealed class StudyRun(HubEndpoint hub, ProgressLog progress)
         string job, Task<string> submission, string parent, CancellationToken cancel)
     {
         var folder = Path.Combine(parent, job);
+        var name = "";
         try
         {
-            var name = await submission;
+            name = await submission;
             progress.Detail($"Waiting for job {name}.");
             await _researcher.AwaitEndAsync(name, cancel);
             var result = await ResultExport.ExportAsync(hub, name, folder, progress, cancel);
-            return new PlannedOutcome(job, folder, result, Fault: null);
+            return new PlannedOutcome(job, folder, result, Fault: null) { Run = name };
         }
         catch (FaultException e) when (IsFaultOfJob(e))
         {
             if (Directory.Exists(folder))
                 new ResultFolder(folder)
                     .MarkOutdated($"These files are of an earlier run. The last one failed. {e.Faults[0]}");
-            return new PlannedOutcome(job, folder, Result: null, e.Faults[0]);
+            return new PlannedOutcome(job, folder, Result: null, e.Faults[0]) { Run = name };
         }
     }
 }

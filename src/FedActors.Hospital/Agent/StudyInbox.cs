@@ -65,7 +65,7 @@ public sealed class StudyInbox(HospitalSite site, Action<Effect.Log> log)
             if (book.FindStudy(request) is { } study && study.Newest.Hash == request && book.Damage is null)
                 answer = AddObstacle(answer, study) with
                 {
-                    Use = study.WasApproved ? DescribeUse(study) : null,
+                    Use = study.WasApproved ? DescribeUse(study, facts.Now) : null,
                     IsUnused = !study.WasApproved,
                 };
             TellOfficer(book, answer);
@@ -88,14 +88,14 @@ public sealed class StudyInbox(HospitalSite site, Action<Effect.Log> log)
         return answer with { Reason = $"The data officer cannot approve this yet. {obstacle}" };
     }
 
-    private StudyUse DescribeUse(StudyEntry study)
+    private StudyUse DescribeUse(StudyEntry study, DateTimeOffset now)
     {
         var snapshot = new SignedSnapshot(site.Hospital, study.Snapshot).SignedBy(site.Security.Key, study.Newest);
         var policy = (site.ReadPrivacy?.Invoke() ?? site.Privacy)?.Policy;
         return new StudyUse(snapshot, study.CountJobsLeft(), policy?.ReviewsResults == true,
             [.. study.Jobs.Where(study.IsOutdated).Select(job => job.Name)],
             [.. study.Jobs.Where(job => job.AwaitsReview).Select(job => job.Name)],
-            [.. study.Jobs.Where(job => job.Begun is not null).Select(job => job.Name)]);
+            study.WriteDiary(now));
     }
 
     private void TellOfficer(StudyBook book, RequestVerdict answer)

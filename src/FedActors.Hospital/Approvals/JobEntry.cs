@@ -16,6 +16,10 @@ public sealed record JobEntry(string Name, SignedJob Signed, DateTimeOffset Rece
     /// <summary>Null if the job has not read a patient yet.</summary>
     public StudyEvent.JobBegun? Begun { get; init; }
 
+    /// <summary>The newest version of the study when the job began. The order of the book decides, and no clock.
+    /// </summary>
+    public int VersionAtBegin { get; init; }
+
     /// <summary>The last result that the hospital has held for its officer; null if there is none.</summary>
     public StudyEvent.ResultHeld? Held { get; init; }
 

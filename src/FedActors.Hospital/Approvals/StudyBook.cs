@@ -140,7 +140,8 @@ public sealed record StudyBook
         StudyEvent.SnapshotDeleted e when FindStudy(e.Study) is { } study =>
             Put(study with { Snapshots = study.Snapshots.Remove(e.Snapshot) }),
         StudyEvent.JobDecided e when FindJob(e.Job) is { } job => Replace(job, job with { Decision = e }),
-        StudyEvent.JobBegun e when FindJob(e.Job) is { Begun: null } job => Replace(job, job with { Begun = e }),
+        StudyEvent.JobBegun e when FindJob(e.Job) is { Begun: null } job =>
+            Replace(job, job with { Begun = e, VersionAtBegin = GetStudy(job).Newest.Plan.Version }),
         _ => FollowNode(@event),
     };
 

@@ -60,7 +60,7 @@ public sealed record StudyEntry(SignedStudy Signed, DateTimeOffset ReceivedAt, H
             if (Approvals.LastOrDefault() is not { Number: var number })
                 return SnapshotName.None;
             var first = Approvals.First(approval => approval.Number == number);
-            return new SnapshotName(number, DateOnly.FromDateTime(first.At.UtcDateTime));
+            return new SnapshotName(number, ToDay(first.At));
         }
     }
 
@@ -138,6 +138,15 @@ public sealed record StudyEntry(SignedStudy Signed, DateTimeOffset ReceivedAt, H
     public bool IsOutdated(JobEntry job) => job.Begun is { } begun
         && Approvals.LastOrDefault(approval => approval.Snapshot == begun.Snapshot)?.Number != Snapshot.Number;
 
+    /// <summary>What the hospital tells the researchers about the study's past.</summary>
+    public StudyDiary WriteDiary(DateTimeOffset now)
+    {
+        var versions = Versions.Select(version => new ReceivedVersion(version.Study.Hash, ToDay(version.At)));
+        var approvals = Approvals.Select(one => new GivenApproval(one.Version, one.Number, ToDay(one.At)));
+        var jobs = Jobs.Where(job => job.Begun is not null).Select(DescribeBegin);
+        return new StudyDiary(ToDay(now), [.. versions], [.. approvals], [.. jobs]);
+    }
+
     /// <summary>Whether the next approval must compare the patients with this public number, before jobs with noise
     /// continue. The answer follows from public numbers alone.</summary>
     public bool NeedsCount(long nominalPatients) => nominalPatients < Approval?.NominalPatients;
@@ -185,6 +194,19 @@ public sealed record StudyEntry(SignedStudy Signed, DateTimeOffset ReceivedAt, H
         });
         var decisions = Approval is null ? Decisions : Decisions.Add(restore);
         return (this with { IsRestored = true, Jobs = jobs, Decisions = decisions }).Advance();
+    }
+
+    private static DateOnly ToDay(DateTimeOffset time) => DateOnly.FromDateTime(time.UtcDateTime);
+
+    private BegunJob DescribeBegin(JobEntry job)
+    {
+        var begun = job.Begun!;
+        var approval = Approvals.LastOrDefault(one => one.Snapshot == begun.Snapshot);
+        return new BegunJob(job.Name, ToDay(begun.At), job.VersionAtBegin, approval?.Number ?? 0)
+        {
+            IsPlanned = begun.IsPlanned,
+            IsApprovedByName = job.Decision is { IsApproved: true },
+        };
     }
 
     // A newer version of FedActors may refuse a whole study. Its jobs then fail, and all other studies go on.

@@ -53,21 +53,21 @@ public static class StudyProtocol
     /// <param name="Reviews">Whether the officer sees each result before the researchers do.</param>
     /// <param name="Outdated">The jobs that have read an earlier snapshot, as STUDY.JOB.</param>
     /// <param name="Held">The jobs whose result waits for the officer.</param>
-    /// <param name="Begun">The jobs that have begun to read patients.</param>
     public sealed record StudyUse(
         SignedSnapshot Snapshot, int JobsLeft, bool Reviews, ImmutableArray<string> Outdated,
-        ImmutableArray<string> Held, ImmutableArray<string> Begun)
+        ImmutableArray<string> Held, StudyDiary Diary)
     {
         internal void WriteTo(CanonicalWriter writer)
         {
             Snapshot.Name.WriteTo(writer.Hospital(Snapshot.Hospital)).Bytes(Snapshot.Signature.Span);
             writer.Int32(JobsLeft).Flag(Reviews);
-            foreach (var jobs in (ImmutableArray<string>[])[Outdated, Held, Begun])
+            foreach (var jobs in (ImmutableArray<string>[])[Outdated, Held])
             {
                 writer.Int32(jobs.Length);
                 foreach (var job in jobs)
                     writer.Text(job);
             }
+            Diary.WriteTo(writer);
         }
     }
 
@@ -94,7 +94,7 @@ public static class StudyProtocol
         /// <summary>Whether the answer shows that the hospital has not begun this job. An answer about an older
         /// version shows nothing.</summary>
         /// <param name="job">STUDY.JOB.</param>
-        public bool DeniesBeginning(string job) => IsUnused || Use?.Begun.Contains(job) == false;
+        public bool DeniesBeginning(string job) => IsUnused || Use?.Diary.HasBegun(job) == false;
 
         /// <summary>The hub shortens the reason and removes its control characters. So this is done first.</summary>
         public RequestVerdict SignedBy(SiteKey key)

@@ -55,6 +55,18 @@ internal static class EffectText
         static string NameSide(double risk) => risk > 0 ? "more" : "fewer";
     }
 
+    /// <summary>The footnote of a table with a dash, and a space after it; empty if the table has no dash.</summary>
+    public static string ExplainDash(JobResult result, IEnumerable<string[]> rows)
+    {
+        if (!rows.SelectMany(row => row.Skip(1)).Any(cell => cell.Contains(ResultText.None)))
+            return "";
+        if (result.Privacy.Epsilon is not null)
+            return "A dash stands for a figure that the noise hides. ";
+        return result.MinimumCount > 1
+            ? $"A dash stands for a figure that would reveal a count below {result.MinimumCount}, or cannot be estimated. "
+            : "A dash stands for a figure that cannot be estimated. ";
+    }
+
     // Three digits, or two decimals below 1. A narrow interval, as for one year or one mmHg, needs more.
     private static string WriteRatio(double ratio, double width)
     {

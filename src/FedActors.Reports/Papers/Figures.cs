@@ -35,6 +35,12 @@ public sealed record Forest(string Name, string Caption, Axis Axis, double Neutr
 
     /// <summary>This many cells stand before the intervals.</summary>
     public int CellsBefore { get; init; }
+
+    /// <summary>What an estimate below <see cref="Neutral"/> means, and then one above it. May be empty.</summary>
+    public string[] Sides { get; init; } = [];
+
+    /// <summary>The coefficient that all rows estimate, each at one hospital. Null for any other plot.</summary>
+    public string? Term { get; init; }
 }
 
 /// <param name="Label">If it begins with spaces, the row belongs to a heading above.</param>
@@ -77,10 +83,16 @@ public static class Figures
         rows[^1] = rows[^1] with { IsSummary = true };
         var caption = $"The effect of “{effects.Treatment}” on “{result.FindRole(ResultRoles.Outcome)}” in subgroups, "
             + $"with 95 % intervals. The arms show {effects.SubgroupCounts}.";
+
+        // No job says whether its outcome is wanted, so the caption says what the labels assume.
+        var hasEvents = result.Ratio is not null && result.Patients?.Events is not null;
+        if (hasEvents)
+            caption += " “Favours” means fewer events.";
         return CreateForest(result, "subgroups", caption, rows) with
         {
             Heads = [.. effects.SubgroupArms, EffectText.Name(result), "p for interaction"],
             CellsBefore = 2,
+            Sides = [.. effects.SubgroupArms.Select(arm => hasEvents ? $"Favours {arm}" : $"Lower with {arm}")],
         };
     }
 
@@ -110,8 +122,9 @@ public static class Figures
             var summary = CreateRow(result, "Random effects", pooled.Estimate, pooled.Low, pooled.High);
             var caption = $"“{result.Label(pooled.Term)}” at each hospital, with 95 % intervals. tau² = "
                 + $"{ResultText.Short(pooled.Tau2)}, I² = {ResultText.Percent(pooled.I2Percent / 100)}.";
-            yield return CreateForest(
+            var forest = CreateForest(
                 result, $"by-hospital-{k + 1}", caption, [.. rows, summary with { IsSummary = true }]);
+            yield return forest with { Term = pooled.Term };
         }
     }
 

@@ -10,18 +10,27 @@ public static class MethodsText
     /// <summary>How the figures were computed.</summary>
     public static string DescribeAnalysis(JobResult result) => result.NameQuoted(string.Join(' ', result.Methods));
 
-    /// <summary>Who took part, and what protected the patients. An analysis with noise describes that itself.</summary>
-    public static string DescribeFederation(JobResult result)
+    /// <summary>Who took part, what protected the patients, and the software.</summary>
+    public static string DescribeFederation(JobResult result) =>
+        string.Join(' ', ListProtections(result).Append(NameSoftware()));
+
+    /// <summary>The sentences that follow from a result's own record. An analysis with noise describes that itself.
+    /// </summary>
+    internal static IEnumerable<string> ListProtections(JobResult result)
     {
-        var masks = result.SecureAggregation is { Enabled: true }
-            ? "The sums were added by secure aggregation, so nobody saw a hospital’s own sums, and the hub saw no "
-                + "total. "
-            : "This simulation left out the masks. Real nodes always mask their sums. ";
-        var counts = result.Privacy.Epsilon is null
-            ? $"No noise was added. Counts below {result.MinimumCount} are hidden, but estimates and curves can imply "
-                + "them. "
-            : "";
-        return $"{masks}{counts}The hospitals that took part were {string.Join(", ", result.Hospitals)}. "
-            + $"FedActors computed the figures, and its version {SoftwareVersion.Text} made this report.";
+        yield return $"The hospitals that took part were {string.Join(", ", result.Hospitals)}.";
+        yield return result.SecureAggregation is { Enabled: true }
+            ? "Each hospital masked its sums, and a hub added them without the keys to read them (secure aggregation)."
+            : "This simulation left out the masks. Real nodes always mask their sums.";
+        if (result.Privacy.Epsilon is not null)
+            yield break;
+        yield return "No noise was added, so no mathematical guarantee limits what the figures reveal.";
+        yield return result.MinimumCount > 1
+            ? $"Figures that rest on fewer than {result.MinimumCount} patients are hidden, but other results can "
+                + "imply them."
+            : "No small count is hidden.";
     }
+
+    internal static string NameSoftware() =>
+        $"FedActors computed the figures, and its version {SoftwareVersion.Text} made this report.";
 }

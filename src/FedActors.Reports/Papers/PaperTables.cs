@@ -18,6 +18,9 @@ namespace FedActors.Reports.Papers;
 /// <summary>The tables of a result, rounded for readers.</summary>
 public static class PaperTables
 {
+    /// <summary>The name of the table of all coefficients.</summary>
+    internal const string Estimates = "estimates";
+
     private static readonly Dictionary<string, string> Statistics = new()
     {
         ["deviance"] = "Deviance",
@@ -57,6 +60,7 @@ public static class PaperTables
         TextTable?[] tables =
         [
             isValidation ? metrics : null,
+            OutcomeTable.Write(result),
             effects.TabulateArms(), effects.TabulateSubgroups(), WriteTerms(result), effects.TabulateContrasts(),
             WriteMissing(result), WriteCurves(result),
             .. result.Tables.Where(table => !Presented.Contains(table.Name)).Select(WritePlainly),
@@ -92,7 +96,7 @@ public static class PaperTables
         };
     }
 
-    private static TextTable WriteEstimates(JobResult result)
+    internal static TextTable WriteEstimates(JobResult result)
     {
         var rows = result.Terms.Select(
             string[] (term) => [result.Label(term.Name), EffectText.Write(result, term), ResultText.PValue(term.P)]);
@@ -108,16 +112,16 @@ public static class PaperTables
             hasBaseline ? "A row of the baseline, such as an intercept, is no ratio." : "",
             result.Privacy.Epsilon is null ? "" : "Intervals and p-values include the noise.",
             !hasDash ? "" : "A dash stands for a number that "
-                + $"{(result.Privacy.Epsilon is null ? "does not exist" : "the noise hides")}.",
+                + $"{(result.Privacy.Epsilon is null ? "is hidden or does not exist" : "the noise hides")}.",
             "CI: confidence interval.",
         ];
-        return new TextTable("estimates", title + method, ["Term", EffectText.Name(result), "p"], [.. rows])
+        return new TextTable(Estimates, title + method, ["Term", EffectText.Name(result), "p"], [.. rows])
         {
             Note = string.Join(' ', notes.Where(note => note.Length > 0)),
         };
     }
 
-    private static string NameMethod(JobResult result)
+    internal static string NameMethod(JobResult result)
     {
         if (BalanceRow.Table.IsIn(result))
             return ", weighted by the propensity score";
@@ -159,7 +163,7 @@ public static class PaperTables
         ResultText.WithInterval(
             metrics.Of(metric), metrics.FindInterval(metric), value => ResultText.Brief(metric, value));
 
-    private static TextTable? WriteMetrics(JobResult result)
+    internal static TextTable? WriteMetrics(JobResult result)
     {
         if (result.Metrics is not { } metrics)
             return null;

@@ -112,14 +112,15 @@ internal sealed class ResultEffects
         if (_subgroups.IsEmpty)
             return null;
         var rows = ListSubgroups().Select(string[] (row) =>
-            [row.Label, .. row.Arms, row.Effect is null ? "" : EffectText.Write(_result, row.Effect), row.Interaction]);
+            [row.Label, .. row.Arms, row.Effect is null ? "" : EffectText.Write(_result, row.Effect), row.Interaction])
+            .ToList();
         ImmutableArray<string> head = ["Subgroup", .. SubgroupArms, EffectText.Name(_result), "p for interaction"];
         return new TextTable("subgroups-table", $"“{_result.FindRole(ResultRoles.Outcome)}” in subgroups", head,
             [.. rows])
         {
             Note = $"The arms show {SubgroupCounts}, and the estimates are adjusted as in the main model. "
-                + "Judge a subgroup by its test of interaction, and not by its own "
-                + "interval. No p-value is adjusted for multiple tests.",
+                + "Judge a subgroup by its test of interaction, and not by its own interval. No p-value is adjusted "
+                + $"for multiple tests. {EffectText.ExplainDash(_result, rows)}CI: confidence interval.",
         };
     }
 
@@ -160,7 +161,7 @@ internal sealed class ResultEffects
     }
 
     // A word such as "yes" needs its variable.
-    private string NameArm(string level) =>
+    public string NameArm(string level) =>
         _result.NameArm(level) is var word && (word is "yes" or "no" || word.Length == 1)
         ? $"{Treatment}: {word}"
         : word;

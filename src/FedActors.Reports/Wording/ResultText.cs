@@ -23,6 +23,13 @@ public static class ResultText
     /// <summary>1 round, 2 rounds.</summary>
     public static string Plural(long count, string noun) => $"{count:#,0} {noun}{(count == 1 ? "" : "s")}";
 
+    /// <summary>Such as "a, b and c"; empty without an item.</summary>
+    public static string Enumerate<T>(IEnumerable<T> items)
+    {
+        var all = items.ToList();
+        return all.Count < 2 ? string.Concat(all) : $"{string.Join(", ", all[..^1])} and {all[^1]}";
+    }
+
     /// <summary>The text with a capital first letter.</summary>
     public static string Capital(string text) => text.Length == 0 ? text : char.ToUpperInvariant(text[0]) + text[1..];
 

@@ -73,7 +73,11 @@ public static class ProtocolRecords
         Message<StudyProtocol.DatasetsListed>("datasets-listed/1", "Hospital", "Datasets"),
         Part<StudyProtocol.RequestVerdict>(
             "Request", "Verdict", "Reason", "Number", "IsUnused", "Readers", "Use", "Signature"),
-        Part<StudyProtocol.StudyUse>("Snapshot", "JobsLeft", "Reviews", "Outdated", "Held", "Begun"),
+        Part<StudyProtocol.StudyUse>("Snapshot", "JobsLeft", "Reviews", "Outdated", "Held", "Diary"),
+        Part<StudyDiary>("Today", "Versions", "Approvals", "Jobs"),
+        Part<ReceivedVersion>("Hash", "Day"),
+        Part<GivenApproval>("Version", "Snapshot", "Day"),
+        Part<BegunJob>("Name", "Day", "Version", "Snapshot", "IsPlanned", "IsApprovedByName"),
         Part<OfferedDataset>("Name", "Columns", "Signature"),
 
         Message<ResultProtocol.ResultWanted>("result-wanted/1", "Id", "Generation"),

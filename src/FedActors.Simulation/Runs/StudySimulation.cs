@@ -17,8 +17,7 @@ public static class StudySimulation
         SimulationOptions options, Func<JobFile, SimulationOptions, Task<RunOutcome>> simulate, ProgressLog progress)
     {
         var study = StudyFile.ReadWithoutJobs(options.JobFile);
-        if (FindRefusal(options) is { } refusal)
-            progress.Note($"A federation would refuse this study. {refusal}");
+        var planned = ReadPlanned(options, progress);
         var outcomes = new List<PlannedOutcome>();
         foreach (var path in StudyFile.ListJobFiles(options.JobFile)!)
         {
@@ -40,21 +39,21 @@ public static class StudySimulation
                 outcomes.Add(new PlannedOutcome(name, Folder: "", Result: null, e.Faults[0]));
             }
         }
-        PlannedOutcome.Report(study, outcomes, options.FolderOf(study.Name), progress);
+        PlannedOutcome.Report(study, planned, outcomes, history: null, options.FolderOf(study.Name), progress);
         return outcomes;
     }
 
     // A simulation needs no dictionary, and no list of columns.
-    private static Fault? FindRefusal(SimulationOptions options)
+    private static ImmutableArray<StudyJob> ReadPlanned(SimulationOptions options, ProgressLog progress)
     {
         try
         {
-            StudyFile.Check(StudyFile.Read(options.JobFile, options.Catalog), options.Catalog);
-            return null;
+            return StudyFile.Check(StudyFile.Read(options.JobFile, options.Catalog), options.Catalog);
         }
         catch (FaultException e)
         {
-            return e.Faults[0];
+            progress.Note($"A federation would refuse this study. {e.Faults[0]}");
+            return [];
         }
     }
 }

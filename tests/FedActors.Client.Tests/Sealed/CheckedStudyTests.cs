@@ -169,7 +169,7 @@ public sealed class CheckedStudyTests
     {
         var use = new StudyProtocol.StudyUse(
             new SignedSnapshot(hospital, SnapshotName.None), JobsLeft: 0, Reviews: false, Outdated: [], Held: [],
-            Begun: hasBegun ? [Planned.Terms.FullName] : []);
+            new StudyDiary(default, [], [], hasBegun ? [new BegunJob(Planned.Terms.FullName, default, 1, 1)] : []));
         var answer = new StudyProtocol.RequestVerdict(study.Hash, Verdict.Approved) { Use = use };
         return new StudyEvidence.Entry(hospital, answer.SignedBy(_keys[$"{hospital}"]));
     }

@@ -80,9 +80,14 @@ public sealed class TrueStory : IAsyncDisposable
               "hospitals": ["berlin", "madrid", "paris"], "columns": ["x", "y"],
               "jobs": [{ "analysis": "describe" }] } }
             """);
+        Write("files.json", """
+            { "folder": "~/out", "study": { "name": "four", "purpose": "A test.", "ends": "2999-12-31",
+              "dataset": "ward", "hospitals": ["berlin", "madrid", "paris"], "columns": ["x", "y"] } }
+            """);
         await PlayAsync(Ada, "members list", "datasets list", "datasets show ward",
             "datasets show ward --write ~/out/ward.conf", "notebook dictionary ~/dictionary.json",
-            "study propose ~/one.conf", "study propose ~/two.conf", "notebook propose ~/three.json");
+            "study propose ~/one.conf", "study propose ~/two.conf", "notebook propose ~/three.json",
+            "notebook write ~/files.json");
         Approve("one");
         Approve("two");
         await PlayAsync(Ada, "study list", "study show one", "study show two --json");

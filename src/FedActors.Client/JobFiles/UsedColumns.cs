@@ -1,0 +1,24 @@
+namespace FedActors.Client.JobFiles;
+
+/// <summary>Finds the columns that a job reads.</summary>
+public static class UsedColumns
+{
+    /// <summary>The job with only the columns that it uses. So it stays the same if a dataset or a study gains a
+    /// column. A job that takes all columns takes those of its study.</summary>
+    public static CompiledJob Keep(CompiledJob compiled, StudyPlan study)
+    {
+        var job = JobContext.Read(compiled);
+        var used = List(compiled);
+        if (AnalysisCatalog.BuiltIn.FindShortForm(job) is { TakesAllColumns: true } wanted)
+            used = used.Where(column => study.Covers(column) || wanted.ListColumns().Contains(column));
+        var mentioned = job.Settings.Variables.Select(variable => variable.Is).Append(job.Where)
+            .SelectMany(ExpressionText.ListNames);
+        var columns = used.Concat(mentioned).Distinct(StringComparer.OrdinalIgnoreCase);
+        var dictionary = new DataDictionary(job.Dictionary).Expand(columns);
+        return (job with { Settings = job.Settings with { Dictionary = dictionary.Entries } }).Compile();
+    }
+
+    /// <summary>Sorted.</summary>
+    public static IEnumerable<string> List(CompiledJob job) =>
+        AnalysisRun.Open(job, AnalysisCatalog.BuiltIn.Create).Limits.Columns.Order(StringComparer.Ordinal);
+}

@@ -1,0 +1,110 @@
+using System.Collections.Immutable;
+using System.Text.Json.Nodes;
+
+namespace FedActors.Client.Notebooks;
+
+/// <summary>A study as Python or R gives it: the keys of its file, with each job in the place of that job's file.
+/// </summary>
+public sealed class StudyDraft
+{
+    private const string JobsKey = "jobs", StudyFileName = "study.conf";
+
+    private readonly Dictionary<string, JsonNode?> _keys;
+    private readonly List<JobSource> _jobs;
+
+    /// <param name="person">Stands for the study's people, if it names none. May be null.</param>
+    /// <exception cref="FaultException">The study has faults.</exception>
+    public StudyDraft(JsonNode? study, string? person)
+    {
+        if (study is not JsonObject keys)
+            throw NotebookRequest.Refuse("A study is a file, or has a name for each of its keys.");
+        _keys = keys.Where(key => key.Key != JobsKey).ToDictionary();
+        if (person is not null)
+            _keys.TryAdd("people", HoconWriter.List([person]));
+        var config = HoconFile.Parse(NotebookRequest.WriteFile(StudyFile.Key, _keys), HoconReader.Notebook);
+        WithoutJobs = StudyFile.ReadWithoutJobs(config, HoconReader.Notebook);
+        _jobs = [.. ListJobs(keys[JobsKey])];
+    }
+
+    public StudyPlan WithoutJobs { get; }
+
+    /// <summary>Whether a job has no dictionary of its own.</summary>
+    public bool NeedsDictionary => _jobs.Exists(job => !job.Has(DictionaryFile.Key));
+
+    /// <summary>The study with its jobs.</summary>
+    /// <param name="columns">The dictionary of the jobs that have none.</param>
+    /// <exception cref="FaultException">A job has faults.</exception>
+    public StudyPlan Compile(ImmutableArray<DeclaredColumn> columns) =>
+        WithoutJobs with { Jobs = [.. _jobs.Select(job => Compile(job, columns))] };
+
+    /// <summary>Writes the study's file, its dictionary, and a file for each job. The command line reads them.
+    /// </summary>
+    /// <returns>The path of the study's file.</returns>
+    /// <inheritdoc cref="Compile(ImmutableArray{DeclaredColumn})" path="/param"/>
+    /// <exception cref="FaultException">FA-3001: a file exists with another content, or cannot be written.</exception>
+    public string WriteFiles(string folder, ImmutableArray<DeclaredColumn> columns, ProgressLog progress)
+    {
+        var plan = Compile(columns);
+        StudyFile.Check(plan, AnalysisCatalog.BuiltIn);
+        var files = _jobs.Zip(plan.Jobs)
+            .ToDictionary(job => $"job-{job.Second.Terms.Name}.conf", job => WriteJob(job.First, job.Second));
+        var jobs = KeyValuePair.Create<string, JsonNode?>(JobsKey, HoconWriter.List(files.Keys));
+        files[StudyFileName] = NotebookRequest.WriteFile(StudyFile.Key, _keys.Append(jobs));
+        files[DictionaryFile.UsualName] =
+            HoconWriter.Write(new JsonObject { [DictionaryFile.Key] = DictionaryFile.Describe(columns) });
+        OutputFile.Write(folder, () => WriteAll(folder, files));
+
+        var path = Path.GetFullPath(Path.Combine(folder, StudyFileName));
+        foreach (var job in plan.Jobs.ExceptBy(StudyFile.Read(path).Jobs.Select(job => job.Hash), job => job.Hash))
+            progress.Note($"The file of job {job.Terms.Name} is not exactly the job that a notebook would propose.");
+        return path;
+    }
+
+    /// <summary>The job with a name and a dictionary, if it lacks them.</summary>
+    internal static JobSource Complete(JobSource job, ImmutableArray<DeclaredColumn> columns)
+    {
+        if (!job.Has("name"))
+            job = job.Rename(ContentName.None);
+        return job.Has(DictionaryFile.Key)
+            ? job
+            : job.Set(DictionaryFile.Key, HoconWriter.WriteValue(DictionaryFile.Describe(columns)));
+    }
+
+    /// <summary>A job with its own dictionary must stay as <c>job run</c> would sign it.</summary>
+    internal static CompiledJob Trim(CompiledJob job, JobSource source, StudyPlan study) =>
+        source.Has(DictionaryFile.Key) ? job : UsedColumns.Keep(job, study);
+
+    // An object gives each job its name.
+    private static IEnumerable<JobSource> ListJobs(JsonNode? jobs) => jobs switch
+    {
+        null => [],
+        JsonArray list => list.Select(NotebookRequest.ReadJob),
+        JsonObject named => named.Select(job => NotebookRequest.ReadJob(job.Value).Rename(job.Key)),
+        _ => [NotebookRequest.ReadJob(jobs)],
+    };
+
+    private static string WriteJob(JobSource source, CompiledJob job)
+    {
+        var keys = source.ListKeys();
+        keys["name"] = job.Terms.Name;
+        keys[DictionaryFile.Key] = DictionaryFile.Describe(JobContext.Read(job).Dictionary);
+        return HoconWriter.Write(new JsonObject { ["job"] = keys });
+    }
+
+    // A person may have edited an earlier file. The same call again changes nothing.
+    private static void WriteAll(string folder, Dictionary<string, string> files)
+    {
+        var texts = files.ToDictionary(file => Path.Combine(folder, file.Key), file => file.Value);
+        foreach (var (path, _) in texts.Where(file => File.Exists(file.Key) && File.ReadAllText(file.Key) != file.Value))
+            OutputFile.RequireNew(path);
+        Directory.CreateDirectory(folder);
+        foreach (var (path, text) in texts)
+            File.WriteAllText(path, text);
+    }
+
+    private CompiledJob Compile(JobSource source, ImmutableArray<DeclaredColumn> columns)
+    {
+        var file = Complete(source, columns).Open(WithoutJobs);
+        return ContentName.Give(Trim(JobSubmission.Prepare(file, WithoutJobs).Job, source, WithoutJobs));
+    }
+}

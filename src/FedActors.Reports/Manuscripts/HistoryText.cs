@@ -1,0 +1,181 @@
+namespace FedActors.Reports.Manuscripts;
+
+/// <summary>Tells a study's history to a journal's editor.</summary>
+/// <param name="chapters">The planned jobs of the newest version.</param>
+internal sealed class HistoryText(StudyHistory history, IReadOnlyList<Chapter> chapters)
+{
+    public const string Heading = "History of the study";
+
+    private const string Definitions = "A result is prespecified if version 1 of the study planned it, and no "
+        + "amendment has changed its settings or its hospitals. It is amended if an amendment has added or changed it. "
+        + "A job that was not planned when it ran is exploring, even if the data officers approved it by name. A run "
+        + "on corrected data keeps its mark. The date of a result is the day on which its job began to read patients.";
+
+    private List<BegunJob> Others => [.. history.Begun.ExceptBy(chapters.Select(one => one.Run), job => job.Name)];
+
+    public Passage Tell() => new(Heading,
+    [
+        .. ListGaps(), $"{CountResults()} {CountOthers()}", .. history.Versions.Select(DescribeVersion), DescribeData(),
+    ]);
+
+    /// <summary>What the marks mean, and who has signed what.</summary>
+    public Passage Explain()
+    {
+        var days = history.Diaries.GroupBy(diary => diary.Value.Today, diary => diary.Key)
+            .Select(same => $" {ResultText.Enumerate(same)} signed on {Write(same.Key)}.");
+        var newest = history.Versions[^1];
+        return new Passage("What the history rests on",
+        [
+            Definitions,
+            "A researcher has signed each version with its reason. Each hospital signs when it has received and "
+                + $"approved a version, begun a job, and replaced its data.{string.Concat(days)} The dates are those "
+                + "of the hospitals’ clocks, in UTC. The hub cannot change these records. It can withhold later ones, "
+                + "so the history ends with these signatures. It says nothing about other studies of the same patients.",
+            "The hospitals have also signed each result, and ‘fedactors result verify’ checks its folder. Nobody "
+                + "signs this document, which only repeats these records. "
+                + $"Version {newest.Plan.Version} of study {newest.Plan.Name} has the hash {newest.Hash}. The "
+                + $"federation has the fingerprint {newest.Federation}.",
+        ]);
+    }
+
+    /// <summary>The mark of a planned job, with its date.</summary>
+    public string Mark(Chapter chapter)
+    {
+        var standing = history.Judge(chapter.Job);
+        var mark = $"{standing}";
+        if (standing == ResultStanding.Amended)
+        {
+            var version = history.FindLastChange(chapter.Job);
+            mark += $" in version {version}, {PlaceAmongJobs(version)}";
+        }
+        if (history.Begun.FirstOrDefault(job => job.Name == chapter.Run) is not { } begun)
+            return $"{mark}; no hospital has signed that it ran.";
+        var data = history.ListCorrected(chapter.Run) is [_, ..] corrected
+            ? $", on the corrected data of {ResultText.Enumerate(corrected)}"
+            : "";
+        var earlier = Others.Count(job => JobRun.Parse(Shorten(job.Name)).Job == chapter.Job);
+        var runs = earlier == 0 ? "" : $" It replaces {ResultText.Plural(earlier, "earlier run")}.";
+        return $"{mark}; run on {Write(begun.Day)}{data}.{runs}";
+    }
+
+    /// <summary>The jobs that have read patients, and are not in the report; null if there are none.</summary>
+    public TextTable? TabulateOthers()
+    {
+        var rows = Others.ConvertAll(string[] (job) =>
+            [Shorten(job.Name), NameKind(job), Write(job.Day), $"{job.Version}"]);
+        return rows.Count == 0
+            ? null
+            : new TextTable("other-jobs", "Other jobs that have read patients", ["Job", "Kind", "Date", "Version"],
+                [.. rows])
+            {
+                Note = "Some may have ended without a result. The version is the study’s newest at that time.",
+            };
+    }
+
+    private static string Write(DateOnly day) => day.ToString("yyyy-MM-dd", CultureInfo.InvariantCulture);
+
+    private static string Shorten(string job) => job[(job.IndexOf('.') + 1)..];
+
+    private static string NameKind(BegunJob job) => job switch
+    {
+        { IsPlanned: true } => "Planned, since replaced or removed",
+        { IsApprovedByName: true } => $"{ResultStanding.Exploring}, approved by name",
+        _ => $"{ResultStanding.Exploring}",
+    };
+
+    private static IEnumerable<string> Say<T>(string verb, IEnumerable<T> items) =>
+        ResultText.Enumerate(items) is { Length: > 0 } list ? [$"It {verb} {list}."] : [];
+
+    private IEnumerable<string> ListGaps()
+    {
+        if (history.ListUnheard(chapters) is [_, ..] unheard)
+            yield return $"This history may be incomplete. The hub has passed on no present record of "
+                + $"{ResultText.Enumerate(unheard)}. Make the report again while all hospitals are connected.";
+        if (!history.HasAllVersions)
+            yield return "The signed record does not show all versions of the study. So no result counts as "
+                + "prespecified.";
+    }
+
+    private string CountResults()
+    {
+        var counts = chapters.CountBy(chapter => history.Judge(chapter.Job)).OrderBy(count => count.Key)
+            .Select(count => $"{count.Value} {EnumText.Of(count.Key)}");
+        return $"This report has {ResultText.Plural(chapters.Count, "planned job")}: {ResultText.Enumerate(counts)}.";
+    }
+
+    private string CountOthers()
+    {
+        var others = Others;
+        var planned = others.Count(job => job.IsPlanned);
+        var text = others.Count == 0
+            ? "No other job has read patients."
+            : $"The supplement lists {ResultText.Plural(others.Count, "other job")} that read patients: "
+                + $"{ResultText.Plural(others.Count - planned, "exploring job")}, and "
+                + $"{ResultText.Plural(planned, "earlier run")} of planned jobs.";
+        var idle = history.Submitted.Except(history.Begun.Select(job => job.Name))
+            .Except(chapters.Select(chapter => chapter.Run)).Count();
+        return idle == 0
+            ? text
+            : $"{text} The researchers also submitted {ResultText.Plural(idle, "job")} whose start no hospital has signed.";
+    }
+
+    private string PlaceAmongJobs(int version) => history.CountJobsBefore(version) is > 0 and var jobs
+        ? $"after {ResultText.Plural(jobs, "job")} had read patients"
+        : "before any job had read patients";
+
+    private string DescribeVersion(SignedStudy version, int place)
+    {
+        var plan = version.Plan;
+        var day = history.FindDay(version) is { } received ? $"on {Write(received)}" : "on an unknown day";
+        var opening = $"Version {plan.Version} by {version.Author} reached the hospitals {day}";
+        List<string> sentences = place == 0
+            ? [$"{opening}.", $"It planned {ResultText.Plural(plan.Jobs.Length, "job")}."]
+            : [
+                $"{opening}, {PlaceAmongJobs(plan.Version)}.", $"Reason: “{plan.Reason.TrimEnd('.')}”.",
+                .. ListChanges(history.Versions[place - 1].Plan, plan),
+            ];
+        var approvals = history.Diaries
+            .Select(diary => diary.Value.Approvals.FirstOrDefault(approval => approval.Version == plan.Version))
+            .OfType<GivenApproval>().ToList();
+        if (approvals.Count > 0)
+            sentences.Add($"By {Write(approvals.Max(approval => approval.Day))}, {approvals.Count} of "
+                + $"{ResultText.Plural(plan.Hospitals.Length, "hospital")} had approved it.");
+        return string.Join(' ', sentences);
+    }
+
+    private List<string> ListChanges(StudyPlan before, StudyPlan after)
+    {
+        var old = before.Jobs.Select(job => job.Terms.Name).ToList();
+        var now = after.Jobs.Select(job => job.Terms.Name).ToList();
+        List<string> changes =
+        [
+            .. Say("added", now.Except(old)),
+            .. Say("changed", now.Intersect(old).Where(job => !history.AsksTheSame(before, after, job))),
+            .. Say("removed", old.Except(now)),
+        ];
+        if (changes.Count == 0)
+            changes.Add("It changed no planned job.");
+        changes.AddRange(Say("admitted", after.Hospitals.Except(before.Hospitals)));
+        changes.AddRange(Say("left out", before.Hospitals.Except(after.Hospitals)));
+        if (before.MinimumCount != after.MinimumCount)
+            changes.Add($"It changed the minimum count from {before.MinimumCount} to {after.MinimumCount}.");
+        return changes;
+    }
+
+    private string DescribeData()
+    {
+        var corrections = new List<string>();
+        foreach (var (hospital, diary) in history.Diaries)
+        {
+            foreach (var snapshot in diary.ListSnapshots().Where(snapshot => snapshot.Number > 1))
+            {
+                var before = diary.Jobs.Count(job => job.Snapshot < snapshot.Number);
+                corrections.Add($"{hospital} replaced its data on {Write(snapshot.Taken)} (snapshot "
+                    + $"{snapshot.Number}), after {ResultText.Plural(before, "job")} had read them.");
+            }
+        }
+        return corrections.Count == 0
+            ? "Corrected data: none. Each hospital’s record has only the snapshot of its first approval."
+            : $"Corrected data: {string.Join(' ', corrections)}";
+    }
+}

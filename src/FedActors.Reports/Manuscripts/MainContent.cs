@@ -1,0 +1,105 @@
+using System.Text.RegularExpressions;
+
+namespace FedActors.Reports.Manuscripts;
+
+/// <summary>Chooses what a manuscript shows of a result: one table, its figures, and a sentence for each warning.
+/// </summary>
+internal sealed partial class MainContent
+{
+    private readonly JobResult _result;
+    private readonly List<TextTable> _all;
+
+    // The name of the table that the main one repeats in full; empty if the main one is a selection.
+    private readonly string _repeated;
+
+    public MainContent(JobResult result)
+    {
+        _result = result;
+        _all = [.. PaperTables.List(result).Where(table => !table.Rows.IsEmpty)];
+        var table = Choose();
+        _repeated = table.Name;
+        var model = result.Formula is null ? "" : $"Model: {result.Formula}.";
+        Table = table with { Title = RemoveQuotes(table.Title), Note = $"{model} {table.Note}".Trim() };
+    }
+
+    public TextTable Table { get; }
+
+    /// <summary>A forest plot of one row would only repeat the table.</summary>
+    public IEnumerable<Figure> Figures =>
+        Papers.Figures.List(_result).Where(figure => figure is not Forest { Rows.Length: 1 });
+
+    /// <summary>Of the plots by hospital, the manuscript has only that of the exposure.</summary>
+    public bool IsMain(Figure figure) =>
+        figure is not Forest { Term: { } term } || term == _result.FindRole(ResultRoles.Lead);
+
+    public IEnumerable<TextTable> ListDetails() => _all.Where(table => table.Name != _repeated);
+
+    /// <summary>The patients and the main figure, without the last full stop.</summary>
+    public string Summarise()
+    {
+        string?[] sentences = [Headline.NamePopulation(_result), Headline.CountPatients(_result), Headline.Write(_result)];
+        return RemoveQuotes(string.Join(' ', sentences.Where(text => !string.IsNullOrEmpty(text)))).TrimEnd('.');
+    }
+
+    /// <summary>A warning first says what is wrong, and then what to do. A journal's reader needs only the first.
+    /// </summary>
+    public IEnumerable<string> ListCautions()
+    {
+        var findings = _result.Warnings.Select(warning => Sentences.Split(_result.NameQuoted(warning.Text)).First())
+            .Select(finding => FaultCode().Replace(finding, "")).Distinct().ToList();
+        if (findings.Count > 0)
+            yield return $"{string.Join(' ', findings)} The supplement has the full warnings.";
+    }
+
+    private static string RemoveQuotes(string text) => text.Replace("“", "").Replace("”", "");
+
+    private TextTable Choose()
+    {
+        if (_result.Description is not null && _result.Model is null && PatientsRow.Table.IsIn(_result))
+            return DescriptionTable.WriteBrief(_result);
+        var effects = new ResultEffects(_result);
+        if ((effects.TabulateSubgroups() ?? OutcomeTable.Write(_result) ?? TabulateHospitals()) is { } special)
+            return special;
+        return _all.FirstOrDefault() switch
+        {
+            { Name: PaperTables.Estimates } when _result.ListSlopes().Any() => TabulateSlopes(),
+            { } first => first,
+            null => PaperTables.WriteMetrics(_result) ?? TabulatePatients(),
+        };
+    }
+
+    // Journals print no intercept.
+    private TextTable TabulateSlopes()
+    {
+        var table = PaperTables.WriteEstimates(_result with { Terms = [.. _result.ListSlopes()] });
+        var isWhole = table.Rows.Length == _result.Terms.Length;
+        var measure = ResultText.Capital(_result.Ratio ?? "coefficient") + (table.Rows.Length > 1 ? "s" : "");
+        var outcome = _result.FindRole(ResultRoles.Outcome);
+        return table with
+        {
+            Name = isWhole ? table.Name : "slopes",
+            Title = $"{measure} for {outcome}{PaperTables.NameMethod(_result)}",
+        };
+    }
+
+    // With one term, the question of the job is that term at each hospital.
+    private TextTable? TabulateHospitals()
+    {
+        if (_result.ListSlopes().ToList() is not [var term] || !HospitalEstimateRow.Table.IsIn(_result))
+            return null;
+        var rows = HospitalEstimateRow.Table.Read(_result).Where(row => row.Term == term.Name)
+            .Select(string[] (row) => [row.Hospital, EffectText.Write(_result, row.Estimate, row.Low, row.High)])
+            .Append(["All hospitals", EffectText.Write(_result, term)]).ToList();
+        var title = $"{ResultText.Capital(_result.FindRole(ResultRoles.Outcome))} at each hospital";
+        return new TextTable("hospitals", title, ["Hospital", EffectText.Name(_result)], [.. rows])
+        {
+            Note = $"{_result.Label(term.Name)}. {EffectText.ExplainDash(_result, rows)}CI: confidence interval.",
+        };
+    }
+
+    private TextTable TabulatePatients() => new("analysed", "The analysed patients", ["Patients", "Hospitals"],
+        [[ResultText.Count(_result.Patients?.Used), $"{_result.CountHospitals()}"]]);
+
+    [GeneratedRegex(@" ?\(FA-\d{4}\)|FA-\d{4}:? ?")]
+    private static partial Regex FaultCode();
+}

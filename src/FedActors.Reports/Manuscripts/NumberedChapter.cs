@@ -1,0 +1,19 @@
+namespace FedActors.Reports.Manuscripts;
+
+/// <summary>A job with a result. The manuscript calls it by the number of its table.</summary>
+internal sealed record NumberedChapter(int Table, Chapter Chapter)
+{
+    public JobResult Result => Chapter.Result!;
+
+    /// <summary>Such as "Table 2", or "Tables 1, 3 to 6 and 9".</summary>
+    /// <param name="chapters">In their order.</param>
+    public static string Name(IEnumerable<NumberedChapter> chapters)
+    {
+        var numbers = chapters.Select(chapter => chapter.Table).ToList();
+        var runs = numbers.Index().GroupBy(one => one.Item - one.Index, one => one.Item).SelectMany(NameRun);
+        return $"{(numbers.Count == 1 ? "Table" : "Tables")} {ResultText.Enumerate(runs)}";
+    }
+
+    private static IEnumerable<string> NameRun(IEnumerable<int> run) =>
+        run.ToList() is [var first, _, .., var last] ? [$"{first} to {last}"] : run.Select(number => $"{number}");
+}

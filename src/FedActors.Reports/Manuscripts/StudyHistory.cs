@@ -1,0 +1,115 @@
+using System.Collections.Immutable;
+
+namespace FedActors.Reports.Manuscripts;
+
+/// <summary>Whether a question was asked before the study's first result.</summary>
+public enum ResultStanding
+{
+    /// <summary>Version 1 plans the job, and no amendment has changed its settings or its hospitals.</summary>
+    Prespecified,
+
+    /// <summary>An amendment has added the job, or changed its settings or its hospitals.</summary>
+    Amended,
+
+    /// <summary>The job was not planned when it ran. An officer's approval by name does not change that.</summary>
+    Exploring,
+
+    /// <summary>The signed record has a gap, so it shows none of the above.</summary>
+    Unconfirmed,
+}
+
+/// <summary>A study's past, as its researchers and hospitals have signed it. It holds nothing that only the hub says.
+/// </summary>
+/// <param name="versions">Oldest first.</param>
+/// <param name="diaries">The hub can withhold each of them, or bring an older one.</param>
+/// <param name="identify">Gives two planned jobs the same digest if they ask the same.</param>
+public sealed class StudyHistory(
+    ImmutableArray<SignedStudy> versions, IReadOnlyDictionary<HospitalId, StudyDiary> diaries,
+    Func<CompiledJob, StudyPlan, Digest> identify)
+{
+    public ImmutableArray<SignedStudy> Versions => versions;
+
+    public StudyPlan Plan => versions[^1].Plan;
+
+    /// <summary>By the hospitals' names.</summary>
+    public IEnumerable<KeyValuePair<HospitalId, StudyDiary>> Diaries => diaries.OrderBy(diary => diary.Key);
+
+    /// <summary>The jobs that researchers have signed, as STUDY.JOB. Not all of them have begun.</summary>
+    public ImmutableArray<string> Submitted { get; init; } = [];
+
+    /// <summary>Each job that has read patients, as the first hospital to begin it tells. Oldest first.</summary>
+    public ImmutableArray<BegunJob> Begun { get; } =
+    [
+        .. diaries.OrderBy(diary => diary.Key).SelectMany(diary => diary.Value.Jobs)
+            .OrderBy(job => job.Version).ThenBy(job => job.Day).DistinctBy(job => job.Name),
+    ];
+
+    /// <summary>Whether a hospital has signed a diary, and no version is missing. Otherwise the hub could drop version
+    /// 1, and so turn an amended job into a prespecified one.</summary>
+    public bool HasAllVersions
+    {
+        get
+        {
+            var received = diaries.Values.SelectMany(diary => diary.Versions).Select(version => version.Hash);
+            var lacksOne = received.Except(versions.Select(version => version.Hash)).Any();
+            return diaries.Count > 0 && !lacksOne && Plan.Version == versions.Length;
+        }
+    }
+
+    /// <param name="job">The name of a planned job.</param>
+    public ResultStanding Judge(string job)
+    {
+        if (!HasAllVersions)
+            return ResultStanding.Unconfirmed;
+        return FindLastChange(job) == 1 ? ResultStanding.Prespecified : ResultStanding.Amended;
+    }
+
+    /// <summary>The number of the version since which a planned job has asked what it asks now.</summary>
+    public int FindLastChange(string job)
+    {
+        var place = versions.Length - 1;
+        while (place > 0 && Keeps(versions[place - 1].Plan, versions[place].Plan, job))
+            place--;
+        return versions[place].Plan.Version;
+    }
+
+    /// <summary>Whether both versions plan this job with the same settings.</summary>
+    public bool AsksTheSame(StudyPlan before, StudyPlan after, string job)
+    {
+        if (FindJob(before, job) is not { } old || FindJob(after, job) is not { } now)
+            return false;
+        return old.Hash == now.Hash || identify(old, before) == identify(now, after);
+    }
+
+    /// <summary>The jobs that had read patients before a hospital knew this version.</summary>
+    public int CountJobsBefore(int version) => Begun.Count(job => job.Version < version);
+
+    /// <summary>The day on which a version has first reached a hospital; null if none has signed one.</summary>
+    public DateOnly? FindDay(SignedStudy version) => diaries.Values.SelectMany(diary => diary.Versions)
+        .Where(received => received.Hash == version.Hash).Min(received => (DateOnly?)received.Day);
+
+    /// <summary>The hospitals at which a job has read corrected data.</summary>
+    /// <param name="run">STUDY.JOB.</param>
+    public List<HospitalId> ListCorrected(string run) =>
+    [
+        .. Diaries.Where(diary => diary.Value.Jobs.Any(job => job.Name == run && job.Snapshot > 1))
+            .Select(diary => diary.Key),
+    ];
+
+    /// <summary>The hospitals without a diary, and those whose diary lacks a result that names them.</summary>
+    public List<HospitalId> ListUnheard(IEnumerable<Chapter> chapters)
+    {
+        var done = chapters.Where(chapter => chapter.Result is not null).ToList();
+        return [.. Plan.Hospitals.Where(hospital => !IsHeard(hospital))];
+
+        bool IsHeard(HospitalId hospital) => diaries.TryGetValue(hospital, out var diary)
+            && done.TrueForAll(one => diary.HasBegun(one.Run) || !one.Result!.Hospitals.Contains($"{hospital}"));
+    }
+
+    private static CompiledJob? FindJob(StudyPlan plan, string name) =>
+        plan.Jobs.FirstOrDefault(job => job.Terms.Name == name);
+
+    // Other hospitals are other patients.
+    private bool Keeps(StudyPlan before, StudyPlan after, string job) =>
+        before.Hospitals.SequenceEqual(after.Hospitals) && AsksTheSame(before, after, job);
+}

@@ -1,0 +1,130 @@
+using System.Collections.Immutable;
+
+namespace FedActors.Reports.Manuscripts;
+
+/// <summary>What the manuscript or its supplement shows of one job.</summary>
+/// <param name="Job">Its name in the plan.</param>
+public sealed record PaperSection(string Job, string Title)
+{
+    /// <summary>Prespecified or amended, with the date. Empty in the supplement.</summary>
+    public string Mark { get; init; } = "";
+
+    public ImmutableArray<string> Paragraphs { get; init; } = [];
+
+    /// <summary>What a reader must know before she quotes a figure.</summary>
+    public ImmutableArray<string> Cautions { get; init; } = [];
+
+    /// <summary>Their titles begin with their numbers.</summary>
+    public ImmutableArray<TextTable> Tables { get; init; } = [];
+
+    /// <summary>Their captions begin with their numbers.</summary>
+    public ImmutableArray<Figure> Figures { get; init; } = [];
+
+    /// <summary>Whether the job has a folder with its own report.</summary>
+    public bool HasResult { get; init; }
+}
+
+/// <summary>The manuscript of a study, and its supplement. A page and two Word files show them. The manuscript has one
+/// table for each job, in the order of the plan. All other tables, and the full warnings, are in the supplement.
+/// </summary>
+public sealed class StudyPaper
+{
+    private const string Simulated = "Simulated, so neither prespecified nor amended.";
+
+    private readonly Numbering _main = new(""), _supplement = new("S");
+
+    /// <param name="history">Null for a simulation.</param>
+    public StudyPaper(StudyPlan plan, IReadOnlyList<Chapter> chapters, StudyHistory? history)
+    {
+        Title = plan.Title.Length > 0 ? plan.Title : plan.Name;
+        Purpose = plan.Purpose;
+        var told = history is null ? null : new HistoryText(history, chapters);
+        History = told?.Tell() ?? new Passage(HistoryText.Heading,
+            ["This is a simulation: all hospitals ran on one computer. It has no signed record, and so no history."]);
+        Evidence = told?.Explain();
+        OtherJobs = told?.TabulateOthers() is { } others ? _supplement.Number(others) : null;
+
+        var done = new List<NumberedChapter>();
+        foreach (var chapter in chapters)
+        {
+            var mark = told?.Mark(chapter) ?? Simulated;
+            if (chapter.Result is null)
+            {
+                AddFailure(chapter, mark);
+                continue;
+            }
+            AddResult(chapter.Job, chapter.Result, mark);
+            done.Add(new NumberedChapter(_main.Tables, chapter));
+        }
+        Methods = new Passage("Methods", StudyMethods.Write(plan, done));
+        Flow = PatientFlowTable.Write(done);
+    }
+
+    public string Title { get; }
+
+    public string Purpose { get; }
+
+    public Passage History { get; }
+
+    public Passage Methods { get; }
+
+    /// <summary>Whom each job has analysed; null if no job has counted its patients.</summary>
+    public TextTable? Flow { get; }
+
+    public ImmutableArray<PaperSection> Results { get; private set; } = [];
+
+    /// <summary>Begins the supplement. Null for a simulation.</summary>
+    public Passage? Evidence { get; }
+
+    /// <summary>For the supplement. Null if the study has run no other job.</summary>
+    public TextTable? OtherJobs { get; }
+
+    public ImmutableArray<PaperSection> Supplement { get; private set; } = [];
+
+    private void AddFailure(Chapter chapter, string mark)
+    {
+        var section = new PaperSection(chapter.Job, $"The job {chapter.Job}");
+        Results = Results.Add(section with
+        {
+            Mark = mark,
+            Cautions = [$"The planned job {chapter.Job} has no result. The supplement says why."],
+        });
+        Supplement = Supplement.Add(section with { Cautions = [$"{chapter.Fault}"] });
+    }
+
+    private void AddResult(string job, JobResult result, string mark)
+    {
+        var content = new MainContent(result);
+        var main = _main.Number(content.Table);
+        var figures = content.Figures.ToLookup(content.IsMain);
+        var section = new PaperSection(job, content.Table.Title) { HasResult = true };
+        Results = Results.Add(section with
+        {
+            Mark = mark,
+            Paragraphs = [$"{content.Summarise()} (Table {_main.Tables})."],
+            Cautions = [.. content.ListCautions()],
+            Tables = [main],
+            Figures = [.. figures[true].Select(_main.Number)],
+        });
+        Supplement = Supplement.Add(section with
+        {
+            Title = $"Details of Table {_main.Tables} (job {job})",
+            Paragraphs = [Headline.CountPatients(result)],
+            Cautions = [.. result.Warnings.Select(warning => $"{warning}")],
+            Tables = [.. content.ListDetails().Select(_supplement.Number)],
+            Figures = [.. figures[false].Select(_supplement.Number)],
+        });
+    }
+
+    private sealed class Numbering(string prefix)
+    {
+        private int _figures;
+
+        public int Tables { get; private set; }
+
+        public TextTable Number(TextTable table) => table with { Title = $"Table {prefix}{++Tables}. {table.Title}" };
+
+        public Figure Number(Figure figure) =>
+            figure with { Caption = $"Figure {prefix}{++_figures}. {figure.Caption}" };
+    }
+}
