@@ -32,14 +32,16 @@ from ._command import JobError
 from ._patients import Patient
 from ._program import Program, Stopped
 from ._results import JobWarning, Report, Result
-from ._studies import Simulation, Study, amend, datasets, dictionary, mock, propose, simulation, study
+from ._studies import (
+    Simulation, Study, amend, datasets, dictionary, dossier, mock, propose, simulation, study, write_study,
+)
 from ._task import Task
 from ._version import VERSION as __version__
 
 __all__ = [
     # For researchers.
-    "JobError", "JobWarning", "Report", "Result", "Simulation", "Study", "amend", "datasets", "dictionary", "mock",
-    "propose", "simulation", "study",
+    "JobError", "JobWarning", "Report", "Result", "Simulation", "Study", "amend", "datasets", "dictionary",
+    "dossier", "mock", "propose", "simulation", "study", "write_study",
     # For training scripts.
     "Patient", "Stopped", "Task", "flower", "init", "is_running", "progress", "receive", "safetensors", "send",
     "steps", "torch", "train_privately",

@@ -5,12 +5,14 @@ from __future__ import annotations
 import base64
 import html
 import inspect
+import math
+import re
 import warnings
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, Literal, Mapping, Optional, Sequence
+from typing import TYPE_CHECKING, Any, Callable, Literal, Mapping, Optional, Sequence
 
 from . import _frames
-from ._command import PathLike, call
+from ._command import JobError, PathLike, call
 
 if TYPE_CHECKING:
     import pandas as pd
@@ -42,11 +44,28 @@ class Summary:
     _repr_html_ = as_html
 
 
+def _need_rows(name: str) -> property:
+    def refuse(_: Result) -> None:
+        raise AttributeError(
+            f"{name} needs a row for each patient. The rows stay at their hospitals, and a result has only sums. "
+            "predict(frame) applies the model to patients of your own."
+        )
+
+    return property(refuse, doc="Needs the patients' rows, so no result has it.")
+
+
 class Result:
     """A finished job. A hidden or undefined number is NaN, and None in ``json``. Coefficients have the names of R."""
 
-    def __init__(self, answer: Mapping[str, Any], job: Any, patients: Optional[pd.DataFrame] = None) -> None:
+    def __init__(
+        self,
+        answer: Mapping[str, Any],
+        job: Any,
+        run: Callable[[Any], Result],
+        patients: Optional[pd.DataFrame] = None,
+    ) -> None:
         self._answer = answer
+        self._run = run
         self._patients = patients
         self.job = job
         """The job as it was given. ``fa.propose`` takes it, or the result itself, as a planned job."""
@@ -70,10 +89,11 @@ class Result:
         return " ".join(self.json["methods"])
 
     @property
-    def nobs(self) -> Optional[int]:
-        """The patients who were used, and not their rows. With noise, this count is noisy too."""
-        used: Optional[int] = self.json.get("patients", {}).get("used")
-        return used
+    def nobs(self) -> float:
+        """The rows of a regression. For any other result, the patients. With noise, this count is noisy too."""
+        fit = self._answer.get("fit")
+        count = fit.get("rows") if fit else self.json.get("patients", {}).get("used")
+        return math.nan if count is None else count
 
     @property
     def converged(self) -> Optional[bool]:
@@ -86,7 +106,32 @@ class Result:
 
     @property
     def aic(self) -> float:
+        """As in R, the variance of a linear model counts as a parameter. So statsmodels' is lower by 2 there."""
         return self._read_fit("aic")
+
+    @property
+    def bic(self) -> float:
+        """From the log-likelihood, with the parameters of ``aic``. A Cox model counts its events."""
+        return self._read_fit("bic")
+
+    bic_llf = bic
+
+    @property
+    def df_resid(self) -> float:
+        return self._read_fit("residualDf")
+
+    @property
+    def df_model(self) -> float:
+        return self._read_fit("nullDf") - self.df_resid
+
+    @property
+    def null_deviance(self) -> float:
+        return self._read_fit("nullDeviance")
+
+    @property
+    def scale(self) -> float:
+        """The dispersion."""
+        return self._read_fit("dispersion")
 
     @property
     def deviance(self) -> float:
@@ -115,6 +160,32 @@ class Result:
     def pvalues(self) -> pd.Series:
         return self._list_terms()["p"].rename(None)
 
+    resid = _need_rows("resid")
+    resid_response = _need_rows("resid_response")
+    resid_pearson = _need_rows("resid_pearson")
+    resid_deviance = _need_rows("resid_deviance")
+    fittedvalues = _need_rows("fittedvalues")
+    get_influence = _need_rows("get_influence")
+
+    def summary_frame(self) -> pd.DataFrame:
+        """The coefficients, with the columns of statsmodels' ``summary2()``."""
+        terms = self._list_terms()
+        table = terms[["estimate", "standardError"]].assign(z=self.tvalues).join(terms[["p", "low", "high"]])
+        return table.set_axis(["Coef.", "Std.Err.", "z", "P>|z|", "[0.025", "0.975]"], axis="columns")
+
+    def update(self, formula: Optional[str] = None, **keys: Any) -> Result:
+        """Runs the job again with changes, as R's ``update`` does. The new job is not planned.
+
+        :param formula: A dot stands for a side of the old formula, as in ``. ~ . + age``.
+        :param keys: Further keys of the job. None removes a key.
+        """
+        if not isinstance(self.job, Mapping):
+            raise ValueError("This result comes from a report or a job file. Repeat its call with your changes.")
+        if formula is not None:
+            keys["formula"] = _fill_dots(formula, self._require("formula", self.json.get("formula")))
+        kept = {key.replace("-", "_"): value for key, value in self.job.items() if key != "name"}
+        return self._run({key: value for key, value in {**kept, **keys}.items() if value is not None})
+
     def conf_int(self, alpha: float = 0.05) -> pd.DataFrame:
         """The 95 % intervals, in the columns 0 and 1. With noise, they include it."""
         if abs(alpha - 0.05) > 1e-12:
@@ -122,9 +193,9 @@ class Result:
         return self._list_terms()[["low", "high"]].set_axis([0, 1], axis="columns")
 
     def cov_params(self) -> pd.DataFrame:
-        """The covariance of the coefficients.
+        """The covariance of the coefficients. A hidden entry is NaN.
 
-        :raises ValueError: it would reveal a small group, or the job has none.
+        :raises ValueError: the job has none.
         """
         import pandas as pd
 
@@ -186,8 +257,8 @@ class Result:
         return self._require("coefficients", self.tables.get("terms")).set_index("name").rename_axis(None)
 
     def _read_fit(self, name: str) -> float:
-        fit = self._require(name, self.tables.get("fit")).set_index("statistic")["value"]
-        return float(self._require(name, fit.get(name)))
+        value = self._require(name, self._answer.get("fit")).get(name)
+        return math.nan if value is None else float(value)
 
     def _require(self, what: str, value: Any) -> Any:
         if value is None:
@@ -198,14 +269,20 @@ class Result:
 class Report:
     """The results of all planned jobs of a study."""
 
-    def __init__(self, answer: Mapping[str, Any]) -> None:
+    def __init__(self, answer: Mapping[str, Any], run: Callable[[Any], Result]) -> None:
         self.page = Path(answer["page"])
         """One HTML page with all results."""
         self.document = Path(answer["document"])
-        """A Word file with the tables and the methods."""
+        """A Word file with the study's history, the methods, and each job's main table and figures."""
+        self.supplement = Path(answer["supplement"])
+        """A Word file with all other tables, and the full warnings."""
         self.results: dict[str, Result] = {}
         for name, result in answer["results"].items():
-            self.results[name] = Result(result, job=None)
+            self.results[name] = Result(result, job=None, run=run)
+        self.failures = {name: JobError(one["exitCode"], one["faults"]) for name, one in answer["failures"].items()}
+        """The jobs without a result. Each also gives a ``JobWarning``."""
+        for name, failure in self.failures.items():
+            warnings.warn(f"{failure} So job {name} has no result.", JobWarning, stacklevel=_find_caller())
 
     def verify(self, fingerprint: str) -> dict[str, dict[str, Any]]:
         """As ``Result.verify``, for each result. Nobody signs the page and the Word file, which repeat the results."""
@@ -221,6 +298,13 @@ class Report:
 def show_page(file: PathLike) -> str:
     page = html.escape(Path(file).read_text(encoding="utf-8"))
     return f'<div><iframe sandbox title="Report" style="width:100%;height:40em;border:0" srcdoc="{page}"></iframe></div>'
+
+
+def _fill_dots(change: str, formula: str) -> str:
+    old_outcome, _, old_terms = (side.strip() for side in formula.partition("~"))
+    outcome, _, terms = (side.strip() for side in change.rpartition("~"))
+    terms = re.sub(r"^\.(?=\s*([+-]|$))", lambda _: old_terms, terms)
+    return f"{old_outcome if outcome in ('', '.') else outcome} ~ {terms}"
 
 
 def _show_table(table: Mapping[str, Any]) -> str:

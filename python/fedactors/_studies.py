@@ -5,6 +5,7 @@ from __future__ import annotations
 import copy
 import os
 from abc import ABC, abstractmethod
+from pathlib import Path
 from typing import TYPE_CHECKING, Any, Mapping, Optional, Sequence, Union
 
 from . import _frames
@@ -72,7 +73,7 @@ class Simulation(Analyses):
     def _run(self, job: Any) -> Result:
         frame = _frames.assign_roles(self._frame, self._hospital, self._patient)
         request = {"job": job, "frame": _frames.encode(frame), **self._shared}
-        return Result(call("notebook", "run", request=request), job, frame)
+        return Result(call("notebook", "run", request=request), job, self.run, frame)
 
     def __repr__(self) -> str:
         return f"<Simulation of {len(self._frame)} rows at {self._frame[self._hospital].nunique()} hospitals>"
@@ -96,11 +97,11 @@ class Study(Analyses):
         return pd.DataFrame(rows, columns=["hospital", "answer", "reason", "away", "jobs_left"]).set_index("hospital")
 
     def report(self) -> Report:
-        """Runs all planned jobs, and writes one page and one Word file with their results."""
-        return Report(self._call("report"))
+        """Runs all planned jobs, and writes a page, a manuscript and its supplement. A failed job stops no other."""
+        return Report(self._call("report"), self.run)
 
     def _run(self, job: Any) -> Result:
-        return Result(self._call("run", job=job), job)
+        return Result(self._call("run", job=job), job, self.run)
 
     def _call(self, command: str, **keys: Any) -> Any:
         request = {"study": self.name, "folder": self._folder, **keys}
@@ -157,6 +158,38 @@ def amend(plan: Settings, reason: str, identity: Optional[PathLike] = None, *, o
     return _send_plan(plan, reason, identity, out)
 
 
+def write_study(
+    plan: Mapping[str, Any],
+    folder: PathLike,
+    dictionary: Optional[Settings] = None,
+    identity: Optional[PathLike] = None,
+) -> Path:
+    """Writes a plan as files for the command line, and returns the path of ``study.conf``.
+
+    :param dictionary: Default: that of the hospitals. With your own, no hub is needed, and the plan names its people.
+    :raises JobError: the plan has faults, or the folder has such a file with another content.
+    """
+    return _write_plan(plan, {"folder": locate(folder)}, dictionary, identity)
+
+
+def dossier(
+    plan: Settings,
+    file: PathLike = "dossier.docx",
+    dictionary: Optional[Settings] = None,
+    identity: Optional[PathLike] = None,
+) -> Path:
+    """Writes a new Word file with the facts for a data protection impact assessment, and returns its path.
+
+    :param dictionary: As in ``write_study``. If the plan is a file, this is one too.
+    """
+    if isinstance(plan, Mapping):
+        return _write_plan(plan, {"dossier": locate(file)}, dictionary, identity)
+    if isinstance(dictionary, Mapping):
+        raise TypeError("The dictionary of a study's file must be a file too.")
+    option = [] if dictionary is None else ["--dictionary", locate(dictionary)]
+    return Path(call("study", "dossier", locate(plan), "--out", locate(file), *option)["file"])
+
+
 def datasets(identity: Optional[PathLike] = None) -> pd.DataFrame:
     """Lists the hospitals' datasets. A dataset with different dictionaries has a row for each."""
     import pandas as pd
@@ -186,6 +219,13 @@ def mock(dictionary: Settings, patients: int = 1000, hospitals: Union[int, Seque
 def _send_plan(plan: Settings, reason: Optional[str], identity: Optional[PathLike], out: PathLike) -> Study:
     request = {"study": plan if isinstance(plan, Mapping) else locate(plan), "reason": reason}
     return Study(call("notebook", "propose", request=request, identity=identity)["study"], identity, out)
+
+
+def _write_plan(plan: Any, target: Mapping[str, str], dictionary: Any, identity: Optional[PathLike]) -> Path:
+    if not isinstance(plan, Mapping):
+        raise TypeError("This plan is a file already.")
+    request = {"study": plan, "dictionary": _keep(dictionary), **target}
+    return Path(call("notebook", "write", request=request, identity=identity)["file"])
 
 
 def _keep(settings: Any) -> Any:

@@ -45,7 +45,13 @@ class SimulationTests(unittest.TestCase):
         self.assertAlmostEqual(fit.conf_int().loc["armnew", 1], math.log(9) + 1.959964 * fit.bse["armnew"], places=5)
         self.assertAlmostEqual(fit.tables["terms"]["ratio"][1], 9, places=6)
         self.assertAlmostEqual(fit.aic, 4 - 40 * math.log(0.25) - 120 * math.log(0.75))
-        self.assertEqual(fit.nobs, 80)
+        self.assertEqual((fit.nobs, fit.df_resid, fit.df_model), (80, 78, 1))
+        self.assertAlmostEqual(fit.bic, 2 * math.log(80) - 2 * fit.llf)
+        self.assertAlmostEqual(fit.null_deviance, 160 * math.log(2))
+        self.assertAlmostEqual(fit.summary_frame().loc["armnew", "Std.Err."], error)
+        self.assertAlmostEqual(fit.update(". ~ .", family="gaussian").params["armnew"], 0.5)
+        with self.assertRaisesRegex(AttributeError, "stay at their hospitals"):
+            fit.resid
         self.assertIn("<Treatment>: new vs usual", str(fit.summary()))
         self.assertRegex(fit._repr_html_(), "(?s)&lt;Treatment&gt;.*image/svg")
         predicted = fit.predict(pd.DataFrame({"arm": ["new", None, "usual"]}, index=list("abc")))
@@ -66,6 +72,18 @@ class SimulationTests(unittest.TestCase):
         self.assertEqual((first.folder / "result.json").stat().st_mtime_ns, written)
         files = [file for file in self.folder.rglob("*") if file.is_file()]
         self.assertEqual([file for file in files if b"Secret" in file.read_bytes()], [])
+
+    def test_a_plan_becomes_files_for_the_command_line_and_a_dossier(self) -> None:
+        dictionary = {"age": {"type": "number", "minimum": 0, "maximum": 120}}
+        plan = {
+            "name": "trial", "purpose": "A test.", "ends": "2035-12-31", "people": ["ada"], "dataset": "ward",
+            "hospitals": ["a", "b", "c"], "columns": ["age"], "jobs": {"table": {"analysis": "describe"}},
+        }
+
+        file = fa.write_study(plan, self.folder / "study", dictionary)
+
+        self.assertTrue(fa.dossier(file, self.folder / "from-file.docx").exists())
+        self.assertTrue(fa.dossier(plan, self.folder / "from-plan.docx", dictionary).exists())
 
     def test_a_trained_model_predicts(self) -> None:
         job = {"model": {"kind": "logistic-regression"}, "target": "sick", "inputs": ["arm"]}

@@ -2,10 +2,10 @@
 
 fa_run <- function(job, study) {
   job <- keep(job)
-  if (inherits(study, "fa_study")) return(make_result(ask_study(study, "run", job = job), job))
+  if (inherits(study, "fa_study")) return(make_result(ask_study(study, "run", job = job), job, study))
   if (!inherits(study, "fa_simulation")) refuse("study must come from fa_simulation(), fa_study() or fa_propose().")
   request <- c(list(job = job, frame = encode_frame(study$data)), study$shared)
-  make_result(call_program(c("notebook", "run"), request), job, study$data)
+  make_result(call_program(c("notebook", "run"), request), job, study)
 }
 
 fa_glm <- function(formula, family = "gaussian", study, ..., weights, subset) {

@@ -1,6 +1,6 @@
 # The results of jobs. The program has computed every number.
 
-make_result <- function(answer, job, data = NULL) {
+make_result <- function(answer, job, study) {
   json <- answer$json
   warnings <- vapply(json$warnings, function(one) paste0(one$code, ": ", one$text), "")
   for (k in seq_along(warnings)) {
@@ -9,7 +9,7 @@ make_result <- function(answer, job, data = NULL) {
   structure(class = "fa_result", list(
     name = json$job, folder = answer$folder, job = job, json = json, tables = lapply(answer$tables, decode_frame),
     methods = paste(json$methods, collapse = " "), warnings = warnings, text = answer$text, figures = answer$figures,
-    metrics = json[["metrics"]], data = data))
+    metrics = json[["metrics"]], fit = answer[["fit"]], study = study, data = study[["data"]]))
 }
 
 planned_job <- function(result) {
@@ -63,8 +63,6 @@ confint.fa_result <- function(object, parm, level = 0.95, ...) {
   if (missing(parm)) ends else ends[parm, , drop = FALSE]
 }
 
-nobs.fa_result <- function(object, ...) object$json$patients$used %||% NA_integer_
-
 predict.fa_result <- function(object, newdata = object$data, type = c("link", "response", "lp", "risk"), ...) {
   if (...length() > 0) refuse("predict() takes only newdata and type here.")
   if (is.null(newdata)) refuse("The patients stay at their hospitals. Give newdata with your own.")
@@ -80,7 +78,7 @@ tidy.fa_result <- function(x, conf.int = FALSE, conf.level = 0.95, exponentiate 
   require_level(conf.level)
   terms <- x$tables[["terms"]]
   tidied <- if (is.null(terms)) tidy_figures(x) else tidy_terms(terms, conf.int, if (exponentiate) exp else identity)
-  structure(tidied, class = c("tbl_df", "tbl", "data.frame"))
+  as_tibble(tidied)
 }
 
 tidy_terms <- function(terms, conf.int, scale) {

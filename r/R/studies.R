@@ -28,8 +28,26 @@ fa_approvals <- function(study) {
 fa_report <- function(study) {
   require_study(study)
   answer <- ask_study(study, "report")
-  results <- lapply(answer$results, make_result, job = NULL)
-  structure(list(page = answer$page, document = answer$document, results = results), class = "fa_report")
+  results <- lapply(answer$results, make_result, job = NULL, study = study)
+  failures <- lapply(answer$failures, function(one) make_error(write_json(list(error = one)), one$exitCode))
+  for (job in names(failures)) {
+    text <- paste0("Job ", job, " has no result. ", conditionMessage(failures[[job]]))
+    warning(warningCondition(text, class = "fedactors_warning", code = failures[[job]]$code))
+  }
+  structure(c(answer[c("page", "document", "supplement")], list(results = results, failures = failures)),
+            class = "fa_report")
+}
+
+fa_write_study <- function(plan, folder, dictionary = NULL, identity = NULL) {
+  if (is.character(plan)) refuse("This plan is a file already.")
+  write_plan(plan, list(folder = locate(folder)), dictionary, identity)
+}
+
+fa_dossier <- function(plan, file = "dossier.docx", dictionary = NULL, identity = NULL) {
+  if (!is.character(plan)) return(write_plan(plan, list(dossier = locate(file)), dictionary, identity))
+  if (is.list(dictionary)) refuse("The dictionary of a study's file must be a file too.")
+  option <- if (!is.null(dictionary)) c("--dictionary", locate(dictionary))
+  invisible(call_program(c("study", "dossier", locate(plan), "--out", locate(file), option))$file)
 }
 
 fa_verify <- function(x, fingerprint) {
@@ -69,12 +87,18 @@ print.fa_study <- function(x, ...) {
 
 print.fa_report <- function(x, ...) {
   cat("The report of ", paste(names(x$results), collapse = ", "), " is ", x$page, "\n", sep = "")
+  if (length(x$failures) > 0) cat("Without a result: ", paste(names(x$failures), collapse = ", "), "\n", sep = "")
   invisible(x)
 }
 
 send_plan <- function(plan, reason, identity, out) {
   proposed <- call_program(c("notebook", "propose"), list(study = keep(plan), reason = reason), identity)
   fa_study(proposed$study, identity, out)
+}
+
+write_plan <- function(plan, target, dictionary, identity) {
+  request <- c(list(study = plan, dictionary = keep(dictionary)), target)
+  invisible(call_program(c("notebook", "write"), request, identity)$file)
 }
 
 ask_study <- function(study, command, ...) {

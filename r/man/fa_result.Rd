@@ -1,24 +1,34 @@
 \name{fa_result}
 \alias{fa_result}
+\alias{as.data.frame.fa_result}
 \alias{coef.fa_result}
 \alias{confint.fa_result}
+\alias{deviance.fa_result}
+\alias{formula.fa_result}
+\alias{glance.fa_result}
+\alias{logLik.fa_result}
 \alias{nobs.fa_result}
 \alias{plot.fa_result}
 \alias{predict.fa_result}
 \alias{print.fa_result}
 \alias{summary.fa_result}
 \alias{tidy.fa_result}
+\alias{update.fa_result}
 \alias{vcov.fa_result}
 \title{The Result of a Job}
 \description{
 A result works with \code{print}, \code{summary}, \code{coef}, \code{vcov}, \code{confint}, \code{nobs}, \code{predict},
-\code{plot} and \code{broom::tidy}. A hidden or undefined number is \code{NA}.
+\code{plot}, \code{as.data.frame}, \code{update} and \code{broom::tidy}. A regression also works with \code{logLik},
+\code{AIC}, \code{BIC}, \code{deviance} and \code{broom::glance}. A hidden or undefined number is \code{NA}.
+What needs the patients' rows, such as \code{residuals} or \code{fitted}, gives an error that says so.
 }
 \usage{
 \method{confint}{fa_result}(object, parm, level = 0.95, ...)
 \method{predict}{fa_result}(object, newdata = object$data,
         type = c("link", "response", "lp", "risk"), ...)
 \method{plot}{fa_result}(x, which = 1, ...)
+\method{as.data.frame}{fa_result}(x, row.names = NULL, optional = FALSE, ..., table = NULL)
+\method{update}{fa_result}(object, formula., ..., study = object$study, weights, subset)
 }
 \arguments{
   \item{object, x}{A result.}
@@ -28,12 +38,18 @@ A result works with \code{print}, \code{summary}, \code{coef}, \code{vcov}, \cod
   \item{type}{\code{"link"} or \code{"lp"} for the linear predictor. \code{"response"} or \code{"risk"} for the mean, or
     for the relative hazard. A trained model has only \code{"response"}.}
   \item{which}{The number or the name of a figure, such as \code{"calibration"}.}
-  \item{...}{For \code{plot}: graphical parameters such as \code{main}.}
+  \item{row.names, optional}{As in \code{\link{as.data.frame}}.}
+  \item{table}{The name of one of the result's tables. Default: the coefficients, or else its main table.}
+  \item{formula.}{The change of the formula, such as \code{. ~ . + age}.}
+  \item{study, weights, subset}{As in \code{\link{fa_glm}}.}
+  \item{...}{For \code{plot}: graphical parameters such as \code{main}. For \code{update}: keys of the job.
+    \code{NULL} removes a key.}
 }
 \details{
 Intervals are Wald intervals, as from \code{confint.default}. Those of a linear model use the t distribution. With noise,
-they include it. \code{vcov} gives an error if the matrix would reveal a small group. \code{nobs} counts patients, and
-not their rows. The prediction of a Cox model is not centred, as with \code{reference = "zero"} in package
+they include it. A hidden coefficient has \code{NA} in \code{vcov}. As in R, \code{nobs} counts the rows of a regression,
+and the events of a Cox model. For any other result, it counts patients. \code{update} runs a new job, which is not
+planned. The prediction of a Cox model is not centred, as with \code{reference = "zero"} in package
 \pkg{survival}.
 }
 \value{

@@ -1,8 +1,13 @@
+using System.Collections.Immutable;
 using System.CommandLine;
 using FedActors.Client.Connection;
+using FedActors.Client.Documents;
+using FedActors.Client.Files;
 using FedActors.Client.Notebooks;
 using FedActors.Client.Results;
 using FedActors.Client.Signing;
+using FedActors.Core.Dictionaries;
+using FedActors.Protocol.Studies;
 using FedActors.Runtime.Api;
 using FedActors.Simulation.Runs;
 

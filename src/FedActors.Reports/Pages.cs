@@ -5,6 +5,7 @@ using FedActors.Learning.Models;
 using FedActors.Reports.Comparisons;
 using FedActors.Reports.Consoles;
 using FedActors.Reports.Layout;
+using FedActors.Reports.Manuscripts;
 using FedActors.Reports.Papers;
 using FedActors.Reports.Sections;
 using FedActors.Tables.Patients;

@@ -70,7 +70,7 @@ public sealed class PatientsPageTests
         var table = ReportTests.Table(page, "Characteristic");
         Assert.That(table[0][1..5],
             Is.EqualTo(["All patients (n = 200)", "arm: A (n = 100)", "arm: B (n = 60)", "arm: C (n = 40)"]));
-        Assert.That(table[2][2..5], Is.EqualTo(["50", "54", "57"]));
+        Assert.That(table[2][2..5], Is.EqualTo(["50.0", "54.0", "57.0"]));
     }
 
     [TestCase(110, false)]

@@ -52,3 +52,38 @@ test_that("warnings and refusals are conditions with their numbers", {
 test_that("a link that the program would ignore is refused", {
   expect_error(fa_glm(died ~ age, binomial("probit"), study), "probit")
 })
+
+test_that("R's tools for models give the figures of glm, lm and coxph", {
+  pooled <- glm(died ~ age + crp, binomial, data, epsilon = 1e-14)
+  fit <- fa_glm(died ~ age + crp, binomial, study)
+  same(broom::glance(fit), broom::glance(pooled))
+  same(c(AIC(fit), BIC(fit), deviance(fit)), c(AIC(pooled), BIC(pooled), deviance(pooled)))
+  same(as.data.frame(fit)$conf.low, unname(confint.default(pooled)[, 1]))
+  expect_error(residuals(fit), "stay at their hospitals")
+  expect_error(model.frame(fit), "stay at their hospitals")
+
+  linear <- update(fit, days ~ . - crp + smoker, family = gaussian, subset = age >= 55)
+  pooled <- lm(days ~ age + smoker, data, subset = age >= 55)
+  same(coef(linear), coef(pooled))
+  same(c(logLik(linear), AIC(linear), BIC(linear)), c(logLik(pooled), AIC(pooled), BIC(pooled)))
+
+  strata <- survival::strata
+  pooled <- survival::coxph(survival::Surv(days, died) ~ age + smoker + strata(centre), data)
+  cox <- fa_coxph(survival::Surv(days, died) ~ age + smoker, study)
+  same(logLik(cox), logLik(pooled))
+  same(unlist(broom::glance(cox)[c("n", "nevent", "statistic.log", "AIC", "BIC")], use.names = FALSE),
+       unlist(broom::glance(pooled)[c("n", "nevent", "statistic.log", "AIC", "BIC")], use.names = FALSE))
+})
+
+test_that("a plan becomes files that the command line reads, and a dossier", {
+  dictionary <- list(age = list(type = "number", minimum = 0, maximum = 120), died = list(type = "boolean"))
+  plan <- list(name = "trial", purpose = "A test.", ends = "2035-12-31", people = "ada", hospitals = c("a", "b", "c"),
+               dataset = "ward", columns = c("age", "died"),
+               jobs = list(main = list(analysis = "regression", family = "binomial", formula = died ~ age)))
+  folder <- tempfile()
+  expect_silent(file <- fa_write_study(plan, folder, dictionary))
+  expect_true(file.exists(fa_dossier(file, file.path(folder, "from-file.docx"))))
+  expect_true(file.exists(fa_dossier(plan, file.path(folder, "from-plan.docx"), dictionary)))
+  plan$purpose <- "Another."
+  expect_error(fa_write_study(plan, folder, dictionary), "exists already")
+})

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Text.Json.Nodes;
 using FedActors.Client.Faults;
 using FedActors.Learning;
 using FedActors.Protocol.Faults;

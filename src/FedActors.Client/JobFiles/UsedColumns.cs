@@ -1,3 +1,10 @@
+using FedActors.Core.Dictionaries;
+using FedActors.Core.Settings;
+using FedActors.Core.Steps;
+using FedActors.Learning;
+using FedActors.Protocol.Studies;
+using FedActors.Tables.Formulas;
+
 namespace FedActors.Client.JobFiles;
 
 /// <summary>Finds the columns that a job reads.</summary>

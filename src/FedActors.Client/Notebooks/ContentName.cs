@@ -1,8 +1,6 @@
 using System.Text.Json.Nodes;
-using FedActors.Core.Dictionaries;
+using FedActors.Client.JobFiles;
 using FedActors.Core.Settings;
-using FedActors.Core.Steps;
-using FedActors.Learning;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Studies;
 using FedActors.Tables.Formulas;

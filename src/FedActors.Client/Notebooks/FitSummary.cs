@@ -1,3 +1,6 @@
+using FedActors.Core.Results;
+using FedActors.Statistics.Fits;
+
 namespace FedActors.Client.Notebooks;
 
 /// <summary>The statistics of a whole regression, as R's <c>glm</c> and <c>coxph</c> define them. A figure that is

@@ -1,5 +1,13 @@
 using System.Collections.Immutable;
 using System.Text.Json.Nodes;
+using FedActors.Client.Connection;
+using FedActors.Client.Files;
+using FedActors.Client.JobFiles;
+using FedActors.Core.Settings;
+using FedActors.Learning;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Studies;
+using FedActors.Runtime.Hocon;
 
 namespace FedActors.Client.Notebooks;
 

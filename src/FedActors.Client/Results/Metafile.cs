@@ -8,6 +8,7 @@ using System.Runtime.InteropServices;
 using System.Text;
 using System.Text.RegularExpressions;
 using System.Xml.Linq;
+using FedActors.Reports.Plots;
 
 namespace FedActors.Client.Results;
 

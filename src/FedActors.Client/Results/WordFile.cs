@@ -3,6 +3,9 @@ using DocumentFormat.OpenXml.Packaging;
 using DocumentFormat.OpenXml.Wordprocessing;
 using FedActors.Client.Files;
 using FedActors.Protocol.Faults;
+using FedActors.Reports;
+using FedActors.Reports.Manuscripts;
+using FedActors.Reports.Papers;
 using FedActors.Reports.Studies;
 using FedActors.Reports.Wording;
 

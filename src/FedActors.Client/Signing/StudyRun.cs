@@ -1,10 +1,14 @@
 using FedActors.Client.Connection;
 using FedActors.Client.Faults;
+using FedActors.Client.JobFiles;
 using FedActors.Client.Results;
 using FedActors.Core.Results;
+using FedActors.Core.Studies;
+using FedActors.Learning;
 using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
 using FedActors.Protocol.Studies;
-using FedActors.Reports.Papers;
+using FedActors.Reports.Manuscripts;
 
 namespace FedActors.Client.Signing;
 
@@ -63,13 +67,9 @@ public sealed class StudyRun(HubEndpoint hub, ProgressLog progress)
         foreach (var (job, submission) in planned.Zip(submissions))
             outcomes.Add(await FinishAsync(job.Terms.Name, submission, folder, cancel));
 
-        // Only now do the hospitals' diaries have these jobs.
+        // Only now do the hospitals' diaries have these jobs. If they also have a newer version, the report says so.
         var record = await _researcher.FetchStudyAsync(name, cancel);
-        if (record.Signed.Hash != study.Signed.Hash)
-            throw new FaultException(new Fault(StudyFaults.ResultOutdated,
-                "The study was amended while its jobs ran, so their results have no report.", name,
-                "Run this command again."));
-        var history = new StudyHistory(record.Versions, record.Diaries, Identify)
+        var history = new StudyHistory(study.Versions, record.Diaries, Identify)
         {
             Submitted = [.. record.Jobs.Select(job => job.Terms.FullName)],
         };

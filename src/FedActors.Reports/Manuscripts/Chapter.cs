@@ -1,3 +1,6 @@
+using FedActors.Core.Results;
+using FedActors.Protocol.Faults;
+
 namespace FedActors.Reports.Manuscripts;
 
 /// <summary>One planned job of a study, and how it has ended.</summary>

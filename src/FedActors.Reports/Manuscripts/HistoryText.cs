@@ -1,3 +1,9 @@
+using System.Globalization;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Studies;
+using FedActors.Reports.Studies;
+using FedActors.Reports.Wording;
+
 namespace FedActors.Reports.Manuscripts;
 
 /// <summary>Tells a study's history to a journal's editor.</summary>
@@ -92,8 +98,8 @@ internal sealed class HistoryText(StudyHistory history, IReadOnlyList<Chapter> c
             yield return $"This history may be incomplete. The hub has passed on no present record of "
                 + $"{ResultText.Enumerate(unheard)}. Make the report again while all hospitals are connected.";
         if (!history.HasAllVersions)
-            yield return "The signed record does not show all versions of the study. So no result counts as "
-                + "prespecified.";
+            yield return "The signed record does not show all versions of the study, so no result counts as "
+                + "prespecified. Make the report again. If this stays, tell the federation’s office.";
     }
 
     private string CountResults()

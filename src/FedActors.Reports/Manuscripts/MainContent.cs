@@ -1,4 +1,11 @@
 using System.Text.RegularExpressions;
+using FedActors.Core.Results;
+using FedActors.Reports.Papers;
+using FedActors.Reports.TableOne;
+using FedActors.Reports.Wording;
+using FedActors.Statistics.Describe;
+using FedActors.Statistics.Regression;
+using FedActors.Tables.Formulas;
 
 namespace FedActors.Reports.Manuscripts;
 

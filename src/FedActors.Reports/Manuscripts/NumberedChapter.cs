@@ -1,3 +1,6 @@
+using FedActors.Core.Results;
+using FedActors.Reports.Wording;
+
 namespace FedActors.Reports.Manuscripts;
 
 /// <summary>A job with a result. The manuscript calls it by the number of its table.</summary>

@@ -1,3 +1,7 @@
+using FedActors.Core.Results;
+using FedActors.Reports.Wording;
+using FedActors.Tables.Formulas;
+
 namespace FedActors.Reports.Manuscripts;
 
 /// <summary>The flow of patients of a whole study. Jobs with the same counts share their rows.</summary>

@@ -1,4 +1,6 @@
 using System.Collections.Immutable;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.Studies;
 
 namespace FedActors.Reports.Manuscripts;
 

@@ -1,3 +1,7 @@
+using FedActors.Protocol.Studies;
+using FedActors.Reports.Papers;
+using FedActors.Reports.Wording;
+
 namespace FedActors.Reports.Manuscripts;
 
 /// <summary>The methods of a whole study. Each sentence stands once, with the tables for which it holds.</summary>

@@ -1,4 +1,9 @@
 using System.Collections.Immutable;
+using FedActors.Core.Results;
+using FedActors.Protocol.Studies;
+using FedActors.Reports.Papers;
+using FedActors.Reports.Studies;
+using FedActors.Reports.Wording;
 
 namespace FedActors.Reports.Manuscripts;
 

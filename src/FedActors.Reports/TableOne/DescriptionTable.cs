@@ -7,25 +7,45 @@ namespace FedActors.Reports.TableOne;
 /// <summary>The Table 1 of a description or a training: all patients, each group, and the tests.</summary>
 internal sealed class DescriptionTable
 {
+    // A mean that lies so many standard deviations from the median describes no typical patient.
+    private const double MostSkew = 0.2;
+
+    // More columns do not fit into a title.
+    private const int MostNamed = 3;
+
     private readonly JobResult _result;
     private readonly PatientsRow _patients;
     private readonly ILookup<string, PatientsRow> _byColumn;
     private readonly TableOneRows _rows = new();
+    private readonly bool _isBrief;
 
-    private DescriptionTable(JobResult result)
+    private DescriptionTable(JobResult result, bool isBrief)
     {
+        _isBrief = isBrief;
         _result = result;
         _byColumn = PatientsRow.Table.Read(result).ToLookup(row => row.Column);
         _patients = _byColumn[""].Single();
     }
 
     // The tests of a trained model belong to its fit, and not to this table.
-    private bool HasTests => _result.Tests is not null && DifferenceRow.Table.IsIn(_result);
+    private bool HasTests => !_isBrief && _result.Tests is not null && DifferenceRow.Table.IsIn(_result);
 
     // Of all patients, and of each group.
     private double[] Sizes => [.. _patients.Figures];
 
-    public static TextTable Write(JobResult result) => new DescriptionTable(result).Write();
+    public static TextTable Write(JobResult result) => new DescriptionTable(result, isBrief: false).Write();
+
+    /// <summary>As trial reports print it: without tests, and with either the mean or the median of a number.</summary>
+    public static TextTable WriteBrief(JobResult result)
+    {
+        var writer = new DescriptionTable(result, isBrief: true);
+        var table = writer.Write();
+        var columns = writer._byColumn.Select(rows => rows.Key).Where(column => column.Length > 0).ToList();
+        var subject = columns.Count is > 0 and <= MostNamed
+            ? ResultText.Capital(ResultText.Enumerate(columns.Select(result.Label)))
+            : "Characteristics of the patients";
+        return table with { Name = "brief-table-1", Title = subject + TableOneRows.NameDivision(result) };
+    }
 
     private TextTable Write()
     {
@@ -43,8 +63,11 @@ internal sealed class DescriptionTable
         List<string> sentences = [TableOneRows.Legend];
         if (HasTests)
             sentences.Add("SMD: standardised mean difference.");
-        sentences.Add(
-            $"A dash hides a figure that tells of fewer than {_result.MinimumCount} patients, or would reveal one.");
+        if (_isBrief && _byColumn.Any(column => IsSkewed(column.Key)))
+            sentences.Add("A skewed number has its median.");
+        if (_result.MinimumCount > 1 && (!_isBrief || _rows.HasDash))
+            sentences.Add(
+                $"A dash hides a figure that tells of fewer than {_result.MinimumCount} patients, or would reveal one.");
         return string.Join(' ', sentences);
     }
 
@@ -65,7 +88,10 @@ internal sealed class DescriptionTable
     private void AddYesOrNo(string column, string title)
     {
         var known = Sizes.Zip(Read(column, "missing"), (patients, missing) => patients - missing);
-        _rows.AddFractions(title, ReadShares(column, "yes"), known);
+        if (_isBrief && ReadOverall(column, "missing") == 0)
+            _rows.AddShares(title, ReadShares(column, "yes"));
+        else
+            _rows.AddFractions(title, ReadShares(column, "yes"), known);
         AddTest(column, FindDifference(column), "Fisher", "chi-square");
     }
 
@@ -79,21 +105,34 @@ internal sealed class DescriptionTable
 
     private void AddNumbers(string name, string title)
     {
+        if (_isBrief && IsSkewed(name))
+        {
+            AddMedians(name, $"{title}, ");
+            return;
+        }
         var means = Read(name, "mean").Zip(Read(name, "deviation"), (mean, sd) => new MeanAndDeviation(mean, sd));
         _rows.AddMeans(title, [.. means]);
         AddTest(name, FindDifference(name), "Welch");
-        if (!_byColumn[name].Any(row => row.Statistic == "median"))
+        if (_isBrief || !_byColumn[name].Any(row => row.Statistic == "median"))
             return;
-        var quartiles = Read(name, "lower quartile").Zip(Read(name, "median"), Read(name, "upper quartile"))
-            .Select(one => new Quartiles(one.First, one.Second, one.Third));
-        _rows.AddMedians(quartiles, ReadOverall(name, "deviation"));
+        AddMedians(name, "  ");
         AddTest(name, difference: "", "Kruskal-Wallis");
     }
+
+    private void AddMedians(string name, string lead)
+    {
+        var quartiles = Read(name, "lower quartile").Zip(Read(name, "median"), Read(name, "upper quartile"))
+            .Select(one => new Quartiles(one.First, one.Second, one.Third));
+        _rows.AddMedians(lead, [.. quartiles], ReadOverall(name, "deviation"));
+    }
+
+    private bool IsSkewed(string name) =>
+        Math.Abs(ReadOverall(name, "mean") - ReadOverall(name, "median")) > MostSkew * ReadOverall(name, "deviation");
 
     // Adds the first of these tests that the result has.
     private void AddTest(string column, string difference, params string[] names)
     {
-        var tests = _result.Tests ?? [];
+        var tests = _isBrief ? [] : _result.Tests ?? [];
         foreach (var name in names)
         {
             if (tests.FirstOrDefault(test => test.Name == $"{column}: {name}") is not { } found)

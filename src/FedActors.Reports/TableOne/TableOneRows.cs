@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using FedActors.Core.Results;
 using FedActors.Reports.Wording;
 using FedActors.Statistics.Describe;
+using FedActors.Statistics.Numerics;
 
 namespace FedActors.Reports.TableOne;
 
@@ -13,11 +14,16 @@ internal sealed class TableOneRows
 
     private readonly List<List<string>> _rows = [];
 
+    public bool HasDash => _rows.Exists(row => row.Contains(ResultText.None));
+
     /// <summary>The title of a description.</summary>
-    public static string NameTable(JobResult result) =>
+    public static string NameTable(JobResult result) => $"The patients{NameDivision(result)}";
+
+    /// <summary>Such as " by “Sex”"; empty without groups.</summary>
+    public static string NameDivision(JobResult result) =>
         PatientsRow.Table.Read(result).SelectMany(row => row.Groups).FirstOrDefault() is { } group
-            ? $"The patients by “{result.Label(group.Column.Split('=').First())}”"
-            : "The patients";
+            ? $" by “{result.Label(group.Column.Split('=').First())}”"
+            : "";
 
     /// <summary>The heads of <see cref="PatientsRow.Figures"/>.</summary>
     public static IEnumerable<string> NameGroups(JobResult result, PatientsRow row) =>
@@ -49,9 +55,16 @@ internal sealed class TableOneRows
         Add($"{name}, mean (SD)", figures.Select(figure => WriteMean(figure, decimals)));
     }
 
-    /// <param name="deviation">Of all patients. It decides the rounding.</param>
-    public void AddMedians(IEnumerable<Quartiles> figures, double deviation) =>
-        Add("  median (quartiles)", figures.Select(figure => WriteMedian(figure, ChooseDecimals(deviation))));
+    /// <param name="lead">Begins the row's label.</param>
+    /// <param name="deviation">Of all patients. It limits the decimals, which are the same in the whole row.</param>
+    public void AddMedians(string lead, IReadOnlyList<Quartiles> figures, double deviation)
+    {
+        var values = figures.SelectMany(one => new[] { one.Lower, one.Median, one.Upper }).Where(double.IsFinite).ToList();
+        var most = Math.Clamp(ChooseDecimals(deviation), 1, 9);
+        var decimals = Enumerable.Range(0, most)
+            .FirstOrDefault(digits => values.TrueForAll(value => Math.Round(value, digits) == value), most);
+        Add($"{lead}median (quartiles)", figures.Select(figure => WriteMedian(figure, decimals)));
+    }
 
     public void AddMissing(IEnumerable<double> counts) =>
         Add("  missing, n", counts.Select(count => ResultText.Count(count)));
@@ -90,20 +103,8 @@ internal sealed class TableOneRows
         return $"{ResultText.Fixed(figure.Mean, decimals)} ({ResultText.Fixed(figure.Deviation, decimals)})";
     }
 
-    private static string WriteMedian(Quartiles figure, int decimals)
-    {
-        var median = WriteQuartile(figure.Median, decimals);
-        if (double.IsNaN(figure.Lower + figure.Upper))
-            return median;
-        return $"{median} ({WriteQuartile(figure.Lower, decimals)} to {WriteQuartile(figure.Upper, decimals)})";
-    }
-
-    private static string WriteQuartile(double value, int decimals)
-    {
-        if (double.IsNaN(value))
-            return ResultText.None;
-        return ResultText.Fixed(value, double.IsInteger(value) ? 0 : Math.Max(1, decimals));
-    }
+    private static string WriteMedian(Quartiles figure, int decimals) => ResultText.WithInterval(
+        figure.Median, new Interval(figure.Lower, figure.Upper), value => ResultText.Fixed(value, decimals));
 }
 
 /// <param name="Share">From 0 to 1.</param>

@@ -1,6 +1,8 @@
+using System.Collections.Immutable;
 using FedActors.Client.Connection;
 using FedActors.Client.JobFiles;
 using FedActors.Client.Signing;
+using FedActors.Core.Studies;
 using FedActors.Protocol.Faults;
 using FedActors.Simulation.Patients;
 
