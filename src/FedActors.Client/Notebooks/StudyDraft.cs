@@ -54,8 +54,9 @@ public sealed class StudyDraft
     {
         var plan = Compile(columns);
         StudyFile.Check(plan, AnalysisCatalog.BuiltIn);
-        var files = _jobs.Zip(plan.Jobs)
-            .ToDictionary(job => $"job-{job.Second.Terms.Name}.conf", job => WriteJob(job.First, job.Second));
+        var files = new Dictionary<string, string>();
+        foreach (var (source, job) in _jobs.Zip(plan.Jobs))
+            files[$"job-{job.Terms.Name}.conf"] = WriteJob(source, job);
         var jobs = KeyValuePair.Create<string, JsonNode?>(JobsKey, HoconWriter.List(files.Keys));
         files[StudyFileName] = NotebookRequest.WriteFile(StudyFile.Key, _keys.Append(jobs));
         files[DictionaryFile.UsualName] =
@@ -103,8 +104,11 @@ public sealed class StudyDraft
     private static void WriteAll(string folder, Dictionary<string, string> files)
     {
         var texts = files.ToDictionary(file => Path.Combine(folder, file.Key), file => file.Value);
-        foreach (var (path, _) in texts.Where(file => File.Exists(file.Key) && File.ReadAllText(file.Key) != file.Value))
-            OutputFile.RequireNew(path);
+        foreach (var (path, text) in texts)
+        {
+            if (File.Exists(path) && File.ReadAllText(path) != text)
+                OutputFile.RequireNew(path);
+        }
         Directory.CreateDirectory(folder);
         foreach (var (path, text) in texts)
             File.WriteAllText(path, text);

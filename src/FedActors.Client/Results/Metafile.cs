@@ -183,7 +183,8 @@ internal sealed partial class Metafile
     {
         const int Solid = 0x10200, Dashed = 0x10207;                            // with a width, and flat ends
         var style = dashes.Length == 0 ? Solid : Dashed;
-        Add(Record.CreatePen, [Pen, 0, 0, 0, 0, style, Scale(width), 0, colour, 0, dashes.Length, .. dashes.Select(Scale)]);
+        Add(Record.CreatePen,
+            [Pen, 0, 0, 0, 0, style, Scale(width), 0, colour, 0, dashes.Length, .. dashes.Select(Scale)]);
         Use(Pen, NoPen, () =>
         {
             foreach (var line in lines.Where(line => line.Count > 1))

@@ -24,7 +24,8 @@ internal sealed partial class SvgStyle(string sheet)
     {
         var classes = ((string?)element.Attribute("class") ?? "").Split(' ');
         return _rules.FindLast(rule => rule.Property == property
-            && (rule.Tag.Length == 0 || rule.Tag == element.Name.LocalName) && rule.Classes.All(classes.Contains))?.Value;
+            && (rule.Tag.Length == 0 || rule.Tag == element.Name.LocalName)
+                && rule.Classes.All(classes.Contains))?.Value;
     }
 
     /// <summary>Empty if no rule applies.</summary>

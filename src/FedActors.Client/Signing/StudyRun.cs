@@ -2,6 +2,7 @@ using FedActors.Client.Connection;
 using FedActors.Client.Faults;
 using FedActors.Client.JobFiles;
 using FedActors.Client.Results;
+using FedActors.Client.Sealed;
 using FedActors.Core.Results;
 using FedActors.Core.Studies;
 using FedActors.Learning;
@@ -66,19 +67,27 @@ public sealed class StudyRun(HubEndpoint hub, ProgressLog progress)
         var outcomes = new List<PlannedOutcome>();
         foreach (var (job, submission) in planned.Zip(submissions))
             outcomes.Add(await FinishAsync(job.Terms.Name, submission, folder, cancel));
+        await ReportAsync(study, outcomes, folder, cancel);
+        return outcomes;
 
+        async Task<string> SubmitAsync(CompiledJob job) =>
+            (await _researcher.SubmitPlannedAsync(study, job, cancel)).Job;
+    }
+
+    /// <summary>Writes the report of a study, with the history that its hospitals have signed.</summary>
+    /// <param name="study">As it was when its jobs were submitted.</param>
+    /// <exception cref="FaultException">The hub is away or lies, or a file could not be written.</exception>
+    public async Task ReportAsync(
+        CheckedStudy study, List<PlannedOutcome> outcomes, string folder, CancellationToken cancel)
+    {
         // Only now do the hospitals' diaries have these jobs. If they also have a newer version, the report says so.
-        var record = await _researcher.FetchStudyAsync(name, cancel);
+        var record = await _researcher.FetchStudyAsync(study.Plan.Name, cancel);
         var history = new StudyHistory(study.Versions, record.Diaries, Identify)
         {
             Submitted = [.. record.Jobs.Select(job => job.Terms.FullName)],
         };
         var jobs = new StudyReader(AnalysisCatalog.BuiltIn.Create).ReadPlanned(study.Signed).Known;
         PlannedOutcome.Report(study.Plan, jobs, outcomes, history, folder, progress);
-        return outcomes;
-
-        async Task<string> SubmitAsync(CompiledJob job) =>
-            (await _researcher.SubmitPlannedAsync(study, job, cancel)).Job;
     }
 
     // A column that a dictionary gains changes the hash of each job, but none of their questions.

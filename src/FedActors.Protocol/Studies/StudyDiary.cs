@@ -18,7 +18,8 @@ public sealed record StudyDiary(
 
     /// <summary>Each of the hospital's snapshots, with the day of its first approval.</summary>
     public IEnumerable<SnapshotName> ListSnapshots() =>
-        Approvals.DistinctBy(approval => approval.Snapshot).Select(first => new SnapshotName(first.Snapshot, first.Day));
+        Approvals.DistinctBy(approval => approval.Snapshot).Select(
+            first => new SnapshotName(first.Snapshot, first.Day));
 
     internal void WriteTo(CanonicalWriter writer)
     {

@@ -36,7 +36,7 @@ internal sealed class HistoryText(StudyHistory history, IReadOnlyList<Chapter> c
             "A researcher has signed each version with its reason. Each hospital signs when it has received and "
                 + $"approved a version, begun a job, and replaced its data.{string.Concat(days)} The dates are those "
                 + "of the hospitals’ clocks, in UTC. The hub cannot change these records. It can withhold later ones, "
-                + "so the history ends with these signatures. It says nothing about other studies of the same patients.",
+                + "so the history ends with these signatures. It says nothing about other studies.",
             "The hospitals have also signed each result, and ‘fedactors result verify’ checks its folder. Nobody "
                 + "signs this document, which only repeats these records. "
                 + $"Version {newest.Plan.Version} of study {newest.Plan.Name} has the hash {newest.Hash}. The "
@@ -120,9 +120,9 @@ internal sealed class HistoryText(StudyHistory history, IReadOnlyList<Chapter> c
                 + $"{ResultText.Plural(planned, "earlier run")} of planned jobs.";
         var idle = history.Submitted.Except(history.Begun.Select(job => job.Name))
             .Except(chapters.Select(chapter => chapter.Run)).Count();
-        return idle == 0
-            ? text
-            : $"{text} The researchers also submitted {ResultText.Plural(idle, "job")} whose start no hospital has signed.";
+        if (idle > 0)
+            text += $" No hospital has signed the start of {ResultText.Plural(idle, "further submitted job")}.";
+        return text;
     }
 
     private string PlaceAmongJobs(int version) => history.CountJobsBefore(version) is > 0 and var jobs

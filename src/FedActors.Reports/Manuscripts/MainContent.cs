@@ -44,7 +44,8 @@ internal sealed partial class MainContent
     /// <summary>The patients and the main figure, without the last full stop.</summary>
     public string Summarise()
     {
-        string?[] sentences = [Headline.NamePopulation(_result), Headline.CountPatients(_result), Headline.Write(_result)];
+        string?[] sentences =
+            [Headline.NamePopulation(_result), Headline.CountPatients(_result), Headline.Write(_result)];
         return RemoveQuotes(string.Join(' ', sentences.Where(text => !string.IsNullOrEmpty(text)))).TrimEnd('.');
     }
 

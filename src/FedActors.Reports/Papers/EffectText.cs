@@ -61,10 +61,10 @@ internal static class EffectText
         if (!rows.SelectMany(row => row.Skip(1)).Any(cell => cell.Contains(ResultText.None)))
             return "";
         if (result.Privacy.Epsilon is not null)
-            return "A dash stands for a figure that the noise hides. ";
+            return "A dash: the noise hides the figure. ";
         return result.MinimumCount > 1
-            ? $"A dash stands for a figure that would reveal a count below {result.MinimumCount}, or cannot be estimated. "
-            : "A dash stands for a figure that cannot be estimated. ";
+            ? $"A dash: the figure would reveal a count below {result.MinimumCount}, or cannot be estimated. "
+            : "A dash: the figure cannot be estimated. ";
     }
 
     // Three digits, or two decimals below 1. A narrow interval, as for one year or one mmHg, needs more.

@@ -44,6 +44,7 @@ public static class PaperTables
         LogRankRow.Table.Name, BalanceRow.Table.Name, ArmSizeRow.Table.Name, HeterogeneityRow.Table.Name,
         HospitalEstimateRow.Table.Name, StatisticRow.Fit.Name, StatisticRow.Validation.Name, NoiseRow.Table.Name,
         ThresholdRow.Table.Name, LabelRow.Table.Name, ConfusionRow.Table.Name, PatientsRow.Table.Name,
+        ArmRow.Table.Name,
     ];
 
     /// <summary>The tables for a manuscript. The main answer comes first. Empty for a trained model, because its
@@ -146,8 +147,8 @@ public static class PaperTables
         var rows = tests.Select(test => new[]
         {
             ResultText.Capital(result.NameParts(test.Name)),
-            $"{(test.ResidualDf is null ? "χ²" : "F")} = {ResultText.Short(test.Statistic, 4)}",
-            test.ResidualDf is { } residual ? $"{test.Df}, {ResultText.Count(residual)}" : $"{test.Df}",
+            WriteStatistic(test),
+            ResultText.Count(test.Df) + (test.ResidualDf is { } residual ? $", {ResultText.Count(residual)}" : ""),
             ResultText.PValue(test.P),
         });
         return new TextTable("test-table", "Tests", ["Test", "Statistic", "df", "p"], [.. rows])
@@ -157,6 +158,11 @@ public static class PaperTables
                 : "A test with a term's name tests all coefficients of that term together.",
         };
     }
+
+    // An exact test has only its p-value.
+    private static string WriteStatistic(ResultTest test) => double.IsNaN(test.Statistic + test.Df)
+        ? ResultText.None
+        : $"{(test.ResidualDf is null ? "χ²" : "F")} = {ResultText.Short(test.Statistic, 4)}";
 
     /// <summary>A metric with its interval.</summary>
     internal static string WriteMetric(Metrics metrics, Metric metric) =>

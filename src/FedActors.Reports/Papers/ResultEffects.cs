@@ -46,6 +46,10 @@ internal sealed class ResultEffects
     /// <summary>What the cells of <see cref="SubgroupLine.Arms"/> count.</summary>
     public string SubgroupCounts => double.IsNaN(Overall.Events.Value) ? "patients" : "events/patients";
 
+    /// <summary>Whether the model only repeats the observed risk of each arm, as far as both are shown.</summary>
+    public bool AreRisksCrude => _result.ListSlopes().Count() <= ListDifferences().Count()
+        && ArmRow.Table.Read(_result).All(arm => !(Math.Abs(Find("mean", arm.Arm).Estimate - arm.Risk ?? 0) > 1e-6));
+
     private SubgroupRow Overall => _subgroups.Single(row => row.Name == SubgroupRow.All);
 
     private bool IsRisk => _result.FindRole(ResultRoles.Family) == ResultRoles.Risk;
@@ -53,6 +57,11 @@ internal sealed class ResultEffects
     private string Horizon => _result.FindRole(ResultRoles.Horizon);
 
     private string Reference => ArmFigure.Parse(OfArms[0].Name).Arm;
+
+    /// <summary>An effect of an arm. It has no numbers if the result lacks it.</summary>
+    /// <param name="kind">Such as <c>difference</c>.</param>
+    public JobResult.Term Find(string kind, string arm) =>
+        _byName.GetValueOrDefault($"{kind}:{arm}") ?? JobResult.Term.Hide(kind);
 
     /// <summary>An effect of an arm in words. Any other figure gets its label.</summary>
     public string Name(string figure)
@@ -78,7 +87,7 @@ internal sealed class ResultEffects
         if (OfArms.Count == 0)
             return null;
         var rows = OfArms.ConvertAll(
-            string[] (effect) => [Name(effect.Name), WriteCell(effect), effect.P is { } p ? ResultText.Chance(p) : ""]);
+            string[] (effect) => [Name(effect.Name), WriteCell(MakeExact(effect)), WriteP(effect)]);
         if (IsRisk)
             rows.AddRange(ListDifferences().Select(string[] (one) =>
                 [$"Number needed to treat ({NameArm(one.Level)})", EffectText.WriteNeeded(one.Effect), ""]));
@@ -91,6 +100,8 @@ internal sealed class ResultEffects
         return new TextTable("effects-table", title, ["Measure", $"Estimate{unit} (95 % CI)", "p"], [.. rows])
         {
             Note = (isAdjusted ? "Standardised to the other characteristics of all analysed patients. " : "")
+                + (AreRisksCrude && ArmRow.Table.IsIn(_result) ? "The intervals of the risks are exact. " : "")
+                + EffectText.ExplainDash(_result, rows)
                 + (_result.Privacy.Epsilon is null ? "" : "Intervals and p-values include the noise. ")
                 + (Horizon.Length > 0
                     ? "Averages of the hospitals’ own means, so they can differ from a pooled curve. "
@@ -160,7 +171,7 @@ internal sealed class ResultEffects
         return $"{ResultText.Capital(_result.Ratio ?? "difference")} {effect}, {string.Join(" vs ", SubgroupArms)}";
     }
 
-    // A word such as "yes" needs its variable.
+    /// <summary>A word such as "yes" needs its variable.</summary>
     public string NameArm(string level) =>
         _result.NameArm(level) is var word && (word is "yes" or "no" || word.Length == 1)
         ? $"{Treatment}: {word}"
@@ -175,6 +186,14 @@ internal sealed class ResultEffects
     private string WriteCell(JobResult.Term effect) => effect.Name.StartsWith("logRatio", StringComparison.Ordinal)
         ? EffectText.WriteRatio(effect)
         : EffectText.WriteMean(effect, IsRisk ? 100 : 1);
+
+    private static string WriteP(JobResult.Term effect) => effect.P is { } p ? ResultText.Chance(p) : "";
+
+    // Wald's interval of a risk is far too low if the events are few.
+    private JobResult.Term MakeExact(JobResult.Term effect) =>
+        AreRisksCrude && ArmRow.Table.Read(_result).FirstOrDefault(arm => effect.Name == $"mean:{arm.Arm}") is { } exact
+            ? effect with { Low = exact.Low, High = exact.High }
+            : effect;
 
     private SubgroupLine ReadRow(string label, SubgroupRow row) => new(
         label, _byName[row.Name],

@@ -66,8 +66,8 @@ internal sealed class DescriptionTable
         if (_isBrief && _byColumn.Any(column => IsSkewed(column.Key)))
             sentences.Add("A skewed number has its median.");
         if (_result.MinimumCount > 1 && (!_isBrief || _rows.HasDash))
-            sentences.Add(
-                $"A dash hides a figure that tells of fewer than {_result.MinimumCount} patients, or would reveal one.");
+            sentences.Add($"A dash hides a figure that tells of fewer than {_result.MinimumCount} patients, or would "
+                + "reveal one.");
         return string.Join(' ', sentences);
     }
 

@@ -59,7 +59,8 @@ internal sealed class TableOneRows
     /// <param name="deviation">Of all patients. It limits the decimals, which are the same in the whole row.</param>
     public void AddMedians(string lead, IReadOnlyList<Quartiles> figures, double deviation)
     {
-        var values = figures.SelectMany(one => new[] { one.Lower, one.Median, one.Upper }).Where(double.IsFinite).ToList();
+        var values =
+            figures.SelectMany(one => new[] { one.Lower, one.Median, one.Upper }).Where(double.IsFinite).ToList();
         var most = Math.Clamp(ChooseDecimals(deviation), 1, 9);
         var decimals = Enumerable.Range(0, most)
             .FirstOrDefault(digits => values.TrueForAll(value => Math.Round(value, digits) == value), most);

@@ -218,10 +218,13 @@ public sealed class Rehearsal : IAsyncDisposable
             await WatchAsync(hub, name, cancel);
             var folder = _study.IsFromFile ? Path.Combine(parent, job.Job.ShortName) : _folder;
             var result = await ResultExport.ExportAsync(hub, name, folder, _progress, cancel);
-            outcomes.Add(new PlannedOutcome(job.Job.ShortName, folder, result, Fault: null));
+            outcomes.Add(new PlannedOutcome(job.Job.ShortName, folder, result, Fault: null) { Run = name });
         }
-        if (_study.Plan is { } plan)
-            PlannedOutcome.Report(plan, outcomes, parent, _progress);
+        if (_study.Plan is not null)
+        {
+            var study = await researcher.FetchStudyAsync(_study.Name, cancel);
+            await new StudyRun(hub, _progress).ReportAsync(study, outcomes, parent, cancel);
+        }
         return outcomes.ConvertAll(outcome => outcome.Result!);
     }
 
