@@ -79,7 +79,8 @@ test_that("a plan becomes files that the command line reads, and a dossier", {
   dictionary <- list(age = list(type = "number", minimum = 0, maximum = 120), died = list(type = "boolean"))
   plan <- list(name = "trial", purpose = "A test.", ends = "2035-12-31", people = "ada", hospitals = c("a", "b", "c"),
                dataset = "ward", columns = c("age", "died"),
-               jobs = list(main = list(analysis = "regression", family = "binomial", formula = died ~ age)))
+               jobs = list(main = list(analysis = "regression", family = "binomial", formula = died ~ age),
+                           table = list(analysis = "describe", inputs = "age")))
   folder <- tempfile()
   expect_silent(file <- fa_write_study(plan, folder, dictionary))
   expect_true(file.exists(fa_dossier(file, file.path(folder, "from-file.docx"))))

@@ -57,8 +57,7 @@ public sealed class StudyDraft
         var files = new Dictionary<string, string>();
         foreach (var (source, job) in _jobs.Zip(plan.Jobs))
             files[$"job-{job.Terms.Name}.conf"] = WriteJob(source, job);
-        var jobs = KeyValuePair.Create<string, JsonNode?>(JobsKey, HoconWriter.List(files.Keys));
-        files[StudyFileName] = NotebookRequest.WriteFile(StudyFile.Key, _keys.Append(jobs));
+        files[StudyFileName] = WriteStudy(files.Keys);
         files[DictionaryFile.UsualName] =
             HoconWriter.Write(new JsonObject { [DictionaryFile.Key] = DictionaryFile.Describe(columns) });
         OutputFile.Write(folder, () => WriteAll(folder, files));
@@ -92,14 +91,6 @@ public sealed class StudyDraft
         _ => [NotebookRequest.ReadJob(jobs)],
     };
 
-    private static string WriteJob(JobSource source, CompiledJob job)
-    {
-        var keys = source.ListKeys();
-        keys["name"] = job.Terms.Name;
-        keys[DictionaryFile.Key] = DictionaryFile.Describe(JobContext.Read(job).Dictionary);
-        return HoconWriter.Write(new JsonObject { ["job"] = keys });
-    }
-
     // A person may have edited an earlier file. The same call again changes nothing.
     private static void WriteAll(string folder, Dictionary<string, string> files)
     {
@@ -112,6 +103,24 @@ public sealed class StudyDraft
         Directory.CreateDirectory(folder);
         foreach (var (path, text) in texts)
             File.WriteAllText(path, text);
+    }
+
+    private string WriteStudy(IEnumerable<string> jobFiles)
+    {
+        var config = HoconFile.Parse(NotebookRequest.WriteFile(StudyFile.Key, _keys), HoconReader.Notebook);
+        var keys = HoconReader.Of(config, StudyFile.Key, HoconReader.Notebook, []).ToTree();
+        keys[JobsKey] = HoconWriter.List(jobFiles);
+        return SettingsFile.Write(StudyFile.Key, keys,
+            text => StudyFile.ReadWithoutJobs(HoconFile.Parse(text, SettingsFile.Draft), SettingsFile.Draft));
+    }
+
+    private string WriteJob(JobSource source, CompiledJob job)
+    {
+        var keys = source.ListKeys();
+        keys["name"] = job.Terms.Name;
+        keys[DictionaryFile.Key] = DictionaryFile.Describe(JobContext.Read(job).Dictionary);
+        return SettingsFile.Write("job", keys,
+            text => JobSubmission.Prepare(new JobSource(text, SettingsFile.Draft).Open(WithoutJobs), WithoutJobs));
     }
 
     private CompiledJob Compile(JobSource source, ImmutableArray<DeclaredColumn> columns)

@@ -59,15 +59,15 @@ public sealed class WordFile
 
     public void AddParagraph(string text) => _body.Append(WriteParagraph(text));
 
-    /// <summary>A job's text, tables and figures, without its title.</summary>
+    /// <summary>A job's text, tables and figures, without its title. The mark begins the note of its table.</summary>
     public void Add(PaperSection section)
     {
-        foreach (var text in section.Paragraphs.Concat(section.Cautions))
+        foreach (var text in section.Paragraphs)
             AddParagraph(text);
-        if (section.Tables.IsEmpty && section.Mark.Length > 0)
-            AddParagraph(section.Mark);
         foreach (var table in section.Tables)
             Add(table with { Note = $"{section.Mark} {table.Note}" });
+        foreach (var caution in section.Cautions)
+            AddParagraph(section.Tables.IsEmpty ? $"{caution} {section.Mark}" : caution);
         foreach (var figure in section.Figures)
             Add(figure);
     }
@@ -232,13 +232,16 @@ public sealed class WordFile
                 new RunFonts { Ascii = "Calibri", HighAnsi = "Calibri" }, new FontSize { Val = "21" })),
             new ParagraphPropertiesDefault(new ParagraphPropertiesBaseStyle(
                 new SpacingBetweenLines { Before = "50", After = "50" })));
-        var cells = new Style(new StyleName { Val = "Table Text" }, new StyleRunProperties(new FontSize { Val = "17" }))
+        var cells = new Style(
+            new StyleName { Val = "Table Text" },
+            new StyleParagraphProperties(new SpacingBetweenLines { Before = "20", After = "20" }),
+            new StyleRunProperties(new FontSize { Val = "17" }))
         {
             Type = StyleValues.Paragraph,
             StyleId = CellStyle,
         };
         var notes = new Style(
-            new StyleName { Val = "Note" }, new StyleParagraphProperties(new SpacingBetweenLines { After = "280" }),
+            new StyleName { Val = "Note" }, new StyleParagraphProperties(new SpacingBetweenLines { After = "200" }),
             new StyleRunProperties(new FontSize { Val = "17" }))
         {
             Type = StyleValues.Paragraph,

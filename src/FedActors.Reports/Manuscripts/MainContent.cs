@@ -4,6 +4,7 @@ using FedActors.Reports.Papers;
 using FedActors.Reports.TableOne;
 using FedActors.Reports.Wording;
 using FedActors.Statistics.Describe;
+using FedActors.Statistics.Effects;
 using FedActors.Statistics.Regression;
 using FedActors.Tables.Formulas;
 
@@ -25,8 +26,13 @@ internal sealed partial class MainContent
         _all = [.. PaperTables.List(result).Where(table => !table.Rows.IsEmpty)];
         var table = Choose();
         _repeated = table.Name;
-        var model = result.Formula is null ? "" : $"Model: {result.Formula}.";
-        Table = table with { Title = RemoveQuotes(table.Title), Note = $"{model} {table.Note}".Trim() };
+        string[] notes =
+        [
+            Headline.NamePopulation(result), Headline.CountPatients(result),
+            result.Formula is null ? "" : $"Model: {result.Formula}.", table.Note,
+        ];
+        var note = string.Join(' ', notes.Where(text => text.Length > 0));
+        Table = table with { Title = RemoveQuotes(table.Title), Note = note };
     }
 
     public TextTable Table { get; }
@@ -41,22 +47,23 @@ internal sealed partial class MainContent
 
     public IEnumerable<TextTable> ListDetails() => _all.Where(table => table.Name != _repeated);
 
-    /// <summary>The patients and the main figure, without the last full stop.</summary>
-    public string Summarise()
+    /// <summary>The main figure, without its last full stop. Null if the table has no single such figure.</summary>
+    public string? Summarise()
     {
-        string?[] sentences =
-            [Headline.NamePopulation(_result), Headline.CountPatients(_result), Headline.Write(_result)];
-        return RemoveQuotes(string.Join(' ', sentences.Where(text => !string.IsNullOrEmpty(text)))).TrimEnd('.');
+        if (SubgroupRow.Table.IsIn(_result) || Headline.Write(_result) is not { } headline)
+            return null;
+        return RemoveQuotes(headline).TrimEnd('.');
     }
 
     /// <summary>A warning first says what is wrong, and then what to do. A journal's reader needs only the first.
     /// </summary>
-    public IEnumerable<string> ListCautions()
+    /// <param name="table">The number of the job's table.</param>
+    public IEnumerable<string> ListCautions(int table)
     {
         var findings = _result.Warnings.Select(warning => Sentences.Split(_result.NameQuoted(warning.Text)).First())
             .Select(finding => FaultCode().Replace(finding, "")).Distinct().ToList();
         if (findings.Count > 0)
-            yield return $"{string.Join(' ', findings)} The supplement has the full warnings.";
+            yield return $"Note on Table {table}. {string.Join(' ', findings)} The supplement says more.";
     }
 
     private static string RemoveQuotes(string text) => text.Replace("“", "").Replace("”", "");

@@ -11,8 +11,11 @@ internal static class StudyMethods
     {
         if (chapters.Count == 0)
             return [];
-        List<string> privacy = [.. Merge(chapters, DescribePrivacy), .. DescribeExploring(plan)];
-        return [.. Merge(chapters, DescribeAnalysis), string.Join(' ', privacy), MethodsText.NameSoftware()];
+        return
+        [
+            .. Merge(chapters, DescribeAnalysis), .. Merge(chapters, DescribePrivacy), .. DescribeExploring(plan),
+            MethodsText.NameSoftware(),
+        ];
     }
 
     // The sentences of the same tables make one paragraph. What holds for all tables comes first, and names none.

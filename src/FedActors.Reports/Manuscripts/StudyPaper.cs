@@ -11,7 +11,7 @@ namespace FedActors.Reports.Manuscripts;
 /// <param name="Job">Its name in the plan.</param>
 public sealed record PaperSection(string Job, string Title)
 {
-    /// <summary>Prespecified or amended, with the date. Empty in the supplement.</summary>
+    /// <summary>Prespecified or amended, with the date. Empty in a simulation, and in the supplement.</summary>
     public string Mark { get; init; } = "";
 
     public ImmutableArray<string> Paragraphs { get; init; } = [];
@@ -34,8 +34,6 @@ public sealed record PaperSection(string Job, string Title)
 /// </summary>
 public sealed class StudyPaper
 {
-    private const string Simulated = "Simulated, so neither prespecified nor amended.";
-
     private readonly Numbering _main = new(""), _supplement = new("S");
 
     /// <param name="history">Null for a simulation.</param>
@@ -45,14 +43,17 @@ public sealed class StudyPaper
         Purpose = plan.Purpose;
         var told = history is null ? null : new HistoryText(history, chapters);
         History = told?.Tell() ?? new Passage(HistoryText.Heading,
-            ["This is a simulation: all hospitals ran on one computer. It has no signed record, and so no history."]);
+            [
+                "This is a simulation: all hospitals ran on one computer. It has no signed record, so no result counts "
+                    + "as prespecified, amended or exploring.",
+            ]);
         Evidence = told?.Explain();
         OtherJobs = told?.TabulateOthers() is { } others ? _supplement.Number(others) : null;
 
         var done = new List<NumberedChapter>();
         foreach (var chapter in chapters)
         {
-            var mark = told?.Mark(chapter) ?? Simulated;
+            var mark = told?.Mark(chapter) ?? "";
             if (chapter.Result is null)
             {
                 AddFailure(chapter, mark);
@@ -106,19 +107,21 @@ public sealed class StudyPaper
         Results = Results.Add(section with
         {
             Mark = mark,
-            Paragraphs = [$"{content.Summarise()} (Table {_main.Tables})."],
-            Cautions = [.. content.ListCautions()],
+            Paragraphs = content.Summarise() is { } summary ? [$"{summary} (Table {_main.Tables})."] : [],
+            Cautions = [.. content.ListCautions(_main.Tables)],
             Tables = [main],
             Figures = [.. figures[true].Select(_main.Number)],
         });
-        Supplement = Supplement.Add(section with
+        var details = section with
         {
             Title = $"Details of Table {_main.Tables} (job {job})",
-            Paragraphs = [Headline.CountPatients(result)],
             Cautions = [.. result.Warnings.Select(warning => $"{warning}")],
             Tables = [.. content.ListDetails().Select(_supplement.Number)],
             Figures = [.. figures[false].Select(_supplement.Number)],
-        });
+        };
+        var isEmpty = details is { Cautions: [], Tables: [], Figures: [] };
+        Supplement =
+            Supplement.Add(isEmpty ? details with { Paragraphs = ["The job has no further table."] } : details);
     }
 
     private sealed class Numbering(string prefix)

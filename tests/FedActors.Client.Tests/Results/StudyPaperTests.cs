@@ -1,0 +1,151 @@
+using DocumentFormat.OpenXml.Packaging;
+using DocumentFormat.OpenXml.Validation;
+using FedActors.Client.Results;
+using FedActors.Core.Results;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.Studies;
+using FedActors.Reports.Manuscripts;
+
+namespace FedActors.Client.Tests.Results;
+
+/// <summary>Version 1 plans the jobs kept, changed and dropped. Three jobs run. Then version 2 changes the plan, and
+/// one hospital corrects its data.</summary>
+public sealed class StudyPaperTests
+{
+    private static readonly HospitalId[] Hospitals = [new("berlin"), new("paris")];
+    private static readonly DateOnly January = new(2027, 1, 4), March = new(2027, 3, 8);
+
+    private static readonly SignedStudy First = Sign(1, "", Plan("kept"), Plan("changed"), Plan("dropped"));
+
+    private static readonly SignedStudy Second =
+        Sign(2, "A reviewer asked.", Plan("kept"), Plan("changed", settings: "{ }"), Plan("added"));
+
+    private static readonly Chapter[] Chapters = [Finish("kept.run2"), Finish("changed.run2"), Finish("added")];
+
+    [Test]
+    public void Each_result_is_marked_by_the_version_that_has_last_changed_its_job() =>
+        Assert.That(Write(Tell([First, Second])).Results.Select(section => section.Mark), Is.EqualTo(
+        [
+            "Prespecified; run on 2027-03-08, on the corrected data of paris. It replaces 1 earlier run.",
+            "Amended in version 2, after 3 jobs had read patients; run on 2027-03-08, on the corrected data of paris. "
+                + "It replaces 1 earlier run.",
+            "Amended in version 2, after 3 jobs had read patients; run on 2027-03-08, on the corrected data of paris.",
+        ]));
+
+    [Test]
+    public void The_history_has_the_versions_the_other_jobs_and_the_corrected_data()
+    {
+        var paper = Write(Tell([First, Second]));
+
+        Assert.That(string.Join(' ', paper.History.Paragraphs), Does.Not.Contain("incomplete")
+            .And.Contain("1 exploring job, and 2 earlier runs")
+            .And.Contain("“A reviewer asked”. It added added. It changed changed. It removed dropped.")
+            .And.Contain("paris replaced its data on 2027-03-08 (snapshot 2), after 3 jobs"));
+        Assert.That(
+            paper.OtherJobs!.Rows, Does.Contain((string[])["look", "Exploring, approved by name", "2027-01-04", "1"]));
+    }
+
+    [Test]
+    public void Other_hospitals_amend_every_job()
+    {
+        var wider = First with { Plan = First.Plan with { Version = 2, Hospitals = [.. Hospitals, new("rome")] } };
+        var diary = new StudyDiary(March, [new(First.Hash, January), new(wider.Hash, March)], [], []);
+
+        var history = Tell([First, wider], new() { [Hospitals[0]] = diary });
+
+        Assert.That(history.Judge("kept"), Is.EqualTo(ResultStanding.Amended));
+    }
+
+    [Test]
+    public void A_hub_that_drops_or_swaps_the_first_version_makes_no_job_prespecified()
+    {
+        var swapped = Second with { Plan = Second.Plan with { Version = 1 } };
+
+        Assert.That(Tell([Second]).Judge("added"), Is.EqualTo(ResultStanding.Unconfirmed));
+        Assert.That(Tell([swapped, Second]).Judge("added"), Is.EqualTo(ResultStanding.Unconfirmed));
+        Assert.That(Tell([swapped, Second], []).Judge("added"), Is.EqualTo(ResultStanding.Unconfirmed));
+    }
+
+    [Test]
+    public void A_diary_that_the_hub_withholds_or_replays_is_named()
+    {
+        var old = WriteDiary(snapshot: 1);
+        old = old with { Jobs = old.Jobs[..3] };
+
+        var paper = Write(Tell([First, Second], new() { [Hospitals[0]] = old }));
+
+        Assert.That(paper.History.Paragraphs[0], Does.Contain("no present record of berlin and paris"));
+    }
+
+    [Test]
+    public void The_methods_say_each_thing_once_and_name_the_results_by_hospital()
+    {
+        Chapter[] chapters = [Chapters[0], Chapters[1] with { ShowsHospitals = true }, Chapters[2]];
+
+        var methods = new StudyPaper(Second.Plan, chapters, history: null).Methods.Paragraphs;
+
+        Assert.That(methods, Has.One.Contains("We fitted"));
+        Assert.That(methods, Has.One.StartsWith("Table 2: Readers see figures of single hospitals"));
+    }
+
+    [Test]
+    public void The_manuscript_is_a_valid_Word_file_with_one_table_and_the_figure_of_each_job()
+    {
+        var folder = Directory.CreateTempSubdirectory("fedactors-");
+        try
+        {
+            new ResultFolder(folder.FullName).WriteStudy(Write(Tell([First, Second])));
+
+            using var manuscript = WordprocessingDocument.Open(Path.Combine(folder.FullName, "study.docx"), false);
+            using var supplement = WordprocessingDocument.Open(Path.Combine(folder.FullName, "supplement.docx"), false);
+            var main = manuscript.MainDocumentPart!;
+            Assert.That(new OpenXmlValidator().Validate(manuscript).Select(error => error.Description), Is.Empty);
+            Assert.That(main.Document!.Descendants().Count(element => element.LocalName == "tbl"), Is.EqualTo(3));
+            Assert.That(main.ImageParts.Count(), Is.EqualTo(3));
+            Assert.That(main.Document.InnerText,
+                Does.Contain("The rows are not independent.").And.Not.Contain("FA-").And.Not.Contain("Intercept"));
+            Assert.That(supplement.MainDocumentPart!.Document!.InnerText,
+                Does.Contain("FA-4102: The rows are not independent. Set errors").And.Contain("Intercept"));
+        }
+        finally
+        {
+            folder.Delete(recursive: true);
+        }
+    }
+
+    private static CompiledJob Plan(string name, string settings = "{}") =>
+        CompiledJob.Seal(MadeUpStudy.Job.Terms with { Name = name }, settings);
+
+    private static SignedStudy Sign(int version, string reason, params CompiledJob[] jobs) => new(
+        default, MadeUpStudy.Plan([.. Hospitals]) with { Version = version, Reason = reason, Jobs = [.. jobs] }, "ada",
+        default);
+
+    private static Chapter Finish(string run)
+    {
+        var job = JobRun.Parse(run).Job;
+        var result = new JobResult(run, "regression", ["berlin", "paris"])
+        {
+            Formula = $"{job} ~ age + sex",
+            Ratio = "odds ratio",
+            Terms = [new("(Intercept)", 1, 1, -1, 3, 0.3), new("age", 1, 1, -1, 3, 0.3), new("sex", 0, 1, -2, 2, 1)],
+            Methods = [$"We fitted a logistic regression, {job} ~ age + sex, by maximum likelihood."],
+            Warnings = [new("FA-4102", "The rows are not independent. Set errors = cluster.")],
+        };
+        return new Chapter(job, result) { Run = $"heparin.{run}" };
+    }
+
+    private static StudyDiary WriteDiary(int snapshot) => new(
+        March, [new(First.Hash, January), new(Second.Hash, March)], [new(1, 1, January), new(2, snapshot, March)],
+        [
+            new("heparin.kept", January, 1, 1) { IsPlanned = true },
+            new("heparin.changed", January, 1, 1) { IsPlanned = true },
+            new("heparin.look", January, 1, 1) { IsApprovedByName = true },
+            .. Chapters.Select(chapter => new BegunJob(chapter.Run, March, 2, snapshot) { IsPlanned = true }),
+        ]);
+
+    private static StudyHistory Tell(SignedStudy[] versions, Dictionary<HospitalId, StudyDiary>? diaries = null) => new(
+        [.. versions], diaries ?? new() { [Hospitals[0]] = WriteDiary(1), [Hospitals[1]] = WriteDiary(2) },
+        (job, _) => job.Hash);
+
+    private static StudyPaper Write(StudyHistory history) => new(Second.Plan, Chapters, history);
+}
