@@ -60,13 +60,17 @@ internal sealed partial class MainContent
     /// <param name="table">The number of the job's table.</param>
     public IEnumerable<string> ListCautions(int table)
     {
-        var findings = _result.Warnings.Select(warning => Sentences.Split(_result.NameQuoted(warning.Text)).First())
-            .Select(finding => FaultCode().Replace(finding, "")).Distinct().ToList();
+        var findings = _result.Warnings.Select(StateFinding).Distinct().ToList();
         if (findings.Count > 0)
             yield return $"Note on Table {table}. {string.Join(' ', findings)} The supplement says more.";
     }
 
     private static string RemoveQuotes(string text) => text.Replace("“", "").Replace("”", "");
+
+    // The dashes show which figures are hidden.
+    private string StateFinding(JobResult.Warning warning) => warning.Code == JobFaults.FiguresHidden.Code()
+        ? $"Some figures are hidden, because they would reveal a count below {_result.MinimumCount}."
+        : FaultCode().Replace(Sentences.Split(_result.NameQuoted(warning.Text)).First(), "");
 
     private TextTable Choose()
     {

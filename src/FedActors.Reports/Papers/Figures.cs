@@ -85,7 +85,7 @@ public static class Figures
             + $"with 95 % intervals. The arms show {effects.SubgroupCounts}.";
 
         // No job says whether its outcome is wanted, so the caption says what the labels assume.
-        var hasEvents = result.Ratio is not null && result.Patients?.Events is not null;
+        var hasEvents = result.Ratio is not null && effects.CountsEvents;
         if (hasEvents)
             caption += " “Favours” means fewer events.";
         return CreateForest(result, "subgroups", caption, rows) with

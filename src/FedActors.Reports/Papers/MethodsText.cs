@@ -26,8 +26,7 @@ public static class MethodsText
             yield break;
         yield return "No noise was added, so no mathematical guarantee limits what the figures reveal.";
         yield return result.MinimumCount > 1
-            ? $"Figures that rest on fewer than {result.MinimumCount} patients are hidden, but other results can "
-                + "imply them."
+            ? $"The study hides counts below {result.MinimumCount}, but other results can imply them."
             : "No small count is hidden.";
     }
 

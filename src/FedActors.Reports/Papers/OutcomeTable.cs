@@ -17,7 +17,7 @@ internal sealed class OutcomeTable(JobResult result, ImmutableArray<ArmRow> arms
 
     private bool HasTwoArms => arms.Length == 2;
 
-    private ResultTest? Fisher => result.Tests?.FirstOrDefault(test => test.Name == "Fisher");
+    private ResultTest? Fisher => result.Tests?.FirstOrDefault(test => test.Name == ArmRow.Fisher);
 
     /// <summary>Null unless the result compares the risks of arms.</summary>
     public static TextTable? Write(JobResult result) =>

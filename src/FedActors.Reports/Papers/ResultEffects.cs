@@ -44,7 +44,11 @@ internal sealed class ResultEffects
     public string[] SubgroupArms => [NameArm(Overall.Arm), NameArm(Overall.ReferenceArm)];
 
     /// <summary>What the cells of <see cref="SubgroupLine.Arms"/> count.</summary>
-    public string SubgroupCounts => double.IsNaN(Overall.Events.Value) ? "patients" : "events/patients";
+    public string SubgroupCounts => CountsEvents ? "events/patients" : "patients";
+
+    /// <summary>Whether the subgroups have events. Any of their counts can be hidden.</summary>
+    public bool CountsEvents => ArmRow.Table.IsIn(_result) || _result.Patients?.Events is not null
+        || _subgroups.Any(row => double.IsFinite(row.Events.Value));
 
     /// <summary>Whether the model only repeats the observed risk of each arm, as far as both are shown.</summary>
     public bool AreRisksCrude => _result.ListSlopes().Count() <= ListDifferences().Count()
@@ -199,9 +203,9 @@ internal sealed class ResultEffects
         label, _byName[row.Name],
         [WriteCounts(row.Events, row.Patients), WriteCounts(row.ReferenceEvents, row.ReferencePatients)]);
 
-    private static string WriteCounts(NamedValue events, NamedValue patients) => double.IsNaN(events.Value)
-        ? ResultText.Count(patients.Value)
-        : $"{ResultText.Count(events.Value)}/{ResultText.Count(patients.Value)}";
+    private string WriteCounts(NamedValue events, NamedValue patients) => CountsEvents
+        ? $"{ResultText.Count(events.Value)}/{ResultText.Count(patients.Value)}"
+        : ResultText.Count(patients.Value);
 
     // The name of an effect of an arm, such as "difference:B".
     private sealed record ArmFigure(string Kind, string Arm)

@@ -75,9 +75,9 @@ internal sealed class MarginalEffects(FormulaFit main, Treatment treatment, bool
             result = result.AddEffect(term, NameCells(effect, arms, cells));
         return treatment.AddNames(result)
             .Add(MarginalRow.Table.Write(rows), (row, _) => NameCells(found[row], arms, cells))
-            .Explain($"For each value of {treatment.Arms.Name}, we averaged the model's predictions as if all patients "
-                + "had that value (standardisation). The intervals of means, differences and ratios come from the "
-                + "delta method, with the patients' other values as fixed.");
+            .Explain($"For each value of '{treatment.Arms.Name}', we averaged the model's predictions as if all "
+                + "patients had that value (standardisation). The intervals of means, differences and ratios come from "
+                + "the delta method, with the patients' other values as fixed.");
     }
 
     // A hospital without events has the risk 0 in every arm.

@@ -138,7 +138,7 @@ internal sealed class Subgroups
                 lines.Add(
                     new Line(name, variable.Name, table, [level], sizes[level]) { Related = Cells.Join(related) });
                 result = AddEffect(result, fits[k], place, lines[^1]).AddLabel(
-                    name, labels.NameLevel(variable.Value, level));
+                    name, labels.NameSubgroup(variable.Value, level));
             }
             var title = $"interaction: {variable.Name}";
             var test = fits.Count > _all.Count
@@ -152,8 +152,8 @@ internal sealed class Subgroups
                     + "of its arms has no patients or no events, or only events. Join that level with another.");
         }
         return AddCounts(result, lines, arms).Explain(
-            $"For each subgroup, we added it and its interaction with {_treatment.Arms.Name} to the model, on the same "
-            + $"patients. The interactions have {(fits.Count > _all.Count ? "likelihood-ratio" : "Wald")} tests, "
+            $"For each subgroup, we added it and its interaction with '{_treatment.Arms.Name}' to the model, on the "
+            + $"same patients. The interactions have {(fits.Count > _all.Count ? "likelihood-ratio" : "Wald")} tests, "
             + "without a correction for their number.");
 
         JobResult AddEffect(JobResult soFar, Estimates fit, int place, Line line)

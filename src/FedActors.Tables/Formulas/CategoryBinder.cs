@@ -54,7 +54,13 @@ internal sealed class CategoryBinder(Binder binder)
         var ordered = Expression.Combine(
             ValueKind.Category, level => level[0] >= 0 ? places[(int)level[0]] : level[0], category);
         var dropsLevel = places.Contains(double.NaN);
-        return ordered with { Levels = levels, HasArithmetic = true, IsOwn = ordered.IsOwn || dropsLevel };
+        return ordered with
+        {
+            Levels = levels,
+            Origin = category.Origin,
+            HasArithmetic = true,
+            IsOwn = ordered.IsOwn || dropsLevel,
+        };
     }
 
     /// <summary>As in R, the levels are in alphabetical order.</summary>

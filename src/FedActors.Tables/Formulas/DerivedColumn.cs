@@ -22,7 +22,7 @@ internal sealed record DerivedColumn(Definition Definition, Expression Value, Na
         var value = variable.Value;
         var column = new DerivedColumn(definition, value, variable.Spline) { Label = definition.Label };
         if (value.Kind == ValueKind.Category)
-            return column with { Values = value.Levels, Labels = value.Column?.Labels ?? [] };
+            return column with { Values = value.Levels, Labels = ListLabels(value) };
         if (value.Kind != ValueKind.Number)
             return column;
         var isWhole = value.Outcomes is { } outcomes && Array.TrueForAll(outcomes, double.IsInteger);
@@ -41,6 +41,11 @@ internal sealed record DerivedColumn(Definition Definition, Expression Value, Na
         var codes = Array.ConvertAll(values, level => level >= 0 ? (int)level : -1);
         return new Column(Name, codes, Values) { Declared = Type };
     }
+
+    private static ImmutableArray<string> ListLabels(Expression category) =>
+        category.Origin is { Labels.IsEmpty: false } origin
+            ? [.. category.Levels.Select(level => origin.Labels[origin.Values.IndexOf(level)])]
+            : [];
 
     private static ColumnType ChooseType(Expression value) => value.Kind switch
     {

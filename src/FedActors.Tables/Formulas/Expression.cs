@@ -54,6 +54,13 @@ public sealed record Expression(ValueKind Kind, Func<Table, Func<int, double>> B
     /// <summary>The declaration, if the expression is only a column.</summary>
     public DeclaredColumn? Column { get; init; }
 
+    /// <summary>The column whose values its levels are, also in another order. That column has their labels.</summary>
+    public DeclaredColumn? Origin
+    {
+        get => Column ?? field;
+        init;
+    }
+
     /// <summary>Whether it can lack a value although all its columns have one.</summary>
     public bool HasArithmetic { get; init; }
 

@@ -44,6 +44,15 @@ public static class ExpressionText
             ? $"{inner with { Label = "" }}"
             : text;
 
+    /// <summary>The sign and the number of a text such as <c>age > 45</c>; null for any other text.</summary>
+    internal static (string Sign, string Number)? ReadCut(string text)
+    {
+        if (Parse(Unwrap(text)) is not { Token.Text: "<" or "<=" or ">" or ">=", Arguments: [var column, var end] } cut)
+            return null;
+        var isNumber = double.TryParse($"{end}", CultureInfo.InvariantCulture, out _);
+        return column.IsName && isNumber ? (cut.Token.Text, $"{end}") : null;
+    }
+
     private static string? NameSign(string sign) => sign switch
     {
         "!" => "not ",

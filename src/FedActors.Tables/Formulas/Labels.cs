@@ -39,7 +39,7 @@ public sealed class Labels(DataDictionary dictionary)
     public string NameLevel(Expression value, int level)
     {
         const int MostMembers = 3;
-        var declared = value.Columns is [var only] && !value.HasArithmetic ? dictionary.Find(only) : value.Column;
+        var declared = value.Columns is [var only] && !value.HasArithmetic ? dictionary.Find(only) : value.Origin;
         var isYesOrNo = value.IsYesOrNo || value.Levels is ["0", "1"] && IsBoolean(value.Name);
         if (isYesOrNo)
             return level == 1 ? "yes" : "no";
@@ -53,6 +53,25 @@ public sealed class Labels(DataDictionary dictionary)
             var place = declared?.Values.IndexOf(member) ?? -1;
             return place >= 0 && !declared!.Labels.IsEmpty ? declared.Labels[place] : member;
         }
+    }
+
+    /// <summary>A level below the heading of its subgroup. The two sides of a cut are "≤45" and ">45".</summary>
+    public string NameSubgroup(Expression value, int level)
+    {
+        var word = NameLevel(value, level);
+        var variable = dictionary.Find(ExpressionText.Unwrap(value.Name).Trim('`')) as DerivedColumn;
+        var cut = ExpressionText.ReadCut(variable?.Definition.Is ?? value.Name);
+        if (word is not ("yes" or "no") || cut is not var (sign, number))
+            return word;
+        var isAbove = sign.StartsWith('>') == (word == "yes");
+        var hasEnd = sign.EndsWith('=') == (word == "yes");
+        return (isAbove, hasEnd) switch
+        {
+            (true, true) => $"≥{number}",
+            (true, false) => $">{number}",
+            (false, true) => $"≤{number}",
+            (false, false) => $"<{number}",
+        };
     }
 
     /// <summary>Such as "Sex: Female".</summary>

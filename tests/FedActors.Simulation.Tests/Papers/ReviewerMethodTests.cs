@@ -167,4 +167,32 @@ public sealed class ReviewerMethodTests
         Assert.That(Figures.List(result).OfType<Forest>().First().Rows[1].Cells[0], Does.Match(@"^\d+/\d+$"));
         Assert.That(Headline.Write(result), Does.StartWith("Illness. Risk ").And.Contain("percentage points (95 % CI"));
     }
+
+    [Test]
+    public async Task The_tables_of_a_trial_keep_the_labels_of_reordered_arms_and_name_the_sides_of_a_cut()
+    {
+        const string Keys = $$"""
+            {{Logistic}}, formula = "sick ~ factor(sex, levels = c('M', 'F'))", effects = sex
+            subgroups = [older, "age < 60"], variables.older { is = "age > 65", label = Older }
+            dictionary {
+              sick { type = boolean, label = Illness }
+              age { type = number, minimum = 0, maximum = 120, step = 1, unit = years, label = Age }
+              sex { type = category, values = [F, M], labels = [Female, Male], label = Sex }
+            }
+            """;
+
+        var result = await Paper.RunAsync(Keys, "SELECT hospital, sick, age, sex FROM 'ward.csv'");
+
+        var tables = PaperTables.List(result).ToDictionary(table => table.Name);
+        var female = ArmRow.Table.Read(result)[1];
+        var fisher = result.Tests!.Value.Single(test => test.Name == ArmRow.Fisher);
+        var outcome = tables["outcome-table"];
+        Assert.That(outcome.Head[1..3], Is.EqualTo(["Female, n/N (%)", "Male, n/N (%)"]));
+        Assert.That(outcome.Rows[0], Has.One.StartsWith($"{female.Events}/{female.Patients} (")
+            .And.One.EqualTo(ResultText.Chance(fisher.P)));
+        Assert.That(outcome.Rows[1][1], Does.StartWith(ResultText.Fixed(100 * female.Low, 1)));
+        Assert.That(tables["subgroups-table"].Rows.Select(row => row[0].Trim()),
+            Is.EqualTo(["Older", "≤65", ">65", "Age < 60", "≥60", "<60", "All patients"]));
+        Assert.That(Figures.List(result).OfType<Forest>().First().Sides, Is.EqualTo(["Favours Female", "Favours Male"]));
+    }
 }
