@@ -194,7 +194,8 @@ public sealed class WordFile
 
     // Signs stay on their number's line.
     private static string Join(string text) => Passage.Clean(text)
-        .Replace(" %", "\u00a0%").Replace("< ", "<\u00a0").Replace("(n = ", "(n\u00a0=\u00a0");
+        .Replace(" %", "\u00a0%").Replace("< ", "<\u00a0").Replace("(n = ", "(n\u00a0=\u00a0")
+        .Replace("% CI)", "%\u00a0CI)");
 
     private static TableRow WriteFigures(string[] cells, int[] widths, bool isHead, bool keepsNext)
     {

@@ -1,5 +1,6 @@
 using System.Text.RegularExpressions;
 using FedActors.Core.Results;
+using FedActors.Protocol.Faults;
 using FedActors.Reports.Papers;
 using FedActors.Reports.TableOne;
 using FedActors.Reports.Wording;
@@ -55,8 +56,7 @@ internal sealed partial class MainContent
         return RemoveQuotes(headline).TrimEnd('.');
     }
 
-    /// <summary>A warning first says what is wrong, and then what to do. A journal's reader needs only the first.
-    /// </summary>
+    /// <summary>A warning says what is wrong, and what to do. A journal's reader needs only what is wrong.</summary>
     /// <param name="table">The number of the job's table.</param>
     public IEnumerable<string> ListCautions(int table)
     {
@@ -67,10 +67,15 @@ internal sealed partial class MainContent
 
     private static string RemoveQuotes(string text) => text.Replace("“", "").Replace("”", "");
 
-    // The dashes show which figures are hidden.
-    private string StateFinding(JobResult.Warning warning) => warning.Code == JobFaults.FiguresHidden.Code()
-        ? $"Some figures are hidden, because they would reveal a count below {_result.MinimumCount}."
-        : FaultCode().Replace(Sentences.Split(_result.NameQuoted(warning.Text)).First(), "");
+    private string StateFinding(JobResult.Warning warning)
+    {
+        // The dashes show which figures are hidden.
+        if (warning.Code == JobFaults.FiguresHidden.Code())
+            return $"Some figures are hidden, because they would reveal a count below {_result.MinimumCount}.";
+        var findings = Sentences.Split(_result.NameQuoted(warning.Text))
+            .Where((sentence, place) => place == 0 || !Advice().IsMatch(sentence));
+        return FaultCode().Replace(string.Join(' ', findings), "");
+    }
 
     private TextTable Choose()
     {
@@ -118,6 +123,10 @@ internal sealed partial class MainContent
 
     private TextTable TabulatePatients() => new("analysed", "The analysed patients", ["Patients", "Hospitals"],
         [[ResultText.Count(_result.Patients?.Used), $"{_result.CountHospitals()}"]]);
+
+    // Advice with any other verb only stays in the manuscript. So no finding can be lost.
+    [GeneratedRegex("^(Or|Add|Ask|Check|Choose|Give|Join|Leave|Look|Remove|Select|Set|Use|Write) ")]
+    private static partial Regex Advice();
 
     [GeneratedRegex(@" ?\(FA-\d{4}\)|FA-\d{4}:? ?")]
     private static partial Regex FaultCode();

@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using FedActors.Protocol.Studies;
 using FedActors.Tables.Inputs;
 using FedActors.Tables.Patients;

@@ -1,3 +1,4 @@
+using System.Globalization;
 using FedActors.Core.Dictionaries;
 using FedActors.Protocol.Faults;
 

@@ -1,6 +1,8 @@
 using FedActors.Core.Results;
 using FedActors.Protocol.Faults;
 using FedActors.Reports.Papers;
+using FedActors.Reports.Wording;
+using FedActors.Statistics.Effects;
 
 namespace FedActors.Simulation.Tests.Papers;
 
@@ -193,6 +195,7 @@ public sealed class ReviewerMethodTests
         Assert.That(outcome.Rows[1][1], Does.StartWith(ResultText.Fixed(100 * female.Low, 1)));
         Assert.That(tables["subgroups-table"].Rows.Select(row => row[0].Trim()),
             Is.EqualTo(["Older", "≤65", ">65", "Age < 60", "≥60", "<60", "All patients"]));
-        Assert.That(Figures.List(result).OfType<Forest>().First().Sides, Is.EqualTo(["Favours Female", "Favours Male"]));
+        Assert.That(
+            Figures.List(result).OfType<Forest>().First().Sides, Is.EqualTo(["Favours Female", "Favours Male"]));
     }
 }
