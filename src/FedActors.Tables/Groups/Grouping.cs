@@ -105,11 +105,15 @@ public sealed record Grouping(string Key, params Variable[] Variables)
     public ImmutableArray<Dimension> ListDimensions() =>
         [.. Variables.Select(variable => new Dimension(variable.Name, NameClasses(variable)))];
 
-    /// <summary>The two values whose patients the classes of a number tell apart.</summary>
+    /// <summary>The two values whose patients the classes of a number tell apart: its only two, or the ends of a range
+    /// above 0, or else 0 and 1.</summary>
     public static ValueRange FindSides(Variable variable)
     {
-        var values = variable.Value.Outcomes ?? Cuts.ListValues(variable.Value.Column, most: 1);
-        return values is [var low, var high] ? new ValueRange(low, high) : ValueRange.YesOrNo;
+        var number = variable.Value;
+        if ((number.Outcomes ?? Cuts.ListValues(number.Column, most: 1)) is [var low, var high])
+            return new ValueRange(low, high);
+        return number.Range is { Low: > 0,
+            Width: > 0 and < double.PositiveInfinity } ? number.Range : ValueRange.YesOrNo;
     }
 
     private static ImmutableArray<string> NameClasses(Variable variable)

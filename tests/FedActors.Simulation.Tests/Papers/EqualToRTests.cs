@@ -113,7 +113,6 @@ public sealed class EqualToRTests
     {
         "metrics/auroc" => 1e-3,
         // A hospital's own figures have three significant digits.
-        _ when name.StartsWith("by-hospital/", StringComparison.Ordinal) => 5e-3 * Math.Abs(value),
         // The reference has the digits of a small p-value too.
         _ when name.EndsWith("/p", StringComparison.Ordinal) => 1e-4 * value,
         _ => 2e-6 * Math.Abs(value) + 1e-9,

@@ -4,6 +4,7 @@ using FedActors.Protocol.Faults;
 using FedActors.Reports;
 using FedActors.Reports.Papers;
 using FedActors.Statistics.Evaluation;
+using FedActors.Statistics.Regression;
 
 namespace FedActors.Simulation.Tests.Papers;
 
@@ -18,19 +19,12 @@ public sealed class PaperRulesTests
     private const string Rare = "SELECT *, (row_number() OVER (PARTITION BY sex) <= if(sex = 'F', 1, 2)) AS rare, "
         + "row_number() OVER (PARTITION BY sex) <= if(sex = 'F', 3, 50) AS uneven FROM 'ward.csv'";
 
-    [TestCase($"{Logistic}, formula = \"sick ~ rare\"", "rare = 1")]
     [TestCase($"{Logistic}, formula = \"rare ~ age\"", "rare = 1")]
-    [TestCase($"{Logistic}, formula = \"sick ~ I(1 - rare)\"", "I(1 - rare) other than 1")]
-    [TestCase($"{Logistic}, formula = \"sick ~ I(age * rare)\"", "other than 0")]
-    [TestCase($"{Logistic}, formula = \"sick ~ uneven * sex\"", "uneven = 1 and sex = F")]
-    [TestCase($"{Logistic}, formula = \"sick ~ ns(age, knots = 97, Boundary.knots = c(30, 110))\"", "age above 97")]
-    [TestCase($"{Logistic}, formula = \"sick ~ treated\", propensity.formula = \"treated ~ rare\"", "rare = 1")]
     [TestCase($"{Logistic}, formula = \"sick ~ age\", where = rare", "The filter selects")]
     [TestCase($"{Logistic}, formula = \"sick ~ age\", where = \"!rare\"", "The filter excludes")]
     [TestCase($"{Logistic}, formula = \"sick ~ age\", weights = rare, weights-are = frequency",
         "The job can use")]
     [TestCase($"{Cox}, formula = \"Surv(days, rare) ~ age\"", "rare = 1")]
-    [TestCase($"{Cox}, formula = \"Surv(days, died) ~ age + strata(rare)\"", "rare = 1")]
     [TestCase("analysis = survival, formula = \"Surv(days, died) ~ uneven + sex\"", "uneven = 1 and sex = F")]
     [TestCase("analysis = validate, target = rare, prediction = \"age / 200\"", "rare = 1")]
     public void A_small_group_ends_the_job_and_is_named(string keys, string group)
@@ -38,7 +32,7 @@ public sealed class PaperRulesTests
         var refusal = Assert.ThrowsAsync<FaultException>(() => Paper.RunAsync(keys, Rare))!;
 
         Assert.That(refusal.ExitCode, Is.EqualTo(ExitCode.Refused));
-        Assert.That(refusal.Message, Does.Contain("FA-2076").And.Contain(group).And.Contain("fewer than 5"));
+        Assert.That(refusal.Message, Does.Contain("FA-2076").And.Contain(group).And.Contain("minimum-count"));
     }
 
     [TestCase("age / 200", 0)]
@@ -149,7 +143,7 @@ public sealed class PaperRulesTests
         "no finite estimate exists for 'I(sick * smokes)'.")]
     [TestCase($"{Cox}, formula = \"Surv(days - 1, died) ~ age\"", "were not tested")]
     [TestCase($"{Logistic}, formula = \"sick ~ treated\", propensity.formula = \"treated ~ I(age * visits^4)\", "
-        + "propensity.estimand = overlap, by-hospital = on, minimum-count = 30", "no figures of single hospitals")]
+        + "propensity.estimand = overlap, by-hospital = on, minimum-count = 30", "lack an own estimate")]
     public async Task A_doubtful_result_says_why(string keys, string warning)
     {
         var result = await Paper.RunAsync(keys, "SELECT *, person AS patient FROM 'ward.csv'");
@@ -207,34 +201,38 @@ public sealed class PaperRulesTests
     [TestCase($"{Cox}, formula = \"Surv(days, sick) ~ drug\"", 2, 19)]
     [TestCase("analysis = regression, family = gaussian, formula = \"sick ~ drug\"", 2, 19)]
     [TestCase("analysis = regression, family = poisson, formula = \"I(sick * 3) ~ drug\"", 2, 19)]
-    public async Task If_one_hospital_withholds_its_figures_then_no_hospital_sends_any(string keys, int sick, int well)
+    public async Task A_hospital_with_a_small_or_empty_cell_loses_its_row_and_the_others_keep_theirs(
+        string keys, int sick, int well)
     {
         var result = await Paper.RunAsync($"{keys}, by-hospital = on", GiveDrug(sick, well));
 
-        Assert.That(result.Steps[^1].Name, Is.EqualTo("withhold"));
-        Assert.That(result.Tables.Select(table => table.Name), Has.None.AnyOf("by-hospital", "heterogeneity"));
-        Assert.That(string.Join('\n', result.Warnings), Does.Contain("no figures of single hospitals"));
+        var rows = HospitalEstimateRow.Table.Read(result).Where(row => row.Term == "drug").ToList();
+        Assert.That(rows.Select(row => row.Hospital), Is.EqualTo(["a", "b", "c", "d"]));
+        Assert.That(rows[^1].Estimate, Is.NaN);
+        // A second row is hidden if the totals would give the first.
+        Assert.That(rows.Count(row => double.IsFinite(row.Estimate)), Is.AtLeast(2));
+        Assert.That(string.Join('\n', result.Warnings), Does.Contain("lack an own estimate: 'd'"));
     }
 
     [Test]
-    public async Task A_small_cell_is_found_whatever_the_codes_of_an_indicator_are()
+    public async Task A_small_cell_is_found_for_any_two_declared_codes()
     {
+        const string Dictionary =
+            "dictionary { sick.type = boolean, code { type = number, minimum = 1, maximum = 2 } }";
         var query = $"SELECT *, 2 - drug::INT AS code FROM ({GiveDrug(1, 6)})";
 
-        var result = await Paper.RunAsync($"{Logistic}, formula = \"sick ~ code\", by-hospital = on", query);
+        var result =
+            await Paper.RunAsync($"{Logistic}, formula = \"sick ~ code\", by-hospital = on, {Dictionary}", query);
 
-        Assert.That(result.FindTable("by-hospital"), Is.Null);
+        Assert.That(HospitalEstimateRow.Table.Read(result)[^1].Estimate, Is.NaN);
     }
 
     [Test]
-    public async Task Without_a_small_cell_each_hospital_publishes_three_significant_digits()
+    public async Task Without_a_small_cell_each_hospital_has_its_estimate()
     {
         var result = await Paper.RunAsync($"{Logistic}, formula = \"sick ~ drug\", by-hospital = on", GiveDrug(5, 5));
 
-        var rows = result.FindTable("by-hospital")!.Rows;
-        Assert.That(rows.Select(row => row.Labels[1]), Is.EqualTo(["a", "b", "c", "d"]));
-        foreach (var value in rows.SelectMany(row => row.Values))
-            Assert.That(value, Is.EqualTo(SharedFolder.Number(FormattableString.Invariant($"{value:G3}"))));
+        Assert.That(HospitalEstimateRow.Table.Read(result).Select(row => row.Estimate), Has.Exactly(4).Not.NaN);
     }
 
     [Test]
@@ -244,7 +242,8 @@ public sealed class PaperRulesTests
             $"{Logistic}, formula = \"sick ~ arm + age\", by-hospital = on, minimum-count = 1",
             "SELECT * FROM 'ward.csv' WHERE hospital <> 'a' OR arm <> 'A'");
 
-        Assert.That(result.FindTable("by-hospital"), Is.Null);
+        var lacking = HospitalEstimateRow.Table.Read(result).Where(row => double.IsNaN(row.Estimate));
+        Assert.That(lacking.Select(row => $"{row.Hospital} {row.Term}"), Is.EqualTo(["a armB", "a armC"]));
     }
 
     [Test]

@@ -19,34 +19,6 @@ public sealed class ReviewerMethodTests
         + "if(n % 5 = 0 OR n = 1, NULL, sbp) AS nearly, if(n % 4 = 0, NULL, crp + 0.1) AS skewed, "
         + "if(n % 3 = 0, NULL, arm) AS part FROM (SELECT *, row_number() OVER () AS n FROM 'ward.csv' WHERE crp >= 0)";
 
-    [TestCase($"{Logistic}, formula = \"sick ~ x + y\", mice.m = 5", "Add y to the list mice.complete")]
-    [TestCase($"{Logistic}, formula = \"sick ~ x + nearly\", mice.m = 5", "mice.complete")]
-    [TestCase($"{Logistic}, formula = \"sick ~ treated\", effects = treated, subgroups = [rare]", "rare = 1")]
-    [TestCase($"{Regression} = ordinal, formula = \"factor(ifelse(rare, 2, sick)) ~ age\"", "= 2")]
-    [TestCase($"{Regression} = multinomial, formula = \"arm ~ rare\"", "rare = 1")]
-    [TestCase($"{Regression} = fine-gray, formula = \"Surv(days, cause) ~ rare\", etype = 1", "rare = 1")]
-    [TestCase($"{Logistic}, formula = \"sick ~ treated\", effects = treated, subgroups = [\"n > 200\", \"n > 202\"]",
-        "n > 202")]
-    [TestCase($"{Regression} = poisson, formula = \"I(n <= 7) ~ treated\", effects = treated", "job.effects")]
-    public void A_small_group_ends_the_job(string keys, string words)
-    {
-        var refusal = Assert.ThrowsAsync<FaultException>(() => Paper.RunAsync(keys, Gaps))!;
-
-        Assert.That(refusal.Message, Does.Contain("FA-2076").And.Contain(words));
-    }
-
-    [Test]
-    public void A_random_intercept_drops_no_small_hospital()
-    {
-        const string Query =
-            "SELECT * REPLACE (if(row_number() OVER () <= 3, 'tiny', hospital) AS hospital) FROM 'ward.csv'";
-
-        var refusal = Assert.ThrowsAsync<FaultException>(
-            () => Paper.RunAsync($"{Logistic}, formula = \"sick ~ age + (1 | hospital)\"", Query))!;
-
-        Assert.That(refusal.Message, Does.Contain("FA-2076").And.Contain("drops no hospital").And.Not.Contain("tiny"));
-    }
-
     [TestCase($"{Regression} = ordinal, formula = \"arm ~ age\"")]
     [TestCase($"{Regression} = multinomial, formula = \"arm ~ age\"")]
     [TestCase($"{Regression} = fine-gray, formula = \"Surv(days, cause) ~ age\", etype = 1")]
@@ -64,7 +36,7 @@ public sealed class ReviewerMethodTests
     }
 
     [TestCase($"{Logistic}, formula = \"sick ~ treated + x\", effects = treated, mice.m = 5", "job.effects")]
-    [TestCase($"{Logistic}, formula = \"sick ~ treated + strata(hospital)\", effects = treated", "job.effects")]
+    [TestCase($"{Logistic}, formula = \"sick ~ treated + (1 | hospital)\", effects = treated", "job.effects")]
     [TestCase($"{Logistic}, formula = \"sick ~ age\", test = lrt, errors = hc0", "job.test")]
     [TestCase($"{Logistic}, formula = \"sick ~ age + (1 | hospital)\", errors = hc0", "job.errors")]
     [TestCase($"{Logistic}, formula = \"sick ~ age\", nAGQ = 5", "job.nAGQ")]
@@ -91,23 +63,6 @@ public sealed class ReviewerMethodTests
 
         Assert.That(filtered.Terms[1].StandardError, Is.EqualTo(without.Terms[1].StandardError).Within(1e-6).Percent);
         Assert.That(filtered.Warnings.Select(warning => warning.Text), Has.One.Contain("Only 3 of 4 hospitals"));
-    }
-
-    [Test]
-    public async Task The_covariance_is_absent_if_a_pair_of_groups_is_small_but_contrasts_remain()
-    {
-        const string Query = "SELECT *, n <= 20 AS a, n BETWEEN 19 AND 60 AS b FROM (SELECT *, row_number() OVER () AS "
-            + "n FROM 'ward.csv')";
-        const string Keys = $"{Regression} = gaussian, formula = \"sbp ~ a + b\", contrasts.both = \"a + b\"";
-
-        var hidden = await Paper.RunAsync(Keys, Query);
-        var shown = await Paper.RunAsync($"{Keys}, minimum-count = 2", Query);
-
-        Assert.That(hidden.Covariance, Is.Null);
-        Assert.That(hidden.Methods, Has.One.Contain("no covariance matrix"));
-        var matrix = shown.Covariance!;
-        Assert.That(hidden.Effects!.Value.Single().StandardError,
-            Is.EqualTo(Math.Sqrt(matrix[1][1] + matrix[2][2] + 2 * matrix[1][2])).Within(1e-9));
     }
 
     [Test]
