@@ -57,10 +57,9 @@ public sealed class CountsAbove : AnalysisKind<CountsAboveSettings>
         public JobResult Finish(State state, JobResult result)
         {
             var (low, high) = state.Find<Counts>()!;
-            // Noise protects a small count. Without noise, the result must hide it.
-            double[] shown = job.HasNoise ? [low, high] : new SmallCounts(job.MinimumCount).HideParts([low, high]);
-            ResultRow[] rows = [new(["low"], [shown[0]]), new(["high"], [shown[1]])];
-            return result.Add(new ResultTable("counts", ["x", "patients"], [.. rows]));
+            var table = new CrossTable([new Dimension("x", ["low", "high"])], [low, high]);
+            ResultRow[] rows = [new(["low"], [low]), new(["high"], [high])];
+            return result.Add(new ResultTable("counts", ["x", "patients"], [.. rows]), (row, _) => table[row]);
         }
     }
 

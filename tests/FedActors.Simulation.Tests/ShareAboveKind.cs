@@ -63,8 +63,8 @@ public sealed class ShareAboveKind : AnalysisKind<ShareAboveSettings>
         public JobResult Finish(State state, JobResult result)
         {
             var (above, all) = state.Find<Counts>()!;
-            var shown = new SmallCounts(job.MinimumCount).HidePart(above, all);
-            return result.Add(Shares.Write(new ShareRow("above", shown, shown / all)));
+            var table = new CrossTable([new Dimension("above", ["no", "yes"])], [all - above, above]);
+            return result.Add(Shares.Write(new ShareRow("above", above, above / all)), (_, _) => table[1]);
         }
     }
 }
