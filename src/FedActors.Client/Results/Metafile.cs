@@ -181,10 +181,15 @@ internal sealed partial class Metafile
 
     private void Stroke(IEnumerable<List<PlotPoint>> lines, int colour, double width, double[] dashes)
     {
-        const int Solid = 0x10200, Dashed = 0x10207;                            // with a width, and flat ends
-        var style = dashes.Length == 0 ? Solid : Dashed;
-        Add(Record.CreatePen,
-            [Pen, 0, 0, 0, 0, style, Scale(width), 0, colour, 0, dashes.Length, .. dashes.Select(Scale)]);
+        // LibreOffice draws only the standard patterns: solid, dashed and dotted.
+        const int WithWidthAndFlatEnds = 0x10200, LongestDot = 2;
+        var pattern = dashes.FirstOrDefault() switch
+        {
+            0 => 0,
+            > LongestDot => 1,
+            _ => 2,
+        };
+        Add(Record.CreatePen, Pen, 0, 0, 0, 0, WithWidthAndFlatEnds + pattern, Scale(width), 0, colour, 0, 0, 0);
         Use(Pen, NoPen, () =>
         {
             foreach (var line in lines.Where(line => line.Count > 1))

@@ -81,7 +81,7 @@ public sealed class ResultFolder(string path)
     /// <param name="evidence">Names the data; null to leave that out.</param>
     public void WriteExport(JobResult result, GlobalModel? weights, ResultEvidence? evidence = null)
     {
-        var story = evidence is null ? DataStory.None : DataStory.None with { Attribution = evidence.DescribeData() };
+        var story = evidence is null ? DataStory.None : DataStory.None with { Attribution = DescribeOrigin(evidence) };
         ProtectSimulation();
         WriteResult(result);
         if (weights is not null)
@@ -195,6 +195,17 @@ public sealed class ResultFolder(string path)
         if (File.Exists(Locate("summary.json")))
             throw new FaultException(new Fault(ClientFaults.OutputHoldsAnotherJob,
                 "The folder holds the results of a simulation.", path, "Give another folder with --out."));
+    }
+
+    // Only the study's report knows the other versions, and can tell a prespecified job from an amended one.
+    private static string DescribeOrigin(ResultEvidence evidence)
+    {
+        var plan = evidence.Claim.Study.Plan;
+        var job = evidence.Claim.Job.Job.FirstRun;
+        var standing = plan.Jobs.Any(planned => planned.FirstRun.Hash == job.Hash)
+            ? $"Version {plan.Version} of the study plans this job."
+            : $"This result is exploring: version {plan.Version} of the study does not plan its job.";
+        return $"{evidence.DescribeData()} {standing}";
     }
 
     // The folder may also hold the user's data under a table's name. Our own file begins with the table's columns.

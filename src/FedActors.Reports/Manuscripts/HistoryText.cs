@@ -22,6 +22,7 @@ internal sealed class HistoryText(StudyHistory history, IReadOnlyList<Chapter> c
     public Passage Tell() => new(Heading,
     [
         .. ListGaps(), $"{CountResults()} {CountOthers()}", .. history.Versions.Select(DescribeVersion), DescribeData(),
+        "The researchers or the hospitals have signed these facts. The supplement says which, and defines the marks.",
     ]);
 
     /// <summary>What the marks mean, and who has signed what.</summary>
@@ -79,6 +80,8 @@ internal sealed class HistoryText(StudyHistory history, IReadOnlyList<Chapter> c
     }
 
     private static string Write(DateOnly day) => day.ToString("yyyy-MM-dd", CultureInfo.InvariantCulture);
+
+    private static string Quote(string job) => $"the job “{job}”";
 
     private static string Shorten(string job) => job[(job.IndexOf('.') + 1)..];
 
@@ -155,9 +158,9 @@ internal sealed class HistoryText(StudyHistory history, IReadOnlyList<Chapter> c
         var now = after.Jobs.Select(job => job.Terms.Name).ToList();
         List<string> changes =
         [
-            .. Say("added", now.Except(old)),
-            .. Say("changed", now.Intersect(old).Where(job => !history.AsksTheSame(before, after, job))),
-            .. Say("removed", old.Except(now)),
+            .. Say("added", now.Except(old).Select(Quote)),
+            .. Say("changed", now.Intersect(old).Where(job => !history.AsksTheSame(before, after, job)).Select(Quote)),
+            .. Say("removed", old.Except(now).Select(Quote)),
         ];
         if (changes.Count == 0)
             changes.Add("It changed no planned job.");

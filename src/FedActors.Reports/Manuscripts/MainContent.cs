@@ -29,7 +29,8 @@ internal sealed partial class MainContent
         _repeated = table.Name;
         string[] notes =
         [
-            Headline.NamePopulation(result), Headline.CountPatients(result),
+            // The table of a trained model tells of other patients than those who have trained it.
+            Headline.NamePopulation(result), result.Model is null ? Headline.CountPatients(result) : "",
             result.Formula is null ? "" : $"Model: {result.Formula}.", table.Note,
         ];
         var note = string.Join(' ', notes.Where(text => text.Length > 0));

@@ -93,7 +93,7 @@ public sealed class StudyPaper
         Results = Results.Add(section with
         {
             Mark = mark,
-            Cautions = [$"The planned job {chapter.Job} has no result. The supplement says why."],
+            Cautions = [$"The planned job “{chapter.Job}” has no result. The supplement says why."],
         });
         Supplement = Supplement.Add(section with { Cautions = [$"{chapter.Fault}"] });
     }

@@ -39,7 +39,8 @@ public sealed class StudyPaperTests
 
         Assert.That(string.Join(' ', paper.History.Paragraphs), Does.Not.Contain("incomplete")
             .And.Contain("1 exploring job, and 2 earlier runs")
-            .And.Contain("“A reviewer asked”. It added added. It changed changed. It removed dropped.")
+            .And.Contain("“A reviewer asked”. It added the job “added”. It changed the job “changed”.")
+            .And.Contain("It removed the job “dropped”.")
             .And.Contain("paris replaced its data on 2027-03-08 (snapshot 2), after 3 jobs"));
         Assert.That(
             paper.OtherJobs!.Rows, Does.Contain((string[])["look", "Exploring, approved by name", "2027-01-04", "1"]));
