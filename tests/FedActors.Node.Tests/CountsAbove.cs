@@ -35,12 +35,12 @@ public sealed class CountsAbove : AnalysisKind<CountsAboveSettings>
         """;
 
     protected override IAnalysis Create(CountsAboveSettings settings, JobContext job) =>
-        new Counting(job, new SumStep("count", job, new Question(settings.Threshold)));
+        new Counting(new SumStep("count", job, new Question(settings.Threshold)));
 
     [StatePart("counts-above")]
     private sealed record Counts(double Low, double High);
 
-    private sealed class Counting(JobContext job, SumStep step) : IAnalysis
+    private sealed class Counting(SumStep step) : IAnalysis
     {
         public Disclosure Limits { get; } = new(MostRounds: 1)
         {
