@@ -50,9 +50,6 @@ internal static class PaperText
         if (result.Description is null)
             return $"{ResultText.Capital(ResultText.NamePatients(result))} of {hospitals}";
         var shown = PublishedStatistics.Read(result);
-        if (shown.Patients < 0)
-            return $"Fewer than {result.MinimumCount:#,0} patients of {hospitals}. These are too few to describe. "
-                + "Check which patients the job leaves out.";
         var records = shown.Records == shown.Patients ? "" : $" with {ResultText.Count(shown.Records)} records";
         return $"{shown.Patients:#,0} patients{records} of {hospitals}";
     }

@@ -39,7 +39,7 @@ public sealed class DescribeTests
     }
 
     [Test]
-    public void A_word_in_30_records_of_one_patient_is_hidden()
+    public void A_word_in_30_records_of_one_patient_is_joined()
     {
         var job = Path.Combine(_folder, "job.conf");
         File.WriteAllText(job, $$"""
@@ -50,7 +50,7 @@ public sealed class DescribeTests
             """);
         var (exit, output, error) = Describe(job);
         Assert.That(exit, Is.Zero, error);
-        Assert.That(output, Does.Contain("871 patients with 900 records").And.Match(@"A +600 \(68.9\)\s+B +–\s+X +–"));
+        Assert.That(output, Does.Contain("871 patients with 900 records").And.Match(@"A +600 \(68.9\)\s+other +271"));
     }
 
     [Test]

@@ -63,6 +63,24 @@ public sealed class PatientsPageTests
         ]));
 
     [Test]
+    public void With_two_missing_values_a_count_stays_and_its_share_is_bounded()
+    {
+        var smoker = Statistics.Columns[1] with
+        {
+            Known = 198,
+            Missing = 2,
+            Mean = 50 / 198.0,
+            MediansByTarget = [22 / 108.0, 28 / 90.0],
+            KnownByTarget = [108, 90],
+        };
+
+        var table = ReportTests.Table(Render(Statistics with { Columns = [smoker] }), "Characteristic");
+
+        Assert.That(table[1][1..4], Is.EqualTo(["50 (≥25.0)", "22 (≥20.0)", "28/90 (31.1)"]));
+        Assert.That(table[2][..4], Is.EqualTo(["missing, n", "–", "–", "0"]));
+    }
+
+    [Test]
     public void Each_class_of_the_target_has_a_column_with_its_size()
     {
         var age = Statistics.Columns[0] with { MediansByTarget = [50, 54, 57], KnownByTarget = [90, 50, 40] };
@@ -102,6 +120,7 @@ public sealed class PatientsPageTests
     private static string Render(PatientStatistics statistics, JobResult? result = null, DataStory? story = null)
     {
         story ??= new DataStory("Breast tumours", "tumour", "tumours", "biopsies", "CC BY 4.0", "");
-        return Pages.Render(new ReportView(PublishedStatistics.Add(statistics, result ?? Empty), story));
+        var published = CellSuppression.Apply(PublishedStatistics.Add(statistics, [], result ?? Empty));
+        return Pages.Render(new ReportView(published, story));
     }
 }

@@ -17,6 +17,7 @@ using FedActors.Statistics.Evaluation;
 using FedActors.Tables.Faults;
 using FedActors.Tables.Groups;
 using FedActors.Tables.Inputs;
+using FedActors.Tables.Patients;
 
 namespace FedActors.Simulation.Tests;
 
@@ -45,7 +46,7 @@ public sealed class DisclosureTests : IDisposable
             "target = hiv, inputs = [age, x], training { algorithm = fedavg, rounds = 1 }");
 
         Assert.That(TrainedModel.ReadPlan(result).Features, Is.EqualTo(["age"]));
-        Assert.That(result.Warnings.Select(warning => warning.Text), Has.One.StartsWith("'x' has no two values"));
+        Assert.That(result.Warnings.Select(warning => warning.Text), Has.One.EndsWith("'x' is left out of the model."));
     }
 
     // The third audit's whole-table comes first: its one step carried all rows.
@@ -158,7 +159,7 @@ public sealed class DisclosureTests : IDisposable
 
     // The audit's whole-table: the possible values of a measurement were the groups of a table.
     [Test]
-    public async Task Groups_of_single_patients_divide_no_table()
+    public async Task Groups_of_single_patients_join_before_they_divide_a_table()
     {
         _hospitals.X = "'v' || least(range, 7)";
         _hospitals.DeclaredX = DeclareValues("v", 8);
@@ -166,11 +167,11 @@ public sealed class DisclosureTests : IDisposable
 
         var result = await _hospitals.RunAsync(Job);
         var totals = AddUpAnswers();
-        _hospitals.X = "'v' || least(599 - range, 7)";
+        _hospitals.X = "'v' || if(range < 7, 6 - range, 7)";
         await _hospitals.RunAsync(Job);
 
         Assert.That(AddUpAnswers(), Is.EqualTo(totals), "no sum tells who is in the small groups");
-        Assert.That(PublishedStatistics.Read(result).Groups, Is.Empty);
+        Assert.That(PublishedStatistics.Read(result).Groups.Select(group => group.Patients), Is.EqualTo([593, 7]));
         Assert.That(ListCounts(result), Has.None.InRange(1, 4));
     }
 
@@ -243,7 +244,7 @@ public sealed class DisclosureTests : IDisposable
 
         var end = Fail("target = x, inputs = [age], where = \"age <= 96\"");
 
-        Assert.That(end.Message, Does.Contain("The filter excludes fewer").And.Contain("The target 'x' has"));
+        Assert.That(end.Message, Does.Contain("The filter excludes fewer").And.Contain("patients have x = 1"));
     }
 
     [Test]
@@ -268,7 +269,8 @@ public sealed class DisclosureTests : IDisposable
         _hospitals.DeclaredX = Boolean;
         _hospitals.Visits = visits;
 
-        AssertEndsAfterCount($"target = x, {keys}", "The target 'x' has the same value for all but fewer than 5");
+        AssertEndsAfterCount(
+            $"target = x, {keys}", "Fewer than 5 patients have x = 1. So the outcome has no two classes");
     }
 
     [Test]
@@ -301,12 +303,12 @@ public sealed class DisclosureTests : IDisposable
         Assert.That(other.ToBytes(), Is.EqualTo(result.ToBytes()));
         Assert.That(AddUpAnswers()[1..], Is.EqualTo(totals[1..]));
         var warning = result.Warnings.Single(one => one.Code == AnalysisFaults.InputsChanged.Code()).Text;
-        Assert.That(warning, Does.StartWith("'x'").And.EndsWith("It is not an input."));
+        Assert.That(warning, Does.EndWith("'x' is left out of the model."));
         Assert.That(simulated.Notes, Has.Member(warning));
     }
 
     [Test]
-    public async Task A_model_has_no_input_for_rare_and_empty_values_or_for_few_gaps()
+    public async Task A_model_joins_a_rare_value_and_has_no_input_for_an_empty_one_or_for_few_gaps()
     {
         _hospitals.X = "CASE WHEN range < 3 THEN 'rare' WHEN range < 17 THEN NULL WHEN range % "
             + "2 = 0 THEN 'b' ELSE 'c' END";
@@ -314,24 +316,35 @@ public sealed class DisclosureTests : IDisposable
 
         var result = await _hospitals.RunAsync($"{Train}, inputs = [x], minimum-count = 15");
 
-        Assert.That(TrainedModel.ReadPlan(result).Features, Is.EqualTo(["x=c"]));
-        Assert.That(result.Warnings.Select(one => one.Text), Has.One.EndsWith("no input: 'rare'. They count as 'b'."));
+        Assert.That(TrainedModel.ReadPlan(result).Features, Is.EqualTo(["x=other"]));
+        Assert.That(result.Joined.Single().Values, Has.Length.EqualTo(2).And.Contain("rare"));
     }
 
     [Test]
-    public void A_job_that_continues_a_model_cannot_keep_a_rare_input()
+    public void A_job_that_continues_a_model_keeps_all_its_inputs_but_no_small_group_reaches_them()
     {
-        var input = new InputPlan("x") { Kind = ColumnKind.Number };
         var job = TrainKind.Bind(Read($"{Train}, inputs = [x]")).Inputs;
         job = job with { Job = job.Job with { Terms = job.Job.Terms with { StartFrom = "earlier" } } };
-        var sizes = new GroupSizes(600, 0, 600, 600) { Inputs = [new ColumnSizes(input, 0, 0, [597, 3])] };
+        var number = new InputPlan("x") { Kind = ColumnKind.Number, Centre = 0, Scale = 1 };
+        var stage =
+            new InputPlan("stage") { Kind = ColumnKind.Category, Values = ["I", "II", "III"], MarksMissing = true };
+        var sizes = new GroupSizes(600, 0, 600, 600)
+        {
+            Inputs = [new ColumnSizes(number, 0, 0, [597, 3]), new ColumnSizes(stage, 2, 0, [3, 400, 195])],
+        };
+        var rows = MadeUpColumns.RecordsOf(
+            4, new Column("x", [1, 0, 0, 0]), MadeUpColumns.Words("stage", ["I", "II", "III", null]));
 
-        Assert.That(() => new SmallGroupRule(job, sizes).Apply(),
-            Throws.TypeOf<FaultException>().With.Message.Contains("The earlier model needs this input"));
+        var form = new ShortFormRule(job, sizes).Apply().Form;
+
+        var table = form.TabulateInputs(rows);
+        Assert.That(table.FeatureNames, Is.EqualTo(["x", "stage=II", "stage=III", "stage missing"]));
+        Assert.That(table.Values.ToArray().Chunk(4),
+            Is.EqualTo((double[][])[[0, 0, 1, 0], [0, 1, 0, 0], [0, 0, 1, 0], [0, 0, 0, 0]]));
     }
 
     [Test]
-    public async Task A_description_hides_a_rare_level_and_no_sum_holds_its_outcomes()
+    public async Task A_description_joins_a_rare_level_and_no_sum_holds_its_outcomes()
     {
         const string Job = $"{Describe}, target = died, inputs = [x]";
         const string Levels = "CASE WHEN range < 60 THEN 'small' WHEN range < 300 THEN 'large' ELSE 'largest' END";
@@ -346,7 +359,7 @@ public sealed class DisclosureTests : IDisposable
         Assert.That(AddUpAnswers(), Is.EqualTo(totals), "whether the two patients died or not");
         Assert.That(
             PublishedStatistics.Read(result).Columns.Single().Words.Select(word => $"{word.Word} {word.Patients}"),
-            Is.EqualTo(["large 240", "rare -1", "small -1", "largest 300"]));
+            Is.EqualTo(["large 240", "largest 300", "other 60"]));
     }
 
     [Test]
@@ -375,7 +388,9 @@ public sealed class DisclosureTests : IDisposable
 
         Assert.That(result.FindCurve("training")!.Points.Select(point => point[2]), Is.Not.Empty.And.All.NaN);
         Assert.That(result.Steps.Select(step => step.Name), Has.None.EqualTo("evaluate"));
-        AssertEndsAfterCount($"{Job}, evaluation.keep = best", "test patients");
+        var selecting = await _hospitals.RunAsync($"{Job}, evaluation.keep = best");
+        Assert.That(selecting.WeightsSha256, Is.EqualTo(result.WeightsSha256));
+        Assert.That(string.Concat(selecting.Warnings), Does.Contain("it keeps the last model"));
     }
 
     [Test]

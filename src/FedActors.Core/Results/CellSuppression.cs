@@ -80,6 +80,8 @@ public static class CellSuppression
             .Select(use => use.Advice).OfType<string>().Distinct();
         var what = $"These figures are hidden: {List(subjects)}. Each rests on fewer than {minimum} patients, the "
             + "study's minimum-count, or a total would reveal such a count with it.";
+        if (result.WeightsSha256 is not null && hidden.Exists(figure => figure.Name.Part == FigureName.Terms))
+            advice = advice.Append("The model's files still hold these coefficients. Do not publish them.");
         return result.Warn(JobFaults.FiguresHidden, string.Join(' ', advice.Prepend(what)));
     }
 

@@ -42,6 +42,15 @@ public sealed class CrossTable(ImmutableArray<Dimension> dimensions, double[] co
         return Cells.Join(Combine(chosen).Select(place => this[place]));
     }
 
+    /// <summary>One cell or margin, for the subtotals of another table.</summary>
+    /// <inheritdoc cref="this" path="/param"/>
+    public Cell Find(params int[] levels)
+    {
+        var conditions = dimensions.Zip(levels).Where(one => one.Second != Any)
+            .Select(one => $"{one.First.Name}={one.First.Levels[one.Second]}").Order(StringComparer.Ordinal);
+        return new Cell(population + string.Join(" & ", conditions), Count(levels));
+    }
+
     public IEnumerable<Subtotal> ListSubtotals(int minimum) =>
         from place in ListPlaces()
         where Count(place) > 0
@@ -62,13 +71,6 @@ public sealed class CrossTable(ImmutableArray<Dimension> dimensions, double[] co
 
     private IEnumerable<int[]> ListParts(int[] place, int axis) => Enumerable.Range(0, dimensions[axis].Levels.Length)
         .Select(int[] (level) => [.. place[..axis], level, .. place[(axis + 1)..]]);
-
-    private Cell Find(int[] levels)
-    {
-        var conditions = dimensions.Zip(levels).Where(one => one.Second != Any)
-            .Select(one => $"{one.First.Name}={one.First.Levels[one.Second]}").Order(StringComparer.Ordinal);
-        return new Cell(population + string.Join(" & ", conditions), Count(levels));
-    }
 
     private int Locate(int[] levels)
     {

@@ -25,7 +25,7 @@ internal sealed record NamedCells
     /// <summary>By the places of the row and of the number in it.</summary>
     public Func<int, int, Cells>? ByPlace { get; init; }
 
-    public Func<string[], Cells>? ByPath { get; init; }
+    public Func<string[], Cells?>? ByPath { get; init; }
 }
 
 /// <summary>A number of a result, or several that are hidden together.</summary>

@@ -186,9 +186,14 @@ public sealed record JobResult(string Job, string Analysis, ImmutableArray<strin
 
     /// <summary>Names the cells of each number in a key that <see cref="With"/> has set, or in <c>description</c>. A
     /// hidden number becomes null.</summary>
-    /// <param name="cellsOf">Gets the keys and places that lead to a number, such as columns, 3, mean.</param>
-    public JobResult NameCells(string key, Func<string[], Cells> cellsOf) =>
-        Name(new FigureName(key), new NamedCells { ByPath = cellsOf });
+    /// <param name="cellsOf">Gets the keys and places that lead to a number, such as columns, 3, mean. It returns null
+    /// for a number that an earlier call has named.</param>
+    public JobResult NameCells(string key, Func<string[], Cells?> cellsOf)
+    {
+        var name = new FigureName(key);
+        var earlier = FindCells(name)?.ByPath;
+        return Name(name, new NamedCells { ByPath = path => cellsOf(path) ?? earlier?.Invoke(path) });
+    }
 
     // TEMPORARY until every analysis names its cells; then these four go.
     public JobResult AddEffects(params IEnumerable<Term> effects) =>

@@ -17,6 +17,7 @@ using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Tables.Faults;
 using FedActors.Tables.Groups;
+using FedActors.Tables.Inputs;
 using FedActors.Tables.Patients;
 
 namespace FedActors.Data.Programs;
@@ -90,6 +91,19 @@ public sealed class PatientFolder
     private List<Column> PathColumns => field ??= [.. _train.Table.Columns.Where(column => column.HoldsPaths)];
 
     private Dictionary<string, PatientFile> FilesByName => field ??= Files.ToDictionary(file => file.Name);
+
+    // A program must not learn from a small class. So its patients get the class that they have joined.
+    private Table JoinClasses(TargetPlan target)
+    {
+        var table = _train.Table;
+        if (target.Joined.IsEmpty)
+            return table;
+        var column = table.Find(target.Column)!;
+        var findClass = target.AsInput().BindLevels(column);
+        int[] codes = [.. Enumerable.Range(0, table.Rows).Select(findClass).Select(k => k >= 0 ? (int)k : -1)];
+        var joined = new Column(column.Name, codes, target.Classes) { Declared = column.Declared };
+        return table with { Columns = table.Columns.Replace(column, joined) };
+    }
 
     private IEnumerable<string> ListNames(Column column) =>
         _train.Rows.Concat(_heldOut.Rows).Select(column.Text).OfType<string>();
@@ -201,7 +215,9 @@ public sealed class PatientFolder
         var form = model.Form;
         if (TableRules.FindMismatch(form, _train.Table, isPrivate) is { } misfit)
             throw new FaultException(misfit);
-        return new PatientFolder(_train.Usable(form), _heldOut.Usable(form), _source);
+        var table = JoinClasses(form.Target);
+        return new PatientFolder(
+            _train.Usable(form) with { Table = table }, _heldOut.Usable(form) with { Table = table }, _source);
     }
 
     /// <summary>All rows of the table, also those that a job does not select.</summary>

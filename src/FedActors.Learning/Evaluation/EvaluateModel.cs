@@ -77,7 +77,12 @@ internal sealed class EvaluateModel(TrainingJob asSigned, Func<State, TrainingJo
         var job = jobIn(state);
         var cohort = state.Find<TrainingCohort>()!;
         var isHeldOut = cohort.HeldOut > 0;
-        var goal = job.Goal with { Outcome = cohort.Outcome, Threshold = cohort.Threshold };
+        var goal = job.Goal with
+        {
+            Outcome = cohort.Outcome,
+            Threshold = cohort.Threshold,
+            Population = isHeldOut ? CrossTable.HeldOut : "",
+        };
         return new EvaluatedModel(FinalPredictions.CreatePredictor(job, state.Weights, isHeldOut), goal)
         {
             IsHeldOut = isHeldOut,

@@ -55,12 +55,9 @@ public sealed class EvaluateOwnMetrics(TrainingJob asSigned, Func<State, Trainin
             return result.Warn(AnalysisFaults.NotEvaluated,
                 $"The result has no '{name}', because the program sent it for "
                 + $"fewer than {fewest} held-out patients. Send it under this name, or hold out more patients.");
-        var undefined = sums.Tested - sums.Patients;
-        if (undefined > 0)
+        if (sums.Patients < sums.Tested)
             result = result.Warn(AnalysisFaults.MetricIncomplete,
                 $"The program gave no '{name}' for some held-out patients. The mean leaves them out.");
-        if (undefined > 0 && undefined < result.MinimumCount)
-            own = own with { Patients = double.NaN };
         if (own.FindInterval() is null)
             result = result.Warn(AnalysisFaults.MetricIncomplete, $"'{name}' has no interval, because the program sent "
                 + "one mean for a hospital. Send one value for each held-out patient.");
@@ -68,9 +65,8 @@ public sealed class EvaluateOwnMetrics(TrainingJob asSigned, Func<State, Trainin
             result = result.Warn(AnalysisFaults.MetricIncomplete,
                 $"The range of '{name}' is so wide that its values were "
                 + $"rounded to steps of {NumberText.Of(sums.Step, 2)}. Declare a narrower range.");
-        var metrics = result.Metrics ?? new EvaluatedMetrics { N = sums.Tested };
         var tested = result.Evaluation ?? new EvaluatedPatients(HeldOut: true, sums.Tested);
-        return result.WithMetrics(metrics with { Own = metrics.Own.Add(own) }).WithEvaluation(tested);
+        return result.AddOwnMetric(own, sums).WithEvaluation(tested);
     }
 
     /// <param name="Failures">The hospitals that could not apply the model.</param>

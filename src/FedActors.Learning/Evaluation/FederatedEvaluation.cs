@@ -67,9 +67,18 @@ public static class FederatedEvaluation
         if (counts.Length != Counts(job) || repeats < 0)
             return null;
         var figures = Plan(job)?.Read(counts[..LocateOwn(job)]);
-        if (figures?.Hospitals > code.Parties || figures?.N - repeats < job.Evaluation.MinimumPatients)
+        if (figures?.Hospitals > code.Parties || figures?.N - repeats < FindFewestPatients(job))
             figures = null;
         return Metrics.AddOwn(figures, ReadOwn(job, counts[LocateOwn(job)..]), FindFewestPatients(job));
+    }
+
+    /// <summary>What the record of a round may show of the metrics that <see cref="Of"/> has given.</summary>
+    public static Metrics Show(TrainingJob job, Metrics metrics, ReadOnlySpan<long> counts)
+    {
+        var minimum = job.Job.MinimumCount;
+        var hasPredictions = metrics.Hospitals is not null;
+        var cells = hasPredictions ? Plan(job)!.NameCells(counts[..LocateOwn(job)], minimum) : MetricCells.None;
+        return EvaluationResults.Suppress(metrics, cells, ReadOwn(job, counts[LocateOwn(job)..]), minimum);
     }
 
     /// <summary>The least number of patients behind a published mean.</summary>

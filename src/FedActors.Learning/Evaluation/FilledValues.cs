@@ -23,7 +23,8 @@ internal sealed class FilledValues
     public FilledValues(TrainingJob job, TrainingJob decided)
     {
         // A program prepares its columns itself.
-        _columns = decided.Model.Kind == ModelKind.External ? [] : [.. decided.Model.Form.Inputs];
+        _columns =
+            decided.Model.Kind == ModelKind.External ? [] : [.. decided.Model.Form.Inputs.Where(one => !one.IsIgnored)];
         _fill = job.Model.IsDecided ? "a constant of the job" : "the mean of the training rows";
     }
 

@@ -42,7 +42,13 @@ internal sealed class PatientTableQuestion : ITableQuestion
 
     public int InputsLeftOut => Math.Max(0, _form.Inputs.Length - MostInputs);
 
-    public int Length => CreateTally().Length + Table.Length;
+    /// <summary>The tables that the figures of a regression rest on; null for another model.</summary>
+    public Selection? Cells { get; init; }
+
+    /// <summary>The place of their counts, after those of the <see cref="Table"/>.</summary>
+    public int CellsAt => CreateTally().Length + Table.Length;
+
+    public int Length => CellsAt + (Cells is null ? 0 : CohortCounts.Measure(Cells));
 
     // Sums of distances from the centre lose fewer digits.
     private double Centre => _form.Target.Centre ?? 0;
@@ -87,6 +93,8 @@ internal sealed class PatientTableQuestion : ITableQuestion
         Filled.Count(Records.All([used, heldOut]), tally.Counts.AsSpan(^Filled.Length));
         tally.Write(answer.Span);
         Table.Count(used).CopyTo(answer[tally.Length..]);
+        if (Cells is not null)
+            CohortCounts.Count(Cells, patients).CopyTo(answer[CellsAt..]);
         return ValueTask.CompletedTask;
     }
 
@@ -110,13 +118,13 @@ internal sealed class PatientTableQuestion : ITableQuestion
         foreach (var label in target.Kind == OutcomeKind.Labels ? target.Columns : [])
             yield return new InputPlan(label);
         if (target.Kind == OutcomeKind.Class)
-            yield return new InputPlan(target.Name) { Kind = ColumnKind.Category, Values = target.Classes };
+            yield return target.AsInput();
         else if (target.Name.Length > 0)
             yield return new InputPlan(target.Name);
         // Only a program knows what its columns mean.
         if (_isOfProgram)
             yield break;
-        foreach (var input in _form.Inputs.Take(MostInputs))
+        foreach (var input in _form.Inputs.Take(MostInputs).Where(input => !input.IsIgnored))
             yield return input;
     }
 }

@@ -21,7 +21,13 @@ public sealed class TabulatePatients(TrainingJob job, Func<State, TrainingJob> j
         Sums = [CountGroups.Sums, InputStatistics.Sums, "counts of hospitals that filled in values"],
     };
 
-    public VectorLengths Longest => new(PatientTableQuestion.MeasureLongest(job));
+    /// <summary>Gives further tables that the sum counts; null if the model's figures need none.</summary>
+    public Func<State, Selection?> TablesIn { get; init; } = _ => null;
+
+    /// <summary>The most numbers of those tables.</summary>
+    public long LongestTables { get; init; }
+
+    public VectorLengths Longest => new(PatientTableQuestion.MeasureLongest(job) + LongestTables);
 
     public Step? NextStep(State state) => state.Sums > 0 ? null : jobIn(state).Ask("patients", Ask(state));
 
@@ -35,7 +41,9 @@ public sealed class TabulatePatients(TrainingJob job, Func<State, TrainingJob> j
             outcome = new Spread((outcome.Mean - centre) / scale, outcome.Deviation / scale);
         var share = tally.Counts[PatientTableQuestion.EventRowsAt] / tally.Counts[PatientTableQuestion.RowsAt];
         var threshold = decided.Evaluation.Threshold ?? Metric.ChooseThreshold(share);
-        return state.With(new TrainingCohort(tally, outcome, threshold, [.. sum.Totals[tally.Length..]]));
+        var table = sum.Totals[tally.Length..question.CellsAt];
+        return state.With(
+            new TrainingCohort(tally, outcome, threshold, [.. table], [.. sum.Totals[question.CellsAt..]]));
     }
 
     public JobResult Finish(State state, JobResult result)
@@ -43,7 +51,6 @@ public sealed class TabulatePatients(TrainingJob job, Func<State, TrainingJob> j
         var cohort = state.Find<TrainingCohort>()!;
         var question = Ask(state);
         var counts = cohort.Tally.Counts;
-        var small = new SmallCounts(result.MinimumCount);
         var patients = result.Patients!;
         if (!question.HasEvents)
             result = result with { Patients = patients with { Events = null } };
@@ -54,31 +61,26 @@ public sealed class TabulatePatients(TrainingJob job, Func<State, TrainingJob> j
                 AnalysisFaults.InputsChanged, $"The training left out some patients: {string.Join("; ", reasons)}.");
         if (jobIn(state).Model.Outcome == OutcomeKind.Binary)
             result = result.AddToModel("threshold", cohort.Threshold);
-        if (small.IsSmall(cohort.Used))
-            return result;
         result = question.Filled.Warn(result, counts[^question.Filled.Length..]);
         if (question.InputsLeftOut > 0)
             result = result.Explain(
                 $"The table of patients has only the first {PatientTableQuestion.MostInputs} inputs.");
         if (question.Table.Columns.IsEmpty)
             return result;
-        var statistics = question.Table.Read(cohort.Table);
-        var table = new TableOne(statistics, statistics.WithoutSmallCounts(small.Minimum), [], small.Minimum)
-        {
-            HasQuartiles = false,
-        };
-        return table.AddRowsTo(result);
+        return new TableOne(question.Table.Read(cohort.Table), []) { HasQuartiles = false }.AddRowsTo(result);
     }
 
-    private PatientTableQuestion Ask(State state) => _questions.GetValue(jobIn(state), decided => new(job, decided));
+    private PatientTableQuestion Ask(State state) =>
+        _questions.GetValue(jobIn(state), decided => new(job, decided) { Cells = TablesIn(state) });
 }
 
 /// <summary>The finding of <see cref="TabulatePatients"/>.</summary>
 /// <param name="Outcome">Of the labels as the model sees them, or of the times of survival.</param>
 /// <param name="Threshold">The probability from which a case counts as positive.</param>
 /// <param name="Table">The totals of <see cref="TableCounts"/>.</param>
+/// <param name="Cells">The <see cref="CohortCounts"/> of <see cref="TabulatePatients.TablesIn"/>.</param>
 [StatePart("training-cohort")]
-internal sealed record TrainingCohort(Tally Tally, Spread Outcome, double Threshold, double[] Table)
+internal sealed record TrainingCohort(Tally Tally, Spread Outcome, double Threshold, double[] Table, double[] Cells)
 {
     public double Used => Tally.Counts[PatientTableQuestion.UsedAt];
 

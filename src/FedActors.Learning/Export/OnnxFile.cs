@@ -20,9 +20,21 @@ public static class OnnxFile
         var inputs = graph.Join([.. model.Form.Inputs.SelectMany(input => input.Kind == ColumnKind.Number
             ? Number(graph, input)
             : Category(graph, input))]);
+        double[] factors = [.. model.Form.Inputs.SelectMany(ListFactors)];
+        if (factors.Contains(0))
+            inputs = graph.Add("Mul", inputs, graph.Constant(factors, 1, factors.Length));
         var predictions = ModelCatalog.Create(model.Model).Export(graph, model.Weights.Parameters, inputs);
         var answers = InTargetUnits(graph, model, predictions);
         return graph.ToBytes(model.Job, Output, answers, model.Model.Layout.Outputs);
+    }
+
+    // 0 for each input that the model ignores, and else 1.
+    private static double[] ListFactors(InputPlan input)
+    {
+        double[] factors = [.. input.Inputs.Select(_ => input.IsIgnored ? 0.0 : 1)];
+        if (input is { MarksMissing: true, IgnoresMarker: true })
+            factors[^1] = 0;
+        return factors;
     }
 
     private static IEnumerable<string> Number(OnnxGraph graph, InputPlan input)
@@ -47,7 +59,8 @@ public static class OnnxFile
     // Which word a patient has, times a matrix: each word gives one row of the inputs.
     private static IEnumerable<string> Category(OnnxGraph graph, InputPlan input)
     {
-        string[] words = [.. input.Values, ""];
+        string[] words = [.. input.Words, ""];
+        var levels = input.ListLevelsOfWords();
         var width = input.Inputs.Length;
         // An unlisted word counts as missing.
         var unknown = new double[width];
@@ -57,9 +70,9 @@ public static class OnnxFile
         for (var word = 0; word < words.Length; word++)
         {
             var row = matrix.AsSpan(word * width, width);
-            if (word > 0 && word < input.Values.Length)
-                row[word - 1] = 1;
-            if (word == input.Values.Length && input.MarksMissing)
+            if (word < levels.Length && levels[word] > 0)
+                row[levels[word] - 1] = 1;
+            if (word == levels.Length && input.MarksMissing)
                 row[^1] = 1;
             for (var k = 0; k < width; k++)
                 row[k] -= unknown[k];

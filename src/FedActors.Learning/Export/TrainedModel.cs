@@ -90,7 +90,9 @@ public sealed record TrainedModel(string Job, ModelPlan Model, GlobalModel Weigh
             ["preparation"] = isExternal ? "" : "number: (value - centre) / scale, with fill for a missing value; "
                 + "with transform log, of the logarithm. A value in missingCodes, or a number without a logarithm, "
                 + "is missing. category: one input for each value but the first, "
-                + "1 if the column has it, else 0. The inputs stand in the order of the columns.",
+                + "1 if the column has it, else 0. A value in joined stands for its members. With isIgnored, all "
+                + "inputs of a column are 0; with ignoresMarker, the one that marks a missing value is. "
+                + "The inputs stand in the order of the columns.",
             ["inputs"] = new JsonArray([.. Model.Features.Select(feature => JsonValue.Create(feature))]),
             ["columns"] = Form.WriteInputs(),
             ["target"] = Form.WriteTarget(),
@@ -235,9 +237,9 @@ public sealed record TrainedModel(string Job, ModelPlan Model, GlobalModel Weigh
     {
         if (input.Kind != ColumnKind.Category)
             return Table.AnswerOf(word) switch { 1 => "1", 0 => "0", _ => word };
-        if (input.Values.Contains(word))
+        if (input.Words.Contains(word))
             return word;
-        string[] similar = [.. input.Values.Where(value => value.Equals(word, StringComparison.OrdinalIgnoreCase)
+        string[] similar = [.. input.Words.Where(value => value.Equals(word, StringComparison.OrdinalIgnoreCase)
             || value == word + ".0" || value + ".0" == word)];
         return similar is [var known] ? known : word;
     }
@@ -290,11 +292,11 @@ public sealed record TrainedModel(string Job, ModelPlan Model, GlobalModel Weigh
     {
         if (Form.Inputs.FirstOrDefault(input => StudyPlan.IsHospital(input.Column)) is not { } input)
             return;
-        var unknown = rows.Select(table.Find(input.Column)!.BindLevels(input.Values)).Count(level => !(level >= 0));
+        var unknown = rows.Select(table.Find(input.Column)!.BindLevels(input.Words)).Count(level => !(level >= 0));
         if (unknown > 0)
             throw new FaultException(new Fault(AnalysisFaults.ValueNotAllowed,
                 $"The model has a term for each of its hospitals, and {unknown:#,0} rows name none of them.",
-                "the new patients", $"Give only patients of: {string.Join(", ", input.Values)}. For other hospitals, "
+                "the new patients", $"Give only patients of: {string.Join(", ", input.Words)}. For other hospitals, "
                     + "train without the input hospital."));
     }
 

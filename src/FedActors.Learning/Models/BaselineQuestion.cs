@@ -132,7 +132,8 @@ public sealed record BaselineQuestion(ShortForm Model, ImmutableArray<double> We
     /// <summary>The baseline over all hospitals.</summary>
     /// <remarks>The horizon is <see cref="Wanted"/> if enough patients are observed until then, and else earlier.
     /// If the job asks for none, it is a round number near the median time.</remarks>
-    /// <param name="minimum">The baseline ends where fewer are observed.</param>
+    /// <param name="minimum">The baseline ends where fewer are observed. No step has fewer events, unless all steps
+    /// until the horizon have.</param>
     public Baseline Read(ReadOnlySpan<double> sums, int minimum)
     {
         var times = new List<double>();
@@ -166,7 +167,29 @@ public sealed record BaselineQuestion(ShortForm Model, ImmutableArray<double> We
         var end = Math.Min(times.Count, 1 + Math.Max(followed, times.Count(time => time < horizon)));
         // The intervals before the first event say nothing.
         var first = Math.Clamp(hazards.FindIndex(sum => sum > 0) - 1, 0, end - 1);
-        return new Baseline([.. times[first..end]], [.. hazards[first..end]], Math.Min(horizon, times[end - 1]));
+        var fine = new Baseline([.. times[first..end]], [.. hazards[first..end]], Math.Min(horizon, times[end - 1]));
+        return JoinSmallSteps(fine, sums[first..end].ToArray(), new SmallCounts(minimum));
+    }
+
+    // The risk until the horizon stays as it is.
+    private static Baseline JoinSmallSteps(Baseline fine, double[] events, SmallCounts small)
+    {
+        var untilHorizon = events[..(fine.Times.Count(time => time < fine.Horizon) + 1)].Sum();
+        var kept = new SortedSet<double>();
+        var untilKept = 0.0;
+        var until = 0.0;
+        foreach (var (time, own) in fine.Times.Zip(events))
+        {
+            until += own;
+            if (small.IsSmall(until - untilKept) || small.IsSmall(Math.Abs(untilHorizon - until)))
+                continue;
+            kept.Add(time);
+            untilKept = until;
+        }
+        if (kept.Count == fine.Times.Length)
+            return fine;
+        kept.Add(fine.Horizon);
+        return fine with { Times = [.. kept], CumulativeHazard = [.. kept.Select(fine.At)] };
     }
 
     // The share of an interval that lies between a row's entry and its time.

@@ -110,10 +110,7 @@ public sealed record TrainingJob(
     };
 
     /// <summary>The columns that the job reads.</summary>
-    public JobInputs Inputs => new(Job, Model.Form, Model.IsProgram ? InputUse.Program : InputUse.Model)
-    {
-        SelectsByTest = Evaluation.Selects,
-    };
+    public JobInputs Inputs => new(Job, Model.Form, Model.IsProgram ? InputUse.Program : InputUse.Model);
 
     /// <inheritdoc/>
     public ModelFacts Facts => Model.ToFacts();

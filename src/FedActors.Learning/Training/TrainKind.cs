@@ -57,7 +57,7 @@ public sealed class TrainKind : AnalysisKind<TrainSettings>
         // Exact sums would reveal more than the epsilon of a job with noise says.
         yield return job.HasNoise
             ? new Sequence(ListPartsWithNoise(job))
-            : new Sequence(ListExactParts(job, groups.Cohort, patientsPerCoefficient));
+            : new Sequence(ListExactParts(job, groups, patientsPerCoefficient));
     }
 
     private static IEnumerable<IAnalysis> ListPartsWithNoise(TrainingJob job)
@@ -71,9 +71,9 @@ public sealed class TrainKind : AnalysisKind<TrainSettings>
     }
 
     private static IEnumerable<IAnalysis> ListExactParts(
-        TrainingJob job, CountCohort cohort, int patientsPerCoefficient)
+        TrainingJob job, CountGroups groups, int patientsPerCoefficient)
     {
-        yield return new CheckHospitals(job.Job, cohort);
+        yield return new CheckHospitals(job.Job, groups.Cohort) { CohortIn = groups.FindCohort };
         var inputs = new PrepareInputs(job);
         yield return inputs;
         // With its inputs and its target, the model of the result can be applied.
@@ -98,7 +98,12 @@ public sealed class TrainKind : AnalysisKind<TrainSettings>
     {
         if (job.Model.Kind == ModelKind.Cox)
             yield return new CoxBaseline(jobIn);
-        yield return new TabulatePatients(job, jobIn);
+        var isRegression = ModelTraits.Of(job.Model.Kind).HasHessian;
+        yield return new TabulatePatients(job, jobIn)
+        {
+            TablesIn = state => isRegression ? TrainedCells.Of(jobIn(state), state).Tables : null,
+            LongestTables = isRegression ? TrainedCells.MeasureLongest(job.Model.Form) : 0,
+        };
 
         var hasOwnMetrics = !job.Evaluation.Metrics.IsEmpty;
         // For a job with neither, EvaluateModel says why nothing was tested.

@@ -128,8 +128,9 @@ public sealed class TrainedRegression : IAnalysis
             result = result.WithWeights(decided, state.Weights);
         result = result with { Methods = [.. result.Methods, .. DescribeFit(decided, formula, fit.Search!)] };
 
-        var finished = new FinishedFit(
-            formula.Design, new Estimates(formula.Method, fit), state, HasWeights: false, ModelCells: null);
+        var cells = _job.HasNoise ? null : TrainedCells.Of(decided, state).Read(state, result.MinimumCount);
+        var finished =
+            new FinishedFit(formula.Design, new Estimates(formula.Method, fit), state, HasWeights: false, cells);
         var report = new FormulaReport(formula.Model, finished, ListRemedies(fit.Search!))
         {
             HasSeveralRows = fit.Counts is { Overlapping: > 0 },

@@ -66,7 +66,8 @@ public sealed class TrainingRounds(TrainingJob job, Func<State, TrainingJob> job
         // The hospitals have evaluated the model that the round started from.
         if (FederatedEvaluation.Of(decided, sum.Decoded.Counts.AsSpan(), sum.Code) is { } metrics)
         {
-            state = state with { Figures = [metrics.ToFigure(decided.Metric)] };
+            var shown = FederatedEvaluation.Show(decided, metrics, sum.Decoded.Counts.AsSpan());
+            state = state with { Figures = [shown.ToFigure(decided.Metric)] };
             if (decided.Evaluation.Selects)
                 state = Select(decided, state, metrics);
         }
@@ -173,5 +174,5 @@ public sealed class TrainingRounds(TrainingJob job, Func<State, TrainingJob> job
     }
 
     private bool IsOver(State state, int rounds) =>
-        rounds >= job.LastRound || state.Find<ModelSelection>()?.IsExhausted(job.Evaluation) == true;
+        rounds >= jobIn(state).LastRound || state.Find<ModelSelection>()?.IsExhausted(job.Evaluation) == true;
 }

@@ -1,6 +1,8 @@
 using FedActors.Core.Settings;
 using FedActors.Core.Steps;
 using FedActors.Learning.Models;
+using FedActors.Tables.Formulas;
+using FedActors.Tables.Groups;
 
 namespace FedActors.Learning.Validation;
 
@@ -32,6 +34,7 @@ public sealed class ValidateKind : AnalysisKind<ValidateSettings>
             "name a program's model in model.from", "model.sha256", "model.settings", "evaluation.minimum-patients"));
     }
 
-    protected override IAnalysis Create(ValidateSettings settings, JobContext job) =>
-        new Sequence(new ValidationJob(settings, job).ListParts());
+    protected override IAnalysis Create(ValidateSettings settings, JobContext job) => job.HasNoise
+        ? new ValidationJob(settings, job, ModelChanges.None).ComposeWithNoise()
+        : new Replanning(changes => new ValidationJob(settings, job, changes).Compose());
 }

@@ -27,9 +27,11 @@ internal sealed class ValidatedModel : IValidated, IHeir
     private readonly ShortForm _form;
     private readonly DataDictionary _dictionary;
     private readonly string _identity;
+    private readonly ModelChanges _changes;
 
-    public ValidatedModel(ValidateSettings settings, JobContext job)
+    public ValidatedModel(ValidateSettings settings, JobContext job, ModelChanges changes)
     {
+        _changes = changes;
         _job = ReadJob(settings, job);
         _form = _job.Model.Form;
         _dictionary = job.Columns;
@@ -55,6 +57,10 @@ internal sealed class ValidatedModel : IValidated, IHeir
 
     public TrainingJob Finished => _job;
 
+    public EvaluationGoal Goal => _changes.Joined.IsEmpty
+        ? _job.Goal
+        : _job.Goal with { Target = _job.Goal.Target with { Classes = Classes.Levels } };
+
     public IJobModel Model => _job;
 
     public IHeir Heir => this;
@@ -68,6 +74,10 @@ internal sealed class ValidatedModel : IValidated, IHeir
     };
 
     private TargetPlan Target => _form.Target;
+
+    // The classes of the test. Their members are those of the model.
+    private Expression Classes => field ??=
+        _changes.Join(Key, CompiledForm.ReadVariable(Target.AsInput(), _dictionary).Value with { Joined = [] });
 
     public IEnumerable<Fault> FindFaults(int hospitals) => ModelRules.CheckVersion(_job.Model);
 
@@ -98,8 +108,15 @@ internal sealed class ValidatedModel : IValidated, IHeir
         }
     }
 
-    public Predictor CreatePredictor(State state, Selection selection) =>
-        FinalPredictions.CreatePredictor(_job, state.Weights, usesHeldOut: false);
+    public Predictor CreatePredictor(State state, Selection selection)
+    {
+        var predict = FinalPredictions.CreatePredictor(_job, state.Weights, usesHeldOut: false);
+        if (_changes.Joined.IsEmpty)
+            return predict;
+        var levels = Enumerable.Range(0, Classes.Levels.Length).ToList();
+        int[] places = [.. Target.Classes.Select(name => levels.Single(k => Classes.ListMembers(k).Contains(name)))];
+        return async (patients, stop) => (await predict(patients, stop))?.JoinClasses(places);
+    }
 
     public ValueRange RequireRanges()
     {
@@ -113,7 +130,7 @@ internal sealed class ValidatedModel : IValidated, IHeir
     public JobResult Finish(State state, JobResult result)
     {
         var inputs = _form.Inputs.Where(input => input.Kind == ColumnKind.Category);
-        foreach (var input in inputs.Where(input => Declare(input.Column).Values.Except(input.Values).Any()))
+        foreach (var input in inputs.Where(input => Declare(input.Column).Values.Except(input.Words).Any()))
             result = result.Warn(AnalysisFaults.InputsChanged,
                 $"The model does not know all values of '{input.Column}'. "
                 + $"The others count as {(input.MarksMissing ? "missing" : $"'{input.Values[0]}'")}.");
@@ -164,8 +181,9 @@ internal sealed class ValidatedModel : IValidated, IHeir
         {
             selection.Need(Key, target);
             selection.Outcome ??= target;
-            selection.Count(new Grouping(Key, new Variable(target)));
-            var classes = target.Levels.Select(Target.Classes.Contains).ToList();
+            var counted = new Variable(Outcome == OutcomeKind.Class ? Classes : target);
+            selection.Count(new Grouping(Key, counted) { Role = GroupRole.Outcome });
+            var classes = target.Levels.Select(Target.Words.Contains).ToList();
             selection.Refuse(target.Test(value => !IsKnown(value, classes)), Key,
                 $"The target '{target.Name}' has values that the model does not know.",
                 "Leave them out with job.where.");

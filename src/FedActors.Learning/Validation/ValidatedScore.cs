@@ -56,6 +56,8 @@ internal sealed class ValidatedScore : IValidated, IHeir
         ? OutcomeKind.Real
         : OutcomeKind.Binary;
 
+    public EvaluationGoal Goal => new(new TargetPlan { Kind = Outcome });
+
     public Disclosure Limits => new(MostRounds: 0) { Work = ["tests a prediction"] };
 
     public string? Inherit(JobResult earlier)
@@ -71,7 +73,7 @@ internal sealed class ValidatedScore : IValidated, IHeir
         selection.Need("target", _target);
         selection.Outcome = _target;
         selection.Need("prediction", _prediction with { Reason = "no prediction" });
-        selection.Count(new Grouping("target", new Variable(_target)));
+        selection.Count(new Grouping("target", new Variable(_target)) { Role = GroupRole.Outcome });
         if (Outcome != OutcomeKind.Binary)
             return;
         selection.Event = _target;

@@ -26,8 +26,9 @@ internal sealed class ValidationJob
     private readonly Selection _selection = new();
     private readonly double[] _decisions;
 
+    /// <param name="changes">Only the classes of a model's target can change.</param>
     /// <exception cref="FaultException">The job's settings have a fault.</exception>
-    public ValidationJob(ValidateSettings settings, JobContext job)
+    public ValidationJob(ValidateSettings settings, JobContext job, ModelChanges changes)
     {
         // A client turns model.from into start-from, if it names a job of the same study.
         if (job.Terms.StartFrom is not null && (settings.Prediction is not null || job.Terms.Weights is not null))
@@ -38,21 +39,23 @@ internal sealed class ValidationJob
         _test = settings.Evaluation;
         _validated = settings.Model.Description is null
             ? new ValidatedScore(settings, job)
-            : new ValidatedModel(settings, job);
+            : new ValidatedModel(settings, job, changes);
         _validated.AddTo(_selection);
         if (settings.Thresholds is not null && _validated.Outcome != OutcomeKind.Binary)
             throw SettingFault.Forbid("thresholds", "the target is not yes or no");
         _decisions = ReadDecisions(settings.Thresholds);
     }
 
-    public IEnumerable<IAnalysis> ListParts() =>
-        _job.HasNoise ? new NoisyValidation(_settings, _job, _validated, _selection).ListParts() : ListExactParts();
+    public Sequence ComposeWithNoise() => new(new NoisyValidation(_settings, _job, _validated, _selection).ListParts());
 
-    private IEnumerable<IAnalysis> ListExactParts()
+    public CountedJob Compose()
     {
-        var finished = _validated.Finished;
-        var cohort = new CountCohort(_job, _selection, finished is null ? null : _validated.Limits.Columns);
-        yield return cohort;
+        var cohort = new CountCohort(_job, _selection, _validated.Finished is null ? null : _validated.Limits.Columns);
+        return new CountedJob(cohort, ListExactParts(cohort));
+    }
+
+    private IEnumerable<IAnalysis> ListExactParts(CountCohort cohort)
+    {
         yield return new CheckHospitals(_job, cohort);
         yield return _validated;
         if (_validated.Outcome != OutcomeKind.Nothing)
@@ -67,7 +70,7 @@ internal sealed class ValidationJob
         if (_validated.Outcome is OutcomeKind.Binary or OutcomeKind.Real)
             yield return new Sequence(
                 new Calibration(_job, cohort, _validated.Outcome, _validated.Goal.Target, CreateModel).ListParts());
-        if (finished is { Evaluation.Metrics.IsEmpty: false })
+        if (_validated.Finished is { Evaluation.Metrics.IsEmpty: false } finished)
             yield return new EvaluateOwnMetrics(finished, _ => finished);
     }
 
@@ -110,7 +113,7 @@ internal interface IValidated : IAnalysis
 {
     OutcomeKind Outcome { get; }
 
-    EvaluationGoal Goal => Finished?.Goal ?? new EvaluationGoal(new TargetPlan { Kind = Outcome });
+    EvaluationGoal Goal { get; }
 
     /// <summary>Null if the prediction is an expression.</summary>
     TrainingJob? Finished { get; }

@@ -28,8 +28,10 @@ internal static class EvaluationFigures
             return null;
         var x = Axis.Between("1 − specificity", 0, 1, isShare: true);
         var line = new Line(roc.Select(at => new PlotPoint(at.FalseAlarms, at.Sensitivity)), "federated");
-        var chosen = ThresholdRow.Table.Read(result).Take(1).Select(
-            row => new Dot(1 - row.Specificity, row.Sensitivity, Note: $"from {ResultText.Choice(row.Threshold)} on"));
+        var chosen = ThresholdRow.Table.Read(result).Take(1)
+            .Where(row => row is { Sensitivity: >= 0, Specificity: >= 0 })
+            .Select(row =>
+                new Dot(1 - row.Specificity, row.Sensitivity, Note: $"from {ResultText.Choice(row.Threshold)} on"));
         const string Caption = "The ROC curve. Each point of the line is a choice: more cases found, or fewer false "
             + "alarms. A coin toss follows the dashed line.";
         return new Chart("roc", Caption, x, x with { Name = "Sensitivity" }, [DrawDiagonal(x), line])
@@ -103,7 +105,12 @@ internal static class EvaluationFigures
             return new Line([new(0, 1), .. points], Style, $"{Risk} risk", IsStep: true);
         }
 
-        public double CountAtRisk(double time) =>
-            Points.FirstOrDefault(at => at.Time >= time - 1e-9)?.AtRisk ?? double.NaN;
+        // Small cells can have removed the point of a time. A later one has fewer patients.
+        public double CountAtRisk(double time)
+        {
+            var width = Points.Select((at, k) => at.Time - (k == 0 ? 0 : Points[k - 1].Time)).Min();
+            var next = Points.FirstOrDefault(at => at.Time >= time - 1e-9);
+            return next?.Time <= time + width + 1e-9 ? next.AtRisk : double.NaN;
+        }
     }
 }

@@ -7,6 +7,8 @@ namespace FedActors.Reports.Papers;
 /// <summary>The tables of an evaluation beside its metrics.</summary>
 internal static class EvaluationTables
 {
+    private const string HiddenShare = "A dash hides a share that would reveal a small count, such as a few mistakes.";
+
     public static IEnumerable<TextTable> List(JobResult result, CaseWords words)
     {
         TextTable[] tables = [WriteThresholds(result, words), WriteLabels(result), WriteConfusion(result)];
@@ -25,9 +27,14 @@ internal static class EvaluationTables
             "Probability", $"{ResultText.Capital(words.Plural)} found (sensitivity)", "Others cleared (specificity)",
             "Right alarms (positive predictive value)",
         ];
+        string[] notes =
+        [
+            result.Hidden?.Contains("tables/thresholds") == true ? HiddenShare : "",
+            result.Formula is null ? "Choose another number with evaluation.threshold." : "",
+        ];
         return new TextTable("thresholds", "From which probability on is there an alarm?", [.. head], [.. rows])
         {
-            Note = result.Formula is null ? "Choose another number with evaluation.threshold." : "",
+            Note = string.Join(' ', notes.Where(note => note.Length > 0)),
         };
     }
 
@@ -41,7 +48,7 @@ internal static class EvaluationTables
         return new TextTable(
             "labels", "Each label", ["Label", "AUROC (95 % CI)", "Sensitivity", "Specificity"], [.. rows])
         {
-            Note = "A label counts as found from a probability of 50 %. A dash hides a rare label.",
+            Note = $"A label counts as found from a probability of 50 %. {HiddenShare}",
         };
     }
 

@@ -41,7 +41,7 @@ public static class Headline
         if (result.Description is null)
             return CountPatients(result);
         var shown = PublishedStatistics.Read(result);
-        var count = shown.Patients < 0 ? $"Fewer than {result.MinimumCount:#,0}" : $"{shown.Patients:#,0}";
+        var count = $"{shown.Patients:#,0}";
         var records = shown.Records == shown.Patients ? "" : $" with {ResultText.Count(shown.Records)} records";
         var hospitals = ResultText.Plural(result.CountHospitals(), "hospital");
         var cases = CaseWords.Choose(story, model: null).Case;

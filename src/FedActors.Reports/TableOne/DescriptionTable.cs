@@ -68,8 +68,14 @@ internal sealed class DescriptionTable
         if (_result.MinimumCount > 1 && (!_isBrief || _rows.HasDash))
             sentences.Add($"A dash hides a figure that tells of fewer than {_result.MinimumCount} patients, or would "
                 + "reveal one.");
+        if (_byColumn.SelectMany(rows => rows).Any(HasCountWithoutShare))
+            sentences.Add(
+                "≥: the exact share would reveal how many values are missing, so this one is of all patients.");
         return string.Join(' ', sentences);
     }
+
+    private bool HasCountWithoutShare(PatientsRow row) => row.Statistic == "share"
+        && ReadShares(row.Column, row.Value).Any(one => one is { Count: > 0, Share: double.NaN });
 
     // The first row of a column tells its kind.
     private void AddColumn(string column, string statistic)
@@ -149,7 +155,8 @@ internal sealed class DescriptionTable
     }
 
     private IEnumerable<CountAndShare> ReadShares(string column, string value) =>
-        Read(column, "patients", value).Zip(Read(column, "share", value), (n, share) => new CountAndShare(n, share));
+        Read(column, "patients", value).Zip(Read(column, "share", value), Sizes)
+            .Select(one => new CountAndShare(one.First, one.Second, one.Third));
 
     private double ReadOverall(string column, string statistic) =>
         _byColumn[column].FirstOrDefault(row => row.Value == "" && row.Statistic == statistic)?.All ?? double.NaN;

@@ -94,7 +94,10 @@ internal sealed class TableOneRows
     private static string WriteShare(CountAndShare figure)
     {
         var count = ResultText.Count(figure.Count);
-        return double.IsNaN(figure.Share) ? count : $"{count} ({ResultText.Fixed(100 * figure.Share, 1)})";
+        if (double.IsFinite(figure.Share))
+            return $"{count} ({ResultText.Fixed(100 * figure.Share, 1)})";
+        var least = Math.Floor(1000 * figure.Count / figure.Patients) / 10;
+        return double.IsFinite(least) ? $"{count} (≥{ResultText.Fixed(least, 1)})" : count;
     }
 
     private static string WriteMean(MeanAndDeviation figure, int decimals)
@@ -109,7 +112,8 @@ internal sealed class TableOneRows
 }
 
 /// <param name="Share">From 0 to 1.</param>
-internal sealed record CountAndShare(double Count, double Share);
+/// <param name="Patients">With or without a value. They bound a hidden share.</param>
+internal sealed record CountAndShare(double Count, double Share, double Patients = double.NaN);
 
 internal sealed record MeanAndDeviation(double Mean, double Deviation);
 

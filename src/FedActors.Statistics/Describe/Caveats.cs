@@ -11,19 +11,19 @@ internal static class Caveats
         + "records. In another column, a patient counts once for each value that the patient has, so shares can add up "
         + "to more than 100 %.";
 
-    /// <param name="shown">The statistics without their small counts.</param>
-    public static JobResult AddTo(JobResult result, PatientStatistics shown)
+    public static JobResult AddTo(JobResult result, PatientStatistics statistics)
     {
-        if (shown.Records != shown.Patients)
+        if (statistics.Records != statistics.Patients)
             result = result.Warn(DescribeFaults.DescriptionCaveat, SeveralRecords);
-        if (shown.GroupsOverlap)
-            result = result.Warn(DescribeFaults.DescriptionCaveat, $"'{shown.Target}' changes between the records of a "
+        if (statistics.GroupsOverlap)
+            result = result.Warn(DescribeFaults.DescriptionCaveat,
+                $"'{statistics.Target}' changes between the records of a "
                 + "patient, so a patient can be in several groups. A group with more records for each patient gets "
                 + "higher shares. To compare the groups, use one record of each patient.");
-        if (shown.LeftOut != 0)
+        if (statistics.LeftOut != 0)
             result = result.Warn(DescribeFaults.DescriptionCaveat,
-                $"{(shown.LeftOut < 0 ? "A few" : $"{shown.LeftOut:#,0}")} patients are not counted, because they "
-                + $"have no usable value in '{string.Join("' or '", shown.Needed)}'.");
+                "Some patients are not counted, because they have no usable value in "
+                + $"'{string.Join("' or '", statistics.Needed)}'.");
         return result;
     }
 }

@@ -16,13 +16,15 @@ public sealed record ColumnHistogram(
         Quantiles = [.. Histogram.Shares.Select(share => Bins.FindQuantile(All, share))],
         MediansByTarget = [.. ByGroup.Select(counts => Bins.FindQuantile(counts, 0.5))],
         Unusual = Bins.CountUnusual(All, Column.Deviation),
+        UnusualByTarget =
+            [.. ByGroup.Select(counts => 2 * counts.Max() > counts.Sum() ? counts.Sum() - counts.Max() : 0)],
     };
 
-    /// <summary>One for each group, and then one for all patients. A group with too few patients has null: five
-    /// figures would tell the values of five patients.</summary>
+    /// <summary>One for each group, and then one for all patients. An empty or a small group has null, so it stays
+    /// out of the sum.</summary>
     public QuartileCounts?[] PlanQuartiles(int minimum) =>
     [
         .. ByGroup.Append(All).Select(
-            counts => counts.Sum() >= 2 * minimum ? QuartileCounts.Refine(Bins, counts, Column.Mean) : null),
+            counts => counts.Sum() >= minimum ? QuartileCounts.Refine(Bins, counts, Column.Mean) : null),
     ];
 }

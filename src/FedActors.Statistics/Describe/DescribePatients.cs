@@ -1,6 +1,8 @@
 using System.Collections.Immutable;
 using FedActors.Core.Results;
 using FedActors.Core.Steps;
+using FedActors.Protocol.Studies;
+using FedActors.Tables.Formulas;
 using FedActors.Tables.Groups;
 using FedActors.Tables.Inputs;
 using FedActors.Tables.Patients;
@@ -16,6 +18,9 @@ internal sealed class DescribePatients(JobInputs inputs, CountCohort cohort) : I
 {
     /// <inheritdoc cref="Disclosure.Work"/>
     internal const string Work = "describes the patients in a table";
+
+    // A category that is left out lists so many values. More are names or codes.
+    private const int MostEmptyRows = 8;
 
     public Disclosure Limits => new(MostRounds: 3)
     {
@@ -52,17 +57,15 @@ internal sealed class DescribePatients(JobInputs inputs, CountCohort cohort) : I
     {
         var quantiles = PlanQuantiles(state);
         var histograms = quantiles.ReadHistograms(ReadTotals(state, sum: 1));
+        var refined = quantiles.ReadQuartiles(histograms, ReadTotals(state, sum: 2));
         var counts = cohort.Read(state);
-        var statistics = quantiles.Describe(histograms) with
+        var statistics = AddLeftOutColumns(quantiles.Describe(refined)) with
         {
             Excluded = (long)counts.Excluded,
             LeftOut = (long)(counts.Candidates - counts.Used),
             Needed = [.. inputs.Form.Needed],
         };
-        var shown = statistics.WithoutSmallCounts(result.MinimumCount);
-        shown = HiddenGroups.AddTo(shown, inputs, state.Find<AllowedGroups>()!);
-        return PublishedStatistics.Add(
-            statistics, shown, quantiles.ReadQuartiles(histograms, ReadTotals(state, sum: 2)), result);
+        return PublishedStatistics.Add(statistics, refined, result);
     }
 
     // A target that does not divide the patients into groups is described like an input.
@@ -82,10 +85,41 @@ internal sealed class DescribePatients(JobInputs inputs, CountCohort cohort) : I
         state.Find<Sums>()!.Totals.Skip(sum).FirstOrDefault([]);
 
     // The columns without their small groups.
-    private static TableCounts PlanTable(State state)
+    private TableCounts PlanTable(State state)
     {
         var allowed = state.Find<AllowedGroups>()!;
-        return PlanTable(allowed.Form, allowed.OutcomeMakesGroups && MayDivide(allowed.Form.Target));
+        return PlanTable(allowed.Form, allowed.OutcomeMakesGroups && MayDivide(inputs.Form.Target));
+    }
+
+    // A reader must see what the job asked for. A target that divides no patients comes first.
+    private PatientStatistics AddLeftOutColumns(PatientStatistics described)
+    {
+        var (asked, target) = inputs.Form;
+        if (target.Column.Length > 0 && described.Target.Length == 0)
+            asked = asked.Insert(0, target.AsInput());
+        var found = described.Columns.ToLookup(column => column.Column);
+        var groups = described.Groups.Length;
+        return described with
+        {
+            Columns = [.. asked.Select(input => found[input.Column].FirstOrDefault() ?? LeaveOut(input, groups))],
+        };
+    }
+
+    private ColumnDescription LeaveOut(InputPlan input, int groups)
+    {
+        var column = new ColumnDescription(input.Column, input.Unit, -1, -1, double.NaN, double.NaN, [], [], [])
+        {
+            IsLeftOut = true,
+        };
+        if (input.Kind == ColumnKind.Category)
+        {
+            var words = input.Values.Select(word => new WordCount(word, -1, [.. Enumerable.Repeat(-1L, groups)]));
+            return input.Values.Length > MostEmptyRows ? column : column with { Words = [.. words] };
+        }
+        column = column with { MediansByTarget = [.. Enumerable.Repeat(double.NaN, groups)] };
+        if (inputs.Job.Columns.Find(input.Column)?.Type == ColumnType.Boolean)
+            return column with { IsBinary = true };
+        return column with { Quantiles = [.. Histogram.Shares.Select(_ => double.NaN)] };
     }
 
     private long MeasureLongest(bool divides)

@@ -13,7 +13,7 @@ namespace FedActors.Statistics.Describe;
 /// <param name="Edges">A bin lies below the first edge, between two edges, or from the last one on.</param>
 public sealed record Histogram(ImmutableArray<double> Edges)
 {
-    private const int Bins = 60;
+    private const int Bins = 60, MostBeyond = 5;
     private const double HalfWidth = 3;                                         // deviations on each side of the mean
     private const double Growth = 1.25;                                         // of bins near 0
     private const double TailGrowth = 1.15;                                     // of bins far from the mean
@@ -24,7 +24,8 @@ public sealed record Histogram(ImmutableArray<double> Edges)
     public int Length => Edges.Length + 1;
 
     /// <summary>Chooses the bins from the mean and the deviation.</summary>
-    public static Histogram Fit(ColumnDescription column)
+    /// <param name="minimum">The study's minimum count. With 1, every value lies between two edges.</param>
+    public static Histogram Fit(ColumnDescription column, int minimum)
     {
         var middle = column.Mean;
         var deviation = column.Deviation * Math.Sqrt((column.Known - 1.0) / column.Known);
@@ -35,7 +36,7 @@ public sealed record Histogram(ImmutableArray<double> Edges)
             var fine = Enumerable.Range(0, Bins).Select(k => 2 * width * PortableMath.Raise(Growth, -k)).ToList();
             edges = edges.Append(0).Concat(fine).Concat(middle < 0 ? fine.Select(edge => -edge) : []);
         }
-        var tail = ListTail(column.Known)
+        var tail = ListTail(column.Known, Math.Min(minimum, MostBeyond))
             .SelectMany(far => new[] { middle - far * deviation, middle + far * deviation });
         var first = Math.Floor(middle - Bins / 2 * width);
         var last = Math.Ceiling(middle + Bins / 2 * width);
@@ -100,11 +101,11 @@ public sealed record Histogram(ImmutableArray<double> Edges)
     // The width of the equal bins around the mean.
     private static double MeasureBin(double deviation) => deviation * 2 * HalfWidth / Bins;
 
-    // Distances from the mean, in standard deviations. By Chebyshev's inequality, fewer than 5 values lie beyond the
-    // last one.
-    private static IEnumerable<double> ListTail(long known) =>
+    // Distances from the mean, in standard deviations. By Chebyshev's inequality, fewer than so many values lie beyond
+    // the last one.
+    private static IEnumerable<double> ListTail(long known, int beyond) =>
         Enumerable.Range(1, Bins).Select(k => HalfWidth * PortableMath.Raise(TailGrowth, k))
-            .TakeWhile(far => 5 * far * far < TailGrowth * TailGrowth * known);
+            .TakeWhile(far => beyond * far * far < TailGrowth * TailGrowth * known);
 
     // In a narrow range, each whole number gets a bin of its own. So ages, scores and whole years are exact.
     private static IEnumerable<double> WholeNumbers(double first, double last) => last - first <= 2 * Bins

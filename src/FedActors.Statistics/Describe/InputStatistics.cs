@@ -10,7 +10,7 @@ using FedActors.Tables.Patients;
 //  What the statistics before round 1 decide
 //      number:    centre = mean, scale = standard deviation over all hospitals. Columns of 0 and 1 stay as they are. A
 //                 column with one value is left out, or is an error if the job lists it.
-//      category:  the values that SmallGroupRule has left. The model compares each with the first.
+//      category:  the values that ShortFormRule has left. The model compares each with the first.
 //      missing:   the mean stands for the value. An input marks the missing value if enough patients have one.
 
 namespace FedActors.Statistics.Describe;
@@ -31,7 +31,7 @@ public static class InputStatistics
     /// <param name="job">Leaves something open.</param>
     public static Questionnaire Before(JobInputs job)
     {
-        var form = job.Form;
+        var form = WithoutIgnored(job.Form);
         var missing =
             form.Inputs.Select(input => new PatientsQuestion(form with { Inputs = [] }) { MissingIn = input });
         return new Questionnaire([new PatientsQuestion(form), .. ColumnsOf(form), .. missing]);
@@ -57,7 +57,7 @@ public static class InputStatistics
     public static PreparedInputs Complete(JobInputs job, ReadOnlySpan<double> sums)
     {
         var notes = new List<string>();
-        var form = job.Form;
+        var form = WithoutIgnored(job.Form);
         var (_, patients, rows) = PatientsQuestion.Read(sums);
         var summaries = SummariesOf(form, sums);
         var target = TargetOf(form.Target, summaries);
@@ -67,9 +67,9 @@ public static class InputStatistics
         var counts = sums[(length + ColumnsOf(form).Sum(question => question.Length))..].ToArray()
             .Chunk(length).Select(answer => PatientsQuestion.Read(answer)).ToList();
         var repeated = counts.ConvertAll(missing => missing.Rows - missing.Patients);
-        var inputs = form.Inputs.Select((input, k) => InputOf(input, summaries[input.Column],
-                rows - summaries[input.Column].Known - repeated.ElementAtOrDefault(k), job.Job.MinimumCount, notes))
-            .OfType<InputPlan>().ToImmutableArray();
+        var inputs = form.Inputs.Select((input, k) => InputOf(
+                input, summaries[input.Column], rows, repeated.ElementAtOrDefault(k), job.Job.MinimumCount, notes))
+            .OfType<InputPlan>().Concat(job.Form.Inputs.Where(input => input.IsIgnored)).ToImmutableArray();
         if (inputs.IsEmpty
             && form.Inputs.Count(input => summaries[input.Column].Known == 0) > form.Inputs.Length / 2)
             throw new FaultException(new Fault(
@@ -85,6 +85,9 @@ public static class InputStatistics
             inputs = [.. inputs.Select(input => input with { Shares = [] })];
         return new PreparedInputs(new ShortForm(inputs, target), patients, rows, [.. notes]);
     }
+
+    private static ShortForm WithoutIgnored(ShortForm form) =>
+        form with { Inputs = form.Inputs.RemoveAll(input => input.IsIgnored) };
 
     private static bool IsConstant(ColumnSummary numbers) => numbers.Deviation <= Rounding * Math.Abs(numbers.Mean);
 
@@ -103,10 +106,11 @@ public static class InputStatistics
             yield return new ColumnQuestion(input);
     }
 
-    // missing values: the patients who lack the input in at least one record.
+    // repeated: the records without the input that repeat a patient.
     private static InputPlan? InputOf(
-        InputPlan input, ColumnSummary summary, long missing, int minimumCount, List<string> notes)
+        InputPlan input, ColumnSummary summary, long rows, long repeated, int minimumCount, List<string> notes)
     {
+        var missing = rows - summary.Known - repeated;
         if (ExplainUseless(input, summary, missing) is var (why, advice))
         {
             // Without the column, the patients whom missing = drop has left out would silently return.
@@ -119,19 +123,22 @@ public static class InputStatistics
         }
         input = input with
         {
-            MarksMissing = SmallGroupRule.MarksMissing(input, missing, minimumCount),
+            MarksMissing = ShortFormRule.MarksMissing(input, missing, minimumCount),
             IsOptional = false,
         };
+        // The model is published as it is. A share of the patients with a value would spell out how many lack one.
+        var hasFewMissing = new SmallCounts(minimumCount).IsSmall(missing);
         if (input.Kind == ColumnKind.Category)
-            return AddShares(input, summary);
+            return input with { NeedsCounts = false, Shares = hasFewMissing ? [] : ListShares(summary) };
+        var fill = summary.IsBinary && hasFewMissing ? Math.Round(summary.Mean * summary.Known) / rows : summary.Mean;
         var (centre, scale) = summary.IsBinary ? (0, 1) : (summary.Mean, summary.Deviation);
         return input with
         {
             Kind = ColumnKind.Number,
             Centre = input.Centre ?? centre,
             Scale = input.Scale ?? scale,
-            Fill = summary.Mean,
-            Shares = summary.IsBinary && input.Centre is null && input.Scale is null ? [RoundShare(summary.Mean)] : [],
+            Fill = fill,
+            Shares = summary.IsBinary && input.Centre is null && input.Scale is null ? [RoundShare(fill)] : [],
         };
     }
 
@@ -143,7 +150,7 @@ public static class InputStatistics
         var isConstant = isCategory
             ? summary.Words.Count(one => one.Patients > 0) == 1
             : IsConstant(summary);
-        if (isConstant && missing >= SmallGroupRule.EnoughMissing)
+        if (isConstant && missing >= ShortFormRule.EnoughMissing)
             return ("has one value for some patients, and is empty for the others",
                 $" {ColumnChecks.TickAdvice(input.Column)}");
         if (isConstant && input.Missing == MissingRule.Drop)
@@ -153,14 +160,10 @@ public static class InputStatistics
         return null;
     }
 
-    private static InputPlan AddShares(InputPlan input, ColumnSummary summary)
+    private static ImmutableArray<double> ListShares(ColumnSummary summary)
     {
         double all = Math.Max(1, summary.Words.Sum(one => one.Patients));
-        return input with
-        {
-            Shares = [.. summary.Words.Skip(1).Select(one => RoundShare(one.Patients / all))],
-            NeedsCounts = false,
-        };
+        return [.. summary.Words.Skip(1).Select(one => RoundShare(one.Patients / all))];
     }
 
     private static double RoundShare(double share) => Math.Round(share, 2);

@@ -2,7 +2,7 @@
 //      One secure sum gives counts, means and deviations (TableCounts). A description adds two sums for the quantiles
 //      (TableQuantiles). Each patient counts once: a patient's value of a number is the mean of the records.
 //  Error:    see Histogram.cs.
-//  Privacy:  docs/disclosure.md, rule 5. Counts below the job's minimum are not shown.
+//  Privacy:  ColumnCells.cs names the cells of each figure. In a published description, a hidden count is -1.
 
 using System.Collections.Immutable;
 using System.Text.Json.Serialization;
@@ -17,7 +17,7 @@ public sealed record TargetGroup(string Name, long Patients);
 /// <summary>A statistics job's description of the patients of all hospitals.</summary>
 /// <param name="Groups">"no" and "yes", or the classes of the target. Empty if the target does not divide the
 /// patients.</param>
-public sealed partial record PatientStatistics(
+public sealed record PatientStatistics(
     int Hospitals, long Patients, long Records, ImmutableArray<TargetGroup> Groups,
     ImmutableArray<ColumnDescription> Columns)
 {
@@ -38,8 +38,8 @@ public sealed partial record PatientStatistics(
     [JsonIgnore]
     public long Excluded { get; init; }
 
-    /// <summary>Whether <see cref="WithoutSmallCounts"/> has found a patient in several groups of the target.</summary>
-    public bool GroupsOverlap { get; init; }
+    /// <summary>Whether a patient is in several groups of the target.</summary>
+    public bool GroupsOverlap => Groups.Sum(group => group.Patients) > Patients;
 
     /// <summary>A target with more classes does not divide the patients, because nobody reads a wider table. But a
     /// table by hospital has every hospital.</summary>

@@ -1,7 +1,6 @@
 using System.Collections.Concurrent;
 using System.Collections.Immutable;
 using System.Runtime.CompilerServices;
-using System.Runtime.InteropServices;
 using System.Text.Json.Serialization;
 using FedActors.Tables.Groups;
 using FedActors.Tables.Inputs;
@@ -122,9 +121,8 @@ public sealed record ColumnQuestion(InputPlan Input) : Question
         MomentSums.Write(sum, squares, into[MomentsAt..]);
         if (asNumber)
             return;
-        var patients = WordsOf(records, column).ToDictionary();
-        foreach (var (k, value) in Input.Values.Index())
-            into[WordsAt + k] = patients.GetValueOrDefault(value);
+        foreach (var (k, patients) in ColumnSizes.Read(Input, ColumnSizes.Count(Input, records)).Levels.Index())
+            into[WordsAt + k] = patients;
     }
 
     /// <summary>The summary over all hospitals.</summary>
@@ -145,22 +143,6 @@ public sealed record ColumnQuestion(InputPlan Input) : Question
         table.Find(Input.Column) is var column && Input.Kind != ColumnKind.Category
         ? row => double.IsNaN(Input.ReadNumber(column!, row))
         : column!.IsMissing;
-
-    private static IEnumerable<(string, int)> WordsOf(Records records, Column column)
-    {
-        var counts = new Dictionary<string, (int Patients, int Last)>();
-        var rows = records.HasSeveralRows ? records.Rows : records.InTableOrder.Rows;
-        for (var i = 0; i < rows.Length; i++)
-        {
-            if (column.Text(rows[i]) is not { } word)
-                continue;
-            // A patient with several records counts once for each of their words.
-            ref var count = ref CollectionsMarshal.GetValueRefOrAddDefault(counts, word, out var isKnown);
-            if (!isKnown || count.Last != records.Patients[i])
-                count = (count.Patients + 1, records.Patients[i]);
-        }
-        return counts.Select(pair => (pair.Key, pair.Value.Patients));
-    }
 
     // Others: the numbers other than 0 and 1.
     private readonly record struct NumberSums(long Known, long Others, LongSum Sum, LongSum Squares)

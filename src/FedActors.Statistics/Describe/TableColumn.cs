@@ -60,7 +60,7 @@ public sealed record TableColumn(InputPlan Input)
         var column = table.Find(Input.Column)!;
         if (!IsCategory)
             return row => column.Number(row) switch { 0 => 0, 1 => Yes, var any => double.IsFinite(any) ? Other : -1 };
-        var read = column.BindLevels(Input.Values);
+        var read = Input.BindLevels(column);
         return row => read(row) switch
         {
             double.NaN => -1,

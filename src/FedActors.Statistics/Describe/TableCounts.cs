@@ -46,7 +46,7 @@ public sealed class TableCounts(IEnumerable<InputPlan> inputs, InputPlan? by)
         ];
     }
 
-    /// <summary>The statistics with their small counts. Every quantile is NaN.</summary>
+    /// <summary>The true statistics. Every quantile is NaN.</summary>
     public PatientStatistics Read(ReadOnlySpan<double> totals)
     {
         var patients = ToCounts(totals.Slice(LinesAt, Lines));

@@ -11,7 +11,8 @@ internal sealed class TableQuantiles(TableCounts table, PatientStatistics first,
     private readonly List<NumberColumn> _numbers =
     [
         .. table.Columns.Zip(first.Columns).Where(column => !column.Second.Quantiles.IsEmpty)
-            .Select(column => new NumberColumn(column.First, column.Second, Histogram.Fit(column.Second))),
+            .Select(column =>
+                new NumberColumn(column.First, column.Second, Histogram.Fit(column.Second, minimum))),
     ];
 
     public int HistogramsLength => Lines * _numbers.Sum(number => number.Bins.Length);
@@ -40,12 +41,13 @@ internal sealed class TableQuantiles(TableCounts table, PatientStatistics first,
         return histograms;
     }
 
-    /// <summary>The first sum's statistics with the quantiles of the histograms.</summary>
-    public PatientStatistics Describe(List<ColumnHistogram> histograms) => first with
+    /// <summary>The first sum's statistics with the best quantiles of both further sums.</summary>
+    public PatientStatistics Describe(List<RefinedColumn> refined) => first with
     {
         Columns =
         [
-            .. first.Columns.Select(column => histograms.Find(one => one.Column == column)?.Describe() ?? column),
+            .. first.Columns.Select(
+                column => refined.Find(one => one.Histogram.Column == column)?.Describe() ?? column),
         ],
     };
 

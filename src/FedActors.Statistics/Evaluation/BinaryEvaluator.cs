@@ -21,6 +21,12 @@ internal sealed class BinaryEvaluator(EvaluationGoal goal) : RiskEvaluator(outpu
     // A paper gives an AUROC with two decimals.
     private const double VisibleError = 0.005;
 
+    // With so few different predictions, a metric and the margins determine the outcomes of each.
+    private const int FewPredictions = 3;
+
+    // If the cuts of two figures lie too close, the earlier one in this order is shown. The metrics come first.
+    private const int ThresholdDepth = 2, CalibrationDepth = 3, BenefitDepth = 4, RocDepth = 5;
+
     internal override int MetricRatios => Thresholds + 2;
 
     private ImmutableArray<double> Decisions => goal.Decisions;
@@ -74,22 +80,23 @@ internal sealed class BinaryEvaluator(EvaluationGoal goal) : RiskEvaluator(outpu
             CountDecision(rows, limit).CopyTo(tally.Counts, DecisionLength * k);
         foreach (var (k, limit) in ListThresholds(histogram).Index().Skip(1))
             MeasureDecision(rows, output: 0, limit, tally, Thresholds + 2 * k);
-        double[] counts = [.. histogram[..Bins].Select((negatives, bin) => negatives + histogram[Bins + bin])];
-        MeasureCalibration(rows, bins, counts, tally, Calibration);
+        MeasureCalibration(rows, bins, GroupBins(histogram), tally, Calibration);
     }
+
+    internal override MetricCells NameMetrics(double[] histogram, Tally tally, int minimum) =>
+        NameMetrics(histogram, CreateCuts(goal.Target.Name, tally, Thresholds, minimum));
 
     public override NoisyEvaluation PlanWithNoise(NoisyOutcome outcome) =>
         new NoisyRiskEvaluation(outcome.Patients, outcome.Threshold, outcome.Noise);
 
     internal override JobResult Publish(double[] histogram, Tally tally, JobResult result)
     {
-        if (CountSmallerGroup(tally, Thresholds) < result.MinimumCount)
+        if (CountSmallerGroup(tally, Thresholds) == 0)
             return result;
 
         var ranks = new Ranks(histogram);
         var found = RatioSums.Read(tally, Thresholds);
-        var accuracy = ReadAccuracy(tally);
-        var rows = accuracy.Denominator;
+        var rows = ReadAccuracy(tally).Denominator;
         var metrics = ReadMetrics(tally, [ranks]) with
         {
             AurocError = ReadAurocError(tally),
@@ -101,15 +108,12 @@ internal sealed class BinaryEvaluator(EvaluationGoal goal) : RiskEvaluator(outpu
         if (Math.Abs(binning) > VisibleError)
             result = result.Warn(AnalysisFaults.AssumptionDoubtful, "Many predictions are so close that they count as "
                 + $"tied. This has changed the AUROC by about {NumberText.Above(Math.Abs(binning), 2)}.");
-        var fewestRows = result.MinimumCount * rows / accuracy.Patients;
-        // The first to ask gets its cuts. The ROC curve has the most, so it asks last.
-        var cuts = new RankCuts(rows, fewestRows);
-        var thresholds = TabulateThresholds(histogram, tally, cuts);
-        var calibration = CalibrationPoint.Curve.Write(TraceCalibration(tally, rows, result.MinimumCount, cuts));
-        var benefit = TraceNetBenefit(tally, found.Denominator, rows, cuts, new SmallCounts(result.MinimumCount));
-        var roc = RocCurvePoint.Curve.Write(TraceRoc(histogram, ranks, cuts));
-        return result.WithMetrics(metrics)
-            .Add(thresholds).Add(roc).Add(calibration).Add(benefit)
+        var cuts = CreateCuts(goal.Target.Name, tally, Thresholds, result.MinimumCount);
+        result = result.WithMetrics(metrics, NameMetrics(histogram, cuts));
+        result = AddThresholds(result, histogram, tally, cuts);
+        result = AddRoc(result, histogram, ranks, cuts);
+        result = AddCalibration(result, tally, cuts);
+        return AddNetBenefit(result, tally, cuts)
             .Explain("The AUROC compares patients of all hospitals, from counts in 1,024 ranges of risk. Its interval "
                 + "comes from the infinitesimal jackknife over patients. Shares have Wilson's intervals.");
     }
@@ -144,18 +148,63 @@ internal sealed class BinaryEvaluator(EvaluationGoal goal) : RiskEvaluator(outpu
         return [cells[0].Count, cells[1].Count, .. cells.Select(patients => patients.Distinct().Count())];
     }
 
-    // Source: Vickers, Elkin, Med. Decis. Making 2006;26:565.
-    private ResultCurve TraceNetBenefit(Tally tally, double cases, double rows, RankCuts cuts, SmallCounts small)
+    private static MetricCells NameMetrics(double[] histogram, RankCuts cuts)
     {
-        var points = new List<NetBenefitPoint>();
-        foreach (var (risk, above) in Decisions.Zip(tally.Counts.Chunk(DecisionLength)))
+        var bins = histogram.Length / 2;
+        var predictions = Enumerable.Range(0, bins).Count(bin => histogram[bin] + histogram[bins + bin] > 0);
+        var whole = predictions > FewPredictions ? cuts.Outcomes : Cells.Join(cuts.Outcomes, Cells.Of(histogram));
+        return new MetricCells(whole)
+        {
+            Sensitivity = cuts.Sensitivity,
+            Specificity = cuts.Specificity,
+            Accuracy = Cells.Join(cuts.Sensitivity, cuts.Specificity),
+            Events = cuts.Outcomes,
+        };
+    }
+
+    // Source: Vickers, Elkin, Med. Decis. Making 2006;26:565.
+    private JobResult AddNetBenefit(JobResult result, Tally tally, RankCuts cuts)
+    {
+        var cases = RatioSums.Read(tally, Thresholds).Denominator;
+        var rows = ReadAccuracy(tally).Denominator;
+        var decisions = tally.Counts.Chunk(DecisionLength).ToList();
+        var points = Decisions.Zip(decisions, (risk, above) =>
         {
             var harm = risk / (1 - risk);
-            var isHidden = above[2..].Any(small.IsSmall) || !cuts.TryAdd(above[0] + above[1]);
-            var benefit = isHidden ? double.NaN : (above[0] - harm * above[1]) / rows;
-            points.Add(new NetBenefitPoint(risk, benefit, (cases - harm * (rows - cases)) / rows));
+            var treatAll = (cases - harm * (rows - cases)) / rows;
+            return new NetBenefitPoint(risk, (above[0] - harm * above[1]) / rows, treatAll);
+        });
+        return result.Add(NetBenefitPoint.Curve.Write(points), (point, column) =>
+        {
+            var above = decisions[point];
+            if (column != "netBenefit")
+                return cuts.Outcomes;
+            return Cells.Join(cuts.NameCut(above[0], above[1], BenefitDepth), Cells.Of(above[2..]));
+        });
+    }
+
+    // Rule 1: a group joins the one below it, if its edge would leave a small cell beside another edge or a threshold.
+    private int[] GroupBins(double[] histogram)
+    {
+        var small = new SmallCounts(goal.MinimumCount);
+        var others = histogram[..Bins];
+        var cases = histogram[Bins..];
+        var equal = DivideForCalibration([.. others.Zip(cases, (one, other) => one + other)]);
+        var ofThresholds = ListThresholds(histogram).Select(limit => FindBin(MeasureDistance(limit))).ToList();
+        List<int> edges = [0, Bins, .. ofThresholds, .. ofThresholds.Select(bin => bin + 1)];
+        var groups = new int[Bins];
+        for (var bin = 1; bin < Bins; bin++)
+        {
+            groups[bin] = groups[bin - 1];
+            if (equal[bin] == equal[bin - 1] || HasSmallStep(bin))
+                continue;
+            edges.Add(bin);
+            groups[bin]++;
         }
-        return NetBenefitPoint.Curve.Write(points);
+        return groups;
+
+        bool HasSmallStep(int bin) => edges.Select(edge => Math.Min(edge, bin)..Math.Max(edge, bin))
+            .Any(step => small.IsSmall(others[step].Sum()) || small.IsSmall(cases[step].Sum()));
     }
 
     private double[] ListThresholds(double[] histogram)
@@ -169,48 +218,74 @@ internal sealed class BinaryEvaluator(EvaluationGoal goal) : RiskEvaluator(outpu
         return [goal.Threshold, 0.5, Math.Ceiling(edge * 1e4) / 1e4];
     }
 
-    private ResultTable TabulateThresholds(double[] histogram, Tally tally, RankCuts cuts)
+    private JobResult AddThresholds(JobResult result, double[] histogram, Tally tally, RankCuts cuts)
     {
         string[] reasons =
             ["the choice of this report", "more likely than not",
                 $"clears {100 * goal.Specificity:0.#} % of the others"];
-        var rows = ListThresholds(histogram).Select((limit, k) =>
+        var rows = new List<ThresholdRow>();
+        var above = new List<Cut>();
+        foreach (var (k, limit) in ListThresholds(histogram).Index().DistinctBy(one => one.Item))
         {
             var found = RatioSums.Read(tally, Thresholds + 2 * k);
             var cleared = RatioSums.Read(tally, Thresholds + 2 * k + 1);
-            var right = found.Value * found.Denominator;
-            var wrong = (1 - cleared.Value) * cleared.Denominator;
-            if (!cuts.TryAdd(right + wrong))
-                return new ThresholdRow(reasons[k], limit, double.NaN, double.NaN, double.NaN);
-            return new ThresholdRow(reasons[k], limit, found.Value, cleared.Value, right / (right + wrong));
+            var cut = new Cut(found.Numerator, (1 - cleared.Value) * cleared.Denominator);
+            var predictive = cut.Cases / (cut.Cases + cut.Others);
+            rows.Add(new ThresholdRow(reasons[k], limit, found.Value, cleared.Value, predictive));
+            above.Add(cut);
+        }
+        return result.Add(ThresholdRow.Table.Write(rows), (row, column) => column switch
+        {
+            "threshold" => cuts.Outcomes,
+            "sensitivity" => cuts.NameCases(above[row].Cases, ThresholdDepth),
+            "specificity" => cuts.NameOthers(above[row].Others, ThresholdDepth),
+            _ => cuts.NameCut(above[row].Cases, above[row].Others, ThresholdDepth),
         });
-        return ThresholdRow.Table.Write(rows.DistinctBy(row => row.Threshold));
     }
 
-    private static IEnumerable<CalibrationPoint> TraceCalibration(Tally tally, double rows, int minimum, RankCuts cuts)
+    // A group lies between two cuts.
+    private static JobResult AddCalibration(JobResult result, Tally tally, RankCuts cuts)
     {
-        var sizes = Enumerable.Range(0, MostGroups)
-            .Select(group => RatioSums.Read(tally, Calibration + 2 * group + 1).Denominator).ToArray();
-        return ReadCalibration(tally, Calibration, minimum, one => one.BoundShare(),
-            group => cuts.TryAdd(rows - sizes[..group].Sum(), rows - sizes[..(group + 1)].Sum()));
+        var groups = ReadCalibration(tally, Calibration);
+        var curve = CalibrationPoint.Curve.Write(groups.Select(group => group.ToPoint(group.Observed.BoundShare())));
+        return result.Add(curve, (point, _) =>
+            Cells.Join(NameFrom(point), NameFrom(point + 1), Cells.Of(groups[point].Observed.Patients)));
+
+        Cells NameFrom(int first)
+        {
+            var cases = groups[first..].Sum(group => group.Observed.Numerator);
+            var rows = groups[first..].Sum(group => group.Observed.Denominator);
+            return cuts.NameCut(cases, rows - cases, CalibrationDepth);
+        }
     }
 
-    private static IEnumerable<RocCurvePoint> TraceRoc(double[] histogram, Ranks ranks, RankCuts cuts)
+    private static JobResult AddRoc(JobResult result, double[] histogram, Ranks ranks, RankCuts cuts)
+    {
+        var above = ListRocCuts(histogram, ranks).ToList();
+        var points = above.Select(cut => new RocCurvePoint(cut.Others / ranks.Negatives, cut.Cases / ranks.Positives));
+        return result.Add(
+            RocCurvePoint.Curve.Write(points), (k, _) => cuts.NameCut(above[k].Cases, above[k].Others, RocDepth));
+    }
+
+    private static IEnumerable<Cut> ListRocCuts(double[] histogram, Ranks ranks)
     {
         var all = ranks.Positives + ranks.Negatives;
         var step = Math.Max(1, Math.Floor(all / MostPoints));
         double found = 0, alarms = 0, drawn = 0;
-        yield return new(0, 0);
+        yield return new Cut(0, 0);
         for (var bin = Bins - 1; bin > 0; bin--)
         {
             alarms += histogram[bin];
             found += histogram[Bins + bin];
             var passed = found + alarms;
-            if (passed - drawn < step || all - passed < step || !cuts.TryAdd(passed))
+            if (passed - drawn < step || all - passed < step)
                 continue;
             drawn = passed;
-            yield return new(alarms / ranks.Negatives, found / ranks.Positives);
+            yield return new Cut(found, alarms);
         }
-        yield return new(1, 1);
+        yield return new Cut(ranks.Positives, ranks.Negatives);
     }
+
+    /// <summary>The rows above a cut of the ranking, with and without the outcome.</summary>
+    private sealed record Cut(double Cases, double Others);
 }

@@ -5,13 +5,13 @@ using FedActors.Tables.Groups;
 namespace FedActors.Statistics.Evaluation;
 
 /// <summary>Evaluates probabilities of several classes. Each class has a histogram against the others.</summary>
-internal sealed class ClassEvaluator(ImmutableArray<string> names)
-    : RiskEvaluator(names.Length, bins: Math.Clamp(8 * Bins / names.Length, 128, Bins))
+internal sealed class ClassEvaluator(EvaluationGoal goal)
+    : RiskEvaluator(goal.Target.Classes.Length, bins: Math.Clamp(8 * Bins / goal.Target.Classes.Length, 128, Bins))
 {
     // Nobody reads a larger table of confusions.
     private const int MostTabulated = 30;
 
-    private readonly int _classes = names.Length;
+    private readonly int _classes = goal.Target.Classes.Length;
 
     internal override int MetricRatios => CommonRatios;
 
@@ -46,19 +46,32 @@ internal sealed class ClassEvaluator(ImmutableArray<string> names)
             tally.Counts[cell.At]++;
     }
 
+    internal override MetricCells NameMetrics(double[] histogram, Tally tally, int minimum)
+    {
+        var accuracy = ReadAccuracy(tally);
+        var right = NestedCounts.Among("(rows with right answers)", accuracy, minimum);
+        return new MetricCells(Cells.Of(accuracy.Patients))
+        {
+            Accuracy = Cells.Join(right.Name(accuracy.Numerator, depth: 0), right.Name(accuracy.Denominator, depth: 0)),
+        };
+    }
+
     internal override JobResult Publish(double[] histogram, Tally tally, JobResult result)
     {
         var ranks = ReadRanks(histogram);
         if (!Array.Exists(ranks, rank => double.IsFinite(rank.Auroc)))
             return result;
 
-        result = result.WithMetrics(ReadMetrics(tally, ranks));
+        var metrics = ReadMetrics(tally, ranks);
+        var cells = NameMetrics(histogram, tally, result.MinimumCount);
         if (_classes > MostTabulated)
-            return result;
-        var cells = new SmallCounts(result.MinimumCount).HideParts(tally.Counts);
-        var rows = names.Zip(cells.Chunk(_classes), (truth, counts) =>
+            return result.WithMetrics(metrics, cells);
+        var names = goal.Target.Classes;
+        var confusion = new ConfusionCells(goal, tally.Counts);
+        var rows = names.Zip(tally.Counts.Chunk(_classes), (truth, counts) =>
             new ConfusionRow(truth, [.. names.Zip(counts, (name, count) => new NamedValue(name, count))]));
-        return result.Add(ConfusionRow.Table.Write(rows));
+        return result.WithMetrics(metrics, cells with { Accuracy = Cells.Join(cells.Accuracy, confusion.Accuracy) })
+            .Add(ConfusionRow.Table.Write(rows), (truth, predicted) => confusion.Name(truth, names.IndexOf(predicted)));
     }
 
     protected override double MeasureDistance(double probability) => Logit(probability) - Logit(1.0 / _classes);

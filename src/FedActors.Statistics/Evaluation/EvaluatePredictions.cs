@@ -11,8 +11,6 @@ public sealed record EvaluatedModel(Predictor Predict, EvaluationGoal Goal)
 {
     /// <summary>False if the patients have also trained the model.</summary>
     public bool IsHeldOut { get; init; } = true;
-
-    public Evaluator Evaluator => Evaluator.Create(Goal);
 }
 
 /// <summary>The two exact sums of an <see cref="Evaluator"/>. Every job without noise that evaluates predictions has
@@ -33,7 +31,7 @@ public sealed class EvaluatePredictions(
     /// <summary>Begins the warning if there is an obstacle.</summary>
     public string Refusal { get; init; } = "The model was not tested.";
 
-    /// <summary>Advice if an outcome has too few patients.</summary>
+    /// <summary>Advice if an outcome has no patient.</summary>
     public string MorePatients { get; init; } = "Select more patients.";
 
     /// <summary>The number of patients that the hospitals compare with their policies; 0 if there is none.</summary>
@@ -60,11 +58,10 @@ public sealed class EvaluatePredictions(
             return result.Warn(AnalysisFaults.NotEvaluated, $"{Refusal} {obstacle}");
 
         var model = modelIn(state);
-        result = model.Evaluator.Publish(sums!.Histogram, sums.Measures!, result);
+        result = CreateEvaluator(model).Publish(sums!.Histogram, sums.Measures!, result);
         if (result.Metrics is null)
-            return result.Warn(AnalysisFaults.NotEvaluated, "The evaluation has no metrics, because fewer than "
-                + $"{job.MinimumCount} test patients have one of the outcomes. {MorePatients}");
-
+            return result.Warn(AnalysisFaults.NotEvaluated,
+                $"The evaluation has no metrics, because no test patient has one of the outcomes. {MorePatients}");
         result = result.WithEvaluation(new EvaluatedPatients(model.IsHeldOut, sums.Patients));
         if (!model.IsHeldOut)
             result = result.Warn(AnalysisFaults.MetricsTooGood, "No hospital holds patients out. "
@@ -76,9 +73,12 @@ public sealed class EvaluatePredictions(
         return MetricWarnings.WarnOfReversedRanks(result);
     }
 
+    private Evaluator CreateEvaluator(EvaluatedModel model) =>
+        Evaluator.Create(model.Goal with { MinimumCount = job.MinimumCount });
+
     private EvaluationQuestion Ask(State state)
     {
         var model = modelIn(state);
-        return new EvaluationQuestion(model.Predict, model.Evaluator, state.Find<EvaluationSums>()?.Histogram);
+        return new EvaluationQuestion(model.Predict, CreateEvaluator(model), state.Find<EvaluationSums>()?.Histogram);
     }
 }

@@ -21,9 +21,18 @@ public sealed record EvaluationQuestion(Predictor Predict, Evaluator Evaluator, 
     {
         // The histogram of yes or no is longer than each sum for numbers or for survival, and than its own decisions.
         var hasClasses = target.Kind is OutcomeKind.Class or OutcomeKind.Labels;
-        var evaluator = Evaluator.Create(new EvaluationGoal(hasClasses ? target : new TargetPlan()));
-        var histogram = Tally.Create(evaluator.HistogramLength, 0);
-        return new VectorLengths(TallyAt + Math.Max(histogram.Length, evaluator.CreateTally().Length));
+        if (!hasClasses)
+            return new VectorLengths(Measure(new TargetPlan()));
+        // Small classes join. Eight classes get more bins than nine, and so have the longer histogram.
+        var joined = target with { Classes = [.. target.Classes.Take(8)] };
+        return new VectorLengths(Math.Max(Measure(target), Measure(joined)));
+
+        static int Measure(TargetPlan evaluated)
+        {
+            var evaluator = Evaluator.Create(new EvaluationGoal(evaluated));
+            var histogram = Tally.Create(evaluator.HistogramLength, 0);
+            return TallyAt + Math.Max(histogram.Length, evaluator.CreateTally().Length);
+        }
     }
 
     public Tally CreateTally() =>

@@ -38,7 +38,7 @@ public abstract class Evaluator
     {
         // A network whose target is still open learns yes or no.
         OutcomeKind.Binary or null => new BinaryEvaluator(goal),
-        OutcomeKind.Class => new ClassEvaluator(goal.Target.Classes),
+        OutcomeKind.Class => new ClassEvaluator(goal),
         OutcomeKind.Labels => new LabelEvaluator(goal.Target.Classes),
         OutcomeKind.Real => new NumberEvaluator(goal),
         OutcomeKind.Survival => new SurvivalEvaluator(goal.Outcome),
@@ -95,7 +95,16 @@ public abstract class Evaluator
     /// <param name="ranks">One for each of the <see cref="RankedOutputs"/>.</param>
     internal abstract EvaluatedMetrics ReadMetrics(Tally tally, Ranks[] ranks);
 
-    /// <summary>The metrics with counts of cases. A published result has none, because they can be small.</summary>
+    /// <summary>The cells of the metrics, in a round or at the end.</summary>
+    /// <param name="histogram">For an outcome with an AUROC, as <see cref="Ranking.Count"/> fills it.</param>
+    /// <param name="minimum">The study's minimum count.</param>
+    internal abstract MetricCells NameMetrics(double[] histogram, Tally tally, int minimum);
+
+    /// <summary>The cells of a figure that sums up all predictions, such as a calibration slope.</summary>
+    public Cells NameWhole(EvaluationSums sums, int minimum) =>
+        NameMetrics(sums.Histogram, sums.Measures!, minimum).Whole;
+
+    /// <summary>The metrics with counts of cases. A published result has none.</summary>
     internal virtual EvaluatedMetrics AddCounts(EvaluatedMetrics metrics, Tally tally) => metrics;
 
     /// <summary>The metrics of a round. They give the same bits on every platform.</summary>
@@ -110,7 +119,7 @@ public abstract class Evaluator
     /// <param name="histogram">The first sum.</param>
     internal abstract void Measure(Predictions rows, double[] histogram, Tally tally);
 
-    /// <summary>Adds metrics, tables and curves. Adds nothing if an outcome has too few patients.</summary>
+    /// <summary>Adds metrics, tables and curves with their cells. Adds nothing if an outcome has no patient.</summary>
     internal abstract JobResult Publish(double[] histogram, Tally tally, JobResult result);
 
     /// <summary>The one sum of an evaluation with differential privacy.</summary>
@@ -128,13 +137,16 @@ public abstract class Evaluator
     private protected static int[] Divide(double[] counts, int groups) =>
         Array.ConvertAll(Ranks.ListMidranks(counts), rank => Math.Clamp((int)(rank * groups), 0, groups - 1));
 
+    /// <summary>The group of each bin, for a calibration curve.</summary>
+    /// <param name="counts">The rows of all hospitals in each bin.</param>
+    private protected static int[] DivideForCalibration(double[] counts) =>
+        Divide(counts, Math.Clamp((int)(counts.Sum() / RowsInGroup), 2, MostGroups));
+
     /// <summary>Adds two ratios for each group of scores: the mean prediction and the mean label.</summary>
     /// <param name="bins">The bin of each row.</param>
-    /// <param name="counts">The rows of all hospitals in each bin.</param>
-    private protected static void MeasureCalibration(
-        Predictions rows, int[] bins, double[] counts, Tally tally, int first)
+    /// <param name="groups">The group of each bin.</param>
+    private protected static void MeasureCalibration(Predictions rows, int[] bins, int[] groups, Tally tally, int first)
     {
-        var groups = Divide(counts, Math.Clamp((int)(counts.Sum() / RowsInGroup), 2, MostGroups));
         var answers = rows.Answers.ToArray();
         var labels = rows.Truth.Labels.ToArray();
         foreach (var group in groups.Distinct())
@@ -146,18 +158,21 @@ public abstract class Evaluator
         }
     }
 
-    /// <summary>The points of the calibration curve, without groups of too few patients.</summary>
-    /// <param name="mayShow">Decides about each group that is large enough; null to show them all.</param>
-    private protected static IEnumerable<CalibrationPoint> ReadCalibration(
-        Tally tally, int first, int minimum, Func<RatioSums, Interval> bound, Func<int, bool>? mayShow = null)
+    /// <summary>The groups of <see cref="MeasureCalibration"/> that have a patient, from the lowest scores on.
+    /// </summary>
+    private protected static List<ScoreGroup> ReadCalibration(Tally tally, int first) =>
+    [
+        .. from at in Enumerable.Range(0, MostGroups).Select(place => first + 2 * place)
+           let observed = RatioSums.Read(tally, at + 1)
+           where observed.Patients > 0
+           select new ScoreGroup(RatioSums.Read(tally, at).Value, observed),
+    ];
+
+    /// <param name="Predicted">The mean prediction.</param>
+    /// <param name="Observed">The mean label.</param>
+    private protected sealed record ScoreGroup(double Predicted, RatioSums Observed)
     {
-        for (var group = 0; group < MostGroups; group++)
-        {
-            var predicted = RatioSums.Read(tally, first + 2 * group);
-            var observed = RatioSums.Read(tally, first + 2 * group + 1);
-            var (low, high) = bound(observed);
-            if (observed.Patients >= minimum && mayShow?.Invoke(group) != false)
-                yield return new CalibrationPoint(predicted.Value, observed.Value, low, high);
-        }
+        public CalibrationPoint ToPoint(Interval interval) =>
+            new(Predicted, Observed.Value, interval.Low, interval.High);
     }
 }

@@ -34,18 +34,31 @@ internal sealed class LabelEvaluator(ImmutableArray<string> names) : RiskEvaluat
     internal override void Measure(Predictions rows, double[] histogram, Tally tally) =>
         MeasureMetrics(rows, Rank(rows, histogram), tally);
 
+    // The accuracy adds up the mistakes of all labels.
+    internal override MetricCells NameMetrics(double[] histogram, Tally tally, int minimum)
+    {
+        var decisions = ListCuts(tally, minimum).SelectMany(cuts => (Cells[])[cuts.Sensitivity, cuts.Specificity]);
+        return new MetricCells(Cells.Of(names.Select((_, label) => CountRarer(tally, label)).Max()))
+        {
+            Accuracy = Cells.Join(decisions),
+        };
+    }
+
     internal override JobResult Publish(double[] histogram, Tally tally, JobResult result)
     {
         var ranks = ReadRanks(histogram);
         var ranked = ListRanked(ranks);
-        if (ranked.All(k => CountRarer(tally, k) < result.MinimumCount))
+        if (ranked.Count == 0)
             return result;
-
-        var metrics = ReadMetrics(tally, ranks);
-        var fewest = result.MinimumCount;
-        var rows = names.Select((name, k) => ReadLabel(name, tally, k, ranks[k], fewest));
-        return result.WithMetrics(metrics)
-            .Add(LabelRow.Table.Write(rows))
+        var cuts = ListCuts(tally, result.MinimumCount);
+        var rows = names.Select((name, k) => ReadLabel(name, tally, k, ranks[k]));
+        return result.WithMetrics(ReadMetrics(tally, ranks), NameMetrics(histogram, tally, result.MinimumCount))
+            .Add(LabelRow.Table.Write(rows), (label, column) => column switch
+            {
+                "sensitivity" => cuts[label].Sensitivity,
+                "specificity" => cuts[label].Specificity,
+                _ => cuts[label].Outcomes,
+            })
             .Explain($"The macro AUROC is the mean over the {ranked.Count} of {_labels} labels that some test patients "
                 + "have and others lack. Accuracy and log loss are means over all labels. The threshold is one half.");
     }
@@ -56,10 +69,10 @@ internal sealed class LabelEvaluator(ImmutableArray<string> names) : RiskEvaluat
     private static List<int> ListRanked(Ranks[] ranks) =>
         [.. Enumerable.Range(0, ranks.Length).Where(k => double.IsFinite(ranks[k].Auroc))];
 
-    private static LabelRow ReadLabel(string name, Tally tally, int label, Ranks ranks, int minimumCount)
+    private static LabelRow ReadLabel(string name, Tally tally, int label, Ranks ranks)
     {
         var smallerGroup = CountRarer(tally, label);
-        if (smallerGroup < minimumCount)
+        if (smallerGroup == 0)
             return new LabelRow(name, double.NaN, double.NaN, double.NaN, double.NaN, double.NaN);
         var at = OfLabels + 3 * label;
         var influence = RatioSums.Read(tally, at);
@@ -69,4 +82,7 @@ internal sealed class LabelEvaluator(ImmutableArray<string> names) : RiskEvaluat
     }
 
     private static double CountRarer(Tally tally, int label) => CountSmallerGroup(tally, OfLabels + 3 * label + 1);
+
+    private List<RankCuts> ListCuts(Tally tally, int minimum) =>
+        [.. names.Select((name, label) => CreateCuts(name, tally, OfLabels + 3 * label + 1, minimum))];
 }

@@ -41,7 +41,8 @@ internal sealed class NoisyClassEvaluation(double heldOut, int classes) : NoisyE
             N = (long)Math.Round(patients),
             Accuracy = ToShare(accuracy),
             AccuracyInterval = ToShares(Interval.Around(accuracy, error)),
-        }).Explain("The accuracy comes from one table of true and predicted classes with noise. Its interval includes "
+        }, MetricCells.None).Explain(
+            "The accuracy comes from one table of true and predicted classes with noise. Its interval includes "
             + "the noise.");
 
         var errorOfGain = MeasureError(totals, noise,

@@ -53,7 +53,8 @@ public sealed class NoisyNumberEvaluation(double heldOut, double centre, double 
             N = (long)Math.Round(patients),
             Rmse = ToError(ofModel),
             RmseInterval = new Interval(ToError(squares.Low), ToError(squares.High)),
-        }).Explain($"The RMSE comes from a sum with noise. An error counts up to {largest}, so the true RMSE can be "
+        }, MetricCells.None).Explain(
+            $"The RMSE comes from a sum with noise. An error counts up to {largest}, so the true RMSE can be "
             + "larger. Its interval includes the noise.");
         if (totals[BeyondAt] > Clear * noise)
             result = result.Warn(AnalysisFaults.NoiseCaveat, $"About {totals[BeyondAt] / CountWeight:#,0} errors "

@@ -75,12 +75,14 @@ internal sealed class NoisyRiskEvaluation(double[] heldOut, double? threshold, d
             PredictedRisk = ToShare(observed + totals[^1] / ErrorWeight / patients),
             ObservedRisk = ToShare(observed),
         };
-        result = NoisyEstimate.AddShares(result, [new NamedEstimate("AUROC", auroc)]).WithMetrics(metrics)
+        result = NoisyEstimate.AddShares(result, [new NamedEstimate("AUROC", auroc)])
+            .WithMetrics(metrics, MetricCells.None)
             .Explain($"The metrics come from one histogram with noise, in {Bins} ranges of risk. Patients in one range "
                 + "count as tied, which lowers the AUROC. Its interval includes the noise, and reaches up to the best "
                 + "order of the ties.")
-            .Add(RocCurvePoint.Curve.Write(TraceRoc(cells, ranks)))
-            .Add(CalibrationPoint.Curve.Write(TraceCalibration(cells, cellNoise, result.MinimumCount)));
+            .Add(RocCurvePoint.Curve.Write(TraceRoc(cells, ranks)), (_, _) => Cells.None)
+            .Add(CalibrationPoint.Curve.Write(TraceCalibration(cells, cellNoise, result.MinimumCount)),
+                (_, _) => Cells.None);
 
         if (!(interval.Low > 0.5))
             result = WarnOfChance(result, $"the interval of its AUROC reaches down to {ToShare(interval.Low):0.00}");

@@ -16,6 +16,9 @@ internal sealed record RatioSums(double Value, double Error, double Denominator,
     /// <summary>The reals of one ratio in a <see cref="Tally"/>.</summary>
     public const int Length = 6;
 
+    /// <summary>The sum of A.</summary>
+    public double Numerator => Denominator == 0 ? 0 : Value * Denominator;
+
     /// <summary>The reals of the first ratios of a tally that their values and their patients need.</summary>
     public static IEnumerable<int> ListPlacesWithoutVariance(int ratios) =>
         Enumerable.Range(0, ratios).SelectMany(

@@ -57,17 +57,15 @@ public sealed class RoundEvaluation(Evaluator evaluator)
         if (hospitals < 1 || counts.ContainsAnyInRange(long.MinValue, -1L))
             return null;
 
-        var tally = CreateTally();
-        foreach (var (k, place) in Places.Index())
-        {
-            var steps = SmallDigits.Read(counts.Slice(SumsAt + k * Digits, Digits)) - hospitals * Offset;
-            tally.Reals[place] = Math.ScaleB((double)steps, -FractionBits);
-        }
-        var histogram = Array.ConvertAll(counts[HistogramAt..SumsAt].ToArray(), count => (double)count);
-        var ranks = Ranking.Read(histogram, Bins);
-        var metrics = evaluator.ReadRound(tally, ranks);
+        var ranks = Ranking.Read(ReadHistogram(counts), Bins);
+        var metrics = evaluator.ReadRound(ReadTally(counts), ranks);
         return AreConsistent(metrics, ranks) ? metrics with { Hospitals = (int)hospitals } : null;
     }
+
+    /// <summary>The cells of the metrics that <see cref="Read"/> has given.</summary>
+    /// <param name="minimum">The study's minimum count.</param>
+    public MetricCells NameCells(ReadOnlySpan<long> counts, int minimum) =>
+        evaluator.NameMetrics(ReadHistogram(counts), ReadTally(counts), minimum);
 
     private static bool AreConsistent(Metrics metrics, Ranks[] ranks) =>
         metrics.N > 0
@@ -81,6 +79,20 @@ public sealed class RoundEvaluation(Evaluator evaluator)
     }
 
     private Tally CreateTally() => Tally.Create(0, RatioSums.Length * evaluator.MetricRatios);
+
+    private double[] ReadHistogram(ReadOnlySpan<long> counts) =>
+        Array.ConvertAll(counts[HistogramAt..SumsAt].ToArray(), count => (double)count);
+
+    private Tally ReadTally(ReadOnlySpan<long> counts)
+    {
+        var tally = CreateTally();
+        foreach (var (k, place) in Places.Index())
+        {
+            var steps = SmallDigits.Read(counts.Slice(SumsAt + k * Digits, Digits)) - counts[0] * Offset;
+            tally.Reals[place] = Math.ScaleB((double)steps, -FractionBits);
+        }
+        return tally;
+    }
 
     private void Measure(Predictions rows, double[] histogram, Tally tally)
     {

@@ -53,17 +53,21 @@ internal sealed class SurvivalEvaluator(Spread times) : Evaluator
         int RoundUp(double time) => (int)Math.Clamp(Math.Ceiling(time / width - 1e-9), 0, Steps + 1);
     }
 
+    internal override MetricCells NameMetrics(double[] histogram, Tally tally, int minimum)
+    {
+        var events = RatioSums.Read(tally, Events).Patients;
+        var censored = RatioSums.Read(tally, Loss).Patients - events;
+        return new MetricCells(Cells.Of(events)) { Events = Cells.Of(events, censored) };
+    }
+
     internal override JobResult Publish(double[] histogram, Tally tally, JobResult result)
     {
-        if (RatioSums.Read(tally, Events).Patients < result.MinimumCount)
+        if (RatioSums.Read(tally, Events).Patients == 0)
             return result;
-        var metrics = ReadMetrics(tally, []);
         foreach (var (third, counts) in Thirds.Zip(tally.Counts.Chunk(2 * Steps)))
-        {
-            var points = TraceSurvival(counts, new SmallCounts(result.MinimumCount));
-            result = result.Add(RiskGroupPoint.GetCurve(third).Write(points));
-        }
-        return result.WithMetrics(metrics).Explain("The C-index compares patients of the same hospital. "
+            result = AddCurve(result, third, atRisk: counts[..Steps], events: counts[Steps..]);
+        result = result.WithMetrics(ReadMetrics(tally, []), NameMetrics(histogram, tally, result.MinimumCount));
+        return result.Explain("The C-index compares patients of the same hospital. "
             + $"The survival curves round times up to multiples of {ChooseWidth():G3}.");
     }
 
@@ -101,18 +105,35 @@ internal sealed class SurvivalEvaluator(Spread times) : Evaluator
         RiskSets.Split(rows.Truth, rows.Truth.RiskOrder.ToArray())
             .Sum(stratum => stratum.Weigh(Array.ConvertAll(stratum.Rows, row => rows.Answers.Span[row])).Loss);
 
-    // The curve ends where too few are left.
-    private IEnumerable<RiskGroupPoint> TraceSurvival(double[] counts, SmallCounts small)
+    // A point tells the events until its time. Beside that, its patients at risk tell the censored ones.
+    private JobResult AddCurve(JobResult result, string third, double[] atRisk, double[] events)
     {
-        var atRisk = counts[..Steps];
-        var fewest = Math.Max(small.Minimum, atRisk.Max() / 10);
+        var ofEvents = new NestedCounts($"({third} risk) events");
+        var ofRisk = new NestedCounts($"({third} risk) at risk");
+        var ofUncensored = new NestedCounts($"({third} risk) not censored");
+        var curve = RiskGroupPoint.GetCurve(third).Write(TraceSurvival(atRisk, events));
+        return result.Add(curve, (step, column) =>
+        {
+            var before = events[..step].Sum();
+            var point = Cells.Join(ofEvents.Name(before + events[step], depth: 1), Cells.Of(atRisk[step]));
+            if (column != "atRisk")
+                return point;
+            return Cells.Join(
+                point, ofRisk.Name(atRisk[step], depth: 2), ofUncensored.Name(atRisk[step] + before, depth: 2));
+        });
+    }
+
+    // The curve ends where only a tenth of its patients are left.
+    private IEnumerable<RiskGroupPoint> TraceSurvival(double[] atRisk, double[] events)
+    {
+        var fewest = Math.Max(1, atRisk.Max() / 10);
         var last = Array.FindLastIndex(atRisk, count => count >= fewest);
         var width = ChooseWidth();
         var survival = 1.0;
         for (var step = 0; step <= last; step++)
         {
-            survival *= 1 - counts[Steps + step] / Math.Max(1, atRisk[step]);
-            yield return new RiskGroupPoint(Math.Round((step + 1) * width, 9), survival, small.Hide(atRisk[step]));
+            survival *= 1 - events[step] / Math.Max(1, atRisk[step]);
+            yield return new RiskGroupPoint(Math.Round((step + 1) * width, 9), survival, atRisk[step]);
         }
     }
 

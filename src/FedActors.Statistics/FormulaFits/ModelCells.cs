@@ -14,16 +14,19 @@ namespace FedActors.Statistics.FormulaFits;
 /// <summary>Names the <see cref="Cells"/> of a model's figures.</summary>
 public sealed class ModelCells
 {
-    // Variables that read the same column can split it in any way. A larger table of them is not counted.
-    private const int MostRelatedCells = 1000;
+    /// <summary>Variables that read the same column can split it in any way. A larger table of them is not counted.
+    /// </summary>
+    public const int MostRelatedCells = 1000;
 
     private readonly FormulaModel _model;
     private readonly Design _design;
     private readonly CohortCounts _counts;
     private readonly int _minimum;
     private readonly List<Variable[]> _terms;
+    private readonly ILookup<Variable, Variable[]> _termsOf;
     private readonly Variable[] _related;
     private readonly Dictionary<string, CrossTable> _tables = [];
+    private bool? _isOneTable;
 
     /// <param name="counts">Its selection has had <see cref="AddTo"/>.</param>
     /// <param name="minimum">The study's minimum count. It only chooses the reference that a warning proposes.</param>
@@ -34,6 +37,8 @@ public sealed class ModelCells
         _counts = counts;
         _minimum = minimum;
         _terms = ListWidestTerms(model);
+        _termsOf = _terms.SelectMany(term => term, (term, variable) => (term, variable))
+            .ToLookup(use => use.variable, use => use.term);
         _related = ListRelated(model);
     }
 
@@ -56,7 +61,7 @@ public sealed class ModelCells
     private List<Variable> Varying => field ??=
         [.. ListVariables(_model).Where(one => _counts.Read(one).Count(patients => patients > 0) > 1)];
 
-    private bool IsOneTable => Varying.TrueForAll(MakesGroups)
+    private bool IsOneTable => _isOneTable ??= Varying.TrueForAll(MakesGroups)
         && (_related.Length > 0 || _terms.Exists(term => !Varying.Except(term).Any()));
 
     private bool IsSaturated
@@ -103,8 +108,8 @@ public sealed class ModelCells
         if (own.Length == 0 && column.Term is not null)
             return Cells.None;
         var classes = coefficient.Classes ?? Classes;
-        var parts =
-            _terms.Where(term => !own.Except(term).Any()).Select(term => Compare(column, term, classes)).ToList();
+        var terms = own.Length == 0 ? _terms : _termsOf[own[0]].Where(term => !own.Except(term).Any());
+        var parts = terms.Select(term => Compare(column, term, classes)).ToList();
         if (IsOneTable && (own.Length == 0 || own.Intersect(_related).Any()))
             parts.Add(SelectAll(_related));
         return Settle(Cells.Join(parts));
@@ -156,8 +161,8 @@ public sealed class ModelCells
     private static Variable[] ListRelated(FormulaModel model)
     {
         var categories = model.Formula.Variables.Where(one => one.Value.Kind != ValueKind.Number).ToList();
-        Variable[] related = [.. categories.Where(one => categories.Exists(other =>
-            other != one && other.Value.Columns.Intersect(one.Value.Columns).Any()))];
+        var readers = categories.SelectMany(one => one.Value.Columns).CountBy(column => column).ToDictionary();
+        Variable[] related = [.. categories.Where(one => one.Value.Columns.Any(column => readers[column] > 1))];
         return new Grouping("", related).Cells <= MostRelatedCells ? related : [];
     }
 

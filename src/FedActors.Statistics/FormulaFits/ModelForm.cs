@@ -97,7 +97,7 @@ public abstract class ModelForm(Formula formula)
     protected Formula Formula => formula;
 
     // A job's other model only weighs the rows.
-    private bool IsMain => Formula.Key == "formula";
+    private bool IsMain => Formula.Key is "formula" or CompiledForm.Key;
 
     public bool Allows(ModelOptions option) => Options.HasFlag(option);
 

@@ -23,6 +23,9 @@ public sealed class CheckHospitals(JobContext job, CountCohort cohort) : IAnalys
         ],
     };
 
+    /// <summary>Gives the job's last count, if the job can replace the first one with a smaller one.</summary>
+    public Func<State, CountCohort> CohortIn { get; init; } = _ => cohort;
+
     public VectorLengths Longest => DataComparison.MeasureLongest(cohort.Selection);
 
     public Step? NextStep(State state)
@@ -60,9 +63,10 @@ public sealed class CheckHospitals(JobContext job, CountCohort cohort) : IAnalys
     }
 
     private bool HasEnoughData(State state) =>
-        !cohort.Selection.Watched.IsEmpty && cohort.Read(state).Used >= CheckedColumn.EnoughPatients;
+        !CohortIn(state).Selection.Watched.IsEmpty && CohortIn(state).Read(state).Used >= CheckedColumn.EnoughPatients;
 
-    private DataComparison Plan(State state) => new(cohort.Selection, cohort.Read(state), job.MinimumCount);
+    private DataComparison Plan(State state) =>
+        new(CohortIn(state).Selection, CohortIn(state).Read(state), job.MinimumCount);
 
     [StatePart("pooled-moments")]
     private sealed record PooledMoments(double[] Numbers);

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using FedActors.Core.Steps;
+using FedActors.Tables.Formulas;
 using FedActors.Tables.Inputs;
 
 namespace FedActors.Tables.Groups;
@@ -12,6 +13,14 @@ namespace FedActors.Tables.Groups;
 [StatePart("allowed-groups")]
 public sealed record AllowedGroups(ShortForm Form, long Excluded, long Cohort, long Rows)
 {
+    /// <summary>Whether an input with <c>missing = drop</c> was left out. Patients can then return, so the job must
+    /// count its groups again.</summary>
+    public bool NeedsRecount { get; init; }
+
+    /// <summary>The form of the job's last count, or of its next one; null for the form that the job asked for.
+    /// </summary>
+    public ShortForm? Recounted { get; init; }
+
     /// <summary>Whether the target has only yes and no, or classes, and none of them is small.</summary>
     public bool OutcomeMakesGroups { get; init; }
 
@@ -21,12 +30,11 @@ public sealed record AllowedGroups(ShortForm Form, long Excluded, long Cohort, l
     /// <summary>The first column that has a group with too few patients for robust errors; null if none has.</summary>
     public string? RareColumn { get; init; }
 
-    /// <summary>What a description lists without figures.</summary>
-    public ImmutableArray<HiddenColumn> Hidden { get; init; } = [];
+    /// <summary>Inputs that are numbers, and certainly have no small cell with the outcome.</summary>
+    public ImmutableArray<string> Measurements { get; init; } = [];
 
-    /// <summary>What was left out, and why.</summary>
+    public ImmutableArray<JoinedCategory> Joined { get; init; } = [];
+
+    /// <summary>What was joined or left out, and why.</summary>
     public ImmutableArray<string> Notes { get; init; } = [];
 }
-
-/// <param name="Values">The values that later sums count as one group; empty if no later sum reads the column.</param>
-public sealed record HiddenColumn(string Column, ImmutableArray<string> Values);

@@ -85,7 +85,7 @@ public sealed class CohortCounts(Selection selection, double[] numbers)
 
     private int CellsAt => WrongAt + selection.ValueRules.Count;
 
-    private int JointAt => CellsAt + (int)selection.Groupings.Sum(grouping => grouping.Cells);
+    private int JointAt => CellsAt + selection.Cells;
 
     private int FurtherAt => JointAt + selection.Joint.Length;
 
@@ -149,10 +149,8 @@ public sealed class CohortCounts(Selection selection, double[] numbers)
     public double[] Read(params Variable[] variables)
     {
         var wanted = new Grouping("", variables);
-        var at = CellsAt + (int)selection.Groupings.TakeWhile(one => !one.CountsLike(wanted)).Sum(one => one.Cells);
-        return at < JointAt
-            ? numbers[at..(at + (int)wanted.Cells)]
-            : throw new InvalidOperationException($"The first sum has not counted '{wanted.Name}'.");
+        var at = CellsAt + selection.Locate(wanted);
+        return numbers[at..(at + (int)wanted.Cells)];
     }
 
     /// <summary>The same groups, as cells that figures can rest on.</summary>

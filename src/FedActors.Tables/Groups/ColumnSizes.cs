@@ -1,13 +1,13 @@
 using System.Collections.Immutable;
 using System.Runtime.CompilerServices;
+using FedActors.Tables.Formulas;
 using FedActors.Tables.Inputs;
 using FedActors.Tables.Patients;
 
 namespace FedActors.Tables.Groups;
 
 /// <summary>The groups that one column makes. A patient with several rows can be in several groups.</summary>
-/// <param name="Missing">Patients without a value in a row. With <c>missing = drop</c>, these rows are left
-/// out.</param>
+/// <param name="Missing">Patients without a value in a row.</param>
 /// <param name="Others">Patients with another number than 0 and 1.</param>
 /// <param name="Levels">The patients of each value of a category. A number has two levels: not 1, and not 0. For yes
 /// and no, these are its two sides. For other numbers, they show if only a few patients have a value, or differ from 0.
@@ -16,10 +16,7 @@ public sealed record ColumnSizes(InputPlan Input, long Missing, long Others, Imm
 {
     public const int No = 0, Yes = 1;
 
-    /// <summary>The place of <see cref="Missing"/> among the counts of one column.</summary>
-    public const int MissingAt = 0;
-
-    private const int KnownAt = 1, OthersAt = 2, LevelsAt = 3;
+    private const int MissingAt = 0, KnownAt = 1, OthersAt = 2, LevelsAt = 3;
 
     /// <summary>Patients with a value in a row.</summary>
     public long Known { get; init; }
@@ -41,15 +38,17 @@ public sealed record ColumnSizes(InputPlan Input, long Missing, long Others, Imm
     }
 
     /// <summary>One hospital's counts.</summary>
+    /// <param name="sides">The two values that take the places of 0 and 1 in the <see cref="Levels"/> of a number.
+    /// </param>
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
-    public static double[] Count(InputPlan input, Records records)
+    public static double[] Count(InputPlan input, Records records, ValueRange? sides = null)
     {
         var groups = new PatientCounter(Measure(input));
         // A pattern also declares columns that the query does not return.
         if (records.Table.Find(input.Column) is not { } column)
             return groups.Counts;
-        var levels = input.Values.Index().DistinctBy(value => value.Item)
-            .ToDictionary(value => value.Item, value => value.Index);
+        var levels = input.Words.Zip(input.ListLevelsOfWords()).DistinctBy(word => word.First).ToDictionary();
+        var pair = sides ?? ValueRange.YesOrNo;
         // The order of the table is faster. If each row is a patient, any numbers tell the patients apart.
         var rows = records.HasSeveralRows ? records.Rows : records.InTableOrder.Rows;
         for (var i = 0; i < rows.Length; i++)
@@ -57,7 +56,7 @@ public sealed record ColumnSizes(InputPlan Input, long Missing, long Others, Imm
             if (input.Kind == ColumnKind.Category)
                 AddWord(groups, column.Text(rows[i]), levels, records.Patients[i]);
             else
-                AddNumber(groups, input.ReadNumber(column, rows[i]), records.Patients[i]);
+                AddNumber(groups, input.ReadNumber(column, rows[i]), pair, records.Patients[i]);
         }
         return groups.Counts;
     }
@@ -69,7 +68,7 @@ public sealed record ColumnSizes(InputPlan Input, long Missing, long Others, Imm
             groups.Add(LevelsAt + level, patient);
     }
 
-    private static void AddNumber(PatientCounter groups, double number, int patient)
+    private static void AddNumber(PatientCounter groups, double number, ValueRange sides, int patient)
     {
         if (double.IsNaN(number))
         {
@@ -77,9 +76,9 @@ public sealed record ColumnSizes(InputPlan Input, long Missing, long Others, Imm
             return;
         }
         groups.Add(KnownAt, patient);
-        if (number != 1)
+        if (number != sides.High)
             groups.Add(LevelsAt + No, patient);
-        if (number != 0)
+        if (number != sides.Low)
             groups.Add(LevelsAt + Yes, patient);
         if (number is not (0 or 1))
             groups.Add(OthersAt, patient);

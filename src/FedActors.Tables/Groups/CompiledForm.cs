@@ -16,7 +16,8 @@ namespace FedActors.Tables.Groups;
 /// <summary>The formula, the rows and the design matrix of a <see cref="ShortForm"/>.</summary>
 public sealed class CompiledForm
 {
-    private const string Key = "inputs";
+    /// <summary>The <see cref="Formula.Key"/> of every short form.</summary>
+    public const string Key = "inputs";
 
     // Every hospital asks in every round. A form never changes.
     private static readonly ConditionalWeakTable<ShortForm, CompiledForm> Known = [];
@@ -54,6 +55,31 @@ public sealed class CompiledForm
         if (target.Name.Length > 0)
             selection.Event = Test(target.Name, (column, row) => column.Number(row) == 1);
         return Of(job.Form).SelectRows(selection);
+    }
+
+    /// <summary>The term that a regression would have for this input, with all that the dictionary declares.</summary>
+    public static Variable ReadVariable(InputPlan input, DataDictionary dictionary)
+    {
+        var declared = dictionary.Find(input.Column) ?? Declare(input);
+        var column = Expression.Read(declared);
+        if (input.Kind != ColumnKind.Category)
+            return new Variable(ApplyTransform(input, column));
+        return new Variable(ReadColumn(input) with { Columns = column.Columns, IsOrdered = column.IsOrdered });
+    }
+
+    /// <summary>Adds the rules for the rows that the form can use.</summary>
+    public Selection SelectRows(Selection selection)
+    {
+        foreach (var name in Target.Columns)
+            selection.Keep($"no value in the target '{name}'", Test(name, (column, row) => !column.IsMissing(row)));
+        foreach (var input in _form.Inputs.Where(input => input.Missing == MissingRule.Drop))
+        {
+            var hasValue = Test(input.Column, (column, row) => !input.IsMissing(column, row));
+            selection.Keep($"no value in '{input.Column}'", hasValue);
+        }
+        if (Target.Time.Length > 0)
+            selection.KeepAtRisk(Target.Start is { } start ? ReadNumber(start) : null, ReadNumber(Target.Time));
+        return selection;
     }
 
     /// <summary>The rows of a model.</summary>
@@ -97,31 +123,59 @@ public sealed class CompiledForm
             { IsBoolean: true } => ColumnType.Boolean,
             _ => ColumnType.Number,
         };
-        return new DeclaredColumn(input.Column, type) { Values = input.Values, Unit = input.Unit };
+        return new DeclaredColumn(input.Column, type) { Values = input.Words, Unit = input.Unit };
+    }
+
+    private static ImmutableArray<JoinedLevel> ListJoinedLevels(InputPlan input)
+    {
+        var words = input.ListLevelsOfWords().Index().ToLookup(word => word.Item, word => word.Index);
+        return [.. input.Values.Select(
+            (name, k) => new JoinedLevel(name, [.. words[k]], input.ListMembers(name), name))];
+    }
+
+    private static Expression ReadColumn(InputPlan input)
+    {
+        var column = Expression.Read(Declare(input));
+        return input.Joined.IsEmpty ? column : column.Join(ListJoinedLevels(input));
+    }
+
+    private static Expression ApplyTransform(InputPlan input, Expression column)
+    {
+        if (input.Transform == Transform.None)
+            return column;
+        var logarithm = Expression.Combine(ValueKind.Number, x => Math.Log(x[0]), column);
+        return logarithm with { Name = $"log({column.Name})", HasArithmetic = true };
     }
 
     private static IEnumerable<Variable> ListVariables(InputPlan input)
     {
-        var column = Expression.Read(Declare(input));
-        var value = column;
-        if (input.Transform == Transform.Log)
-            value = Expression.Combine(ValueKind.Number, x => Math.Log(x[0]), column) with
-            {
-                Name = $"log({column.Name})",
-                HasArithmetic = true,
-            };
-
+        var column = ReadColumn(input);
+        var value = ApplyTransform(input, column);
         var isCategory = input.Kind == ColumnKind.Category;
         var scaling = new Scaling(input.Centre ?? 0, input.Scale ?? 1, input.Fill);
-        yield return new Variable(value) { Scaling = isCategory ? null : scaling };
+        yield return new Variable(value with { Bind = Substitute(input, value).Bind })
+        {
+            Scaling = isCategory ? null : scaling,
+        };
         if (!input.MarksMissing)
             yield break;
 
-        // A value that the category does not list counts as missing.
-        var marker = Expression.Combine(ValueKind.Boolean, x => IsMissing(x[0]) ? 1 : 0, value);
+        var marks = !input.IsIgnored && !input.IgnoresMarker;
+        var marker = Expression.Combine(ValueKind.Boolean, x => marks && IsMissing(x[0]) ? 1 : 0, value);
         yield return new Variable(marker with { Name = $"is.na({column.Name})" });
 
+        // A value that the category does not list counts as missing.
         bool IsMissing(double x) => double.IsNaN(x) || isCategory && x == Expression.NoLevel;
+    }
+
+    // The value as the model takes it, so that its cells count the same patients.
+    private static Expression Substitute(InputPlan input, Expression value)
+    {
+        if (input.IsIgnored)
+            return Expression.Combine(value.Kind, _ => input.Kind == ColumnKind.Category ? 0 : input.Centre ?? 0);
+        if (input is { Kind: ColumnKind.Category, MarksMissing: false })
+            return Expression.Combine(value.Kind, level => level[0] > 0 ? level[0] : 0, value);
+        return value;
     }
 
     private static Expression Test(string name, Func<Column, int, bool> holds)
@@ -147,7 +201,7 @@ public sealed class CompiledForm
         var text = $"{response} ~ {string.Join(" + ", terms.Select(term => term.Name))}";
         var dictionary = new DataDictionary(_form.Inputs.Select(Declare).Concat(DeclareTarget()));
         var binder = new Binder(new Source(text, Key, "Correct the inputs or the target."), dictionary);
-        return new Formula(binder, response, terms)
+        var formula = new Formula(binder, response, terms)
         {
             Text = text,
             HasIntercept = true,
@@ -156,6 +210,10 @@ public sealed class CompiledForm
             HasHospitalStrata = false,
             HasRandomIntercept = false,
         };
+        if (Target.Joined.IsEmpty)
+            return formula;
+        var classes = new JoinedCategory(Key, Syntax.QuoteName(Target.Name), ListJoinedLevels(Target.AsInput()));
+        return formula.Change(ModelChanges.None with { Joined = [classes] });
     }
 
     private Syntax WriteResponse()
@@ -168,24 +226,10 @@ public sealed class CompiledForm
 
     private IEnumerable<DeclaredColumn> DeclareTarget() => Target.Columns.Select(name => Target.Kind switch
     {
-        OutcomeKind.Class => new DeclaredColumn(name, ColumnType.Category) { Values = Target.Classes },
+        OutcomeKind.Class => new DeclaredColumn(name, ColumnType.Category) { Values = Target.Words },
         OutcomeKind.Binary or OutcomeKind.Survival when name == Target.Name => new(name, ColumnType.Boolean),
         _ => new DeclaredColumn(name, ColumnType.Number),
     });
-
-    private Selection SelectRows(Selection selection)
-    {
-        foreach (var name in Target.Columns)
-            selection.Keep($"no value in the target '{name}'", Test(name, (column, row) => !column.IsMissing(row)));
-        foreach (var input in _form.Inputs.Where(input => input.Missing == MissingRule.Drop))
-        {
-            var hasValue = Test(input.Column, (column, row) => !input.IsMissing(column, row));
-            selection.Keep($"no value in '{input.Column}'", hasValue);
-        }
-        if (Target.Time.Length > 0)
-            selection.KeepAtRisk(Target.Start is { } start ? ReadNumber(start) : null, ReadNumber(Target.Time));
-        return selection;
-    }
 
     private Selection SelectLearnable()
     {

@@ -43,6 +43,7 @@ internal sealed class FormulaRule(CohortCounts counts, ModelChanges before, int 
     {
         Variable[] own = grouping.Role == GroupRole.Subgroup ? [grouping.Variables[0]] : grouping.Variables;
         var finding = Describe(grouping);
+        var place = ChangeNotes.NamePlace(grouping.Key);
         var mayJoin = before.Recounts < LastJoin || grouping.Role == GroupRole.Outcome;
         // Hospitals are the cheapest to join, and then the category with the most levels.
         var categories = own.Where(variable => mayJoin && variable.Value.Kind == ValueKind.Category)
@@ -54,15 +55,14 @@ internal sealed class FormulaRule(CohortCounts counts, ModelChanges before, int 
                 continue;
             _changed.Add(Identify(grouping.Key, category));
             _changes = _changes.Add(new JoinedCategory(grouping.Key, category.Name, levels),
-                $"{finding} So job.{grouping.Key} has fewer levels of '{category.Name}'. {LevelJoin.Explain(levels)}");
+                $"{finding} {ChangeNotes.DescribeJoin(place, category.Name, levels)}");
             return;
         }
         if (grouping.Role == GroupRole.Outcome)
             throw SmallGroupRule.RefuseOutcome(finding, $"job.{grouping.Key}", minimum);
         if (own is [var only])
             _changed.Add(Identify(grouping.Key, only));
-        var consequence =
-            grouping.Consequence ?? $"So '{new FormulaTerm(own).Name}' is left out of job.{grouping.Key}.";
+        var consequence = grouping.Consequence ?? ChangeNotes.DescribeLeftOut(place, new FormulaTerm(own).Name);
         _changes = _changes.Add(new LeftOutTerm(grouping.Key, [.. own.Select(variable => variable.Name)]),
             $"{finding} {consequence}");
     }
@@ -77,10 +77,7 @@ internal sealed class FormulaRule(CohortCounts counts, ModelChanges before, int 
 
     private string Describe(Grouping grouping)
     {
-        const int MostNamed = 5;
-        var cells = counts.ListSmallGroups(minimum).Where(one => one.Grouping == grouping)
-            .Select(one => grouping.Describe(one.Cell)).ToList();
-        var further = cells.Count > MostNamed ? ", or some further values" : "";
-        return $"Fewer than {minimum} patients have {string.Join(", or ", cells.Take(MostNamed))}{further}.";
+        var small = counts.ListSmallGroups(minimum).Where(one => one.Grouping == grouping);
+        return ChangeNotes.DescribeSmall(grouping, [.. small.Select(one => one.Cell)], minimum);
     }
 }

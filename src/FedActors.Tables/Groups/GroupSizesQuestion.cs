@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using FedActors.Core.Steps;
+using FedActors.Tables.Formulas;
 using FedActors.Tables.Inputs;
 using FedActors.Tables.Patients;
 using FedActors.Tables.Questions;
@@ -13,6 +14,7 @@ internal sealed class GroupSizesQuestion : ITableQuestion
     private readonly InputUse _use;
     private readonly Selection _selection;
     private readonly ShortForm _form;
+    private readonly JobInputs _job;
     private readonly int _unlearnableAt;
     private readonly ImmutableArray<CountedColumn> _outcomes;
     private readonly ImmutableArray<CountedColumn> _heldOutOutcomes;
@@ -20,6 +22,7 @@ internal sealed class GroupSizesQuestion : ITableQuestion
 
     public GroupSizesQuestion(JobInputs inputs, Selection selection)
     {
+        _job = inputs;
         _use = inputs.Use;
         _selection = selection;
         _form = inputs.Form;
@@ -48,16 +51,10 @@ internal sealed class GroupSizesQuestion : ITableQuestion
         Parallel.ForEach(_outcomes.Concat(_inputs), column => Count(column, cohort));
         foreach (var column in _heldOutOutcomes)
             Count(column, heldOut);
-        foreach (var (input, at) in _inputs.Where(column => column.Input.Missing == MissingRule.Drop))
-        {
-            var values = candidates.Table.Find(input.Column)!;
-            var missing = candidates.Where(row => input.IsMissing(values, row));
-            answer.Span[at + ColumnSizes.MissingAt] = missing.Count;
-        }
         return ValueTask.CompletedTask;
 
         void Count(CountedColumn column, Records records) =>
-            ColumnSizes.Count(column.Input, records).CopyTo(answer[column.At..]);
+            ColumnSizes.Count(column.Input, records, column.Sides).CopyTo(answer[column.At..]);
     }
 
     /// <summary>The totals of all hospitals.</summary>
@@ -90,7 +87,8 @@ internal sealed class GroupSizesQuestion : ITableQuestion
         var columns = ImmutableArray.CreateBuilder<CountedColumn>();
         foreach (var input in inputs)
         {
-            columns.Add(new CountedColumn(input, Length));
+            var sides = Grouping.FindSides(CompiledForm.ReadVariable(input, _job.Job.Columns));
+            columns.Add(new CountedColumn(input, Length, sides));
             Length += ColumnSizes.Measure(input);
         }
         return columns.ToImmutable();
@@ -108,5 +106,5 @@ internal sealed class GroupSizesQuestion : ITableQuestion
     }
 
     /// <param name="At">The place of the column's first count in the answer.</param>
-    private sealed record CountedColumn(InputPlan Input, int At);
+    private sealed record CountedColumn(InputPlan Input, int At, ValueRange Sides);
 }

@@ -96,10 +96,10 @@ public sealed record Grouping(string Key, params Variable[] Variables)
         return classes;
     }
 
-    /// <summary>Whether both count the same groups.</summary>
-    public bool CountsLike(Grouping other) => Variables.Length == other.Variables.Length
-        && Variables.Zip(other.Variables).All(pair => pair.First.Name == pair.Second.Name
-            && pair.First.Value.Levels.SequenceEqual(pair.Second.Value.Levels));
+    /// <summary>Is equal for two groupings that count the same groups.</summary>
+    public string Signature =>
+        string.Join(
+            '\n', Variables.Select(variable => string.Join('\t', variable.Value.Levels.Prepend(variable.Name))));
 
     /// <summary>The variables as dimensions of a <see cref="CrossTable"/>.</summary>
     public ImmutableArray<Dimension> ListDimensions() =>

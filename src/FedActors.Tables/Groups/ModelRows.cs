@@ -75,7 +75,8 @@ public static class ModelRows
         return target.Kind switch
         {
             OutcomeKind.Binary => Outcomes.Binary(records.Map(column.Number)),
-            OutcomeKind.Class => Outcomes.Class(records.Map(column.BindLevels(target.Classes)), target.Classes.Length),
+            OutcomeKind.Class =>
+                Outcomes.Class(records.Map(target.AsInput().BindLevels(column)), target.Classes.Length),
             OutcomeKind.Real => ReadNumbers(target, records.Map(column.Number)),
             OutcomeKind.Survival => ReadSurvival(target, records),
             _ => throw new InvalidOperationException($"A model cannot learn {target.Kind}."),

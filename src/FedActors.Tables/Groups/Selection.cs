@@ -29,8 +29,6 @@ public delegate ModelChanges Revision(CohortCounts counts, ModelChanges before, 
 /// row needs a value in every expression.</summary>
 public sealed class Selection
 {
-    private const int MostCells = 60_000;
-
     // A category with more values holds names or codes. The checks only count who has a value in it.
     private const int MostWatchedLevels = 50;
 
@@ -39,6 +37,8 @@ public sealed class Selection
     private readonly List<RowRule> _rowRules = [];
     private readonly List<ValueRule> _valueRules = [];
     private readonly List<Grouping> _groupings = [];
+    private readonly HashSet<string> _counted = [];
+    private readonly Dictionary<string, int> _places = [];
     private readonly ConditionalWeakTable<Records, Records> _kept = [];
     private RowRule? _hospitalRule;
     private int _leastAtHospital;
@@ -51,6 +51,12 @@ public sealed class Selection
     public IReadOnlyList<ValueRule> ValueRules => _valueRules;
 
     public IReadOnlyList<Grouping> Groupings => _groupings;
+
+    /// <summary>The groups of all <see cref="Groupings"/>.</summary>
+    public int Cells { get; private set; }
+
+    /// <summary>The limit for <see cref="Cells"/>.</summary>
+    public int MostCells { get; init; } = 60_000;
 
     /// <summary>Is true for a row with an event; null if the outcome is no event.</summary>
     public Expression? Event { get; set; }
@@ -173,15 +179,22 @@ public sealed class Selection
     public void Count(Grouping grouping)
     {
         // Each key counts for itself, because it joins its levels alone.
-        if (_groupings.Exists(
-            known => (known.Key, known.Role) == (grouping.Key, grouping.Role) && known.CountsLike(grouping)))
+        if (!_counted.Add($"{grouping.Key} {grouping.Role} {grouping.Signature}"))
             return;
-        _groupings.Add(grouping);
-        if (_groupings.Sum(one => one.Cells) > MostCells)
+        if (Cells + grouping.Cells > MostCells)
             throw new FaultException(new Fault(AnalysisFaults.TableTooLarge,
                 $"The formula divides the patients into more than {MostCells} groups.", $"job.{grouping.Key}",
                 "Use fewer interactions, or categories with fewer values."));
+        _groupings.Add(grouping);
+        _places.TryAdd(grouping.Signature, Cells);
+        Cells += (int)grouping.Cells;
     }
+
+    /// <summary>The place of a grouping's first group among all <see cref="Cells"/>.</summary>
+    /// <exception cref="InvalidOperationException">The selection does not count these groups.</exception>
+    public int Locate(Grouping grouping) => _places.TryGetValue(grouping.Signature, out var place)
+        ? place
+        : throw new InvalidOperationException($"The first sum has not counted '{grouping.Name}'.");
 
     /// <summary>The rows that the analysis uses.</summary>
     public Records Apply(JobPatients patients) => Keep(ListCandidates(patients));

@@ -53,7 +53,7 @@ public static class DeclaredInputs
     public static bool Follows(InputPlan input, DeclaredColumn declared) =>
         declared.Type != ColumnType.File
         && (input.Kind == ColumnKind.Category) == (declared.Type == ColumnType.Category)
-        && !input.Values.Except(declared.Values).Any();
+        && !input.Words.Except(declared.Values).Any();
 
     // Each input of a pattern gets a copy of its declaration. A short text must not become a huge model in this way.
     private static void RequireShortDeclarations(

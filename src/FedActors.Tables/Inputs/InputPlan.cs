@@ -62,8 +62,12 @@ public sealed record InputPlan(string Column)
     /// <summary>The distance from <see cref="Centre"/> that becomes 1.</summary>
     public double? Scale { get; init; }
 
-    /// <summary>The declared values of a category, without rare ones. The first is the reference.</summary>
+    /// <summary>The levels of a category: declared values, and the names of <see cref="Joined"/> ones. The first is the
+    /// reference.</summary>
     public ImmutableArray<string> Values { get; init; } = [];
+
+    /// <summary>Those of the <see cref="Values"/> that small levels have changed.</summary>
+    public ImmutableArray<ValueGroup> Joined { get; init; } = [];
 
     public ColumnKind Kind { get; init; }
 
@@ -76,6 +80,13 @@ public sealed record InputPlan(string Column)
 
     /// <summary>Whether a further input is 1 if the value is missing.</summary>
     public bool MarksMissing { get; init; }
+
+    /// <summary>Whether all its <see cref="Inputs"/> are 0 for every patient. That keeps a small group out of a model
+    /// whose weights cannot do without these inputs.</summary>
+    public bool IsIgnored { get; init; }
+
+    /// <summary>The same for the input that marks missing values.</summary>
+    public bool IgnoresMarker { get; init; }
 
     /// <summary>The declared codes for a missing value. A prediction for new patients needs them.</summary>
     public ImmutableArray<string> MissingCodes { get; init; } = [];
@@ -111,4 +122,15 @@ public sealed record InputPlan(string Column)
         .. Kind == ColumnKind.Number ? [Column] : Values.Skip(1).Select(value => $"{Column}={value}"),
         .. MarksMissing ? (string[])[$"{Column} missing"] : [],
     ];
+
+    /// <summary>The declared values that the <see cref="Values"/> stand for, level after level.</summary>
+    [JsonIgnore]
+    public ImmutableArray<string> Words => Joined.IsEmpty ? Values : [.. Values.SelectMany(one => ListMembers(one))];
+
+    /// <summary>The declared values that one of the <see cref="Values"/> stands for.</summary>
+    public ImmutableArray<string> ListMembers(string level) =>
+        Joined.FirstOrDefault(group => group.Name == level)?.Members ?? [level];
+
+    /// <summary>For each of the <see cref="Words"/>: the place of its level among the <see cref="Values"/>.</summary>
+    public int[] ListLevelsOfWords() => [.. Values.SelectMany((name, level) => ListMembers(name).Select(_ => level))];
 }

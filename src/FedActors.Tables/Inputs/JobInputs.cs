@@ -19,9 +19,6 @@ public enum InputUse
 /// <param name="Form">With everything that the job's dictionary declares.</param>
 public sealed record JobInputs(JobContext Job, ShortForm Form, InputUse Use)
 {
-    /// <summary>Whether the held-out patients choose a model.</summary>
-    public bool SelectsByTest { get; init; }
-
     /// <summary>Whether the job starts from weights, which fit only their own inputs.</summary>
     public bool AreFixed => Job.Terms.StartFrom is not null || Job.StartWeights is not null;
 }

@@ -42,7 +42,7 @@ public sealed record ShortForm(ImmutableArray<InputPlan> Inputs, TargetPlan Targ
     public IEnumerable<string> ListColumns() => Inputs.Select(input => input.Column).Concat(Target.Columns).Distinct();
 
     /// <summary>Whether sums could have decided this form for a job that asked for <paramref name="open"/>. Sums
-    /// choose open centres and scales, and leave out rare values and useless columns. They add nothing.</summary>
+    /// choose open centres and scales, join rare values, and leave out useless columns. They add nothing.</summary>
     public bool Completes(ShortForm open)
     {
         var target = open.Target with
@@ -52,7 +52,7 @@ public sealed record ShortForm(ImmutableArray<InputPlan> Inputs, TargetPlan Targ
             Kind = open.Target.Kind ?? Target.Kind,
         };
         var hasTarget = Target.Columns.SequenceEqual(open.Target.Columns)
-            && !Target.Classes.Except(target.Classes).Any()
+            && !Target.Words.Except(target.Classes).Any()
             && (Target.Kind, Target.Centre, Target.Scale) == (target.Kind, target.Centre, target.Scale);
         var wanted = open.Inputs.ToLookup(input => input.Column);
         return hasTarget && Inputs.All(input => wanted[input.Column].Any(asked => Completes(input, asked)));
@@ -62,7 +62,7 @@ public sealed record ShortForm(ImmutableArray<InputPlan> Inputs, TargetPlan Targ
         (input.Kind, input.Transform, input.Missing) == (asked.Kind, asked.Transform, asked.Missing)
         && (input.Centre, input.Scale) == (asked.Centre ?? input.Centre, asked.Scale ?? input.Scale)
         && !input.MissingCodes.Except(asked.MissingCodes).Any()
-        && !input.Values.Except(asked.Values).Any();
+        && !input.Words.Except(asked.Values).Any();
 
     /// <summary>The same columns and values, without any number that sums have decided.</summary>
     public ShortForm WithoutNumbers()
@@ -85,7 +85,7 @@ public sealed record ShortForm(ImmutableArray<InputPlan> Inputs, TargetPlan Targ
     {
         var columns = inputs.Deserialize<InputPlan[]>(Json) ?? throw new JsonException("The inputs are missing.");
         var outcome = target.Deserialize<TargetPlan>(Json) ?? throw new JsonException("The target is missing.");
-        if (!Array.TrueForAll(columns, IsWellFormed) || outcome.Classes.Contains(null!))
+        if (!Array.TrueForAll(columns, IsWellFormed) || !HasSoundLevels(outcome.AsInput()))
             throw new JsonException("An input or a class is damaged.");
         return new ShortForm([.. columns], outcome);
     }
@@ -105,8 +105,13 @@ public sealed record ShortForm(ImmutableArray<InputPlan> Inputs, TargetPlan Targ
     private static bool IsWellFormed(InputPlan? input) =>
         input is not null
         && Enum.IsDefined(input.Kind) && Enum.IsDefined(input.Transform) && Enum.IsDefined(input.Missing)
-        && !input.Values.Contains(null!) && !input.MissingCodes.Contains(null!)
+        && HasSoundLevels(input) && !input.MissingCodes.Contains(null!)
         && (input.Kind == ColumnKind.Category ? input.Transform == Transform.None : input.Values.IsEmpty);
+
+    private static bool HasSoundLevels(InputPlan input) =>
+        !input.Values.Contains(null!)
+        && input.Joined.All(group => group is not null && !group.Members.Contains(null!))
+        && (input.Joined.IsEmpty || input.Words.Distinct().Count() == input.Words.Length);
 
     private static void LeaveOutEmptyLists(JsonTypeInfo type)
     {
@@ -116,6 +121,8 @@ public sealed record ShortForm(ImmutableArray<InputPlan> Inputs, TargetPlan Targ
                 property.ShouldSerialize = (_, value) => value is ImmutableArray<string> { IsDefaultOrEmpty: false };
             else if (property.PropertyType == typeof(ImmutableArray<double>))
                 property.ShouldSerialize = (_, value) => value is ImmutableArray<double> { IsDefaultOrEmpty: false };
+            else if (property.PropertyType == typeof(ImmutableArray<ValueGroup>))
+                property.ShouldSerialize = (_, value) => value is ImmutableArray<ValueGroup> { Length: > 0 };
         }
     }
 }

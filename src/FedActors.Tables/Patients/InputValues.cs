@@ -25,6 +25,21 @@ public static class InputValues
         return row => column.IsMissing(row) ? double.NaN : ofNumbers.GetValueOrDefault(column.Number(row), NoLevel);
     }
 
+    /// <summary>Gives the place of a row's level among the input's values; NaN if it is missing, or
+    /// <see cref="NoLevel"/>.</summary>
+    public static Func<int, double> BindLevels(this InputPlan input, Column column)
+    {
+        var findWord = column.BindLevels(input.Words);
+        if (input.Joined.IsEmpty)
+            return findWord;
+        var levels = input.ListLevelsOfWords();
+        return row =>
+        {
+            var word = findWord(row);
+            return word >= 0 ? levels[(int)word] : word;
+        };
+    }
+
     /// <summary>The number of a row after the transform; NaN if it is missing, or outside the input's range.</summary>
     public static double ReadNumber(this InputPlan input, Column column, int row) =>
         ApplyTransform(input, column.Number(row));
@@ -55,7 +70,7 @@ public static class InputValues
     public static bool IsLearnable(this TargetPlan target, Column column, int row) => target.Kind switch
     {
         OutcomeKind.Real => double.IsFinite(column.Number(row)),
-        OutcomeKind.Class => target.Classes.Contains(column.Text(row)!),
+        OutcomeKind.Class => target.Words.Contains(column.Text(row)!),
         // A job with a network may leave the kind open. A network learns yes or no.
         null or OutcomeKind.Binary or OutcomeKind.Survival => column.Number(row) is 0 or 1,
         _ => throw new InvalidOperationException($"A model cannot learn {target.Kind}."),

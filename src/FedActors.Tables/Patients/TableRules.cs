@@ -50,7 +50,7 @@ public static class TableRules
             return null;
 
         var asText = $"read_csv('FILE', types = {{'{input.Column}': 'VARCHAR'}})";
-        var numbers = input.Values.Select(Column.NumberOf).Where(number => !double.IsNaN(number)).ToList();
+        var numbers = input.Words.Select(Column.NumberOf).Where(number => !double.IsNaN(number)).ToList();
         if (numbers.Distinct().Count() < numbers.Count)
             return Refuse($"'{input.Column}' is read as numbers here, so two of the job's values would be one.",
                 $"Read it as text: {asText}.");

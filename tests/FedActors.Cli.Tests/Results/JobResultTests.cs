@@ -3,7 +3,6 @@ using FedActors.Client.JobFiles;
 using FedActors.Core.Results;
 using FedActors.Hospital.Records;
 using FedActors.Statistics.Evaluation;
-using FedActors.Tables.Groups;
 
 namespace FedActors.Cli.Tests.Results;
 
@@ -88,7 +87,7 @@ public sealed class JobResultTests
         var result = Simulate(job);
 
         Assert.That(result.Model!.ToJsonString().Contains("flag"), Is.EqualTo(isInput));
-        Assert.That(string.Concat(result.Warnings).Contains("FA-4034: 'flag'"), Is.Not.EqualTo(isInput));
+        Assert.That(string.Concat(result.Warnings).Contains("'flag' is left out"), Is.Not.EqualTo(isInput));
     }
 
     [Test]
@@ -149,11 +148,6 @@ public sealed class JobResultTests
         if (minimum > 3)
             Assert.That(string.Concat(result.Warnings), Does.Not.Contain("3 of").And.Not.Contain("300"));
     }
-
-    [TestCase(new[] { 50.0, 3, 20, 0 }, new[] { 50, double.NaN, double.NaN, 0 })]
-    [TestCase(new[] { 50.0, 3, 4 }, new[] { 50, double.NaN, double.NaN })]
-    public void A_total_does_not_reveal_its_hidden_parts(double[] parts, double[] shown) =>
-        Assert.That(new SmallCounts(5).HideParts(parts), Is.EqualTo(shown));
 
     [Test]
     public void A_description_has_no_open_sum_and_counts_those_that_the_filter_excludes()

@@ -119,7 +119,9 @@ public sealed class PaperRulesTests
         var rows = result.FindTable("patients")!.Rows.ToLookup(
             row => (row.Labels[0], row.Labels[2]), row => row.Values);
         Assert.That(rows[("arm", "patients")].Count(cells => cells.All(double.IsNaN)), Is.EqualTo(1));
-        foreach (var hidden in new[] { ("arm", "missing"), ("arm", "share"), ("smokes", "missing"), ("smokes", "patients") })
+        Assert.That(rows[("smokes", "patients")].Single(), Has.None.NaN);
+        foreach (
+            var hidden in new[] { ("arm", "missing"), ("arm", "share"), ("smokes", "missing"), ("smokes", "share") })
             Assert.That(rows[hidden].SelectMany(cells => cells), Is.Not.Empty.And.All.NaN, $"{hidden}");
     }
 
@@ -277,7 +279,8 @@ public sealed class PaperRulesTests
 
         var cells = result.FindTable("patients")!.Rows.Where(row => row.Labels is ["uneven", "yes", _]);
         Assert.That(cells.SelectMany(row => row.Values[1..]), Is.All.NaN);
-        Assert.That(result.Tests!.Value.Select(test => test.Name), Is.EqualTo(["age: Welch", "age: Kruskal-Wallis"]));
+        Assert.That(result.Tests!.Value.Where(test => test.P >= 0).Select(test => test.Name),
+            Is.EqualTo(["age: Welch", "age: Kruskal-Wallis"]));
     }
 
     [Test]

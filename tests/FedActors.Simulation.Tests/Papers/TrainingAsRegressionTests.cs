@@ -4,6 +4,7 @@ using FedActors.Protocol.Faults;
 using FedActors.Protocol.Numerics;
 using FedActors.Statistics.Fits;
 using FedActors.Tables.Faults;
+using FedActors.Tables.Groups;
 
 namespace FedActors.Simulation.Tests.Papers;
 
@@ -50,6 +51,28 @@ public sealed class TrainingAsRegressionTests
 
         AssertSame(trained, fitted);
         Assert.That(trained.Warnings.Select(warning => warning.Code), Is.SupersetOf(codes.Split(' ')));
+    }
+
+    // Three patients have the stage IV, and two of the 30 with stage III are sick. Few have the flag, and 40 lack it.
+    [TestCase("logistic-regression", "binomial", "sick ~ stage")]
+    [TestCase("logistic-regression", "binomial", "sick ~ age + flag + stage")]
+    [TestCase("softmax", "multinomial", "stage ~ age + sick")]
+    [TestCase("cox", "cox", "Surv(days, sick) ~ age + stage")]
+    public async Task Both_treat_small_groups_and_small_cells_alike(string kind, string family, string formula)
+    {
+        const string Query = "SELECT hospital, age, days, if(n <= 33, n IN (1, 5, 6), sick = 1) AS sick, "
+            + "if(n > 560, NULL, n % 250 = 0) AS flag, "
+            + "CASE WHEN n <= 3 THEN 'IV' WHEN n <= 33 THEN 'III' WHEN n % 2 = 0 THEN 'II' ELSE 'I' END AS stage "
+            + "FROM (SELECT *, row_number() OVER () AS n FROM 'ward.csv')";
+
+        var trained = await Paper.RunAsync($"model.kind = {kind}, formula = \"{formula}\", evaluation.held-out = 0, "
+            + "training { algorithm = newton, l2 = 0 }", Query);
+        var fitted = await Paper.RunAsync($"analysis = regression, family = {family}, formula = \"{formula}\"", Query);
+
+        AssertSame(trained, fitted);
+        Assert.That(trained.Patients!.Used, Is.EqualTo(600));
+        Assert.That(trained.Joined.Single().Values, Is.EqualTo(["III", "IV"]));
+        Assert.That(string.Concat(trained.Warnings), Does.Contain("The model's files still hold these coefficients"));
     }
 
     [TestCase("logistic-regression", "target = sick", "sick", "")]
@@ -136,7 +159,7 @@ public sealed class TrainingAsRegressionTests
     // The advice at the end of a warning names the keys of each analysis.
     private static IEnumerable<string> ListFindings(JobResult result)
     {
-        string[] advice = [" To compare", " Join rare", " Leave the input"];
+        string[] advice = [" To compare", " Join rare", " Leave the input", " The model's files"];
 
         // Only a training evaluates its model, here on the patients of its fit.
         var ofFit = result.Warnings.Where(one => one.Code != $"{AnalysisFaults.MetricsTooGood}");

@@ -133,6 +133,16 @@ public class InputStatisticsTests
         Assert.That(notes.Single(), Is.EqualTo("'x' has the same value for all patients. It is not an input."));
     }
 
+    [Test]
+    public void No_share_in_a_model_spells_out_a_few_missing_values()
+    {
+        double[] values = [double.NaN, double.NaN, .. Enumerable.Range(0, 38).Select(i => i < 10 ? 1.0 : 0)];
+
+        var input = Complete([new InputPlan("x")], RecordsOf(values)).Inputs.Single();
+
+        Assert.That(input.Shares.Append(input.Fill), Is.All.EqualTo(10 / 40.0));
+    }
+
     [TestCase("x", "true and false")]
     [TestCase("same", "the same value for all patients")]
     public void A_target_that_the_model_cannot_learn_is_refused(string column, string says)
@@ -171,7 +181,7 @@ public class InputStatisticsTests
     [TestCase(-3, -5000)]
     public void Mean_and_deviation_are_hidden_if_they_tell_the_value_of_one_extreme_patient(double usual, double extreme)
     {
-        var column = Describe([.. Enumerable.Range(0, 399).Select(i => usual + i % 3), extreme]).WithoutSmallCounts(10).Columns[0];
+        var column = Publish(Describe([.. Enumerable.Range(0, 399).Select(i => usual + i % 3), extreme])).Columns[0];
         Assert.That((double[])[column.Mean, column.Deviation], Is.All.NaN);
     }
 
@@ -227,8 +237,9 @@ public class InputStatisticsTests
     {
         int[] patients = [.. Enumerable.Range(0, 130).Select(i => Math.Max(0, i - 29))];
         var others = value == 1 ? 0 : double.NaN;
-        var column = Describe(Ill, Visits(patients, new Column("x", [.. patients.Select(one => one == 0 ? value : others)]),
-            new Column("ill", [.. patients.Select(one => one % 2.0)]))).WithoutSmallCounts(10).Columns.Single();
+        var column = Publish(
+            Describe(Ill, Visits(patients, new Column("x", [.. patients.Select(one => one == 0 ? value : others)]),
+            new Column("ill", [.. patients.Select(one => one % 2.0)])))).Columns.Single();
         Assert.That((double[])[column.Mean, column.MediansByTarget[0], .. column.Quantiles], Is.All.NaN);
     }
 
@@ -237,8 +248,9 @@ public class InputStatisticsTests
     public void A_mean_is_hidden_if_few_patients_have_another_value_even_in_many_records(int treated, bool isShown)
     {
         int[] patients = [.. Enumerable.Range(0, 12 * 200).Select(i => i / 12)];
-        var column = Describe(Ill, Visits(patients, new Column("x", [.. patients.Select(one => one < treated ? 737.0 : 0)]),
-            new Column("ill", [.. patients.Select(one => one % 2.0)]))).WithoutSmallCounts(10).Columns.Single();
+        var column = Publish(
+            Describe(Ill, Visits(patients, new Column("x", [.. patients.Select(one => one < treated ? 737.0 : 0)]),
+            new Column("ill", [.. patients.Select(one => one % 2.0)])))).Columns.Single();
         Assert.That((double[])[column.Mean, column.Deviation], isShown ? Has.None.NaN : Is.All.NaN);
     }
 
@@ -248,8 +260,8 @@ public class InputStatisticsTests
     {
         // The first patient is one of 30 who are not ill.
         int[] patients = [.. Enumerable.Range(1 - records, records + 59).Select(i => Math.Max(0, i))];
-        var column = Describe(Ill, Visits(patients, new Column("x", [.. patients.Select(one => 5.0 + one)]),
-            new Column("ill", [.. patients.Select(one => one % 2.0)]))).WithoutSmallCounts(10).Columns.Single();
+        var column = Publish(Describe(Ill, Visits(patients, new Column("x", [.. patients.Select(one => 5.0 + one)]),
+            new Column("ill", [.. patients.Select(one => one % 2.0)])))).Columns.Single();
         Assert.That(column.Mean, Is.EqualTo(34.5).Within(1e-9));
         Assert.That(column.MediansByTarget, Is.EqualTo([34.0, 35]).Within(1));
     }
@@ -280,8 +292,13 @@ public class InputStatisticsTests
         var input = new InputPlan("x") { Kind = words.IsEmpty ? ColumnKind.Number : ColumnKind.Category, Values = words };
         var table = new TableCounts([input], target.AsInput());
         var quantiles = new TableQuantiles(table, table.Read(table.Count(records)), minimum: 10);
-        return quantiles.Describe(quantiles.ReadHistograms([.. quantiles.CountHistograms(records)]));
+        var histograms = quantiles.ReadHistograms([.. quantiles.CountHistograms(records)]);
+        return quantiles.Describe(histograms.ConvertAll(one => new RefinedColumn(one, [null, null], All: null)));
     }
+
+    private static PatientStatistics Publish(PatientStatistics statistics) => PublishedStatistics.Read(
+        CellSuppression.Apply(
+            PublishedStatistics.Add(statistics, [], new("job", "describe", []) { MinimumCount = 10 })));
 
     private static ShortForm Complete(InputPlan[] inputs, params Records[] hospitals) =>
         Complete(inputs, [], hospitals);
