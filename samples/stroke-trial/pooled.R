@@ -42,8 +42,7 @@ pooled <- mice::pool(with(imputed, glm(dependent ~ fibrillation + aspirin + I(ag
 print(summary(pooled, conf.int = TRUE, exponentiate = TRUE)[2, ])
 mixed <- lme4::glmer(dependent ~ aspirin + I(age / 10) + conscious + (1 | hospital), d, binomial, nAGQ = 11)
 print(c(exp(lme4::fixef(mixed)["aspirin"]), sd = lme4::getME(mixed, "theta")))
-areas <- sapply(split(d, d$hospital), function(own) summary(survfit(Surv(days, died) ~ aspirin, own), rmean = 180)$table[, "rmean"])
-print(areas %*% prop.table(table(d$hospital[!is.na(d$days)])))
+print(summary(survfit(Surv(days, died) ~ aspirin, d), rmean = 180)$table[, "rmean"])
 
 # The exact figures beside those of the study with noise.
 print(sapply(split(d, d$aspirin), function(arm) colMeans(with(arm, cbind(age, sbp, female = sex == "F", fibrillation)), na.rm = TRUE)))

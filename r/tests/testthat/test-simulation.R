@@ -32,11 +32,21 @@ test_that("curves have the figures of survfit, and can be drawn", {
 
   fit <- fa_survfit(survival::Surv(days, died) ~ smoker, study, times = 1:20)
 
-  # A step holds five patients, so it can span several days.
-  expect_equal(broom::tidy(fit)$estimate, pooled$surv, tolerance = 1e-3)
+  # A step holds five events, so a value can be off by up to four of about 130 patients.
+  expect_lt(max(abs(broom::tidy(fit)$estimate - pooled$surv)), 0.035)
   grDevices::pdf(NULL)
   on.exit(grDevices::dev.off())
   expect_silent(plot(fit, main = "Survival"))
+})
+
+test_that("the women of the lung table have their two-year survival, whatever times are printed", {
+  lung <- subset(survival::lung, !is.na(inst))
+
+  fit <- fa_survfit(survival::Surv(time, status == 2) ~ sex, fa_simulation(lung, hospital = "inst", out = tempfile()),
+                    times = c(180, 365, 730))
+
+  expect_lt(abs(subset(fit$tables$survival, group == "sex=2" & time == 730)$survival - 0.187), 0.04)
+  expect_lt(max(abs(fit$tables$medians$median - c(270, 426))), 30)
 })
 
 test_that("one value serves where a job needs a list", {

@@ -21,7 +21,9 @@ internal sealed record GroupCurve(string Name, bool IsSurvival, ImmutableArray<S
     [
         .. from schema in new[] { SurvivalPoint.Survival, SurvivalPoint.Incidence }
            from name in schema.ListGroups(result)
-           select new GroupCurve(name, schema == SurvivalPoint.Survival, schema.Read(result, name)),
+           let shown = schema.Read(result, name).TakeWhile(point => !double.IsNaN(point.Share)).ToImmutableArray()
+           where !shown.IsEmpty
+           select new GroupCurve(name, schema == SurvivalPoint.Survival, shown),
     ];
 
     /// <summary>The times of the longest curve. The others have the first of them.</summary>

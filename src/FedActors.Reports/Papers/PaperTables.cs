@@ -44,7 +44,7 @@ public static class PaperTables
         LogRankRow.Table.Name, BalanceRow.Table.Name, ArmSizeRow.Table.Name, HeterogeneityRow.Table.Name,
         HospitalEstimateRow.Table.Name, StatisticRow.Fit.Name, StatisticRow.Validation.Name, NoiseRow.Table.Name,
         ThresholdRow.Table.Name, LabelRow.Table.Name, ConfusionRow.Table.Name, PatientsRow.Table.Name,
-        ArmRow.Table.Name,
+        ArmRow.Table.Name, MedianRow.Table.Name,
     ];
 
     /// <summary>The tables for a manuscript. The main answer comes first. Empty for a trained model, because its
@@ -63,7 +63,7 @@ public static class PaperTables
             isValidation ? metrics : null,
             OutcomeTable.Write(result),
             effects.TabulateArms(), effects.TabulateSubgroups(), WriteTerms(result), effects.TabulateContrasts(),
-            WriteMissing(result), WriteCurves(result),
+            WriteMissing(result), WriteCurves(result), WriteMedians(result),
             .. result.Tables.Where(table => !Presented.Contains(table.Name)).Select(WritePlainly),
             WriteTests(result), WriteLogRank(result), isValidation ? null : metrics,
             WriteBalance(result), WriteHeterogeneity(result), WriteFit(result),
@@ -215,6 +215,17 @@ public static class PaperTables
             var ends = new Interval(point.Low, point.High);
             return ResultText.WithInterval(point.Share, ends, value => ResultText.Fixed(100 * value, 1));
         }
+    }
+
+    private static TextTable? WriteMedians(JobResult result)
+    {
+        var table = Write(
+            result, MedianRow.Table, "Median time to the event", ["Group", $"{Figures.NameTime(result)} (95 % CI)"],
+            row => [result.NameParts(row.Group), $"{Spell(row.Median)} ({Spell(row.Lower)} to {Spell(row.Upper)})"]);
+        var isReached = MedianRow.Table.Read(result).Any(row => !double.IsNaN(row.Lower));
+        return isReached ? table! with { Note = "A dash stands for a time that is not reached, or hidden." } : null;
+
+        static string Spell(double time) => double.IsNaN(time) ? ResultText.None : ResultText.Short(time, digits: 4);
     }
 
     private static TextTable? WriteLogRank(JobResult result) => Write(

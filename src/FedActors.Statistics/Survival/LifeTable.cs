@@ -1,139 +1,128 @@
-//  Kaplan-Meier and Aalen-Johansen on a grid
-//      Each interval has two phases: its inside, and its end. A patient who is censored inside is at risk for half of
-//      that phase. If every time lies on the grid, the estimates are exact.
-//  Error:    the delta method for each interval's multinomial counts. For one cause, this is Greenwood's formula. It
-//            equals the infinitesimal jackknife of R's survfit.
-//  Source:   Kaplan, Meier, JASA 1958;53:457; Aalen, Johansen, Scand. J. Stat. 1978;5:141.
-
-using System.Collections.Immutable;
 using FedActors.Statistics.Numerics;
-using FedActors.Tables.Formulas;
+
+//  Kaplan-Meier and Aalen-Johansen
+//      As in R, a patient who is censored at the time of an event is at risk of it. If a time stands for all between
+//      two multiples of the column's step, she is at risk for half of it.
+//  Error:    the delta method for each time's multinomial counts. For one cause, this is Greenwood's formula. It
+//            equals the infinitesimal jackknife of R's survfit.
+//  Source:   Kaplan, Meier, JASA 1958;53:457; Aalen, Johansen, Scand. J. Stat. 1978;5:141; R's survmean.
 
 namespace FedActors.Statistics.Survival;
 
-/// <summary>The counts of one group in the intervals of a grid, and the estimates that follow from them.</summary>
+/// <summary>A share of patients from a time on, with its standard error.</summary>
+internal readonly record struct CurveValue(double Time, double Share, double Error)
+{
+    /// <summary>The 95 % interval on the logarithmic scale, as R's survfit gives it.</summary>
+    public Interval Bound()
+    {
+        var factor = Math.Exp(Interval.Reach * Error / Share);
+        return new Interval(Share / factor, Math.Min(1, Share * factor));
+    }
+}
+
+/// <summary>The area under a survival curve up to some time.</summary>
+internal readonly record struct CurveArea(double Value, double Variance);
+
+/// <summary>The estimates that follow from the steps of one group.</summary>
 internal sealed class LifeTable
 {
-    private const double HalfPhase = 0.5;
+    // R's tolerance for a curve that stays at one half.
+    private const double Rounding = 1.4901161193847656e-8;
 
-    // The counts of a phase: the censored patients, and then those of each cause. Even phases are insides.
-    private readonly double[][] _phases;
+    private readonly List<Moment> _moments = [];
 
-    // The patients at the start of each phase.
-    private readonly double[] _entering;
-
-    /// <param name="counts">Interval after interval. The last interval has no end.</param>
-    public LifeTable(double[] counts, int causes)
-        : this([.. counts.Chunk(causes + 1)])
+    public LifeTable(GroupSteps group)
     {
-    }
-
-    private LifeTable(double[][] phases)
-    {
-        _phases = phases;
-        _entering = new double[phases.Length];
-        for (var k = phases.Length - 1; k >= 0; k--)
-            _entering[k] = phases[k].Sum() + _entering.ElementAtOrDefault(k + 1);
-    }
-
-    // The phases of the intervals that have an end.
-    private int Closed => _phases.Length - 2;
-
-    public static int MeasureInterval(int causes) => 2 * (causes + 1);
-
-    /// <summary>Adds a patient to the counts of a group.</summary>
-    /// <param name="cause">0 for censored.</param>
-    public static void Add(Span<double> counts, ImmutableArray<double> grid, int causes, double time, int cause)
-    {
-        var interval = TimeGrid.Find(grid, time);
-        var isAtEnd = interval < grid.Length && time == grid[interval];
-        var phase = 2 * interval + (isAtEnd ? 1 : 0);
-        counts[phase * (causes + 1) + cause]++;
-    }
-
-    /// <summary>The 95 % interval of a share on the logarithmic scale, as R's survfit gives it.</summary>
-    public static Interval Bound(double share, double error)
-    {
-        var factor = Math.Exp(Interval.Reach * error / share);
-        return new Interval(share / factor, Math.Min(1, share * factor));
-    }
-
-    /// <summary>The same patients on a coarser grid.</summary>
-    /// <param name="kept">The intervals whose ends stay, ascending.</param>
-    public LifeTable Join(IReadOnlyList<int> kept)
-    {
-        var joined = new List<double[]>();
-        var first = 0;
-        foreach (var end in kept.Select(interval => 2 * interval + 1).Append(_phases.Length - 1))
+        var atRisk = group.Patients;
+        var survival = 1.0;
+        foreach (var steps in group.Steps.GroupBy(step => step.Time))
         {
-            var inside = _phases[first..end];
-            joined.Add([.. _phases[end].Select((_, cause) => inside.Sum(counts => counts[cause]))]);
-            joined.Add(_phases[end]);
-            first = end + 1;
+            var leaving = new double[group.Totals.Length];
+            foreach (var step in steps)
+                leaving[step.Cause] += step.Patients;
+            var exposed = steps.First().IsOneTime ? atRisk : atRisk - leaving[0] / 2;
+            var moment = new Moment(steps.Key, leaving, exposed, survival);
+            if (moment.Hazard > 0)
+                _moments.Add(moment);
+            atRisk -= leaving.Sum();
+            survival *= 1 - moment.Hazard;
         }
-        return new LifeTable([.. joined]);
     }
 
-    /// <summary>The patients at the start of an interval.</summary>
-    public double CountAtRisk(int interval) => _entering[2 * interval];
-
-    /// <summary>The patients who are observed until the end of an interval.</summary>
-    public double CountObserved(int interval) => _entering[2 * interval + 1];
-
-    /// <summary>The events of a cause until the last time of the grid.</summary>
-    public double CountEvents(int cause) => _phases[..Closed].Sum(counts => counts[cause]);
-
-    /// <summary>The share without any event at the last time of the grid.</summary>
-    public double EstimateSurvival() => ListSurvival(HalfPhase)[^1];
-
-    /// <summary>The share with an event of this cause until the last time of the grid, and its standard error.
-    /// </summary>
-    public (double Value, double Error) EstimateIncidence(int cause)
+    /// <summary>The first time at which a curve reaches one half; NaN if it never does. If it stays at one half, this
+    /// is the middle until it falls again.</summary>
+    public static double FindMedian(IEnumerable<CurveValue> curve, Func<CurveValue, double> read)
     {
-        var survival = ListSurvival(HalfPhase);
-        var later = 0.0;
-        var variance = 0.0;
-        for (var k = Closed - 1; k >= 0; k--)
+        var reached = curve.Where(value => read(value) < 0.5 + Rounding).ToList();
+        if (reached is not [var first, ..])
+            return double.NaN;
+        var next = reached.FindIndex(value => read(value) < read(first));
+        var isHalf = Math.Abs(read(first) - 0.5) < Rounding;
+        return isHalf && next > 0 ? (first.Time + reached[next].Time) / 2 : first.Time;
+    }
+
+    /// <summary>The share without any event: before the first event, and after each.</summary>
+    public IEnumerable<CurveValue> TraceSurvival()
+    {
+        yield return new CurveValue(double.NegativeInfinity, Share: 1, Error: 0);
+        var greenwood = 0.0;
+        foreach (var moment in _moments)
         {
-            variance += FindVariance(k, cause, survival[k], later);
-            later += survival[k] * _phases[k][cause] / CountExposed(k, HalfPhase);
+            greenwood += moment.Greenwood;
+            var share = moment.Before * (1 - moment.Hazard);
+            yield return new CurveValue(moment.Time, share, share > 0 ? share * Math.Sqrt(greenwood) : double.NaN);
         }
-        return (later, Math.Sqrt(Math.Max(0, variance)));
     }
 
-    /// <summary>The most that the grid can move the last survival: the patients who are censored inside an interval
-    /// may all have left at its start.</summary>
-    public double BoundRounding() => EstimateSurvival() - ListSurvival(lostShare: 1)[^1];
-
-    // At the start of each phase: the share without any event.
-    private double[] ListSurvival(double lostShare)
+    /// <summary>The share with an event of this cause: before the first event of any cause, and after each.</summary>
+    public IEnumerable<CurveValue> TraceIncidence(int cause)
     {
-        var survival = new double[Closed + 1];
-        survival[0] = 1;
-        for (var k = 0; k < Closed; k++)
-            survival[k + 1] = survival[k] * (1 - CountAllEvents(k) / CountExposed(k, lostShare));
-        return survival;
+        yield return new CurveValue(double.NegativeInfinity, Share: 0, Error: 0);
+
+        // An event of any cause prevents later ones. So the variance is a polynomial of the later incidence.
+        double share = 0, constant = 0, linear = 0, square = 0;
+        foreach (var moment in _moments)
+        {
+            var own = moment.Leaving[cause] / moment.Exposed;
+            var rise = moment.Before * own;
+            constant += rise * (linear + rise * square) + moment.Before * rise * (1 - own) / moment.Exposed;
+            linear += 2 * rise * (square - 1 / moment.Exposed);
+            square += moment.Greenwood;
+            share += rise;
+            yield return new CurveValue(moment.Time, share, Math.Sqrt(Math.Max(0, constant)));
+        }
     }
 
-    private double CountAllEvents(int phase) => _phases[phase].Skip(1).Sum();
-
-    // A patient who is censored inside an interval misses this share of the phase.
-    private double CountExposed(int phase, double lostShare)
+    /// <summary>As in R, a curve that ends earlier keeps its last value.</summary>
+    public CurveArea Integrate(double end)
     {
-        var lost = int.IsEvenInteger(phase) ? lostShare * _phases[phase][0] : 0;
-        return Math.Max(1, _entering[phase] - lost);
+        var moments = _moments.FindAll(moment => moment.Time <= end);
+        double area = 0, variance = 0, until = end;
+        foreach (var moment in Enumerable.Reverse(moments))
+        {
+            area += moment.Before * (1 - moment.Hazard) * (until - moment.Time);
+            variance += moment.Greenwood * area * area;
+            until = moment.Time;
+        }
+        return new CurveArea(area + until, variance);
     }
 
-    // What the chance of one phase's counts adds. An event of any cause there prevents later ones.
-    private double FindVariance(int phase, int cause, double survival, double laterIncidence)
+    /// <summary>The share of the curve that one patient's event takes at this time.</summary>
+    public double Weigh(double time)
     {
-        var exposed = CountExposed(phase, HalfPhase);
-        var all = CountAllEvents(phase) / exposed;
-        var own = _phases[phase][cause] / exposed;
-        var ofOthers = all < 1 ? -laterIncidence / (1 - all) : 0;
-        var ofOwn = survival + ofOthers;
-        var mean = own * ofOwn + (all - own) * ofOthers;
-        var square = own * ofOwn * ofOwn + (all - own) * ofOthers * ofOthers;
-        return (square - mean * mean) / exposed;
+        var moment = _moments[_moments.BinarySearch(new Moment(time, [], 0, 0), Moment.ByTime)];
+        return moment.Before / moment.Exposed;
+    }
+
+    /// <param name="Leaving">The censored patients, and then those of each cause.</param>
+    /// <param name="Before">The share without any event before this time.</param>
+    private sealed record Moment(double Time, double[] Leaving, double Exposed, double Before)
+    {
+        public static Comparer<Moment> ByTime { get; } =
+            Comparer<Moment>.Create((one, other) => one.Time.CompareTo(other.Time));
+
+        public double Hazard { get; } = Leaving.Skip(1).Sum() / Exposed;
+
+        public double Greenwood => Hazard < 1 ? Hazard / (Exposed * (1 - Hazard)) : 0;
     }
 }

@@ -5,7 +5,6 @@ using FedActors.Core.VectorCodes;
 using FedActors.Statistics.Numerics;
 using FedActors.Tables.Faults;
 using FedActors.Tables.Formulas;
-using FedActors.Tables.Groups;
 using FedActors.Tables.Questions;
 
 //  The stratified log-rank test
@@ -36,9 +35,10 @@ internal sealed class LogRank(SurvivalJob survival) : IAnalysis
 
     public JobResult Finish(State state, JobResult result)
     {
-        var small = new SmallCounts(result.MinimumCount);
+        var cells = new SurvivalCells(survival, state);
         var patients = survival.CountGroups(state);
-        var rows = new List<LogRankRow>();
+        var groups = Enumerable.Range(0, Groups).Where(group => patients[group] > 0).ToList();
+        var rows = new List<NamedRow>();
         foreach (var cause in survival.ListCauses(state))
         {
             var totals = state.Find<LogRankTotals>()!.Numbers[((cause - 1) * CauseLength)..];
@@ -47,28 +47,35 @@ internal sealed class LogRank(SurvivalJob survival) : IAnalysis
             var name = survival.Causes > 1 ? $"log-rank: {survival.NameCause(cause)}" : "log-rank";
             var test = Significance.TestAllZero(name, [.. observed.Zip(expected, (o, e) => o - e)],
                 (i, j) => totals[2 * Groups + PackedUpper.Locate(Groups, i, j)]);
-            result = result.Add(test);
-            if (test.Df < patients.Count(count => count > 0) - 1)
+            var events = Cells.Join(groups.Select(group => cells.Reveal(group, cause)));
+            result = result.Add(test, events.WithoutCounts().Mention($"the test '{name}'"));
+            if (test.Df < groups.Count - 1)
                 result = result.Warn(AnalysisFaults.EstimateMissing, $"The test '{name}' does not compare all groups. "
                     + "It compares patients within a hospital or stratum, and some groups never meet there.");
-            var events = small.HideParts(observed);
-            var others = small.HideParts([.. patients.Zip(observed, (all, some) => all - some)]);
-            foreach (var group in Enumerable.Range(0, Groups).Where(group => patients[group] > 0))
-            {
-                var shown = double.IsNaN(others[group]) ? double.NaN : events[group];
-                // The expected events add up to the observed ones.
-                var expectedShown = double.IsNaN(shown) ? double.NaN : expected[group];
-                rows.Add(new LogRankRow(
-                    survival.NameGroup(group), survival.NameCause(cause), patients[group], shown, expectedShown));
-            }
+            rows.AddRange(groups.Select(group => new NamedRow(group, cause, new LogRankRow(
+                survival.NameGroup(group), survival.NameCause(cause), patients[group], observed[group],
+                expected[group]))));
         }
         var strata = string.Join(" and ", survival.Formula.Strata.Select(one => one.Name).Prepend("hospital"));
-        result = result.Add(LogRankRow.Table.Write(rows))
+        result = result.Add(LogRankRow.Table.Write(rows.Select(row => row.Figures)), NameCells)
             .Explain($"Groups were compared by the log-rank test, stratified by {strata}. It uses the exact times, "
                 + "and the whole follow-up.");
         return survival.Causes == 1
             ? result
             : result.Explain("For each cause, it compares the cause-specific hazards. It is not Gray's test.");
+
+        // With the test, the expected events give the observed ones. They also add up to all events of their cause.
+        Cells NameCells(int row, string column)
+        {
+            var (group, cause, figures) = rows[row];
+            var own = cells.Reveal(group, cause).Mention($"the events of {figures.Group}");
+            return column switch
+            {
+                "patients" => cells.Reveal(group, CrossTable.Any),
+                "observed" => own,
+                _ => Cells.Join(own, cells.Reveal(CrossTable.Any, cause)),
+            };
+        }
     }
 
     private double[] Sum(JobPatients patients)
@@ -110,6 +117,8 @@ internal sealed class LogRank(SurvivalJob survival) : IAnalysis
                     Groups, i, j)] += spread * share * ((i == j ? 1 : 0) - atRisk[j] / all);
         }
     }
+
+    private sealed record NamedRow(int Group, int Cause, LogRankRow Figures);
 
     [StatePart("log-rank-totals")]
     private sealed record LogRankTotals(double[] Numbers);

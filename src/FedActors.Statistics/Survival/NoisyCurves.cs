@@ -23,6 +23,9 @@ internal sealed class NoisyCurves
     // A point needs so many times the noise of the patients who are observed beyond it.
     private const double ObservedPerNoise = 5;
 
+    // A reader sees a difference of one percentage point.
+    private const double VisibleBias = 0.01;
+
     private readonly SurvivalJob _survival;
     private readonly TimeGrid _grid;
     private readonly NoisyCohort _cohort;
@@ -48,8 +51,8 @@ internal sealed class NoisyCurves
     public IEnumerable<IAnalysis> ListParts()
     {
         var cells = new NoisyCells(_survival.Groups * GroupLength, _cohort.Read(Bind));
-        var counts = new RepeatedSum(_cohort, "curves", CurvesOnGrid.Sums, _ => cells) { Longest = new(cells.Length) };
-        var limits = CurvesOnGrid.DescribeLimits(_survival, _grid.Intervals);
+        var counts = new RepeatedSum(_cohort, "curves", TimeSearch.Sums, _ => cells) { Longest = new(cells.Length) };
+        var limits = CurveReport.DescribeLimits(_survival);
         return
         [
             _cohort, _survival.Description, counts, new Publication(limits, Publish),
@@ -85,7 +88,7 @@ internal sealed class NoisyCurves
     private static double Smooth(List<NoisyEstimate> curve, int k) =>
         (curve[k..].Max(point => point.Value) + curve[..(k + 1)].Min(point => point.Value)) / 2;
 
-    private static JobResult WarnOfRounding(JobResult result, double bias) => bias > CurvesOnGrid.VisibleBias
+    private static JobResult WarnOfRounding(JobResult result, double bias) => bias > VisibleBias
         ? result.Warn(AnalysisFaults.AssumptionDoubtful, "Many patients are censored between two times of the grid. So "
             + $"the survival can be too high by up to {NumberText.Above(100 * bias, 2)} percentage points. List more "
             + "times.")
@@ -120,23 +123,28 @@ internal sealed class NoisyCurves
         result = _cohort.AddPatients(result, totals.Sum(), events, noise * Math.Sqrt(totals.Length));
 
         var named = new List<NamedEstimate>();
+        var medians = new List<MedianRow>();
         var bias = 0.0;
         foreach (var (group, cells) in groups.Index())
         {
             var name = _survival.NameGroup(group);
             var curve = Estimate(cells, noise, result.MinimumCount).ToList();
             named.AddRange(curve.Select((point, k) => new NamedEstimate($"{name}, time {NameTime(k)}", point)));
-            result = result.Add(Trace(cells, curve) with { Group = name });
+            var points = Trace(cells, curve);
+            result = result.Add(SurvivalPoint.Survival.Write(points) with { Group = name }, (_, _) => Cells.None);
+            medians.Add(FindMedian(name, points));
             bias = Math.Max(bias, BoundRounding(cells, curve));
             if (curve.Count < _grid.Intervals)
                 result = result.Warn(NoiseFaults.HiddenByNoise, $"The noise hides the curve of {name} from time "
                     + $"{NameTime(curve.Count)} on. Too few of its patients were observed for so long. List fewer or "
                     + "earlier times, include more patients, or raise privacy.epsilon.");
         }
+        result = result.Add(MedianRow.Table.Write(medians), (_, _) => Cells.None);
         return WarnOfRounding(NoisyEstimate.AddShares(result, named), bias).Explain(
             $"Survival was estimated by Kaplan-Meier from noisy counts. Each time was rounded up to a grid of "
             + $"{_grid.Intervals} times, and the curves were made monotone. The pointwise 95 % intervals (delta "
-            + "method) include the noise. The numbers at risk contain noise, and the groups were not tested.");
+            + "method) include the noise. The numbers at risk contain noise, and the groups were not tested. A "
+            + "median is the first time of the grid at which its curve has reached one half.");
     }
 
     private string NameTime(int interval) => NumberText.Of(_grid.Times[interval]);
@@ -150,7 +158,18 @@ internal sealed class NoisyCurves
         return curve.Count == 0 ? 0 : curve[^1].Value - lowest;
     }
 
-    private ResultCurve Trace(double[] cells, List<NoisyEstimate> curve)
+    // A curve reaches one half somewhere before a time of the grid. So the interval begins one time earlier.
+    private static MedianRow FindMedian(string group, List<SurvivalPoint> points)
+    {
+        var lower = points.FindIndex(point => point.Low <= 0.5);
+        return new MedianRow(
+            group,
+            points.Find(point => point.Share <= 0.5)?.Time ?? double.NaN,
+            lower < 0 ? double.NaN : points.ElementAtOrDefault(lower - 1)?.Time ?? 0,
+            points.Find(point => point.High <= 0.5)?.Time ?? double.NaN);
+    }
+
+    private List<SurvivalPoint> Trace(double[] cells, List<NoisyEstimate> curve)
     {
         var points = curve.Select((point, k) =>
         {
@@ -160,6 +179,6 @@ internal sealed class NoisyCurves
                 _grid.Times[k], value, point.Error, low, high,
                 AtRisk: Math.Round(cells[(2 * k)..].Sum()), Remaining: Math.Round(cells[(2 * k + 2)..].Sum()));
         });
-        return SurvivalPoint.Survival.Write(points);
+        return [.. points];
     }
 }

@@ -8,29 +8,37 @@ using FedActors.Tables.Faults;
 using FedActors.Tables.Formulas;
 using FedActors.Tables.Groups;
 using FedActors.Tables.Patients;
+using FedActors.Tables.Questions;
 
 namespace FedActors.Statistics.Survival;
 
 /// <summary>The analysis <c>survival</c>: curves by group, and the log-rank test. See Survival.md.</summary>
 internal sealed class SurvivalJob
 {
+    private const string Key = "formula";
     private const int MostGroups = 50;
 
     private readonly Grouping _grouping;
     private readonly double? _rmean;
 
+    /// <param name="changes">Those that keep small groups out of its sums.</param>
     /// <exception cref="FaultException">The job's settings or its formula have a fault.</exception>
-    public SurvivalJob(SurvivalSettings settings, JobContext job)
+    public SurvivalJob(SurvivalSettings settings, JobContext job, ModelChanges changes)
     {
         Job = job;
-        Formula = Formula.Parse(settings.Formula, "formula", job.Columns).RequireFixed();
-        Outcome = SurvivalOutcome.Bind(Formula);
+        Formula = Change(Formula.Parse(settings.Formula, Key, job.Columns).RequireFixed(), changes);
+        var outcome = SurvivalOutcome.Bind(Formula);
+        Outcome = outcome with { Event = changes.Join(Key, outcome.Event) };
         if (Outcome.Start is not null)
             throw Formula.Refuse(
                 "Curves on a grid cannot have entry times.", "Use analysis = regression, family = cox.");
         if (!Formula.Offsets.IsEmpty)
             throw Formula.Refuse("Curves have no offset.", "Remove it.");
-        _grouping = new Grouping("formula", [.. Formula.Variables.Select(BindGroup)]);
+        Variable[] variables = [.. Formula.Variables.Select(variable => BindGroup(variable, changes))];
+        _grouping = new Grouping(Key, variables)
+        {
+            Consequence = $"So '{variables.LastOrDefault()?.Name}' is left out of job.{Key}.",
+        };
         if (_grouping.Cells > MostGroups)
             throw Formula.Refuse($"The formula makes more than {MostGroups} groups.", "Use fewer terms.");
         _rmean = settings.Rmean;
@@ -40,11 +48,8 @@ internal sealed class SurvivalJob
             throw SettingFault.Forbid("rmean", "it needs one event, and no competing causes");
         if (!settings.Times.IsEmpty)
             Grid = new TimeGrid(settings.Times, Outcome.Time, Formula.Binder);
-        Selection.Need("formula", Outcome);
-        Selection.Need("formula", _grouping.Variables.Concat(Formula.Strata).Select(variable => variable.Value));
-        Selection.Count(_grouping);
-        foreach (var stratum in Formula.Strata)
-            Selection.Count(new Grouping("formula", stratum));
+        Scale = new TimeScale(Outcome.Time.Step, isExact: job.MinimumCount <= 1);
+        SelectRows();
         Cohort = new CountCohort(job, Selection) { Check = RequireSingleRows };
     }
 
@@ -57,6 +62,8 @@ internal sealed class SurvivalJob
     /// <summary>The times to print. Null if the job chooses them.</summary>
     public TimeGrid? Grid { get; }
 
+    public TimeScale Scale { get; }
+
     public Selection Selection { get; } = new();
 
     public CountCohort Cohort { get; }
@@ -65,23 +72,56 @@ internal sealed class SurvivalJob
     public int Groups => (int)_grouping.Cells;
 
     /// <summary>Causes count from 1.</summary>
-    public int Causes => Outcome.Event.Levels.Length - 1;
+    public int Causes => Classes - 1;
+
+    /// <summary>Censored, and each cause.</summary>
+    public int Classes => Outcome.Event.Levels.Length;
 
     /// <summary>The part that says what the job does.</summary>
     public IAnalysis Description =>
         new Publication(new(MostRounds: 0) { Work = ["compares survival"] }, Describe);
 
-    public IEnumerable<IAnalysis> ListParts()
+    private Variable Status => new(Outcome.Event);
+
+    /// <summary>The job without noise.</summary>
+    public CountedJob Compose()
     {
-        yield return Cohort;
-        yield return new CheckHospitals(Job, Cohort);
-        yield return Description;
-        yield return new CurvesOnGrid(this);
+        var ends = new FollowUpSearch(this);
+        var search = new TimeSearch(this, ends);
+        var means = _rmean is { } end ? new RestrictedMeans(this, end) : null;
+        var limits = CurveReport.DescribeLimits(this);
+        List<IAnalysis> parts =
+        [
+            new CheckHospitals(Job, Cohort), Description, ends, search,
+            new Publication(limits with { MostCells = Math.Max(limits.MostCells, means?.MostCells ?? 0) }, Publish),
+        ];
         if (Groups > 1)
-            yield return new LogRank(this);
-        if (_rmean is { } end)
-            yield return new RestrictedMeans(this, end);
+            parts.Add(new LogRank(this));
+        return new CountedJob(Cohort, parts);
+
+        JobResult Publish(State state, JobResult result)
+        {
+            var groups = search.Read(state);
+            result = new CurveReport(this, state, groups).AddTo(result);
+            return means?.AddTo(result, groups) ?? result;
+        }
     }
+
+    /// <summary>One hospital's patients. The series of each is her group.</summary>
+    public IEnumerable<TimedPatient> ListTimes(JobPatients patients)
+    {
+        var records = Selection.Apply(patients);
+        return FindGroups(records)
+            .Zip(Outcome.Time.Evaluate(records), (group, time) => new TimedPatient(group, Scale.Locate(time)));
+    }
+
+    /// <summary>One hospital's patients. Each group has one series for each of the <see cref="Classes"/>.</summary>
+    public IEnumerable<TimedPatient> ListSeries(JobPatients patients) => ListTimes(patients).Zip(
+        Outcome.Event.Evaluate(Selection.Apply(patients)),
+        (patient, cause) => patient with { Series = patient.Series * Classes + (int)cause });
+
+    /// <summary>The patients of each series of <see cref="ListSeries"/>.</summary>
+    public double[] CountSeries(State state) => Cohort.Read(state).Read([.. _grouping.Variables, Status]);
 
     /// <summary>The group of each record.</summary>
     public int[] FindGroups(Records records) => records.Map(BindGroups(records.Table));
@@ -105,7 +145,7 @@ internal sealed class SurvivalJob
 
     /// <summary>The causes that a patient has.</summary>
     public IEnumerable<int> ListCauses(State state) =>
-        Causes == 1 ? [1] : Cohort.Read(state).ListLevels(new Variable(Outcome.Event)).Remove(0);
+        Causes == 1 ? [1] : Cohort.Read(state).ListLevels(Status).Remove(0);
 
     /// <summary>As R names it: <c>arm=A, sex=F</c>.</summary>
     public string NameGroup(int group) =>
@@ -143,11 +183,35 @@ internal sealed class SurvivalJob
         return result;
     }
 
-    private Variable BindGroup(Variable variable)
+    // All terms together make the groups. If a group is small and no levels can join, the last term is left out.
+    private static Formula Change(Formula asked, ModelChanges changes)
+    {
+        var last = changes.LeftOut.Select(term => term with { Variables = [term.Variables[^1]] });
+        var terms = asked.Variables.Select(variable => new FormulaTerm([variable]));
+        return (asked with { Terms = [.. terms] }).Change(changes with { LeftOut = [.. last] });
+    }
+
+    private Variable BindGroup(Variable variable, ModelChanges changes)
     {
         if (variable.Spline is not null)
             throw Formula.Refuse("A spline makes no groups.", "Compare the column with a value: age >= 80 in I().");
-        return new Variable(Formula.Binder.MakeCategory(variable.Value, variable.At));
+        var category = Formula.Binder.MakeCategory(variable.Value, variable.At);
+
+        // The formula has joined the levels of its own categories.
+        return new Variable(variable.Value.Kind == ValueKind.Category ? category : changes.Join(Key, category));
+    }
+
+    private void SelectRows()
+    {
+        var variables = _grouping.Variables.Concat(Formula.Strata).ToList();
+        Selection.NeedTimes(Key, Outcome);
+        Selection.Need(Key, variables.Select(variable => variable.Value));
+        foreach (var variable in variables)
+            Selection.Count(new Grouping(Key, variable));
+        Selection.Count(_grouping);
+        Selection.Count(new Grouping(Key, Status) { Role = GroupRole.Cells });
+        Selection.Count(new Grouping(Key, [.. _grouping.Variables, Status]) { Role = GroupRole.Cells });
+        Selection.Revisions.Add(new CauseRule(Status, Key).Revise);
     }
 
     private static void RequireSingleRows(CohortCounts counts)

@@ -1,5 +1,7 @@
 using FedActors.Core.Settings;
 using FedActors.Core.Steps;
+using FedActors.Tables.Formulas;
+using FedActors.Tables.Groups;
 
 namespace FedActors.Statistics.Survival;
 
@@ -16,7 +18,8 @@ public sealed class SurvivalKind : AnalysisKind<SurvivalSettings>
 
     protected override IAnalysis Create(SurvivalSettings settings, JobContext job)
     {
-        var survival = new SurvivalJob(settings, job);
-        return new Sequence(job.HasNoise ? new NoisyCurves(survival).ListParts() : survival.ListParts());
+        if (job.HasNoise)
+            return new Sequence(new NoisyCurves(new SurvivalJob(settings, job, ModelChanges.None)).ListParts());
+        return new Replanning(changes => new SurvivalJob(settings, job, changes).Compose());
     }
 }

@@ -3,7 +3,7 @@ using FedActors.Core.Results;
 namespace FedActors.Statistics.Survival;
 
 /// <summary>A point of a Kaplan-Meier curve, or of a cumulative incidence.</summary>
-/// <param name="AtRisk">The patients who enter the interval that ends at this time, as in R.</param>
+/// <param name="AtRisk">The patients who enter the interval that ends at this time.</param>
 /// <param name="Remaining">The patients who are observed beyond this time.</param>
 public sealed record SurvivalPoint(
     double Time, [ColumnName(ColumnNameAttribute.OfTable)] double Share, double StandardError, double Low, double High,
@@ -15,6 +15,15 @@ public sealed record SurvivalPoint(
     public static CurveSchema<SurvivalPoint> Survival { get; } = new("survival");
 
     public static CurveSchema<SurvivalPoint> Incidence { get; } = new("incidence");
+}
+
+/// <summary>The median survival of one group, with its 95 % interval. A time that is not reached is NaN.</summary>
+public sealed record MedianRow(string Group, double Median, double Lower, double Upper)
+{
+    /// <summary>The numbers of a row.</summary>
+    public const int Cells = 3;
+
+    public static TableSchema<MedianRow> Table { get; } = new("medians");
 }
 
 /// <summary>The events of one cause in one group, and those that the log-rank test expects.</summary>

@@ -120,10 +120,16 @@ public sealed class Selection
     /// <summary>Needs a time and an event, and counts the patients of each cause.</summary>
     public void Need(string key, SurvivalOutcome outcome)
     {
+        NeedTimes(key, outcome);
+        Count(new Grouping(key, new Variable(outcome.Event)) { Role = GroupRole.Outcome });
+    }
+
+    /// <summary>Needs a time and an event. The analysis has its own rule for small causes.</summary>
+    public void NeedTimes(string key, SurvivalOutcome outcome)
+    {
         var (start, time, status) = outcome;
         Need(key, outcome.Values);
         KeepAtRisk(start, time);
-        Count(new Grouping(key, new Variable(status)) { Role = GroupRole.Outcome });
         Event = status.Test(level => level > 0);
         Outcome = status;
         Time = time;

@@ -25,7 +25,7 @@ public sealed class PaperRulesTests
     [TestCase($"{Logistic}, formula = \"sick ~ age\", weights = rare, weights-are = frequency",
         "The job can use")]
     [TestCase($"{Cox}, formula = \"Surv(days, rare) ~ age\"", "rare = 1")]
-    [TestCase("analysis = survival, formula = \"Surv(days, died) ~ uneven + sex\"", "uneven = 1 and sex = F")]
+    [TestCase("analysis = survival, formula = \"Surv(days, rare) ~ sex\"", "rare = 1")]
     [TestCase("analysis = validate, target = rare, prediction = \"age / 200\"", "rare = 1")]
     public void A_small_group_ends_the_job_and_is_named(string keys, string group)
     {
@@ -172,7 +172,7 @@ public sealed class PaperRulesTests
     }
 
     [Test]
-    public async Task A_curve_warns_if_many_patients_are_censored_within_its_steps()
+    public async Task A_curve_warns_if_its_steps_are_large()
     {
         var result = await Paper.RunAsync(
             "analysis = survival, formula = \"Surv(days, died) ~ 1\", times = [400], minimum-count = 100",
@@ -190,7 +190,7 @@ public sealed class PaperRulesTests
         var result = await Paper.RunAsync(
             "analysis = survival, formula = \"Surv(days, bled) ~ sex\", times = [200]", Query);
 
-        Assert.That(result.Curves.Select(curve => curve.Group), Is.EqualTo(["sex=M"]));
+        Assert.That(result.Curves.Select(curve => double.IsNaN(curve.Points[0][1])), Is.EqualTo([true, false]));
         Assert.That(result.FindTable("log-rank")!.Rows.Select(row => row.Values[1]), Is.All.NaN);
     }
 

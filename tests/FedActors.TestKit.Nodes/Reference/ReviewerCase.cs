@@ -36,7 +36,10 @@ public sealed class ReviewerCase(string name)
     /// <summary>One line for each number that differs by more than the reference's tolerance.</summary>
     public List<string> Compare(JobResult result, bool testsLikelihood)
     {
-        var table = Kind is "marginal" or "subgroups" or "rmst" ? "effects" : "terms";
+        // The terms of such a case average each hospital's own curve, which fails if one has joined late.
+        if (Kind == "rmst")
+            return CompareMeans(result);
+        var table = Kind is "marginal" or "subgroups" ? "effects" : "terms";
         var expected = new List<ExpectedNumber>();
         foreach (var (term, figures) in _case["terms"]!.AsObject())
         {
@@ -47,6 +50,12 @@ public sealed class ReviewerCase(string name)
         var others = Other.AsObject().Where(pair => pair.Value is not null);
         expected.AddRange(others.SelectMany(pair => Translate(pair.Key, pair.Value!, testsLikelihood)));
         return ResultNumbers.Compare(result, expected);
+    }
+
+    private List<string> CompareMeans(JobResult result)
+    {
+        var names = _case["terms"]!.AsObject().Select(term => $"effects/{term.Key}/estimate");
+        return ResultNumbers.Compare(result, names.Zip(Other["pooledCurves"]!.AsArray(), Expect));
     }
 
     private double Tolerate(string figure) => Kind switch

@@ -1,0 +1,45 @@
+namespace FedActors.Statistics.Survival;
+
+/// <summary>One patient, as the search for times sees her.</summary>
+/// <param name="Series">The patients whom she is counted with, such as those of her group.</param>
+internal readonly record struct TimedPatient(int Series, long Tick);
+
+/// <summary>The patients of one series whose ticks lie from <paramref name="Low"/> to <paramref name="High"/>.
+/// </summary>
+internal sealed record TimeRange(int Series, long Low, long High)
+{
+    private static readonly Comparer<TimeRange> ByEnd =
+        Comparer<TimeRange>.Create((one, other) => (one.Series, one.High).CompareTo((other.Series, other.High)));
+
+    public long Patients { get; init; }
+
+    /// <summary>On the exact scale: a tick among those of its patients. If they all have one tick, it is that one.
+    /// </summary>
+    public long? Guess { get; init; }
+
+    public bool IsOneTick => Low == High;
+
+    /// <summary>The place of a patient's range; -1 if none holds her.</summary>
+    /// <param name="ranges">By series and time. They do not overlap.</param>
+    public static int Find(List<TimeRange> ranges, TimedPatient patient)
+    {
+        var place = ranges.BinarySearch(new TimeRange(patient.Series, patient.Tick, patient.Tick), ByEnd);
+        if (place < 0)
+            place = ~place;
+        var holdsHer = place < ranges.Count && ranges[place].Series == patient.Series
+            && ranges[place].Low <= patient.Tick;
+        return holdsHer ? place : -1;
+    }
+
+    /// <summary>Its parts, in their order and without their patients.</summary>
+    /// <param name="ends">The last tick of each part. One outside the range is ignored.</param>
+    public IEnumerable<TimeRange> Divide(IEnumerable<long> ends)
+    {
+        var low = Low;
+        foreach (var high in ends.Where(end => end >= Low && end < High).Append(High).Distinct().Order())
+        {
+            yield return new TimeRange(Series, low, high);
+            low = high + 1;
+        }
+    }
+}
