@@ -1,0 +1,145 @@
+using System.Collections.Immutable;
+using System.Numerics;
+using System.Text.RegularExpressions;
+using FedActors.Client.JobFiles;
+using FedActors.Core.Dictionaries;
+using FedActors.Core.Privacy;
+using FedActors.Core.Results;
+using FedActors.Core.Steps;
+using FedActors.Core.VectorCodes;
+using FedActors.Learning.Trainers;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.SecureSum;
+using FedActors.Tables.Formulas;
+using FedActors.Tables.Patients;
+
+namespace FedActors.Simulation.Tests.SmallGroups;
+
+/// <summary>A job without noise on a <see cref="PlantedTable"/>.</summary>
+/// <param name="Outcome">The column whose classes the job needs; null if it needs none.</param>
+internal sealed partial record ExactJob(string Analysis, string? Outcome, string Keys)
+{
+    private const string Newton = "training.algorithm = newton, evaluation.held-out = 0";
+    private const string Pair = "contrasts.both = \"diabetes + hypertension\"";
+
+    private static readonly string[] Factors =
+        ["arm", "sex", "stage", "grade", "cause", "sick", "died", "diabetes", "hypertension", "hospital"];
+
+    private static readonly string EachDay =
+        $"times = [{string.Join(", ", Enumerable.Range(1, PlantedTable.LastDay))}]";
+
+    public static ImmutableArray<ExactJob> All { get; } =
+    [
+        Fit("binomial", "sick ~ arm", "effects = arm"),
+        Fit("binomial", "sick ~ stage", "test = lrt"),
+        Fit("binomial", "sick ~ arm * sex", "contrasts.men = \"armB + armB:sexM\""),
+        Fit("binomial", "sick ~ arm", "effects = arm, subgroups = [sex, stage, diabetes]"),
+        Fit("binomial", "sick ~ arm", "by-hospital = on"),
+        Fit("binomial", "sick ~ arm + hospital", "effects = arm"),
+        Fit("binomial", "sick ~ arm + crp + (1 | hospital)", "nAGQ = 3"),
+        Fit("binomial", "sick ~ arm + stage", "firth = on, patients-per-coefficient = 3"),
+        Fit("binomial", "sick ~ arm + sex + crp", "mice.m = 2, mice.maxit = 1, mice.complete = [arm]"),
+        Fit("binomial", "sick ~ arm", "propensity.formula = \"arm ~ sex + diabetes\", propensity.estimand = att"),
+        Fit("binomial", "sick ~ arm", "where = diabetes, errors = hc0"),
+        Fit("binomial", "sick ~ arm + sex", "leave-one-hospital-out = on"),
+        Fit("binomial", "sick ~ stage", "l2 = 1"),
+        Fit("poisson", "sick ~ arm", "effects = arm"),
+        Fit("negative-binomial", "visits ~ stage + diabetes"),
+        Fit("gaussian", "score ~ 0 + diabetes + hypertension", Pair),
+        Fit("gaussian", "score ~ diabetes + hypertension", $"{Pair}, weights = crp, weights-are = precision"),
+        Fit("gaussian", "score ~ diabetes + hypertension", Pair),
+        Fit("gaussian", "score ~ stage + (1 | hospital)", "REML = off"),
+        Fit("gaussian", "score ~ crp + sex", "mice.m = 2, mice.auxiliary = [diabetes]"),
+        Fit("multinomial", "grade ~ arm"),
+        Fit("ordinal", "grade ~ arm + stage"),
+        Fit("cox", "Surv(days, died) ~ arm + strata(stage)", "ties = breslow"),
+        Fit("cox", "Surv(days, died) ~ arm", "effects = arm, subgroups = [sex]"),
+        Fit("fine-gray", "Surv(days, cause) ~ arm + diabetes", "etype = relapse"),
+        Fit("piecewise-exponential", "Surv(days, died) ~ arm + stage", "times = [30, 60, 90]"),
+        Trace("Surv(days, died) ~ arm", EachDay),
+        Trace("Surv(days, died) ~ arm + sex", "times = [30, 60, 90], rmean = 60"),
+        Trace("Surv(days, died) ~ stage + strata(diabetes)"),
+        Trace("Surv(days, died) ~ hospital", "times = [45, 90]"),
+        Trace("Surv(days, cause) ~ arm", EachDay),
+        new("describe", null, "inputs = [stage, sick, sex, diabetes, crp], by = arm"),
+        new("describe", null, "inputs = [sick, sex], by = stage"),
+        new("describe", null, "inputs = [arm, grade], by = hospital"),
+        new("describe", null, "inputs = [stage, hypertension], where = diabetes"),
+        new("train", "sick", $"inputs = [arm], target = sick, {Newton}"),
+        new("train", "sick", $"inputs = [stage, sex, diabetes], target = sick, {Newton}"),
+        new("train", "grade", $"model.kind = softmax, inputs = [arm], target = grade, {Newton}"),
+        new("validate", "sick", "target = sick, prediction = \"ifelse(arm == 'B', 0.62, 0.33)\""),
+        new("validate", "sick", "target = sick, prediction = \"ifelse(stage == 'III', 0.7, 0.4)\", thresholds = [0.5]"),
+    ];
+
+    /// <summary>The columns that it names. Every job has hospitals.</summary>
+    public string[] Columns => [.. Word().Matches(Keys).Select(word => word.Value).Distinct()];
+
+    /// <summary>Those of its columns that divide the patients into groups.</summary>
+    public IEnumerable<string> ListFactors() => Factors.Intersect(Columns);
+
+    /// <summary>The patients whom its filter keeps.</summary>
+    public BigInteger Select(PlantedTable table) => Has("where") ? table.Select("diabetes", "1") : table.All;
+
+    public bool Has(string key) => Keys.Split(", ").Any(one => one.Split(" = ")[0] == key);
+
+    /// <summary>Runs the job with plain sums, and gives its <c>result.json</c>.</summary>
+    /// <exception cref="FaultException">A sum has ended the job.</exception>
+    public async Task<byte[]> RunAsync(PlantedTable table, int minimum)
+    {
+        var file = JobFile.Of($"job {{ name = attacked, dataset = ward, minimum-count = {minimum}, {this}\n"
+            + $"{PlantedTable.Dictionary} }}", "job.conf", []);
+        var job = file.Read();
+        var run = file.Check(job, table.ListValues("hospital"));
+        var holdout = new KeyedHoldout([0]) { Share = 0 };
+        var cohort = Cohort.Of(table.ToTable(new DataDictionary(job.Dictionary)), only: null, holdout, where: "");
+        var columns = HospitalColumn.Add(cohort.Table, run, cohort.Hospitals);
+        cohort = cohort.Select(records => records, columns).Select(RowFilter.Parse(run.Job).Apply, columns);
+        var hospitals = cohort.Hospitals.ToDictionary(own => own.Hospital, IJobData (own) =>
+            new ModelPatients(
+                own.Train, own.Test, new TabularTrainer(own.Train, own.Test)) { Excluded = own.Excluded });
+        ImmutableArray<HospitalId> names = [.. hospitals.Keys.Order()];
+
+        var state = run.Start(GlobalModel.None);
+        var rounds = new List<RoundRecord>();
+        while (run.NextStep(state) is not null)
+        {
+            var round = run.PlanRound(state, names);
+            var sum = await AddAsync(round, hospitals);
+            state = run.Update(round, sum);
+            rounds.Add(round.Describe(new RoundId("attacked", rounds.Count + 1, 1), names, sum, state));
+        }
+        return run.Finish(state, rounds, names).ToBytes();
+    }
+
+    public override string ToString() => $"analysis = {Analysis}, {Keys}";
+
+    private static ExactJob Fit(string family, string formula, string keys = "") =>
+        new("regression", FindOutcome(formula), $"family = {family}, formula = \"{formula}\", {keys}".TrimEnd(
+            ' ', ','));
+
+    private static ExactJob Trace(string formula, string keys = "") =>
+        new("survival", FindOutcome(formula), $"formula = \"{formula}\", {keys}".TrimEnd(' ', ','));
+
+    private static string? FindOutcome(string formula) =>
+        Word().Matches(formula.Split('~')[0]).Select(word => word.Value).FirstOrDefault(Factors.Contains);
+
+    private static async Task<DecodedSum> AddAsync(RoundTask round, Dictionary<HospitalId, IJobData> hospitals)
+    {
+        var sum = new ModularSum(round.Code.RingBits, round.Code.Bytes);
+        var vector = new byte[round.Code.Bytes];
+        foreach (var (name, patients) in hospitals)
+        {
+            var readiness = await round.Step.PrepareAsync(patients);
+            var input = new StepInput(name, patients, round.Code, readiness.Patients);
+            if ((await round.Step.AnswerAsync(input, vector, default)).Cause is { } cause)
+                throw new InvalidOperationException($"A hospital cannot answer: {cause}");
+            sum.Add(vector);
+        }
+        return round.Code.Decode(sum.Words.ToArray(), hospitals.Count)!;
+    }
+
+    [GeneratedRegex("[A-Za-z]+")]
+    private static partial Regex Word();
+}

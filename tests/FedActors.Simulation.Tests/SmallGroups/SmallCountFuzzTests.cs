@@ -1,0 +1,70 @@
+using FedActors.Learning;
+using FedActors.Simulation.Tests.Neighbours;
+using FedActors.Statistics.Regression;
+using FedActors.Statistics.Survival;
+
+namespace FedActors.Simulation.Tests.SmallGroups;
+
+/// <summary>The adversary of the gate for small counts. SeededFaults.md lists the faults that it must find.</summary>
+[Category("Slow")]
+public sealed class SmallCountFuzzTests
+{
+    [Test]
+    public async Task No_figure_gives_a_small_count_and_only_three_cases_end_a_job()
+    {
+        var adversary = new SmallCountAdversary();
+        var seeds = Enumerable.Range(0, SmallCountAdversary.SeedsForAll);
+
+        // A planted fault names the seed that has found it, and needs no further one.
+        if (int.TryParse(Environment.GetEnvironmentVariable("FEDACTORS_FAULTS_SEED"), out var given))
+            await AttackAsync(adversary, seeds.Select(seed => (given + seed) % SmallCountAdversary.SeedsForAll), 1);
+        else
+            await AttackAsync(adversary, seeds);
+
+        Assert.That(adversary.Used, Is.EquivalentTo(Enum.GetValues<Inversion>()), "The adversary has gone blind.");
+        Assert.That(adversary.Ended, Is.Positive);
+        Assert.That(adversary.Hidden, Is.GreaterThan(SmallCountAdversary.SeedsForAll / 4));
+    }
+
+    [Test]
+    [Category("ManyRuns")]
+    public async Task New_seeds_find_no_small_count()
+    {
+        var isGiven = int.TryParse(Environment.GetEnvironmentVariable("FEDACTORS_FUZZ_SEED"), out var given);
+        var first = isGiven ? given : Random.Shared.Next(int.MaxValue / 2);
+
+        await AttackAsync(new SmallCountAdversary(), Enumerable.Range(first, 10 * SmallCountAdversary.SeedsForAll));
+    }
+
+    [Test]
+    public void The_adversary_has_a_job_of_each_analysis_each_family_and_each_key_of_a_formula()
+    {
+        var settings = JobSetting.All.Where(one => one.Analysis is RegressionKind.Key or SurvivalKind.Key);
+
+        var lacking = settings.Where(setting => !ExactJob.All.Any(job => Has(job, setting)));
+
+        Assert.That(ExactJob.All.Select(job => job.Analysis).Distinct(),
+            Is.EquivalentTo(AnalysisCatalog.BuiltIn.Kinds.Select(kind => kind.Name)));
+        Assert.That(lacking.Select(setting => $"{setting}"), Is.Empty, "Add a job to ExactJob.All.");
+
+        static bool Has(ExactJob job, JobSetting setting)
+        {
+            if (setting.Key == "family")
+                return job.Keys.StartsWith($"family = {setting.Value},", StringComparison.Ordinal);
+            var key = setting.Key == "contrasts" ? "contrasts.both" : setting.Key;
+            return job.Analysis == setting.Analysis && job.Has(key);
+        }
+    }
+
+    private static async Task AttackAsync(SmallCountAdversary adversary, IEnumerable<int> seeds, int mostFindings = 60)
+    {
+        var findings = new List<string>();
+        foreach (var seed in seeds.TakeWhile(_ => findings.Count < mostFindings))
+        {
+            if (await adversary.AttackAsync(seed) is { } finding)
+                findings.Add(finding);
+        }
+        if (findings.Count > 0)
+            Assert.Fail(string.Join('\n', findings));
+    }
+}
