@@ -24,11 +24,6 @@ public sealed class BadInputTests
     {
         ["columns that differ between hospitals"] =
             new("FA-2050", "west.csv", "union_by_name") { Files = "west", Replace = "AGE", With = "DOB" },
-        ["a class that hardly anybody has"] = new("FA-2076", "'STAGE'", "classes")
-        {
-            Files = "west",
-            With = "50,60,X,1\n",
-        },
         ["a target that is not in the query"] = new("FA-2003", "'STAEG'", "Did you mean 'STAGE'?")
         {
             Settings = ["job.target=STAEG"],

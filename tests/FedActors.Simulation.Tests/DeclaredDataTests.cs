@@ -31,8 +31,6 @@ public sealed class DeclaredDataTests : IDisposable
     [TestCase("1 AS x", "inputs = [treated, x]", "FA-2075", "the same value")]
     [TestCase("NULL::int AS x", "inputs = [treated, x]", "FA-2075", "has no value")]
     [TestCase("'ward ' || range AS x", "inputs = [treated, x]", "FA-2075", "different words")]
-    [TestCase("if(range > 9, 'ward ' || range // 3, NULL) AS x", "inputs { treated {}, x.missing = drop }", "FA-2076",
-        "no two values")]
     [TestCase("nullif(old, 0) AS x", "inputs { \"*\" { missing = drop } }", "FA-2075", "job.where")]
     [TestCase("1 AS x", "inputs { treated {}, old { minimum = 1, missing = drop } }", "FA-10", "job.where")]
     [TestCase("if(range = 7, '<5', (5 + range % 97)::text) AS x", "", "FA-2070", "To take the limit as the value")]

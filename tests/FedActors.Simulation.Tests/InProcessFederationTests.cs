@@ -107,7 +107,9 @@ public sealed class InProcessFederationTests
     public async Task All_hospitals_evaluate_the_model_with_which_a_round_begins([Values] bool masks)
     {
         var sites = Plans.Sites();
-        var records = await Run(Plans.Small(rounds: 4).WithEvaluation(_ => ByHospitals), sites, masks: masks);
+        var plan = Plans.Small(rounds: 4).WithEvaluation(_ => ByHospitals);
+        var open = plan with { Settings = plan.Settings with { MinimumCount = 1 } };
+        var records = await Run(open, sites, masks: masks);
 
         Assert.That(records.Select(record => record.FindEvaluation()?.Hospitals),
             Is.EqualTo(new int?[] { 5, null, 5, null }));

@@ -11,6 +11,7 @@ using System.Numerics;
 using FedActors.Core.VectorCodes;
 using FedActors.Learning.Trainers;
 using FedActors.Statistics.Evaluation;
+using FedActors.Tables.Groups;
 using FedActors.Tables.Inputs;
 
 namespace FedActors.Learning.Evaluation;
@@ -67,15 +68,18 @@ public static class FederatedEvaluation
         if (counts.Length != Counts(job) || repeats < 0)
             return null;
         var figures = Plan(job)?.Read(counts[..LocateOwn(job)]);
-        if (figures?.Hospitals > code.Parties || figures?.N - repeats < FindFewestPatients(job))
+        if (figures?.Hospitals > code.Parties || figures?.N - repeats < job.Evaluation.MinimumPatients)
             figures = null;
         return Metrics.AddOwn(figures, ReadOwn(job, counts[LocateOwn(job)..]), FindFewestPatients(job));
     }
 
     /// <summary>What the record of a round may show of the metrics that <see cref="Of"/> has given.</summary>
-    public static Metrics Show(TrainingJob job, Metrics metrics, ReadOnlySpan<long> counts)
+    /// <returns>Null if absent hospitals have left only a small group of cases.</returns>
+    public static Metrics? Show(TrainingJob job, Metrics metrics, ReadOnlySpan<long> counts)
     {
         var minimum = job.Job.MinimumCount;
+        if (new SmallCounts(minimum).IsSmall(metrics.N))
+            return null;
         var hasPredictions = metrics.Hospitals is not null;
         var cells = hasPredictions ? Plan(job)!.NameCells(counts[..LocateOwn(job)], minimum) : MetricCells.None;
         return EvaluationResults.Suppress(metrics, cells, ReadOwn(job, counts[LocateOwn(job)..]), minimum);

@@ -85,7 +85,10 @@ public sealed class TrainKind : AnalysisKind<TrainSettings>
         var tests = ListExactEvaluations(job, inputs.JobIn);
         if (ModelTraits.Of(job.Model.Kind).HasHessian)
         {
-            var regression = new TrainedRegression(job, inputs.JobIn, job.IsExactFit ? patientsPerCoefficient : null);
+            var regression = new TrainedRegression(job, inputs.JobIn, job.IsExactFit ? patientsPerCoefficient : null)
+            {
+                CellsIn = state => TrainedCells.Of(inputs.JobIn(state), state).Read(state, job.Job.MinimumCount),
+            };
             yield return regression;
             if (job.IsExactFit)
                 tests = new Sequence(regression.ListChecks().Concat(tests)).Parts

@@ -66,8 +66,8 @@ public sealed class TrainingRounds(TrainingJob job, Func<State, TrainingJob> job
         // The hospitals have evaluated the model that the round started from.
         if (FederatedEvaluation.Of(decided, sum.Decoded.Counts.AsSpan(), sum.Code) is { } metrics)
         {
-            var shown = FederatedEvaluation.Show(decided, metrics, sum.Decoded.Counts.AsSpan());
-            state = state with { Figures = [shown.ToFigure(decided.Metric)] };
+            if (FederatedEvaluation.Show(decided, metrics, sum.Decoded.Counts.AsSpan()) is { } shown)
+                state = state with { Figures = [shown.ToFigure(decided.Metric)] };
             if (decided.Evaluation.Selects)
                 state = Select(decided, state, metrics);
         }

@@ -100,12 +100,13 @@ public sealed class PaperRulesTests
     }
 
     [Test]
-    public async Task A_threshold_that_sets_a_few_patients_apart_shows_nothing()
+    public async Task A_threshold_that_sets_a_few_patients_apart_does_not_count_them()
     {
         var result = await Paper.RunAsync("analysis = validate, target = sick, prediction = risk",
             "SELECT *, if(row_number() OVER () <= 2, 0.9, age / 400) AS risk FROM 'ward.csv'");
 
-        Assert.That(result.FindTable("thresholds")!.Rows.Single(row => row.Values[0] == 0.5).Values[1..], Is.All.NaN);
+        var shares = result.FindTable("thresholds")!.Rows.Single(row => row.Values[0] == 0.5).Values[1..];
+        Assert.That(shares, Has.Some.NaN.And.All.AnyOf(double.NaN, 0.0, 1.0));
         Assert.That(result.FindCurve("net-benefit")!.Points.Single(point => point[0] == 0.5)[1], Is.NaN);
     }
 

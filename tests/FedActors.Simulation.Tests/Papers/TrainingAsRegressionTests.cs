@@ -163,7 +163,9 @@ public sealed class TrainingAsRegressionTests
 
         // Only a training evaluates its model, here on the patients of its fit.
         var ofFit = result.Warnings.Where(one => one.Code != $"{AnalysisFaults.MetricsTooGood}");
-        return ofFit.Select(one => $"{one.Code} {one.Text.Split(advice, StringSplitOptions.None)[0]}");
+        return ofFit.Select(one => $"{one.Code} {one.Text.Split(advice, StringSplitOptions.None)[0]}")
+            // Only a regression hides its formula for predictions. The model of a training is its product.
+            .Select(text => text.Replace(", the formula that predicts for new patients", "", StringComparison.Ordinal));
     }
 
     public sealed record Model(string Kind, string Target, string Family, string Outcome);
