@@ -107,7 +107,7 @@ public sealed class OwnTablesTests
 
     [TestCase("if(range % 13 = 0, 9, range % 2)", "far from the rest")]
     [TestCase("if(range % 2 = 0, 'M', if(hospital = 'h1', 'W', 'F'))", "At h1, 'x' has a value that no other hospital has")]
-    [TestCase("if(range < 4, 'IV', if(range % 2 = 0, 'I', 'II'))", "They count as 'I'")]
+    [TestCase("if(range < 4, 'IV', if(range % 2 = 0, 'I', 'II'))", "'IV' count as one, 'other'")]
     public void A_column_that_would_mislead_the_model_is_named_before_round_1(string column, string says) =>
         Assert.That(SimulatedJob.Load(MadeUp($"range % 5 = 0 AS died, range % 7 AS age, {column} AS x"), default).Notes,
             Has.Some.Contain(says));
