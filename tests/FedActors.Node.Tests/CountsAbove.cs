@@ -3,7 +3,6 @@ using FedActors.Core.Results;
 using FedActors.Core.Settings;
 using FedActors.Core.Steps;
 using FedActors.Protocol.Settings;
-using FedActors.Tables.Groups;
 using FedActors.Tables.Questions;
 
 namespace FedActors.Node.Tests;

@@ -112,7 +112,8 @@ public static class MadeUpRun
             Enumerable.Range(0, 369).Select(i => (i + 0.5) / 369).ToArray(),
             Outcomes.Binary([.. Enumerable.Range(0, 369).Select(i => i >= 247 ? 1.0 : 0)]));
         double[][] losses = [.. Rounds.Select(line => new[] { line.Round - 1, line.Loss, double.NaN })];
-        return Plan.Evaluate(rows, 0.45).Add(new ResultCurve("training", ["round", "loss", "metric"], losses));
+        return Plan.Evaluate(rows, 0.45).Add(
+            new ResultCurve("training", ["round", "loss", "metric"], losses), (_, _) => Cells.None);
     }
 
     /// <summary>Evaluated every fifth round; berlin is late three times, madrid once.</summary>

@@ -195,16 +195,6 @@ public sealed record JobResult(string Job, string Analysis, ImmutableArray<strin
         return Name(name, new NamedCells { ByPath = path => cellsOf(path) ?? earlier?.Invoke(path) });
     }
 
-    // TEMPORARY until every analysis names its cells; then these four go.
-    public JobResult AddEffects(params IEnumerable<Term> effects) =>
-        effects.Aggregate(ExpectEffects(), (soFar, effect) => soFar.AddEffect(effect, Cells.None));
-
-    public JobResult Add(ResultTest test) => Add(test, Cells.None);
-
-    public JobResult Add(ResultTable table) => Add(table, (_, _) => Cells.None);
-
-    public JobResult Add(ResultCurve curve) => Add(curve, (_, _) => Cells.None);
-
     public ResultTable? FindTable(string name) => Tables.FirstOrDefault(table => table.Name == name);
 
     public ResultCurve? FindCurve(string name) => Curves.FirstOrDefault(curve => curve.Name == name);

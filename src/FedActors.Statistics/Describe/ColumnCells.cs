@@ -128,6 +128,6 @@ internal sealed class ColumnCells(PatientStatistics statistics, ColumnDescriptio
         return unusual > 0 ? unusual : CountKnown(line);
     }
 
-    private Cell Find(int line, string condition, double patients) =>
+    private static Cell Find(int line, string condition, double patients) =>
         new(line == All ? condition : $"group {line}: {condition}", patients);
 }

@@ -1,6 +1,4 @@
-using System.Collections.Immutable;
 using FedActors.Core.Results;
-using FedActors.Tables.Groups;
 
 namespace FedActors.Statistics.Evaluation;
 

@@ -1,6 +1,5 @@
 using FedActors.Core.Results;
 using FedActors.Statistics.Numerics;
-using FedActors.Tables.Groups;
 using FedActors.Tables.Patients;
 
 namespace FedActors.Statistics.Evaluation;

@@ -112,8 +112,11 @@ public sealed record Grouping(string Key, params Variable[] Variables)
         var number = variable.Value;
         if ((number.Outcomes ?? Cuts.ListValues(number.Column, most: 1)) is [var low, var high])
             return new ValueRange(low, high);
-        return number.Range is { Low: > 0,
-            Width: > 0 and < double.PositiveInfinity } ? number.Range : ValueRange.YesOrNo;
+        return number.Range is
+        {
+            Low: > 0,
+            Width: > 0 and < double.PositiveInfinity
+        } ? number.Range : ValueRange.YesOrNo;
     }
 
     private static ImmutableArray<string> NameClasses(Variable variable)

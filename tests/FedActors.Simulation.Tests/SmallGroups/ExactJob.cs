@@ -98,7 +98,8 @@ internal sealed partial record ExactJob(string Analysis, string? Outcome, string
         cohort = cohort.Select(records => records, columns).Select(RowFilter.Parse(run.Job).Apply, columns);
         var hospitals = cohort.Hospitals.ToDictionary(own => own.Hospital, IJobData (own) =>
             new ModelPatients(
-                own.Train, own.Test, new TabularTrainer(own.Train, own.Test)) { Excluded = own.Excluded });
+                own.Train, own.Test, new TabularTrainer(own.Train, own.Test))
+            { Excluded = own.Excluded });
         ImmutableArray<HospitalId> names = [.. hospitals.Keys.Order()];
 
         var state = run.Start(GlobalModel.None);
