@@ -56,7 +56,7 @@ update.fa_result <- function(object, formula., ..., study = object$study, weight
 
 anova.fa_result <- function(object, ...) {
   refuse("anova() would have to refit the model. The test of each term is in $tables$tests. For likelihood ratios, ",
-         "call update(fit, test = \"likelihood-ratio\").")
+         "call update(fit, test = \"lrt\").")
 }
 
 residuals.fa_result <- function(object, ...) refuse_rows("residuals")

@@ -91,7 +91,7 @@ tidy_terms <- function(terms, conf.int, scale) {
 tidy_figures <- function(result) {
   main <- intersect(c("survival", "incidence", "patients", "tests"), names(result$tables))
   table <- result$tables[[c(main, names(result$tables))[1]]]
-  renamed <- c(group = "strata", atRisk = "n.risk", survival = "estimate", incidence = "estimate",
+  renamed <- c(group = "strata", observed = "n.risk", survival = "estimate", incidence = "estimate",
                standardError = "std.error", low = "conf.low", high = "conf.high", p = "p.value")
   is_renamed <- names(table) %in% names(renamed) & result$json$analysis != "describe"
   names(table)[is_renamed] <- renamed[names(table)[is_renamed]]

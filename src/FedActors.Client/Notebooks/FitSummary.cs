@@ -39,7 +39,9 @@ public sealed class FitSummary(JobResult result)
     {
         get
         {
-            if (result.Terms.Any(term => term.Name == "(Intercept)"))
+            // The null model of own intercepts has a single one.
+            var hasStrata = result.Formula?.Contains("strata(hospital)", StringComparison.OrdinalIgnoreCase) == true;
+            if (hasStrata || result.Terms.Any(term => term.Name == "(Intercept)"))
                 return Rows - 1;
 
             // A term without an estimate is aliased or hidden. Only a hidden one would count.

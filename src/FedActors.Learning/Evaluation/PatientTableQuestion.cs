@@ -2,6 +2,7 @@ using FedActors.Core.Steps;
 using FedActors.Learning.Trainers;
 using FedActors.Statistics.Describe;
 using FedActors.Statistics.Evaluation;
+using FedActors.Tables.Formulas;
 using FedActors.Tables.Groups;
 using FedActors.Tables.Inputs;
 using FedActors.Tables.Patients;
@@ -28,7 +29,7 @@ internal sealed class PatientTableQuestion : ITableQuestion
         _form = decided.Model.Form;
         _isOfProgram = decided.Model.IsProgram;
         HasEvents = decided.Model.Outcome is OutcomeKind.Binary or OutcomeKind.Survival;
-        Table = new TableCounts(ListColumns(), by: null);
+        Table = new TableCounts(ListColumns(), by: null, job.Job.Columns);
         Filled = new FilledValues(job, decided);
     }
 

@@ -26,7 +26,7 @@ public sealed class FinishedModel
         if (result.Score is not null)
             return;
         if (result.Model is not { } description)
-            throw Refuse("The result has no model that predicts for other patients.",
+            throw RefuseHidden(result) ?? Refuse("The result has no model that predicts for other patients.",
                 "Name a training, or a regression that shows all its coefficients. Models of survival, strata and "
                     + "the effects of a job with noise give no prediction.");
         using var file = openWeights();
@@ -79,6 +79,11 @@ public sealed class FinishedModel
         var terms = job.Terms with { StartFrom = origin, Weights = null };
         return job with { Terms = terms, Settings = job.Settings.WithOwn(own) };
     }
+
+    private static FaultException? RefuseHidden(JobResult result) => result.Hidden?.Contains("score") != true
+        ? null
+        : Refuse($"The result hides a coefficient, because a cell is below the minimum-count of {result.MinimumCount}.",
+            "Fit the model again without that term, or join its rare values. Its warning names the coefficient.");
 
     private static FaultException Refuse(string what, string fix) =>
         new(new Fault(JobFaults.NoModelToStartFrom, what, "job.model.from", fix));

@@ -14,7 +14,8 @@ internal sealed class HistoryText(StudyHistory history, IReadOnlyList<Chapter> c
 
     private const string Definitions = "A result is prespecified if version 1 of the study planned it, and no "
         + "amendment has changed its settings or its hospitals. It is amended if an amendment has added or changed it. "
-        + "A job that was not planned when it ran is exploring, even if the data officers approved it by name. A run "
+        + "A job that was not planned when it ran is exploring, even if the data officers approved it by name. "
+        + "A job that takes its model from another job is marked no better than that one. A run "
         + "on corrected data keeps its mark. The date of a result is the day on which its job began to read patients.";
 
     private List<BegunJob> Others => [.. history.Begun.ExceptBy(chapters.Select(one => one.Run), job => job.Name)];
@@ -48,13 +49,17 @@ internal sealed class HistoryText(StudyHistory history, IReadOnlyList<Chapter> c
     /// <summary>The mark of a planned job, with its date.</summary>
     public string Mark(Chapter chapter)
     {
-        var standing = history.Judge(chapter.Job);
+        var standing = history.Judge(chapter);
         var mark = $"{standing}";
         if (standing == ResultStanding.Amended)
         {
-            var version = history.FindLastChange(chapter.Job);
+            var version = history.ListWithSources(chapter.Job).Max(history.FindLastChange);
             mark += $" in version {version}, {PlaceAmongJobs(version)}";
         }
+        if (history.RanUnplanned(chapter))
+            mark += ", because it ran before the study planned it";
+        else if (history.FindUnplannedSource(chapter.Job) is { } source)
+            mark += $", because its model comes from {Quote(source)}, which the study has not planned";
         if (history.Begun.FirstOrDefault(job => job.Name == chapter.Run) is not { } begun)
             return $"{mark}; no hospital has signed that it ran.";
         var data = history.ListCorrected(chapter.Run) is [_, ..] corrected
@@ -107,7 +112,7 @@ internal sealed class HistoryText(StudyHistory history, IReadOnlyList<Chapter> c
 
     private string CountResults()
     {
-        var counts = chapters.CountBy(chapter => history.Judge(chapter.Job)).OrderBy(count => count.Key)
+        var counts = chapters.CountBy(chapter => history.Judge(chapter)).OrderBy(count => count.Key)
             .Select(count => $"{count.Value} {EnumText.Of(count.Key)}");
         return $"This report has {ResultText.Plural(chapters.Count, "planned job")}: {ResultText.Enumerate(counts)}.";
     }
@@ -183,6 +188,8 @@ internal sealed class HistoryText(StudyHistory history, IReadOnlyList<Chapter> c
                     + $"{snapshot.Number}), after {ResultText.Plural(before, "job")} had read them.");
             }
         }
+        if (history.ListUnheard(chapters) is [_, ..] unheard)
+            corrections.Add($"Whether {ResultText.Enumerate(unheard)} replaced any data is unknown.");
         return corrections.Count == 0
             ? "Corrected data: none. Each hospital’s record has only the snapshot of its first approval."
             : $"Corrected data: {string.Join(' ', corrections)}";

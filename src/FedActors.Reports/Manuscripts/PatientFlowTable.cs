@@ -20,12 +20,14 @@ internal static class PatientFlowTable
             rows.Add([NumberedChapter.Name(same), ""]);
             rows.AddRange(ListSteps(same.First().Result));
         }
-        var hasDash = rows.Exists(row => row.Contains(ResultText.None));
-        return new TextTable("flow", "The flow of patients", ["Analysis", "Patients"], [.. rows])
-        {
-            Note = (hasDash ? "A dash stands for a hidden count. " : "")
-                + "A patient of several hospitals counts at each of them.",
-        };
+        var note = "A patient of several hospitals counts at each of them.";
+        if (rows.Exists(row => row.Contains(ResultText.None)))
+            note = $"A dash stands for a hidden count. {note}";
+        // Cell suppression looks at one result. Only the authors can decide which of two they print.
+        if (counted.DistinctBy(chapter => double.IsNaN(chapter.Result.Patients!.Total)).Count() > 1)
+            note += " To the authors: the totals of the other analyses give the hidden count away. Before you publish, "
+                + "round the patients of the analysis with a dash, or leave that analysis out.";
+        return new TextTable("flow", "The flow of patients", ["Analysis", "Patients"], [.. rows]) { Note = note };
     }
 
     private static IEnumerable<string[]> ListSteps(JobResult result)

@@ -39,11 +39,13 @@ public sealed class StudyHistory(
     /// <summary>The jobs that researchers have signed, as STUDY.JOB. Not all of them have begun.</summary>
     public ImmutableArray<string> Submitted { get; init; } = [];
 
-    /// <summary>Each job that has read patients, as the first hospital to begin it tells. Oldest first.</summary>
+    /// <summary>Each job that has read patients, oldest first. No single hospital can make a job look planned, or move
+    /// its day far.</summary>
     public ImmutableArray<BegunJob> Begun { get; } =
     [
-        .. diaries.OrderBy(diary => diary.Key).SelectMany(diary => diary.Value.Jobs)
-            .OrderBy(job => job.Version).ThenBy(job => job.Day).DistinctBy(job => job.Name),
+        .. diaries.OrderBy(diary => diary.Key).SelectMany(diary => diary.Value.Jobs.DistinctBy(job => job.Name))
+            .GroupBy(job => job.Name, (_, same) => Reconcile([.. same]))
+            .OrderBy(job => job.Version).ThenBy(job => job.Day),
     ];
 
     /// <summary>Whether a hospital has signed a diary, and no version is missing. Otherwise the hub could drop version
@@ -58,12 +60,37 @@ public sealed class StudyHistory(
         }
     }
 
+    /// <summary>A job stands no better than the job whose model it takes.</summary>
     /// <param name="job">The name of a planned job.</param>
     public ResultStanding Judge(string job)
     {
         if (!HasAllVersions)
             return ResultStanding.Unconfirmed;
-        return FindLastChange(job) == 1 ? ResultStanding.Prespecified : ResultStanding.Amended;
+        if (FindUnplannedSource(job) is not null)
+            return ResultStanding.Exploring;
+        return ListWithSources(job).Max(FindLastChange) == 1 ? ResultStanding.Prespecified : ResultStanding.Amended;
+    }
+
+    /// <summary>As <see cref="Judge(string)"/>. But a run that was planned only after it had begun stays exploring.
+    /// </summary>
+    public ResultStanding Judge(Chapter chapter) =>
+        HasAllVersions && RanUnplanned(chapter) ? ResultStanding.Exploring : Judge(chapter.Job);
+
+    /// <summary>Whether the reported run began before the study planned it.</summary>
+    public bool RanUnplanned(Chapter chapter) => Begun.Any(job => job.Name == chapter.Run && !job.IsPlanned);
+
+    /// <summary>The job that a planned one takes its model from, if the study has not planned that one; else null.
+    /// </summary>
+    public string? FindUnplannedSource(string job) =>
+        ListWithSources(job).Skip(1).FirstOrDefault(source => FindJob(Plan, source) is null);
+
+    /// <summary>A planned job, the job whose model it takes, that job's source, and so on.</summary>
+    public List<string> ListWithSources(string job)
+    {
+        List<string> chain = [job];
+        while (FindJob(Plan, chain[^1])?.Terms.StartFrom is { } source && !chain.Contains(source))
+            chain.Add(source);
+        return chain;
     }
 
     /// <summary>The number of the version since which a planned job has asked what it asks now.</summary>
@@ -86,9 +113,13 @@ public sealed class StudyHistory(
     /// <summary>The jobs that had read patients before a hospital knew this version.</summary>
     public int CountJobsBefore(int version) => Begun.Count(job => job.Version < version);
 
-    /// <summary>The day on which a version has first reached a hospital; null if none has signed one.</summary>
-    public DateOnly? FindDay(SignedStudy version) => diaries.Values.SelectMany(diary => diary.Versions)
-        .Where(received => received.Hash == version.Hash).Min(received => (DateOnly?)received.Day);
+    /// <summary>The day on which a version has reached the hospitals; null if none has signed one.</summary>
+    public DateOnly? FindDay(SignedStudy version)
+    {
+        var days = diaries.Values.SelectMany(diary => diary.Versions.Where(one => one.Hash == version.Hash).Take(1))
+            .Select(received => received.Day).ToList();
+        return days.Count == 0 ? null : FindMedian(days);
+    }
 
     /// <summary>The hospitals at which a job has read corrected data.</summary>
     /// <param name="run">STUDY.JOB.</param>
@@ -107,6 +138,14 @@ public sealed class StudyHistory(
         bool IsHeard(HospitalId hospital) => diaries.TryGetValue(hospital, out var diary)
             && done.TrueForAll(one => diary.HasBegun(one.Run) || !one.Result!.Hospitals.Contains($"{hospital}"));
     }
+
+    private static DateOnly FindMedian(List<DateOnly> days) => days.Order().ElementAt(days.Count / 2);
+
+    private static BegunJob Reconcile(List<BegunJob> entries) => entries.MinBy(job => job.Version)! with
+    {
+        Day = FindMedian(entries.ConvertAll(job => job.Day)),
+        IsPlanned = entries.TrueForAll(job => job.IsPlanned),
+    };
 
     private static CompiledJob? FindJob(StudyPlan plan, string name) =>
         plan.Jobs.FirstOrDefault(job => job.Terms.Name == name);

@@ -223,7 +223,10 @@ public static class PaperTables
             result, MedianRow.Table, "Median time to the event", ["Group", $"{Figures.NameTime(result)} (95 % CI)"],
             row => [result.NameParts(row.Group), $"{Spell(row.Median)} ({Spell(row.Lower)} to {Spell(row.Upper)})"]);
         var isReached = MedianRow.Table.Read(result).Any(row => !double.IsNaN(row.Lower));
-        return isReached ? table! with { Note = "A dash stands for a time that is not reached, or hidden." } : null;
+        var note = "A dash stands for a time that is not reached, or hidden.";
+        if (result.MinimumCount > 1 && result.Patients?.Noise is null)
+            note += $" The times are approximate: each step of a curve joins at least {result.MinimumCount} events.";
+        return isReached ? table! with { Note = note } : null;
 
         static string Spell(double time) => double.IsNaN(time) ? ResultText.None : ResultText.Short(time, digits: 4);
     }

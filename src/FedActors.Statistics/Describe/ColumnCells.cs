@@ -79,6 +79,8 @@ internal sealed class ColumnCells(PatientStatistics statistics, ColumnDescriptio
     // The audit ignores a subtotal that patients with several rows have made false.
     public IEnumerable<Subtotal> ListSubtotals(int minimum)
     {
+        foreach (var subtotal in statistics.Pairs.SelectMany(SplitByOther))
+            yield return subtotal;
         var levels = Enumerable.Range(0, Levels).ToList();
         var ofLevels = levels.Select(Func<int, Cell> (level) => line => FindLevel(line, level));
         foreach (var find in ofLevels.Concat([FindSize, FindKnown, FindMissing, FindSum]))
@@ -98,6 +100,34 @@ internal sealed class ColumnCells(PatientStatistics statistics, ColumnDescriptio
                 if (others.IsSmall(minimum))
                     yield return new Subtotal(FindKnown(line), [part, others]);
             }
+        }
+    }
+
+    // Each of this column's cells is a sum of those that it shares with a related column.
+    private IEnumerable<Subtotal> SplitByOther(PairCounts counts)
+    {
+        var (first, second) = counts.Pair;
+        var isFirst = first.Input.Column == column.Column;
+        if (!isFirst && second.Input.Column != column.Column)
+            yield break;
+        var (own, other) = isFirst ? (first, second) : (second, first);
+        foreach (var line in Groups.Append(All))
+        {
+            yield return Split(FindMissing(line), line, level: -1);
+            for (var level = 0; level < Levels; level++)
+            {
+                var place = column.IsBinary ? level : own.Levels.IndexOf(column.Words[level].Word);
+                yield return Split(FindLevel(line, level), line, place);
+            }
+        }
+
+        Subtotal Split(Cell whole, int line, int level)
+        {
+            var places = Enumerable.Range(-1, other.Levels.Length + 1)
+                .Select(theirs => isFirst ? counts.Pair.Locate(level, theirs) : counts.Pair.Locate(theirs, level));
+            var patients = line == All ? counts.Lines[^1] : counts.Lines[line];
+            var name = $"{first.Input.Column} by {second.Input.Column}";
+            return new Subtotal(whole, [.. places.Select(place => Find(line, $"{name} {place}", patients[place]))]);
         }
     }
 

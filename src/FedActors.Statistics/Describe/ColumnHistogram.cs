@@ -15,9 +15,9 @@ public sealed record ColumnHistogram(
     {
         Quantiles = [.. Histogram.Shares.Select(share => Bins.FindQuantile(All, share))],
         MediansByTarget = [.. ByGroup.Select(counts => Bins.FindQuantile(counts, 0.5))],
-        Unusual = Bins.CountUnusual(All, Column.Deviation),
+        Unusual = CountRarest(All) ?? Bins.CountUnusual(All, Column.Deviation),
         UnusualByTarget =
-            [.. ByGroup.Select(counts => 2 * counts.Max() > counts.Sum() ? counts.Sum() - counts.Max() : 0)],
+            [.. ByGroup.Select(counts => CountRarest(counts) ?? CountOthers(counts))],
     };
 
     /// <summary>One for each group, and then one for all patients. An empty or a small group has null, so it stays
@@ -27,4 +27,11 @@ public sealed record ColumnHistogram(
         .. ByGroup.Append(All).Select(
             counts => counts.Sum() >= minimum ? QuartileCounts.Refine(Bins, counts, Column.Mean) : null),
     ];
+
+    private static long CountOthers(ImmutableArray<long> counts) =>
+        2 * counts.Max() > counts.Sum() ? counts.Sum() - counts.Max() : 0;
+
+    // The patients, the mean and the deviation determine the counts of up to three values. Null for other columns.
+    private static long? CountRarest(ImmutableArray<long> counts) =>
+        counts.RemoveAll(count => count == 0) is { Length: 2 or 3 } values ? values.Min() : null;
 }

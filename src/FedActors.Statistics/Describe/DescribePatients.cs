@@ -69,12 +69,15 @@ internal sealed class DescribePatients(JobInputs inputs, CountCohort cohort) : I
     }
 
     // A target that does not divide the patients into groups is described like an input.
-    private static TableCounts PlanTable(ShortForm form, bool divides)
+    private TableCounts PlanTable(ShortForm form, bool divides)
     {
+        var dictionary = inputs.Job.Columns;
         if (form.Target.Column.Length == 0)
-            return new TableCounts(form.Inputs, by: null);
+            return new TableCounts(form.Inputs, by: null, dictionary);
         var target = form.Target.AsInput();
-        return divides ? new TableCounts(form.Inputs, target) : new TableCounts([target, .. form.Inputs], by: null);
+        return divides
+            ? new TableCounts(form.Inputs, target, dictionary)
+            : new TableCounts([target, .. form.Inputs], by: null, dictionary);
     }
 
     private static bool MayDivide(TargetPlan target) => target.AsInput().Kind != ColumnKind.Category

@@ -31,6 +31,10 @@ public sealed record PatientStatistics(
     /// -1 if their number is hidden.</summary>
     public long LeftOut { get; init; }
 
+    /// <summary>The cross-tables of related columns. They are never published.</summary>
+    [JsonIgnore]
+    public ImmutableArray<PairCounts> Pairs { get; init; } = [];
+
     /// <summary>The columns that need a value.</summary>
     public ImmutableArray<string> Needed { get; init; } = [];
 

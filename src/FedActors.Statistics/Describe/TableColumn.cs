@@ -54,8 +54,8 @@ public sealed record TableColumn(InputPlan Input)
     // A value that never changes stays exactly as it is.
     private static double FindMean(double[] values) => values[0] + values.Average(value => value - values[0]);
 
-    // Gives -1 for a missing value.
-    private Func<int, int> BindLevel(Table table)
+    /// <summary>Gives the level of a row; -1 for a missing value.</summary>
+    internal Func<int, int> BindLevel(Table table)
     {
         var column = table.Find(Input.Column)!;
         if (!IsCategory)

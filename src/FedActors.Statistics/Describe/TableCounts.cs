@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using FedActors.Core.Dictionaries;
 using FedActors.Tables.Inputs;
 using FedActors.Tables.Patients;
 
@@ -8,7 +9,8 @@ namespace FedActors.Statistics.Describe;
 /// the table is a group of patients, or all of them.</summary>
 /// <param name="inputs">No transform applies: readers want the measurement.</param>
 /// <param name="by">Divides the patients; null for a table without groups.</param>
-public sealed class TableCounts(IEnumerable<InputPlan> inputs, InputPlan? by)
+/// <param name="dictionary">Says which of the inputs read the same column.</param>
+public sealed class TableCounts(IEnumerable<InputPlan> inputs, InputPlan? by, DataDictionary dictionary)
 {
     // The hospitals with patients, the records, and then the patients of each line.
     private const int RecordsAt = 1, LinesAt = 2;
@@ -20,7 +22,9 @@ public sealed class TableCounts(IEnumerable<InputPlan> inputs, InputPlan? by)
     /// <summary>One for each group, and the last one for all patients.</summary>
     public int Lines => Groups.Length + 1;
 
-    public int Length => LinesAt + Lines + Columns.Sum(Measure);
+    public int Length => LinesAt + Lines + Columns.Sum(Measure) + Lines * Pairs.Sum(pair => pair.Length);
+
+    private List<ColumnPair> Pairs => field ??= [.. ColumnPair.List(Columns, dictionary)];
 
     // A number divides the patients only if it has no other values than 0 and 1.
     private ImmutableArray<string> Groups => _by switch
@@ -43,6 +47,7 @@ public sealed class TableCounts(IEnumerable<InputPlan> inputs, InputPlan? by)
         [
             Math.Min(1, records.Count), records.Rows.Length, .. lines.Select(line => line.Count),
             .. columns.SelectMany(counts => counts),
+            .. Pairs.SelectMany(pair => lines.SelectMany(pair.Count)),
         ];
     }
 
@@ -60,9 +65,16 @@ public sealed class TableCounts(IEnumerable<InputPlan> inputs, InputPlan? by)
             columns.Add(Describe(column, totals.Slice(at, Measure(column)), patients[^1], groups.Count));
             at += Measure(column);
         }
+        var pairs = new List<PairCounts>();
+        foreach (var pair in Pairs)
+        {
+            pairs.Add(new PairCounts(pair, [.. totals.Slice(at, Lines * pair.Length).ToArray().Chunk(pair.Length)]));
+            at += Lines * pair.Length;
+        }
         return new PatientStatistics((int)totals[0], patients[^1], (long)totals[RecordsAt], [.. groups], [.. columns])
         {
             Target = by?.Column ?? "",
+            Pairs = [.. pairs],
         };
     }
 

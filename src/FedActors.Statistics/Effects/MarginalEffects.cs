@@ -92,7 +92,7 @@ internal sealed class MarginalEffects(FormulaFit main, Treatment treatment, bool
     private Cells NameCells(Effect effect, int[] arms, ModelCells cells)
     {
         var compared = arms.Where((_, k) => effect.Slopes[k] != 0);
-        var own = cells.Settle(cells.Tabulate(treatment.Arms).Select(compared, cells.Classes));
+        var own = cells.SettleEffect(cells.Tabulate(treatment.Arms).Select(compared, cells.Classes));
         return cells.IsSaturatedInteraction ? Cells.Join(own, cells.Whole) : own;
     }
 

@@ -44,6 +44,8 @@ internal sealed class Subgroups
         FitSeveral.CheckSize(_all.Count, parameters, Key);
     }
 
+    public IEnumerable<string> Names => _all.Select(one => one.Variable.Name);
+
     /// <summary>Adds the values, the groups of subgroup and treatment, and their cells.</summary>
     public void AddTo(Selection selection)
     {
@@ -144,11 +146,12 @@ internal sealed class Subgroups
             var test = fits.Count > _all.Count
                 ? LikelihoodRatios.Test(title, fits[k], fits[_all.Count + k])
                 : TestEquality(title, fits[k], [.. own.Select(one => one.Place)]);
-            result = result.Add(test, cells.Settle(table.Select(null, arms, cells.Classes)))
+            result = result.Add(test, cells.SettleEffect(table.Select(null, arms, cells.Classes)))
                 .AddLabel(title, $"Interaction with {labels.Name(variable.Value)}")
                 .AddLabel(ResultRoles.NameSubgroup(variable.Name), labels.Name(variable.Value));
             if (own.Exists(one => !fits[k].Exists(one.Place)))
-                result = result.Warn(AnalysisFaults.EstimateMissing, $"A level of '{variable.Name}' has no effect. One "
+                result = result.Warn(AnalysisFaults.EstimateMissing,
+                    $"A level of '{variable.Name}' has no estimate. One "
                     + "of its arms has no patients or no events, or only events. Join that level with another.");
         }
         return AddCounts(result, lines, arms).Explain(
@@ -161,7 +164,7 @@ internal sealed class Subgroups
             var coefficients = fit.ToCoefficients();
             var effect =
                 coefficients.Publish([.. coefficients.Values.Select((_, k) => k == place ? size : 0)], line.Name);
-            return soFar.AddEffect(effect, cells.Settle(line.Select(arms, cells.Classes)));
+            return soFar.AddEffect(effect, cells.SettleEffect(line.Select(arms, cells.Classes)));
         }
     }
 

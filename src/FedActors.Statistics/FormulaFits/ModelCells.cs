@@ -1,7 +1,8 @@
 //  The cells that the figures of a regression rest on
 //      The first sum counts each term by the outcome. A coefficient rests on the cells that it compares: its own
 //      level and the reference, with every other variable of an interaction at its reference.
-//      In a saturated model, a coefficient and its error determine these cells. In any other model, they do not.
+//      In a saturated model, a coefficient and its error determine these cells. In any other model, they do not,
+//      unless the result also prints the sizes of the groups that it compares.
 
 using System.Collections.Immutable;
 using FedActors.Core.Results;
@@ -45,6 +46,10 @@ public sealed class ModelCells
     /// <summary>Null for the model of all hospitals.</summary>
     public CentreTables? Centre { get; init; }
 
+    /// <summary>The names of the variables whose patients and events the result prints, such as its treatment.
+    /// </summary>
+    public IReadOnlyCollection<string> Printed { get; init; } = [];
+
     /// <summary>The classes of the outcome that a figure rests on, as <see cref="CrossTable.Select"/> takes them.
     /// </summary>
     public IEnumerable<int>? Classes => _model.Form.ListCellClasses(_design);
@@ -64,6 +69,10 @@ public sealed class ModelCells
     private bool IsOneTable => _isOneTable ??= Varying.TrueForAll(MakesGroups)
         && (_related.Length > 0 || _terms.Exists(term => !Varying.Except(term).Any()));
 
+    // A hazard ratio of Cox's model depends on the times, and not on counts alone.
+    private bool EstimatesShares =>
+        MakesGroups(Outcome) && _model.Form is not { Survival: not null, Intercept: InterceptKind.EachHospital };
+
     private bool IsSaturated
     {
         get
@@ -71,7 +80,7 @@ public sealed class ModelCells
             var hasOwnIntercepts =
                 _model.Form.Intercept == InterceptKind.EachHospital || _model.Formula.HasRandomIntercept;
             var isOneHospital = Centre is not null || _counts.HospitalsWithPatients == 1;
-            return IsOneTable && MakesGroups(Outcome) && (isOneHospital || !hasOwnIntercepts);
+            return IsOneTable && EstimatesShares && (isOneHospital || !hasOwnIntercepts);
         }
     }
 
@@ -97,8 +106,9 @@ public sealed class ModelCells
         return table;
     }
 
-    /// <summary>The cells for an estimate of the model. It reveals them only if the model is saturated.</summary>
-    public Cells Settle(Cells cells) => IsSaturated ? cells : cells.WithoutCounts();
+    /// <summary>The cells for an effect whose groups the result prints. In a trial, an adjusted risk is so near the
+    /// crude one that it gives the events too.</summary>
+    public Cells SettleEffect(Cells cells) => EstimatesShares ? cells : cells.WithoutCounts();
 
     public Cells Find(Coefficient coefficient)
     {
@@ -112,7 +122,8 @@ public sealed class ModelCells
         var parts = terms.Select(term => Compare(column, term, classes)).ToList();
         if (IsOneTable && (own.Length == 0 || own.Intersect(_related).Any()))
             parts.Add(SelectAll(_related));
-        return Settle(Cells.Join(parts));
+        var cells = Cells.Join(parts);
+        return own.Any(variable => Printed.Contains(variable.Name)) ? SettleEffect(cells) : Settle(cells);
     }
 
     /// <summary>For a test of a whole term.</summary>
@@ -165,6 +176,8 @@ public sealed class ModelCells
         Variable[] related = [.. categories.Where(one => one.Value.Columns.Any(column => readers[column] > 1))];
         return new Grouping("", related).Cells <= MostRelatedCells ? related : [];
     }
+
+    private Cells Settle(Cells cells) => IsSaturated ? cells : cells.WithoutCounts();
 
     // The two classes of a number overlap, unless it has only two values.
     private bool MakesGroups(Variable variable) => variable.Value.Kind != ValueKind.Number

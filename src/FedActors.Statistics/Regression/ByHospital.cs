@@ -66,7 +66,8 @@ internal sealed class ByHospital : IAnalysis
             .ToList();
         var single = new List<CentreRow>();
         var pooled = new List<PooledRow>();
-        foreach (var (k, coefficient) in coefficients.Index().Where(one => one.Item.Term is not null))
+        foreach (var (k, coefficient) in coefficients.Index().Where(
+            one => Main.Model.Formula.Terms.Contains(one.Item.Term!)))
         {
             var found = centres.FindAll(centre => centre.Read(k).Exists);
             var meta = new RandomEffects([.. found.Select(centre => centre.Read(k))]);
@@ -90,10 +91,11 @@ internal sealed class ByHospital : IAnalysis
         string[] names = [.. rows.Where(row => double.IsNaN(row.Estimate)).Select(row => row.Hospital).Distinct()];
         if (names.Length == 0)
             return result;
+        var small = result.MinimumCount > 1 ? $"a cell of fewer than {result.MinimumCount} patients, " : "";
         return result.Warn(AnalysisFaults.EstimateMissing,
-            $"These centres lack an own estimate: {FitReport.Quote(names)}. Such a centre has a cell of fewer than "
-            + $"{result.MinimumCount} patients, too few patients for the model, or no finite estimate. The "
-            + "heterogeneity leaves it out. The main model includes all hospitals.");
+            $"These centres lack an own estimate: {FitReport.Quote(names)}. Such a centre has {small}too few patients "
+            + "for the model, or no finite estimate. The heterogeneity leaves it out. The main model includes all "
+            + "hospitals.");
     }
 
     // An estimate and its error for each column. Both are 0 if it has none.

@@ -99,7 +99,7 @@ internal sealed class Centres(FormulaFit main) : IAnalysis
             return result;
         return result.AddJoined([new JoinedCategory("by-hospital", StudyPlan.HospitalColumn, centres)]).Warn(
             AnalysisFaults.InputsChanged, $"A hospital has fewer than {main.Job.MinimumCount} patients. So "
-            + $"job.by-hospital has fewer rows. {LevelJoin.Explain(centres)}");
+            + $"the table by hospital has fewer rows. {LevelJoin.Explain(centres)}");
     }
 
     [StatePart("centre-counts")]

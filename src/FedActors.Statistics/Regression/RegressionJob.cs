@@ -56,7 +56,10 @@ internal sealed class RegressionJob
         if (Plan.Propensity is { } treatment)
             _propensity = new PropensityWeights(job, treatment, settings.Propensity!.Estimand, Selection, Cohort);
         Main = new FormulaFit(job, Plan.Model, Cohort,
-            (state, records) => _propensity?.Compute(state, records) ?? Plan.Weights?.Evaluate(records));
+            (state, records) => _propensity?.Compute(state, records) ?? Plan.Weights?.Evaluate(records))
+        {
+            Printed = _treatment is null ? [] : [_treatment.Variable.Name, .. _subgroups?.Names ?? []],
+        };
         if (imputation is not null)
             Imputation = new MultipleImputation(imputation, Main, settings.PatientsPerCoefficient);
     }

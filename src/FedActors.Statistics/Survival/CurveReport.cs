@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using FedActors.Core.Results;
 using FedActors.Core.Steps;
 using FedActors.Protocol.Numerics;
+using FedActors.Statistics.Numerics;
 using FedActors.Tables.Faults;
 using FedActors.Tables.Formulas;
 
@@ -97,9 +98,9 @@ internal sealed class CurveReport
         {
             while (place + 1 < values.Count && values[place + 1].Time <= time)
                 place++;
-            var (low, high) = values[place].Bound();
+            var (low, high) = place == 0 ? BoundBeginning(curve, cause, time) : values[place].Bound();
             points.Add(new SurvivalPoint(_times[k], values[place].Share, values[place].Error, low, high,
-                totals.CountRemaining(k - 1), totals.CountRemaining(k)));
+                totals.CountRemaining(k - 1), totals.CountRemaining(k), totals.CountObserved(k)));
         }
         var all = Cells.Of(curve.Steps.BeforeEnd[cause]).Mention($"points of the curve of {name}");
         var schema = isSurvival ? SurvivalPoint.Survival : SurvivalPoint.Incidence;
@@ -107,9 +108,21 @@ internal sealed class CurveReport
         {
             "time" => Cells.None,
             "atRisk" => Cells.Join(all, totals.NameRemaining(point - 1)),
+            "observed" => Cells.Join(all, totals.NameObserved(point)),
             "remaining" => Cells.Join(all, totals.NameRemaining(point)),
             _ => Cells.Join(all, totals.NameEvents(point, cause)),
         });
+    }
+
+    // Before the first step, some of its events may have happened already. So the share is not certain.
+    private Interval BoundBeginning(Curve curve, int cause, double time)
+    {
+        var first = curve.Steps.Steps.FirstOrDefault(step => step.Cause == cause);
+        var isCertain = first is not { Misplaced: > 0 } || time == 0;
+        var reach = isCertain ? 0 : Interval.OfCount(Minimum / 2, curve.Steps.Patients).High;
+        if (_survival.Causes == 1)
+            return new Interval(1 - reach, 1);
+        return isCertain ? new Interval(double.NaN, double.NaN) : new Interval(0, reach);
     }
 
     private MedianRow FindMedian(Curve curve)
@@ -149,7 +162,8 @@ internal sealed class CurveReport
             return result;
         return result.Warn(AnalysisFaults.AssumptionDoubtful, $"A step of a curve joins at least {Minimum} events. "
             + $"Where few patients are at risk, a printed share can be off by about {Math.Ceiling(100 * largest)} "
-            + "percentage points. Join some groups, include more patients, or declare a finer step for the time.");
+            + "percentage points. The intervals and the medians do not include this error. "
+            + "Join some groups, include more patients, or declare a finer step for the time.");
     }
 
     private IEnumerable<string> DescribeMethods()

@@ -177,7 +177,8 @@ internal sealed class NoisyCurves
             var (value, low, high) = smooth.Limit(ValueRange.YesOrNo);
             return new SurvivalPoint(
                 _grid.Times[k], value, point.Error, low, high,
-                AtRisk: Math.Round(cells[(2 * k)..].Sum()), Remaining: Math.Round(cells[(2 * k + 2)..].Sum()));
+                AtRisk: Math.Round(cells[(2 * k)..].Sum()), Remaining: Math.Round(cells[(2 * k + 2)..].Sum()),
+                Observed: Math.Round(cells[(2 * k)..].Sum()));
         });
         return [.. points];
     }

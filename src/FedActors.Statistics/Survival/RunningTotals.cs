@@ -28,7 +28,10 @@ internal sealed class RunningTotals : ICellTable
                 until[steps.Steps[next].Cause] += steps.Steps[next].Patients;
             isDetermined &= CanBeInverted(steps.Steps[first..next]);
             var hasEnded = time >= steps.End && !steps.HasRest;
-            _points.Add(new Point([.. until], hasEnded ? 0 : steps.Patients - until.Sum(), isDetermined));
+            _points.Add(new Point([.. until], hasEnded ? 0 : steps.Patients - until.Sum(), isDetermined)
+            {
+                Observed = steps.Patients - steps.Steps.TakeWhile(step => step.Time < time).Sum(step => step.Patients),
+            });
         }
     }
 
@@ -37,6 +40,12 @@ internal sealed class RunningTotals : ICellTable
 
     /// <summary>For <see cref="CountRemaining"/>.</summary>
     public Cells NameRemaining(int point) => Cells.In(this, FindRemaining(point), depth: 0);
+
+    /// <summary>The patients who are at risk at the time of a point.</summary>
+    public double CountObserved(int point) => _points[point].Observed;
+
+    /// <summary>For <see cref="CountObserved"/>. It is a count of remaining patients, just before that time.</summary>
+    public Cells NameObserved(int point) => Cells.In(this, NameCount(CountObserved(point)), depth: 0);
 
     /// <summary>For a share, its error and its interval.</summary>
     public Cells NameEvents(int point, int cause)
@@ -66,7 +75,9 @@ internal sealed class RunningTotals : ICellTable
     }
 
     private Cell FindRemaining(int point) =>
-        point < 0 ? _totals.Find(_group, CrossTable.Any) : new Cell($"(remaining) {_group}", CountRemaining(point));
+        point < 0 ? _totals.Find(_group, CrossTable.Any) : NameCount(CountRemaining(point));
+
+    private Cell NameCount(double remaining) => new($"(remaining) {_group}", remaining);
 
     // A running total only grows, so its count tells its cells apart.
     private Cell FindUntil(Point point, int cause) => new($"(until) {_group} {cause}", point.Until[cause]);
@@ -75,5 +86,8 @@ internal sealed class RunningTotals : ICellTable
         new($"(later) {_group} {cause}", _steps.Totals[cause] - point.Until[cause]);
 
     /// <param name="IsDetermined">Whether the curves up to this point tell how many events they have.</param>
-    private sealed record Point(double[] Until, double Remaining, bool IsDetermined);
+    private sealed record Point(double[] Until, double Remaining, bool IsDetermined)
+    {
+        public double Observed { get; init; }
+    }
 }

@@ -5,12 +5,13 @@ namespace FedActors.Statistics.Survival;
 /// <summary>A point of a Kaplan-Meier curve, or of a cumulative incidence.</summary>
 /// <param name="AtRisk">The patients who enter the interval that ends at this time.</param>
 /// <param name="Remaining">The patients who are observed beyond this time.</param>
+/// <param name="Observed">The patients who are at risk at this very time: R's <c>n.risk</c>.</param>
 public sealed record SurvivalPoint(
     double Time, [ColumnName(ColumnNameAttribute.OfTable)] double Share, double StandardError, double Low, double High,
-    double AtRisk, double Remaining)
+    double AtRisk, double Remaining, double Observed)
 {
     /// <summary>The numbers that a point publishes beside its time.</summary>
-    public const int Cells = 6;
+    public const int Cells = 7;
 
     public static CurveSchema<SurvivalPoint> Survival { get; } = new("survival");
 

@@ -21,8 +21,13 @@ internal static class ChangeNotes
         return $"Fewer than {minimum} patients have {named}{further}.";
     }
 
-    public static string DescribeJoin(string place, string category, ImmutableArray<JoinedLevel> levels) =>
-        $"So {place} has fewer levels of '{category}'. {LevelJoin.Explain(levels)}";
+    public static string DescribeJoin(string place, string category, ImmutableArray<JoinedLevel> levels)
+    {
+        var joined = $"So {place} has fewer levels of '{category}'. {LevelJoin.Explain(levels)}";
+        if (place != Model || levels[0].Places is [0])
+            return joined;
+        return $"{joined} Every comparison with the first level now means '{levels[0].Name}'.";
+    }
 
     public static string DescribeLeftOut(string place, string term) => $"So '{term}' is left out of {place}.";
 }

@@ -72,7 +72,11 @@ internal sealed class FormulaRule(CohortCounts counts, ModelChanges before, int 
         var place = Array.IndexOf(grouping.Variables, category);
         var byLevel = counts.Read(grouping.Variables).Index()
             .GroupBy(cell => grouping.Split(cell.Index)[place], cell => cell.Item, (_, patients) => patients.ToArray());
-        return new LevelJoin(category.Value, [.. byLevel], minimum) { Overlaps = counts.Rows > counts.Used };
+        return new LevelJoin(category.Value, [.. byLevel], minimum)
+        {
+            Overlaps = counts.Rows > counts.Used,
+            HasReference = true,
+        };
     }
 
     private string Describe(Grouping grouping)

@@ -22,8 +22,14 @@ public sealed class LevelJoin(Expression category, IReadOnlyList<double[]> cells
     /// </summary>
     public bool Overlaps { get; init; }
 
-    /// <summary>The new levels, with the empty ones as they were. "other" is the last. Fewer than two of them may have
-    /// patients, and a single one may still be small.</summary>
+    /// <summary>Whether the first level is a model's reference. If it joins others, their level takes its place, so no
+    /// comparison turns round. Hospitals have no such order.</summary>
+    public bool HasReference { get; init; }
+
+    private bool AreHospitals => category.Columns is [var column] && StudyPlan.IsHospital(column);
+
+    /// <summary>The new levels, with the empty ones as they were. "other" is the last, unless it holds the reference.
+    /// Fewer than two of them may have patients, and a single one may still be small.</summary>
     public ImmutableArray<JoinedLevel> Join()
     {
         var groups = cells.Select((_, level) => new List<int> { level }).ToList();
@@ -93,8 +99,10 @@ public sealed class LevelJoin(Expression category, IReadOnlyList<double[]> cells
             other.AddRange(group);
             groups.Remove(group);
         }
+        var holdsReference =
+            HasReference && !AreHospitals && other.Contains(cells.ToList().FindIndex(own => own.Sum() > 0));
         if (other.Count > 0)
-            groups.Add([.. other.Order()]);
+            groups.Insert(holdsReference ? 0 : groups.Count, [.. other.Order()]);
 
         bool MustJoin(List<int> group) => IsSmall(group) || category.ListMembers(group[0]).Length > 1;
     }
@@ -112,7 +120,7 @@ public sealed class LevelJoin(Expression category, IReadOnlyList<double[]> cells
             return category.Levels[only];
         if (category.IsOrdered)
             return $"{members[0]} to {members[^1]}";
-        var name = category.Columns is [var column] && StudyPlan.IsHospital(column) ? OtherCentres : "other";
+        var name = AreHospitals ? OtherCentres : "other";
         // Many tables have a value "other" of their own.
         var kept = category.Levels.Where((_, level) => !group.Contains(level)).ToList();
         while (kept.Contains(name, StringComparer.OrdinalIgnoreCase))

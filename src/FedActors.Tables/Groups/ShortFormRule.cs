@@ -149,6 +149,7 @@ public sealed class ShortFormRule(JobInputs counted, GroupSizes sizes)
         var join = new LevelJoin(category, [.. column.Levels.Select(double[] (patients) => [patients])], Minimum)
         {
             Overlaps = sizes.Rows > sizes.Cohort,
+            HasReference = !IsDescription,
         };
         if (join.TryJoin() is not { } levels)
             return null;

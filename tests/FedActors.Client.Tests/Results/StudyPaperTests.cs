@@ -47,6 +47,37 @@ public sealed class StudyPaperTests
     }
 
     [Test]
+    public void One_honest_hospital_shows_that_a_job_ran_before_it_was_planned()
+    {
+        var honest = WriteDiary(1);
+        honest = honest with { Jobs = [.. honest.Jobs.Select(job => job with { IsPlanned = false })] };
+
+        var paper = Write(Tell([First, Second], new() { [Hospitals[0]] = WriteDiary(1), [Hospitals[1]] = honest }));
+
+        Assert.That(paper.Results[^1].Mark, Does.StartWith("Exploring, because it ran before the study planned it"));
+    }
+
+    [TestCase("anything", ResultStanding.Exploring)]
+    [TestCase("changed", ResultStanding.Amended)]
+    [TestCase("kept", ResultStanding.Prespecified)]
+    public void A_job_is_marked_no_better_than_the_source_of_its_model(string source, ResultStanding standing)
+    {
+        var heir = Plan("heir");
+        heir = heir with { Terms = heir.Terms with { StartFrom = source } };
+        var versions = Array.ConvertAll(
+            [First, Second], version =>
+                version with { Plan = version.Plan with { Jobs = version.Plan.Jobs.Add(heir) } });
+        var diary = new StudyDiary(March, [.. versions.Select(one => new ReceivedVersion(one.Hash, January))], [], []);
+
+        Assert.That(Tell(versions, new() { [Hospitals[0]] = diary }).Judge("heir"), Is.EqualTo(standing));
+    }
+
+    [Test]
+    public void A_withheld_diary_leaves_corrected_data_unknown() => Assert.That(
+        Write(Tell([First, Second], new() { [Hospitals[0]] = WriteDiary(1) })).History.Paragraphs,
+        Has.One.Contain("Whether paris replaced any data is unknown").And.None.Contain("Corrected data: none"));
+
+    [Test]
     public void Other_hospitals_amend_every_job()
     {
         var wider = First with { Plan = First.Plan with { Version = 2, Hospitals = [.. Hospitals, new("rome")] } };

@@ -192,16 +192,16 @@ public sealed class HospitalDiffersTests
     }
 
     [Test]
-    public void A_formula_that_ends_on_small_groups_names_all_of_them()
+    public async Task A_formula_with_several_small_groups_names_all_of_them()
     {
         var clinics = new MadeUpClinics();
         clinics.Set("smoker", row => row < 3 ? 1 : 0);
         clinics.Set("stage", row => row < 4 ? 1 + row % 2 : 0);
 
-        var end = Assert.ThrowsAsync<FaultException>(
-            () => clinics.RunAsync($"{Logistic}, formula = \"died ~ smoker + stage\""))!;
+        var run = await clinics.RunAsync($"{Logistic}, formula = \"died ~ smoker + stage\"");
 
-        Assert.That(end.Message, Does.Contain("smoker = 1").And.Contain("stage = II,").And.Contain("stage = III"));
+        Assert.That(string.Join('\n', run.Warnings),
+            Does.Contain("smoker = 1").And.Contain("stage = II,").And.Contain("stage = III"));
     }
 
     private static TestCaseData Case(string column, int hospitals, Func<double, int, double> change, string kind) =>

@@ -1,5 +1,6 @@
 using FedActors.Core.Results;
 using FedActors.Protocol.Faults;
+using FedActors.Statistics.Describe;
 using FedActors.Statistics.Effects;
 using FedActors.Statistics.Fits;
 using FedActors.Statistics.Regression;
@@ -175,6 +176,57 @@ public sealed class SmallGroupTests
 
         Assert.That(result.Terms.Select(one => one.Estimate is not null), Is.EqualTo([true, false, true, false]));
         Assert.That(StatisticRow.Fit.Read(result).Single(row => row.Statistic == "deviance").Value, Is.NaN);
+    }
+
+    [Test]
+    public async Task An_adjusted_risk_does_not_give_back_the_events_that_cover_a_small_cell()
+    {
+        const string Arms = "factor(kind, levels = c('c', 'a', 'b', 'd'))";
+
+        var result =
+            await Paper.RunAsync($"{Logistic}, formula = \"sick ~ {Arms} + age\", effects = \"{Arms}\"", FewEvents);
+
+        Assert.That(ArmRow.Table.Read(result).Select(row => row.Events), Is.EqualTo([20, double.NaN, 15, double.NaN]));
+        Assert.That(
+            result.Effects!.Value.Take(4).Select(one => one.Estimate is null), Is.EqualTo([false, true, false, true]));
+        Assert.That(result.Terms[3].Estimate, Is.Null);
+    }
+
+    [Test]
+    public async Task A_subgroup_that_is_also_a_covariate_covers_its_small_cell()
+    {
+        const string Query = $"SELECT *, kind IN ('a', 'b') AS first, kind IN ('a', 'c') AS drug FROM ({FewEvents})";
+
+        var result = await Paper.RunAsync(
+            $"{Logistic}, formula = \"sick ~ drug + first\", effects = drug, subgroups = [first]", Query);
+
+        Assert.That(result.Effects!.Value.TakeLast(2).Select(effect => effect.Estimate), Is.All.Null);
+    }
+
+    [Test]
+    public async Task A_reference_that_joins_others_stays_the_reference()
+    {
+        var result = await Paper.RunAsync(
+            $"{Regression} = gaussian, formula = \"sbp ~ factor(kind, levels = c('x', 'v', 'w', 'y'))\"", Planted);
+
+        Assert.That(result.Terms.Skip(1).Select(term => term.Name[^1]), Is.EqualTo("vw"));
+        Assert.That(ListChanges(result), Has.One.Contain("now means 'other'"));
+    }
+
+    [Test]
+    public async Task A_table_hides_what_two_cuts_of_one_column_or_the_moments_of_three_values_would_give()
+    {
+        const string Keys = "analysis = describe, inputs = [high, higher, score], "
+            + "variables { high.is = \"x >= 60\", higher.is = \"x >= 62\" }, "
+            + "dictionary { x { type = number, step = 1 }, score.type = number }";
+        const string Query =
+            "SELECT range % 3 AS hospital, range AS x, if(range < 2, 3, 1 + range % 2) AS score FROM range(200)";
+
+        var rows = PatientsRow.Table.Read(await Paper.RunAsync(Keys, Query));
+
+        Assert.That(rows.Where(row => row is { Value: "yes", Statistic: "patients" }).Select(row => row.All),
+            Is.EqualTo([140, double.NaN]));
+        Assert.That(rows.Single(row => row.Statistic == "deviation").All, Is.NaN);
     }
 
     [Test]

@@ -1,4 +1,5 @@
 using CsCheck;
+using FedActors.Core.Dictionaries;
 using FedActors.Core.Results;
 using FedActors.Core.Steps;
 using FedActors.Core.VectorCodes;
@@ -290,7 +291,7 @@ public class InputStatisticsTests
     {
         var words = records.Table.Find("x")!.Words;
         var input = new InputPlan("x") { Kind = words.IsEmpty ? ColumnKind.Number : ColumnKind.Category, Values = words };
-        var table = new TableCounts([input], target.AsInput());
+        var table = new TableCounts([input], target.AsInput(), new DataDictionary([]));
         var quantiles = new TableQuantiles(table, table.Read(table.Count(records)), minimum: 10);
         var histograms = quantiles.ReadHistograms([.. quantiles.CountHistograms(records)]);
         return quantiles.Describe(histograms.ConvertAll(one => new RefinedColumn(one, [null, null], All: null)));
