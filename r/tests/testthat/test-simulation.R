@@ -42,8 +42,10 @@ test_that("curves have the figures of survfit, and can be drawn", {
 test_that("the women of the lung table have their two-year survival, whatever times are printed", {
   lung <- subset(survival::lung, !is.na(inst))
 
-  fit <- fa_survfit(survival::Surv(time, status == 2) ~ sex, fa_simulation(lung, hospital = "inst", out = tempfile()),
-                    times = c(180, 365, 730))
+  simulation <- fa_simulation(lung, hospital = "inst", out = tempfile())
+  # Few patients reach two years, so a step of five events is coarse there.
+  expect_warning(fit <- fa_survfit(survival::Surv(time, status == 2) ~ sex, simulation, times = c(180, 365, 730)),
+                 "FA-4102")
 
   expect_lt(abs(subset(fit$tables$survival, group == "sex=2" & time == 730)$survival - 0.187), 0.04)
   expect_lt(max(abs(fit$tables$medians$median - c(270, 426))), 30)
