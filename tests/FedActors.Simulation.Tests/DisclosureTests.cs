@@ -316,7 +316,8 @@ public sealed class DisclosureTests : IDisposable
 
         var result = await _hospitals.RunAsync($"{Train}, inputs = [x], minimum-count = 15");
 
-        Assert.That(TrainedModel.ReadPlan(result).Features, Is.EqualTo(["x=other"]));
+        // The rare value joins b, and so the reference.
+        Assert.That(TrainedModel.ReadPlan(result).Features, Is.EqualTo(["x=c"]));
         Assert.That(result.Joined.Single().Values, Has.Length.EqualTo(2).And.Contain("rare"));
     }
 
