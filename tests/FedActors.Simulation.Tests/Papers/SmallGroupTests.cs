@@ -124,7 +124,7 @@ public sealed class SmallGroupTests
     }
 
     [TestCase($"{Logistic}, formula = \"sick ~ treated\", effects = treated, subgroups = [rare, sex]", "job.subgroups")]
-    [TestCase($"{Logistic}, formula = \"sick ~ rare + age\", effects = rare, subgroups = [sex]", "job.formula")]
+    [TestCase($"{Logistic}, formula = \"sick ~ rare + age\", effects = rare, subgroups = [sex]", "the model")]
     [TestCase($"{Logistic}, formula = \"sick ~ treated\", propensity.formula = \"treated ~ age + rare\"", "propensity")]
     [TestCase($"{Logistic}, formula = \"sick ~ age\", propensity.formula = \"rare ~ age\"", "without job.propensity")]
     [TestCase($"{Logistic}, formula = \"sick ~ x + stray\", mice.m = 5", "lack 'stray'. They are left out")]
