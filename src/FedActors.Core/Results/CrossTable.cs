@@ -22,8 +22,6 @@ public sealed class CrossTable(ImmutableArray<Dimension> dimensions, double[] co
     /// <summary>The population of <see cref="PatientCounts.HeldOut"/>.</summary>
     public const string HeldOut = "(held out)";
 
-    public ImmutableArray<Dimension> Dimensions => dimensions;
-
     // Each dimension has one more place, before its levels, for its total.
     private double[] WithMargins => field ??= AddMargins();
 

@@ -33,8 +33,4 @@ public sealed class TableSchema<TRow>(string name)
             return [];
         return [.. table.Rows.Select(row => _layout.Read(table.Columns, row))];
     }
-
-    /// <summary>The result with these rows in place of those that the table has.</summary>
-    public JobResult Replace(JobResult result, IEnumerable<TRow> rows) =>
-        result with { Tables = result.Tables.Replace(result.FindTable(name)!, Write(rows)) };
 }

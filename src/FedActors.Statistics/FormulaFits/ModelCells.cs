@@ -86,7 +86,8 @@ public sealed class ModelCells
 
     /// <summary>The tables that the first sum must count. The outcome is the last variable of each.</summary>
     public static IEnumerable<Grouping> ListTables(FormulaModel model) =>
-        from variables in ListWidestTerms(model).Append(ListRelated(model)).Append([])
+        from variables in ListWidestTerms(model).Concat(ListThreeValued(ListVariables(model)))
+            .Append(ListRelated(model)).Append([])
         select new Grouping(model.Formula.Key, [.. variables, model.Form.CellOutcome]) { Role = GroupRole.Cells };
 
     /// <summary>Lets the first sum count the tables of a model.</summary>
@@ -122,6 +123,7 @@ public sealed class ModelCells
         var parts = terms.Select(term => Compare(column, term, classes)).ToList();
         if (IsOneTable && (own.Length == 0 || own.Intersect(_related).Any()))
             parts.Add(SelectAll(_related));
+        parts.AddRange(ListThreeValued(own).Select(values => Select(values, [CrossTable.Any], _ => null)));
         var cells = Cells.Join(parts);
         return own.Any(variable => Printed.Contains(variable.Name)) ? SettleEffect(cells) : Settle(cells);
     }
@@ -168,6 +170,10 @@ public sealed class ModelCells
             .DefaultIfEmpty([]).ToList();
         return terms.FindAll(term => !terms.Exists(other => other.Length > term.Length && !term.Except(other).Any()));
     }
+
+    // The covariances of a linear model hold the mean and the variance of each term.
+    private static IEnumerable<Variable[]> ListThreeValued(IEnumerable<Variable> variables) =>
+        variables.Select(one => one.SplitThreeValues()).OfType<Variable>().Select(Variable[] (values) => [values]);
 
     private static Variable[] ListRelated(FormulaModel model)
     {

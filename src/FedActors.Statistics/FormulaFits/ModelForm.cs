@@ -91,8 +91,11 @@ public abstract class ModelForm(Formula formula)
     /// <summary>Is 1 for a row with the event, and else 0. Null if the outcome is no event.</summary>
     public virtual Expression? Event => Survival?.Event ?? (Outcome.IsYesOrNo ? Outcome : null);
 
+    /// <summary>The event of a survival model, and the outcome of any other.</summary>
+    public Variable EventOrOutcome => field ??= new Variable(NameEvent() ?? Outcome);
+
     /// <summary>Divides the groups of a term into the cells that its figures rest on.</summary>
-    public Variable CellOutcome => field ??= new Variable(NameEvent() ?? Outcome);
+    public Variable CellOutcome => field ??= EventOrOutcome.SplitThreeValues() ?? EventOrOutcome;
 
     protected Formula Formula => formula;
 

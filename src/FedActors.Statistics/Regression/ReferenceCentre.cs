@@ -9,15 +9,16 @@ namespace FedActors.Statistics.Regression;
 /// has no finite estimate, no other hospital would have one either.</summary>
 internal sealed class ReferenceCentre(FormulaModel model, Variable hospital)
 {
-    private Variable Outcome => model.Form.CellOutcome;
+    private Variable Outcome => model.Form.EventOrOutcome;
 
     /// <summary>Does nothing unless the model has that term, and gives ratios of events.</summary>
     public static void AddTo(Selection selection, FormulaModel model)
     {
         var hospital = model.Formula.Variables.FirstOrDefault(variable => StudyPlan.IsHospital(variable.Name));
-        if (hospital is null || model.Form.Ratio is null || model.Form.CellOutcome.Value.Kind == ValueKind.Category)
+        var outcome = model.Form.EventOrOutcome;
+        if (hospital is null || model.Form.Ratio is null || outcome.Value.Kind == ValueKind.Category)
             return;
-        selection.Count(new Grouping(model.Formula.Key, hospital, model.Form.CellOutcome) { Role = GroupRole.Cells });
+        selection.Count(new Grouping(model.Formula.Key, hospital, outcome) { Role = GroupRole.Cells });
         selection.Revisions.Add(new ReferenceCentre(model, hospital).Revise);
     }
 

@@ -21,7 +21,10 @@ internal sealed class FollowUpSearch(SurvivalJob survival) : IAnalysis
     private const int Precision = 1000;
 
     // Four sums find the magnitude. Each further one finds two bits of a tick.
-    public Disclosure Limits { get; } = new(MostRounds: survival.Scale.IsExact ? 0 : 36);
+    public Disclosure Limits { get; } = new(MostRounds: survival.Scale.IsExact ? 0 : 36)
+    {
+        Sums = survival.Scale.IsExact ? [] : ["counts of patients by group and length of follow-up"],
+    };
 
     public VectorLengths Longest => new(Parts * survival.Groups);
 

@@ -118,9 +118,7 @@ public sealed class Binder(Source source, DataDictionary dictionary)
             $"'{expression.Name}' is a number, but a category is needed here.",
             "Write I(age >= 80) or cut(age, c(0, 60, 120)). Or declare it with a range of at most "
             + $"{MostLevels} steps, or as a category.");
-        var levels = Expression.Combine(ValueKind.Category,
-            value => double.IsNaN(value[0]) ? double.NaN : Array.IndexOf(values, value[0]), expression);
-        return levels with { Name = expression.Name, Levels = [.. values.Select(value => NumberText.Of(value))] };
+        return expression.AsCategory(values);
     }
 
     public DeclaredColumn BindColumn(Syntax syntax)

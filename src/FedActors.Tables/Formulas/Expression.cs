@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using FedActors.Protocol.Numerics;
 using FedActors.Protocol.Studies;
 using FedActors.Tables.Patients;
 
@@ -146,6 +147,14 @@ public sealed record Expression(ValueKind Kind, Func<Table, Func<int, double>> B
                 return double.IsFinite(result) ? result : double.NaN;
             };
         }
+    }
+
+    /// <summary>A number as a category whose levels are these values.</summary>
+    public Expression AsCategory(double[] values)
+    {
+        var levels = Combine(
+            ValueKind.Category, value => double.IsNaN(value[0]) ? double.NaN : Array.IndexOf(values, value[0]), this);
+        return levels with { Name = Name, Levels = [.. values.Select(value => NumberText.Of(value))] };
     }
 
     /// <summary>The same category with other levels.</summary>

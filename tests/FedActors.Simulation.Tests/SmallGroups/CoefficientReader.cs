@@ -16,6 +16,7 @@ internal sealed partial class CoefficientReader(AttackedResult attacked, KnownCo
     public void Read()
     {
         ReadPairs();
+        ReadMoments();
         if (attacked.Job.Outcome is not { } outcome || Result.Terms.IsEmpty)
             return;
         var own = HospitalEstimateRow.Table.Read(Result).Select(row =>
@@ -35,7 +36,9 @@ internal sealed partial class CoefficientReader(AttackedResult attacked, KnownCo
                 known.Add(Inversion.Coefficient, term.Name, cells);
             if (!table.IsRisk && cells.Count > 2 && variances.Exists(one => KnownCounts.Matches(one, variance)))
                 known.Add(Inversion.Covariance, "a variance", cells);
-            if (!table.IsRisk && cells.Count > 2 && spelt.Exists(one => KnownCounts.Matches(one, size)))
+            // Without its variance, a coefficient says nothing of two equal cells that cancel.
+            var cancels = table.Added.Select(Log).Intersect(table.Subtracted.Select(Log)).Any();
+            if (!table.IsRisk && !cancels && cells.Count > 2 && spelt.Exists(one => KnownCounts.Matches(one, size)))
                 known.Add(Inversion.Text, "the text of the predictor", cells);
         }
     }
@@ -85,6 +88,32 @@ internal sealed partial class CoefficientReader(AttackedResult attacked, KnownCo
         ReadInverse(Inversion.Contrast, own, other, (Square(both) - own - other) / 2);
 
         static double Square(JobResult.Term? term) => Math.Pow(term?.StandardError ?? double.NaN, 2);
+    }
+
+    // A number with the values 0, 1 and 2 has (sum of squares - sum) / 2 patients with a 2.
+    private void ReadMoments()
+    {
+        if (Result.Terms is not [{ Estimate: { } start, StandardError: { } error }, { Estimate: { } slope } second])
+            return;
+        double all = PlantedTable.Count(attacked.Used), sum, squares;
+        if (Result.Formula == "ecog ~ arm")
+        {
+            double first = PlantedTable.Count(attacked.Select("arm", "A")), other = all - first;
+            sum = first * start + other * (start + slope);
+            squares = error * error * first * (all - 2) + first * start * start + other * Math.Pow(start + slope, 2);
+        }
+        else if (second.Name == "ecog" && Result.Covariance is { } covariance)
+        {
+            sum = -all * covariance[0][1] / covariance[1][1];
+            squares = all * covariance[0][0] / covariance[1][1];
+        }
+        else
+        {
+            return;
+        }
+        var highest = attacked.Select("ecog", "2");
+        if (KnownCounts.Matches((squares - sum) / 2, PlantedTable.Count(highest)))
+            known.Add(Inversion.Moments, "the mean and the variance of ecog", highest);
     }
 
     // As contrast.py of the review of 2.0, which takes the size of each condition from another table.

@@ -5,7 +5,7 @@ using System.Numerics.Tensors;
 namespace FedActors.Simulation.Tests.SmallGroups;
 
 /// <summary>The ways in which the adversary gets a count from a result.</summary>
-internal enum Inversion { Count, Share, Coefficient, Text, Covariance, Contrast, CurveStep, Threshold }
+internal enum Inversion { Count, Share, Coefficient, Text, Covariance, Contrast, CurveStep, Threshold, Moments }
 
 /// <summary>The counts that a reader has worked out from one result, and what follows from their sums and differences.
 /// It shares no code with the gate.</summary>

@@ -23,6 +23,7 @@ internal sealed class PlantedTable
           crp { type = number, minimum = 0, maximum = 200, step = 1 }
           score { type = number, minimum = 0, maximum = 200, step = 1 }
           visits { type = number, minimum = 0, maximum = 200, step = 1 }
+          ecog { type = number, minimum = 0, maximum = 2, step = 1 }
           days { type = number, minimum = 0, maximum = 200, step = 1 }
         }
         """;
@@ -126,6 +127,7 @@ internal sealed class PlantedTable
             ["crp"] = $"{_random.Next(2, 150)}",
             ["score"] = $"{_random.Next(40, 160)}",
             ["visits"] = Pick("0", "0", "1", "2", "3", "9"),
+            ["ecog"] = Pick("0", "1", "2"),
         };
     }
 }
