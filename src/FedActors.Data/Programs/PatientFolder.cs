@@ -54,7 +54,10 @@ public sealed class PatientFolder
     /// that learns from them. With noise, a name that leaves the folder costs only its row.</summary>
     public static PatientFolder Create(ITableModel job, Records train, Records heldOut, PatientSource source)
     {
-        var tested = job.OnlyEvaluates ? train : heldOut;
+        var withheld = job.WithheldColumns.Select(train.Table.Find).OfType<Column>();
+        var table = train.Table with { Columns = train.Table.Columns.RemoveRange(withheld) };
+        train = train with { Table = table };
+        var tested = job.OnlyEvaluates ? train : heldOut with { Table = table };
         return job.Job.HasNoise ? CreateInsideFolder(train, tested, source) : new(train, tested, source);
     }
 

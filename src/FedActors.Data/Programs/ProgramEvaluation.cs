@@ -61,6 +61,7 @@ internal sealed class ProgramEvaluation(ProgramJob job, Records heldOut)
         return new Predictions(fitting, _target.ReadOutcomes(kept, "job.target"))
         {
             Patients = kept.Patients,
+            TableRows = kept.Rows,
         };
     }
 
@@ -118,6 +119,7 @@ internal sealed class ProgramEvaluation(ProgramJob job, Records heldOut)
             return new Predictions(CheckAnswers(answers, truth.Rows), truth)
             {
                 Patients = heldOut.Patients,
+                TableRows = heldOut.Rows,
                 Match = Compare(truth),
             };
         }

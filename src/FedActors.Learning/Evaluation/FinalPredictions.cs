@@ -39,10 +39,19 @@ internal static class FinalPredictions
         if (known?.Job == job.Hash && known.Weights == weights.Hash)
             return known.Rows;
         var rows = await PredictAsync(patients.Trainer, job, weights, stop);
+        if (rows is not null && !job.Model.IsProgram)
+            rows = rows with { TableRows = ListTested(patients, job).Rows };
         Known.AddOrUpdate(patients, new Predicted(job.Hash, weights.Hash, rows));
         if (rows is not null)
             ((ModelPatients)patients).OnEvaluated?.Invoke(job, weights, rows);
         return rows;
+    }
+
+    // The same rows as a TabularTrainer predicts. In a simulation, it has only their numbers.
+    private static Records ListTested(JobPatients patients, TrainingJob job)
+    {
+        var heldOut = patients.Test.Usable(job.Model.Form, onlyLearnable: true);
+        return heldOut.Count > 0 ? heldOut : patients.Train.Usable(job.Model.Form, onlyLearnable: true);
     }
 
     private static async ValueTask<Predictions?> PredictAsync(

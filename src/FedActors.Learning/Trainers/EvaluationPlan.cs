@@ -67,6 +67,11 @@ public sealed record EvaluationPlan
         Example = "{ dice { minimum = 0, maximum = 1, better = higher } }")]
     public ImmutableArray<Metric> Metrics { get; init; } = [];
 
+    [Setting("Categories or conditions. The table performance has the metrics of the final model in each of their "
+        + "levels. They need not be inputs. hospital needs the approval for that column.",
+        Example = "[hospital, sex, \"age >= 75\"]", IsExpression = true)]
+    public ImmutableArray<string> Subgroups { get; init; } = [];
+
     /// <summary>Whether the hospitals' evaluations decide which model is kept or when the job stops.</summary>
     public bool Selects => Keep == KeptModel.Best || Patience > 0;
 }

@@ -21,6 +21,10 @@ public interface ITableModel : IJobModel
     /// <summary>Whether the job evaluates a finished model on all its patients.</summary>
     bool OnlyEvaluates { get; }
 
+    /// <summary>The columns that only divide the test into subgroups. The hospitals' program does not get them, so they
+    /// cannot change its model.</summary>
+    ImmutableArray<string> WithheldColumns { get; }
+
     /// <summary>The metrics that the hospitals' program may report.</summary>
     ImmutableArray<Metric> OwnMetrics { get; }
 

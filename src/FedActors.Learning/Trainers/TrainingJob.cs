@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Runtime.CompilerServices;
 using System.Text.Json.Nodes;
+using FedActors.Core.Dictionaries;
 using FedActors.Core.Noise;
 using FedActors.Core.Results;
 using FedActors.Core.Settings;
@@ -13,6 +14,7 @@ using FedActors.Protocol.Identity;
 using FedActors.Protocol.Studies;
 using FedActors.Statistics.Evaluation;
 using FedActors.Tables.Formulas;
+using FedActors.Tables.Groups;
 using FedActors.Tables.Inputs;
 
 namespace FedActors.Learning.Trainers;
@@ -111,6 +113,31 @@ public sealed record TrainingJob(
 
     /// <summary>The columns that the job reads.</summary>
     public JobInputs Inputs => new(Job, Model.Form, Model.IsProgram ? InputUse.Program : InputUse.Model);
+
+    /// <summary>The subgroups of the final test. Each call binds them anew.</summary>
+    /// <exception cref="FaultException">A subgroup has a fault.</exception>
+    public TestSubgroups Subgroups
+    {
+        get
+        {
+            var target = Model.Form.Target;
+            var outcome = Job.Columns.AddSources(new ShortForm([], target).ListColumns());
+            return new(Evaluation.Subgroups, OnlyEvaluates ? "subgroups" : "evaluation.subgroups", Job, outcome);
+        }
+    }
+
+    /// <inheritdoc/>
+    public ImmutableArray<string> WithheldColumns
+    {
+        get
+        {
+            if (Evaluation.Subgroups.IsEmpty)
+                return [];
+            var reached = ReachedColumns.List(Inputs).Select(name => new DeclaredColumn(name, ColumnType.Number));
+            var given = new DataDictionary(reached);
+            return Subgroups.Columns.RemoveAll(column => given.Find(column) is not null);
+        }
+    }
 
     /// <inheritdoc/>
     public ModelFacts Facts => Model.ToFacts();

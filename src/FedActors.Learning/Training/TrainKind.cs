@@ -54,6 +54,8 @@ public sealed class TrainKind : AnalysisKind<TrainSettings>
     {
         var groups = new CountGroups(job.Inputs);
         yield return groups;
+        var subgroups = job.Subgroups;
+        yield return new Publication(subgroups.Limits, (_, result) => subgroups.AddLabels(result));
         // Exact sums would reveal more than the epsilon of a job with noise says.
         yield return job.HasNoise
             ? new Sequence(ListPartsWithNoise(job))

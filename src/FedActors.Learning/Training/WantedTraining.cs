@@ -16,6 +16,9 @@ public sealed class WantedTraining(JobContext job)
     /// <summary>The share of each hospital's patients that only evaluates the model.</summary>
     public double HeldOut => _settings.Evaluation.HeldOut;
 
+    /// <summary>The texts that divide the final test into subgroups.</summary>
+    public IEnumerable<string> Subgroups => _settings.Evaluation.Subgroups;
+
     /// <summary>What a job takes from an earlier model. If it leaves the scales of its inputs open, it gets those of
     /// that model.</summary>
     /// <param name="declared">The job with its dictionary.</param>

@@ -11,6 +11,9 @@ namespace FedActors.Learning.Validation;
 /// <summary>The keys of <c>analysis = validate</c>. docs/analyses.md explains them.</summary>
 public sealed record ValidateSettings
 {
+    /// <summary>The key of <see cref="Subgroups"/>.</summary>
+    public const string SubgroupsKey = "subgroups";
+
     /// <summary>The <see cref="Thresholds"/> of a job that lists none.</summary>
     public static readonly ImmutableArray<double> UsualThresholds =
         [0.01, 0.02, .. Enumerable.Range(1, 19).Select(k => k / 20.0)];
@@ -26,6 +29,10 @@ public sealed record ValidateSettings
     [Setting("The risks at which the result gives the net benefit, with up to three decimals. Left out: 0.01, "
         + "0.02, and each multiple of 0.05.", Example = "[0.1, 0.2]", Maximum = 1)]
     public ImmutableArray<double>? Thresholds { get; init; }
+
+    [Setting("Categories or conditions. The table performance has the metrics in each of their levels. hospital needs "
+        + "the approval for that column.", Example = "[hospital, sex, \"age >= 75\"]", IsExpression = true)]
+    public ImmutableArray<string> Subgroups { get; init; } = [];
 
     /// <summary>What the columns meant to the regression that <c>model.from</c> names: its
     /// <see cref="Score.Columns"/>.</summary>

@@ -61,6 +61,8 @@ internal sealed class ValidatedModel : IValidated, IHeir
         ? _job.Goal
         : _job.Goal with { Target = _job.Goal.Target with { Classes = Classes.Levels } };
 
+    public TestSubgroups Subgroups => _job.Subgroups;
+
     public IJobModel Model => _job;
 
     public IHeir Heir => this;
@@ -149,6 +151,7 @@ internal sealed class ValidatedModel : IValidated, IHeir
             Specificity = test.Specificity,
             MinimumPatients = test.MinimumPatients,
             Metrics = test.Metrics,
+            Subgroups = settings.Subgroups,
             HeldOut = 0,
         };
         return new TrainingJob(job, ReadModel(settings.Model, job.Start), TrainingAlgorithm.None, evaluation);

@@ -41,6 +41,7 @@ internal sealed class ValidatedScore : IValidated, IHeir
         RequireSameMeaning(settings.PredictionColumns, dictionary);
         _target = ExpressionText.Read(target, "target", dictionary);
         _prediction = ExpressionText.Read(prediction, "prediction", dictionary);
+        Subgroups = new TestSubgroups(settings.Subgroups, ValidateSettings.SubgroupsKey, job, _target.Columns);
         if (_prediction.Kind == ValueKind.Category)
             throw SettingFault.Forbid("prediction", $"'{_prediction.Name}' is a category, and no risk or number");
         if (_target is { Kind: ValueKind.Category, Levels.Length: not 2 })
@@ -57,6 +58,8 @@ internal sealed class ValidatedScore : IValidated, IHeir
         : OutcomeKind.Binary;
 
     public EvaluationGoal Goal => new(new TargetPlan { Kind = Outcome });
+
+    public TestSubgroups Subgroups { get; }
 
     public Disclosure Limits => new(MostRounds: 0) { Work = ["tests a prediction"] };
 
@@ -89,7 +92,8 @@ internal sealed class ValidatedScore : IValidated, IHeir
         var records = selection.Apply(patients);
         var labels = _target.Evaluate(records);
         var truth = Outcome == OutcomeKind.Binary ? Outcomes.Binary(labels) : Outcomes.Real(labels);
-        return new(new Predictions(_prediction.Evaluate(records), truth) { Patients = records.Patients });
+        var rows = new Predictions(_prediction.Evaluate(records), truth);
+        return new(rows with { Patients = records.Patients, TableRows = records.Rows });
     };
 
     public ValueRange RequireRanges()

@@ -46,7 +46,8 @@ internal sealed class ValidationJob
         _decisions = ReadDecisions(settings.Thresholds);
     }
 
-    public Sequence ComposeWithNoise() => new(new NoisyValidation(_settings, _job, _validated, _selection).ListParts());
+    public Sequence ComposeWithNoise() =>
+        new(new NoisyValidation(_settings, _job, _validated, _selection).ListParts().Append(DeclareSubgroups()));
 
     public CountedJob Compose()
     {
@@ -58,6 +59,7 @@ internal sealed class ValidationJob
     {
         yield return new CheckHospitals(_job, cohort);
         yield return _validated;
+        yield return DeclareSubgroups();
         if (_validated.Outcome != OutcomeKind.Nothing)
         {
             yield return new MeasureOutcome(_job, state => _validated.CreatePredictor(state, _selection));
@@ -73,6 +75,9 @@ internal sealed class ValidationJob
         if (_validated.Finished is { Evaluation.Metrics.IsEmpty: false } finished)
             yield return new EvaluateOwnMetrics(finished, _ => finished);
     }
+
+    private Publication DeclareSubgroups() =>
+        new(_validated.Subgroups.Limits, (_, result) => _validated.Subgroups.AddLabels(result));
 
     private static string? FindObstacle(State state, EvaluationSums? sums) =>
         EvaluatePredictions.DescribeFailures(sums?.Failures, "Its predictions are not finite, or a program failed.");
@@ -114,6 +119,8 @@ internal interface IValidated : IAnalysis
     OutcomeKind Outcome { get; }
 
     EvaluationGoal Goal { get; }
+
+    TestSubgroups Subgroups { get; }
 
     /// <summary>Null if the prediction is an expression.</summary>
     TrainingJob? Finished { get; }

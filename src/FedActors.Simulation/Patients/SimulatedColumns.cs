@@ -6,6 +6,7 @@ using FedActors.Data.Drafting;
 using FedActors.Data.Faults;
 using FedActors.Data.Queries;
 using FedActors.Learning;
+using FedActors.Learning.Training;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Numerics;
 using FedActors.Protocol.Studies;
@@ -41,7 +42,9 @@ internal sealed class SimulatedColumns
         _where = source.Where;
         _named = new(Wanted.ListColumns().Except([InputPlan.AllColumns]), StringComparer.OrdinalIgnoreCase);
         _named.ExceptWith(job.Settings.Variables.Select(variable => variable.Name));
-        var read = job.Settings.Variables.SelectMany(variable => ExpressionText.ListNames(variable.Is));
+        var subgroups = file.Trains ? new WantedTraining(job).Subgroups : [];
+        var read = job.Settings.Variables.Select(variable => variable.Is).Concat(subgroups)
+            .SelectMany(ExpressionText.ListNames).Concat(subgroups);
         _named.UnionWith(read.Where(name => table.Find(name) is not null && !PatientRoles.IsRole(name)));
         if (IsDrafted && _runsProgram)
             table = DeclareFiles(table, source);

@@ -32,6 +32,11 @@ public sealed record Predictions
     /// patient.</summary>
     public ReadOnlyMemory<int> Patients { get; init; }
 
+    /// <summary>The row of each case in the job's table at its hospital. A <see cref="Predictor"/> of a job that can
+    /// have subgroups sets them. Unless <see cref="Match"/> says that the rows are the same, their order is unknown.
+    /// </summary>
+    public ReadOnlyMemory<int> TableRows { get; init; }
+
     /// <summary>The number of patients that the first <paramref name="cases"/> belong to.</summary>
     public int PatientsOf(int cases) => cases == 0 || Patients.IsEmpty ? cases : Patients.Span[cases - 1] + 1;
 
@@ -128,7 +133,12 @@ public sealed record Predictions
         // Rounding can take a sum just above 1.
         TensorPrimitives.Min(answers, 1, answers);
         var labels = Array.ConvertAll(Truth.Labels.ToArray(), double (label) => places[(int)label]);
-        return new Predictions(answers, Outcomes.Class(labels, classes)) { Patients = Patients, Match = Match };
+        return new Predictions(answers, Outcomes.Class(labels, classes))
+        {
+            Patients = Patients,
+            TableRows = TableRows,
+            Match = Match,
+        };
     }
 
     /// <summary>The first cases.</summary>
