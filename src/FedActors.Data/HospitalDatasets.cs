@@ -70,10 +70,8 @@ internal sealed class HospitalDatasets(HospitalTrainers trainers, SnapshotStore 
         {
             var patients = Read(hospital, run, snapshot);
             OwnChecks.Run(run, patients);
-            if (nobody.Trainer is not JobProgram program || run.Model is not ITableModel model)
-                return patients;
-            program.Admit(PatientFolder.Create(model, patients.Train, patients.Test, snapshot.Source));
-            return patients with { Trainer = program };
+            // A program gets its patients with each step's view.
+            return nobody.Trainer is JobProgram program ? patients with { Trainer = program } : patients;
         }
     }
 

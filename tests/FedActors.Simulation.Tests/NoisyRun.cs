@@ -88,10 +88,11 @@ internal class NoisyRun
         var step = Tamper((SumStep)round.Step);
         var sum = new ModularSum(round.Code.RingBits, round.Code.Bytes);
         var vector = new byte[round.Code.Bytes];
-        foreach (var (name, patients) in _roster.Zip(Hospitals))
+        foreach (var (name, all) in _roster.Zip(Hospitals))
         {
+            var patients = all.Restrict(step.Sets);
             Assert.That((await step.PrepareAsync(patients)).Fault, Is.Null);
-            var noise = new NoiseSource(random, (long)Math.Max(1, NominalFactor * patients.Train.Count));
+            var noise = new NoiseSource(random, (long)Math.Max(1, NominalFactor * all.Train.Count));
             var input = new StepInput(name, patients, round.Code, 0) { Noise = noise };
             Assert.That((await step.AnswerAsync(input, vector, default)).PatientFailure, Is.Null);
             sum.Add(vector);

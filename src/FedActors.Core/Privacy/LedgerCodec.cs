@@ -130,7 +130,7 @@ public static class LedgerCodec
                 writer.Budget(e.Limit);
                 break;
             case LedgerEvent.Charged e:
-                writer.Start(3, e.At);
+                writer.Start(ChooseKind(e.Sets), e.At);
                 writer.Int64(e.Grant);
                 writer.Int32(e.Round);
                 writer.Int32(e.Attempt);
@@ -174,11 +174,21 @@ public static class LedgerCodec
             4 => new LedgerEvent.Closed(at, reader.Int64()),
             5 => new LedgerEvent.Contradicted(at, new LedgerHead(reader.Int64(), reader.Hash(), reader.Budget())),
             6 => new LedgerEvent.Reconciled(at, reader.Text(), reader.Text(), reader.Budget()),
+            7 => new LedgerEvent.Charged(at, reader.Int64(), reader.Int32(), reader.Int32(), PatientSets.Training),
+            8 => new LedgerEvent.Charged(at, reader.Int64(), reader.Int32(), reader.Int32(), PatientSets.HeldOut),
             _ => throw new FormatException(),
         };
         reader.End();
         return read;
     }
+
+    // A charge of all patients keeps the bytes of 1.0 and 2.0.
+    private static byte ChooseKind(PatientSets charged) => charged switch
+    {
+        PatientSets.Training => 7,
+        PatientSets.HeldOut => 8,
+        _ => 3,
+    };
 
     private static void Write(Writer writer, DpEvent release)
     {

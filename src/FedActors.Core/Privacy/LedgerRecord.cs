@@ -21,7 +21,9 @@ public abstract record LedgerEvent(DateTimeOffset At)
 
     /// <summary>One release is spent. After all releases of a round, the hospital may draw its noise once.</summary>
     /// <param name="Grant">Sequence number of the <see cref="Granted"/> that this charge belongs to.</param>
-    public sealed record Charged(DateTimeOffset At, long Grant, int Round, int Attempt) : LedgerEvent(At);
+    /// <param name="Sets">The patients who spend it. In the ledgers of 1.0 and 2.0, all do.</param>
+    public sealed record Charged(
+        DateTimeOffset At, long Grant, int Round, int Attempt, PatientSets Sets = PatientSets.All) : LedgerEvent(At);
 
     /// <summary>A grant is closed and allows no more releases. If it was never charged, it no longer counts. Otherwise
     /// it counts in full. FedActors reads this record, but does not write it.</summary>

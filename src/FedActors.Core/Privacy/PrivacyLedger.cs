@@ -2,7 +2,7 @@
 //      The total privacy loss of a hospital's patients from all jobs: grants, charges and changes by operators. Records
 //      are only ever added. Each one contains the SHA-256 of the previous one.
 //  Rules:    - A job's whole plan is granted before its first release. It then counts with its largest possible loss.
-//            - Each round is charged before its noise is drawn.
+//            - Each round is charged before its noise is drawn, to each set of patients that it reads.
 //            - Only a grant that was never charged is given back.
 //            - No message can raise a limit.
 //            - If a witness has a head that does not match, nothing is granted until an operator reconciles the ledger.
@@ -18,20 +18,26 @@ namespace FedActors.Core.Privacy;
 
 /// <summary>The releases that one job may make.</summary>
 /// <param name="Sequence">Sequence number of its <see cref="LedgerEvent.Granted"/>.</param>
-/// <param name="Charged">Number of releases charged so far.</param>
+/// <param name="Spent">The releases that each set of patients has been charged so far.</param>
 /// <param name="Round">The last charged round, or 0 before the first charge.</param>
 /// <param name="Attempt">The last charged attempt, or 0 before the first charge.</param>
 public sealed record LedgerGrant(
-    long Sequence, DateTimeOffset At, string Job, Digest PlanHash, PrivacyTerms Terms, long Charged, int Round,
+    long Sequence, DateTimeOffset At, string Job, Digest PlanHash, PrivacyTerms Terms, PartsBySet Spent, int Round,
     int Attempt, bool IsClosed)
 {
-    /// <summary>Number of releases that can still be charged.</summary>
-    public long Left => IsClosed ? 0 : Terms.Releases - Charged;
+    /// <summary>The releases of the dearest set of patients.</summary>
+    public long Charged => Spent.CountMost(PatientSets.All);
+
+    /// <summary>The releases that every patient has left.</summary>
+    public long Left => CountLeft(PatientSets.All);
 
     /// <summary>Whether the grant counts against the limit. Only a grant that was closed before its first charge does
     /// not.
     /// </summary>
     public bool Counts => Charged > 0 || !IsClosed;
+
+    /// <summary>The releases that can still be charged to each of these sets.</summary>
+    public long CountLeft(PatientSets sets) => IsClosed ? 0 : Terms.Releases - Spent.CountMost(sets);
 }
 
 /// <summary>A request of a hospital to answer one round.</summary>
@@ -40,6 +46,9 @@ public sealed record ChargeRequest(string Job, Digest PlanHash, int Round, int A
 {
     /// <summary>The releases of the terms that the round costs, at least 1. Each gets a record of its own.</summary>
     public int Releases { get; init; } = 1;
+
+    /// <summary>The patients that the round reads. It gets no others.</summary>
+    public PatientSets Sets { get; init; } = PatientSets.All;
 
     /// <summary>Whether the job may get only one grant. A second grant would repeat a part of the job.</summary>
     public bool RunsOnce { get; init; }
@@ -186,8 +195,9 @@ public sealed class PrivacyLedger
         if (grant is not null && grant.Terms != request.Terms)
             return new LedgerDecision.Denied(new PrivacyRefusal.PlanChanged(request.Job));
         var isAhead = grant is not null && (request.Round, request.Attempt).CompareTo((grant.Round, grant.Attempt)) > 0;
-        if (grant is { IsClosed: false } && (grant.Left > 0 ? request.Round >= grant.Round : isAhead))
-            return grant.Left >= request.Releases
+        var left = grant?.CountLeft(request.Sets);
+        if (grant is { IsClosed: false } && (left > 0 ? request.Round >= grant.Round : isAhead))
+            return left >= request.Releases
                 ? Accept(ListCharges(grant.Sequence))
                 : new LedgerDecision.Denied(new PrivacyRefusal.GrantExhausted(request.Job, grant.Terms.Releases));
         if (request.RunsOnce && Grants.Any(earlier => earlier.Job == request.Job && earlier.Counts))
@@ -199,7 +209,7 @@ public sealed class PrivacyLedger
         return Accept([granted, .. ListCharges(Head.Sequence + 1)]);
 
         LedgerEvent[] ListCharges(long sequence) => [.. Enumerable.Repeat(
-            new LedgerEvent.Charged(now, sequence, request.Round, request.Attempt), request.Releases)];
+            new LedgerEvent.Charged(now, sequence, request.Round, request.Attempt, request.Sets), request.Releases)];
     }
 
     /// <summary>Whether the job's last charge was for this attempt.</summary>
@@ -217,7 +227,7 @@ public sealed class PrivacyLedger
     /// <summary>
     /// Lets an operator charge the cost of lost records. The witnessed head shows how much the lost ledger had spent.
     /// This method charges the part of that amount after the last shared record, plus <paramref name="charge"/>. Each
-    /// lost record may have charged one release. So each open grant loses one release for each lost record.
+    /// lost record may have charged one release. So each set of each open grant loses one release for each.
     /// </summary>
     /// <param name="known">The newest head that the operator knows. The contradicting head counts too.</param>
     /// <param name="shared">The last head that both ledgers share, or the default if it is not known.</param>
@@ -243,8 +253,7 @@ public sealed class PrivacyLedger
         var lost = long.MaxValue;
         if (newest is not null)
             lost = newest > ReconciledAt ? Math.Max(0, newest.Value - shared.Sequence) : 0;
-        var used = Grants.SelectMany(grant => Enumerable.Repeat(
-            new LedgerEvent.Charged(now, grant.Sequence, grant.Round, grant.Attempt), (int)Math.Min(lost, grant.Left)));
+        var used = Grants.SelectMany(grant => ListLostCharges(grant, lost, now));
         // The reconciliation comes first, because it covers all heads up to its own number.
         return AcceptAt(
             Math.Max(Head.Sequence, newest ?? 0) + 1,
@@ -267,13 +276,13 @@ public sealed class PrivacyLedger
         {
             LedgerEvent.Granted e => With(record,
                 grants: _grants.Add(record.Sequence,
-                    new LedgerGrant(record.Sequence, e.At, e.Job, e.PlanHash, e.Terms, 0, 0, 0, false)),
+                    new LedgerGrant(record.Sequence, e.At, e.Job, e.PlanHash, e.Terms, default, 0, 0, false)),
                 newest: _newest.SetItem((e.Job, e.PlanHash), record.Sequence),
                 spent: _spent.Add(e.Terms),
                 limit: e.Limit),
-            LedgerEvent.Charged e when _grants.TryGetValue(e.Grant, out var grant) && grant.Left > 0 => With(record,
-                grants: _grants.SetItem(e.Grant,
-                    grant with { Charged = grant.Charged + 1, Round = e.Round, Attempt = e.Attempt })),
+            LedgerEvent.Charged e when _grants.TryGetValue(e.Grant, out var grant) && grant.CountLeft(e.Sets) > 0 =>
+                With(record, grants: _grants.SetItem(e.Grant,
+                    grant with { Spent = grant.Spent.Add(e.Sets, 1), Round = e.Round, Attempt = e.Attempt })),
             LedgerEvent.Closed e when _grants.TryGetValue(e.Grant, out var grant) && !grant.IsClosed =>
                 Closing(record, _grants.SetItem(e.Grant, grant with { IsClosed = true })),
             LedgerEvent.Contradicted e => With(record, contradiction: e.Witnessed),
@@ -282,6 +291,17 @@ public sealed class PrivacyLedger
             _ => throw new InvalidOperationException(
                 $"Record {record.Sequence}: the event {record.Event.GetType().Name} is not possible here."),
         };
+    }
+
+    // A lost record may have charged either set, so both lose it. The cheaper set can lose more than the dearer one.
+    private static IEnumerable<LedgerEvent> ListLostCharges(LedgerGrant grant, long lost, DateTimeOffset now)
+    {
+        var cheaper = grant.Spent.HeldOut < grant.Spent.Training ? PatientSets.HeldOut : PatientSets.Training;
+        for (long charged = 0; charged < Math.Min(lost, grant.CountLeft(cheaper)); charged++)
+        {
+            var sets = charged < grant.Left ? PatientSets.All : cheaper;
+            yield return new LedgerEvent.Charged(now, grant.Sequence, grant.Round, grant.Attempt, sets);
+        }
     }
 
     // Rounds up, because the difference can be too small to see after rounding.

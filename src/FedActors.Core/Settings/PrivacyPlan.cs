@@ -74,9 +74,9 @@ public sealed record PrivacyPlan(
     /// <summary>Whether the job leaves the clip to its analysis.</summary>
     public bool DerivesClip { get; init; }
 
-    [Setting("Share of the budget that pays for a test of the final model. If too few patients are held out, the "
-        + "training gets it. 0: no test. auto: 0.1 for a training that gives epsilon and protects patients, else 0.",
-        IsAutomatic = true, Maximum = 0.9)]
+    [Setting("Share of epsilon's budget that the held-out patients spend on the test of the final model. They never "
+        + "train, so the test takes nothing from the training. 0: no test. auto: 1 for a training that gives epsilon "
+        + "and protects patients, else 0.", IsAutomatic = true, Maximum = 1)]
     public double EvaluationShare { get; init; }
 
     [Setting("describe, regression, survival and validate: the most rows that a patient may have. She counts once, "

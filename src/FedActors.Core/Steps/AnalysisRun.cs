@@ -166,7 +166,7 @@ public sealed class AnalysisRun
             state = state.With(new FixedHospitals([.. round.Participants.Select(hospital => $"{hospital}")]));
         var noise = round.Step.Noise;
         if (noise is not null)
-            state = state.With(new SpentParts(SpentParts.Read(state) + noise.Parts));
+            state = SpentParts.Add(state, round.Step.Sets, noise.Parts);
 
         var deviation = noise?.ComputeDeviation(round.Code.Parties, sum.Parties) ?? 0;
         var open = new OpenSum(sum, round.Code) { Noise = deviation };
@@ -224,7 +224,7 @@ public sealed class AnalysisRun
     {
         if (step.Noise is not { } noise)
             return !Job.HasNoise;
-        return IsOfBudget(noise) && SpentParts.Read(state) + noise.Parts <= noise.Budget.Parts;
+        return IsOfBudget(noise) && SpentParts.Read(state, step.Sets) + noise.Parts <= noise.Budget.Parts;
     }
 
     private bool IsOfBudget(StepNoise noise) => noise.Budget == Budget && noise.IsCovered();

@@ -23,6 +23,12 @@ public interface IJobData
     /// depend on a row. Closing this view closes both.</summary>
     IJobData ReadPatients() => this;
 
+    /// <summary>The view for a step with noise. It holds no patient of another set. With both sets, nobody is held out.
+    /// It ends the views that earlier calls have given.</summary>
+    /// <remarks>The default suits data without held-out patients, and gives them to no test.</remarks>
+    IJobData Restrict(PatientSets sets) =>
+        sets == PatientSets.HeldOut ? throw new NotSupportedException("These data hold nobody out.") : this;
+
     /// <summary>Says whether the hospital can answer. The hub reads the fault.</summary>
     Readiness Check(IQuestion question);
 

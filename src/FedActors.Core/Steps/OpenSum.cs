@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using FedActors.Core.Faults;
 using FedActors.Core.Noise;
+using FedActors.Core.Privacy;
 using FedActors.Core.Settings;
 using FedActors.Core.VectorCodes;
 using FedActors.Protocol.Faults;
@@ -24,9 +25,15 @@ public sealed record OpenSum(DecodedSum Decoded, FixedPointCode Code)
 /// <summary>The finding that says how much of its <see cref="NoiseBudget"/> a job has used. It includes the sum that is
 /// being folded, and no failed attempt.</summary>
 [StatePart("spent-parts")]
-public sealed record SpentParts(int Parts)
+public sealed record SpentParts(PartsBySet Parts)
 {
-    public static int Read(State state) => state.Find<SpentParts>()?.Parts ?? 0;
+    /// <summary>The parts of the dearest of these sets of patients.</summary>
+    public static int Read(State state, PatientSets sets) => (int)Find(state).CountMost(sets);
+
+    internal static State Add(State state, PatientSets sets, int parts) =>
+        state.With(new SpentParts(Find(state).Add(sets, parts)));
+
+    private static PartsBySet Find(State state) => state.Find<SpentParts>()?.Parts ?? default;
 }
 
 /// <summary>The finding that names the hospitals of an exact analysis, from its first sum on.</summary>

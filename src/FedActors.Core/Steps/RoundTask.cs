@@ -62,7 +62,11 @@ public sealed record RoundTask(
         // The hub sees the ledger's head. So the grant's name must not depend on an earlier model.
         var grant = new CanonicalWriter("FA/grant/v3")
             .Digest(Run.Compiled.Identity).Int64(Run.Job.Start.NominalPatients).Seal();
-        return new ChargeRequest(id.Job, grant, id.Round, id.Attempt, noise.Budget.Terms) { Releases = noise.Parts };
+        return new ChargeRequest(id.Job, grant, id.Round, id.Attempt, noise.Budget.Terms)
+        {
+            Releases = noise.Parts,
+            Sets = Step.Sets,
+        };
     }
 
     /// <summary>The record of this round, with everything that follows from its sum.</summary>
@@ -74,7 +78,7 @@ public sealed record RoundTask(
             Step = Step.Name,
             Iteration = Step.Iteration,
             TotalWeight = sum.TotalWeight,
-            BudgetParts = Step.Noise?.Parts ?? 0,
+            BudgetParts = Step.Sets.HasFlag(PatientSets.Training) ? Step.Noise?.Parts ?? 0 : 0,
             Loss = next.Loss,
             Figures = next.Figures,
             Shortened = sum.Shortened,

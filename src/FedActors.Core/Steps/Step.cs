@@ -26,6 +26,10 @@ public abstract record Step(string Name)
     /// it lets the step answer.</summary>
     public StepNoise? Noise { get; init; }
 
+    /// <summary>The patients that a step with noise reads. The hospital charges these, and gives the step no others.
+    /// </summary>
+    public PatientSets Sets { get; init; } = PatientSets.All;
+
     /// <summary>The patients at all hospitals together, for the hospitals' policies; 0 if the number is unknown.
     /// </summary>
     public long Patients { get; init; }

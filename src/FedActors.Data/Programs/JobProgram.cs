@@ -4,6 +4,7 @@ using FedActors.Learning.Trainers;
 using FedActors.Protocol.Faults;
 using FedActors.Statistics.Evaluation;
 using FedActors.Tables.Faults;
+using FedActors.Tables.Patients;
 
 namespace FedActors.Data.Programs;
 
@@ -50,8 +51,11 @@ internal sealed class JobProgram(ProgramTrainer trainer, IProgramTurns turns, Ho
     public IPatientVectors SplitGradients(ReadOnlyMemory<double> weights) =>
         trainer.SplitGradients(weights, TakeTurnAsync);
 
-    /// <inheritdoc cref="ProgramTrainer.Admit"/>
-    public void Admit(PatientFolder patients) => trainer.Admit(patients);
+    public ITrainer Admit(Records train, Records heldOut)
+    {
+        trainer.Admit(train, heldOut);
+        return this;
+    }
 
     public async ValueTask<Predictions> PredictAsync(ReadOnlyMemory<byte> model, CancellationToken stop)
     {

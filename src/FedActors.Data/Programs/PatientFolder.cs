@@ -69,6 +69,14 @@ public sealed class PatientFolder
         return inside;
     }
 
+    /// <summary>Other patients of the same dataset with the same columns, for a step with noise.</summary>
+    internal PatientFolder Admit(Records train, Records heldOut)
+    {
+        var given = train.Table.Columns.RemoveAll(column => _train.Table.Find(column.Name) is null);
+        var table = train.Table with { Columns = given };
+        return CreateInsideFolder(train with { Table = table }, heldOut with { Table = table }, _source);
+    }
+
     /// <summary>The usual endings of image files, in lower case.</summary>
     public static ImmutableArray<string> ImageEndings { get; } =
         [".jpg", ".jpeg", ".png", ".tif", ".tiff", ".dcm", ".pgm", ".bmp"];

@@ -4,6 +4,7 @@ using FedActors.Core.Steps;
 using FedActors.Learning.Trainers;
 using FedActors.Protocol.Faults;
 using FedActors.Statistics.Evaluation;
+using FedActors.Tables.Patients;
 
 namespace FedActors.Data.Programs;
 
@@ -140,8 +141,12 @@ public sealed class ProgramTrainer : IPatientGradients
         }
     }
 
-    /// <summary>Replaces the empty table of a job with noise, after its charge. Prepare the trainer again.</summary>
-    internal void Admit(PatientFolder patients) => _all = patients;
+    /// <inheritdoc />
+    public ITrainer Admit(Records train, Records heldOut)
+    {
+        _all = _all.Admit(train, heldOut);
+        return this;
+    }
 
     /// <inheritdoc />
     public async ValueTask<Predictions> PredictAsync(ReadOnlyMemory<byte> model, CancellationToken stop)

@@ -221,7 +221,7 @@ public sealed class StepExecutor(HospitalSite site, Action<Effect.Log> log)
         return null;
     }
 
-    // The ledger is charged. Only now does a job with noise read its patients.
+    // The ledger is charged. Only now does a job with noise read its patients, and only the charged ones.
     private async ValueTask<Result> AnswerWithNoiseAsync(Train task, NoiseSource noise)
     {
         ReadingWatch.WatchedReading? reading = null;
@@ -229,7 +229,7 @@ public sealed class StepExecutor(HospitalSite site, Action<Effect.Log> log)
             return new NotRecorded(task, unusable);
         try
         {
-            var patients = _job!.Patients ??= new DataView(_job.View.Data.ReadPatients());
+            var patients = _job!.ReadPatients(task.Round.Step.Sets);
             var readiness = await PrepareStepAsync(patients, task.Round.Step);
             if (readiness.Fault is { } fault)
                 throw new IncidentException($"The patients could not be prepared: {fault.Code}");
@@ -368,8 +368,21 @@ public sealed class StepExecutor(HospitalSite site, Action<Effect.Log> log)
     /// <param name="View">In a job with noise, it has no patients.</param>
     private sealed record OpenJob(Digest Hash, Digest Snapshot, DataView View)
     {
-        /// <summary>The patients of a job with noise; null before its first charge.</summary>
-        public DataView? Patients { get; set; }
+        private IJobData? _patients;
+        private DataView? _restricted;
+        private PatientSets _sets;
+
+        /// <summary>Some patients of a job with noise. Call this only after they are charged.</summary>
+        public DataView ReadPatients(PatientSets sets)
+        {
+            if (_restricted is not null && sets == _sets)
+                return _restricted;
+            _restricted = null;
+            _patients ??= View.Data.ReadPatients();
+            _restricted = new DataView(_patients.Restrict(sets));
+            _sets = sets;
+            return _restricted;
+        }
     }
 
     private sealed class DataView(IJobData data)

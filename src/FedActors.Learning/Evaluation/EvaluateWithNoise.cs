@@ -1,8 +1,10 @@
+using System.Runtime.CompilerServices;
 using FedActors.Core.Privacy;
 using FedActors.Core.Results;
 using FedActors.Core.Steps;
 using FedActors.Learning.Trainers;
 using FedActors.Statistics.Evaluation;
+using FedActors.Statistics.NoisySums;
 using FedActors.Statistics.Numerics;
 using FedActors.Tables.Faults;
 using FedActors.Tables.Groups;
@@ -11,76 +13,88 @@ using FedActors.Tables.Questions;
 
 namespace FedActors.Learning.Evaluation;
 
-/// <summary>The last sum of a training with noise tests the final model on the held-out patients. If they are too few
-/// for its noise, there is no such sum. <see cref="CountWithNoise"/> must come first.</summary>
-public sealed class EvaluateWithNoise(TrainingJob job) : IAnalysis
+/// <summary>The last sums of a training with noise test the final model. They read only the held-out patients, so they
+/// have the whole budget. If these patients are too few even so, there are no such sums.
+/// <see cref="CountHeldOut"/> must come first.</summary>
+public sealed class EvaluateWithNoise(TrainingJob job)
 {
     private const string NotEvaluated = "The final model is not tested by the hospitals.";
     private const double MostOfThem = 0.9;
 
-    public Disclosure Limits => field ??= DescribeLimits();
+    // Every step of the training asks whether a test follows.
+    private static readonly ConditionalWeakTable<HeldOutCounts, NoisyTest> Planned = [];
 
-    public VectorLengths Longest =>
-        new(job.Model.Outcome == OutcomeKind.Class ? job.Model.Classes.Length * job.Model.Classes.Length : 0);
+    private TrainingBudget Budget => job.Budget!;
 
-    /// <summary>The parts of the budget that the test will take; 0 if there will be none.</summary>
-    internal static int CountParts(TrainingJob job, State state)
+    /// <summary>Whether the held-out patients are enough for a test. Only the job and their noisy count decide this.
+    /// </summary>
+    internal static bool CanFollow(TrainingJob job, State state)
     {
-        var parts = job.Budget!.EvaluationParts;
-        if (parts == 0)
-            return 0;
-        var test = Plan(job, state);
-        return test.Patients >= CountNeeded(job, state, test) ? parts : 0;
+        if (state.Find<HeldOutCounts>() is not { } counts)
+            return false;
+        var test = Planned.GetValue(counts, _ => Plan(job, State.Empty.With(counts)));
+        return test.Patients >= CountNeeded(job, test);
     }
 
-    public Step? NextStep(State state)
+    public IAnalysis Compose()
     {
-        if (state.Sums > 0 || CountParts(job, state) is not (> 0 and var parts))
+        var hasTest = job.IsDecided && job.MayEvaluateWithNoise;
+        var sums = new RepeatedSum(DescribeLimits, Ask)
+        {
+            Longest = new(hasTest ? NoisyTest.MeasureLongest(job.Goal, job.Subgroups) : 0),
+        };
+        return new Sequence(sums, new Publication(new Disclosure(MostRounds: 0), Publish));
+    }
+
+    private static NoisyTest Plan(TrainingJob job, State state)
+    {
+        var counts = state.Find<HeldOutCounts>()!;
+        var noise = counts.NoiseOfPart / Math.Sqrt(job.Budget!.EvaluationSums * job.Budget.PartsPerEvaluation);
+        var (low, high) = job.FindTargetRange() ?? (-1, 1);
+        var outcome = new NoisyOutcome(counts.Patients, noise) { Threshold = job.Evaluation.Threshold };
+        outcome = outcome.Within(low, high);
+        if (state.Find<TargetScale>() is { } scale)
+            outcome =
+                outcome with { Centre = scale.Centre, LargestError = NoisyNumberEvaluation.Spreads * scale.Spread };
+        return new NoisyTest(job.Goal, outcome, job.Subgroups);
+    }
+
+    private static double CountNeeded(TrainingJob job, NoisyTest test) =>
+        Math.Max(test.Needed, job.Evaluation.MinimumPatients);
+
+    private Disclosure DescribeLimits() => Budget.EvaluationSums == 0
+        ? new Disclosure(MostRounds: 0)
+        : new Disclosure(Budget.EvaluationSums)
+        {
+            Sums = ["counts and errors of the test patients, with noise"],
+            Noise = [Budget.PlanNoise(Budget.PartsPerEvaluation)],
+        };
+
+    private SumStep? Ask(State state)
+    {
+        if (!CanFollow(job, state))
             return null;
         var test = Plan(job, state);
         var question = new NoisyQuestion(job, state, test.Length, (own, stop) => SplitAsync(own, state, test, stop));
-        return question.ToStep("evaluate", parts);
+        return question.ToStep("evaluate", Budget.PartsPerEvaluation, PatientSets.HeldOut);
     }
 
-    public State Update(State state, OpenSum sum) => state.With(new EvaluationTotals([.. sum.Totals], sum.Noise));
-
-    public JobResult Finish(State state, JobResult result)
+    private JobResult Publish(State state, JobResult result)
     {
         if (!job.Evaluation.Metrics.IsEmpty)
             result = result.Warn(AnalysisFaults.NotEvaluated,
                 "The job has noise, so the metrics of the hospitals' program stay at each hospital.");
-        if (state.Find<EvaluationTotals>() is not { } found)
+        if (RepeatedSum.Read(state) is not { } found)
             return ExplainMissingEvaluation(state, result);
-        result = Plan(job, state).Publish(found.Totals, found.Noise, result);
-        result = WarnOfUnevaluated(result, state.Find<NoisyCounts>()!, found.Noise * Math.Sqrt(found.Totals.Length));
-        return result.WithEvaluation(new EvaluatedPatients(HeldOut: true, result.Metrics!.N));
+        var test = Plan(job, state);
+        result = test.Publish(found.Values, found.Noise, result).Explain("The held-out patients did not train, so the "
+            + "test had a budget of its own. No patient has spent more than the job's epsilon (parallel composition).");
+        result = WarnOfUnevaluated(result, state.Find<HeldOutCounts>()!, test.MeasureNoiseOfCount(found.Noise));
+        // The test has counted them with far less noise than the first sum.
+        var tested = result.Metrics!.N;
+        result = result with { Patients = result.Patients! with { HeldOut = tested } };
+        return result.WithEvaluation(new EvaluatedPatients(HeldOut: true, tested));
     }
-
-    private static NoisyEvaluation Plan(TrainingJob job, State state)
-    {
-        var counts = state.Find<NoisyCounts>()!;
-        var (low, high) = job.FindTargetRange() ?? (-1, 1);
-        var outcome =
-            new NoisyOutcome(counts.HeldOut, counts.MeasureNoise(job.Budget!.EvaluationParts)).Within(low, high);
-        if (state.Find<TargetScale>() is { } scale)
-            outcome =
-                outcome with { Centre = scale.Centre, LargestError = NoisyNumberEvaluation.Spreads * scale.Spread };
-        return Evaluator.Create(job.Goal).PlanWithNoise(outcome with { Threshold = job.Evaluation.Threshold });
-    }
-
-    private static double CountNeeded(TrainingJob job, State state, NoisyEvaluation test)
-    {
-        var noise = state.Find<NoisyCounts>()!.MeasureNoise(job.Budget!.EvaluationParts);
-        return Math.Max(test.PatientsPerNoise * noise, job.Evaluation.MinimumPatients);
-    }
-
-    private Disclosure DescribeLimits() => job.Budget!.EvaluationParts == 0
-        ? new Disclosure(MostRounds: 0)
-        : new Disclosure(MostRounds: 1)
-        {
-            Sums = ["counts and errors of the test patients, with noise"],
-            Noise = [job.Budget.PlanNoise(job.Budget.EvaluationParts)],
-        };
 
     private JobResult ExplainMissingEvaluation(State state, JobResult result)
     {
@@ -98,35 +112,34 @@ public sealed class EvaluateWithNoise(TrainingJob job) : IAnalysis
         if (job.FindObstacleToNoisyEvaluation() is { } obstacle)
             return obstacle;
         var test = Plan(job, state);
-        var counts = state.Find<NoisyCounts>()!;
-        var mayBeNone = job.Model.IsProgram && counts.HeldOut.Sum() < 3 * counts.Noise;
+        var counts = state.Find<HeldOutCounts>()!;
+        var mayBeNone = job.Model.IsProgram && counts.Total < 2 * counts.NoiseOfTotal;
         var ofProgram = mayBeNone ? " A script without predict counts none." : "";
-        return $"With this noise, a test needs about {CountNeeded(job, state, test):#,0} {test.NameOfPatients}. The "
-            + $"noisy count is {Math.Max(0, test.Patients):#,0}, give or take {2 * counts.Noise:#,0}.{ofProgram} No sum "
-            + "was spent on a test. Hold out more patients, or raise privacy.evaluation-share.";
+        var noise = job.Model.Outcome == OutcomeKind.Binary ? counts.Noise : counts.NoiseOfTotal;
+        var withoutSubgroups = job.Evaluation.Subgroups.IsEmpty ? "" : " A test without subgroups needs fewer.";
+        return $"With this noise, a test needs about {CountNeeded(job, test):#,0} {test.NameOfPatients}. The noisy "
+            + $"count is {Math.Max(0, test.Patients):#,0}, give or take {2 * noise:#,0}.{ofProgram} No sum was spent "
+            + $"on a test. Raise evaluation.held-out, or privacy.epsilon.{withoutSubgroups}";
     }
 
     private async ValueTask<IPatientVectors> SplitAsync(
-        JobPatients patients, State state, NoisyEvaluation test, CancellationToken stop)
+        JobPatients patients, State state, NoisyTest test, CancellationToken stop)
     {
         var predict = FinalPredictions.CreatePredictor(Fills.Complete(job, state), state.Weights, usesHeldOut: true);
         // Without held-out patients, a trainer would predict its training patients.
         var hasAny = patients.Test.Usable(job.Model.Form, onlyLearnable: true).Count > 0;
-        return test.Split(hasAny ? await predict(patients, stop) : null).AverageByPatient();
+        return test.Split(hasAny ? await predict(patients, stop) : null, patients.Test.Table).AverageByPatient();
     }
 
     // A script can fail for some patients, and a hospital can miss the sum.
-    private static JobResult WarnOfUnevaluated(JobResult result, NoisyCounts counts, double noiseOfTested)
+    private static JobResult WarnOfUnevaluated(JobResult result, HeldOutCounts counts, double noiseOfTested)
     {
-        var counted = counts.HeldOut.Sum();
+        var counted = counts.Total;
         var tested = result.Metrics!.N;
-        var doubt = Interval.Reach * (2 * counts.Noise + noiseOfTested);
+        var doubt = Interval.Reach * (counts.NoiseOfTotal + noiseOfTested);
         if (tested > MostOfThem * counted - doubt)
             return result;
         return result.Warn(AnalysisFaults.NoiseCaveat, $"The test holds only about {tested:#,0} of {counted:#,0} "
             + "held-out patients. A hospital was absent, or the model gave no prediction for the others.");
     }
-
-    [StatePart("noisy-test")]
-    private sealed record EvaluationTotals(double[] Totals, double Noise);
 }

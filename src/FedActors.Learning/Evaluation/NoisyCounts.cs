@@ -4,13 +4,11 @@ namespace FedActors.Learning.Evaluation;
 
 /// <summary>The finding of <see cref="CountWithNoise"/>. Its counts need not be whole or positive.</summary>
 /// <param name="Training">The training patients.</param>
-/// <param name="HeldOut">The held-out patients that can test the model. For yes or no: those without the outcome, and
-/// those with it. Else all of them, and 0.</param>
 /// <param name="Noise">The standard deviation of each count.</param>
 /// <param name="NoiseOfPart">The same for a sum that takes one part of the budget.</param>
 /// <param name="Weight">The nominal patients of the hospitals that have counted.</param>
 [StatePart("noisy-counts")]
-internal sealed record NoisyCounts(double Training, double[] HeldOut, double Noise, double NoiseOfPart, long Weight)
+internal sealed record NoisyCounts(double Training, double Noise, double NoiseOfPart, long Weight)
 {
     /// <summary>The training patients that lack a number; 0 unless they stand out from the noise.</summary>
     public double WithMissing { get; init; }

@@ -59,8 +59,12 @@ public sealed record EvaluationPlan
     public double? Horizon { get; init; }
 
     [Setting("Share of each hospital's patients that only tests the model. If the patients have a column held_out, "
-        + "that column decides instead. 0: all patients train, whatever that column says.", Maximum = 0.9)]
+        + "that column decides instead. 0: all patients train, whatever that column says. auto: 0.2. But if a job "
+        + "with noise can have no test, all its patients train.", IsAutomatic = true, Maximum = 0.9)]
     public double HeldOut { get; init; } = KeyedHoldout.UsualShare;
+
+    /// <summary>Whether a job with noise holds its patients out even if no test can follow.</summary>
+    public bool IsHeldOutGiven { get; init; }
 
     [Setting("Metrics that the hospitals' own program computes for each held-out patient. Each has a range, and says "
         + "whether higher or lower is better. The result gives their means. See docs/trainers.md.",

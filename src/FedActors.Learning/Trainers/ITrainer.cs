@@ -1,6 +1,7 @@
 using FedActors.Core.Steps;
 using FedActors.Protocol.Identity;
 using FedActors.Statistics.Evaluation;
+using FedActors.Tables.Patients;
 
 namespace FedActors.Learning.Trainers;
 
@@ -16,6 +17,11 @@ public interface ITrainer : IAsyncDisposable
     /// patients.
     /// </summary>
     ValueTask<Readiness> PrepareAsync(ITableModel job, CancellationToken stop);
+
+    /// <summary>A trainer with only these patients, for a step with noise. It takes the place of this one, and must be
+    /// prepared again.</summary>
+    ITrainer Admit(Records train, Records heldOut) =>
+        throw new NotSupportedException("This trainer cannot train with noise.");
 
     /// <summary>Trains for one round.</summary>
     /// <param name="update">Overwritten with the change of the parameters, in numbers of the layout's type.

@@ -18,6 +18,9 @@ public sealed record ModelPatients(Records Train, Records Test, ITrainer Trainer
         await Trainer.DisposeAsync();
         await base.DisposeAsync();
     }
+
+    protected override JobPatients With(Records train, Records test) =>
+        (ModelPatients)base.With(train, test) with { Trainer = Trainer.Admit(train, test) };
 }
 
 /// <summary>Lets the questions about a model reach its trainer.</summary>

@@ -1,5 +1,6 @@
 using FedActors.Core.Privacy;
 using FedActors.Core.Steps;
+using FedActors.Learning.Evaluation;
 using FedActors.Tables.Questions;
 
 namespace FedActors.Learning.Trainers;
@@ -15,8 +16,13 @@ internal sealed record NoisyQuestion(TrainingJob Job, State State, int Length, P
 {
     /// <summary>The step that asks this question.</summary>
     /// <param name="parts">Its share of the job's budget.</param>
-    public SumStep ToStep(string name, int parts) =>
-        new(name, Job.Job, this, Job.Budget!.PlanNoise(parts, Length)) { Model = Fills.Complete(Job, State) };
+    /// <param name="sets">Null for the patients who train.</param>
+    public SumStep ToStep(string name, int parts, PatientSets? sets = null) =>
+        new(name, Job.Job, this, Job.Budget!.PlanNoise(parts, Length))
+        {
+            Model = Fills.Complete(Job, State),
+            Sets = sets ?? CountHeldOut.ChooseTraining(Job, State),
+        };
 
     public ValueTask<Readiness> PrepareAsync(IJobData data) =>
         PatientGradients.PrepareAsync(((ITrainingData)data).Trainer, Fills.Complete(Job, State), State.Weights);

@@ -56,6 +56,10 @@ public sealed class TabularTrainer : IPatientGradients
     internal PatientTable Table => _table;
 
     /// <inheritdoc />
+    public ITrainer Admit(Records train, Records heldOut) =>
+        _query is null ? new TabularTrainer(train, heldOut) : new TabularTrainer(train, heldOut, _query);
+
+    /// <inheritdoc />
     public ValueTask<Readiness> PrepareAsync(ITableModel job, CancellationToken stop) =>
         ValueTask.FromResult(Prepare((TrainingJob)job));
 

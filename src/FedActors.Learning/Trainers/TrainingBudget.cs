@@ -1,10 +1,12 @@
 using FedActors.Core.Noise;
 using FedActors.Core.Settings;
 using FedActors.Learning.Algorithms;
+using FedActors.Tables.Inputs;
 
 namespace FedActors.Learning.Trainers;
 
-/// <summary>Divides the privacy budget of a training among its count of patients, its own sums and its test.</summary>
+/// <summary>Divides the privacy budget of a training among its sums. The held-out patients have the same budget for
+/// their test, because no sum of the training reads them.</summary>
 public sealed class TrainingBudget
 {
     /// <summary>No sum of dp-auto's preparation takes more of the training's parts. So the usual reserve can repeat
@@ -15,6 +17,9 @@ public sealed class TrainingBudget
     private const int FewestParts = 200;
     private const int PartsPerStep = 10;
     private const double ShareOfCount = 0.02;
+
+    // The second step of Newton's method leaves its noise in the model, so it gets more.
+    private static readonly double[] SharesOfMeanRisk = [0.015, 0.06];
 
     private readonly JobContext _job;
 
@@ -31,16 +36,24 @@ public sealed class TrainingBudget
             PartsPerRound = Math.Max(PartsPerRound, PartsPerStep);
         TrainingParts = rounds * PartsPerRound;
         CountParts = needsCount ? ToParts(ShareOfCount) : 0;
-        EvaluationParts = testShare > 0 ? ToParts(testShare / (1 - testShare)) : 0;
+        HeldOutCountParts = testShare > 0 ? CountParts : 0;
+        var hasRisks = !job.Model.IsProgram && job.Model.Outcome is OutcomeKind.Binary or OutcomeKind.Class;
+        var correctsRisks = hasRisks && (job.IsDpAuto || privacy.EvaluationShare > 0);
+        MeanRiskParts = correctsRisks ? Array.ConvertAll(SharesOfMeanRisk, ToParts) : [];
 
-        // dp-auto gives the parts of a skipped test to its steps.
+        // The test is many equal sums. So the reserve must pay for only one of them.
+        var ofEvaluation = testShare > 0 ? ToParts(testShare) : 0;
+        PartsPerEvaluation = Math.Min(ofEvaluation, (int)Math.Ceiling(LargestShare * TrainingParts));
+        EvaluationSums = ofEvaluation / Math.Max(1, PartsPerEvaluation);
+
+        // If patients stay held out, dp-auto gives the parts of their count to its steps.
         if (job.IsDpAuto)
-            PartsPerRound += (EvaluationParts + rounds - 1) / rounds;
+            PartsPerRound += (HeldOutCountParts + rounds - 1) / rounds;
         var ofPreparation = job.IsDpAuto ? ToParts(LargestShare) : CountParts;
         Whole = new NoiseBudget(privacy)
         {
-            Parts = CountParts + TrainingParts + EvaluationParts,
-            DearestSum = Math.Max(PartsPerRound, Math.Max(ofPreparation, EvaluationParts)),
+            Parts = HeldOutCountParts + CountParts + TrainingParts + MeanRiskParts.Sum(),
+            DearestSum = MeanRiskParts.Concat([PartsPerRound, ofPreparation, PartsPerEvaluation]).Max(),
             // Mode hospital releases the whole update at once.
             SumsPerPart = privacy.Mode == PrivacyMode.Hospital ? 1 : (job.Training as LocalSgd)?.LocalSteps ?? 1,
         };
@@ -54,11 +67,21 @@ public sealed class TrainingBudget
     /// <summary>The parts of one round of training. A step of dp-auto takes at most so many.</summary>
     public int PartsPerRound { get; }
 
-    /// <summary>The parts of the count of patients; 0 if nothing needs one.</summary>
+    /// <summary>The parts of the count of training patients; 0 if nothing needs one.</summary>
     public int CountParts { get; }
 
-    /// <summary>The parts of the final test; 0 if the job has none.</summary>
-    public int EvaluationParts { get; }
+    /// <summary>The parts of the count of held-out patients; 0 if the job has no test. If these patients then train,
+    /// they have paid for both counts.</summary>
+    public int HeldOutCountParts { get; }
+
+    /// <summary>The parts of each sum that corrects the mean risk; empty if the job has none.</summary>
+    public int[] MeanRiskParts { get; }
+
+    /// <summary>The final test asks its question so many times; 0 if the job has no test.</summary>
+    public int EvaluationSums { get; }
+
+    /// <summary>The parts of each of the <see cref="EvaluationSums"/>.</summary>
+    public int PartsPerEvaluation { get; }
 
     /// <summary>A share of <see cref="TrainingParts"/>, at least one part.</summary>
     public int ToParts(double share) => Math.Max(1, (int)Math.Round(share * TrainingParts));

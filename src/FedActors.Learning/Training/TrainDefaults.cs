@@ -10,15 +10,15 @@ namespace FedActors.Learning.Training;
 /// </summary>
 internal static class TrainDefaults
 {
-    private const double EvaluationShare = 0.1;
-
     /// <inheritdoc cref="AnalysisKind.AddDefaults"/>
     public static JobContext Add(TrainSettings settings, JobContext job, Func<string, bool> isGiven)
     {
         if (settings.Model.Kind == ModelKind.External)
             job = job.AllowLongRounds(isGiven);
         if (job.Privacy is { ClipsPatients: true, NoiseMultiplier: null } && !isGiven("privacy.evaluation-share"))
-            job = job.With(job.Privacy with { EvaluationShare = EvaluationShare });
+            job = job.With(job.Privacy with { EvaluationShare = 1 });
+        if (job.HasNoise && isGiven("evaluation.held-out"))
+            settings = settings with { Evaluation = settings.Evaluation with { IsHeldOutGiven = true } };
         if (settings.Training is Newton && !isGiven("evaluation.every"))
             settings = settings with { Evaluation = settings.Evaluation with { Every = 1 } };
         if (settings.Model.Hidden is [ModelSettings.UsualNeurons])

@@ -65,11 +65,13 @@ public sealed class TrainKind : AnalysisKind<TrainSettings>
     private static IEnumerable<IAnalysis> ListPartsWithNoise(TrainingJob job)
     {
         yield return new Publication(new Disclosure(0), (_, result) => result.WithModel(job));
+        yield return new CountHeldOut(job);
         yield return new CountWithNoise(job);
         yield return job.IsDpAuto ? DpAutoTraining.Compose(job) : TrainingRounds.Alone(job);
+        yield return new CorrectMeanRisk(job);
         if (!job.IsDpAuto && ModelTraits.Of(job.Model.Kind).HasHessian)
             yield return new TrainedRegression(job, _ => job);
-        yield return new EvaluateWithNoise(job);
+        yield return new EvaluateWithNoise(job).Compose();
     }
 
     private static IEnumerable<IAnalysis> ListExactParts(

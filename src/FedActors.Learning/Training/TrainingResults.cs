@@ -16,6 +16,9 @@ public static class TrainingResults
         /// </summary>
         public int? KeptRound => result.Find<int?>("keptRound");
 
+        /// <summary>Whether the held-out patients have trained too, because no test with noise could follow.</summary>
+        public bool AllHaveTrained => result.Find<bool?>("allHaveTrained") == true;
+
         /// <summary>The model that the job has trained; null if it has none.</summary>
         public ModelFacts? ModelFacts => result.Model is { } model ? ModelJson.Read(model).ToFacts() : null;
 
@@ -31,6 +34,8 @@ public static class TrainingResults
 
         public JobResult WithTraining(TrainingSummary training) =>
             result.With("training", training).NameCells("training", Cells.None);
+
+        public JobResult WithAllTraining() => result.With("allHaveTrained", true);
 
         public JobResult WithKeptRound(int round) => result.With("keptRound", round).NameCells("keptRound", Cells.None);
 

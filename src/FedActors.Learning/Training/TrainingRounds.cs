@@ -54,8 +54,13 @@ public sealed class TrainingRounds(TrainingJob job, Func<State, TrainingJob> job
         return before with { Weights = NextGlobalModel.For(decided).Start(start) };
     }
 
-    public Step? NextStep(State state) =>
-        IsOver(state, state.Sums) ? null : new TrainingStep(jobIn(state), state.Sums + 1, state.Weights);
+    public Step? NextStep(State state)
+    {
+        if (IsOver(state, state.Sums))
+            return null;
+        var step = new TrainingStep(jobIn(state), state.Sums + 1, state.Weights);
+        return job.HasNoise ? step with { Sets = CountHeldOut.ChooseTraining(job, state) } : step;
+    }
 
     public State Update(State state, OpenSum sum)
     {

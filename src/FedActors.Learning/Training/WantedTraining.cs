@@ -19,6 +19,13 @@ public sealed class WantedTraining(JobContext job)
     /// <summary>The texts that divide the final test into subgroups.</summary>
     public IEnumerable<string> Subgroups => _settings.Evaluation.Subgroups;
 
+    /// <summary>The job for a simulation that tests the model itself. Its held-out patients never train.</summary>
+    public JobContext KeepHeldOut()
+    {
+        var evaluation = _settings.Evaluation with { IsHeldOutGiven = true };
+        return job.HasNoise ? job.WithOwn(_settings with { Evaluation = evaluation }) : job;
+    }
+
     /// <summary>What a job takes from an earlier model. If it leaves the scales of its inputs open, it gets those of
     /// that model.</summary>
     /// <param name="declared">The job with its dictionary.</param>

@@ -83,7 +83,7 @@ internal sealed class Recalibrate(TrainingJob job) : IAnalysis
 
     public JobResult Finish(State state, JobResult result) => result.Explain(CountParts(job, state) > 0
         ? "One histogram with noise has recalibrated the predictions."
-        : "The patients were too few to recalibrate the predictions. So their order is more reliable than their size.");
+        : "The patients were too few to correct the spread of the predictions (the calibration slope).");
 
     private ScoreLine Fit(double[] counts, double noise)
     {

@@ -8,12 +8,13 @@ using FedActors.Statistics.NoisySums;
 using FedActors.Tables.Faults;
 using FedActors.Tables.Groups;
 using FedActors.Tables.Inputs;
+using FedActors.Tables.Patients;
 using FedActors.Tables.Questions;
 
 namespace FedActors.Learning.Validation;
 
 /// <summary>The analysis <c>validate</c> with noise. Its own sum counts the patients by outcome. If they suffice, the
-/// <see cref="NoisyEvaluation"/> of a training follows.</summary>
+/// <see cref="NoisyTest"/> of a training follows.</summary>
 internal sealed class NoisyValidation : IAnalysis
 {
     private const int CountParts = 1;
@@ -49,12 +50,19 @@ internal sealed class NoisyValidation : IAnalysis
 
     private bool IsBinary => _validated.Outcome == OutcomeKind.Binary;
 
-    public IEnumerable<IAnalysis> ListParts() =>
-        [_cohort, _validated, this,
-            new RepeatedSum(_cohort, "evaluate", "counts and errors of the patients", PlanEvaluation)];
+    private int Outcomes => NoisyOutcome.CountOutcomes(_validated.Goal.Target);
+
+    public IEnumerable<IAnalysis> ListParts()
+    {
+        var test = new RepeatedSum(_cohort, "evaluate", "counts and errors of the patients", PlanEvaluation)
+        {
+            Longest = new(NoisyTest.MeasureLongest(_validated.Goal, _validated.Subgroups)),
+        };
+        return [_cohort, _validated, this, test];
+    }
 
     public Step? NextStep(State state) =>
-        state.Sums == 0 ? _cohort.Ask("count", length: 2, CountParts, Read(state, Count)) : null;
+        state.Sums == 0 ? _cohort.Ask("count", Outcomes, CountParts, Read(state, Count)) : null;
 
     public State Update(State state, OpenSum sum) => state.With(new Counted([.. sum.Totals], sum.Noise));
 
@@ -63,47 +71,47 @@ internal sealed class NoisyValidation : IAnalysis
         var counted = state.Find<Counted>()!;
         var outcomes = counted.Outcomes;
         result = _cohort.AddPatients(
-            result, outcomes.Sum(), IsBinary ? outcomes[1] : null, Math.Sqrt(2) * counted.Noise);
+            result, outcomes.Sum(), IsBinary ? outcomes[1] : null, Math.Sqrt(Outcomes) * counted.Noise);
         var test = ChooseEvaluation(outcomes, counted.NoiseOfEvaluation);
         if (RepeatedSum.Read(state) is { } totals)
             return test.Publish(totals.Values, totals.Noise, result);
         return result.Warn(AnalysisFaults.NotEvaluated, "The prediction is not tested. With this noise, a test needs "
-            + $"about {test.PatientsPerNoise * counted.NoiseOfEvaluation:#,0} {test.NameOfPatients}, "
+            + $"about {test.Needed:#,0} {test.NameOfPatients}, "
             + "but the noisy count is "
             + $"{Math.Max(0, test.Patients):#,0}. Include more patients, or raise privacy.epsilon.");
     }
 
     private PatientNeed MeasureNeed(double noise)
     {
-        var needed = ChooseEvaluation([1, 1], noise).PatientsPerNoise * noise;
+        var needed = ChooseEvaluation(new double[Outcomes], noise).Needed;
         return IsBinary ? new PatientNeed("for a test", 2 * needed, needed) : new PatientNeed("for a test", needed, 0);
     }
 
-    private RowVectors Count(Predictions? rows) => NoisyEvaluation.Split(
-        rows, (row, cells) => cells[IsBinary ? (int)rows!.Truth.Labels[row] : 0] += 1);
+    private RowVectors Count(Predictions? rows, Table table) => NoisyEvaluation.Split(
+        rows, (row, cells) => cells[Outcomes > 1 ? (int)rows!.Truth.Labels[row] : 0] += 1);
 
     private NoisyCells? PlanEvaluation(State state)
     {
         var counted = state.Find<Counted>()!;
         var test = ChooseEvaluation(counted.Outcomes, counted.NoiseOfEvaluation);
-        var least = Math.Max(_cohort.Job.MinimumCount, test.PatientsPerNoise * counted.NoiseOfEvaluation);
+        var least = Math.Max(_cohort.Job.MinimumCount, test.Needed);
         return test.Patients < least ? null : new NoisyCells(test.Length, Read(state, test.Split));
     }
 
-    private RowReader Read(State state, Func<Predictions?, RowVectors> split)
+    private RowReader Read(State state, Func<Predictions?, Table, RowVectors> split)
     {
         var predict = _validated.CreatePredictor(state, _cohort.Selection);
-        return async (patients, stop) => split(await predict(patients, stop));
+        return async (patients, stop) => split(await predict(patients, stop), patients.Train.Table);
     }
 
-    private NoisyEvaluation ChooseEvaluation(double[] outcomes, double noise)
+    private NoisyTest ChooseEvaluation(double[] outcomes, double noise)
     {
         var range = _validated.RequireRanges();
         var outcome = new NoisyOutcome(outcomes, noise) { Threshold = _threshold }.Within(range.Low, range.High);
-        return Evaluator.Create(_validated.Goal).PlanWithNoise(outcome);
+        return new NoisyTest(_validated.Goal, outcome, _validated.Subgroups);
     }
 
-    /// <param name="Outcomes">For yes or no: the patients without the outcome, and with it. Else all, and 0.</param>
+    /// <param name="Outcomes">As <see cref="NoisyOutcome.Patients"/>.</param>
     [StatePart("validated-counts")]
     private sealed record Counted(double[] Outcomes, double Noise)
     {

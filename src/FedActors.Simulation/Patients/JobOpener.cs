@@ -44,6 +44,9 @@ internal sealed class JobOpener(JobFile file, SimulationOptions options)
         var training = file.Trains ? new WantedTraining(job) : null;
 
         var table = PatientQuery.Read(source, PatientRoles.IsName, cancel);
+        // The user has said who tests, or asks for figures that need test patients.
+        if (training is not null && (HasHeldOut(table) || options.Fold is not null || options.IsRepeated))
+            job = training.KeepHeldOut();
         var start = file.Start;
         TrainedModel? earlier = null;
         if (training is not null && job.Terms.StartFrom is { } name)

@@ -26,7 +26,7 @@ internal sealed class ClassEvaluator(EvaluationGoal goal)
     }
 
     public override NoisyEvaluation PlanWithNoise(NoisyOutcome outcome) =>
-        new NoisyClassEvaluation(outcome.Patients[0], _classes);
+        new NoisyClassEvaluation(outcome, goal.Target.Classes);
 
     internal override Tally CreateTally() =>
         Tally.Create(_classes <= MostTabulated ? _classes * _classes : 0, MetricRatios * RatioSums.Length);

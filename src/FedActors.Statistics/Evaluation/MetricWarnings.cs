@@ -20,7 +20,9 @@ public static class MetricWarnings
 
     /// <summary>Warns if all risks are too high or too low. The AUROC does not show that.</summary>
     /// <param name="blur">How far noise can move the two risks apart; 0 for exact sums.</param>
-    public static JobResult WarnOfBias(JobResult result, EvaluatedMetrics metrics, double patients, double blur = 0)
+    /// <param name="ofClass">Follows the words "mean predicted risk".</param>
+    public static JobResult WarnOfBias(
+        JobResult result, EvaluatedMetrics metrics, double patients, double blur = 0, string ofClass = "")
     {
         if (metrics is not { PredictedRisk: { } predicted, ObservedRisk: { } observed })
             return result;
@@ -28,7 +30,8 @@ public static class MetricWarnings
         if (Math.Abs(predicted - observed) <= Math.Max(chance, observed / 10) + blur)
             return result;
         var remedy = blur > 0 ? "Include more patients, or raise privacy.epsilon." : "Train more rounds.";
-        return result.Warn(AnalysisFaults.ModelDoubtful, $"The mean predicted risk is {100 * predicted:0.0} %, but the "
-            + $"observed risk is {100 * observed:0.0} %. Do not use the probabilities. {remedy}");
+        return result.Warn(AnalysisFaults.ModelDoubtful,
+            $"The mean predicted risk{ofClass} is {100 * predicted:0.0} %, but the observed risk is "
+            + $"{100 * observed:0.0} %. Do not use the probabilities. {remedy}");
     }
 }

@@ -1,12 +1,13 @@
 using System.Numerics.Tensors;
 using FedActors.Core.Results;
 using FedActors.Statistics.Numerics;
+using FedActors.Tables.Inputs;
 using FedActors.Tables.Questions;
 
 namespace FedActors.Statistics.Evaluation;
 
 /// <summary>What earlier sums with noise, or the dictionary, say about the outcomes.</summary>
-/// <param name="Patients">For yes or no: those without the outcome, and those with it. Else all of them, and 0.</param>
+/// <param name="Patients">One count for each class. Yes or no has "no" first. A number has a single count.</param>
 /// <param name="Noise">The standard deviation that each total of the evaluation will have.</param>
 public sealed record NoisyOutcome(double[] Patients, double Noise)
 {
@@ -19,15 +20,26 @@ public sealed record NoisyOutcome(double[] Patients, double Noise)
     /// <summary>For a number: the largest error that counts, in the units of the model.</summary>
     public double LargestError { get; init; }
 
+    /// <summary>The length of <see cref="Patients"/> for this target.</summary>
+    public static int CountOutcomes(TargetPlan target) => target.Kind switch
+    {
+        OutcomeKind.Binary => 2,
+        OutcomeKind.Class => target.Classes.Length,
+        _ => 1,
+    };
+
     /// <summary>The same with numbers of which only the range is known.</summary>
     public NoisyOutcome Within(double low, double high) =>
         this with { Centre = (low + high) / 2, LargestError = high - low };
 }
 
-/// <summary>One sum with noise over the held-out patients, and its metrics. Each kind of outcome has its own. A test
-/// depends only on the job and on earlier noisy sums.</summary>
+/// <summary>The part of a <see cref="NoisyTest"/> for one group of patients, and its metrics. Each kind of outcome has
+/// its own.</summary>
 public abstract class NoisyEvaluation
 {
+    /// <summary>Noise can move two figures apart by this many standard deviations.</summary>
+    protected const double ClearDifference = 3;
+
     /// <summary>The numbers in the sum.</summary>
     public abstract int Length { get; }
 
@@ -55,16 +67,25 @@ public abstract class NoisyEvaluation
         });
     }
 
-    /// <summary>What each row contributes to this test.</summary>
-    /// <inheritdoc cref="Split(Predictions?, RowWriter)" path="/param"/>
-    public RowVectors Split(Predictions? rows) => Split(rows, (row, vector) => Add(rows!, row, vector));
-
     /// <summary>Adds the metrics, and warns of a useless model.</summary>
     /// <param name="noise">The standard deviation of each total.</param>
     public abstract JobResult Publish(double[] totals, double noise, JobResult result);
 
-    /// <summary>Adds what one row contributes. The node clips the mean of a patient's rows.</summary>
-    protected abstract void Add(Predictions rows, int row, Span<double> vector);
+    /// <summary>The rows of the table <c>performance</c>. The first is that of the model as a whole. Figures that do
+    /// not stand out from the noise stay empty.</summary>
+    /// <param name="group">Names the group, and has no figure.</param>
+    public abstract IEnumerable<PerformanceRow> Summarise(PerformanceRow group, double[] totals, double noise);
+
+    /// <summary>Adds what one row contributes. Its length is at most the weight. The node clips the mean of a patient's
+    /// rows.</summary>
+    public abstract void Add(Predictions rows, int row, double weight, Span<double> vector);
+
+    /// <summary>Whether a noisy count is large enough to divide by.</summary>
+    protected static bool IsClear(double patients, double noise) => patients >= ClearDifference * noise;
+
+    private protected static PerformanceRow AddAuroc(PerformanceRow row, NoisyAuroc auroc) => auroc.IsClear
+        ? row with { Auroc = auroc.Value, AurocLow = auroc.Interval.Low, AurocHigh = auroc.Interval.High }
+        : row;
 
     protected static double ToShare(double value) => Math.Clamp(value, 0, 1);
 

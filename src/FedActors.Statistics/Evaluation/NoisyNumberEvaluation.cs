@@ -26,9 +26,6 @@ public sealed class NoisyNumberEvaluation(double heldOut, double centre, double 
     private const double DistanceWeight = 0.25;
     private const double CountWeight = 0.4;
 
-    // So many deviations of the noise show that some errors were cut.
-    private const double Clear = 3;
-
     public override int Length => BeyondAt + 1;
 
     public override double Patients => heldOut;
@@ -37,16 +34,10 @@ public sealed class NoisyNumberEvaluation(double heldOut, double centre, double 
 
     public override JobResult Publish(double[] totals, double noise, JobResult result)
     {
-        var patients = Math.Max(noise, totals[BelowAt] + totals[BeyondAt]) / CountWeight;
-        var ofModel = totals[ErrorAt] / SquareWeight / patients;
+        var (patients, ofModel, squares) = ReadErrors(totals, noise);
         var distance = totals[DistanceAt] / DistanceWeight / patients;
         var ofMean = totals[SquareAt] / SquareWeight / patients - distance * distance;
         var noiseOfMean = noise / SquareWeight / patients;
-
-        // The variance of a number from 0 to 1 is at most its mean. The two counts have noise too.
-        var noiseOfCount = ofModel * noise / CountWeight / patients;
-        var variance = noiseOfMean * noiseOfMean + ToShare(ofModel) / patients + 2 * noiseOfCount * noiseOfCount;
-        var squares = Interval.Around(ofModel, Math.Sqrt(variance));
         var largest = NumberText.Of(cap * unit, 3);
         result = result.WithMetrics(new EvaluatedMetrics
         {
@@ -56,7 +47,7 @@ public sealed class NoisyNumberEvaluation(double heldOut, double centre, double 
         }, MetricCells.None).Explain(
             $"The RMSE comes from a sum with noise. An error counts up to {largest}, so the true RMSE can be "
             + "larger. Its interval includes the noise.");
-        if (totals[BeyondAt] > Clear * noise)
+        if (totals[BeyondAt] > ClearDifference * noise)
             result = result.Warn(AnalysisFaults.NoiseCaveat, $"About {totals[BeyondAt] / CountWeight:#,0} errors "
                 + $"exceed {largest}, and were cut there. So the RMSE and its interval are only lower bounds.");
 
@@ -67,16 +58,40 @@ public sealed class NoisyNumberEvaluation(double heldOut, double centre, double 
             : WarnOfChance(result, $"the mean of all patients has an RMSE of {NumberText.Of(ToError(ofMean), 3)}");
     }
 
-    protected override void Add(Predictions rows, int row, Span<double> vector)
+    public override IEnumerable<PerformanceRow> Summarise(PerformanceRow group, double[] totals, double noise)
+    {
+        var (patients, mean, squares) = ReadErrors(totals, noise);
+        if (!IsClear(patients, Math.Sqrt(2) * noise / CountWeight))
+            return [group];
+        var row = group with { Patients = Math.Round(patients), Rmse = ToError(mean) };
+        return [row with { RmseLow = ToError(squares.Low), RmseHigh = ToError(squares.High) }];
+    }
+
+    public override void Add(Predictions rows, int row, double weight, Span<double> vector)
     {
         var outcome = rows.Truth.Labels[row];
         var error = Math.Abs(rows.GetAnswer(row, 0) - outcome) / cap;
         var distance = Math.Clamp((outcome - centre) / cap, -1, 1);
-        vector[ErrorAt] += SquareWeight * Math.Min(1, error * error);
-        vector[SquareAt] += SquareWeight * distance * distance;
-        vector[DistanceAt] += DistanceWeight * distance;
-        vector[error > 1 ? BeyondAt : BelowAt] += CountWeight;
+        vector[ErrorAt] += weight * SquareWeight * Math.Min(1, error * error);
+        vector[SquareAt] += weight * SquareWeight * distance * distance;
+        vector[DistanceAt] += weight * DistanceWeight * distance;
+        vector[error > 1 ? BeyondAt : BelowAt] += weight * CountWeight;
+    }
+
+    private static SquaredErrors ReadErrors(double[] totals, double noise)
+    {
+        var patients = Math.Max(noise, totals[BelowAt] + totals[BeyondAt]) / CountWeight;
+        var mean = totals[ErrorAt] / SquareWeight / patients;
+        var noiseOfMean = noise / SquareWeight / patients;
+
+        // The variance of a number from 0 to 1 is at most its mean. The two counts have noise too.
+        var noiseOfCount = mean * noise / CountWeight / patients;
+        var variance = noiseOfMean * noiseOfMean + ToShare(mean) / patients + 2 * noiseOfCount * noiseOfCount;
+        return new SquaredErrors(patients, mean, Interval.Around(mean, Math.Sqrt(variance)));
     }
 
     private double ToError(double square) => unit * cap * Math.Sqrt(ToShare(square));
+
+    /// <param name="Mean">In units of the squared cap.</param>
+    private sealed record SquaredErrors(double Patients, double Mean, Interval Interval);
 }

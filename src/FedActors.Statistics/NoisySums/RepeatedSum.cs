@@ -13,26 +13,30 @@ public sealed record NoisyCells(int Length, RowReader Read);
 public sealed record NoisyTotals(double[] Values, double Noise);
 
 /// <summary>
-/// Asks the same question five times, and averages the sums. The mean is as precise as one sum with all their parts.
-/// But the reserve for a crash must pay for only one of the five.
+/// Asks the same question several times, and averages the sums. The mean is as precise as one sum with all their parts.
+/// But the reserve for a crash must pay for only one of them.
 /// </summary>
-/// <param name="name">Of the steps.</param>
-/// <param name="phrase">For <see cref="Disclosure.Sums"/>.</param>
-/// <param name="plan">Gives null if the job skips the sums.</param>
-public sealed class RepeatedSum(NoisyCohort cohort, string name, string phrase, Func<State, NoisyCells?> plan)
-    : IAnalysis
+/// <param name="limits">Its most rounds are the repeats.</param>
+/// <param name="ask">Gives null if the job skips the sums.</param>
+public sealed class RepeatedSum(Func<Disclosure> limits, Func<State, Step?> ask) : IAnalysis
 {
-    /// <summary>The parts of the budget that all repeats take.</summary>
+    /// <summary>The parts of the budget that all repeats of a <see cref="NoisyCohort"/> take.</summary>
     public const int Parts = Repeats * PartsOfRepeat;
 
     private const int Repeats = 5;
     private const int PartsOfRepeat = 4;
 
-    public Disclosure Limits => field ??= new(Repeats)
+    /// <summary>Five sums over a cohort.</summary>
+    /// <param name="name">Of the steps.</param>
+    /// <param name="phrase">For <see cref="Disclosure.Sums"/>.</param>
+    /// <param name="plan">Gives null if the job skips the sums.</param>
+    public RepeatedSum(NoisyCohort cohort, string name, string phrase, Func<State, NoisyCells?> plan) : this(
+        () => new(Repeats) { Sums = [$"{phrase}, with noise"], Noise = [cohort.PlanNoise(PartsOfRepeat, Repeats)] },
+        state => plan(state) is { } cells ? cohort.Ask(name, cells.Length, PartsOfRepeat, cells.Read) : null)
     {
-        Sums = [$"{phrase}, with noise"],
-        Noise = [cohort.PlanNoise(PartsOfRepeat, Repeats)],
-    };
+    }
+
+    public Disclosure Limits => field ??= limits();
 
     /// <summary>The longest plan; 0 if it is shorter than <see cref="VectorLengths.Least"/>.</summary>
     public VectorLengths Longest { get; init; }
@@ -42,23 +46,24 @@ public sealed class RepeatedSum(NoisyCohort cohort, string name, string phrase, 
         new(job.Privacy) { Parts = Parts + otherParts, DearestSum = PartsOfRepeat };
 
     /// <summary>The mean of the sums; null if the job has skipped them.</summary>
-    public static NoisyTotals? Read(State state) => state.Find<Added>() is { } added
-        ? new NoisyTotals(Array.ConvertAll(added.Totals, total => total / Repeats), Math.Sqrt(added.Variance) / Repeats)
-        : null;
+    public static NoisyTotals? Read(State state)
+    {
+        if (state.Find<Added>() is not var (totals, variance, sums))
+            return null;
+        return new NoisyTotals(Array.ConvertAll(totals, total => total / sums), Math.Sqrt(variance) / sums);
+    }
 
-    public Step? NextStep(State state) => state.Sums < Repeats && plan(state) is { } cells
-        ? cohort.Ask(name, cells.Length, PartsOfRepeat, cells.Read)
-        : null;
+    public Step? NextStep(State state) => state.Sums < Limits.MostRounds ? ask(state) : null;
 
     public State Update(State state, OpenSum sum)
     {
-        var before = state.Find<Added>() ?? new Added(new double[sum.Totals.Length], 0);
+        var before = state.Find<Added>() ?? new Added(new double[sum.Totals.Length], Variance: 0, Sums: 0);
         double[] totals = [.. before.Totals.Zip(sum.Totals, (earlier, next) => earlier + next)];
-        return state.With(new Added(totals, before.Variance + sum.Noise * sum.Noise));
+        return state.With(new Added(totals, before.Variance + sum.Noise * sum.Noise, before.Sums + 1));
     }
 
     public JobResult Finish(State state, JobResult result) => result;
 
     [StatePart("repeated-sum")]
-    private sealed record Added(double[] Totals, double Variance);
+    private sealed record Added(double[] Totals, double Variance, int Sums);
 }

@@ -23,9 +23,20 @@ public record JobPatients(Records Train, Records Test) : IJobData, IHospitalData
     public Func<Task> Close { get; init; } = () => Task.CompletedTask;
 
     /// <summary>Reads the real patients, if this view has none. Else null.</summary>
-    public Func<JobPatients>? ReadLater { get; init; }
+    public Func<IJobData>? ReadLater { get; init; }
 
     public IJobData ReadPatients() => ReadLater?.Invoke() ?? this;
+
+    public IJobData Restrict(PatientSets sets)
+    {
+        var nobody = new Records(Train.Table, [], []);
+        return sets switch
+        {
+            PatientSets.Training => With(Train, nobody),
+            PatientSets.HeldOut => With(nobody, Test),
+            _ => With(Test.Count == 0 ? Train : Records.All([Train, Test]), nobody),
+        };
+    }
 
     public Readiness Check(IQuestion question) => ((ITableQuestion)question).Check(this);
 
@@ -56,6 +67,10 @@ public record JobPatients(Records Train, Records Test) : IJobData, IHospitalData
         GC.SuppressFinalize(this);
         return ValueTask.CompletedTask;
     }
+
+    /// <summary>The view with only these patients.</summary>
+    protected virtual JobPatients With(Records train, Records test) =>
+        this with { Train = train, Test = test, ReadLater = null };
 }
 
 /// <summary>The hospital's half of an analysis of a table.</summary>

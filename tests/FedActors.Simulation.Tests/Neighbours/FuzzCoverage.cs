@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Text.RegularExpressions;
+using FedActors.Core.Privacy;
 using FedActors.Statistics.Families;
 using FedActors.Tables.Formulas;
 
@@ -40,6 +41,7 @@ internal sealed partial class FuzzCoverage
     [
         "describe count", "survival curves", "regression count", "regression fit", "validate evaluate",
         "train prepare", "train train", "train calibrate", "train evaluate",
+        "train on Training", "train on HeldOut", "train on All", "train on All after HeldOut",
         "train with start-from", "validate with start-from", "validate with model.from",
     ];
 
@@ -73,6 +75,9 @@ internal sealed partial class FuzzCoverage
         _reached.UnionWith(JobSetting.All.Where(job.Has).Select(setting => $"{setting}"));
         _reached.UnionWith(job.ListWords());
         _reached.UnionWith(run.Steps.Select(step => $"{job.Analysis} {step}"));
+        _reached.UnionWith(run.Sets.Select(sets => $"{job.Analysis} on {sets}"));
+        if (run.Sets.IsSupersetOf([PatientSets.HeldOut, PatientSets.All]))
+            _reached.Add($"{job.Analysis} on All after HeldOut");
         _reached.UnionWith((run.MovedBy ?? []).Select(trait => $"{trait}"));
         if (run.Terms.StartFrom is not null)
             _reached.Add($"{job.Analysis} with start-from");

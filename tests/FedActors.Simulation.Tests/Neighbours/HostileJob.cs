@@ -148,6 +148,7 @@ internal sealed class HostileJob
         "formula" when Analysis == "survival" => [Quote(_draw.DrawCurves())],
         "formula" when Analysis == "train" => [Quote("died ~ v + g + log(crea)")],
         "formula" => [Quote($"died ~ {_draw.DrawTerms()}")],
+        "subgroups" or "evaluation.subgroups" => ["[g]", "[hospital, sex, g]"],
         "effects" or "by" => ["g"],
         "contrasts" => ["{ twice = \"2 * sexM\" }"],
         "target" or "target.event" => ["died"],
@@ -262,6 +263,7 @@ internal sealed class HostileJob
             SetSometimes("inputs.crea.missing", "drop");
         }
         SetSometimes("evaluation.held-out", "0.3");
+        SetSometimes("evaluation.subgroups", "[g, hospital]");
         Set(Rounds, "2");
 
         var isTuned = _keys.Keys.Any(key => key.StartsWith("training.", StringComparison.Ordinal) && key != Rounds);

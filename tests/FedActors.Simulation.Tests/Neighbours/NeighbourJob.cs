@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using FedActors.Core.Privacy;
 using FedActors.Core.Results;
 using FedActors.Core.Settings;
 using FedActors.Core.Steps;
@@ -20,6 +21,8 @@ namespace FedActors.Simulation.Tests.Neighbours;
 /// public state and the same noise.</summary>
 internal sealed class NeighbourJob
 {
+    private const int MostRepeats = 12;
+
     private static readonly ImmutableArray<HospitalId> Cohort = [new("a"), new("b"), new("c")];
     private static readonly ThrowawayConsortium Consortium = ThrowawayConsortium.Of(Cohort);
     private static readonly PaperStudy Study = new(Consortium.Hub);
@@ -36,6 +39,9 @@ internal sealed class NeighbourJob
 
     /// <summary>The names of the sums that the hospitals have answered.</summary>
     public List<string> Steps { get; } = [];
+
+    /// <summary>The patients that these sums have read.</summary>
+    public HashSet<PatientSets> Sets { get; } = [];
 
     /// <summary>Those of the patient, if she has added anything to a sum. Else null.</summary>
     public ImmutableArray<Trait>? MovedBy { get; private set; }
@@ -91,10 +97,13 @@ internal sealed class NeighbourJob
             if (await comparison.CompareAsync() is not { } update)
                 return;
             Steps.Add(step.Name);
+            Sets.Add(step.Sets);
             if (comparison.IsMoved)
                 MovedBy = tables.Traits;
             if (!TryUpdate(id, round, update))
                 return;
+            if (_run.NextStep(_state) is null && random.Next(4) == 0)
+                await RepeatAsync(new StepExecutor.Train(offer, round, permit, default), with, without);
         }
         IsFinished = true;
     }
@@ -107,6 +116,17 @@ internal sealed class NeighbourJob
             return;
         using var file = File.Create(Path.Combine(folder, "model.safetensors"));
         Safetensors.Write(file, training.Model.Layout, Weights.ParameterBytes().Span);
+    }
+
+    // The hub asks for the last round again and again, until the ledger refuses.
+    private static async Task RepeatAsync(StepExecutor.Train last, WatchedHospital with, WatchedHospital without)
+    {
+        for (var attempt = 2; attempt <= MostRepeats; attempt++)
+        {
+            var again = last with { Offer = last.Offer with { Id = last.Offer.Id with { Attempt = attempt } } };
+            if (await new NeighbourRound(again, with, without).CompareAsync() is null)
+                return;
+        }
     }
 
     // All three hospitals send this update. A noisy sum may end the job, and that costs no privacy.

@@ -1,6 +1,7 @@
 using System.Numerics.Tensors;
 using System.Runtime.InteropServices;
 using FedActors.Core.Noise;
+using FedActors.Core.Privacy;
 using FedActors.Core.Steps;
 using FedActors.Core.VectorCodes;
 using FedActors.Hospital.Agent;
@@ -14,6 +15,9 @@ internal sealed class NeighbourRound(StepExecutor.Train task, WatchedHospital wi
 {
     // Covers the rounding errors of doubles.
     private const double Margin = 1e-6;
+
+    // If the held-out patients train too, they can follow her. Sampling then gives them other draws.
+    private bool _shiftsDraws;
 
     /// <summary>Whether she has added anything to the sum.</summary>
     public bool IsMoved { get; private set; }
@@ -30,6 +34,10 @@ internal sealed class NeighbourRound(StepExecutor.Train task, WatchedHospital wi
         await CompareAnswersAsync(task with { AsksOnly = true });
         if (await CompareAnswersAsync(task) is not [StepExecutor.Trained first, StepExecutor.Trained second])
             return null;
+
+        var (charged, granted) = (with.Grant.Charged, with.Grant.Terms.Releases);
+        Require(with.MostPartsOfRow <= charged && charged <= granted,
+            $"With '{Step.Name}', one row has spent {with.MostPartsOfRow} parts. {charged} of {granted} are charged.");
 
         // The mode hospital clips a whole update, and no single patient.
         var her = Noise.Privacy.ClipsPatients ? await FindHerLengthAsync() : Noise.Privacy.Clip;
@@ -80,12 +88,14 @@ internal sealed class NeighbourRound(StepExecutor.Train task, WatchedHospital wi
     {
         var all = await with.ListContributionsAsync(Step);
         var others = await without.ListContributionsAsync(Step);
+        Require(all.Count <= with.VisiblePatients, $"The trainer has patients that '{Step.Name}' was not charged for.");
         Require(all.Count - others.Count is 0 or 1, $"She does not count once in '{Step.Name}'.");
         double? length = null;
         if (all.Count > others.Count)
         {
             var place = all.Zip(others, AreEqual).TakeWhile(isEqual => isEqual).Count();
             length = TensorPrimitives.Norm<double>(all[place]);
+            _shiftsDraws = Step.Sets == PatientSets.All && Noise.Privacy.SamplingRate < 1 && place < others.Count;
             all.RemoveAt(place);
         }
         Require(all.Zip(others, AreEqual).All(isEqual => isEqual), $"She changes another patient in '{Step.Name}'.");
@@ -97,6 +107,8 @@ internal sealed class NeighbourRound(StepExecutor.Train task, WatchedHospital wi
     private void CompareUpdates(DecodedSum first, DecodedSum second, double her)
     {
         Require(DescribeCounts(first) == DescribeCounts(second), $"A count differs in '{Step.Name}'.");
+        if (_shiftsDraws)
+            return;
         var grid = Noise.ChooseGrid(task.Round.Participants.Length);
         var allowed = her / grid.Clip + Math.ScaleB(Math.Sqrt(grid.Dimension), -grid.Bits) + Margin;
         var distance = TensorPrimitives.Distance<double>([.. first.Mean], [.. second.Mean]);

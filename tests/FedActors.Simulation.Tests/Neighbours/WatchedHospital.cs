@@ -29,6 +29,7 @@ internal sealed class WatchedHospital : IHospitalData
     private readonly Digest _snapshot;
     private readonly HospitalSite _site;
     private readonly StepExecutor _trainer;
+    private readonly Dictionary<int, long> _partsOfRows = [];
     private JobPatients? _patients;
 
     public WatchedHospital(HospitalId id, SiteSecurity security, Snapshot snapshot, int seed, TrainerProgram? program)
@@ -64,7 +65,24 @@ internal sealed class WatchedHospital : IHospitalData
     /// <summary>Whether the policy allows a round. It gets no patient.</summary>
     public bool Allows(RoundTask round) => StepRules.Check(round, _site) is null;
 
-    public ValueTask<StepExecutor.Result> AnswerAsync(StepExecutor.Train task) => _trainer.RunAsync(task);
+    /// <summary>The job's grant, after its first charge.</summary>
+    public LedgerGrant Grant => _ledger.Ledger.Grants.Single();
+
+    /// <summary>The parts of all sums that could read one row, for the dearest row. It knows nothing of sets.</summary>
+    public long MostPartsOfRow => _partsOfRows.Values.DefaultIfEmpty().Max();
+
+    /// <summary>The patients in the view of the step that was just answered.</summary>
+    public int VisiblePatients => _patients!.Train.Count + _patients.Test.Count;
+
+    public async ValueTask<StepExecutor.Result> AnswerAsync(StepExecutor.Train task)
+    {
+        var result = await _trainer.RunAsync(task);
+        if (result is not StepExecutor.Trained)
+            return result;
+        foreach (var row in _patients!.Train.Rows.Concat(_patients.Test.Rows))
+            _partsOfRows[row] = _partsOfRows.GetValueOrDefault(row) + task.Round.Step.Noise!.Parts;
+        return result;
+    }
 
     /// <summary>What each patient adds to the step that was just answered, if the sampling draws her.</summary>
     public async Task<List<double[]>> ListContributionsAsync(Step step)
@@ -89,7 +107,7 @@ internal sealed class WatchedHospital : IHospitalData
         HospitalId hospital, AnalysisRun job, Digest snapshot, CancellationToken stop)
     {
         var view = Watch(await _data.OpenAsync(hospital, job, _snapshot, stop));
-        return view with { ReadLater = () => _patients = Watch(view.ReadPatients()) };
+        return view with { ReadLater = () => new WatchedPatients(this, Watch(view.ReadPatients())) };
     }
 
     public async ValueTask DisposeAsync()
@@ -105,6 +123,20 @@ internal sealed class WatchedHospital : IHospitalData
         if (_ledger.Ledger.Grants.All(grant => grant.Charged == 0))
             FreeRows += patients.Train.Table.Rows;
         return patients;
+    }
+
+    // A step must get a restricted view, so this one answers nothing.
+    private sealed class WatchedPatients(WatchedHospital hospital, JobPatients all) : IJobData
+    {
+        public IJobData Restrict(PatientSets sets) => hospital._patients = (JobPatients)all.Restrict(sets);
+
+        public Readiness Check(IQuestion question) => throw new NotSupportedException();
+
+        public ValueTask AnswerAsync(IQuestion question, Memory<double> answer, CancellationToken stop) =>
+            throw new NotSupportedException();
+
+        public ValueTask<IPatientVectors> SplitByPatientAsync(IQuestion question, CancellationToken stop) =>
+            throw new NotSupportedException();
     }
 
     // Lets a program compute all patients in one turn, although each has a sum of her own.

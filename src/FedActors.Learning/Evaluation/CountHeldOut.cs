@@ -1,0 +1,90 @@
+using FedActors.Core.Privacy;
+using FedActors.Core.Results;
+using FedActors.Core.Steps;
+using FedActors.Learning.Trainers;
+using FedActors.Learning.Training;
+using FedActors.Statistics.Evaluation;
+using FedActors.Tables.Groups;
+using FedActors.Tables.Inputs;
+using FedActors.Tables.Patients;
+using FedActors.Tables.Questions;
+
+namespace FedActors.Learning.Evaluation;
+
+/// <summary>The first sum of a training with noise counts its held-out patients. If they are too few for a test, they
+/// train with the others.</summary>
+public sealed class CountHeldOut(TrainingJob job) : IAnalysis
+{
+    public Disclosure Limits => field ??= DescribeLimits();
+
+    public VectorLengths Longest => new(Parts == 0 ? 0 : Outcomes);
+
+    private int Parts => job.Budget!.HeldOutCountParts;
+
+    private int Outcomes => NoisyOutcome.CountOutcomes(job.Goal.Target);
+
+    /// <summary>The patients that the later sums of the training read. Only the job and a noisy sum decide this.
+    /// </summary>
+    public static PatientSets ChooseTraining(TrainingJob job, State state)
+    {
+        var holdsOut = job.Evaluation.IsHeldOutGiven || EvaluateWithNoise.CanFollow(job, state);
+        return holdsOut ? PatientSets.Training : PatientSets.All;
+    }
+
+    public Step? NextStep(State state)
+    {
+        if (state.Sums >= Limits.MostRounds)
+            return null;
+        return new NoisyQuestion(job, state, Outcomes, Split).ToStep("count", Parts, PatientSets.HeldOut);
+    }
+
+    public State Update(State state, OpenSum sum) =>
+        state.With(new HeldOutCounts([.. sum.Totals], sum.Noise, sum.Noise * Math.Sqrt(Parts)));
+
+    public JobResult Finish(State state, JobResult result)
+    {
+        if (job.Evaluation.HeldOut == 0 || ChooseTraining(job, state) == PatientSets.Training)
+            return result;
+        return result.WithAllTraining().Explain("No test could follow, so nobody was held out. All patients trained.");
+    }
+
+    private Disclosure DescribeLimits() => Parts == 0
+        ? new Disclosure(MostRounds: 0)
+        : new Disclosure(MostRounds: 1)
+        {
+            Sums = ["counts of patients, with noise"],
+            Noise = [job.Budget!.PlanNoise(Parts)],
+        };
+
+    // Each patient adds 1 to the outcome of her first row.
+    private ValueTask<IPatientVectors> Split(JobPatients patients, CancellationToken stop)
+    {
+        var canTest = patients.Trainer is not IPatientGradients { CanPredict: false };
+        var rows = canTest ? patients.Test.Usable(job.Model.Form, onlyLearnable: true).FirstRows : [];
+        var findOutcome = BindOutcome(patients);
+        return new(new PatientVectors(rows.Length, (patient, counts) => counts[findOutcome(rows[patient])] = 1));
+    }
+
+    private Func<int, int> BindOutcome(JobPatients patients)
+    {
+        var target = job.Model.Form.Target;
+        if (Outcomes == 1 || patients.Test.Table.Find(target.Column) is not { } column)
+            return _ => 0;
+        if (job.Model.Outcome == OutcomeKind.Binary)
+            return row => column.Number(row) == 1 ? 1 : 0;
+        var findClass = target.AsInput().BindLevels(column);
+        return row => (int)findClass(row);
+    }
+}
+
+/// <summary>The finding of <see cref="CountHeldOut"/>. Its counts need not be whole or positive.</summary>
+/// <param name="Patients">One count for each class. Yes or no has "no" first. A number has a single count.</param>
+/// <param name="Noise">The standard deviation of each count.</param>
+/// <param name="NoiseOfPart">The same for a sum that takes one part of the budget.</param>
+[StatePart("held-out-counts")]
+internal sealed record HeldOutCounts(double[] Patients, double Noise, double NoiseOfPart)
+{
+    public double Total => Patients.Sum();
+
+    public double NoiseOfTotal => Noise * Math.Sqrt(Patients.Length);
+}

@@ -1,0 +1,133 @@
+//  Calibration in the large, with noise
+//      The clip shortens the gradients of surprising patients, so a rare outcome gets too low a risk. Two steps of
+//      Newton's method on the intercepts make the mean predicted risk of each class equal to its share.
+//  Vector:   a patient adds outcome - risk for each class, and the product of her risks for each pair of classes. The
+//            products add up to the curvature. Yes or no counts as two classes.
+//  Noise:    a normal prior keeps the intercepts where the sum is mostly noise.
+//  Source:   Van Calster et al., BMC Med. 2019;17:230.
+
+using FedActors.Core.Privacy;
+using FedActors.Core.Results;
+using FedActors.Core.Steps;
+using FedActors.Core.VectorCodes;
+using FedActors.Learning.Models;
+using FedActors.Learning.Trainers;
+using FedActors.Statistics.Evaluation;
+using FedActors.Statistics.Numerics;
+using FedActors.Tables.Inputs;
+using FedActors.Tables.Questions;
+
+namespace FedActors.Learning.Training;
+
+/// <summary>Moves the intercepts of a built-in model of risks. The order of the patients stays as it is.</summary>
+internal sealed class CorrectMeanRisk(TrainingJob job) : IAnalysis
+{
+    // With these weights, a patient's vector has a length of at most 1.
+    private const double ErrorWeight = 0.707;
+    private const double ProductWeight = 2;
+
+    // In log odds, for each class.
+    private const double PriorDeviation = 0.4;
+    private const double LongestMove = 0.5;
+
+    public Disclosure Limits => field ??= DescribeLimits();
+
+    public VectorLengths Longest => new(Parts.Length == 0 ? 0 : Length);
+
+    private int[] Parts => job.Budget!.MeanRiskParts;
+
+    private bool IsBinary => job.Model.Outcome == OutcomeKind.Binary;
+
+    private int Classes => IsBinary ? 2 : job.Model.Classes.Length;
+
+    private int Length => Classes + Classes * (Classes - 1) / 2;
+
+    public Step? NextStep(State state)
+    {
+        if (state.Sums >= Parts.Length)
+            return null;
+        var question = new NoisyQuestion(job, state, Length, (own, stop) => SplitAsync(own, state, stop));
+        return question.ToStep("calibrate", Parts[state.Sums]);
+    }
+
+    public State Update(State state, OpenSum sum)
+    {
+        var moves = FindMoves(sum);
+        var model = state.Weights.As(job.Model.Layout);
+        var weights = model.Parameters.ToArray();
+        var intercepts = weights.AsSpan(^job.Model.Layout.Outputs);
+        for (var k = 0; k < intercepts.Length; k++)
+            intercepts[k] += IsBinary ? moves[1] - moves[0] : moves[k];
+        return state with { Weights = GlobalModel.Of(weights, model.State, job.Model.Element) };
+    }
+
+    public JobResult Finish(State state, JobResult result) => Parts.Length == 0
+        ? result
+        : result.Explain("Two sums with noise have moved the intercept, so that the mean predicted risk of the "
+            + "training patients comes near their observed risk (calibration in the large).");
+
+    private Disclosure DescribeLimits() => Parts.Length == 0
+        ? new Disclosure(MostRounds: 0)
+        : new Disclosure(Parts.Length)
+        {
+            Sums = ["the differences of observed and predicted risks, with noise"],
+            Noise = [job.Budget!.PlanNoise(Parts.Max())],
+        };
+
+    // The errors are curvature * moves + noise. This is the posterior mean of the moves.
+    private double[] FindMoves(OpenSum sum)
+    {
+        var classes = Enumerable.Range(0, Classes).ToArray();
+        var curvature = ReadCurvature(sum);
+        var prior = sum.Noise / ErrorWeight / PriorDeviation;
+        var equations = new Cholesky(Square, classes, tolerance: 1e-12);
+        var right = Array.ConvertAll(classes, k => classes.Sum(j => curvature[k, j] * sum.Totals[j] / ErrorWeight));
+        return Array.ConvertAll(equations.Solve(right), move => Math.Clamp(move, -LongestMove, LongestMove));
+
+        double Square(int row, int column) =>
+            classes.Sum(k => curvature[row, k] * curvature[k, column]) + (row == column ? prior * prior : 0);
+    }
+
+    private double[,] ReadCurvature(OpenSum sum)
+    {
+        var curvature = new double[Classes, Classes];
+        var at = Classes;
+        for (var first = 0; first < Classes; first++)
+        {
+            for (var second = 0; second < first; second++)
+            {
+                var product = Math.Max(0, sum.Totals[at++] / ProductWeight);
+                curvature[first, second] = curvature[second, first] = -product;
+                curvature[first, first] += product;
+                curvature[second, second] += product;
+            }
+        }
+        return curvature;
+    }
+
+    // This step has no held-out patients, so the trainer predicts those who train.
+    private async ValueTask<IPatientVectors> SplitAsync(JobPatients patients, State state, CancellationToken stop)
+    {
+        var rows = await patients.Trainer.PredictAsync(state.Weights.As(job.Model.Layout).ParameterBytes(), stop);
+        return NoisyEvaluation.Split(rows, (row, vector) => AddRow(rows, row, vector)).AverageByPatient();
+    }
+
+    private void AddRow(Predictions rows, int row, Span<double> vector)
+    {
+        var at = Classes;
+        for (var first = 0; first < Classes; first++)
+        {
+            var outcome = rows.Truth.Has(row, first) ? 1 : 0;
+            vector[first] += ErrorWeight * (outcome - ReadRisk(first));
+            for (var second = 0; second < first; second++)
+                vector[at++] += ProductWeight * ReadRisk(first) * ReadRisk(second);
+        }
+
+        double ReadRisk(int place)
+        {
+            if (!IsBinary)
+                return rows.GetAnswer(row, place);
+            return place == 1 ? rows.GetAnswer(row, 0) : 1 - rows.GetAnswer(row, 0);
+        }
+    }
+}
