@@ -76,7 +76,8 @@ internal class NoisyRun
         {
             var round = Run.PlanRound(state, _roster);
             var sum = await AddAsync(round, random);
-            await Observe((SumStep)round.Step, [.. sum.Mean.Select(mean => mean * sum.TotalWeight)]);
+            if (round.Step is SumStep asked)
+                await Observe(asked, [.. sum.Mean.Select(mean => mean * sum.TotalWeight)]);
             state = Run.Update(round, sum);
             rounds.Add(round.Describe(new RoundId("job", rounds.Count + 1, 1), _roster, sum, state));
         }
@@ -85,7 +86,7 @@ internal class NoisyRun
 
     private async Task<DecodedSum> AddAsync(RoundTask round, SeededSource random)
     {
-        var step = Tamper((SumStep)round.Step);
+        var step = round.Step is SumStep asked ? Tamper(asked) : round.Step;
         var sum = new ModularSum(round.Code.RingBits, round.Code.Bytes);
         var vector = new byte[round.Code.Bytes];
         foreach (var (name, all) in _roster.Zip(Hospitals))

@@ -21,12 +21,13 @@ public sealed class PatientSetsTests
 
     [Test]
     public void Whatever_a_hub_asks_no_patient_is_in_more_sums_than_the_grants_pay_for() =>
-        Gen.Select(Gen.Int[1, 4], Gen.Int[1, 3], Gen.Int[1, 2], Gen.OneOfConst(Choices)).Array[1, 30].Sample(asked =>
+        Gen.Select(Gen.Int[1, 4], Gen.Int[1, 3], Gen.Int[1, 2], Gen.Int[0, 2]).Array[1, 30].Sample(asked =>
         {
             var ledger = New();
             int ofTrainee = 0, ofHeldOut = 0;
-            foreach (var (round, attempt, releases, sets) in asked)
+            foreach (var (round, attempt, releases, choice) in asked)
             {
+                var sets = Choices[choice];
                 var request = Request("job", round, attempt) with { Releases = releases, Sets = sets };
                 if (ledger.Charge(request, Limit, Now) is not LedgerDecision.Allowed allowed)
                     continue;

@@ -1,6 +1,7 @@
 using FedActors.Core.Faults;
 using FedActors.Core.Privacy;
 using FedActors.Core.Settings;
+using FedActors.Core.Steps;
 using FedActors.Core.VectorCodes;
 using FedActors.Learning.Models;
 using FedActors.Learning.Training;
@@ -52,16 +53,18 @@ public sealed class TrainingNoiseTests
     }
 
     [Test]
-    public void The_evaluation_and_the_training_divide_the_budget()
+    public void The_test_takes_nothing_from_the_budget_of_the_training()
     {
-        var run = Shared.WithPrivacy(privacy => privacy with { EvaluationShare = 0.25 })
+        var (run, withSmallTest) = (Open(share: 1), Open(share: 0.25));
+
+        Assert.That(run.Budget!.Parts, Is.EqualTo(24), "two counts, 20 rounds, and two sums for the mean risk");
+        Assert.That(run.Budget.Multiplier, Is.EqualTo(withSmallTest.Budget!.Multiplier));
+        Assert.That(run.Limits.MostRounds, Is.EqualTo(24 + 10));
+        Assert.That(run.Budget!.Terms.Cost.Epsilon, Is.InRange(2 - 1e-6, 2));
+
+        static AnalysisRun Open(double share) => Shared.WithPrivacy(privacy => privacy with { EvaluationShare = share })
             .WithEvaluation(evaluation => evaluation with { ByHospitals = true })
             .Open(AnalysisCatalog.BuiltIn.Create);
-
-        var parts = run.Limits.Noise.Select(noise => noise.Parts * noise.Rounds);
-
-        Assert.That(parts, Is.EquivalentTo([1, 20, 7]), "the count, the training and the test");
-        Assert.That(run.Budget!.Terms.Cost.Epsilon, Is.InRange(2 - 1e-6, 2));
     }
 
     private static IEnumerable<PrivacyPlan> Changes()

@@ -1,3 +1,5 @@
+using FedActors.Statistics.Evaluation;
+
 namespace FedActors.Simulation.Tests.TuningFree;
 
 /// <summary>
@@ -56,6 +58,21 @@ public sealed class DpAutoAccuracyTests
             : Open("chest-x-ray", data, epsilon, $"data.query-file=\"{WriteQuery()}\"");
 
         Assert.That(Tell(await TrainAsync(federation), run => run.Metrics.Auroc!.Value), Is.AtLeast(least));
+    }
+
+    [Test]
+    [Category("Slow")]
+    [Category(Needs.SharedData)]
+    public async Task The_leukaemia_model_gets_its_test_at_epsilon_3()
+    {
+        var federation = new NoisyFederation(Locate("leukaemia"), SharedFolder.Path("data/leukaemia"),
+            "privacy.mode=patient-distributed", "privacy.epsilon=3");
+
+        var run = await federation.TrainAsync(seed: 1);
+
+        var (low, high) = run.Result.Metrics!.MacroAurocInterval!.Value;
+        Assert.That(run.Metrics.MacroAuroc, Is.InRange(low, high).And.GreaterThan(0.86));
+        Assert.That(high - low, Is.LessThan(0.25));
     }
 
     // The README quotes these figures.

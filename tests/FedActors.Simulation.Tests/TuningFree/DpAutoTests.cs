@@ -157,16 +157,56 @@ public sealed class DpAutoTests
     }
 
     [Test]
-    public async Task Too_few_held_out_patients_are_not_tested_and_the_steps_get_their_budget()
+    public async Task If_no_test_can_follow_all_patients_train_unless_the_job_holds_some_out(
+        [Values] bool holdsOut)
     {
-        var federation = Open("logistic-regression", "died", 1, "privacy.epsilon=0.3");
+        const string Query = "SELECT * EXCLUDE (held_out) FROM 'patients.csv'";
+        var federation = Open("logistic-regression", "died", 1, "privacy.epsilon=0.2", $"data.query=\"{Query}\"",
+            $"evaluation.held-out={(holdsOut ? "0.2" : "auto")}");
 
         var trained = await federation.TrainAsync(seed: 6);
 
         Assert.That(trained.Result.Warnings.Single(one => one.Code == NotEvaluated).Text, Does.Contain("not tested"));
         Assert.That(trained.Result.Metrics, Is.Null);
         Assert.That(trained.Rounds.Select(round => round.Step), Has.None.EqualTo("evaluate"));
-        Assert.That(trained.Rounds.Sum(round => round.BudgetParts), Is.EqualTo(federation.Run.Budget!.Parts));
+        Assert.That(trained.Result.Patients!.Used, Is.EqualTo(holdsOut ? 4800 : 6000).Within(550));
+        Assert.That(trained.Result.AllHaveTrained, Is.EqualTo(!holdsOut));
+    }
+
+    [TestCase("logistic-regression", "died")]
+    [TestCase("softmax", "ward")]
+    [TestCase("linear-regression", "weight")]
+    public async Task The_test_goes_by_hospital_and_subgroup_and_each_row_agrees_with_its_own_patients(
+        string kind, string target)
+    {
+        var federation = Open(kind, target, 1, "privacy.epsilon=8", "evaluation.subgroups=[hospital, \"age >= 80\"]",
+            "dictionary.age.step=1", "data.query=\"SELECT * REPLACE (round(age) AS age) FROM 'patients.csv'\"");
+
+        var trained = await federation.TrainAsync(seed: 7);
+
+        var rows = PerformanceRow.Table.Read(trained.Result).Where(row => row.Class == "").ToList();
+        Assert.That(rows.Select(row => row.Patients), Is.EqualTo([2000, 400, 400, 400, 400, 400, 1580, 420]).Within(60));
+        // The hospitals are alike, so each has about the figure of all patients.
+        var hospitals = rows.FindAll(row => row.Subgroup == "hospital");
+        var mean = hospitals.Average(row => double.IsNaN(row.Rmse) ? row.Auroc : row.Rmse);
+        Assert.That(mean, Is.EqualTo(trained.Metrics.Main).Within(10).Percent);
+    }
+
+    // A few steps with a short clip leave the risks far off. Without a test, dp-sgd has no further sums.
+    [TestCase("logistic-regression", "died")]
+    [TestCase("softmax", "ward")]
+    [TestCase("mlp", "died")]
+    public async Task The_mean_risk_is_corrected_after_any_algorithm(string kind, string target)
+    {
+        string[] settings = ["training.algorithm=dp-sgd", "training.rounds=8", "privacy.clip=0.5"];
+
+        var corrected = await Open(kind, target, 1, settings).TrainAsync(seed: 8);
+
+        var plain = await Open(kind, target, 1, [.. settings, "privacy.evaluation-share=0"]).TrainAsync(seed: 8);
+        Assert.That(MeasureBias(corrected.Tested), Is.LessThan(MeasureBias(plain.Tested) / 3));
+
+        static double MeasureBias(Predictions rows) => Math.Abs(Enumerable.Range(0, rows.Truth.Rows)
+            .Average(row => rows.GetAnswer(row, 0) - (rows.IsPositive(row, 0) ? 1 : 0)));
     }
 
     [TestCase(3, Sufficiency.Enough)]
