@@ -63,10 +63,12 @@ class Result:
         job: Any,
         run: Callable[[Any], Result],
         patients: Optional[pd.DataFrame] = None,
+        shared: Optional[Mapping[str, Any]] = None,
     ) -> None:
         self._answer = answer
         self._run = run
         self._patients = patients
+        self._shared = shared or {}
         self.job = job
         """The job as it was given. ``fa.propose`` takes it, or the result itself, as a planned job."""
         self.folder = Path(answer["folder"])
@@ -74,7 +76,8 @@ class Result:
         self.json: dict[str, Any] = answer["json"]
         """The content of ``result.json``."""
         self.tables: dict[str, pd.DataFrame] = {name: _frames.decode(one) for name, one in answer["tables"].items()}
-        """Each table and curve, by the name of its CSV file. ``terms`` also has the odds or hazard ratios."""
+        """Each table and curve, by the name of its CSV file. ``terms`` also has the odds or hazard ratios.
+        A simulated training also has ``comparison``: each hospital alone, federated and pooled."""
         self.warnings = [f"{warning['code']}: {warning['text']}" for warning in self.json["warnings"]]
         for warning in self.warnings:
             warnings.warn(warning, JobWarning, stacklevel=_find_caller())
@@ -103,6 +106,11 @@ class Result:
     def metrics(self) -> dict[str, Any]:
         """The figures of a validation or a training, such as ``auroc``."""
         return dict(self._require("metrics", self.json.get("metrics")))
+
+    @property
+    def model_card(self) -> Path:
+        """The page that describes a trained model, in the order of TRIPOD+AI."""
+        return Path(self._require("model card", self._answer.get("modelCard")))
 
     @property
     def aic(self) -> float:
@@ -206,20 +214,28 @@ class Result:
     def predict(self, frame: Optional[pd.DataFrame] = None, which: Literal["mean", "linear"] = "mean") -> pd.Series:
         """Applies the model on this machine. A row with a missing value gets NaN from a regression.
 
+        A model of classes gives the most probable class. For a model of your own script, this call runs that script.
+
         :param frame: The new patients. Default: those of the simulation.
         :param which: ``mean`` is the risk, the count or the number. For a Cox model, it is the hazard relative to a
             patient whose terms are all 0. ``linear`` is the linear predictor of a regression.
         :raises JobError: the result has no model, or the patients do not fit it.
         """
-        frame = self._patients if frame is None else frame
-        if frame is None:
-            raise ValueError("The patients stay at their hospitals. Give a DataFrame with your own.")
-        request = {"folder": self.folder, "frame": _frames.encode(frame)}
-        columns = _frames.decode(call("notebook", "predict", request=request))
+        columns = self._predict(frame)
         name = {"mean": "response", "linear": "link"}.get(which)
         if name not in columns:
-            raise ValueError(f"This model cannot predict which={which!r}. Use 'mean', or 'linear' for a regression.")
-        return columns[name].set_axis(frame.index).rename(None)
+            raise ValueError(
+                f"This model cannot predict which={which!r}. Use 'mean', 'linear' for a regression, "
+                "or predict_proba() for several labels."
+            )
+        return columns[name].rename(None)
+
+    def predict_proba(self, frame: Optional[pd.DataFrame] = None) -> pd.DataFrame:
+        """As ``predict``, but with a column for the probability of each class or label of a trained model."""
+        columns = self._predict(frame).filter(regex="^p:")
+        if columns.columns.empty:
+            raise ValueError("This model has no classes. For a yes or no, predict() gives the probability.")
+        return columns.rename(columns=lambda name: name[len("p:"):])
 
     def summary(self) -> Summary:
         """The tables as a paper prints them, with the warnings. In Jupyter, it also has the figures and the methods."""
@@ -247,6 +263,13 @@ class Result:
         parts += [_show_figure(figure) for figure in self._answer["figures"] if Path(figure["file"]).exists()]
         parts.append(f"<details><summary>Methods</summary>{html.escape(self.methods)}</details>")
         return "\n".join(parts)
+
+    def _predict(self, frame: Optional[pd.DataFrame]) -> pd.DataFrame:
+        frame = self._patients if frame is None else frame
+        if frame is None:
+            raise ValueError("The patients stay at their hospitals. Give a DataFrame with your own.")
+        request = {**self._shared, "job": self.job, "folder": self.folder, "frame": _frames.encode(frame)}
+        return _frames.decode(call("notebook", "predict", request=request)).set_axis(frame.index)
 
     def _to_job(self) -> Any:
         if self.job is None:

@@ -42,6 +42,16 @@ class Analyses(ABC):
         """Describes these columns, also for each value of ``by``. Default: all columns."""
         return self._ask({"analysis": "describe", "inputs": inputs, "by": by}, keys)
 
+    def train(
+        self, target: Any, model: Union[str, Mapping[str, Any]] = "logistic-regression", **keys: Any
+    ) -> Result:
+        """Trains a model that predicts ``target``, and tests it on held-out patients.
+
+        :param model: A kind such as ``softmax`` or ``cox``, or the job's whole section ``model``.
+        """
+        section = {"kind": model} if isinstance(model, str) else model
+        return self._ask({"analysis": "train", "model": section, "target": target}, keys)
+
     def validate(self, model: Union[Result, Mapping[str, Any], None] = None, **keys: Any) -> Result:
         """Tests the model of a result. Or give ``target`` and ``prediction`` to test a score."""
         source = {"from": model.folder} if isinstance(model, Result) else model
@@ -73,7 +83,7 @@ class Simulation(Analyses):
     def _run(self, job: Any) -> Result:
         frame = _frames.assign_roles(self._frame, self._hospital, self._patient)
         request = {"job": job, "frame": _frames.encode(frame), **self._shared}
-        return Result(call("notebook", "run", request=request), job, self.run, frame)
+        return Result(call("notebook", "run", request=request), job, self.run, frame, self._shared)
 
     def __repr__(self) -> str:
         return f"<Simulation of {len(self._frame)} rows at {self._frame[self._hospital].nunique()} hospitals>"

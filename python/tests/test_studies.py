@@ -2,8 +2,11 @@
 
 from __future__ import annotations
 
+import contextlib
+import io
 import math
 import os
+import re
 import sys
 import tempfile
 import unittest
@@ -92,6 +95,33 @@ class SimulationTests(unittest.TestCase):
 
         self.assertLess(predicted[100], 0.5)
         self.assertGreater(predicted[179], 0.5)
+
+    def test_a_model_of_classes_gives_the_probability_of_each(self) -> None:
+        fit = self.study.train("arm", "softmax", inputs=["sick"], evaluation={"held-out": 0})
+
+        probabilities = fit.predict_proba()
+
+        self.assertEqual(list(probabilities), ["usual", "new"])
+        self.assertAlmostEqual(probabilities.loc[100, "usual"], 0.75, delta=0.05)
+
+    def test_the_page_on_training_runs(self) -> None:
+        page = (ROOT / "docs/training-from-python.md").read_text(encoding="utf-8")
+        self.enterContext(contextlib.chdir(self.folder))
+        printed = self.enterContext(contextlib.redirect_stdout(io.StringIO()))
+        names: dict = {}
+
+        exec("\n".join(re.findall(r"```python\n(.*?)```", page, re.DOTALL)), names)
+
+        self.assertRegex(printed.getvalue(), rf"AUROC +{names['auroc']:.3f} \(")
+        self.assertTrue(names["fit"].model_card.exists())
+        for result in names["fit"], names["own"]:
+            rows = result.tables["comparison"].set_index("model")
+            self.assertEqual(list(rows.index), [*["alone"] * 3, "mean alone", "ensemble", "federated", "pooled"])
+            self.assertAlmostEqual(rows.auroc["federated"], result.metrics["auroc"], delta=0.005)
+        weights = fa.safetensors.read(names["own"].folder / "model.safetensors")["w"]
+        scores = np.array([[1, -25 / 20, -35 / 30], [1, 30 / 20, 80 / 30]]) @ weights
+        pd.testing.assert_series_equal(names["own_risks"], pd.Series(1 / (1 + np.exp(-scores)), index=["Ada", "Bob"]))
+        np.testing.assert_allclose(names["risks"], names["own_risks"], atol=0.02)
 
     def test_a_warning_of_the_result_is_a_warning_at_the_callers_line(self) -> None:
         with self.assertWarnsRegex(fa.JobWarning, "FA-4061") as caught:

@@ -37,6 +37,11 @@ fa_table_one <- function(inputs = NULL, study, by = NULL, ..., subset) {
       where = read_column(substitute(subset)))
 }
 
+fa_train <- function(target, model = "logistic-regression", study, ..., subset) {
+  if (is.character(model)) model <- list(kind = model)
+  ask(study, list(...), analysis = "train", model = model, target = target, where = read_column(substitute(subset)))
+}
+
 fa_validate <- function(model = NULL, study, ..., subset) {
   if (inherits(model, "fa_result")) model <- list(from = model$folder)
   ask(study, list(...), analysis = "validate", model = model, where = read_column(substitute(subset)))

@@ -9,7 +9,8 @@ make_result <- function(answer, job, study) {
   structure(class = "fa_result", list(
     name = json$job, folder = answer$folder, job = job, json = json, tables = lapply(answer$tables, decode_frame),
     methods = paste(json$methods, collapse = " "), warnings = warnings, text = answer$text, figures = answer$figures,
-    metrics = json[["metrics"]], fit = answer[["fit"]], study = study, data = study[["data"]]))
+    metrics = json[["metrics"]], model_card = answer[["modelCard"]], fit = answer[["fit"]],
+    study = study, data = study[["data"]]))
 }
 
 planned_job <- function(result) {
@@ -63,15 +64,26 @@ confint.fa_result <- function(object, parm, level = 0.95, ...) {
   if (missing(parm)) ends else ends[parm, , drop = FALSE]
 }
 
-predict.fa_result <- function(object, newdata = object$data, type = c("link", "response", "lp", "risk"), ...) {
+predict.fa_result <- function(object, newdata = object$data, type = c("link", "response", "lp", "risk", "probs"),
+                              ...) {
   if (...length() > 0) refuse("predict() takes only newdata and type here.")
   if (is.null(newdata)) refuse("The patients stay at their hospitals. Give newdata with your own.")
-  columns <- decode_frame(
-    call_program(c("notebook", "predict"), list(folder = object$folder, frame = encode_frame(newdata))))
+  shared <- object$study[["shared"]]
+  request <- c(list(job = object$job, folder = object$folder, frame = encode_frame(newdata)),
+               shared[names(shared) != "folder"])
+  columns <- decode_frame(call_program(c("notebook", "predict"), request))
+  has_only_labels <- is.null(columns[["response"]])
+  if (has_only_labels || match.arg(type) == "probs") return(list_probabilities(columns, rownames(newdata)))
   # Only a regression has a linear predictor, and it comes first.
   wanted <- if (missing(type)) 1 else switch(match.arg(type), link = , lp = "link", "response")
   predictions <- columns[[wanted]] %||% refuse("A trained model predicts only type = \"response\".")
   stats::setNames(predictions, rownames(newdata))
+}
+
+list_probabilities <- function(columns, patients) {
+  columns <- columns[startsWith(names(columns), "p:")]
+  if (length(columns) == 0) refuse("This model has no classes. For a yes or no, use type = \"response\".")
+  matrix(unlist(columns), ncol = length(columns), dimnames = list(patients, substring(names(columns), 3)))
 }
 
 tidy.fa_result <- function(x, conf.int = FALSE, conf.level = 0.95, exponentiate = FALSE, ...) {

@@ -3,6 +3,7 @@
 \alias{fa_coxph}
 \alias{fa_survfit}
 \alias{fa_table_one}
+\alias{fa_train}
 \alias{fa_validate}
 \alias{fa_run}
 \title{Run an Analysis Across Hospitals}
@@ -15,6 +16,7 @@ fa_glm(formula, family = "gaussian", study, ..., weights, subset)
 fa_coxph(formula, study, ..., weights, subset)
 fa_survfit(formula, study, times = NULL, ..., subset)
 fa_table_one(inputs = NULL, study, by = NULL, ..., subset)
+fa_train(target, model = "logistic-regression", study, ..., subset)
 fa_validate(model = NULL, study, ..., subset)
 fa_run(job, study)
 }
@@ -31,7 +33,9 @@ fa_run(job, study)
   \item{times}{The times at which the curves are printed. Without them, the job chooses its own.}
   \item{inputs}{The names of the columns, or a formula such as \code{~ age + sex | arm}. Default: all columns.}
   \item{by}{The column whose values are the groups.}
-  \item{model}{The result whose model is tested. Or give \code{target} and \code{prediction} to test a score.}
+  \item{target}{The column that the model learns to predict.}
+  \item{model}{For \code{fa_train}: a kind such as \code{"softmax"}, or the job's whole section \code{model} as a list.
+    For \code{fa_validate}: the result whose model is tested. Or give \code{target} and \code{prediction} to test a score.}
   \item{job}{A list with the keys of a job, or the path of a job file.}
 }
 \details{

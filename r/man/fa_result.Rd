@@ -25,7 +25,7 @@ What needs the patients' rows, such as \code{residuals} or \code{fitted}, gives 
 \usage{
 \method{confint}{fa_result}(object, parm, level = 0.95, ...)
 \method{predict}{fa_result}(object, newdata = object$data,
-        type = c("link", "response", "lp", "risk"), ...)
+        type = c("link", "response", "lp", "risk", "probs"), ...)
 \method{plot}{fa_result}(x, which = 1, ...)
 \method{as.data.frame}{fa_result}(x, row.names = NULL, optional = FALSE, ..., table = NULL)
 \method{update}{fa_result}(object, formula., ..., study = object$study, weights, subset)
@@ -36,7 +36,8 @@ What needs the patients' rows, such as \code{residuals} or \code{fitted}, gives 
   \item{level}{Must be 0.95.}
   \item{newdata}{The new patients. Default: those of the simulation.}
   \item{type}{\code{"link"} or \code{"lp"} for the linear predictor. \code{"response"} or \code{"risk"} for the mean, or
-    for the relative hazard. A trained model has only \code{"response"}.}
+    for the relative hazard. A trained model has no linear predictor. For classes, \code{"response"} is the most probable
+    one, and \code{"probs"} gives a matrix with the probability of each.}
   \item{which}{The number or the name of a figure, such as \code{"calibration"}.}
   \item{row.names, optional}{As in \code{\link{as.data.frame}}.}
   \item{table}{The name of one of the result's tables. Default: the coefficients, or else its main table.}
@@ -54,7 +55,9 @@ planned. The prediction of a Cox model is not centred, as with \code{reference =
 }
 \value{
 A result is a list with these parts:
-\item{tables}{Each table and curve as a data frame.}
+\item{tables}{Each table and curve as a data frame. A simulated training also has \code{comparison}: each hospital alone,
+  federated and pooled.}
+\item{model_card}{For a training: the path of the page that describes its model.}
 \item{methods}{A paragraph that says what was computed.}
 \item{metrics}{The figures of a validation or a training, such as \code{auroc}.}
 \item{warnings}{Each with its \code{FA-} number.}

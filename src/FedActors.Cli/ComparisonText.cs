@@ -31,16 +31,15 @@ internal static class ComparisonText
         if (summary.Federated.Failed is { } untested)
             console.WriteLine(untested);
         else
-            PrintTable(console, outcome);
+            PrintTable(console, summary, outcome.Words);
         foreach (var line in RunRemarks.List(outcome))
             console.WriteLine(line);
         console.WriteLine();
     }
 
-    private static void PrintTable(IAnsiConsole console, ComparedRun outcome)
+    /// <param name="summary">Its federated model has metrics.</param>
+    public static void PrintTable(IAnsiConsole console, RunSummary summary, CaseWords words)
     {
-        var summary = outcome.Summary;
-        var words = outcome.Words;
         var outcomeKind = summary.Federated.Outcome;
         var columns = ComparisonColumns.Of(summary.Federated, words, summary.Test);
         console.WriteLine(

@@ -7,9 +7,14 @@ using FedActors.Client.Notebooks;
 using FedActors.Client.Results;
 using FedActors.Client.Signing;
 using FedActors.Core.Dictionaries;
+using FedActors.Learning.Training;
 using FedActors.Protocol.Studies;
+using FedActors.Reports.Comparisons;
+using FedActors.Reports.Wording;
 using FedActors.Runtime.Api;
 using FedActors.Simulation.Runs;
+using FedActors.Tables.Patients;
+using Spectre.Console;
 
 namespace FedActors.Cli;
 
@@ -111,9 +116,7 @@ internal sealed class NotebookCommands(Terminal terminal, Simulate simulate)
 
     private CommandWithExample CreatePredict() => Serve(
         Begin("predict", "Applies a regression or a trained model to a data frame."),
-        (request, _, cancel) =>
-            Task.FromResult<object>(
-                NotebookPatients.Predict(request.Folder, request.RequireFrame(), Progress, cancel)));
+        async (request, _, cancel) => await NotebookPatients.PredictAsync(request, Progress, cancel));
 
     private CommandWithExample CreateDictionary()
     {
@@ -143,7 +146,15 @@ internal sealed class NotebookCommands(Terminal terminal, Simulate simulate)
     private static object Describe(NotebookResult result)
     {
         using var text = new StringWriter();
-        PaperText.Print(Terminal.ConsoleOn(text, plain: true, colours: false), result.Result, explains: true);
+        var console = Terminal.ConsoleOn(text, plain: true, colours: false);
+        PaperText.Print(console, result.Result, explains: true);
+        PaperText.PrintTables(console, TrainingTables.ListTests(result.Result), explains: true);
+        if (result.Summary is { Federated.Failed: null } summary)
+        {
+            console.WriteLine();
+            console.WriteLine("The simulation's own test. It has no noise, and hides no small count.");
+            ComparisonText.PrintTable(console, summary, CaseWords.Choose(DataStory.None, result.Result.ModelFacts));
+        }
         var lines = $"{text}".TrimEnd().Split('\n').Select(line => line.TrimEnd());
         return result.ToDocument(string.Join('\n', lines));
     }

@@ -10,7 +10,7 @@ namespace FedActors.Cli;
 /// <summary>Prints the tables of a result.</summary>
 internal static class PaperText
 {
-    /// <inheritdoc cref="PrintTables" path="/param"/>
+    /// <inheritdoc cref="PrintTables(IAnsiConsole, JobResult, bool)" path="/param"/>
     public static void Print(IAnsiConsole console, JobResult result, bool explains = false)
     {
         console.WriteLine(CountPatients(result));
@@ -27,9 +27,13 @@ internal static class PaperText
     }
 
     /// <param name="explains">Whether to say how to read each table, as the report does.</param>
-    public static void PrintTables(IAnsiConsole console, JobResult result, bool explains = false)
+    public static void PrintTables(IAnsiConsole console, JobResult result, bool explains = false) =>
+        PrintTables(console, PaperTables.List(result), explains);
+
+    /// <inheritdoc cref="PrintTables(IAnsiConsole, JobResult, bool)" path="/param"/>
+    public static void PrintTables(IAnsiConsole console, IEnumerable<TextTable> tables, bool explains)
     {
-        foreach (var table in PaperTables.List(result).Where(table => !table.Rows.IsEmpty))
+        foreach (var table in tables.Where(table => !table.Rows.IsEmpty))
         {
             var printed = new Table().Border(TableBorder.Simple);
             foreach (var head in table.Head)

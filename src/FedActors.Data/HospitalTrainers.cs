@@ -117,6 +117,8 @@ public sealed class HospitalTrainers : IAsyncDisposable
                     + $"job runs it. {ProgramVersions.AdviseApproval(version)}";
         }
         yield return ProgramLimits.Describe(program);
+        if (program.DescribeHiddenGpus() is { } hidden)
+            yield return hidden;
         if (Sandbox.DescribeGap(program) is { } gap)
             yield return gap;
     }

@@ -71,6 +71,7 @@ internal static class EncodeCommand
                 "Give a folder or zip with JPEG, PNG, TIFF or DICOM files."));
         }
         var check = labelled is null ? null : LabelCheck.Of(LabelCheck.FilesIn(path), labelled);
+        var declaration = encoder.Describe(window);
         if (isJson)
         {
             var document = new
@@ -78,7 +79,7 @@ internal static class EncodeCommand
                 Out = path,
                 result.Rows,
                 encoder.Numbers,
-                Encoder = new { File = encoder.Name, Sha256 = $"{encoder.Sha256}" },
+                Encoder = new { File = encoder.Name, Sha256 = $"{encoder.Sha256}", Declaration = declaration },
                 result.Kept,
                 BurntIn = result.Encoded.Count(file => file.Facts.HasBurntInText),
                 Notes = NotesOf(result),
@@ -91,6 +92,7 @@ internal static class EncodeCommand
         }
         terminal.OutputText.WriteLine($"{path} has {result.Rows:#,0} images with {encoder.Numbers:#,0} numbers each.");
         terminal.OutputText.WriteLine($"Encoder: {encoder.Name}, SHA-256 {encoder.Sha256}");
+        terminal.OutputText.WriteLine($"A dictionary declares it for these numbers as: encoder = \"{declaration}\"");
         Tell(terminal.OutputText, result);
         if (check is not null)
             Tell(terminal.OutputText, check);
@@ -187,7 +189,7 @@ internal static class EncodeCommand
 
         public Option<string> Output { get; } = new("--out")
         {
-            Description = "The table: a column file, and the encoder's numbers in f1, f2 and so on.",
+            Description = "The table: a column file, the encoder's numbers in f1, f2 and so on, and a column encoder.",
             HelpName = "FILE.parquet",
             Required = true,
         };

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Globalization;
 using FedActors.Images.Faults;
 using FedActors.Images.Reading;
 using FedActors.Protocol.Faults;
@@ -102,10 +103,25 @@ internal sealed class Encoder : IDisposable
 
     private bool IsDefault => Sha256 == ResNet18;
 
-    /// <summary>Everything besides the image that the numbers depend on.</summary>
-    public string Settings =>
-        $"{Sha256} {Width}x{Height} mean {string.Join(',', _scale.Mean)} deviation "
-            + $"{string.Join(',', _scale.Deviation)}";
+    /// <summary>Everything besides the image that the numbers depend on, as a dictionary declares it. The options are
+    /// those of the command, so that a hospital can copy them. A default is written out.</summary>
+    /// <param name="window">Null: each image's own.</param>
+    public string Describe(GreyWindow? window)
+    {
+        List<string> parts = [$"sha256 {Sha256}"];
+        // Only an encoder of a fixed size takes other images than squares.
+        if (Width == Height)
+            parts.Add($"--size {Width}");
+        parts.Add($"--mean {WriteChannels(_scale.Mean)} --deviation {WriteChannels(_scale.Deviation)}");
+        if (window is not null)
+            parts.Add($"--window {Write([window.Centre, window.Width])}");
+        return string.Join(' ', parts);
+
+        static string WriteChannels(float[] numbers) => Write(numbers.Distinct().Count() == 1 ? numbers[..1] : numbers);
+
+        static string Write(float[] numbers) =>
+            string.Join(',', numbers.Select(number => number.ToString("R", CultureInfo.InvariantCulture)));
+    }
 
     /// <returns>Length <see cref="Numbers"/>.</returns>
     /// <exception cref="InvalidDataException">The encoder's answer is not a list of finite numbers.</exception>

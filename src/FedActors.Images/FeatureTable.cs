@@ -1,4 +1,5 @@
 using DuckDB.NET.Data;
+using FedActors.Core.Dictionaries;
 using FedActors.Data.Faults;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
@@ -17,18 +18,22 @@ internal sealed record EncodedFile(Digest Content, IReadOnlyList<float[]> Frames
 /// </summary>
 internal sealed class FeatureTable : IDisposable
 {
+    private const int PartialVersion = 4;
+
     private readonly string _path;
     private readonly string _partial;
-    private readonly Encoder _encoder;
+    private readonly string _encoder;
     private readonly HashSet<string> _done;
     private readonly DuckDBConnection _database;
 
     /// <param name="path">The Parquet file.</param>
-    /// <param name="settings">The settings of the encoding. Results of other settings are discarded.</param>
+    /// <param name="numbers">For each image.</param>
+    /// <param name="encoder">As <see cref="Encoder.Describe"/> gives it. Results of another are discarded.</param>
     /// <exception cref="FaultException">FA-3001, FA-3002: the file cannot be written, or another command writes
     /// it.</exception>
-    public FeatureTable(string path, Encoder encoder, string settings)
+    public FeatureTable(string path, int numbers, string encoder)
     {
+        var settings = $"{PartialVersion} {encoder}";
         _path = path;
         _partial = path + ".partial";
         _encoder = encoder;
@@ -45,7 +50,7 @@ internal sealed class FeatureTable : IDisposable
                     DROP TABLE IF EXISTS images; DELETE FROM settings;
                     INSERT INTO settings VALUES ({Sql.Text(settings)})
                     """);
-            var columns = string.Join(", ", Enumerable.Range(1, encoder.Numbers).Select(i => $"f{i} FLOAT"));
+            var columns = string.Join(", ", Enumerable.Range(1, numbers).Select(i => $"f{i} FLOAT"));
             Run($"CREATE TABLE IF NOT EXISTS images (content VARCHAR, frame INTEGER, {columns})");
             _done = [.. Texts("SELECT DISTINCT content FROM images")];
             Kept = _done.Count;
@@ -95,14 +100,12 @@ internal sealed class FeatureTable : IDisposable
                 foreach (var (name, content) in files)
                     table.CreateRow().AppendValue(name).AppendValue(content.ToString()).EndRow();
             var complete = _partial + ".parquet";
-            Run($$"""
+            Run($"""
                 COPY (
-                  SELECT file || if(frame = 0, '', '#' || frame) AS file, images.* EXCLUDE (content, frame)
+                  SELECT file || if(frame = 0, '', '#' || frame) AS file, images.* EXCLUDE (content, frame),
+                    {Sql.Text(_encoder)} AS {EncodedColumns.Mark}
                   FROM files JOIN images USING (content) ORDER BY files.file, frame
-                ) TO {{Sql.Text(complete)}}
-                (FORMAT parquet, KV_METADATA {
-                  encoder: {{Sql.Text(_encoder.Name)}}, encoder_sha256: {{Sql.Text($"{_encoder.Sha256}")}}
-                })
+                ) TO {Sql.Text(complete)} (FORMAT parquet)
                 """);
             var rows = Texts("SELECT count(*)::VARCHAR FROM files JOIN images USING (content)")[0];
             File.Move(complete, _path, overwrite: true);

@@ -30,8 +30,7 @@ internal static class ImageEncoding
         ImageFiles files, Encoder encoder, GreyWindow? window, string output, Action<int> progressed,
         CancellationToken stop)
     {
-        // The 4 is the version of the unfinished table.
-        using var table = new FeatureTable(output, encoder, $"4 {encoder.Settings} {window}");
+        using var table = new FeatureTable(output, encoder.Numbers, encoder.Describe(window));
         var encoded = new List<(string Name, Digest Content, ImageFacts Facts)>();
         var skipped = new List<SkippedFile>();
         foreach (var names in files.Names.Chunk(FilesAtATime))

@@ -2,6 +2,7 @@ using System.Text.Encodings.Web;
 using System.Text.Unicode;
 using FedActors.Core.Results;
 using FedActors.Learning.Models;
+using FedActors.Reports.Cards;
 using FedActors.Reports.Comparisons;
 using FedActors.Reports.Consoles;
 using FedActors.Reports.Layout;
@@ -25,6 +26,9 @@ public static class Pages
 
     /// <summary>The report of a federation's result.</summary>
     public static string Render(JobResult result) => Render(new ReportView(result, DataStory.None));
+
+    /// <summary>The card of a trained model.</summary>
+    public static string Render(ModelCardView view) => Render<ModelCard>(view);
 
     /// <summary>The report of a whole study.</summary>
     public static string Render(StudyPaper view) => Render<StudyReport>(view);

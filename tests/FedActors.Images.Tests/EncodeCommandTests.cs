@@ -236,13 +236,27 @@ public sealed class EncodeCommandTests
     }
 
     [Test]
-    public void The_table_names_its_encoder()
+    public void Each_row_names_its_encoder_with_all_options_that_change_its_numbers()
     {
         Save("1.png", 1);
-        Encode();
-        var metadata = Query($"SELECT decode(key) || ' ' || decode(value), 0::FLOAT FROM parquet_kv_metadata('{_table}')");
-        Assert.That(metadata.Select(entry => entry.File),
-            Does.Contain($"encoder_sha256 {Digest.Of(File.ReadAllBytes(_encoder))}"));
+        var declaration =
+            $"sha256 {Digest.Of(File.ReadAllBytes(_encoder))} --size 4 --mean 0 --deviation 1 --window -600,1500";
+
+        var (_, output, _) = Encode(_images, "--window", "-600,1500");
+
+        Assert.That(Query($"SELECT encoder, f1 FROM '{_table}'").Single().File, Is.EqualTo(declaration));
+        Assert.That(output, Does.Contain($"encoder = \"{declaration}\""));
+    }
+
+    [TestCase("chest-x-ray")]
+    [TestCase("skin-lesions")]
+    public void A_sample_declares_the_default_encoder(string sample)
+    {
+        using var encoder = new Encoder(null, _ => { });
+
+        var dictionary = File.ReadAllText(Path.Combine(AppContext.BaseDirectory, $"{sample}.conf"));
+
+        Assert.That(dictionary, Does.Contain($"encoder = \"{encoder.Describe(window: null)}\""));
     }
 
     [Test]

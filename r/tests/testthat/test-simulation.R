@@ -100,3 +100,13 @@ test_that("a plan becomes files that the command line reads, and a dossier", {
   plan$purpose <- "Another."
   expect_error(fa_write_study(plan, folder, dictionary), "exists already")
 })
+
+test_that("a training has its metrics, its comparison and the probabilities of its classes", {
+  fit <- suppressWarnings(fa_train("smoker", "softmax", study, inputs = c("age", "days")))
+
+  expect_output(print(summary(fit)), "AUROC")
+  expect_true(all(c("alone", "federated", "pooled") %in% fit$tables$comparison$model))
+  expect_true(file.exists(fit$model_card))
+  probabilities <- predict(fit, data[1:5, ], type = "probs")
+  expect_equal(colnames(probabilities)[max.col(probabilities, "first")], unname(predict(fit, data[1:5, ])))
+})

@@ -6,11 +6,13 @@ using FedActors.Core.Results;
 using FedActors.Data.Drafting;
 using FedActors.Data.Queries;
 using FedActors.Learning.Export;
+using FedActors.Learning.Models;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Numerics;
 using FedActors.Protocol.Studies;
 using FedActors.Statistics.Regression;
 using FedActors.Tables.Formulas;
+using FedActors.Tables.Inputs;
 using FedActors.Tables.Patients;
 
 namespace FedActors.Client.Notebooks;
@@ -36,13 +38,15 @@ public static class NotebookPatients
     }
 
     /// <summary>The column <c>response</c>, with one prediction for each row. A regression also gives <c>link</c>.
-    /// </summary>
-    /// <param name="folder">Holds a result.</param>
+    /// A model of classes or labels gives the probability of each, in a column such as <c>p:AML</c>.</summary>
+    /// <param name="request">Its folder holds a result.</param>
     /// <exception cref="FaultException">FA-4008: the result predicts nothing. Or the patients do not fit it.
     /// </exception>
-    public static List<NotebookColumn> Predict(
-        string folder, DataFrame frame, ProgressLog progress, CancellationToken cancel)
+    public static async Task<List<NotebookColumn>> PredictAsync(
+        NotebookRequest request, ProgressLog progress, CancellationToken cancel)
     {
+        var folder = request.Folder;
+        var frame = request.RequireFrame();
         var file = Path.Combine(folder, "result.json");
         if (!File.Exists(file))
             throw Refuse("The result's folder is gone.", folder, "Repeat the call that gave the result.");
@@ -54,17 +58,32 @@ public static class NotebookPatients
                 "A training predicts. So does a gaussian, binomial, count or Cox regression that has converged and "
                     + "shows all its coefficients. It has no random intercept, and only a Cox model may have "
                     + "strata(hospital).");
-        var patients = new NewPatients(TrainedModel.Read(folder), frame.ToSource(), [], readsTarget: false, cancel);
+        var model = TrainedModel.Read(folder);
+        if (model.Facts.Program is not null)
+            return [.. ListColumns(model.Facts, await new ProgramPredictor(request, model).PredictAsync(cancel))];
+        var patients = new NewPatients(model, frame.ToSource(), [], readsTarget: false, cancel);
         foreach (var note in patients.Notes)
             progress.Note(note);
-        return [new NotebookColumn("response", patients.ListAnswers())];
+        return [.. ListColumns(model.Facts, patients.Numbers)];
+    }
+
+    private static IEnumerable<NotebookColumn> ListColumns(ModelFacts model, double[] numbers)
+    {
+        if (model.Outcome != OutcomeKind.Labels)
+            yield return new NotebookColumn("response", NewPatients.ListAnswers(model, numbers));
+        foreach (var (k, name) in model.Classes.Index())
+        {
+            var probabilities = numbers.Chunk(model.Classes.Length).Select(object (own) => own[k]);
+            yield return new NotebookColumn($"p:{name}", [.. probabilities]);
+        }
     }
 
     private static List<NotebookColumn> Predict(
         LinearPredictor predictor, KeptVariables variables, DataFrame frame, ProgressLog progress)
     {
         var needed = predictor.ListNeeded(variables);
-        var table = frame.ToTable().Keep(needed);
+        var table = frame.ToTable();
+        table = table with { Columns = table.Columns.RemoveAll(column => !IsRead(column.Name)) };
         if (TableRules.FindMissing(needed.Entries.Select(column => column.Name), table) is { } missing)
             throw new FaultException(missing with { Where = "the new patients", Fix = "Add it to the data frame." });
 
@@ -77,6 +96,8 @@ public static class NotebookPatients
                 + "These predictions extrapolate. Check the unit.");
         var (link, response) = predictor.Predict(table, variables);
         return [new("link", [.. link.Cast<object>()]), new("response", [.. response.Cast<object>()])];
+
+        bool IsRead(string column) => needed.Find(column) is not null || EncodedColumns.IsMark(column);
 
         static string Write(double? end) => end is { } number ? NumberText.Of(number) : "any number";
     }

@@ -3,6 +3,7 @@ using FedActors.Client.Results;
 using FedActors.Core.Results;
 using FedActors.Protocol.Studies;
 using FedActors.Reports;
+using FedActors.Reports.Comparisons;
 using FedActors.Reports.Papers;
 using FedActors.Reports.Plots;
 
@@ -12,6 +13,9 @@ namespace FedActors.Client.Notebooks;
 /// <param name="Folder">The absolute path of its files.</param>
 public sealed record NotebookResult(JobResult Result, string Folder)
 {
+    /// <summary>Null unless a simulation has trained a model.</summary>
+    public RunSummary? Summary { get; init; }
+
     /// <summary>The answer of <c>fedactors notebook run</c>.</summary>
     /// <param name="text">The result as the command line prints it.</param>
     public object ToDocument(string text) => new
@@ -19,11 +23,19 @@ public sealed record NotebookResult(JobResult Result, string Folder)
         Folder,
         Json = JsonNode.Parse(Result.ToBytes()),
         Text = text,
-        Tables = CsvTables.List(Result).DistinctBy(table => table.Name).ToDictionary(table => table.Name, ListColumns),
+        ModelCard = Result.Model is null ? null : Path.Combine(Folder, ResultFolder.ModelCard),
+        Tables = ListTables().DistinctBy(table => table.Name).ToDictionary(table => table.Name, ListColumns),
         Fit = Result.Formula is null || Result.Terms.IsEmpty ? null : new FitSummary(Result),
         Printed = PaperTables.List(Result),
         Figures = Figures.List(Result).Select(Describe),
     };
+
+    private IEnumerable<ResultTable> ListTables()
+    {
+        var tables = CsvTables.List(Result);
+        var comparison = Summary is null ? null : TrainingTables.Compare(Summary);
+        return comparison is null ? tables : tables.Append(comparison);
+    }
 
     private static IEnumerable<NotebookColumn> ListColumns(ResultTable table)
     {

@@ -4,6 +4,7 @@ using FedActors.Client.Files;
 using FedActors.Data.Drafting;
 using FedActors.Data.Queries;
 using FedActors.Learning.Export;
+using FedActors.Learning.Models;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Numerics;
 using FedActors.Protocol.Studies;
@@ -42,6 +43,8 @@ public sealed class NewPatients
         _needed.UnionWith(sources.Entries.Select(column => column.Name));
 
         var table = Read(source);
+        if (new EncoderCheck(table).FindFaults(model.Facts.Encoders, source).ToList() is [_, ..] foreign)
+            throw new FaultException(foreign);
         // A column with F alone looks like false, and one with 1 alone like a number.
         var categories = inputs.Where(input => input.Kind == ColumnKind.Category)
             .Select(input => input.Column)
@@ -67,12 +70,15 @@ public sealed class NewPatients
     public ImmutableArray<string> Notes { get; }
 
     /// <summary>For each row: the number, or the name of the class. Null if the model has no answer.</summary>
-    public object?[] ListAnswers()
+    public object?[] ListAnswers() => ListAnswers(_model.Facts, Numbers);
+
+    /// <summary>As <see cref="ListAnswers()"/>, for any <see cref="Numbers"/> of this model.</summary>
+    internal static object?[] ListAnswers(ModelFacts model, double[] numbers)
     {
-        if (_model.Facts.Outcome != OutcomeKind.Class)
-            return [.. Numbers.Select(answer => double.IsNaN(answer) ? null : (object)answer)];
-        var classes = _model.Facts.Classes;
-        return [.. Numbers.Chunk(classes.Length).Select(own => classes[Predictions.FindMostProbable(own)])];
+        if (model.Outcome != OutcomeKind.Class)
+            return [.. numbers.Select(answer => double.IsNaN(answer) ? null : (object)answer)];
+        var classes = model.Classes;
+        return [.. numbers.Chunk(classes.Length).Select(own => classes[Predictions.FindMostProbable(own)])];
     }
 
     /// <summary>Repeats the person's table with one more column.</summary>

@@ -8,6 +8,7 @@ using FedActors.Learning.Export;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Studies;
 using FedActors.Reports;
+using FedActors.Reports.Cards;
 using FedActors.Reports.Comparisons;
 using FedActors.Reports.Manuscripts;
 using FedActors.Reports.Papers;
@@ -27,10 +28,14 @@ public sealed class ResultFolder(string path)
     /// <summary>The reports of a whole study.</summary>
     public const string StudyPage = "study.html", StudyDocument = "study.docx", StudySupplement = "supplement.docx";
 
+    /// <summary>The card of a job's model.</summary>
+    public const string ModelCard = "model-card.html";
+
     private const string OutdatedMark = "OUTDATED.txt";
 
     /// <summary>The names of a model's files.</summary>
-    public static readonly ImmutableArray<string> ModelFiles = ["model.json", "model.safetensors", "model.onnx"];
+    public static readonly ImmutableArray<string> ModelFiles =
+        ["model.json", "model.safetensors", "model.onnx", ModelCard];
 
     /// <summary>Writes the trained model and its rounds. This happens before the comparison.</summary>
     /// <exception cref="FaultException">FA-3001: a file could not be written.</exception>
@@ -86,7 +91,7 @@ public sealed class ResultFolder(string path)
         WriteResult(result);
         if (weights is not null)
             WriteModel(TrainedModel.Read(result, weights));
-        WriteReport(new ReportView(result, story));
+        WriteReport(new ReportView(result, story), evidence?.Claim.Study.Plan);
     }
 
     /// <summary>Writes or deletes the file that marks an outdated result.</summary>
@@ -132,6 +137,18 @@ public sealed class ResultFolder(string path)
         supplement.Write(Locate(StudySupplement));
     }
 
+    /// <summary>Writes the card of a study's model beside the folders of its jobs. The card in the job's own folder
+    /// cannot show the tests of other jobs, because it must follow from that job's signed result.</summary>
+    /// <param name="job">The name of the job's folder.</param>
+    /// <returns>The path of the card.</returns>
+    /// <exception cref="FaultException">FA-3001: the file could not be written.</exception>
+    public string WriteStudyCard(string job, ModelCardView card)
+    {
+        var name = $"{job}.{ModelCard}";
+        Write(name, Encoding.UTF8.GetBytes(Pages.Render(card)));
+        return Locate(name);
+    }
+
     /// <summary>Adds the signatures to an export. <c>result.json</c> gets exactly the signed bytes.</summary>
     /// <exception cref="FaultException">FA-3001: a file could not be written.</exception>
     public void WriteSignatures(byte[] result, SignatureFile signatures)
@@ -147,10 +164,14 @@ public sealed class ResultFolder(string path)
             File.Delete(Locate(name));
     }
 
-    /// <summary>Writes the report. If a simulation has compared models, also writes <c>summary.json</c>.</summary>
+    /// <summary>Writes the report, and the card of a trained model. If a simulation has compared models, also writes
+    /// <c>summary.json</c>.</summary>
+    /// <param name="study">The job's study; null if it is unknown.</param>
     /// <exception cref="FaultException">FA-3001: a file could not be written.</exception>
-    public void WriteReport(ReportView view)
+    public void WriteReport(ReportView view, StudyPlan? study = null)
     {
+        if (view.Model is not null)
+            Write(ModelCard, Encoding.UTF8.GetBytes(Pages.Render(new ModelCardView(view) { Study = study })));
         if (view.Comparison?.Summary is { } summary)
             Write("summary.json", [.. JsonSerializer.SerializeToUtf8Bytes(summary, MetricsJson.Indented), (byte)'\n']);
         Write("report.html", Encoding.UTF8.GetBytes(Pages.Render(view)));

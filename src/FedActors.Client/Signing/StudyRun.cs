@@ -9,6 +9,7 @@ using FedActors.Learning;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Studies;
+using FedActors.Reports.Cards;
 using FedActors.Reports.Manuscripts;
 
 namespace FedActors.Client.Signing;
@@ -25,7 +26,7 @@ public sealed record PlannedOutcome(string Job, string Folder, JobResult? Result
     /// <param name="history">Null for a simulation.</param>
     /// <exception cref="FaultException">FA-3001: a file could not be written.</exception>
     public static void Report(
-        StudyPlan study, IEnumerable<StudyJob> planned, IEnumerable<PlannedOutcome> outcomes, StudyHistory? history,
+        StudyPlan study, IEnumerable<StudyJob> planned, IReadOnlyList<PlannedOutcome> outcomes, StudyHistory? history,
         string folder, ProgressLog progress)
     {
         var byHospital = planned.Where(job => job.Limits.ShowsHospitals).Select(job => job.Job.ShortName).ToHashSet();
@@ -38,6 +39,13 @@ public sealed record PlannedOutcome(string Job, string Folder, JobResult? Result
         new ResultFolder(folder).WriteStudy(new StudyPaper(study, [.. chapters], history));
         progress.Say($"The study's report is {Path.Combine(folder, ResultFolder.StudyPage)}. "
             + $"{ResultFolder.StudyDocument} and {ResultFolder.StudySupplement} beside it are for your manuscript.");
+        var results = outcomes.Select(one => one.Result).OfType<JobResult>().ToList();
+        foreach (var trained in outcomes.Where(one => one.Result?.ModelSha256 is not null))
+        {
+            var card = ModelCardView.Collect(study, trained.Result!, results, isSimulation: history is null);
+            var file = new ResultFolder(folder).WriteStudyCard(trained.Job, card);
+            progress.Say($"The model card of job {trained.Job}, with the study's tests of that model, is {file}.");
+        }
     }
 }
 

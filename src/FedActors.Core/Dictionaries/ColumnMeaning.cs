@@ -13,9 +13,12 @@ namespace FedActors.Core.Dictionaries;
 /// <param name="Values">The values of a category, in their order.</param>
 public sealed record ColumnMeaning(string Name, string Type, string Unit, ImmutableArray<string> Values)
 {
+    /// <inheritdoc cref="DeclaredColumn.Encoder"/>
+    public string? Encoder { get; init; }
+
     /// <summary>The meaning that a dictionary gives to the column.</summary>
     public static ColumnMeaning Of(DeclaredColumn declared) =>
-        new(declared.Name, EnumText.Of(declared.Type), declared.Unit, declared.Values);
+        new(declared.Name, EnumText.Of(declared.Type), declared.Unit, declared.Values) { Encoder = declared.Encoder };
 
     /// <summary>Checks the declaration of a job that applies the model.</summary>
     /// <exception cref="FaultException">FA-2072: the job gives the column another meaning.</exception>
@@ -25,6 +28,8 @@ public sealed record ColumnMeaning(string Name, string Type, string Unit, Immuta
             throw Refuse(declared, $"the type {Type}");
         if (Unit.Length > 0 && declared.Unit.Length > 0 && Unit != declared.Unit)
             throw Refuse(declared, $"the unit {Unit}");
+        if (Encoder is not null && Encoder != declared.Encoder)
+            throw Refuse(declared, $"the encoder \"{Encoder}\"");
         if (!Values.SequenceEqual(declared.Values))
             throw Refuse(declared, $"the values [{string.Join(", ", Values)}], in this order");
     }

@@ -9,6 +9,8 @@ public static class DeclarationRules
     /// <summary>The limit for both ends of a range, and for a step. No step is smaller than its inverse.</summary>
     public const double Largest = 1e18;
 
+    private const int LongestEncoder = 300;
+
     /// <summary>The place of a fault is the column and its key.</summary>
     public static IEnumerable<Fault> FindFaults(DeclaredColumn column)
     {
@@ -33,6 +35,9 @@ public static class DeclarationRules
             yield return new Fault(InputFaults.ValueOutOfRange, "minimum is not below maximum.", "minimum", Fix);
         if (column.Step is < 1 / Largest or > Largest)
             yield return new Fault(InputFaults.ValueOutOfRange, "step is out of range.", "step", "Give a step above 0.");
+        if (column.Encoder is { Length: 0 or > LongestEncoder })
+            yield return new Fault(InputFaults.ValueOutOfRange, $"An encoder has 1 to {LongestEncoder} characters.",
+                "encoder", "Copy the line that 'fedactors-images encode' prints.");
     }
 
     private static IEnumerable<Fault> CheckCategory(DeclaredColumn column)
@@ -55,6 +60,9 @@ public static class DeclarationRules
             || column.Labels.Length > column.Values.Length)
             yield return new Fault(InputFaults.ValueOutOfRange, "Each value needs one label of its own.", "labels",
                 "Write values = [F, M], labels = [Female, Male].");
+        if (column.Type != ColumnType.Number && column.Encoder is not null)
+            yield return new Fault(
+                InputFaults.NotAllowedTogether, "Only a number has an encoder.", "encoder", "Remove the key.");
         var hasKeysOfNumber = column is not { Unit: "", Minimum: null, Maximum: null, Step: null };
         if (column.Type != ColumnType.Number && hasKeysOfNumber)
             yield return new Fault(InputFaults.NotAllowedTogether, "Only a number has a unit, a range or a step.", "type",

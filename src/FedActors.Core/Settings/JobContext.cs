@@ -49,7 +49,9 @@ public sealed record JobContext(JobTerms Terms, JobSettings Settings)
     public static JobContext Read(CompiledJob job)
     {
         job.CheckTerms();
-        var context = new JobContext(job.Terms, SettingsJson.Read<JobSettings>(job.Settings)) { Start = job.Start };
+        var settings = SettingsJson.Read<JobSettings>(job.Settings);
+        settings = settings with { Dictionary = EncodedColumns.Restore(settings.Dictionary) };
+        var context = new JobContext(job.Terms, settings) { Start = job.Start };
         if (context.HasNoise && context.Privacy.FindFaults().ToList() is [_, ..] faults)
             throw new FaultException(faults.Select(fault => fault with { Where = $"job.privacy.{fault.Where}" }));
         if (new DataDictionary(context.Dictionary).FindFaults().FirstOrDefault() is { } wrong)
@@ -75,7 +77,11 @@ public sealed record JobContext(JobTerms Terms, JobSettings Settings)
         this with { Settings = Settings with { Hospitals = [.. names] } };
 
     /// <summary>The job as it is signed and sent.</summary>
-    public CompiledJob Compile() => CompiledJob.Seal(Terms, SettingsJson.Write(Settings)) with { Start = Start };
+    public CompiledJob Compile()
+    {
+        var settings = Settings with { Dictionary = EncodedColumns.Abbreviate(Settings.Dictionary) };
+        return CompiledJob.Seal(Terms, SettingsJson.Write(settings)) with { Start = Start };
+    }
 
     /// <summary>The same job with other noise. Of a signed job, an analysis may change only the clip.
     /// </summary>

@@ -8,6 +8,7 @@
 using System.Collections.Immutable;
 using System.Globalization;
 using FedActors.Core.Dictionaries;
+using FedActors.Data.Queries;
 using FedActors.Protocol.Studies;
 using FedActors.Tables.Patients;
 
@@ -21,9 +22,13 @@ public static class DictionaryDraft
     private const int MostValues = 1000;
 
     /// <summary>The entries of all columns that can have one.</summary>
-    public static DataDictionary Propose(Table table) => new(table.Columns.AsParallel().AsOrdered()
-        .Where(column => !PatientRoles.IsRole(column.Name) && ExplainUnfit(column, table.Rows) is null)
-        .Select(column => Propose(column, table.Rows)));
+    public static DataDictionary Propose(Table table)
+    {
+        var marks = new EncoderCheck(table);
+        return new DataDictionary(table.Columns.AsParallel().AsOrdered()
+            .Where(column => !PatientRoles.IsRole(column.Name) && ExplainUnfit(column, table.Rows) is null)
+            .Select(column => AddEncoder(Propose(column, table.Rows), marks.Propose(column))));
+    }
 
     /// <summary>Why a column gets no entry, and what to do; null if it gets one.</summary>
     public static string? ExplainUnfit(Column column, int rows)
@@ -60,6 +65,19 @@ public static class DictionaryDraft
         if (entry.Values.Count(value => char.IsAsciiDigit(value[0]) && double.IsNaN(Column.NumberOf(value))) > Enough)
             yield return $"'{entry.Name}' counts as a category, but many of its values begin with a digit. If they "
                 + "are numbers with a unit, convert them in the query.";
+    }
+
+    // A number of an encoder can be 0 in all rows. It is no yes or no, because other images give other numbers.
+    private static DeclaredColumn AddEncoder(DeclaredColumn entry, string? encoder)
+    {
+        if (encoder is null)
+            return entry;
+        return entry.Type switch
+        {
+            ColumnType.Number => entry with { Encoder = encoder },
+            ColumnType.Boolean => entry with { Type = ColumnType.Number, Minimum = 0, Maximum = 1, Encoder = encoder },
+            _ => entry,
+        };
     }
 
     private static DeclaredColumn Propose(Column column, int rows)

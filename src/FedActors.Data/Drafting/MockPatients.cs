@@ -19,11 +19,20 @@ public static class MockPatients
             .Select(number => entry.Name.Replace("*", $"{number}", StringComparison.Ordinal)));
         var columns = dictionary.Expand(names.Distinct(StringComparer.OrdinalIgnoreCase)).Entries;
         var random = new SplitMix64(1);
-        yield return [PatientRoles.Hospital, PatientRoles.Patient, .. columns.Select(column => column.Name)];
+        var marks = EncodedColumns.ListMarks(columns);
+        yield return
+        [
+            PatientRoles.Hospital, PatientRoles.Patient, .. columns.Select(column => column.Name),
+            .. marks.Select(mark => mark.Key),
+        ];
         for (var row = 0; row < patients; row++)
         {
             var id = $"p{row + 1}";
-            yield return [hospitals[row % hospitals.Length], id, .. columns.Select(column => Draw(column, id, random))];
+            yield return
+            [
+                hospitals[row % hospitals.Length], id, .. columns.Select(column => Draw(column, id, random)),
+                .. marks.Select(mark => mark.Value),
+            ];
         }
     }
 

@@ -3,6 +3,8 @@
 //      card stays taken while the program or one of its children lives, also if the node crashed.
 //  Order:    cards are tried from the first to the last. A program that does not get all of its cards gives them back
 //            and tries again. So no two programs wait for each other.
+//  Numbers:  a lock has the number of its device, which is the same in all containers. CUDA counts only the cards that
+//            a process can open, from 0. So the only card of a container is 0 for CUDA, even if it is /dev/nvidia2.
 
 using System.Collections.Immutable;
 using System.Runtime.InteropServices;
@@ -22,21 +24,17 @@ internal sealed class GpuLock : IDisposable
     /// <summary>The numbers of the cards, as <c>CUDA_VISIBLE_DEVICES</c> names them: <c>0,2</c>.</summary>
     public string Visible => string.Join(',', _cards.Select(one => one.Card));
 
-    /// <summary>The number of NVIDIA cards in this machine.</summary>
-    public static int CardsHere() =>
-        Enumerable.Range(0, 64).TakeWhile(card => File.Exists($"/dev/nvidia{card}")).Count();
-
     /// <summary>Waits until enough cards are free.</summary>
-    /// <param name="wanted">At most <paramref name="cards"/>.</param>
-    /// <param name="folder">The same for all who share the cards.</param>
-    public static async Task<GpuLock> TakeAsync(int wanted, int cards, string folder, CancellationToken stop)
+    /// <param name="wanted">At most the cards of the pool.</param>
+    /// <param name="pool">Its folder is the same for all who share the cards.</param>
+    public static async Task<GpuLock> TakeAsync(int wanted, GpuPool pool, CancellationToken stop)
     {
         while (true)
         {
             var taken = ImmutableArray.CreateBuilder<(int, FileStream)>();
-            for (var card = 0; card < cards && taken.Count < wanted; card++)
+            for (var card = 0; card < pool.Cards.Length && taken.Count < wanted; card++)
             {
-                if (Take(Path.Combine(folder, $"fedactors-gpu{card}.lock")) is { } file)
+                if (Take(Path.Combine(pool.Folder, $"fedactors-gpu{pool.Cards[card]}.lock")) is { } file)
                     taken.Add((card, file));
             }
             var locked = new GpuLock(taken.ToImmutable());

@@ -83,8 +83,8 @@ internal sealed class ProgramChoice(TrainerProgram program, ProgramSite site, bo
     {
         if (FindCommand() is null)
             return Faults.DescribeMissingCommand();
-        if (Program.Gpus > site.Gpus.Cards)
-            return Faults.DescribeMissingGpus(site.Gpus.Cards);
+        if (Program.Gpus > site.Gpus.Cards.Length)
+            return Faults.DescribeMissingGpus(site.Gpus.Cards.Length);
         return null;
     }
 

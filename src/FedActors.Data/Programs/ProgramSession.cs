@@ -131,8 +131,7 @@ internal sealed class ProgramSession(ProgramChoice choice, ProgramSite site, Job
         _cleaning = Task.WhenAll(_cleaning, Leftovers.RenewAsync(Path.Combine(site.Folder, ProgramProcess.Results)),
             Leftovers.RenewAsync(Path.Combine(site.Folder, ProgramProcess.Scratch)));
         jobs.LinkRuns(launch.Job, choice.Version!);
-        var pool = site.Gpus;
-        var gpus = Program.Gpus == 0 ? null : await GpuLock.TakeAsync(Program.Gpus, pool.Cards, pool.Folder, stop);
+        var gpus = Program.Gpus == 0 ? null : await GpuLock.TakeAsync(Program.Gpus, site.Gpus, stop);
         _process = ProgramProcess.Start(launch, gpus);
         return _process;
     }

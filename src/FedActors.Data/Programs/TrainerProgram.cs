@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using FedActors.Data.Processes;
 using FedActors.Protocol.Identity;
 
 namespace FedActors.Data.Programs;
@@ -64,4 +65,16 @@ public sealed record TrainerProgram(string Name, ImmutableArray<string> Command,
     /// <summary>Whether the hospital has agreed to run this version of the files. A program without files is installed
     /// software, which has no version to approve.</summary>
     public bool Approves(Digest version) => Files.IsEmpty || Approved is not { } approved || approved.Contains(version);
+
+    /// <summary>A sentence if this machine has GPUs, and the program sees none of them; else null.</summary>
+    public string? DescribeHiddenGpus() => DescribeHiddenGpus(GpuPool.FindOnThisMachine());
+
+    internal string? DescribeHiddenGpus(GpuPool pool)
+    {
+        if (Gpus > 0 || IsAttached || pool.Cards.IsEmpty)
+            return null;
+        var cards = pool.Cards.Length == 1 ? "a GPU" : $"{pool.Cards.Length} GPUs";
+        return $"This machine has {cards}, but the training program '{Name}' sees none, because its setting gpus is 0. "
+            + "To give it one, write gpus = 1 beside its command.";
+    }
 }

@@ -19,13 +19,18 @@ public sealed class DictionaryCheck(Table table, PatientSource source)
     private const int MostComparedWords = 100;
 
     /// <summary>The table with its declared columns in their declared types. Other columns stay as they are.</summary>
-    /// <exception cref="FaultException">FA-2070, for each column that breaks the dictionary.</exception>
+    /// <exception cref="FaultException">FA-2070, for each column that breaks the dictionary. FA-2079: numbers come
+    /// from another encoder.</exception>
     public Table Apply(DataDictionary dictionary)
     {
         if (table.Columns.Count(column => column.Words.Contains(column.Name, StringComparer.OrdinalIgnoreCase)) > 1)
             throw new FaultException(new Fault(AnalysisFaults.ValueNotAllowed,
                 "The line with the names of the columns is repeated among the patients.", source.Where,
                 "Remove this line from the file."));
+        // Another encoder would also break the range of each of its columns.
+        var encoders = EncodedColumns.List(dictionary.Expand(table.Columns.Select(column => column.Name)).Entries);
+        if (new EncoderCheck(table).FindFaults(encoders, source).ToList() is [_, ..] foreign)
+            throw new FaultException(foreign);
         var results = table.Columns.AsParallel().AsOrdered()
             .Select(column => Check(column, dictionary.Find(column.Name))).ToList();
         var absent = dictionary.Entries.Where(entry => !entry.IsPattern).Select(entry => entry.Name)

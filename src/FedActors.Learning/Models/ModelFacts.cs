@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using FedActors.Core.Dictionaries;
 using FedActors.Protocol.Faults;
 using FedActors.Tables.Inputs;
 
@@ -12,6 +13,9 @@ public sealed record ModelFacts(string Kind, ShortForm Form, OutcomeKind Outcome
 {
     /// <summary>The hospitals' program that computes the model; null for a model of FedActors.</summary>
     public NamedProgram? Program { get; init; }
+
+    /// <inheritdoc cref="ModelPlan.Encoders"/>
+    public ImmutableArray<EncodedColumns> Encoders { get; init; } = [];
 
     /// <summary>The names of the classes or labels, in the order of their numbers. Empty for other outcomes.</summary>
     public ImmutableArray<string> Classes => Form.Target.Classes;

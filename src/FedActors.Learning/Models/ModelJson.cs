@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using FedActors.Core.Dictionaries;
 using FedActors.Core.VectorCodes;
 using FedActors.Learning.Numerics;
 using FedActors.Protocol.Faults;
@@ -29,10 +30,12 @@ public static class ModelJson
         return description;
     }
 
-    /// <summary>Adds the settings that only this kind of model has. A prediction does not need the hash of a program.
-    /// </summary>
+    /// <summary>Adds the keys that only some models have. A prediction does not need the hash of a program.</summary>
     public static void WriteKeysOfKind(ModelPlan model, JsonObject file)
     {
+        if (!model.Encoders.IsEmpty)
+            file["encoders"] = JsonSerializer.SerializeToNode(model.Encoders, JsonSerializerOptions.Web);
+
         if (model.Kind == ModelKind.Mlp)
         {
             file["hidden"] = JsonSerializer.SerializeToNode(model.Hidden);
@@ -58,13 +61,17 @@ public static class ModelJson
         try
         {
             var form = ShortForm.Read(description["columns"], description["target"]);
-            return ReadSettings(description).ToPlan().With(form);
+            var encoders = description["encoders"]?.AsArray().Select(ReadEncoder) ?? [];
+            return ReadSettings(description).ToPlan().With(form) with { Encoders = [.. encoders] };
         }
         catch (Exception e) when (e is FormatException or InvalidOperationException or ArgumentException)
         {
             throw new JsonException("The description of the model is damaged.", e);
         }
     }
+
+    private static EncodedColumns ReadEncoder(JsonNode? entry) =>
+        new(ReadItem<string>(entry?["encoder"]), ReadList<string>(entry?["columns"]) ?? []);
 
     private static ModelSettings ReadSettings(JsonNode description)
     {

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Runtime.CompilerServices;
+using FedActors.Core.Dictionaries;
 using FedActors.Core.VectorCodes;
 using FedActors.Learning.Numerics;
 using FedActors.Protocol.Faults;
@@ -63,6 +64,9 @@ public sealed record ModelPlan(ModelKind Kind, ImmutableArray<string> Features)
     /// <summary>How the columns of the patients' table become inputs and target. <see cref="With"/> sets it.</summary>
     public ShortForm Form { get; private init; } = ShortForm.None;
 
+    /// <summary>The image encoders whose numbers the job reads. They are the model's first layers.</summary>
+    public ImmutableArray<EncodedColumns> Encoders { get; init; } = [];
+
     public ElementType Element { get; init; } = ElementType.Float64;
 
     /// <summary>The name of the hospitals' program; empty for a model of FedActors.</summary>
@@ -122,6 +126,7 @@ public sealed record ModelPlan(ModelKind Kind, ImmutableArray<string> Features)
     public ModelFacts ToFacts() => new(EnumText.Of(Kind), Form, Outcome, Layout)
     {
         Program = IsProgram ? new NamedProgram(Trainer, Program, Settings) : null,
+        Encoders = Encoders,
     };
 
     /// <summary>The model with these inputs and this target.</summary>
@@ -139,7 +144,17 @@ public sealed record ModelPlan(ModelKind Kind, ImmutableArray<string> Features)
         (Kind, Outcome, Activation) == (other.Kind, other.Outcome, other.Activation)
         && Features.SequenceEqual(other.Features) && Classes.SequenceEqual(other.Classes)
         && Hidden.SequenceEqual(other.Hidden) && Form.IsSameAs(other.Form)
-        && Tensors.SequenceEqual(other.Tensors);
+        && Tensors.SequenceEqual(other.Tensors) && HasEncodersOf(other);
+
+    /// <summary>Whether each encoded column of this model has the same encoder in the other, if that reads it.
+    /// </summary>
+    public bool HasEncodersOf(ModelPlan other)
+    {
+        if (Encoders.IsEmpty || other.Encoders.IsEmpty)
+            return Encoders.IsEmpty;
+        return Encoders.All(own => other.Encoders.All(theirs =>
+            theirs.Encoder == own.Encoder || !theirs.Columns.Intersect(own.Columns).Any()));
+    }
 
     // Does not print all properties, because the layout of an untrusted plan can be too large.
     public override string ToString() => $"{Kind} of {Features.Length} inputs";

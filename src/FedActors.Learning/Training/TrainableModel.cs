@@ -75,6 +75,9 @@ public sealed class TrainableModel(TrainingJob plan)
     /// <summary>The same model in a job that differs only in its secure sums.</summary>
     public TrainableModel MoveTo(JobContext job) => new(plan with { Job = job });
 
+    /// <summary>The same model with the inputs and the target that its finished job has decided.</summary>
+    public TrainableModel Adopt(ShortForm decided) => new(plan.With(decided));
+
     /// <summary>The same model with its number of <see cref="Patients"/>.</summary>
     public TrainableModel Count(long patients) => new(plan with { Patients = patients });
 

@@ -1,10 +1,14 @@
+using System.Collections.Immutable;
 using System.Text.Json;
+using FedActors.Core.Dictionaries;
 using FedActors.Core.Settings;
 using FedActors.Learning.Models;
 using FedActors.Learning.Trainers;
 using FedActors.Protocol.Faults;
+using FedActors.Protocol.Studies;
 using FedActors.Tables.Faults;
 using FedActors.Tables.Formulas;
+using FedActors.Tables.Groups;
 using FedActors.Tables.Inputs;
 
 namespace FedActors.Learning.Training;
@@ -21,6 +25,7 @@ internal static class TrainingBinder
         var declared = DeclaredInputs.Bind(job.Model.Form, dictionary, job.Inputs.Use);
         job = job with { Model = job.Model.With(declared) };
         SettingFault.ThrowIfAny(ModelRules.FindFaults(job));
+        job = job with { Model = job.Model with { Encoders = ListEncoders(job) } };
 
         if (job.HasNoise && !job.Model.IsProgram)
             job = AddConstants(job, new PublicConstants(dictionary));
@@ -52,6 +57,14 @@ internal static class TrainingBinder
         var job = new TrainingJob(context, model, settings.Training, evaluation with { Metrics = [.. metrics] });
         // A job that scales all its inputs itself gets the learning rate of inputs with a deviation of 1.
         return model.IsDecided ? job.With(model.Form) : job;
+    }
+
+    private static ImmutableArray<EncodedColumns> ListEncoders(TrainingJob job)
+    {
+        if (job.Job.Dictionary.All(column => column.Encoder is null))
+            return [];
+        var reached = ReachedColumns.List(job.Inputs);
+        return EncodedColumns.List(reached.Select(job.Job.Columns.Find).OfType<DeclaredColumn>());
     }
 
     private static TrainingJob AddConstants(TrainingJob job, PublicConstants constants)

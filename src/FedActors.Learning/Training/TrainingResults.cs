@@ -1,6 +1,7 @@
 using FedActors.Core.Results;
 using FedActors.Learning.Models;
 using FedActors.Learning.Trainers;
+using FedActors.Protocol.Identity;
 
 namespace FedActors.Learning.Training;
 
@@ -36,6 +37,13 @@ public static class TrainingResults
             result.With("training", training).NameCells("training", Cells.None);
 
         public JobResult WithAllTraining() => result.With("allHaveTrained", true);
+
+        /// <summary>For a test of a finished training: that job's <see cref="JobResult.ModelSha256"/>. Else null.
+        /// </summary>
+        public string? TestedModel => result.Find<string>("testedModel");
+
+        public JobResult WithTestedModel(Digest model) =>
+            result.With("testedModel", $"{model}").NameCells("testedModel", Cells.None);
 
         public JobResult WithKeptRound(int round) => result.With("keptRound", round).NameCells("keptRound", Cells.None);
 

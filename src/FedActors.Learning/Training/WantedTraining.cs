@@ -34,6 +34,9 @@ public sealed class WantedTraining(JobContext job)
     public static JobStart Inherit(JobContext declared, TrainedModel earlier, GlobalModel weights)
     {
         var model = TrainKind.Bind(declared).Model;
+        if (!earlier.Model.HasEncodersOf(model))
+            throw Refuse("The model to start from was trained on the numbers of another encoder.",
+                "Encode the images as its model.json says under encoders, and declare that encoder.");
         if (model.IsDecided && !model.IsProgram && !model.Form.IsSameAs(earlier.Form))
             throw Refuse("The model to start from has other inputs, or another scaling of them.",
                 "Give both jobs the same job.inputs, each with centre and scale. With noise, the dictionary decides "

@@ -7,6 +7,7 @@ using FedActors.Learning.Algorithms;
 using FedActors.Learning.Evaluation;
 using FedActors.Learning.Models;
 using FedActors.Learning.Trainers;
+using FedActors.Learning.Training;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Studies;
 using FedActors.Statistics.Evaluation;
@@ -51,6 +52,8 @@ internal sealed class ValidatedModel : IValidated, IHeir
             RequireSameMeaning(input);
         if (Target is { Unit: { } unit, Columns: [var measured, ..] })
             RequireSameUnit(measured, unit);
+        foreach (var encoded in _job.Model.Encoders)
+            RequireSameEncoder(encoded);
     }
 
     public OutcomeKind Outcome => _job.Model.Outcome;
@@ -136,6 +139,7 @@ internal sealed class ValidatedModel : IValidated, IHeir
             result = result.Warn(AnalysisFaults.InputsChanged,
                 $"The model does not know all values of '{input.Column}'. "
                 + $"The others count as {(input.MarksMissing ? "missing" : $"'{input.Values[0]}'")}.");
+        result = result.WithTestedModel(_job.Identify(_job.ReadParameters(state.Weights).Hash));
         return result.Explain($"We tested a finished model ({NameKind()}, {_identity}) without "
             + "training it. Missing inputs were treated as in its training. If it was trained on these patients, "
             + "the figures are too good.");
@@ -224,6 +228,12 @@ internal sealed class ValidatedModel : IValidated, IHeir
     {
         if (_dictionary.Find(column) is { } declared)
             ColumnMeaning.Of(declared with { Unit = unit }).RequireSame(declared);
+    }
+
+    private void RequireSameEncoder(EncodedColumns encoded)
+    {
+        foreach (var declared in encoded.Columns.Select(_dictionary.Find).OfType<DeclaredColumn>())
+            ColumnMeaning.Of(declared with { Encoder = encoded.Encoder }).RequireSame(declared);
     }
 
     private DeclaredColumn Declare(string column) => _dictionary.Require(column, $"job.{Key}");

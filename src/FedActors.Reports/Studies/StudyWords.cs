@@ -48,7 +48,14 @@ public sealed class StudyWords(
     {
         var variables = plan.Variables.Select(variable => Define(variable, Labels));
         var populations = plan.Populations.Select(DescribePopulation);
-        return new Passage("The data", [], [new("Columns", NameColumns(plan.Columns)), .. variables, .. populations]);
+        var encoders = EncodedColumns.List(dictionary.Entries.Where(IsRead))
+            .Select(encoded => new Fact($"Encoder of {encoded.NameColumns()}", encoded.Encoder));
+        return new Passage(
+            "The data", [], [new("Columns", NameColumns(plan.Columns)), .. encoders, .. variables, .. populations]);
+
+        // The study may list single columns of a pattern.
+        bool IsRead(DeclaredColumn entry) => plan.Covers(entry.Name)
+            || entry.IsPattern && plan.Columns.Any(name => new NamePattern(entry.Name).Matches(name));
     }
 
     /// <summary>The columns by their labels. A pattern also covers columns that the hospital adds later.</summary>

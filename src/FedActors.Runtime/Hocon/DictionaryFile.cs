@@ -79,6 +79,7 @@ public static class DictionaryFile
             ["missing"] = HoconWriter.List(column.Missing),
             ["label"] = column.Label,
             ["labels"] = HoconWriter.List(column.Labels),
+            ["encoder"] = column.Encoder,
         };
         return new JsonObject(keys.Where(key => $"{key.Value}" is not ("" or "[]")));
     }

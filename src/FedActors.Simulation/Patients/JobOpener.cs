@@ -38,6 +38,8 @@ internal sealed class JobOpener(JobFile file, SimulationOptions options)
         // A run with another version of the program is another run.
         var job = file.ReadWithVersion(program);
         RequireFiles(job, program);
+        if (program?.DescribeHiddenGpus() is { } hidden)
+            _notes.Add(hidden);
         // These faults need no patients, and a query can take minutes.
         if (job.Dictionary.IsEmpty)
             file.CheckWithoutTable();

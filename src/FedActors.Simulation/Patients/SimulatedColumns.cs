@@ -100,6 +100,7 @@ internal sealed class SimulatedColumns
                 "Let the query return measurements of the patients beside the target."));
         notes.AddRange(wanted.AsParallel().AsOrdered()
             .Select(column => NumberChecks.Doubt(column, Table.Rows)).OfType<string>());
+        notes.AddRange(new EncoderCheck(Table).Advise(_dictionary));
         if (!IsDrafted)
             return _dictionary;
         var draft = _dictionary.Expand(wanted.Select(column => column.Name));

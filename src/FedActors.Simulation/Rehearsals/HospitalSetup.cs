@@ -31,7 +31,7 @@ public sealed class HospitalSetup(RehearsedJob job, RehearsedHospital hospital, 
     public string Write(TimeProvider clock)
     {
         var source = job.Opened.Source;
-        HospitalExport.Write(job.Opened.Dataset, hospital.Records, PathOf(TableName));
+        HospitalExport.Write(job.Opened.Dataset, hospital.Records, job.Job.Dictionary, PathOf(TableName));
         File.WriteAllText(PathOf(DictionaryFile.UsualName), DictionaryFile.Write(job.Job.Dictionary));
         WritePolicy();
         PrivacyLedgerFile.CreateWithKey(PathOf(LedgerName), PolicyFile.Read(PathOf(PolicyName)), clock.GetUtcNow());

@@ -44,7 +44,7 @@ public static class SimulatedFrame
         var done = await simulate(file, options);
         foreach (var note in done.Notes)
             progress.Note(note);
-        return new NotebookResult(done.Result, folder);
+        return new NotebookResult(done.Result, folder) { Summary = done.Comparison?.Summary };
     }
 
     private static string ChooseName(JobSource source, StudyPlan study, DataFrame frame)

@@ -1,4 +1,5 @@
 using System.Text.RegularExpressions;
+using FedActors.Core.Dictionaries;
 using FedActors.Protocol.Faults;
 using FedActors.Tables.Faults;
 
@@ -71,7 +72,7 @@ public sealed partial class PatientRoles
 
     public static bool IsName(string column) => Is(column, Hospital) || Is(column, Patient);
 
-    public static bool IsRole(string column) => IsName(column) || Is(column, HeldOut);
+    public static bool IsRole(string column) => IsName(column) || Is(column, HeldOut) || EncodedColumns.IsMark(column);
 
     private static bool Is(string column, string role) =>
         string.Equals(column, role, StringComparison.OrdinalIgnoreCase);

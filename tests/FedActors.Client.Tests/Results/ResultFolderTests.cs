@@ -28,7 +28,11 @@ public sealed class ResultFolderTests
         Assert.That(
             Directory.EnumerateFileSystemEntries(_folder).Select(Path.GetFileName),
             Is.EquivalentTo(
-                (string[])["summary.json", "rounds.jsonl", "model.json", "model.safetensors", "model.onnx", "report.html"]));
+                (string[])
+                [
+                    "summary.json", "rounds.jsonl", "model.json", "model.safetensors", "model.onnx", "model-card.html",
+                    "report.html",
+                ]));
     }
 
     [Test]

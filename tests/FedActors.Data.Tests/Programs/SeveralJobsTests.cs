@@ -217,7 +217,7 @@ public sealed class SeveralJobsTests
             ProgramsAtOnce = atOnce,
             ConfirmTime = now => confirmed ?? now,
         };
-        var trainers = new HospitalTrainers(programs, _clock) { Gpus = new GpuPool(1, _disk.Folder) };
+        var trainers = new HospitalTrainers(programs, _clock) { Gpus = new GpuPool([0], _disk.Folder) };
         return new HospitalDatasets(trainers, Snapshots, _ => { });
     }
 

@@ -66,7 +66,7 @@ public sealed class RehearsedJobTests
         var simulated = SimulatedJob.Load(job.Options, CancellationToken.None);
         var milan = simulated.Cohort.Hospitals[1];
 
-        HospitalExport.Write(simulated.Cohort, milan, job.PathOf("m.parquet"));
+        HospitalExport.Write(simulated.Cohort, milan, declared: [], job.PathOf("m.parquet"));
 
         var (table, _) = PatientQuery.ReadAny(new PatientSource("FROM 'm.parquet'", "") { Folders = [job.PathOf()] });
         var rows = Enumerable.Range(0, table.Rows).ToList();

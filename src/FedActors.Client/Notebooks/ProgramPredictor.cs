@@ -1,0 +1,133 @@
+//  Predictions of a model that a program has trained
+//      Only the program can apply its weights. It gets an ordinary test, in which all new patients are held out.
+//  Outcomes: a test needs them, so each row gets a random one. The program sends them back with its predictions, and
+//            so they show whether it has kept the order of the rows.
+
+using FedActors.Core.Dictionaries;
+using FedActors.Core.Settings;
+using FedActors.Core.Steps;
+using FedActors.Data;
+using FedActors.Data.Programs;
+using FedActors.Data.Queries;
+using FedActors.Data.Sections;
+using FedActors.Learning.Export;
+using FedActors.Learning.Training;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Numerics;
+using FedActors.Protocol.Studies;
+using FedActors.Runtime.Hocon;
+using FedActors.Statistics.Evaluation;
+using FedActors.Tables.Faults;
+using FedActors.Tables.Inputs;
+using FedActors.Tables.Patients;
+
+namespace FedActors.Client.Notebooks;
+
+/// <summary>Lets a job's program apply its trained model to a data frame, on this machine.</summary>
+/// <param name="request">Has the job, the folder of its result, and the new patients.</param>
+internal sealed class ProgramPredictor(NotebookRequest request, TrainedModel model)
+{
+    private const string LoadYourself = "Or load model.safetensors in your script.";
+
+    private TargetPlan Target => model.Form.Target;
+
+    /// <returns>As <see cref="TrainedModel.Predict"/>.</returns>
+    /// <exception cref="FaultException">FA-4050: the job names no program, or that gives no predictions. Or the program
+    /// fails, or the patients do not fit the job.</exception>
+    public async Task<double[]> PredictAsync(CancellationToken cancel)
+    {
+        if (model.Facts.Outcome == OutcomeKind.Nothing)
+            throw Refuse("The job has no target, so its program sends no predictions.", "Name a target.");
+        var file = request.Job is null ? null : request.ReadJob().Rename(model.Job).Open(request.ReadVocabulary());
+        if (file?.ReadTrainer([]) is not { } program)
+            throw Refuse("Only its program can apply this model, and the job does not say how to start it.",
+                "Run the job with the key data.trainer.");
+        var run = file.Check(AddDictionary(file.ReadWithVersion(program)));
+        var job = TrainableModel.Find(run.Model)!.Adopt(model.Form).Weights;
+        var source = request.RequireFrame().ToSource();
+        var patients = ReadPatients(run, source);
+
+        var scratch = Directory.CreateTempSubdirectory("fedactors-");
+        try
+        {
+            var folder = new PatientFolder(patients, patients, source);
+            if (folder.MissingFiles() is { } missing)
+                throw new FaultException(missing);
+            await using var trainer = new ProgramTrainer(program, folder, scratch.FullName, log: _ => { });
+            if ((await trainer.PrepareAsync(job, cancel)).Fault is { } fault)
+                throw new FaultException(fault);
+            return ReadAnswers(await trainer.PredictAsync(model.Weights.ParameterBytes(), cancel), patients.Count);
+        }
+        finally
+        {
+            scratch.Delete(recursive: true);
+        }
+    }
+
+    private FaultException Refuse(string what, string fix) =>
+        new(new Fault(AnalysisFaults.TrainerMissing, what, request.Folder, $"{fix} {LoadYourself}"));
+
+    // A simulation writes the dictionary that it ran with.
+    private JobContext AddDictionary(JobContext job)
+    {
+        var file = Path.Combine(request.Folder, DictionaryFile.UsualName);
+        if (File.Exists(file))
+        {
+            var entries = DictionaryFile.Read(file, DictionarySection.Read).Entries;
+            return job with { Settings = job.Settings with { Dictionary = entries } };
+        }
+        if (job.Dictionary.IsEmpty)
+            throw Refuse("Nothing says which columns the program gets.",
+                $"Save the dataset's dictionary as {DictionaryFile.UsualName} in this folder.");
+        return job;
+    }
+
+    // A new patient may lie outside the range of the training, and need not pass the job's filter.
+    private Records ReadPatients(AnalysisRun run, PatientSource source)
+    {
+        var inputs = model.Form.Inputs.Select(input => input.Column).ToList();
+        var sources = model.Variables.ListSources(inputs).Entries.Select(column => column.Name);
+        var listed = inputs.Concat(sources).ToHashSet(StringComparer.OrdinalIgnoreCase);
+        var needed = new DataDictionary(JobColumns.ListUsed(run).Entries
+            .Where(column => !Target.Columns.Contains(column.Name, StringComparer.OrdinalIgnoreCase))
+            .Where(one => model.Form.TakesAllColumns || one.Type == ColumnType.File || listed.Contains(one.Name))
+            .Select(column => column with { Minimum = null, Maximum = null }));
+
+        var table = source.Frame!.ToTable();
+        if (new EncoderCheck(table).FindFaults(model.Facts.Encoders, source).ToList() is [_, ..] foreign)
+            throw new FaultException(foreign);
+        table = new DictionaryCheck(table, source).Apply(needed).Keep(needed);
+        var random = new SplitMix64(1);
+        var outcomes = Target.Columns.Select(column => DrawOutcomes(column, table.Rows, random));
+        table = table with { Columns = [.. table.Columns, .. model.Variables.Compute(inputs, table), .. outcomes] };
+        int[] rows = [.. Enumerable.Range(0, table.Rows)];
+        return new Records(table, rows, rows);
+    }
+
+    private Column DrawOutcomes(string name, int rows, SplitMix64 random)
+    {
+        double[] draws = [.. Enumerable.Range(0, rows).Select(_ => random.NextUniform())];
+        if (model.Facts.Outcome == OutcomeKind.Class)
+        {
+            var codes = Array.ConvertAll(draws, draw => (int)(draw * Target.Words.Length));
+            return new Column(name, codes, Target.Words) { Declared = ColumnType.Category };
+        }
+        if (model.Facts.Outcome == OutcomeKind.Real)
+            return new Column(name, Array.ConvertAll(draws, Unscale));
+        return new Column(name, Array.ConvertAll(draws, Math.Round));
+    }
+
+    private double[] ReadAnswers(Predictions test, int rows)
+    {
+        if (test.Truth.Rows != rows)
+            throw Refuse($"The program sent predictions for {test.Truth.Rows:#,0} of {rows:#,0} rows.",
+                "In round 0, let it send a prediction and an outcome for each held-out row.");
+        if (test.Match != OutcomeMatch.SameRows)
+            throw Refuse("The program's outcomes are not those of its rows, so nobody knows whose a prediction is.",
+                "In round 0, let it keep the order of patients.csv.");
+        var answers = test.Answers.ToArray();
+        return model.Facts.Outcome == OutcomeKind.Real ? Array.ConvertAll(answers, Unscale) : answers;
+    }
+
+    private double Unscale(double number) => (Target.Centre ?? 0) + (Target.Scale ?? 1) * number;
+}
