@@ -138,9 +138,10 @@ public sealed class ResultCommandsTests
 
         ChangeSignatures(file => file["evidence"]!["answers"]!.AsArray().RemoveAt(1));
 
-        // The report names each signer's snapshot.
+        // The report and the card name each signer's snapshot.
         AssertFails(Verify(_office), "FA-8212");
         File.Delete(Path.Combine(_folder, "report.html"));
+        File.Delete(Path.Combine(_folder, "model-card.html"));
         AssertFails(Verify(_office), "FA-8215", "milan");
     }
 

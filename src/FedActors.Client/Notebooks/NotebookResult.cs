@@ -24,17 +24,30 @@ public sealed record NotebookResult(JobResult Result, string Folder)
         Json = JsonNode.Parse(Result.ToBytes()),
         Text = text,
         ModelCard = Result.Model is null ? null : Path.Combine(Folder, ResultFolder.ModelCard),
-        Tables = ListTables().DistinctBy(table => table.Name).ToDictionary(table => table.Name, ListColumns),
+        Tables = ListTables(),
         Fit = Result.Formula is null || Result.Terms.IsEmpty ? null : new FitSummary(Result),
         Printed = PaperTables.List(Result),
         Figures = Figures.List(Result).Select(Describe),
     };
 
-    private IEnumerable<ResultTable> ListTables()
+    private Dictionary<string, IEnumerable<NotebookColumn>> ListTables()
     {
-        var tables = CsvTables.List(Result);
-        var comparison = Summary is null ? null : TrainingTables.Compare(Summary);
-        return comparison is null ? tables : tables.Append(comparison);
+        var tables = CsvTables.List(Result).DistinctBy(one => one.Name).ToDictionary(one => one.Name, ListColumns);
+        if (Summary is { Federated.Failed: null })
+            tables["comparison"] = Compare(Summary);
+        return tables;
+    }
+
+    private static IEnumerable<NotebookColumn> Compare(RunSummary summary)
+    {
+        var rows = TrainingTables.ListModels(summary).ToList();
+        yield return new NotebookColumn("model", [.. rows.Select(row => row.Model)]);
+        yield return new NotebookColumn("hospital", [.. rows.Select(row => row.Metrics.Hospital ?? "")]);
+        foreach (var metric in ComparisonColumns.MetricsOf(summary.Federated))
+        {
+            var values = rows.Select(object (row) => row.Metrics.Of(metric));
+            yield return new NotebookColumn(summary.Federated.NameKey(metric), [.. values]);
+        }
     }
 
     private static IEnumerable<NotebookColumn> ListColumns(ResultTable table)

@@ -18,28 +18,22 @@ public static class TrainingTables
         return [metrics, .. EvaluationTables.List(result, CaseWords.Choose(DataStory.None, model))];
     }
 
-    /// <summary>The table <c>comparison</c>: one row for each model of a simulation, with its metrics on the same
-    /// patients. Null if the federated model has no metrics.</summary>
-    public static ResultTable? Compare(RunSummary summary)
+    /// <summary>Each model of a simulation, with its metrics on the same patients.</summary>
+    public static IEnumerable<ComparedModel> ListModels(RunSummary summary)
     {
-        var federated = summary.Federated;
-        if (federated.Failed is not null)
-            return null;
-        var metrics = ComparisonColumns.MetricsOf(federated);
-        var rows = new List<ResultRow>();
         if (summary.IsCompared)
         {
-            rows.AddRange(summary.Alone.ByHospital.Select(one => WriteRow("alone", one)));
-            rows.Add(WriteRow("mean alone", summary.Alone.Mean));
+            foreach (var one in summary.Alone.ByHospital)
+                yield return new ComparedModel("alone", one);
+            yield return new ComparedModel("mean alone", summary.Alone.Mean);
             if (summary.HasEnsemble)
-                rows.Add(WriteRow("ensemble", summary.Ensemble));
+                yield return new ComparedModel("ensemble", summary.Ensemble);
         }
-        rows.Add(WriteRow("federated", federated));
+        yield return new ComparedModel("federated", summary.Federated);
         if (summary.IsCompared)
-            rows.Add(WriteRow("pooled", summary.Pooled));
-        return new ResultTable("comparison", ["model", "hospital", .. metrics.Select(federated.NameKey)], [.. rows]);
-
-        ResultRow WriteRow(string model, ComparedMetrics figures) =>
-            new([model, figures.Hospital ?? ""], [.. metrics.Select(figures.Of)]);
+            yield return new ComparedModel("pooled", summary.Pooled);
     }
 }
+
+/// <summary>A row of the table <c>comparison</c>.</summary>
+public sealed record ComparedModel(string Model, ComparedMetrics Metrics);
