@@ -8,8 +8,8 @@ namespace FedActors.Hub.Gateway;
 
 /// <summary>
 /// The large payloads that travel between a hub and its hospitals. The SHA-256 of a file is its name. In each job, a
-/// hospital can read the last file that the hub has sent it, and can upload the file of its last message. The
-/// <see cref="HospitalGateway"/> says which these are. Thread-safe.
+/// hospital can read the last file that the hub has sent it, and the result that it shall sign. It can upload the file
+/// of its last message. The <see cref="HospitalGateway"/> says which these are. Thread-safe.
 /// </summary>
 /// <param name="folder">Holds uploads until they are added.</param>
 public sealed class HospitalFiles(string folder)
@@ -54,6 +54,7 @@ public sealed class HospitalFiles(string folder)
         foreach (var job in _jobs.Values)
         {
             job.Offered.TryRemove(hospital, out _);
+            job.Results.TryRemove(hospital, out _);
             if (job.Uploads.TryRemove(hospital, out var upload))
                 upload.End();
         }
@@ -63,7 +64,8 @@ public sealed class HospitalFiles(string folder)
     public Digest Offer(HospitalId hospital, ICarriesPayload message)
     {
         var payload = message.GetPayload().Name();
-        var offered = OpenJob(message.Id.Job).Offered;
+        var job = OpenJob(message.Id.Job);
+        var offered = message is ResultProtocol.ResultOffered ? job.Results : job.Offered;
         if (offered.GetValueOrDefault(hospital)?.Payload.File != payload.File)
             offered[hospital] = new OfferedFile(payload);
         return payload.File!.Value;
@@ -121,7 +123,8 @@ public sealed class HospitalFiles(string folder)
     {
         foreach (var job in _jobs.Values)
         {
-            if (job.Offered.GetValueOrDefault(hospital) is { } file && file.Payload.File == name)
+            OfferedFile?[] files = [job.Offered.GetValueOrDefault(hospital), job.Results.GetValueOrDefault(hospital)];
+            if (Array.Find(files, one => one?.Payload.File == name) is { } file)
                 return (job, file);
         }
         return null;
@@ -132,6 +135,10 @@ public sealed class HospitalFiles(string folder)
         private long _bytesMoved;
 
         public ConcurrentDictionary<HospitalId, OfferedFile> Offered { get; } = new();
+
+        /// <summary>A hospital that is behind fetches the missing sums first. They must not replace the result that
+        /// waits for its signature.</summary>
+        public ConcurrentDictionary<HospitalId, OfferedFile> Results { get; } = new();
 
         public ConcurrentDictionary<HospitalId, ExpectedFile> Uploads { get; } = new();
 

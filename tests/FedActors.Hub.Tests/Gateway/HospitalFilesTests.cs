@@ -2,6 +2,7 @@ using FedActors.Hub.Gateway;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Messages;
 using FedActors.Protocol.SecureSum;
+using FedActors.Protocol.Studies;
 using static FedActors.Protocol.Messages.RoundProtocol;
 
 namespace FedActors.Hub.Tests.Gateway;
@@ -30,6 +31,18 @@ public sealed class HospitalFilesTests
         Assert.That(names.Select(name => Has(Berlin, name)), Is.EqualTo((bool[])[true, false, false]));
         _files.Close();
         Assert.That(Has(Berlin, slow), Is.False);
+    }
+
+    [Test]
+    public void A_hospital_that_must_catch_up_first_can_still_read_the_result_that_it_shall_sign()
+    {
+        var sealedResult = new SealedResult(WrappedKey: default, HasFailed: false, Fill(1));
+        var result = _files.Offer(
+            Berlin, new ResultProtocol.ResultOffered(new RoundId("job", 2, 1), Generation: default, sealedResult));
+
+        var earlier = Offer("job", Berlin, 2);
+
+        Assert.That((Has(Berlin, earlier), Has(Berlin, result), Has(Paris, result)), Is.EqualTo((true, true, false)));
     }
 
     [Test]
