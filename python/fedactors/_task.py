@@ -16,7 +16,8 @@ class Task:
 
     data: Path
     """A folder with this task's patients: ``patients.csv``, and the files and folders that its columns name. Read the
-    table anew for each task: only a task of round 0 has the held-out patients."""
+    table anew for each task: a task that trains has the validation patients as its held-out rows, and never the
+    test patients."""
 
     round: int
     """Rounds count from 1. In round 0, the script only tests the model, and sends the weights back unchanged."""

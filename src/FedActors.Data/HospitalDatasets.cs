@@ -56,7 +56,7 @@ internal sealed class HospitalDatasets(HospitalTrainers trainers, SnapshotStore 
     {
         var own = Read(hospital, run, snapshot);
         var trainer = trainers.Open(run, (TabularTrainer)own.Trainer,
-            training => PatientFolder.Create(training, own.Train, own.Test, snapshot.Source));
+            training => PatientFolder.Create(training, own.Train, own.Test, snapshot.Source, own.Validation));
         return own with { Trainer = trainer };
     }
 
@@ -89,10 +89,11 @@ internal sealed class HospitalDatasets(HospitalTrainers trainers, SnapshotStore 
         if (TableRules.FindMissing(filter.Columns, all) is { } missing)
             throw new FaultException(missing with { Where = "job.where" });
         var own = snapshot.HoldOut(run.Limits.HeldOut).Select(records => records, all)
-            .Select(filter.Apply, all.Keep(columns).AddVariables(run));
-        var tables = new TabularTrainer(own.Train, own.Test, snapshot.Source.Query);
+            .Select(filter.Apply, all.Keep(columns).AddVariables(run)).SetAside(run.Limits.Validation);
+        var tables = new TabularTrainer(own, snapshot.Source.Query);
         return new ModelPatients(own.Train, own.Test, tables)
         {
+            Validation = own.Validation,
             Excluded = own.Excluded,
             WantsAdvice = true,
             OnFinding = finding => KeepFinding(job, finding),

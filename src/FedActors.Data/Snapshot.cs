@@ -15,7 +15,7 @@ namespace FedActors.Data;
 /// patient ids. All jobs of the study read them. Columns of the type file keep only the names of their files.</summary>
 public sealed class Snapshot
 {
-    private const string Format = "fedactors.snapshot/2";
+    private const string Format = "fedactors.snapshot/3";
 
     private readonly Header _header;
     private readonly HospitalRecords _usual;
@@ -116,9 +116,14 @@ public sealed class Snapshot
             throw new InvalidDataException("The snapshot has another format.");
         var header = JsonSerializer.Deserialize<Header>(reader.ReadString())!;
         var lots = ReadArray<ulong>(reader);
+        var validationLots = ReadArray<byte>(reader);
         var places = ReadArray<double>(reader);
         var columns = ReadList(reader, () => ReadColumn(reader));
-        var table = new Table(columns, lots.Length) { Lots = new Lazy<ulong[]>(lots) };
+        var table = new Table(columns, lots.Length)
+        {
+            Lots = new Lazy<ulong[]>(lots),
+            ValidationLots = new Lazy<byte[]>(validationLots),
+        };
         var usual = new HospitalRecords(new HospitalId("own"), ReadRecords(), ReadRecords());
         // A dataset with the column held_out always has a row, because somebody must train.
         return new Snapshot(header, usual, ReadRecords(), places.Length == table.Rows ? places : null);
@@ -131,6 +136,7 @@ public sealed class Snapshot
         writer.Write(Format);
         writer.Write(JsonSerializer.Serialize(_header));
         WriteArray(writer, Table.Lots!.Value);
+        WriteArray(writer, Table.ValidationLots!.Value);
         WriteArray(writer, _places ?? []);
         writer.Write(Table.Columns.Length);
         int[] rows = [.. Enumerable.Range(0, Table.Rows)];

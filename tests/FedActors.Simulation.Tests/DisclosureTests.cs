@@ -390,8 +390,8 @@ public sealed class DisclosureTests : IDisposable
 
         Assert.That(result.FindCurve("training")!.Points.Select(point => point[2]), Is.Not.Empty.And.All.NaN);
         Assert.That(result.Steps.Select(step => step.Name), Has.None.EqualTo("evaluate"));
-        var selecting = await _hospitals.RunAsync($"{Job}, evaluation.keep = best");
-        Assert.That(selecting.WeightsSha256, Is.EqualTo(result.WeightsSha256));
+        var selecting = await _hospitals.RunAsync($"{Job}, evaluation {{ keep = best, validation = 0.004 }}");
+        Assert.That(selecting.FindCurve("training")!.Points.Select(point => point[2]), Is.Not.Empty.And.All.NaN);
         Assert.That(string.Concat(selecting.Warnings), Does.Contain("it keeps the last model"));
     }
 

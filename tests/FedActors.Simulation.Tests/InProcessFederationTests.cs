@@ -458,7 +458,7 @@ public sealed class InProcessFederationTests
 
     private sealed class TwoRounds(PatientTable patients, CancellationTokenSource interrupt) : ITrainer
     {
-        private readonly TabularTrainer _trainer = new(patients);
+        private readonly TabularTrainer _trainer = new(patients, validation: patients);
 
         public ValueTask<Readiness> PrepareAsync(ITableModel job, CancellationToken stop) =>
             _trainer.PrepareAsync(job, stop);
@@ -475,6 +475,9 @@ public sealed class InProcessFederationTests
 
         public ValueTask<Predictions> PredictAsync(ReadOnlyMemory<byte> model, CancellationToken stop) =>
             _trainer.PredictAsync(model, stop);
+
+        public ValueTask<Predictions> ValidateAsync(ReadOnlyMemory<byte> model, CancellationToken stop) =>
+            _trainer.ValidateAsync(model, stop);
 
         public ValueTask DisposeAsync() => _trainer.DisposeAsync();
     }

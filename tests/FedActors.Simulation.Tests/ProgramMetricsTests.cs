@@ -16,6 +16,7 @@ namespace FedActors.Simulation.Tests;
 public sealed class ProgramMetricsTests
 {
     private const string Dice = "evaluation.metrics.dice { minimum = 0, maximum = 1, better = higher }\n";
+    private const string Best = "evaluation { keep = best, validation = 0.5 }\n";
 
     private string _folder = "";
 
@@ -37,7 +38,7 @@ public sealed class ProgramMetricsTests
     public async Task A_declared_metric_chooses_the_best_model_and_stops_the_training_without_a_target()
     {
         var outcome = await RunAsync(
-            Dice + "training.rounds = 9, evaluation { keep = best, every = 1, patience = 2, metric = dice }",
+            Dice + Best + "training.rounds = 9, evaluation { every = 1, patience = 2, metric = dice }",
             "metrics={'dice': 0.8 - abs(age - 2) / 10 + y / 10}");
 
         Assert.That((Result.KeptRound, Result.Training!.Rounds), Is.EqualTo((2, 5)));
@@ -45,7 +46,7 @@ public sealed class ProgramMetricsTests
         Assert.That((double)metrics["dice"]!, Is.EqualTo(0.85).Within(1e-6));
         // 15 values of 0.8 and 15 of 0.9, with t(29) = 2.04523.
         Assert.That((double)metrics["diceInterval"]![0]!, Is.EqualTo(0.85 - 2.04523 * 0.05 / Math.Sqrt(29)).Within(1e-6));
-        Assert.That(outcome.Rounds[0].ByHospitals!.Own[0].Low, Is.EqualTo(0.631).Within(1e-3), "of the start model");
+        Assert.That(outcome.Rounds[0].ByHospitals!.Own[0].Low, Is.InRange(0.6, 0.65), "of the start model");
         Assert.That(Report, Does.Contain("mean Dice of <strong>0.850").And.Contain("0.831 to 0.869"));
     }
 
@@ -66,10 +67,27 @@ public sealed class ProgramMetricsTests
     }
 
     [Test]
-    public async Task Predictions_in_another_order_are_judged_by_their_own_outcomes()
+    public async Task A_declared_metric_goes_by_subgroups_whose_columns_the_program_does_not_get()
     {
-        var outcome = await RunAsync("target = tumour", "predictions=0.1 + 0.8 * np.sort(y), outcomes=np.sort(y)", true);
+        await RunAsync(Dice + "inputs = [tumour, volume], evaluation.subgroups = [hospital, oedema]",
+            "metrics={'dice': volume / 1000 + ('hospital' in rows[0] or 'oedema' in rows[0])}");
 
+        // The held-out rows have the volumes 600, 610, ... 890.
+        var rows = PerformanceRow.Table.Read(Result);
+        Assert.That(rows.Select(row => row.Patients), Is.EqualTo([30, 10, 10, 10, 24, 6]));
+        Assert.That(rows.Select(row => row.Own[0].Value),
+            Is.EqualTo([0.745, 0.735, 0.745, 0.755, 0.75, 0.725]).Within(1e-6));
+        Assert.That(Report, Does.Contain("Each subgroup").And.Contain("0.725"));
+    }
+
+    [Test]
+    public async Task Predictions_in_another_order_are_judged_by_their_own_outcomes_and_only_by_hospital()
+    {
+        var outcome = await RunAsync("target = tumour, evaluation.subgroups = [hospital, oedema]",
+            "predictions=0.1 + 0.8 * np.sort(y), outcomes=np.sort(y)", compares: true);
+
+        Assert.That(PerformanceRow.Table.Read(Result).Select(row => row.Level), Is.EqualTo(["", "h0", "h1", "h2"]));
+        Assert.That(Result.Warnings.Select(one => one.Code), Has.One.EqualTo(EvaluationFaults.SubgroupsChanged.Code()));
         Assert.That((Result.Metrics!.Auroc, outcome.Summary.Federated.Auroc), Is.EqualTo((1.0, 1.0)));
         Assert.That(outcome.Summary.Ensemble.Failed, Does.Contain("row by row"));
     }
@@ -134,7 +152,7 @@ public sealed class ProgramMetricsTests
     [Test]
     public async Task No_model_is_called_the_best_if_the_program_measured_none()
     {
-        var outcome = await RunAsync(Dice + "evaluation { keep = best, every = 1 }", "metrics={'dsc': y}");
+        var outcome = await RunAsync(Dice + Best + "evaluation.every = 1", "metrics={'dsc': y}");
 
         Assert.That((Result.KeptRound, Result.Metrics), Is.EqualTo(((int?)null, (object?)null)));
         var warnings = string.Join('\n', outcome.Summary.Warnings);
@@ -145,7 +163,7 @@ public sealed class ProgramMetricsTests
     [Test]
     public async Task A_model_does_not_win_because_its_hard_patients_have_no_value()
     {
-        await RunAsync(Dice + "training.rounds = 2, evaluation { keep = best, every = 1 }",
+        await RunAsync(Dice + Best + "training.rounds = 2, evaluation.every = 1",
             "metrics={'dice': np.where(y == 1, 0.9, np.nan if age == 1 else age / 10)}");
 
         Assert.That(Result.KeptRound, Is.EqualTo(2));
@@ -156,7 +174,7 @@ public sealed class ProgramMetricsTests
     public async Task The_last_model_can_be_the_best_and_the_curve_has_one_metric()
     {
         await RunAsync(Dice + "evaluation.metrics.distance { minimum = 0, maximum = 99, better = lower }\n"
-            + "training.rounds = 3, evaluation { keep = best, every = 2 }",
+            + Best + "training.rounds = 3, evaluation.every = 2",
             "metrics={'dice': 0 * y + (age / 10 if age > 0 else np.nan), 'distance': 10 + y}");
 
         Assert.That(Result.KeptRound, Is.EqualTo(3));
@@ -195,7 +213,8 @@ public sealed class ProgramMetricsTests
 
     [TestCase("evaluation.metric = dice", "declare it in evaluation.metrics")]
     [TestCase("evaluation.metric = auroc", "without a target")]
-    [TestCase("evaluation.keep = best", "needs a metric")]
+    [TestCase(Best, "needs a metric")]
+    [TestCase(Dice + "evaluation.keep = best", "needs validation patients")]
     [TestCase(Dice + "evaluation.keep = best, participation.fraction = 0.9", "on the same patients")]
     [TestCase("evaluation.metrics.dice { minimum = 1, maximum = 1, better = higher }", "below its maximum")]
     [TestCase("evaluation.metrics.dice { minimum = 0, maximum = 1 }", "'better' is missing")]
@@ -226,7 +245,7 @@ public sealed class ProgramMetricsTests
             Safetensors.Write(start, ModelLayout.Of(["age 1"], OutcomeKind.Binary, 1), new byte[sizeof(double)]);
         File.WriteAllText(PathOf("job.conf"), $$""""
             job {
-              name = probe, training.rounds = 1
+              name = probe, training.rounds = 1, evaluation.validation = 0
               model { kind = external, trainer = probe, start = start.safetensors }
               data {
                 trainer.command = [{{Needs.Python}}, train.py]

@@ -42,9 +42,10 @@ public sealed class TestedModelTests
     }
 
     [Test]
-    public async Task A_script_that_trains_on_all_rows_gets_no_held_out_patient()
+    public async Task A_script_that_trains_gets_validation_patients_who_neither_train_nor_test()
     {
         WriteScript("sys", Load, "assert task.round == 0 or max(float(row['x']) for row in rows) < 60",
+            "assert len({row['x'] for row in rows}) == len(rows)",
             TrainUnlessTesting, "assert len(y) > 0", Test);
 
         Assert.That((await RunAsync()).Metrics!.Brier, Is.EqualTo(0.9 * 0.04 + 0.1 * 0.64).Within(1e-4));

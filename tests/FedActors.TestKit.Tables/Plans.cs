@@ -62,8 +62,8 @@ public static class Plans
     /// <summary>A made-up hospital.</summary>
     public sealed record SampleSite(HospitalId Hospital, PatientTable Patients)
     {
-        /// <summary>The hospital's patients in the form that its machines need.</summary>
-        public IHospitalData ToData() => new TrainerData(new TabularTrainer(Patients));
+        /// <summary>The hospital's patients in the form that its machines need. They also validate.</summary>
+        public IHospitalData ToData() => new TrainerData(new TabularTrainer(Patients, validation: Patients));
     }
 
     public static SampleSite[] Sites(int hospitals = 5, int rows = 12, int features = 4, ulong seed = 1) =>

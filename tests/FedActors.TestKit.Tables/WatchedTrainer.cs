@@ -18,5 +18,8 @@ public sealed class WatchedTrainer(ITrainer trainer, Func<TrainingTask, Training
     public ValueTask<Predictions> PredictAsync(ReadOnlyMemory<byte> model, CancellationToken stop) =>
         trainer.PredictAsync(model, stop);
 
+    public ValueTask<Predictions> ValidateAsync(ReadOnlyMemory<byte> model, CancellationToken stop) =>
+        trainer.ValidateAsync(model, stop);
+
     public ValueTask DisposeAsync() => trainer.DisposeAsync();
 }

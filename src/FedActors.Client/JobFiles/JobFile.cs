@@ -26,12 +26,12 @@ public sealed class JobFile
     private readonly JobContext? _job;
     private readonly StudyPlan? _study;
 
-    private JobFile(JobText text, AnalysisCatalog catalog, StudyPlan? study)
+    private JobFile(JobText text, AnalysisCatalog catalog, StudyPlan? study, bool isBeingPlanned = false)
     {
         _text = text;
         _catalog = catalog;
         _study = study;
-        _reader = new JobReader(text, catalog, _faults, study);
+        _reader = new JobReader(text, catalog, _faults, study) { IsBeingPlanned = isBeingPlanned };
         _job = _reader.Read();
     }
 
@@ -49,6 +49,9 @@ public sealed class JobFile
 
     /// <summary>The trained model that the job tests; null if <c>model.from</c> names none.</summary>
     public ModelFacts? FinishedModel => _reader.Own.Finished?.Model.Facts;
+
+    /// <summary>Whether <c>model.from</c> names an earlier job of the study's plan.</summary>
+    public bool TestsPlannedJob => Finished?.PlannedJob is not null;
 
     /// <summary>What <c>model.from</c> names; null if the job has no such key.</summary>
     internal ModelFolder? Finished => _reader.Own.Finished;
@@ -78,6 +81,12 @@ public sealed class JobFile
         string text, string path, IEnumerable<KeyValuePair<string, string>> overrides,
         AnalysisCatalog? catalog = null, StudyPlan? study = null) =>
         new(new JobText(text, path, overrides), catalog ?? AnalysisCatalog.BuiltIn, study);
+
+    /// <summary>As <see cref="Open"/>, for the next job of a study's plan.</summary>
+    /// <param name="study">With the jobs before this one. <c>model.from</c> can name one of them.</param>
+    internal static JobFile OpenPlanned(string path, AnalysisCatalog? catalog, StudyPlan study) =>
+        new(new JobText(JobSource.Read(path).Text, path, []), catalog ?? AnalysisCatalog.BuiltIn, study,
+            isBeingPlanned: true);
 
     /// <summary>The job as the file says it. Its analysis has not checked it yet.</summary>
     /// <exception cref="FaultException">The keys have faults. The exception holds all of them.</exception>

@@ -25,7 +25,10 @@ internal sealed class JobReader(JobText text, AnalysisCatalog catalog, List<Faul
     private readonly SettingReader _records = new();
 
     /// <summary>The reader of the analysis's keys.</summary>
-    public OwnSettingsReader Own => field ??= new OwnSettingsReader(_records);
+    public OwnSettingsReader Own => field ??= new OwnSettingsReader(_records) { Planned = ListSourcesOfModel() };
+
+    /// <summary>Whether the job is about to join the plan of its study, which has the jobs before it.</summary>
+    public bool IsBeingPlanned { get; init; }
 
     /// <summary>The keys below <c>job</c> that the file has, and that the command line has made useless.</summary>
     public List<string> ReplacedKeys { get; } = [];
@@ -74,7 +77,18 @@ internal sealed class JobReader(JobText text, AnalysisCatalog catalog, List<Faul
             CheckIdle(job, idle);
         if (faults.Count > known)
             return null;
-        return AddVariables(analysis.AddDefaults(context, IsGiven));
+        context = AddVariables(analysis.AddDefaults(context, IsGiven));
+        return Own.Finished is { PlannedJob: { } earlier } source ? source.Model.Conceal(context, earlier) : context;
+    }
+
+    // A planned job stays the same after its source has run. Any other job takes the model from a result.
+    private ImmutableArray<CompiledJob> ListSourcesOfModel()
+    {
+        var planned = study?.Jobs ?? [];
+        if (IsBeingPlanned)
+            return planned;
+        var source = planned.FirstOrDefault(job => job.Terms.Name == text.Peek("name"))?.Terms.StartFrom;
+        return planned.RemoveAll(job => job.Terms.Name != source);
     }
 
     private bool IsGiven(string key) => text.Given.HasPath($"job.{key}") && text.Peek(key) != SettingAttribute.Auto;

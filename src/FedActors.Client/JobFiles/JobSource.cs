@@ -38,10 +38,13 @@ public sealed record JobSource(string Text, string Path)
     /// <summary>The job that <c>model.from</c> names; null if it names a folder, or if there is no such key.</summary>
     public string? FindEvaluatedJob()
     {
-        var name = Parse().Peek("model.from");
+        var name = FindModel();
         var folder = System.IO.Path.Combine(System.IO.Path.GetDirectoryName(Path) ?? "", name);
         return HospitalId.IsPlain(name) && !Directory.Exists(folder) ? name : null;
     }
+
+    /// <summary>The text of <c>model.from</c>; empty if there is no such key.</summary>
+    public string FindModel() => Parse().Peek("model.from");
 
     /// <summary>The job's own name; empty if it has none.</summary>
     public string FindName() => Parse().Peek("name");

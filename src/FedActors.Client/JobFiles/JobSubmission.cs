@@ -34,6 +34,6 @@ public sealed record JobSubmission(CompiledJob Job, GlobalModel? Start)
         var compiled = file.Check(job, study.NameHospitals()).Compiled;
         if (file.Finished?.Conceal(job, federation) is { } named)
             return new JobSubmission(file.Check(named, study.NameHospitals()).Compiled, Start: null);
-        return new JobSubmission(compiled, file.Start) { ShowsModel = file.Finished is not null };
+        return new JobSubmission(compiled, file.Start) { ShowsModel = file.Finished is { PlannedJob: null } };
     }
 }

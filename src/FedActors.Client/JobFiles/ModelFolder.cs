@@ -17,6 +17,18 @@ internal sealed record ModelFolder(FinishedModel Model, ResultClaim? Origin)
 {
     public const string Key = "from";
 
+    /// <summary>The planned job that will give the model; null if a folder has the model.</summary>
+    public string? PlannedJob { get; private init; }
+
+    /// <summary>The model of an earlier job of the same plan. So one approval covers a training and its test.</summary>
+    /// <param name="model">The section <c>job.model</c>.</param>
+    /// <exception cref="FaultException">FA-4008: that job gives no model.</exception>
+    public static ModelFolder Plan(HoconReader model, CompiledJob earlier) =>
+        new(NameKey(model, () => new FinishedModel(JobContext.Read(earlier))), Origin: null)
+        {
+            PlannedJob = earlier.Terms.Name,
+        };
+
     /// <param name="model">The section <c>job.model</c>.</param>
     /// <exception cref="FaultException">FA-4008: there is no such result, or it has no model.</exception>
     public static ModelFolder Read(HoconReader model)
@@ -33,7 +45,8 @@ internal sealed record ModelFolder(FinishedModel Model, ResultClaim? Origin)
         {
             throw new FaultException(new Fault(JobFaults.NoModelToStartFrom,
                 $"'{folder}' holds no result that can be read.", Locate(model),
-                "Name the folder that 'simulate' or 'job run' wrote. A relative path begins at the job file."));
+                "Name the folder that 'simulate' or 'job run' wrote. A relative path begins at the job file. In a "
+                + "study's plan, you can also name a job that the plan lists before this one."));
         }
     }
 

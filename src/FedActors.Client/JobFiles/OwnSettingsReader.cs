@@ -4,6 +4,7 @@ using FedActors.Core.VectorCodes;
 using FedActors.Learning.Models;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
+using FedActors.Protocol.Studies;
 using FedActors.Runtime.Hocon;
 using FedActors.Statistics.Effects;
 using FedActors.Statistics.Evaluation;
@@ -34,6 +35,9 @@ internal sealed class OwnSettingsReader
             _ => record,
         };
     }
+
+    /// <summary>The planned jobs that <c>model.from</c> can name before they have run.</summary>
+    public ImmutableArray<CompiledJob> Planned { get; init; } = [];
 
     /// <summary>SHA-256 of the weights that the job names; null if it names none.</summary>
     public Digest? WeightsHash { get; private set; }
@@ -112,7 +116,8 @@ internal sealed class OwnSettingsReader
         var model = ReadProgramSettings(declared, section);
         if (!section.Has(ModelFolder.Key))
             return model;
-        Finished = ModelFolder.Read(section);
+        var earlier = Planned.FirstOrDefault(job => job.Terms.Name == section.Text(ModelFolder.Key));
+        Finished = earlier is null ? ModelFolder.Read(section) : ModelFolder.Plan(section, earlier);
         Program = Finished.Model.Facts?.Program?.Name;
         if (Finished.Model.Weights is { } weights)
             Keep(weights);

@@ -25,9 +25,12 @@ public static class StudyFile
     public static StudyPlan Read(string path, AnalysisCatalog? catalog = null)
     {
         var plan = ReadWithoutJobs(path);
-        return plan with { Jobs = [.. ListJobFiles(path)!.Select(ReadJob)] };
-
-        CompiledJob ReadJob(string file) => JobSubmission.Prepare(JobFile.Open(file, [], catalog, plan), plan).Job;
+        foreach (var file in ListJobFiles(path)!)
+        {
+            var job = JobSubmission.Prepare(JobFile.OpenPlanned(file, catalog, plan), plan).Job;
+            plan = plan with { Jobs = plan.Jobs.Add(job) };
+        }
+        return plan;
     }
 
     /// <inheritdoc cref="Read" path="/exception"/>

@@ -195,6 +195,8 @@ public sealed class Researcher(HubEndpoint hub, ProgressLog progress)
     {
         if (source.FindEvaluatedJob() is not { } earlier)
             return source.Open(study);
+        if (study.Jobs.Any(job => job.Terms.Name == source.FindName() && job.Terms.StartFrom == earlier))
+            return source.Open(study);
         var folder = Directory.CreateTempSubdirectory("fedactors-model-").FullName;
         try
         {

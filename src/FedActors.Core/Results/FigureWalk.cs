@@ -68,6 +68,7 @@ internal sealed class FigureWalk(JobResult draft, Func<DraftFigure, bool> shows)
         {
             Used = Show(patients.Used, flow.Used),
             HeldOut = Show(patients.HeldOut, flow.HeldOut),
+            Validation = patients.Validation is { } validation ? Show(validation, flow.Validation) : null,
             Events = patients.Events is { } events ? Show(events, flow.Events) : null,
             LeftOut = [.. patients.LeftOut.Select(ShowReason)],
             Total = Show(patients.Total, flow.Total),

@@ -12,6 +12,8 @@ internal sealed class PatientFlowCells(PatientCounts patients) : ICellTable
 
     public Cells HeldOut => Cells.In(this, new Cell(CrossTable.HeldOut, patients.HeldOut), depth: 0);
 
+    public Cells Validation => Cells.In(this, ValidationCell, depth: 0);
+
     public Cells Events
     {
         get
@@ -23,12 +25,17 @@ internal sealed class PatientFlowCells(PatientCounts patients) : ICellTable
 
     private Cell Whole => new("(total)", patients.Total);
 
+    private Cell ValidationCell => new("(validation)", patients.Validation ?? 0);
+
     public Cells FindLeftOut(LeftOutPatients reason) => Cells.In(this, Name(reason), depth: 0);
 
     public IEnumerable<Subtotal> ListSubtotals(int minimum) =>
     [
         new(Whole,
-            [new("", patients.Used), new(CrossTable.HeldOut, patients.HeldOut), .. patients.LeftOut.Select(Name)]),
+        [
+            new("", patients.Used), new(CrossTable.HeldOut, patients.HeldOut), ValidationCell,
+            .. patients.LeftOut.Select(Name),
+        ]),
     ];
 
     private static Cell Name(LeftOutPatients reason) => new($"(left out) {reason.Reason}", reason.Patients);

@@ -9,6 +9,10 @@ namespace FedActors.Core.Results;
 public sealed record PatientCounts(
     double Total, double Used, double HeldOut, double? Events, ImmutableArray<LeftOutPatients> LeftOut)
 {
+    /// <summary>The validation patients of a training. They are neither used nor held out. Null if there are none.
+    /// </summary>
+    public double? Validation { get; init; }
+
     /// <summary>The hospitals that gave a used patient. With noise: those that the filter names, or null.</summary>
     public int? Hospitals { get; init; }
 

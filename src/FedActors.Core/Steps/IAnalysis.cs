@@ -116,6 +116,9 @@ public sealed record Disclosure(int MostRounds)
     /// <summary>The share of each hospital's patients that only tests a model.</summary>
     public double HeldOut { get; init; }
 
+    /// <summary>The share of the other patients that guides a training, but does not train.</summary>
+    public double Validation { get; init; }
+
     /// <summary>Whether the job reads the column <c>hospital</c>. A hospital adds that column for no other job.
     /// </summary>
     public bool ReadsHospital => Columns.Any(StudyPlan.IsHospital);

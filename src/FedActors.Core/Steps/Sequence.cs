@@ -27,6 +27,7 @@ public sealed class Sequence : IAnalysis
             CanHoldRows = _parts.Any(part => part.Limits.CanHoldRows),
             RunsProgram = _parts.Any(part => part.Limits.RunsProgram),
             HeldOut = _parts.Select(part => part.Limits.HeldOut).DefaultIfEmpty().Max(),
+            Validation = _parts.Select(part => part.Limits.Validation).DefaultIfEmpty().Max(),
             ShowsHospitals = _parts.Any(part => part.Limits.ShowsHospitals),
             PatientsPerCoefficient = _parts.Min(part => part.Limits.PatientsPerCoefficient),
             MostCells = _parts.Select(part => part.Limits.MostCells).DefaultIfEmpty().Max(),

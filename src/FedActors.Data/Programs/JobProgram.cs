@@ -51,9 +51,9 @@ internal sealed class JobProgram(ProgramTrainer trainer, IProgramTurns turns, Ho
     public IPatientVectors SplitGradients(ReadOnlyMemory<double> weights) =>
         trainer.SplitGradients(weights, TakeTurnAsync);
 
-    public ITrainer Admit(Records train, Records heldOut)
+    public ITrainer Admit(Records train, Records heldOut, Records validation)
     {
-        trainer.Admit(train, heldOut);
+        trainer.Admit(train, heldOut, validation);
         return this;
     }
 
@@ -61,6 +61,13 @@ internal sealed class JobProgram(ProgramTrainer trainer, IProgramTurns turns, Ho
     {
         Predictions predictions = default!;
         await TakeTurnAsync(async either => predictions = await trainer.PredictAsync(model, either), stop);
+        return predictions;
+    }
+
+    public async ValueTask<Predictions> ValidateAsync(ReadOnlyMemory<byte> model, CancellationToken stop)
+    {
+        Predictions predictions = default!;
+        await TakeTurnAsync(async either => predictions = await trainer.ValidateAsync(model, either), stop);
         return predictions;
     }
 

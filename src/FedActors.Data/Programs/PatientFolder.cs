@@ -3,7 +3,7 @@
 //      values are empty. If a patient has several rows, the column patient numbers the patients from 1. It holds no
 //      id. The folder also has the files and folders that columns of the type file name, under the
 //      same relative names.
-//  Training: a script gets no held-out patient while it trains. See ForTraining.
+//  Training: a script gets no test patient while it trains. Its held-out rows are then the validation patients.
 //  Noise:    with noise for patients, no such folder is written. See SinglePatient.
 //  Size:     each file is a hard link if the file system allows it. Otherwise the file is a copy.
 
@@ -32,6 +32,7 @@ public sealed class PatientFolder
 
     private readonly Records _train;
     private readonly Records _heldOut;
+    private readonly Records _validation;
     private readonly PatientSource _source;
     private PatientFile[]? _files;
     private ImmutableArray<string> _shuffled = [];
@@ -39,9 +40,11 @@ public sealed class PatientFolder
     /// <param name="train">The patients to train on.</param>
     /// <param name="heldOut">The patients to evaluate on; of the same table.</param>
     /// <param name="source">Its folders contain the files that the table names.</param>
+    /// <param name="validation">The validation patients, of the same table; null for none.</param>
     /// <exception cref="FaultException">FA-2005: the name of a file leaves the folder.</exception>
-    public PatientFolder(Records train, Records heldOut, PatientSource source)
+    public PatientFolder(Records train, Records heldOut, PatientSource source, Records? validation = null)
     {
+        _validation = validation ?? new Records(train.Table, [], []);
         _train = train;
         _heldOut = heldOut;
         _source = source;
@@ -52,29 +55,36 @@ public sealed class PatientFolder
     /// <summary>The patients for a job. If it only tests a finished model, all patients are held out. They also appear
     /// as training patients, because most programs fail without any. <see cref="EvaluatedWeights"/> refuses a program
     /// that learns from them. With noise, a name that leaves the folder costs only its row.</summary>
-    public static PatientFolder Create(ITableModel job, Records train, Records heldOut, PatientSource source)
+    public static PatientFolder Create(
+        ITableModel job, Records train, Records heldOut, PatientSource source, Records? validation = null)
     {
         var withheld = job.WithheldColumns.Select(train.Table.Find).OfType<Column>();
         var table = train.Table with { Columns = train.Table.Columns.RemoveRange(withheld) };
         train = train with { Table = table };
         var tested = job.OnlyEvaluates ? train : heldOut with { Table = table };
-        return job.Job.HasNoise ? CreateInsideFolder(train, tested, source) : new(train, tested, source);
+        validation = validation is null ? null : validation with { Table = table };
+        return job.Job.HasNoise
+            ? CreateInsideFolder(train, tested, source, validation)
+            : new PatientFolder(train, tested, source, validation);
     }
 
     /// <summary>The patients without the rows that name a file outside of the folder.</summary>
-    public static PatientFolder CreateInsideFolder(Records train, Records heldOut, PatientSource source)
+    public static PatientFolder CreateInsideFolder(
+        Records train, Records heldOut, PatientSource source, Records? validation = null)
     {
-        var inside = new PatientFolder(KeepInsideFolder(train), KeepInsideFolder(heldOut), source);
+        var validated = validation is null ? null : KeepInsideFolder(validation);
+        var inside = new PatientFolder(KeepInsideFolder(train), KeepInsideFolder(heldOut), source, validated);
         inside.RowsOutside = train.Rows.Length - inside.TrainedRows + heldOut.Rows.Length - inside.HeldOut.Rows.Length;
         return inside;
     }
 
     /// <summary>Other patients of the same dataset with the same columns, for a step with noise.</summary>
-    internal PatientFolder Admit(Records train, Records heldOut)
+    internal PatientFolder Admit(Records train, Records heldOut, Records validation)
     {
         var given = train.Table.Columns.RemoveAll(column => _train.Table.Find(column.Name) is null);
         var table = train.Table with { Columns = given };
-        return CreateInsideFolder(train with { Table = table }, heldOut with { Table = table }, _source);
+        return CreateInsideFolder(
+            train with { Table = table }, heldOut with { Table = table }, _source, validation with { Table = table });
     }
 
     /// <summary>The usual endings of image files, in lower case.</summary>
@@ -117,7 +127,7 @@ public sealed class PatientFolder
     }
 
     private IEnumerable<string> ListNames(Column column) =>
-        _train.Rows.Concat(_heldOut.Rows).Select(column.Text).OfType<string>();
+        _train.Rows.Concat(_heldOut.Rows).Concat(_validation.Rows).Select(column.Text).OfType<string>();
 
     // The name of a folder stands for all files below it. Links could lead out of the folder, so they do not count.
     private IEnumerable<string> ListFiles(string name)
@@ -162,7 +172,7 @@ public sealed class PatientFolder
     {
         var missing = Missing.ToHashSet();
         bool HasFile(int row) => !PathColumns.Exists(column => missing.Contains(column.Text(row) ?? ""));
-        return missing.Count == 0 ? this : new(_train.Where(HasFile), _heldOut.Where(HasFile), _source);
+        return missing.Count == 0 ? this : Change(records => records.Where(HasFile));
     }
 
     /// <summary>How many files do not exist, in a sentence; empty if all do.</summary>
@@ -227,9 +237,11 @@ public sealed class PatientFolder
         if (TableRules.FindMismatch(form, _train.Table, isPrivate) is { } misfit)
             throw new FaultException(misfit);
         var table = JoinClasses(form.Target);
-        return new PatientFolder(
-            _train.Usable(form) with { Table = table }, _heldOut.Usable(form) with { Table = table }, _source);
+        return Change(records => records.Usable(form) with { Table = table });
     }
+
+    private PatientFolder Change(Func<Records, Records> change) =>
+        new(change(_train), change(_heldOut), _source, change(_validation));
 
     /// <summary>All rows of the table, also those that a job does not select.</summary>
     internal PatientFolder WithAllRows()
@@ -242,21 +254,12 @@ public sealed class PatientFolder
     internal string? WithoutTarget(ModelFacts model) =>
         ColumnChecks.WithoutTarget(model.Form.Target, _train.Table, MayQuote);
 
-    /// <summary>The patients of a task that trains: none is held out. Many scripts test in every task, and fail without
-    /// held-out rows. So copies of training patients stand in for them.</summary>
-    internal PatientFolder ForTraining()
-    {
-        // With another number than in a test, the node refuses the predictions of a script that keeps this table.
-        var count = Math.Min(_heldOut.Count + 1, _train.Count);
-        if (count == _heldOut.Count)
-            count--;
-        if (_heldOut.Count == 0)
-            count = 0;
-        var places = Enumerable.Range(0, TrainedRows).Where(place => _train.Patients[place] < count).ToList();
-        var standIns = new Records(
-            _train.Table, [.. places.Select(place => _train.Rows[place])], _train.Patients[..places.Count]);
-        return new PatientFolder(_train, standIns, _source);
-    }
+    /// <summary>The patients of a task that trains or validates. The validation patients are its held-out rows.
+    /// </summary>
+    internal PatientFolder ForValidation => field ??= new(_train, _validation, _source);
+
+    /// <summary>The patients of a task that tests. It gets no validation patient, and none of their files.</summary>
+    internal PatientFolder ForTest => field ??= _validation.Count == 0 ? this : new(_train, _heldOut, _source);
 
     /// <summary>The same patients, but the training rows have each other's values in these columns.</summary>
     internal PatientFolder Shuffle(ImmutableArray<string> columns) =>

@@ -1,4 +1,3 @@
-using FedActors.Learning.Models;
 using FedActors.Protocol.Identity;
 
 namespace FedActors.Data.Programs;
@@ -20,29 +19,26 @@ internal sealed class PatientTables(string folder)
     /// </summary>
     public void AssignTo(Digest plan) => File.WriteAllText(OwnerFile, $"{plan} {Guid.NewGuid()}");
 
-    /// <summary>The table for a kind of task; null if it must be written.</summary>
-    public WrittenTable? Find(TaskKind kind) =>
-        _written.Values.FirstOrDefault(table => table.Kind == kind);
+    /// <summary>The table for a task; null if it must be written.</summary>
+    public WrittenTable? Find(ProgramTask task) =>
+        _written.Values.FirstOrDefault(table => table.Kind == task.Kind && table.Validates == task.Validates);
 
-    /// <summary>Writes the patients that a kind of task gets.</summary>
-    public WrittenTable Write(TaskKind kind, PatientFolder patients, ModelFacts model)
+    /// <summary>Writes the patients of a task.</summary>
+    /// <param name="patients">Its held-out rows are those that the task gets.</param>
+    public WrittenTable Write(ProgramTask task, PatientFolder patients)
     {
-        var name = kind == TaskKind.Training ? ProgramProcess.Data : ProgramProcess.TestData;
-        var chosen = kind switch
-        {
-            TaskKind.Training => patients.ForTraining(),
-            TaskKind.Control => patients.Shuffle([.. model.Form.Target.Columns]),
-            _ => patients,
-        };
+        var name = task.Kind == TaskKind.Training ? ProgramProcess.Data : ProgramProcess.TestData;
+        var outcomes = task.Job.Model.Form.Target.Columns;
+        var chosen = task.Kind == TaskKind.Control ? patients.Shuffle(outcomes) : patients;
         var content = chosen.WriteTo(Path.Combine(folder, name));
         var owner = File.ReadAllText(OwnerFile);
         var hash = new CanonicalWriter("FA/trainer-patients/v1").Text(owner).Digest(content).Seal();
-        return _written[name] = new WrittenTable(kind, name, hash);
+        return _written[name] = new WrittenTable(task.Kind, task.Validates, name, hash);
     }
 
     /// <summary>The next task writes its table again.</summary>
     public void Forget() => _written.Clear();
 
     /// <param name="Folder">Relative to the trainer's folder.</param>
-    internal sealed record WrittenTable(TaskKind Kind, string Folder, Digest Hash);
+    internal sealed record WrittenTable(TaskKind Kind, bool Validates, string Folder, Digest Hash);
 }

@@ -43,6 +43,7 @@ internal sealed class ProgramEvaluation(ProgramJob job, Records heldOut)
         return ReadPairs(pairs) with
         {
             Own = [.. declared.Select(metric => Add(metric, sent.GetValueOrDefault(metric.Name)))],
+            OwnValues = [.. declared.Select(metric => ListValues(sent.GetValueOrDefault(metric.Name)))],
             Undeclared = [.. sent.Keys.Except(declared.Select(metric => metric.Name))],
         };
     }
@@ -78,6 +79,8 @@ internal sealed class ProgramEvaluation(ProgramJob job, Records heldOut)
             return e.Message;
         }
     }
+
+    private static double[] ListValues(Tensor? sent) => sent is { Shape: not [] } ? sent.Numbers : [];
 
     private Dictionary<string, Tensor> ReadTensors(Stream? file, long mostNumbers, string content)
     {

@@ -21,6 +21,9 @@ internal sealed record ProgramTask(ProgramJob Job, TaskKind Kind, int Round, ulo
     /// <inheritdoc cref="TrainingTask.Progress"/>
     public IProgress<StepProgress>? Progress { get; init; }
 
+    /// <summary>Whether the held-out rows are the validation patients, and not the test patients.</summary>
+    public bool Validates { get; init; }
+
     /// <summary>Whether the program should draw pictures of held-out patients.</summary>
     public bool WantsPictures { get; init; }
 

@@ -10,7 +10,7 @@ namespace FedActors.Data.Programs;
 
 /// <summary>
 /// Trains and tests models with a hospital's own program. One call at a time. A task either trains or tests. A program
-/// that trains gets no held-out patient. A program that tests must not train: see <see cref="EvaluatedWeights"/>.
+/// that trains gets no test patient. A program that tests must not train: see <see cref="EvaluatedWeights"/>.
 /// With noise for patients, it gets one patient at a time: see <see cref="PrivateScript"/>.
 /// </summary>
 public sealed class ProgramTrainer : IPatientGradients
@@ -99,8 +99,9 @@ public sealed class ProgramTrainer : IPatientGradients
         {
             ModelHash = task.ModelHash,
             Progress = task.Progress,
+            Validates = true,
         };
-        return await Tasks.RunAsync(training, _patients, ReadUpdate, stop);
+        return await Tasks.RunAsync(training, ChoosePatients(training), ReadUpdate, stop);
 
         TrainingResult ReadUpdate(TaskFiles files) =>
             files.ReadResult(job.Model.Layout, task.Model.Span, update.Span, _patients);
@@ -142,9 +143,9 @@ public sealed class ProgramTrainer : IPatientGradients
     }
 
     /// <inheritdoc />
-    public ITrainer Admit(Records train, Records heldOut)
+    public ITrainer Admit(Records train, Records heldOut, Records validation)
     {
-        _all = _all.Admit(train, heldOut);
+        _all = _all.Admit(train, heldOut, validation);
         return this;
     }
 
@@ -156,6 +157,18 @@ public sealed class ProgramTrainer : IPatientGradients
         if (HasNobody(Job))
             return new ProgramEvaluation(Job, _patients.HeldOut).Read(null, null);
         var test = await EvaluateAsync(PlanEvaluation(model), stop);
+        return test.Predictions;
+    }
+
+    /// <inheritdoc />
+    public async ValueTask<Predictions> ValidateAsync(ReadOnlyMemory<byte> model, CancellationToken stop)
+    {
+        var task = PlanEvaluation(model) with { Validates = true };
+        var validation = ChoosePatients(task).HeldOut;
+        // Most programs fail without held-out rows.
+        if (HasNobody(Job) || validation.Count == 0)
+            return new ProgramEvaluation(Job, validation).Read(null, null);
+        var test = await EvaluateAsync(task, stop);
         return test.Predictions;
     }
 
@@ -237,6 +250,9 @@ public sealed class ProgramTrainer : IPatientGradients
     // the sum holds no such count.
     private bool HasNobody(ProgramJob job) => _patients.Trained == 0 && !job.HasNoise;
 
+    private PatientFolder ChoosePatients(ProgramTask task) =>
+        task.Validates ? _patients.ForValidation : _patients.ForTest;
+
     private ProgramTask PlanEvaluation(ReadOnlyMemory<byte> model) => new(Job, TaskKind.Test, Round: 0, Seed: 0, model);
 
     private async Task<DrawnEvaluation> EvaluateAsync(ProgramTask task, CancellationToken stop)
@@ -258,11 +274,11 @@ public sealed class ProgramTrainer : IPatientGradients
     }
 
     private Task<DrawnEvaluation> RunEvaluationAsync(ProgramTask task, CancellationToken stop) =>
-        Tasks.RunAsync(task, _patients, files => ReadEvaluation(task, files), stop);
+        Tasks.RunAsync(task, ChoosePatients(task), files => ReadEvaluation(task, files), stop);
 
     private DrawnEvaluation ReadEvaluation(ProgramTask task, TaskFiles files)
     {
-        var predictions = files.ReadPredictions(task.Job, _patients);
+        var predictions = files.ReadPredictions(task.Job, ChoosePatients(task));
         if (EvaluatedWeights.HasFigures(predictions))
         {
             var layout = task.Job.Model.Layout;

@@ -3,10 +3,11 @@ namespace FedActors.Data.Programs;
 /// <summary>What a task is for. This decides which patients a program gets.</summary>
 internal enum TaskKind
 {
-    /// <summary>The task has no held-out patient. Only its weights count.</summary>
+    /// <summary>The task has no test patient. Only its weights count.</summary>
     Training,
 
-    /// <summary>The task has the held-out patients. Only its predictions, metrics and pictures count.</summary>
+    /// <summary>The task has the test patients, or the validation patients. Only its predictions, metrics and pictures
+    /// count.</summary>
     Test,
 
     /// <summary>A test in which the training patients have each other's outcomes. See <see cref="EvaluatedWeights"/>.

@@ -178,7 +178,7 @@ internal sealed class TaskRunner : IAsyncDisposable
     private async Task<T> TryAsync<T>(
         ProgramTask task, PatientFolder patients, Func<TaskFiles, T> read, CancellationToken stop)
     {
-        var table = _tables.Find(task.Kind) ?? await WriteTableAsync(task, patients);
+        var table = _tables.Find(task) ?? await WriteTableAsync(task, patients);
         _jobs.Use(task.Job.Folder);
         var files = new TaskFiles(_site.Folder, task.ComputeId(_choice.Version?.Hash ?? default, table.Hash));
         _session.Adopt(files);
@@ -208,7 +208,7 @@ internal sealed class TaskRunner : IAsyncDisposable
     private async Task<PatientTables.WrittenTable> WriteTableAsync(ProgramTask task, PatientFolder patients)
     {
         await ClaimFolderAsync(task.Job);
-        return _tables.Write(task.Kind, patients, task.Job.Model);
+        return _tables.Write(task, patients);
     }
 
     private async Task ClaimFolderAsync(ProgramJob job)

@@ -31,6 +31,15 @@ internal sealed class EvaluateModel(TrainingJob asSigned, Func<State, TrainingJo
         return new Sequence(evaluation, new Publication(new Disclosure(0), WarnOfModel));
     }
 
+    /// <summary>The test by class and subgroup. It follows all tests of the whole.</summary>
+    public EvaluateSubgroups ComposeSubgroups() =>
+        new(asSigned.Job, asSigned.Subgroups, asSigned.Goal.Target, CreateModel)
+        {
+            CountPatients = state => jobIn(state).Persons,
+            OwnMetrics = asSigned.Evaluation.Metrics,
+            OwnSumsIn = state => EvaluateOwnMetrics.Read(asSigned, state),
+        };
+
     /// <summary>Why the hospitals cannot test the final model in any way; null if they can.</summary>
     public static string? FindObstacle(TrainingJob job)
     {

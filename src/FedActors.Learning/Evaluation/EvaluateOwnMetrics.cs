@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using FedActors.Core.Results;
 using FedActors.Core.Steps;
 using FedActors.Core.VectorCodes;
@@ -18,6 +19,14 @@ public sealed class EvaluateOwnMetrics(TrainingJob asSigned, Func<State, Trainin
     public Disclosure Limits { get; } = new(MostRounds: 1) { Sums = ["sums of the metrics that the program computes"] };
 
     public VectorLengths Longest => new(new OwnMetricsQuestion(asSigned, GlobalModel.None).Length);
+
+    /// <summary>The sums of each declared metric; none unless the hospitals have tested patients.</summary>
+    public static ImmutableArray<MetricSums> Read(TrainingJob job, State state)
+    {
+        if (state.Find<OwnMetricTotals>() is not { Failures: 0 } totals)
+            return [];
+        return FederatedEvaluation.ReadOwn(job, totals.Counts).RemoveAll(sums => sums.Tested == 0);
+    }
 
     public Step? NextStep(State state)
     {

@@ -13,6 +13,10 @@ public sealed record EvaluationPlan
 {
     public const int UsualMinimumPatients = 10;
 
+    /// <summary>Beside the usual fifth of test patients, this leaves 70 % for training and 10 % for validation.
+    /// </summary>
+    public const double UsualValidation = 0.125;
+
     [Setting("Number of rounds between two evaluations. The last model is always evaluated. auto: 5, and 1 for newton.",
         IsAutomatic = true, Minimum = 1, Maximum = 1_000_000)]
     public int Every { get; init; } = 5;
@@ -26,15 +30,15 @@ public sealed record EvaluationPlan
 
     [Setting("Hospitals also evaluate the model on their own patients, inside the secure sum. A hospital uses its "
         + "test patients. If it has none, it uses its training patients. They evaluate the models that rounds "
-        + "every + 1, 2 every + 1, ... start from. With noise, they test only the final model. off: they "
-        + "evaluate no model.")]
+        + "every + 1, 2 every + 1, ... start from. With keep = best or patience, the validation patients evaluate "
+        + "those. With noise, they test only the final model. off: they evaluate no model.")]
     public bool ByHospitals { get; init; } = true;
 
     [Setting("Minimum number of patients for showing the hospitals' combined metrics.",
         Minimum = 1, Maximum = 1_000_000)]
     public int MinimumPatients { get; init; } = UsualMinimumPatients;
 
-    [Setting("Final model of the job: last, or best by the metric that the hospitals calculate. Only a model that the "
+    [Setting("Final model of the job: last, or best by the metric on the validation patients. Only a model that the "
         + "hospitals evaluated can be the best. They evaluate the model that a round starts from. So a job with "
         + "keep = best has one more round, in which the hospitals evaluate the last model. "
         + "If they have evaluated no trained model, the job keeps the last one.")]
@@ -65,6 +69,12 @@ public sealed record EvaluationPlan
 
     /// <summary>Whether a job with noise holds its patients out even if no test can follow.</summary>
     public bool IsHeldOutGiven { get; init; }
+
+    [Setting("Share of the remaining patients that validates: keep = best and patience choose on them, and a program "
+        + "gets them as its held-out rows while it trains. They neither train nor test the model. auto: 0.125 for "
+        + "such a job, and else 0. A program without a validation loop can set 0, and so train on more patients.",
+        Maximum = 0.9, Word = "auto")]
+    public double? Validation { get; init; }
 
     [Setting("Metrics that the hospitals' own program computes for each held-out patient. Each has a range, and says "
         + "whether higher or lower is better. The result gives their means. See docs/trainers.md.",

@@ -16,6 +16,9 @@ public sealed record HospitalData(HospitalId Hospital, PatientTable Train, Patie
 
     /// <summary>The records behind <see cref="Test"/>.</summary>
     public Records? TestRecords { get; init; }
+
+    /// <summary>The validation patients that the job can use.</summary>
+    public Records? ValidationRecords { get; init; }
 }
 
 /// <summary>Patients of a hospital that take no part in a job.</summary>
@@ -44,8 +47,10 @@ public sealed record FederatedData(ImmutableArray<HospitalData> Hospitals, Patie
             .Select(one => new PatientsLeftOut($"{one.Hospital}", one.Excluded, "where")).ToList();
         // Hospitals that train come first, so that their test rows are easy to find.
         var hospitals = cohort.Hospitals.Select(one => new HospitalRecords(
-                one.Hospital, Usable(one.Train, $"{one.Hospital}"), Usable(one.Test, $"{one.Hospital}")))
-            .OrderBy(one => one.Train.Rows.Length == 0).ToList();
+                one.Hospital, Usable(one.Train, $"{one.Hospital}"), Usable(one.Test, $"{one.Hospital}"))
+        {
+            Validation = Usable(one.Validation, $"{one.Hospital}"),
+        }).OrderBy(one => one.Train.Rows.Length == 0).ToList();
         ImmutableArray<Records> tested = [.. hospitals.Select(one => one.Test), Usable(cohort.OfNoHospital, "")];
         var trains = form.Tabulate(hospitals.ConvertAll(one => one.Train), where);
         var tests = form.Tabulate(tested, where);
@@ -53,6 +58,7 @@ public sealed record FederatedData(ImmutableArray<HospitalData> Hospitals, Patie
         {
             TrainRecords = one.Train,
             TestRecords = one.Test,
+            ValidationRecords = one.Validation,
         }).Where(one => one.Train.Rows > 0).ToImmutableArray();
         if (training.IsEmpty)
             throw new FaultException(new Fault(AnalysisFaults.EmptyHospital, "No patient is left to train on.", where,

@@ -20,7 +20,7 @@ public interface ITrainer : IAsyncDisposable
 
     /// <summary>A trainer with only these patients, for a step with noise. It takes the place of this one, and must be
     /// prepared again.</summary>
-    ITrainer Admit(Records train, Records heldOut) =>
+    ITrainer Admit(Records train, Records heldOut, Records validation) =>
         throw new NotSupportedException("This trainer cannot train with noise.");
 
     /// <summary>Trains for one round.</summary>
@@ -32,6 +32,11 @@ public interface ITrainer : IAsyncDisposable
     /// <summary>Applies a model to the hospital's held-out patients.</summary>
     /// <param name="model">As <see cref="TrainingTask.Model"/>.</param>
     ValueTask<Predictions> PredictAsync(ReadOnlyMemory<byte> model, CancellationToken stop);
+
+    /// <summary>Applies a model to the hospital's validation patients. Without any, there are no cases.</summary>
+    /// <inheritdoc cref="PredictAsync" path="/param"/>
+    ValueTask<Predictions> ValidateAsync(ReadOnlyMemory<byte> model, CancellationToken stop) =>
+        new(new Predictions(default, Outcomes.None(0)));
 }
 
 /// <summary>What a trainer needs to know of a round.</summary>

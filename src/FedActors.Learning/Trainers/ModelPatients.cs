@@ -19,8 +19,8 @@ public sealed record ModelPatients(Records Train, Records Test, ITrainer Trainer
         await base.DisposeAsync();
     }
 
-    protected override JobPatients With(Records train, Records test) =>
-        (ModelPatients)base.With(train, test) with { Trainer = Trainer.Admit(train, test) };
+    protected override JobPatients With(Records train, Records test, Records validation) =>
+        (ModelPatients)base.With(train, test, validation) with { Trainer = Trainer.Admit(train, test, validation) };
 }
 
 /// <summary>Lets the questions about a model reach its trainer.</summary>

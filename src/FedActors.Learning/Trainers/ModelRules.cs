@@ -167,6 +167,11 @@ public static class ModelRules
             yield return SettingFault.Describe(InputFaults.NotAllowedTogether, "evaluation.horizon",
                 $"Only cox predicts a risk until a time. The model is {EnumText.Of(job.Model.Kind)}.",
                 "Remove the key, or set model.kind = cox.");
+        var hasTest = job.Evaluation.ByHospitals && !job.ListMetrics().IsEmpty;
+        if (!hasTest && !job.Evaluation.Subgroups.IsEmpty && !job.OnlyEvaluates)
+            yield return SettingFault.Describe(InputFaults.NotAllowedTogether, "evaluation.subgroups",
+                "The hospitals do not test this model, so there are no figures for subgroups.",
+                "Remove the key. Or set evaluation.by-hospitals = on, and name a target or declare a metric.");
     }
 
     private static Fault RefuseMetric(TrainingJob job)

@@ -26,8 +26,10 @@ public sealed class TabularTrainer : IPatientGradients
 
     private readonly Records? _records;
     private readonly Records? _testRecords;
+    private readonly Records? _validationRecords;
     private PatientTable _table = null!;
     private PatientTable? _heldOut;
+    private PatientTable? _validation;
     private ShortForm? _preparedFor;
     private bool _preparedWithNoise;
     private SortedDictionary<string, int> _leftOut = [];                        // patients, by reason
@@ -44,10 +46,21 @@ public sealed class TabularTrainer : IPatientGradients
 
     /// <param name="table">The patients that the hospital trains on, already prepared for every job.</param>
     /// <param name="heldOut">The patients that it evaluates on; null to evaluate on the training patients.</param>
-    public TabularTrainer(PatientTable table, PatientTable? heldOut = null) => (_table, _heldOut) = (table, heldOut);
+    /// <param name="validation">Its validation patients; null if it has none.</param>
+    public TabularTrainer(PatientTable table, PatientTable? heldOut = null, PatientTable? validation = null) =>
+        (_table, _heldOut, _validation) = (table, heldOut, validation);
 
-    /// <summary>For a hospital's node, which has a query, and a log for advice.</summary>
-    public TabularTrainer(Records records, Records heldOut, string query) : this(records, heldOut) => _query = query;
+    /// <summary>With all three sets of a hospital's patients.</summary>
+    /// <param name="query">For the advice in the log of a hospital's node; null in a simulation.</param>
+    public TabularTrainer(HospitalRecords own, string? query = null) : this(own.Train, own.Test, own.Validation, query)
+    {
+    }
+
+    private TabularTrainer(Records records, Records heldOut, Records validation, string? query) : this(records, heldOut)
+    {
+        _validationRecords = validation;
+        _query = query;
+    }
 
     /// <inheritdoc />
     public int Patients => _table.Units;
@@ -56,8 +69,8 @@ public sealed class TabularTrainer : IPatientGradients
     internal PatientTable Table => _table;
 
     /// <inheritdoc />
-    public ITrainer Admit(Records train, Records heldOut) =>
-        _query is null ? new TabularTrainer(train, heldOut) : new TabularTrainer(train, heldOut, _query);
+    public ITrainer Admit(Records train, Records heldOut, Records validation) =>
+        new TabularTrainer(train, heldOut, validation, _query);
 
     /// <inheritdoc />
     public ValueTask<Readiness> PrepareAsync(ITableModel job, CancellationToken stop) =>
@@ -137,9 +150,8 @@ public sealed class TabularTrainer : IPatientGradients
         try
         {
             _table = form.Tabulate(usable, "the hospital's query");
-            _heldOut = _testRecords?.Usable(form, leftOut, onlyLearnable: true) is { Rows.Length: > 0 } tests
-                ? form.Tabulate(tests, "the hospital's query")
-                : null;
+            _heldOut = Tabulate(_testRecords, form, leftOut);
+            _validation = Tabulate(_validationRecords, form, leftOut);
         }
         catch (FaultException e)
         {
@@ -150,6 +162,12 @@ public sealed class TabularTrainer : IPatientGradients
         _leftOut = leftOut;
         return null;
     }
+
+    // Null if no record is usable.
+    private static PatientTable? Tabulate(Records? records, ShortForm form, IDictionary<string, int> leftOut) =>
+        records?.Usable(form, leftOut, onlyLearnable: true) is { Rows.Length: > 0 } usable
+            ? form.Tabulate(usable, "the hospital's query")
+            : null;
 
     private Fault? CheckPreparedTable(ModelPlan plan)
     {
@@ -213,6 +231,12 @@ public sealed class TabularTrainer : IPatientGradients
     /// <inheritdoc />
     public ValueTask<Predictions> PredictAsync(ReadOnlyMemory<byte> model, CancellationToken stop) =>
         ValueTask.FromResult(Model.Predict(NumbersOf(model, _element), _heldOut ?? _table));
+
+    /// <inheritdoc />
+    public ValueTask<Predictions> ValidateAsync(ReadOnlyMemory<byte> model, CancellationToken stop) =>
+        ValueTask.FromResult(_validation is null
+            ? new Predictions(default, Outcomes.None(0))
+            : Model.Predict(NumbersOf(model, _element), _validation));
 
     /// <inheritdoc />
     public IPatientVectors SplitGradients(ReadOnlyMemory<double> weights)

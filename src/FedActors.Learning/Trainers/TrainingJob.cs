@@ -83,9 +83,25 @@ public sealed record TrainingJob(
     /// carry every row, whatever the model's size and settings are.</summary>
     public bool TrainsWithoutNoise => !HasNoise && !OnlyEvaluates && !IsExactFit;
 
+    /// <summary>Whether a sum has found a small group among the patients who would evaluate the rounds.</summary>
+    public bool HasSmallRoundTest { get; init; }
+
+    /// <summary>The share of the patients who are not held out that become validation patients. Only a job that uses
+    /// them has any: one that chooses its model, or one whose program gets a table to train on.</summary>
+    public double ValidationShare
+    {
+        get
+        {
+            if (OnlyEvaluates || Privacy.ClipsPatients)
+                return 0;
+            var isUsed = Evaluation.Selects || Model.IsProgram && Evaluation.HeldOut > 0;
+            return Evaluation.Validation ?? (isUsed ? EvaluationPlan.UsualValidation : 0);
+        }
+    }
+
     /// <summary>Whether hospitals evaluate models during the training. With noise they do not, because the counts
     /// would have none.</summary>
-    public bool HospitalsEvaluate => Evaluation.ByHospitals && !HasNoise;
+    public bool HospitalsEvaluate => Evaluation.ByHospitals && !HasNoise && !HasSmallRoundTest;
 
     /// <summary>The last round of training. A job that keeps the best model needs one more round, in which hospitals
     /// evaluate the last model.</summary>
@@ -241,6 +257,7 @@ public sealed record TrainingJob(
         CanHoldRows = TrainsWithoutNoise,
         RunsProgram = Model.IsProgram,
         HeldOut = Evaluation.HeldOut,
+        Validation = ValidationShare,
     };
 
     /// <summary>Everything that a prediction needs except the weights, with the keys of <c>model.json</c>.</summary>

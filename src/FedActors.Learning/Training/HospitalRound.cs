@@ -145,7 +145,11 @@ internal sealed class HospitalRound(TrainingStep step, StepInput input)
     {
         try
         {
-            FederatedEvaluation.Count(Job, await Trainer.PredictAsync(Model.ParameterBytes(), stop), Code, counts);
+            // The test patients must have no say in the choice of a model.
+            var rows = Job.Evaluation.Selects
+                ? await Trainer.ValidateAsync(Model.ParameterBytes(), stop)
+                : await Trainer.PredictAsync(Model.ParameterBytes(), stop);
+            FederatedEvaluation.Count(Job, rows, Code, counts);
             return null;
         }
         catch (OperationCanceledException) when (stop.IsCancellationRequested)

@@ -79,6 +79,9 @@ public static class PlanRules
         if (!job.HospitalsEvaluate)
             yield return Conflict(key, $"{Purpose} needs evaluations by the hospitals. They are off in this job.",
                 "Set evaluation.by-hospitals = on and privacy.mode = off, or keep = last and patience = off.");
+        if (job.Evaluation.Validation == 0)
+            yield return Conflict("evaluation.validation", $"{Purpose} needs validation patients.",
+                "Remove the key, or set evaluation.keep = last and patience = off.");
         if (job.Job.Participation.Fraction < 1)
             yield return Conflict("participation.fraction",
                 $"{Purpose} must test each model on the same patients. This job invites other hospitals to each round.",

@@ -67,8 +67,8 @@ public sealed class PrepareInputs(TrainingJob job) : IAnalysis
     private TrainingJob Restrict(AllowedGroups groups)
     {
         var allowed = job with { Model = job.Model.With(groups.Form) };
-        if (groups.HasSmallTest)
-            allowed = allowed with { Evaluation = job.Evaluation with { ByHospitals = false } };
+        if (job.Evaluation.Selects ? groups.HasSmallValidation : groups.HasSmallTest)
+            allowed = allowed with { HasSmallRoundTest = true };
         if (job.Patients > 0 || _isNeeded)
             return allowed;
         var distinct = groups.Cohort < groups.Rows ? groups.Cohort : 0;

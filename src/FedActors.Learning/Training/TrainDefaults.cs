@@ -33,6 +33,7 @@ internal static class TrainDefaults
         .. ListForTrainer(settings.Model, job.Privacy),
         .. ListKeysOfSteps(settings.Training),
         .. ListForModel(settings.Model),
+        .. ListForValidation(settings, job.Privacy),
         new("privacy.rows-per-patient", "a training takes all rows of a patient", "choose another analysis"),
     ];
 
@@ -66,6 +67,15 @@ internal static class TrainDefaults
         return IdleSetting.List("the hospitals' program chooses its own steps",
             "move it into model.settings, which the script reads as task.settings",
             "training.learning-rate", "training.batch-size", "training.l2", "training.local-steps");
+    }
+
+    private static IEnumerable<IdleSetting> ListForValidation(TrainSettings settings, PrivacyPlan privacy)
+    {
+        const string Key = "evaluation.validation";
+        if (privacy.ClipsPatients)
+            yield return new(Key, "a job with noise for patients has no validation patients", "set privacy.mode = off");
+        else if (settings.Model.Kind != ModelKind.External && !settings.Evaluation.Selects)
+            yield return new(Key, "nothing in this job uses validation patients", "set evaluation.keep = best");
     }
 
     private static IEnumerable<IdleSetting> ListForModel(ModelSettings model)

@@ -118,5 +118,6 @@ public sealed class TrainKind : AnalysisKind<TrainSettings>
             yield return new EvaluateModel(job, jobIn).Compose();
         if (hasOwnMetrics)
             yield return new EvaluateOwnMetrics(job, jobIn);
+        yield return new EvaluateModel(job, jobIn).ComposeSubgroups();
     }
 }

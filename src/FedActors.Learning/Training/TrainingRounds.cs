@@ -124,7 +124,8 @@ public sealed class TrainingRounds(TrainingJob job, Func<State, TrainingJob> job
         yield return $"changes of {weights}";
         yield return "the model's mean error on the training patients";
         if (job.HospitalsEvaluate)
-            yield return "counts of test patients by outcome and by range of prediction";
+            yield return $"counts of {(job.Evaluation.Selects ? "validation" : "test")} patients by outcome and by "
+                + "range of prediction";
     }
 
     // Sums decide which inputs an open model has. Each of its columns may get an input that marks missing values.
@@ -152,12 +153,13 @@ public sealed class TrainingRounds(TrainingJob job, Func<State, TrainingJob> job
                 + "better model may have been missed. A hospital was absent, or a metric was undefined.");
         if (best is { Round: 0, Worse: 0 })
             return result.Warn(AnalysisFaults.NotEvaluated, "The hospitals measured no trained model that they could "
-                + "compare. So the job could neither choose a model nor stop early, and it keeps the last model.");
+                + "compare. So the job could neither choose a model nor stop early, and it keeps the last model. If "
+                + "the validation patients are too few, raise evaluation.validation.");
         if (best is { Round: 0, IsKept: true })
             result = result.Warn(AnalysisFaults.ModelDoubtful,
                 "No trained model was better than the model that the job started from. The job keeps that model.");
-        return result.Warn(AnalysisFaults.MetricsTooGood,
-            "The hospitals' test patients also chose the model, so its metrics are somewhat too good.");
+        return result.Explain("Validation patients decided which model is kept, or when the training stops. They "
+            + "neither trained nor tested the model. The curve of the training shows their metric.");
     }
 
     private static GlobalModel Advance(TrainingJob decided, GlobalModel model, DecodedSum sum)

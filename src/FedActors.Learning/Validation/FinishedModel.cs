@@ -4,6 +4,7 @@ using FedActors.Core.Settings;
 using FedActors.Core.VectorCodes;
 using FedActors.Learning.Export;
 using FedActors.Learning.Models;
+using FedActors.Learning.Training;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Studies;
@@ -15,15 +16,17 @@ namespace FedActors.Learning.Validation;
 /// <summary>The model of a regression or of a training, as a later job evaluates it.</summary>
 public sealed class FinishedModel
 {
-    private readonly JobResult _result;
+    private readonly Score? _score;
+    private readonly string? _description;
     private readonly ModelPlan? _model;
 
     /// <param name="openWeights">Opens <c>model.safetensors</c>. A regression needs none.</param>
     /// <exception cref="FaultException">FA-4008: the result has no model, or the model was changed.</exception>
     public FinishedModel(JobResult result, Func<Stream> openWeights)
     {
-        _result = result;
-        if (result.Score is not null)
+        Variables = KeptVariables.Of(result).Definitions;
+        _score = result.Score;
+        if (_score is not null)
             return;
         if (result.Model is not { } description)
             throw RefuseHidden(result) ?? Refuse("The result has no model that predicts for other patients.",
@@ -33,20 +36,37 @@ public sealed class FinishedModel
         var (layout, numbers) = Safetensors.ReadAll(file);
         Weights = GlobalModel.Own(numbers, Digest.Of(numbers), layout.Length, layout.Element);
         description["numbers"] = EnumText.Of(layout.Element);
+        _description = description.ToJsonString();
         _model = ModelJson.Read(description);
         if ($"{ModelHash.Of(_model, Weights.Hash)}" != result.ModelSha256)
             throw Refuse("The model does not have the SHA-256 that result.json names. Its description or "
                 + "model.safetensors was changed.", "Export the result again.");
     }
 
-    /// <summary>Null for a regression.</summary>
+    /// <summary>The model that a planned job will give. It has no numbers yet, so <see cref="Conceal"/> must follow.
+    /// </summary>
+    /// <exception cref="FaultException">FA-4008: the job gives no model that predicts for other patients.</exception>
+    public FinishedModel(JobContext planned)
+    {
+        Variables = planned.Settings.Variables;
+        if (planned.Settings.Analysis != TrainKind.Key)
+        {
+            _score = OutlineScore(planned);
+            return;
+        }
+        var model = TrainKind.Bind(planned).Model;
+        _model = model.With(model.Form.Reopen());
+        _description = ModelJson.Describe(_model).ToJsonString();
+    }
+
+    /// <summary>Null for a regression, and for a planned job.</summary>
     public GlobalModel? Weights { get; }
 
     /// <summary>Null for a regression.</summary>
     public ModelFacts? Facts => _model?.ToFacts();
 
     /// <summary>The variables that the model may use.</summary>
-    public ImmutableArray<Definition> Variables => KeptVariables.Of(_result).Definitions;
+    public ImmutableArray<Definition> Variables { get; }
 
     /// <summary>A job's own settings with this model. A regression becomes their prediction.</summary>
     /// <param name="own">The settings with the <see cref="IFinishedSection"/> that names the model.</param>
@@ -54,8 +74,8 @@ public sealed class FinishedModel
     public object AddTo(object own)
     {
         var settings = (ValidateSettings)own;
-        if (_result.Score is not { } score)
-            return settings with { Model = settings.Model with { Description = _result.Model!.ToJsonString() } };
+        if (_score is not { } score)
+            return settings with { Model = settings.Model with { Description = _description } };
         if (settings.Prediction is not null)
             throw Refuse("The job names both a prediction and a model.", "Remove one of them.");
         return settings with
@@ -78,6 +98,21 @@ public sealed class FinishedModel
         }
         var terms = job.Terms with { StartFrom = origin, Weights = null };
         return job with { Terms = terms, Settings = job.Settings.WithOwn(own) };
+    }
+
+    // The prediction only names the columns and variables of the formula.
+    private static Score OutlineScore(JobContext planned)
+    {
+        var isRegression = planned.Settings.Analysis == RegressionKind.Key;
+        var formula = isRegression ? new RegressionKind().ReadSettings(planned).Formula : "";
+        if (formula.Split('~', 2) is not [var target, var terms] || ExpressionText.ListNames(target).Contains("Surv"))
+            throw Refuse($"The job '{planned.ShortName}' gives no model that predicts for other patients.",
+                "Name a training, or a regression whose outcome is no survival time.");
+        var dictionary = planned.Columns;
+        var names = ExpressionText.ListNames(formula).Where(name => dictionary.Find(name) is not null);
+        var declared = planned.DeclareColumns();
+        var columns = dictionary.AddSources(names).Where(name => declared.Find(name) is not null);
+        return Score.Declare(target.Trim(), terms, columns, planned);
     }
 
     private static FaultException? RefuseHidden(JobResult result) => result.Hidden?.Contains("score") != true

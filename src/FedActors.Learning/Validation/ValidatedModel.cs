@@ -24,6 +24,7 @@ internal sealed class ValidatedModel : IValidated, IHeir
 {
     private const string Key = "model.from";
 
+    private readonly ModelPlan _described;
     private readonly TrainingJob _job;
     private readonly ShortForm _form;
     private readonly DataDictionary _dictionary;
@@ -33,7 +34,8 @@ internal sealed class ValidatedModel : IValidated, IHeir
     public ValidatedModel(ValidateSettings settings, JobContext job, ModelChanges changes)
     {
         _changes = changes;
-        _job = ReadJob(settings, job);
+        _described = ReadModel(settings.Model, job.Start);
+        _job = ReadJob(settings, job, _described);
         _form = _job.Model.Form;
         _dictionary = job.Columns;
         _identity = job.StartWeights is { } weights
@@ -86,14 +88,16 @@ internal sealed class ValidatedModel : IValidated, IHeir
 
     public IEnumerable<Fault> FindFaults(int hospitals) => ModelRules.CheckVersion(_job.Model);
 
-    // The signed job describes the model without its numbers.
+    // The signed job describes the model without its numbers. A planned job also leaves open what sums decide.
     public string? Inherit(JobResult earlier)
     {
         if (earlier is not { WeightsSha256: not null, Model: { } description })
             return null;
         var trained = ModelJson.Read(description);
-        var isSame = trained.Trainer == _job.Model.Trainer
-            && trained.With(trained.Form.WithoutNumbers()).HasWeightsOf(_job.Model);
+        var form = trained.Form;
+        var hasForm = form.WithoutNumbers().IsSameAs(_described.Form) || form.Completes(_described.Form);
+        var isSame = hasForm && trained.Trainer == _described.Trainer
+            && trained.HasWeightsOf(_described.With(form));
         return isSame ? description.ToJsonString() : null;
     }
 
@@ -146,8 +150,13 @@ internal sealed class ValidatedModel : IValidated, IHeir
     }
 
     // Nobody is held out, because the job tests everybody.
-    private static TrainingJob ReadJob(ValidateSettings settings, JobContext job)
+    private static TrainingJob ReadJob(ValidateSettings settings, JobContext job, ModelPlan model)
     {
+        // Until a hospital has added the earlier job's model, a stand-in reaches the same columns.
+        if (job is { Terms.StartFrom: not null, Start.Inherited: "" })
+            model = model.With(model.Form.Assume());
+        if (!model.IsDecided)
+            throw RefuseDamage();
         var test = settings.Evaluation;
         var evaluation = new EvaluationPlan
         {
@@ -158,7 +167,7 @@ internal sealed class ValidatedModel : IValidated, IHeir
             Subgroups = settings.Subgroups,
             HeldOut = 0,
         };
-        return new TrainingJob(job, ReadModel(settings.Model, job.Start), TrainingAlgorithm.None, evaluation);
+        return new TrainingJob(job, model, TrainingAlgorithm.None, evaluation);
     }
 
     private static ModelPlan ReadModel(FinishedModelSettings settings, JobStart start)
@@ -166,8 +175,6 @@ internal sealed class ValidatedModel : IValidated, IHeir
         try
         {
             var model = ModelJson.Parse(start.Inherited.Length > 0 ? start.Inherited : settings.Description!);
-            if (!model.IsDecided)
-                throw RefuseDamage();
             return model with { Program = settings.Sha256, Settings = settings.Settings };
         }
         catch (JsonException)

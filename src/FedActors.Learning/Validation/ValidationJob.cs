@@ -65,7 +65,7 @@ internal sealed class ValidationJob
             yield return new MeasureOutcome(_job, state => _validated.CreatePredictor(state, _selection));
             yield return new EvaluatePredictions(_job, CreateModel, FindObstacle)
             {
-                Longest = EvaluationQuestion.MeasureLongest(_validated.Goal.Target),
+                Longest = EvaluationQuestion.MeasureLongest(_validated.Goal.Target, [.. _decisions]),
             };
         }
 
@@ -74,6 +74,11 @@ internal sealed class ValidationJob
                 new Calibration(_job, cohort, _validated.Outcome, _validated.Goal.Target, CreateModel).ListParts());
         if (_validated.Finished is { Evaluation.Metrics.IsEmpty: false } finished)
             yield return new EvaluateOwnMetrics(finished, _ => finished);
+        yield return new EvaluateSubgroups(_job, _validated.Subgroups, _validated.Goal.Target, CreateModel)
+        {
+            OwnMetrics = _test.Metrics,
+            OwnSumsIn = state => _validated.Finished is { } model ? EvaluateOwnMetrics.Read(model, state) : [],
+        };
     }
 
     private Publication DeclareSubgroups() =>
@@ -84,7 +89,10 @@ internal sealed class ValidationJob
 
     private EvaluatedModel CreateModel(State state)
     {
-        var ranges = state.Find<OutcomeRanges>()!;
+        var predict = _validated.CreatePredictor(state, _selection);
+        // A program without a target has only its own metrics.
+        if (state.Find<OutcomeRanges>() is not { } ranges)
+            return new EvaluatedModel(predict, _validated.Goal);
         var goal = _validated.Goal with
         {
             Threshold = _test.Threshold ?? Metric.ChooseThreshold(ranges.Outcome.Mean),
@@ -93,7 +101,7 @@ internal sealed class ValidationJob
             Outcome = ranges.Outcome,
             Logits = ranges.Logits,
         };
-        return new EvaluatedModel(_validated.CreatePredictor(state, _selection), goal);
+        return new EvaluatedModel(predict, goal);
     }
 
     private static double[] ReadDecisions(ImmutableArray<double>? thresholds)

@@ -128,9 +128,13 @@ public sealed record RunSummary(
 public sealed record PatientsSummary(
     int Total, int Rows, int Trained, int HeldOut, ImmutableArray<PatientsLeftOut> LeftOut)
 {
+    /// <summary>The validation patients. They neither train nor test.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public int Validation { get; init; }
+
     /// <summary>Patients that take no part at any hospital.</summary>
     [JsonIgnore]
-    public int WithoutPart => Total - Trained - HeldOut;
+    public int WithoutPart => Total - Trained - Validation - HeldOut;
 }
 
 /// <param name="Specificity">The specificity that was reached. It is at least the job's target.</param>

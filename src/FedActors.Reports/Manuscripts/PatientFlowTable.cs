@@ -38,6 +38,8 @@ internal static class PatientFlowTable
             yield return Count($"Left out: {NameReason(result, reason)}", patients);
         if (counts.HeldOut != 0)
             yield return Count("Held out for the test", counts.HeldOut);
+        if (counts.Validation is { } validation)
+            yield return Count("Set aside for validation", validation);
         yield return Count("Analysed", counts.Used);
 
         string[] Count(string step, double patients) =>

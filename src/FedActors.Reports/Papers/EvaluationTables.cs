@@ -12,7 +12,7 @@ internal static class EvaluationTables
     public static IEnumerable<TextTable> List(JobResult result, CaseWords words)
     {
         TextTable[] tables = [WriteThresholds(result, words), WriteLabels(result), WriteConfusion(result)];
-        return tables.Where(table => !table.Rows.IsEmpty);
+        return PerformanceTables.List(result).Concat(tables).Where(table => !table.Rows.IsEmpty);
     }
 
     private static TextTable WriteThresholds(JobResult result, CaseWords words)

@@ -44,7 +44,7 @@ public static class PaperTables
         LogRankRow.Table.Name, BalanceRow.Table.Name, ArmSizeRow.Table.Name, HeterogeneityRow.Table.Name,
         HospitalEstimateRow.Table.Name, StatisticRow.Fit.Name, StatisticRow.Validation.Name, NoiseRow.Table.Name,
         ThresholdRow.Table.Name, LabelRow.Table.Name, ConfusionRow.Table.Name, PatientsRow.Table.Name,
-        ArmRow.Table.Name, MedianRow.Table.Name,
+        ArmRow.Table.Name, MedianRow.Table.Name, PerformanceRow.Table.Name,
     ];
 
     /// <summary>The tables for a manuscript. The main answer comes first. Empty for a trained model, because its
@@ -175,6 +175,8 @@ public static class PaperTables
             return null;
         var rows = metrics.ListLeading()
             .Select(string[] (metric) => [MetricInfo.Of(metric).Name, WriteMetric(metrics, metric)]).ToList();
+        if (metrics.AurocWithinHospitals is { } within && result.CountHospitals() > 1)
+            rows.Add(["AUROC within hospitals", ResultText.Score(within)]);
         if (metrics.Brier is { } brier)
             rows.Add(["Brier score", ResultText.Number(brier)]);
         if (metrics is { PredictedRisk: { } predicted, ObservedRisk: { } observed })

@@ -41,7 +41,8 @@ public sealed class HospitalsTable
     private static List<Group> ListGroups(Cohort cohort, ShortForm form)
     {
         var hospitals = cohort.Hospitals
-            .Select(one => new Group($"{one.Hospital}", [one.Train.Usable(form), one.Test.Usable(form)]))
+            .Select(one => new Group(
+                $"{one.Hospital}", [one.Train.Usable(form), one.Validation.Usable(form), one.Test.Usable(form)]))
             .Append(new Group("test only", [cohort.OfNoHospital.Usable(form)]))
             .Where(group => group.Parts.Any(records => records.Rows.Length > 0)).ToList();
         var all = new Group("all", [.. hospitals.SelectMany(group => group.Parts)]);

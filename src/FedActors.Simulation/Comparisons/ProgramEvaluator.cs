@@ -28,10 +28,9 @@ internal sealed class ProgramEvaluator(
     {
         var hospitals = job.Data.Hospitals;
         var models = new List<KnownModel>();
-        foreach (var (at, one) in hospitals.Index())
-            models.Add(await TrainAsync(one.Hospital.FileName, one.TrainRecords!, at, cancel));
-        var everybody = Records.All(hospitals.Select(one => one.TrainRecords!));
-        models.Add(await TrainAsync("all", everybody, home: 0, cancel));
+        foreach (var one in hospitals)
+            models.Add(await TrainAsync(one.Hospital.FileName, [one], cancel));
+        models.Add(await TrainAsync("all", hospitals, cancel));
         await TestOthersAsync(models, cancel);
 
         var pooled = models[^1];
@@ -65,14 +64,16 @@ internal sealed class ProgramEvaluator(
         return Join(model)! with { Pictures = [.. pictures.Take(MostPictures)] };
     }
 
-    /// <param name="home">A script may expect held-out patients in every round. It gets stand-ins for this hospital's.
-    /// </param>
-    private async Task<KnownModel> TrainAsync(string name, Records patients, int home, CancellationToken cancel)
+    // The program gets the same validation patients as in the federation.
+    private async Task<KnownModel> TrainAsync(
+        string name, ImmutableArray<HospitalData> hospitals, CancellationToken cancel)
     {
-        var tests = job.Data.Hospitals[home].TestRecords!;
+        var train = Records.All(hospitals.Select(one => one.TrainRecords!));
+        var validation = Records.All(hospitals.Select(one => one.ValidationRecords!));
         try
         {
-            await using var trainer = await OpenAsync($"compare-{name}", patients, tests, cancel);
+            var patients = job.Opened.CreateFolder(job.Model.Weights, train, train.Where(_ => false), validation);
+            await using var trainer = await OpenAsync($"compare-{name}", patients, cancel);
             return new KnownModel([.. await job.Model.TrainAsync(trainer, job.Opened.Start, cancel)]);
         }
         catch (Exception e) when (e is not OperationCanceledException)
@@ -115,14 +116,13 @@ internal sealed class ProgramEvaluator(
     private Task<ProgramTrainer> OpenAsync(int site, CancellationToken cancel)
     {
         var hospital = job.Data.Hospitals[site < job.Data.Hospitals.Length ? site : 0];
-        var tests = job.Data.TestRecords[site];
-        return OpenAsync(site == 0 ? "test" : $"test-{site + 1}", hospital.TrainRecords!, tests, cancel);
+        var patients = job.Opened.CreateFolder(job.Model.Weights, hospital.TrainRecords!, job.Data.TestRecords[site]);
+        return OpenAsync(site == 0 ? "test" : $"test-{site + 1}", patients, cancel);
     }
 
-    private async Task<ProgramTrainer> OpenAsync(string name, Records patients, Records tests, CancellationToken cancel)
+    private async Task<ProgramTrainer> OpenAsync(string name, PatientFolder patients, CancellationToken cancel)
     {
-        var copy = job.Opened.CreateFolder(job.Model.Weights, patients, tests);
-        var trainer = new ProgramTrainer(program, copy, Path.Combine(folder, name), _ => { });
+        var trainer = new ProgramTrainer(program, patients, Path.Combine(folder, name), _ => { });
         if ((await trainer.PrepareAsync(job.Model.Weights, cancel)).Fault is not { } fault)
             return trainer;
         await trainer.DisposeAsync();

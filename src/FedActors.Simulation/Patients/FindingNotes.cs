@@ -16,6 +16,7 @@ internal sealed class FindingNotes
     /// <summary>The patients of one simulated hospital, whose findings come here.</summary>
     public JobPatients Watch(HospitalRecords own, ITrainer trainer) => new ModelPatients(own.Train, own.Test, trainer)
     {
+        Validation = own.Validation,
         Excluded = own.Excluded,
         OnFinding = finding => _notes.TryAdd($"{own.Hospital}: {finding.Text} {finding.Details}", true),
     };

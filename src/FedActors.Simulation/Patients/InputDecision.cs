@@ -43,8 +43,9 @@ internal static class InputDecision
 
     private static IJobData Open(HospitalRecords own, AnalysisRun run)
     {
-        var patients = new ModelPatients(own.Train, own.Test, new TabularTrainer(own.Train, own.Test))
+        var patients = new ModelPatients(own.Train, own.Test, new TabularTrainer(own))
         {
+            Validation = own.Validation,
             Excluded = own.Excluded,
         };
         return Wait(patients.OpenAsync(own.Hospital, run, snapshot: default, CancellationToken.None));

@@ -75,7 +75,7 @@ internal sealed class JobOpener(JobFile file, SimulationOptions options)
         var all = HospitalColumn.Add(dataset.Table, run, dataset.Hospitals);
         var kept = all.Keep(program is null ? run.Job.DeclareColumns() : JobColumns.ListUsed(run));
         var cohort = dataset.Select(records => records, all)
-            .Select(RowFilter.Parse(run.Job).Apply, kept.AddVariables(run));
+            .Select(RowFilter.Parse(run.Job).Apply, kept.AddVariables(run)).SetAside(run.Limits.Validation);
         if (program is null && AnalysisCatalog.BuiltIn.FindShortForm(job) is not null)
             NoteOwnWords(cohort, run.Limits.Columns.RemoveAll(StudyPlan.IsHospital));
         return new OpenedJob(file, run, source, cohort, [.. _notes])

@@ -54,9 +54,9 @@ public sealed record OpenedJob(
 
     /// <summary>Patients for the job's program.</summary>
     /// <exception cref="FaultException">FA-2001, FA-2005: the program needs a file that does not exist.</exception>
-    public PatientFolder CreateFolder(ITableModel model, Records train, Records tests)
+    public PatientFolder CreateFolder(ITableModel model, Records train, Records tests, Records? validation = null)
     {
-        var folder = PatientFolder.Create(model, train, tests, Source);
+        var folder = PatientFolder.Create(model, train, tests, Source, validation);
         return folder.MissingFiles() is { } fault ? throw new FaultException(fault) : folder;
     }
 

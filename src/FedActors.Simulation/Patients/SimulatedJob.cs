@@ -43,19 +43,23 @@ public sealed record SimulatedJob(OpenedJob Opened, ImmutableArray<string> Notes
     public static SimulatedJob Load(JobFile file, SimulationOptions options, CancellationToken cancel) =>
         Prepare(OpenedJob.Open(file, options, cancel).FitMasks(), options);
 
-    /// <summary>The public number of patients of each hospital. In a simulation, it is the true one.</summary>
-    public Dictionary<HospitalId, long> CountPatients() =>
-        Training?.Data.Hospitals.ToDictionary(one => one.Hospital, one => (long)one.Train.Units)
-        ?? Cohort.Hospitals.ToDictionary(one => one.Hospital, one => Math.Max(1L, one.Train.Count + one.Test.Count));
+    /// <summary>The public number of patients of each hospital. In a simulation, it is the true one, but at least 1.
+    /// A hospital without a selected patient takes part all the same.</summary>
+    public Dictionary<HospitalId, long> CountPatients()
+    {
+        var trained = Training?.Data.Hospitals.ToDictionary(one => one.Hospital, one => one.Train.Units);
+        return Cohort.Hospitals.ToDictionary(one => one.Hospital, one => Math.Max(1L, Count(one)));
+
+        int Count(HospitalRecords own) => trained?.GetValueOrDefault(own.Hospital) ?? own.Train.Count + own.Test.Count;
+    }
 
     /// <summary>FedActors' own trainer for each hospital.</summary>
     /// <remarks>Without noise, the trainers of a training share its tables. With noise, a trainer treats unexpected
     /// values differently, so it prepares its own tables.</remarks>
     public Dictionary<HospitalId, ITrainer> CreateTrainers()
     {
-        if (Run.Job.HasNoise || Training?.Data.Hospitals.Length != Cohort.Hospitals.Length)
-            return Cohort.Hospitals.ToDictionary(
-                one => one.Hospital, ITrainer (one) => new TabularTrainer(one.Train, one.Test));
+        if (Run.Job.HasNoise || Run.Limits.Validation > 0 || Training?.Data.Hospitals.Length != Cohort.Hospitals.Length)
+            return Cohort.Hospitals.ToDictionary(one => one.Hospital, ITrainer (one) => new TabularTrainer(one));
         return Training.Data.Hospitals.ToDictionary(
             one => one.Hospital, ITrainer (one) => new TabularTrainer(one.Train, one.Test.Rows > 0 ? one.Test : null));
     }
@@ -74,7 +78,8 @@ public sealed record SimulatedJob(OpenedJob Opened, ImmutableArray<string> Notes
 
         ITrainer CreateTrainer(HospitalRecords own)
         {
-            var patients = Opened.CreateFolder(model, own.Train.Usable(form), own.Test.Usable(form));
+            var patients =
+                Opened.CreateFolder(model, own.Train.Usable(form), own.Test.Usable(form), own.Validation.Usable(form));
             var work = Path.Combine(folder, own.Hospital.FileName);
             return new ProgramTrainer(program, patients, work, log) { Failed = failed };
         }

@@ -133,7 +133,8 @@ internal sealed class TrainingSetup(OpenedJob opened, SimulationOptions options,
             return 0;
         var all = Cohort.OfHospitals.Append(Cohort.OfNoHospital).Sum(one => one.Rows.Length);
         var tested = data.TestsOnTraining ? 0 : data.Test.Rows;
-        return all - data.Hospitals.Sum(one => one.Train.Rows) - tested;
+        var validated = data.Hospitals.Sum(one => one.ValidationRecords!.Rows.Length);
+        return all - data.Hospitals.Sum(one => one.Train.Rows) - validated - tested;
     }
 
     private IEnumerable<string> FindCopies(ShortForm form) =>

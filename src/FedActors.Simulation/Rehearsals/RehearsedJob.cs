@@ -59,7 +59,7 @@ public sealed class RehearsedJob
     public static RehearsedJob Load(SimulationOptions options, long freeBytes, CancellationToken cancel)
     {
         var file = options.OpenFile();
-        if (file.Read().Terms.StartFrom is { } earlier)
+        if (file.Read().Terms.StartFrom is { } earlier && !file.TestsPlannedJob)
             throw new FaultException(new Fault(SimulationFaults.NotForRehearsal,
                 $"The job starts from the model of '{earlier}', but a rehearsal's hub is new and has no models.",
                 $"{file.Path}: job.start-from",
@@ -105,7 +105,8 @@ public sealed class RehearsedJob
         RehearsedHospital Describe(HospitalRecords records)
         {
             // A node refuses a public number far below its true one, even if the job uses only a few patients.
-            var least = (int)Math.Ceiling((double)records.Train.Count / HospitalPolicy.MostPatientsPerNominal);
+            double all = records.Train.Count + records.Test.Count;
+            var least = (int)Math.Ceiling(all / HospitalPolicy.MostPatientsPerNominal);
             return new(sites[records.Hospital], records, Math.Max(patients.GetValueOrDefault(records.Hospital), least));
         }
     }
@@ -119,7 +120,7 @@ public sealed class RehearsedJob
         job["dataset"] = Dataset;
         var sites = Hospitals.ToDictionary(one => one.Records.Hospital, one => one.Site);
         if (!Job.Participation.Require.IsEmpty)
-            job["cohort"]!["require"] =
+            job["participation"]!["require"] =
                 HoconWriter.List(Job.Participation.Require.Select(one => sites.GetValueOrDefault(one, $"{one}")));
         if (job["model"] is JsonObject model)
             DescribeFiles(model);
@@ -133,7 +134,8 @@ public sealed class RehearsedJob
         if (Opened.Run.Model is ITableModel { Facts.Program: { } program })
             model["sha256"] = program.Sha256;
         MakeAbsolute(model, "start", Opened.File);
-        MakeAbsolute(model, "from", Opened.File);
+        if (!Opened.File.TestsPlannedJob)
+            MakeAbsolute(model, "from", Opened.File);
     }
 
     private void DescribeTraining(JsonObject job, TrainableModel model)

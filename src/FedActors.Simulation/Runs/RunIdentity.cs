@@ -5,6 +5,7 @@ using FedActors.Learning.Training;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Studies;
 using FedActors.Simulation.Patients;
+using FedActors.Tables.Groups;
 using FedActors.Tables.Patients;
 
 namespace FedActors.Simulation.Runs;
@@ -54,11 +55,25 @@ internal sealed class RunIdentity
         {
             int[] counts = [hospital.Excluded, hospital.Train.Rows.Length, hospital.Test.Rows.Length];
             hash.AppendData(MemoryMarshal.AsBytes(counts.AsSpan()));
+            AppendOthers(hash, job, hospital);
         }
         // Prepared inputs stay the same if all values of a column are doubled. Their scale does not.
         var form = job.Model.Facts.Form;
         hash.AppendData(Encoding.UTF8.GetBytes(form.WriteInputs().ToJsonString() + form.WriteTarget().ToJsonString()));
         return new Digest(hash.GetHashAndReset());
+    }
+
+    // Validation patients and the columns of subgroups are in none of the model's tables.
+    private static void AppendOthers(IncrementalHash hash, SimulatedTraining job, HospitalRecords hospital)
+    {
+        var form = job.Model.Facts.Form;
+        if (hospital.Validation.Usable(form) is { Count: > 0 } validation)
+            Append(hash, form.Tabulate(validation, job.Opened.Source.Where));
+        foreach (var variable in job.Model.Plan.Subgroups.Variables)
+        {
+            var levels = variable.Value.Evaluate(Records.All([hospital.Train, hospital.Test]));
+            hash.AppendData(MemoryMarshal.AsBytes(levels.AsSpan()));
+        }
     }
 
     private static void Append(IncrementalHash hash, PatientTable patients)

@@ -139,7 +139,10 @@ internal static class RunMetrics
             cohort.PatientsOf([cohort.OfNoHospital.Usable(form),
                 .. cohort.Hospitals.Select(one => one.Test.Usable(form))]),
             [.. job.Data.LeftOut.GroupBy(one => (one.Hospital, one.Reason)).Select(group =>
-                new PatientsLeftOut(group.Key.Hospital, group.Sum(one => one.Patients), group.Key.Reason))]);
+                new PatientsLeftOut(group.Key.Hospital, group.Sum(one => one.Patients), group.Key.Reason))])
+        {
+            Validation = cohort.PatientsOf([.. cohort.Hospitals.Select(one => one.Validation.Usable(form))]),
+        };
     }
 
     private static SensitivityAt AtSpecificity(Predictions answers, double specificity)

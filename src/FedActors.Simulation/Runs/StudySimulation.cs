@@ -4,6 +4,7 @@ using FedActors.Client.JobFiles;
 using FedActors.Client.Signing;
 using FedActors.Core.Studies;
 using FedActors.Protocol.Faults;
+using FedActors.Runtime.Hocon;
 using FedActors.Simulation.Patients;
 
 namespace FedActors.Simulation.Runs;
@@ -26,7 +27,7 @@ public static class StudySimulation
             var name = Path.GetFileNameWithoutExtension(path);
             try
             {
-                var own = options with { JobFile = path, Study = study };
+                var own = LocateModel(options with { JobFile = path, Study = study }, outcomes);
                 var file = own.OpenFile();
                 name = file.Read().ShortName;
                 var folder = Path.Combine(options.FolderOf(study.Name), name);
@@ -43,6 +44,19 @@ public static class StudySimulation
         }
         PlannedOutcome.Report(study, planned, outcomes, history: null, options.FolderOf(study.Name), progress);
         return outcomes;
+    }
+
+    // If model.from names an earlier job, the folder of that job has the model.
+    private static SimulationOptions LocateModel(SimulationOptions job, List<PlannedOutcome> earlier)
+    {
+        var name = JobSource.Read(job.JobFile).FindModel();
+        if (earlier.Find(outcome => outcome.Job == name) is not { } source)
+            return job;
+        if (source.Result is null)
+            throw new FaultException(new Fault(JobFaults.NoModelToStartFrom, $"Job '{name}' has failed.",
+                $"{job.JobFile}: job.model.from", "Correct that job first."));
+        var folder = HoconWriter.WriteText(Path.GetFullPath(source.Folder));
+        return job with { Overrides = job.Overrides.Add(new("job.model.from", folder)) };
     }
 
     // A simulation needs no dictionary, and no list of columns.

@@ -54,6 +54,18 @@ internal sealed class ClassEvaluator(EvaluationGoal goal)
         };
     }
 
+    internal override Func<int?, string, Cells> NameFigures(double[] histogram, Tally tally, int minimum)
+    {
+        var cells = NameMetrics(histogram, tally, minimum);
+        var confusion = _classes > MostTabulated ? null : new ConfusionCells(goal, tally.Counts);
+        return (output, figure) => figure switch
+        {
+            "accuracy" => Cells.Join(cells.Accuracy, confusion?.Accuracy ?? Cells.None),
+            "sensitivity" when output is { } own => confusion?.Name(own, own) ?? Cells.None,
+            _ => Cells.None,
+        };
+    }
+
     internal override JobResult Publish(double[] histogram, Tally tally, JobResult result)
     {
         var ranks = ReadRanks(histogram);

@@ -15,6 +15,11 @@ public record EvaluatedMetrics : Metrics
     {
     }
 
+    /// <summary>The concordant pairs within all hospitals, divided by their pairs. For classes or labels: the mean over
+    /// those that have a pair. Only the hospitals' test without noise has it.</summary>
+    [JsonPropertyOrder(1)]
+    public double? AurocWithinHospitals { get; init; }
+
     /// <summary>For yes or no: the mean predicted risk. It should be near <see cref="ObservedRisk"/>.</summary>
     [JsonPropertyOrder(1)]
     public double? PredictedRisk { get; init; }

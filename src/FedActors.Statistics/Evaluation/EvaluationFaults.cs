@@ -11,6 +11,21 @@ public static class EvaluationFaults
     /// <remedy>For a study of effects, compare with a job whose inputs have <c>missing = drop</c>.</remedy>
     public static readonly FaultNumber ValuesFilledIn = new(4094, ExitCode.Done);
 
+    /// <summary>A warning in a result. The AUROC over all hospitals exceeds the AUROC within hospitals by more than
+    /// 0.03, and by more than chance. The hospitals differ in their share of cases, and the model recognises the
+    /// hospital, for example by its scanner or by the kind of patients that it treats.</summary>
+    /// <remedy>Report <c>aurocWithinHospitals</c>. Add <c>hospital</c> to the subgroups to see each hospital. To learn
+    /// what a new hospital can expect, leave one out with <c>where</c>, and test the model there with
+    /// <c>analysis = validate</c>.</remedy>
+    public static readonly FaultNumber AurocRewardsHospitals = new(4091, ExitCode.Done);
+
+    /// <summary>A warning in a result. The table <c>performance</c> joins some levels of a subgroup, or lacks the
+    /// subgroup. A level had fewer tested patients than the study's minimum-count, or a program did not keep the order
+    /// of its patients.</summary>
+    /// <remedy>Choose subgroups with larger levels, or test more patients. Let a program send its predictions in the
+    /// order of <c>patients.csv</c>.</remedy>
+    public static readonly FaultNumber SubgroupsChanged = new(4092, ExitCode.Done);
+
     /// <summary>A warning in the result of a training with noise. The test on the held-out patients cannot tell the
     /// model from chance, or the model gives nearly all patients the same class.</summary>
     /// <remedy>Do not use the model. <c>fedactors privacy plan</c> says how many patients the noise needs. Include more

@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using FedActors.Core.Steps;
 using FedActors.Tables.Inputs;
 using FedActors.Tables.Questions;
@@ -8,18 +9,34 @@ namespace FedActors.Statistics.Evaluation;
 /// <returns>Null if the hospital cannot apply it. Without patients: no cases.</returns>
 public delegate ValueTask<Predictions?> Predictor(JobPatients patients, CancellationToken stop);
 
+/// <summary>For the sums that follow a test.</summary>
+internal static class Predictors
+{
+    /// <summary>The predictions that this hospital has given before.</summary>
+    /// <exception cref="InvalidOperationException">The hospital can no longer apply the model.</exception>
+    public static async ValueTask<Predictions> RepeatAsync(
+        this Predictor predict, JobPatients patients, CancellationToken stop) =>
+        await predict(patients, stop) ?? throw new InvalidOperationException("The model gives no predictions now.");
+}
+
 /// <summary>A hospital applies a model, and answers one of the two sums of a <see cref="Evaluator"/>.</summary>
 /// <param name="Histogram">The first sum; null while it is asked for.</param>
 public sealed record EvaluationQuestion(Predictor Predict, Evaluator Evaluator, double[]? Histogram) : ITableQuestion
 {
     private const int PatientsAt = 0, FailuresAt = 1, OtherOutcomesAt = 2, ContradictionsAt = 3, TallyAt = 4;
 
-    public int Length => TallyAt + CreateTally().Length;
+    /// <inheritdoc cref="EvaluationGoal.Threshold"/>
+    public double Threshold { get; init; } = 0.5;
+
+    public int Length => ByOutputAt + (Histogram is null ? 0 : CreateTallyByOutput(Evaluator).Length);
+
+    private int ByOutputAt => TallyAt + CreateTally().Length;
 
     /// <summary>The lengths of both sums. Sums can decide whether a target is a number, or yes or no.</summary>
-    public static VectorLengths MeasureLongest(TargetPlan target)
+    /// <param name="decisions">As in <see cref="EvaluationGoal.Decisions"/>.</param>
+    public static VectorLengths MeasureLongest(TargetPlan target, params ImmutableArray<double> decisions)
     {
-        // The histogram of yes or no is longer than each sum for numbers or for survival, and than its own decisions.
+        // The histogram of yes or no is longer than each sum for numbers or for survival.
         var hasClasses = target.Kind is OutcomeKind.Class or OutcomeKind.Labels;
         if (!hasClasses)
             return new VectorLengths(Measure(new TargetPlan()));
@@ -27,11 +44,12 @@ public sealed record EvaluationQuestion(Predictor Predict, Evaluator Evaluator, 
         var joined = target with { Classes = [.. target.Classes.Take(8)] };
         return new VectorLengths(Math.Max(Measure(target), Measure(joined)));
 
-        static int Measure(TargetPlan evaluated)
+        int Measure(TargetPlan evaluated)
         {
-            var evaluator = Evaluator.Create(new EvaluationGoal(evaluated));
+            var evaluator = Evaluator.Create(new EvaluationGoal(evaluated) { Decisions = decisions });
             var histogram = Tally.Create(evaluator.HistogramLength, 0);
-            return TallyAt + Math.Max(histogram.Length, evaluator.CreateTally().Length);
+            var measures = evaluator.CreateTally().Length + CreateTallyByOutput(evaluator).Length;
+            return TallyAt + Math.Max(histogram.Length, measures);
         }
     }
 
@@ -44,9 +62,15 @@ public sealed record EvaluationQuestion(Predictor Predict, Evaluator Evaluator, 
         var tally = CreateTally().Read(sum.Totals.AsSpan()[TallyAt..]);
         var sums = new EvaluationSums(
             sum.Totals[PatientsAt], sum.Totals[FailuresAt], sum.Totals[OtherOutcomesAt], tally.Counts);
-        return Histogram is null
-            ? sums
-            : sums with { Histogram = Histogram, Measures = tally, Contradictions = sum.Totals[ContradictionsAt] };
+        if (Histogram is null)
+            return sums;
+        return sums with
+        {
+            Histogram = Histogram,
+            Measures = tally,
+            ByOutput = CreateTallyByOutput(Evaluator).Read(sum.Totals.AsSpan()[ByOutputAt..]),
+            Contradictions = sum.Totals[ContradictionsAt],
+        };
     }
 
     public async ValueTask AnswerAsync(JobPatients patients, Memory<double> answer, CancellationToken stop)
@@ -67,6 +91,24 @@ public sealed record EvaluationQuestion(Predictor Predict, Evaluator Evaluator, 
         answer.Span[OtherOutcomesAt] = rows.Match == OutcomeMatch.OtherValues ? 1 : 0;
         answer.Span[ContradictionsAt] = Histogram is null ? 0 : ScoreCheck.Count(rows, patients);
         tally.Write(answer.Span[TallyAt..]);
+        if (Histogram is not null)
+            MeasureOutputs(rows, Histogram).Write(answer.Span[ByOutputAt..]);
+    }
+
+    /// <summary>The pairs within hospitals, from both sums.</summary>
+    internal WithinHospitals ReadPairs(EvaluationSums sums) =>
+        new(sums.ByOutput!, OutputSums.Ratios * Evaluator.RankedOutputs, Evaluator.RankedOutputs);
+
+    private static Tally CreateTallyByOutput(Evaluator evaluator) =>
+        Tally.Create(0, RatioSums.Length * (OutputSums.Ratios + WithinHospitals.Ratios) * evaluator.RankedOutputs);
+
+    private Tally MeasureOutputs(Predictions rows, double[] histogram)
+    {
+        var tally = CreateTallyByOutput(Evaluator);
+        var outputs = Evaluator.RankedOutputs;
+        OutputSums.Measure(rows, Evaluator.Rank(rows, histogram), Threshold, tally, first: 0);
+        WithinHospitals.Measure(rows, outputs, tally, first: OutputSums.Ratios * outputs);
+        return tally;
     }
 }
 
@@ -78,6 +120,10 @@ public sealed record EvaluationSums(double Patients, double Failures, double Oth
 {
     /// <summary>Null before the second sum.</summary>
     public Tally? Measures { get; init; }
+
+    /// <summary>The sums of each class or label, then its pairs within hospitals. Null before the second sum.
+    /// </summary>
+    public Tally? ByOutput { get; init; }
 
     /// <summary>The hospitals whose outcomes contradict the model.</summary>
     public double Contradictions { get; init; }

@@ -30,6 +30,11 @@ public static class EvaluationResults
                 .NameCells(Key, NameOwnMetric(metrics.Own.Length, sums));
         }
 
+        /// <summary>The result with this figure among its metrics, which it must have.</summary>
+        public JobResult AddAurocWithinHospitals(double auroc, Cells cells) =>
+            result.With(Key, result.Metrics! with { AurocWithinHospitals = auroc }, MetricsJson.Compact)
+                .NameCells(Key, path => path is ["aurocWithinHospitals"] ? cells : null);
+
         public JobResult WithEvaluation(EvaluatedPatients patients) =>
             result.With("evaluation", patients).NameCells("evaluation", _ => Cells.Of(patients.Patients));
     }

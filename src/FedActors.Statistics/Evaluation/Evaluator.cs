@@ -104,6 +104,27 @@ public abstract class Evaluator
     public Cells NameWhole(EvaluationSums sums, int minimum) =>
         NameMetrics(sums.Histogram, sums.Measures!, minimum).Whole;
 
+    /// <summary>The cells that the figures of the table <c>performance</c> share with other parts of a result.
+    /// </summary>
+    /// <returns>Takes the place of a class, or null for the model as a whole, and the name of a figure.</returns>
+    internal virtual Func<int?, string, Cells> NameFigures(double[] histogram, Tally tally, int minimum)
+    {
+        var cells = NameMetrics(histogram, tally, minimum);
+        return (_, figure) => figure == "patients" ? Cells.None : cells.Find(figure);
+    }
+
+    /// <summary>One for each of the <see cref="RankedOutputs"/>.</summary>
+    /// <param name="histogram">The first sum of a job's end.</param>
+    internal virtual Ranks[] ReadRanks(double[] histogram) => [];
+
+    /// <inheritdoc cref="ReadRanks" path="/param"/>
+    internal virtual Ranking Rank(Predictions rows, double[] histogram) => Ranking.None;
+
+    /// <summary>Gives the bin of a row for an output. These bins hold equal shares of all tested rows.</summary>
+    /// <inheritdoc cref="ReadRanks" path="/param"/>
+    internal virtual Func<int, int, int> BindEqualBins(Predictions rows, double[] histogram, int count) =>
+        Ranking.None.FindBin;
+
     /// <summary>The metrics with counts of cases. A published result has none.</summary>
     internal virtual EvaluatedMetrics AddCounts(EvaluatedMetrics metrics, Tally tally) => metrics;
 

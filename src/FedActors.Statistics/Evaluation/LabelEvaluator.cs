@@ -44,6 +44,18 @@ internal sealed class LabelEvaluator(ImmutableArray<string> names) : RiskEvaluat
         };
     }
 
+    internal override Func<int?, string, Cells> NameFigures(double[] histogram, Tally tally, int minimum)
+    {
+        var cuts = ListCuts(tally, minimum);
+        return (label, figure) => figure switch
+        {
+            "accuracy" => NameMetrics(histogram, tally, minimum).Accuracy,
+            "sensitivity" when label is { } own => cuts[own].Sensitivity,
+            "specificity" when label is { } own => cuts[own].Specificity,
+            _ => Cells.None,
+        };
+    }
+
     internal override JobResult Publish(double[] histogram, Tally tally, JobResult result)
     {
         var ranks = ReadRanks(histogram);

@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using FedActors.Core.Results;
 
 namespace FedActors.Statistics.Evaluation;
@@ -17,6 +18,8 @@ namespace FedActors.Statistics.Evaluation;
 /// </param>
 /// <param name="ObservedRisk">The share of the group's cases that have the outcome, or the class.</param>
 /// <param name="Rmse">In the units of the target.</param>
+/// <param name="Own">Three columns for each metric that the hospitals' program computes: <c>dice.mean</c>,
+/// <c>dice.low</c> and <c>dice.high</c>.</param>
 public sealed record PerformanceRow(
     string Subgroup, string Level, string Class, double Patients, double Events = double.NaN,
     double Auroc = double.NaN, double AurocLow = double.NaN, double AurocHigh = double.NaN,
@@ -25,10 +28,13 @@ public sealed record PerformanceRow(
     double Specificity = double.NaN, double SpecificityLow = double.NaN, double SpecificityHigh = double.NaN,
     double PredictedRisk = double.NaN, double ObservedRisk = double.NaN,
     double Rmse = double.NaN, double RmseLow = double.NaN, double RmseHigh = double.NaN,
-    double CIndex = double.NaN, double CIndexLow = double.NaN, double CIndexHigh = double.NaN)
+    double CIndex = double.NaN, double CIndexLow = double.NaN, double CIndexHigh = double.NaN,
+    ImmutableArray<NamedValue> Own = default)
 {
     /// <summary>The <see cref="Subgroup"/> of the rows that describe all tested patients. They come first.</summary>
     public const string All = "all";
 
     public static TableSchema<PerformanceRow> Table { get; } = new("performance");
+
+    public ImmutableArray<NamedValue> Own { get; init; } = Own.IsDefault ? [] : Own;
 }

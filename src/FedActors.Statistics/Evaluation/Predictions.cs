@@ -47,6 +47,10 @@ public sealed record Predictions
     /// not send predictions, and there are no cases then.</summary>
     public ImmutableArray<MetricSums> Own { get; init; } = [];
 
+    /// <summary>For each entry of <see cref="Own"/>: the value of each patient. Empty if the program sent one mean.
+    /// </summary>
+    public ImmutableArray<double[]> OwnValues { get; init; } = [];
+
     /// <summary>How a program's outcomes fit the target's column. Metrics always use the program's outcomes.</summary>
     public OutcomeMatch Match { get; init; }
 
@@ -139,6 +143,23 @@ public sealed record Predictions
             TableRows = TableRows,
             Match = Match,
         };
+    }
+
+    /// <summary>Some of the cases, without what a program has measured itself.</summary>
+    /// <param name="cases">Ascending.</param>
+    public Predictions Select(int[] cases)
+    {
+        var answers = new double[cases.Length * Outputs];
+        var patients = new int[cases.Length];
+        foreach (var (place, row) in cases.Index())
+        {
+            Answers.Span.Slice(row * Outputs, Outputs).CopyTo(answers.AsSpan(place * Outputs));
+            if (place == 0)
+                continue;
+            var isSamePatient = PatientsOf(row + 1) == PatientsOf(cases[place - 1] + 1);
+            patients[place] = patients[place - 1] + (isSamePatient ? 0 : 1);
+        }
+        return new Predictions(answers, Truth.Select(cases)) { Patients = patients };
     }
 
     /// <summary>The first cases.</summary>

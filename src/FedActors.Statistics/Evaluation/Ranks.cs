@@ -91,6 +91,9 @@ public sealed class Ranks
     {
         if (!double.IsFinite(Auroc))
             return 0;
-        return isPositive ? (_below[bin] - Auroc) / Positives : (_above[bin] - Auroc) / Negatives;
+        return (GetPlacement(bin, isPositive) - Auroc) / (isPositive ? Positives : Negatives);
     }
+
+    /// <summary>The share of a row's pairs that have the right order, ties half.</summary>
+    public double GetPlacement(int bin, bool isPositive) => isPositive ? _below[bin] : _above[bin];
 }

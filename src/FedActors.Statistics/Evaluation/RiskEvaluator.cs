@@ -49,14 +49,22 @@ internal abstract class RiskEvaluator(int outputs, int bins, double threshold = 
     internal sealed override void CountScores(Predictions rows, double[] histogram) =>
         Ranking.Count(rows, BindBins(rows), bins, histogram);
 
+    internal sealed override Ranks[] ReadRanks(double[] histogram) => Ranking.Read(histogram, bins);
+
+    internal sealed override Ranking Rank(Predictions rows, double[] histogram) =>
+        new(ReadRanks(histogram), BindBins(rows));
+
+    internal sealed override Func<int, int, int> BindEqualBins(Predictions rows, double[] histogram, int count)
+    {
+        var findBin = BindBins(rows);
+        var equal = histogram.Chunk(2 * bins)
+            .Select(own => Divide([.. own[..bins].Zip(own[bins..], (others, cases) => others + cases)], count))
+            .ToList();
+        return (row, output) => equal[output][findBin(row, output)];
+    }
+
     /// <summary>How far a probability lies from a typical one.</summary>
     protected abstract double MeasureDistance(double probability);
-
-    /// <param name="histogram">The first sum of a job's end.</param>
-    protected Ranking Rank(Predictions rows, double[] histogram) => new(ReadRanks(histogram), BindBins(rows));
-
-    /// <inheritdoc cref="Rank"/>
-    protected Ranks[] ReadRanks(double[] histogram) => Ranking.Read(histogram, bins);
 
     /// <summary>Adds two ratios: the sensitivity and the specificity of an output at a threshold.</summary>
     protected static void MeasureDecision(Predictions rows, int output, double limit, Tally tally, int first)

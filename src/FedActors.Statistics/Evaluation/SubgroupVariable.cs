@@ -40,12 +40,13 @@ public sealed class SubgroupVariable
     /// </summary>
     /// <param name="rows">With their <see cref="Predictions.TableRows"/>.</param>
     /// <param name="table">With the columns that the variable reads.</param>
-    public int[] Assign(Predictions rows, Table table)
+    public int[] Assign(Predictions rows, Table table) => rows.Truth.Rows == 0 ? [] : Assign(rows.TableRows, table);
+
+    /// <summary>The same for some rows of the table. A program with its own metrics need not predict them.</summary>
+    public int[] Assign(ReadOnlyMemory<int> rows, Table table)
     {
-        if (rows.Truth.Rows == 0)
-            return [];
         var read = Value.Bind(table);
-        return Array.ConvertAll(rows.TableRows.ToArray(), row => FindPlace(read(row)));
+        return Array.ConvertAll(rows.ToArray(), row => FindPlace(read(row)));
     }
 
     private int FindPlace(double level)

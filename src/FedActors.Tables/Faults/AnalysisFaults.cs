@@ -99,7 +99,7 @@ public static class AnalysisFaults
     /// <remedy>Leave the input out, or do not publish its interval.</remedy>
     public static readonly FaultNumber FewClusters = new(4065, ExitCode.Done);
 
-    /// <summary>A warning in a result. The patients who tested the model also trained or chose it.</summary>
+    /// <summary>A warning in a result. The patients who tested the model also trained it.</summary>
     /// <remedy>For odds ratios, nothing. To judge predictions, hold patients out with
     /// <c>evaluation.held-out</c>.</remedy>
     public static readonly FaultNumber MetricsTooGood = new(4081, ExitCode.Done);

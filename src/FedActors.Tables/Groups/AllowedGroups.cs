@@ -27,6 +27,9 @@ public sealed record AllowedGroups(ShortForm Form, long Excluded, long Cohort, l
     /// <summary>Whether the hospitals must not test a model.</summary>
     public bool HasSmallTest { get; init; }
 
+    /// <summary>Whether the hospitals must not evaluate a model on their validation patients.</summary>
+    public bool HasSmallValidation { get; init; }
+
     /// <summary>The first column that has a group with too few patients for robust errors; null if none has.</summary>
     public string? RareColumn { get; init; }
 

@@ -27,7 +27,7 @@ public sealed record WatchedCounts(ColumnSizes Used, double Given, double EmptyH
 /// their sum. They hold no measurement. They count patients, unless their name says otherwise.</summary>
 public sealed class CohortCounts(Selection selection, double[] numbers)
 {
-    private const int LossesAt = 10;
+    private const int LossesAt = 11;
 
     // Within the counts of one rule for rows.
     private const int LeftOutAt = 0, LostRowsAt = 1, WithLostRowsAt = 2, RemovedAt = 3, CountsOfRule = 4;
@@ -63,6 +63,9 @@ public sealed class CohortCounts(Selection selection, double[] numbers)
 
     /// <summary>The hospitals whose patients the filter excludes.</summary>
     public int HospitalsExcluded => (int)numbers[9];
+
+    /// <summary>The validation patients with a usable row.</summary>
+    public double Validation => numbers[10];
 
     public IEnumerable<RuleLoss> Losses => selection.RowRules.Zip(numbers[LossesAt..UncomputableAt].Chunk(CountsOfRule),
         (rule, lost) => new RuleLoss(rule, lost[LeftOutAt], lost[LostRowsAt], lost[WithLostRowsAt], lost[RemovedAt]));
@@ -102,7 +105,7 @@ public sealed class CohortCounts(Selection selection, double[] numbers)
         var candidates = selection.ListCandidates(patients);
         var tests = selection.ListHeldOut(patients);
         var used = selection.Keep(candidates);
-        var selected = candidates.Count + tests.Count;
+        var selected = candidates.Count + tests.Count + patients.Validation.Count;
         var withEvent = selection.Event is null ? 0 : CountWhere(used, selection.Event);
         var isExcluded = selected == 0 && patients.Excluded > 0;
         var watched = new double[selection.Watched.Length][];
@@ -112,7 +115,8 @@ public sealed class CohortCounts(Selection selection, double[] numbers)
         [
             selected, patients.Excluded, candidates.Count, used.Count, used.Rows.Length, withEvent,
             selection.Keep(tests).Count, 1, Math.Min(1, used.Count), isExcluded ? 1 : 0,
-            .. CountLosses(selection, candidates, tests, isRemoved: used.Count == 0),
+            selection.Keep(patients.Validation).Count,
+            .. CountLosses(selection, candidates, [tests, patients.Validation], isRemoved: used.Count == 0),
             .. selection.Needed.Select(value => CountUncomputable(candidates, value)),
             .. selection.ValueRules.Select(rule => CountWhere(used, rule.IsWrong)),
             .. selection.Groupings.SelectMany(grouping => grouping.Count(used)),
@@ -170,11 +174,11 @@ public sealed class CohortCounts(Selection selection, double[] numbers)
         where new SmallCounts(minimum).IsSmall(cell.Item)
         select (groups.Grouping, cell.Index);
 
-    private static double[] CountLosses(Selection selection, Records candidates, Records tests, bool isRemoved)
+    private static double[] CountLosses(Selection selection, Records candidates, Records[] others, bool isRemoved)
     {
         var counts = new double[CountsOfRule * selection.RowRules.Count];
-        AddLosses(selection, candidates, counts);
-        AddLosses(selection, tests, counts);
+        foreach (var records in others.Prepend(candidates))
+            AddLosses(selection, records, counts);
         if (!isRemoved || candidates.Count == 0)
             return counts;
         // A rule that no row keeps is the cause. Without such a rule, several have removed the hospital together.

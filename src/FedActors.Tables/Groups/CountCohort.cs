@@ -172,9 +172,10 @@ public sealed class CountCohort : IAnalysis
             .Prepend(new LeftOutPatients("where", counts.Excluded));
         double? events = Selection.Event is null ? null : counts.WithEvent;
         ImmutableArray<LeftOutPatients> reasons = [.. leftOut.Where(one => one.Patients > 0)];
-        var total = counts.Used + counts.HeldOut + reasons.Sum(one => one.Patients);
+        var total = counts.Used + counts.HeldOut + counts.Validation + reasons.Sum(one => one.Patients);
         return new PatientCounts(total, counts.Used, counts.HeldOut, events, reasons)
         {
+            Validation = counts.Validation > 0 ? counts.Validation : null,
             Hospitals = counts.HospitalsWithPatients,
             Rows = counts.Rows > counts.Used ? counts.Rows : null,
         };

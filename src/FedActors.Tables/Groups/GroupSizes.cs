@@ -12,6 +12,9 @@ public sealed record GroupSizes(long Selected, long Excluded, long Cohort, long 
     /// <summary>Those that only test a model.</summary>
     public long HeldOut { get; init; }
 
+    /// <summary>Those that only guide a training.</summary>
+    public long Validation { get; init; }
+
     /// <summary>Those with a value in the target that the model cannot learn.</summary>
     public long Unlearnable { get; init; }
 
@@ -20,6 +23,9 @@ public sealed record GroupSizes(long Selected, long Excluded, long Cohort, long 
 
     /// <summary>The same columns among the held-out patients.</summary>
     public ImmutableArray<ColumnSizes> HeldOutOutcomes { get; init; } = [];
+
+    /// <summary>The same columns among the validation patients.</summary>
+    public ImmutableArray<ColumnSizes> ValidationOutcomes { get; init; } = [];
 
     /// <summary>The inputs in the cohort. Empty if a program prepares its inputs itself.</summary>
     public ImmutableArray<ColumnSizes> Inputs { get; init; } = [];

@@ -18,6 +18,7 @@ internal sealed class GroupSizesQuestion : ITableQuestion
     private readonly int _unlearnableAt;
     private readonly ImmutableArray<CountedColumn> _outcomes;
     private readonly ImmutableArray<CountedColumn> _heldOutOutcomes;
+    private readonly ImmutableArray<CountedColumn> _validationOutcomes;
     private readonly ImmutableArray<CountedColumn> _inputs;
 
     public GroupSizesQuestion(JobInputs inputs, Selection selection)
@@ -30,6 +31,7 @@ internal sealed class GroupSizesQuestion : ITableQuestion
         Length = _unlearnableAt + 1;
         _outcomes = Place(ListOutcomes(_form.Target));
         _heldOutOutcomes = Place(ListOutcomes(_form.Target));
+        _validationOutcomes = Place(ListOutcomes(_form.Target));
         _inputs = Place(_use == InputUse.Program ? [] : _form.Inputs);
     }
 
@@ -47,10 +49,13 @@ internal sealed class GroupSizesQuestion : ITableQuestion
         var candidates = _selection.ListCandidates(patients);
         var cohort = _selection.Keep(candidates);
         var heldOut = _selection.Keep(_selection.ListHeldOut(patients));
-        answer.Span[_unlearnableAt] = CountUnlearnable(cohort) + CountUnlearnable(heldOut);
+        var validation = _selection.Keep(patients.Validation);
+        answer.Span[_unlearnableAt] = new[] { cohort, heldOut, validation }.Sum(CountUnlearnable);
         Parallel.ForEach(_outcomes.Concat(_inputs), column => Count(column, cohort));
         foreach (var column in _heldOutOutcomes)
             Count(column, heldOut);
+        foreach (var column in _validationOutcomes)
+            Count(column, validation);
         return ValueTask.CompletedTask;
 
         void Count(CountedColumn column, Records records) =>
@@ -64,9 +69,11 @@ internal sealed class GroupSizesQuestion : ITableQuestion
         return new GroupSizes((long)counts.Selected, (long)counts.Excluded, (long)counts.Used, (long)counts.Rows)
         {
             HeldOut = (long)counts.HeldOut,
+            Validation = (long)counts.Validation,
             Unlearnable = (long)totals[_unlearnableAt],
             Outcomes = [.. _outcomes.Select(ReadColumn)],
             HeldOutOutcomes = [.. _heldOutOutcomes.Select(ReadColumn)],
+            ValidationOutcomes = [.. _validationOutcomes.Select(ReadColumn)],
             Inputs = [.. _inputs.Select(ReadColumn)],
         };
 

@@ -65,7 +65,8 @@ public sealed class ShortFormRule(JobInputs counted, GroupSizes sizes)
         {
             NeedsRecount = needsRecount,
             OutcomeMakesGroups = outcomes is [{ Others: 0 }],
-            HasSmallTest = HasSmallTest(),
+            HasSmallTest = IsSmallTest(sizes.HeldOut, sizes.HeldOutOutcomes),
+            HasSmallValidation = IsSmallTest(sizes.Validation, sizes.ValidationOutcomes),
             RareColumn = outcomes.Concat(inputs).FirstOrDefault(IsRareForRobustErrors)?.Input.Column,
             Measurements = [.. inputs.Where(input => IsMeasurement(input, outcomes)).Select(one => one.Input.Column)],
             Joined = [.. _joined],
@@ -197,11 +198,11 @@ public sealed class ShortFormRule(JobInputs counted, GroupSizes sizes)
         return form with { Inputs = [CreatePlaceholder(sizes.Inputs[0].Input)] };
     }
 
-    private bool HasSmallTest()
+    private bool IsSmallTest(long patients, ImmutableArray<ColumnSizes> outcomes)
     {
-        if (_small.IsSmall(sizes.HeldOut))
+        if (_small.IsSmall(patients))
             return true;
-        if (sizes.HeldOutOutcomes is not [{ IsCategory: false, Others: 0 } outcome])
+        if (outcomes is not [{ IsCategory: false, Others: 0 } outcome])
             return false;
         // A test of survival describes the events, and not the patients without one.
         var describesOthers = counted.Form.Target.Time.Length == 0;

@@ -79,6 +79,27 @@ public sealed record ShortForm(ImmutableArray<InputPlan> Inputs, TargetPlan Targ
         return new ShortForm([.. inputs], target);
     }
 
+    /// <summary>The form of a job whose sums are still to come. They may decide each scale, and join values.</summary>
+    public ShortForm Reopen()
+    {
+        var inputs = WithoutNumbers().Inputs.Select(input => input.Kind == ColumnKind.Number
+            ? input with { Centre = null, Scale = null }
+            : input with { NeedsCounts = true });
+        return new ShortForm([.. inputs], Target with { Centre = null, Scale = null, Share = null });
+    }
+
+    /// <summary>A decided form that stands in for this open one. It has the same columns and values.</summary>
+    public ShortForm Assume()
+    {
+        var inputs = Inputs.Select(input => input.Kind == ColumnKind.Number
+            ? input with { Centre = 0, Scale = 1 }
+            : input with { NeedsCounts = false });
+        var target = Target.Kind == OutcomeKind.Real
+            ? Target with { Centre = 0, Scale = 1 }
+            : Target with { Kind = Target.Kind ?? OutcomeKind.Binary };
+        return new ShortForm([.. inputs], target);
+    }
+
     /// <summary>Reads what <see cref="WriteInputs"/> and <see cref="WriteTarget"/> have written.</summary>
     /// <exception cref="JsonException">The JSON has another form.</exception>
     public static ShortForm Read(JsonNode? inputs, JsonNode? target)

@@ -11,12 +11,31 @@ public sealed record HospitalRecords(HospitalId Hospital, Records Train, Records
     /// <summary>The patients that the job's <c>where</c> excludes.</summary>
     public int Excluded { get; init; }
 
+    /// <summary>The validation patients. They guide a training, but neither train nor test its model.</summary>
+    public Records Validation { get; init; } = new(Train.Table, [], []);
+
+    /// <summary>Makes some training patients validation patients. The decision depends on each patient alone, and a
+    /// larger share takes the patients of a smaller one too. No test patient changes her set. Call this last.</summary>
+    /// <param name="share">Of the patients who are not held out, from 0 to 1.</param>
+    public HospitalRecords SetAside(double share)
+    {
+        if (share == 0)
+            return this;
+        var lots = Train.Table.ValidationLots!.Value;
+        var limit = share * (byte.MaxValue + 1);
+        var validation = Train.Where(row => lots[row] < limit);
+        return this with { Train = Train.Where(row => lots[row] >= limit), Validation = validation };
+    }
+
     /// <summary>The records that a filter keeps, with the columns of <paramref name="table"/>.</summary>
     public HospitalRecords Select(Func<Records, Records> filter, Table table)
     {
         var train = filter(Train) with { Table = table };
         var test = filter(Test) with { Table = table };
-        return this with { Train = train, Test = test, Excluded = Train.Count + Test.Count - train.Count - test.Count };
+        return new HospitalRecords(Hospital, train, test)
+        {
+            Excluded = Train.Count + Test.Count - train.Count - test.Count,
+        };
     }
 }
 
@@ -53,8 +72,12 @@ public sealed record Cohort(ImmutableArray<HospitalRecords> Hospitals, Records O
         };
     }
 
-    /// <summary>The training records and the test records of each hospital.</summary>
-    public IEnumerable<Records> OfHospitals => Hospitals.SelectMany(one => (Records[])[one.Train, one.Test]);
+    /// <inheritdoc cref="HospitalRecords.SetAside"/>
+    public Cohort SetAside(double share) => this with { Hospitals = [.. Hospitals.Select(one => one.SetAside(share))] };
+
+    /// <summary>The training, validation and test records of each hospital.</summary>
+    public IEnumerable<Records> OfHospitals =>
+        Hospitals.SelectMany(one => (Records[])[one.Train, one.Validation, one.Test]);
 
     internal int[] PatientOf { get; init; } = [];
 

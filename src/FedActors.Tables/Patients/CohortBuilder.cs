@@ -132,6 +132,7 @@ internal sealed class CohortBuilder(Table table, HospitalId? only, KeyedHoldout 
         {
             Columns = [.. table.Columns.Where(column => !PatientRoles.IsRole(column.Name))],
             Lots = new Lazy<ulong[]>(DrawLots),
+            ValidationLots = new Lazy<byte[]>(() => DrawValidationLots(orderKeys)),
         };
         var sets = new List<int>[hospitals.Length + 1, 2];
         for (var row = 0; row < table.Rows; row++)
@@ -184,6 +185,16 @@ internal sealed class CohortBuilder(Table table, HospitalId? only, KeyedHoldout 
     {
         var lots = _roles.PatientColumn is { } ids ? holdout.LotsOf(ids.Words) : holdout.LotsOf(_rowKeys!);
         return Array.ConvertAll(_patientOf, patient => lots[patient]);
+    }
+
+    // They need no secret, because no job with noise for patients has validation patients. So a node draws the same
+    // lots as a simulation. The lowest byte of a hash says nothing about the order of the patients.
+    private byte[] DrawValidationLots(UInt128[]? orderKeys)
+    {
+        if (_roles.PatientColumn is not { } ids)
+            return Array.ConvertAll(orderKeys!, key => unchecked((byte)key));
+        var keys = RowKeys.OfWords(ids.Words);
+        return Array.ConvertAll(_patientOf, patient => unchecked((byte)keys[patient]));
     }
 
     private double[] PlaceRows()

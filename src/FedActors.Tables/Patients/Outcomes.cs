@@ -118,6 +118,16 @@ public sealed class Outcomes
     /// <summary>Survival only: the index of each row in <see cref="RiskOrder"/>.</summary>
     public ReadOnlySpan<int> RiskRank => _riskRank;
 
+    /// <summary>These rows, in this order.</summary>
+    public Outcomes Select(int[] rows)
+    {
+        var width = Kind == OutcomeKind.Labels ? Classes : 1;
+        double[] labels = [.. rows.SelectMany(row => _labels[(row * width)..((row + 1) * width)])];
+        return new Outcomes(Kind, Classes, Unit, labels, Pick(_times), Pick(_strata), Pick(_entries));
+
+        T[] Pick<T>(T[] all) => all.Length == 0 ? [] : Array.ConvertAll(rows, row => all[row]);
+    }
+
     /// <summary>The first rows.</summary>
     public Outcomes Take(int rows)
     {

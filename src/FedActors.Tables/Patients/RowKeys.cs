@@ -87,7 +87,7 @@ internal static class RowKeys
         return new SplitMix64(key).NextUInt64();
     }
 
-    private static long[] OfWords(ImmutableArray<string> words)
+    public static long[] OfWords(ImmutableArray<string> words)
     {
         var keys = new long[words.Length];
         Parallel.For(0, keys.Length, NewHash, (k, _, hash) =>

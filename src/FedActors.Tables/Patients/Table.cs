@@ -16,6 +16,10 @@ public sealed record Table(ImmutableArray<Column> Columns, int Rows)
     /// the rows have not been assigned to patients.</summary>
     public Lazy<ulong[]>? Lots { get; init; }
 
+    /// <summary>For each row, a public number that follows from its patient alone. It decides who is a validation
+    /// patient. Null if the rows have not been assigned to patients.</summary>
+    public Lazy<byte[]>? ValidationLots { get; init; }
+
     /// <summary>What the user should know about the query's files.</summary>
     public ImmutableArray<string> Notes { get; init; } = [];
 
@@ -36,7 +40,11 @@ public sealed record Table(ImmutableArray<Column> Columns, int Rows)
         var columns = Columns.Select(column => column.IsText
             ? new Column(column.Name, codes: [], words: []) { Declared = column.Declared }
             : new Column(column.Name, numbers: []));
-        return new Table([.. columns], Rows: 0) { Lots = new Lazy<ulong[]>(() => []) };
+        return new Table([.. columns], Rows: 0)
+        {
+            Lots = new Lazy<ulong[]>(() => []),
+            ValidationLots = new Lazy<byte[]>(() => []),
+        };
     }
 
     /// <summary>The table with a change to some of its columns of text.</summary>

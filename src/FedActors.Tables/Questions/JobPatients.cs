@@ -10,6 +10,9 @@ namespace FedActors.Tables.Questions;
 /// <param name="Test">The held-out patients, of the same table; may be empty.</param>
 public record JobPatients(Records Train, Records Test) : IJobData, IHospitalData
 {
+    /// <inheritdoc cref="HospitalRecords.Validation"/>
+    public Records Validation { get; init; } = new(Train.Table, [], []);
+
     /// <summary>The patients of the dataset that the job's <c>where</c> excludes.</summary>
     public int Excluded { get; init; }
 
@@ -30,11 +33,12 @@ public record JobPatients(Records Train, Records Test) : IJobData, IHospitalData
     public IJobData Restrict(PatientSets sets)
     {
         var nobody = new Records(Train.Table, [], []);
+        // Validation patients guide the training, so they belong to its set.
         return sets switch
         {
-            PatientSets.Training => With(Train, nobody),
-            PatientSets.HeldOut => With(nobody, Test),
-            _ => With(Test.Count == 0 ? Train : Records.All([Train, Test]), nobody),
+            PatientSets.Training => With(Train, nobody, Validation),
+            PatientSets.HeldOut => With(nobody, Test, nobody),
+            _ => With(Test.Count == 0 ? Train : Records.All([Train, Test]), nobody, Validation),
         };
     }
 
@@ -69,8 +73,8 @@ public record JobPatients(Records Train, Records Test) : IJobData, IHospitalData
     }
 
     /// <summary>The view with only these patients.</summary>
-    protected virtual JobPatients With(Records train, Records test) =>
-        this with { Train = train, Test = test, ReadLater = null };
+    protected virtual JobPatients With(Records train, Records test, Records validation) =>
+        this with { Train = train, Test = test, Validation = validation, ReadLater = null };
 }
 
 /// <summary>The hospital's half of an analysis of a table.</summary>

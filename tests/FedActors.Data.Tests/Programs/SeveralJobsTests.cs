@@ -260,9 +260,9 @@ public sealed class SeveralJobsTests
         return training;
     }
 
-    // The stand-ins for the held-out patients are one more than these patients.
+    // A task that trains lacks the test patients, who are about a fifth.
     private static NUnit.Framework.Constraints.RangeConstraint HasRows(double patients) =>
-        Is.InRange(patients, patients + 1);
+        Is.InRange(0.55 * patients, patients);
 
     private string FindFolder(TrainingJob job) =>
         Path.Combine(_disk.Folder, "trainers", "chest", WorkFolder.Name(job.Hash));

@@ -16,7 +16,7 @@ internal sealed partial class FuzzCoverage
         "train: patients-per-coefficient", "train: training.algorithm = newton", "train: training.algorithm = sum",
         "train: training.batch-size", "train: evaluation.keep = best", "train: evaluation.patience",
         "train: model.kind = external", "train: model.trainer", "train: model.sha256", "train: model.tensors",
-        "train: model.statistics", "train: evaluation.metrics",
+        "train: model.statistics", "train: evaluation.metrics", "train: evaluation.validation",
         "describe: target.time", "describe: target.event", "describe: target.start",
         .. FamilyCatalog.BuiltIn.Names.Where(name => FamilyCatalog.BuiltIn.Find(name) is not IProvenWithNoise)
             .Select(name => $"regression: family = {name}"),

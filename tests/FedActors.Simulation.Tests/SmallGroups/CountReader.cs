@@ -38,6 +38,42 @@ internal sealed class CountReader(AttackedResult attacked, KnownCounts known)
         ReadCurves(SurvivalPoint.Survival, point => 1 - point.Share);
         ReadCurves(SurvivalPoint.Incidence, point => point.Share);
         ReadThresholds();
+        foreach (var variable in PerformanceRow.Table.Read(Result).GroupBy(row => row.Subgroup))
+            ReadPerformance(variable.Key, [.. variable]);
+    }
+
+    // A joined level has the patients that no plain level has.
+    private void ReadPerformance(string variable, List<PerformanceRow> rows)
+    {
+        var plain = rows.Select(row => row.Level).Distinct().ToDictionary(level => level, FindLevel);
+        var joined = plain.Values.Aggregate(attacked.Used, (rest, patients) => rest & ~patients);
+        foreach (var row in rows)
+        {
+            var figure = $"performance/{variable}/{row.Level}/{row.Class}";
+            var group = plain[row.Level].IsZero ? joined : plain[row.Level];
+            var cases = group & (row.Class.Length > 0 ? attacked.Find($"grade={row.Class}") : attacked.Events);
+            known.AddCount($"{figure}/patients", row.Patients, row.Class.Length > 0 ? cases : group);
+            known.AddCount($"{figure}/events", row.Events, cases);
+            known.AddShare($"{figure}/observedRisk", row.ObservedRisk, cases, group);
+            ReadAnswers(figure, row, cases, group ^ cases);
+        }
+
+        BigInteger FindLevel(string level) => level.Length == 0 ? attacked.Used : attacked.Select(variable, level);
+    }
+
+    private void ReadAnswers(string figure, PerformanceRow row, BigInteger cases, BigInteger others)
+    {
+        ReadCuts($"{figure}/sensitivity", cases, [row.Sensitivity]);
+        ReadCuts($"{figure}/specificity", others, [row.Specificity]);
+        ReadCuts($"{figure}/accuracy", cases | others, [row.Accuracy]);
+
+        // A score of the arm raises its alarm in arm B.
+        var alarms = attacked.Select("arm", "B");
+        if (attacked.Job.Analysis != "validate")
+            return;
+        known.AddShare($"{figure}/sensitivity", row.Sensitivity, cases & alarms, cases);
+        known.AddShare($"{figure}/specificity", row.Specificity, others & ~alarms, others);
+        known.AddShare($"{figure}/accuracy", row.Accuracy, cases & alarms | others & ~alarms, cases | others);
     }
 
     private void ReadFlow()

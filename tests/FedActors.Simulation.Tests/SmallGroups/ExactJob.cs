@@ -21,6 +21,7 @@ namespace FedActors.Simulation.Tests.SmallGroups;
 internal sealed partial record ExactJob(string Analysis, string? Outcome, string Keys)
 {
     private const string Newton = "training.algorithm = newton, evaluation.held-out = 0";
+    private const string ByArm = "target = sick, prediction = \"ifelse(arm == 'B', 0.62, 0.33)\"";
     private const string Pair = "contrasts.both = \"diabetes + hypertension\"";
 
     private static readonly string[] Factors =
@@ -74,6 +75,11 @@ internal sealed partial record ExactJob(string Analysis, string? Outcome, string
         new("train", "grade", $"model.kind = softmax, inputs = [arm], target = grade, {Newton}"),
         new("validate", "sick", "target = sick, prediction = \"ifelse(arm == 'B', 0.62, 0.33)\""),
         new("validate", "sick", "target = sick, prediction = \"ifelse(stage == 'III', 0.7, 0.4)\", thresholds = [0.5]"),
+        new("validate", "sick", $"{ByArm}, subgroups = [hospital, sex]"),
+        new("validate", "sick", $"{ByArm}, subgroups = [stage, diabetes]"),
+        new("train", "sick", $"inputs = [arm, sex], target = sick, {Newton}, evaluation.subgroups = [sex, stage]"),
+        new("train", "grade",
+            $"model.kind = softmax, inputs = [arm], target = grade, {Newton}, evaluation.subgroups = [diabetes]"),
     ];
 
     /// <summary>The columns that it names. Every job has hospitals.</summary>

@@ -1,0 +1,129 @@
+using FedActors.Core.Results;
+using FedActors.Reports.Wording;
+using FedActors.Statistics.Evaluation;
+using FedActors.Statistics.Numerics;
+
+namespace FedActors.Reports.Papers;
+
+/// <summary>The table <c>performance</c> for readers: the test by class, by subgroup, and by both.</summary>
+internal static class PerformanceTables
+{
+    /// <summary>Those that have rows. Each has only the columns that have a figure.</summary>
+    public static IEnumerable<TextTable> List(JobResult result)
+    {
+        var rows = PerformanceRow.Table.Read(result);
+        var ofAll = rows.Where(IsOfAll).ToList();
+        // Several labels have a table of their own.
+        if (!LabelRow.Table.IsIn(result) && ofAll.FindAll(HasClass) is [_, ..] classes)
+            yield return WriteClasses(result, classes);
+        if (ofAll.Count == rows.Length)
+            yield break;
+        yield return WriteSubgroups(result, [.. rows.Where(row => !HasClass(row))], rows.Any(HasClass));
+        if (rows.Where(row => HasClass(row) && !IsOfAll(row)).ToList() is [_, ..] both)
+            yield return WriteBoth(result, both);
+    }
+
+    private static bool IsOfAll(PerformanceRow row) => row is { Subgroup: PerformanceRow.All, Level: "" };
+
+    private static bool HasClass(PerformanceRow row) => row.Class.Length > 0;
+
+    private static TextTable WriteClasses(JobResult result, List<PerformanceRow> rows)
+    {
+        var columns = ListColumns(rows, "AUROC");
+        var lines = rows.Select(row => WriteLine(row.Class, row, columns));
+        return new TextTable("classes", "Each class", ["Class", .. columns.Select(one => one.Head)], [.. lines])
+        {
+            Note = "The AUROC compares one class with all others. The sensitivity is the share of its patients for "
+                + $"whom it was the most probable class. {ExplainFigures(result)}",
+        };
+    }
+
+    private static TextTable WriteSubgroups(JobResult result, List<PerformanceRow> rows, bool hasClasses)
+    {
+        var columns = ListColumns(rows, hasClasses ? "Macro AUROC" : "AUROC");
+        var lines = new List<string[]>();
+        foreach (var levels in rows.GroupBy(row => row.Subgroup))
+        {
+            if (IsOfAll(levels.First()))
+            {
+                lines.Add(WriteLine("All", levels.First(), columns));
+                continue;
+            }
+            lines.Add(WriteHeading(ResultText.Capital(result.Label(levels.Key)), columns));
+            lines.AddRange(levels.Select(row => WriteLine($"  {NameLevel(result, row)}", row, columns)));
+        }
+        var ofClasses = hasClasses ? " The macro AUROC leaves out a class that no patient of the group has." : "";
+        return new TextTable("by-subgroup", "Each subgroup", ["", .. columns.Select(one => one.Head)], [.. lines])
+        {
+            Note = "Small groups differ by chance, so compare their intervals. An AUROC is also lower in a group whose "
+                + $"patients are more alike.{ofClasses} {ExplainFigures(result)}",
+        };
+    }
+
+    private static TextTable WriteBoth(JobResult result, List<PerformanceRow> rows)
+    {
+        var columns = ListColumns(rows, "AUROC");
+        var lines = new List<string[]>();
+        foreach (var classes in rows.GroupBy(row => $"{result.Label(row.Subgroup)}: {NameLevel(result, row)}"))
+        {
+            lines.Add(WriteHeading(ResultText.Capital(classes.Key), columns));
+            lines.AddRange(classes.Select(row => WriteLine($"  {row.Class}", row, columns)));
+        }
+        string[] head = ["", .. columns.Select(one => one.Head)];
+        return new TextTable("classes-by-subgroup", "Each class in each subgroup", [.. head], [.. lines])
+        {
+            Note = ExplainFigures(result),
+        };
+    }
+
+    private static string NameLevel(JobResult result, PerformanceRow row) =>
+        result.Labels?.GetValueOrDefault($"{row.Subgroup}={row.Level}") ?? row.Level;
+
+    private static string ExplainFigures(JobResult result) => result.Privacy.Epsilon is null
+        ? "Brackets hold 95 % confidence intervals. A dash stands for a figure that does not exist, or that would "
+            + "reveal a small count."
+        : "The figures contain noise, and the 95 % confidence intervals in brackets include it. A dash stands for a "
+            + "figure that the noise leaves unknown.";
+
+    private static string[] WriteHeading(string title, List<Column> columns) => [title, .. columns.Select(_ => "")];
+
+    private static string[] WriteLine(string title, PerformanceRow row, List<Column> columns) =>
+        [title, .. columns.Select(column => column.Write(row))];
+
+    private static List<Column> ListColumns(List<PerformanceRow> rows, string auroc)
+    {
+        Column[] all =
+        [
+            new("Patients", row => row.Patients, value => ResultText.Count(value)),
+            new("With the outcome", row => row.Events, value => ResultText.Count(value)),
+            new(auroc, row => row.Auroc, value => ResultText.Score(value), row => new(row.AurocLow, row.AurocHigh)),
+            new("Sensitivity", row => row.Sensitivity, ResultText.Percent,
+                row => new(row.SensitivityLow, row.SensitivityHigh)),
+            new("Specificity", row => row.Specificity, ResultText.Percent,
+                row => new(row.SpecificityLow, row.SpecificityHigh)),
+            // Where a sensitivity exists, the accuracy adds nothing.
+            new("Accuracy", row => rows.Exists(one => one.Sensitivity >= 0) ? double.NaN : row.Accuracy,
+                ResultText.Percent, row => new(row.AccuracyLow, row.AccuracyHigh)),
+            new("Mean predicted risk", row => row.PredictedRisk, ResultText.Percent),
+            new("Observed risk", row => row.ObservedRisk, ResultText.Percent),
+            new("RMSE", row => row.Rmse, value => ResultText.Short(value), row => new(row.RmseLow, row.RmseHigh)),
+            new("C-index", row => row.CIndex, value => ResultText.Score(value),
+                row => new(row.CIndexLow, row.CIndexHigh)),
+        ];
+        var own = Enumerable.Range(0, rows[0].Own.Length / 3).Select(metric => DescribeOwn(rows[0], 3 * metric));
+        return [.. all.Concat(own).Where(column => rows.Exists(row => double.IsFinite(column.Read(row))))];
+    }
+
+    // A metric of the program has three columns: its mean, and both ends of its interval.
+    private static Column DescribeOwn(PerformanceRow first, int at) => new(
+        ResultText.Capital(first.Own[at].Column.Split('.')[0]), row => row.Own[at].Value,
+        value => ResultText.Short(value), row => new(row.Own[at + 1].Value, row.Own[at + 2].Value));
+
+    /// <param name="Bound">Null if the figure has no interval.</param>
+    private sealed record Column(
+        string Head, Func<PerformanceRow, double> Read, Func<double, string> Format,
+        Func<PerformanceRow, Interval>? Bound = null)
+    {
+        public string Write(PerformanceRow row) => ResultText.WithInterval(Read(row), Bound?.Invoke(row), Format);
+    }
+}

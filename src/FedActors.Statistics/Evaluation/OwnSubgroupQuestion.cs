@@ -1,0 +1,69 @@
+using System.Collections.Immutable;
+using FedActors.Tables.Formulas;
+using FedActors.Tables.Questions;
+
+namespace FedActors.Statistics.Evaluation;
+
+/// <summary>The <see cref="MetricSums"/> of a program's own metrics, once for each level of each subgroup.</summary>
+/// <param name="levels">For each variable: its levels after small ones were joined. Empty if it is left out.</param>
+internal sealed class OwnSubgroupQuestion(
+    ImmutableArray<Metric> metrics, TestSubgroups subgroups, ImmutableArray<ImmutableArray<JoinedLevel>> levels)
+{
+    private int GroupLength => MetricSums.Length * metrics.Length;
+
+    public TableQuestion Ask(Predictor predict)
+    {
+        var length = GroupLength * levels.Sum(own => own.Length);
+        return new TableQuestion(length, async (patients, stop) =>
+        {
+            var rows = await predict.RepeatAsync(patients, stop);
+            var counts = new long[length];
+            foreach (var (place, sums) in ListSums(rows, patients).Index())
+                sums.Write(counts.AsSpan(place * MetricSums.Length));
+            return Array.ConvertAll(counts, count => (double)count);
+        });
+    }
+
+    /// <summary>For each level of one variable: the sums of each metric.</summary>
+    public List<MetricSums[]> Read(int variable, double[] totals)
+    {
+        var first = levels.Take(variable).Sum(own => own.Length);
+        var groups = totals.Select(total => (long)total).Chunk(GroupLength).Skip(first).Take(levels[variable].Length);
+        return [.. groups.Select(ReadGroup)];
+    }
+
+    private MetricSums[] ReadGroup(long[] counts) =>
+        [.. metrics.Zip(counts.Chunk(MetricSums.Length), (metric, own) => MetricSums.Read(metric, own))];
+
+    // Group after group, and in each group metric after metric.
+    private IEnumerable<MetricSums> ListSums(Predictions rows, JobPatients patients)
+    {
+        if (rows.Own.IsEmpty)
+            yield break;
+        foreach (var (variable, own) in subgroups.Variables.Zip(levels))
+        {
+            var assigned = variable.Assign(rows.TableRows, patients.Train.Table);
+            foreach (var level in own)
+            {
+                int[] members =
+                [
+                    .. assigned.Index().Where(row => level.Places.Contains(row.Item))
+                        .Select(row => rows.PatientsOf(row.Index + 1) - 1).Distinct(),
+                ];
+                for (var metric = 0; metric < metrics.Length; metric++)
+                    yield return Add(rows, metric, members, variable.IsOfHospitals);
+            }
+        }
+    }
+
+    // A program may send one mean for its hospital. No other subgroup can divide that.
+    private MetricSums Add(Predictions rows, int metric, int[] patients, bool isWholeHospital)
+    {
+        if (isWholeHospital && patients.Length > 0)
+            return rows.Own[metric];
+        var values = rows.OwnValues[metric];
+        if (values.Length == 0)
+            return new MetricSums(metrics[metric], patients.Length);
+        return MetricSums.AddValues(metrics[metric], Array.ConvertAll(patients, patient => values[patient]));
+    }
+}
