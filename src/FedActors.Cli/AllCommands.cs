@@ -35,6 +35,7 @@ internal sealed class AllCommands
             ConsoleCommand.Create(terminal, json),
             DataCommands.Data(terminal, json),
             DataCommands.Predict(terminal, json),
+            AdaptCommand.Create(terminal, json),
             new NotebookCommands(terminal, simulate).Create(),
             PrivacyCommands.Create(terminal, json),
             OfficeCommands.Create(terminal, json),

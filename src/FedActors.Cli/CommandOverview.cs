@@ -18,6 +18,7 @@ internal static class CommandOverview
             new("privacy", "plan the noise of a job"),
             new("result", "check an exported result"),
             new("predict", "apply a model to new patients"),
+            new("adapt", "fit a model to one hospital"),
             new("notebook", "serve the packages for Python and R")),
         new("Data officer",
             new("console", "decide about studies in the browser"),

@@ -1,4 +1,5 @@
 using FedActors.Reports.Comparisons;
+using FedActors.Reports.Sections;
 using FedActors.Reports.Wording;
 using FedActors.Simulation.Runs;
 using FedActors.Statistics.Evaluation;
@@ -34,6 +35,25 @@ internal static class ComparisonText
             PrintTable(console, summary, outcome.Words);
         foreach (var line in RunRemarks.List(outcome))
             console.WriteLine(line);
+        console.WriteLine();
+        if (summary.Unseen is { } unseen)
+            PrintUnseen(console, new UnseenTable(summary, unseen));
+    }
+
+    private static void PrintUnseen(IAnsiConsole console, UnseenTable unseen)
+    {
+        console.WriteLine($"{unseen.MetricName} at a hospital that took no part in the training:");
+        var table = new Table().Border(TableBorder.Simple).AddColumn("Left out");
+        foreach (var head in unseen.Heads)
+            table.AddColumn(new TableColumn(Markup.Escape(head)).RightAligned());
+        foreach (var row in unseen.ListRows())
+        {
+            var style = new Style(decoration: row.IsSummary ? Decoration.Bold : Decoration.None);
+            table.AddRow(row.Cells.Prepend(row.Label).Select(cell => new Text(cell, style)));
+        }
+        console.Write(table);
+        foreach (var remark in unseen.ListRemarks())
+            console.WriteLine(remark);
         console.WriteLine();
     }
 

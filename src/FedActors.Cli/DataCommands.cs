@@ -85,10 +85,7 @@ internal static class DataCommands
 
     public static Command Predict(Terminal terminal, Option<bool> json)
     {
-        var result = new Argument<string>("RESULT")
-        {
-            Description = "The folder of a finished run, its model.json, or an exported result file.",
-        };
+        var result = Result();
         var data = Optional<string[]>("--data", "FILE",
             "The new patients: CSV, Parquet or JSON. They need the model's columns, not the target. "
                 + "A second --data names the folder of their images.");
@@ -105,7 +102,7 @@ internal static class DataCommands
         { result, data, query, output, report };
         command.SetAction((parsed, cancel) =>
         {
-            var model = TrainedModel.Read(parsed.GetValue(result)!);
+            var model = ResultFolder.ReadModel(parsed.GetValue(result)!);
             var given = parsed.GetValue(data) ?? [];
             var page = parsed.GetValue(report);
             var images = page is null ? [] : Array.FindAll(given, Directory.Exists);
@@ -155,6 +152,12 @@ internal static class DataCommands
         return [.. images.Select(Path.GetFullPath), .. ofTables.Append(Environment.CurrentDirectory).Distinct()];
     }
 
-    private static Option<string?> Query() => Optional<string?>("--query", "SQL",
+    public static Argument<string> Result() => new("RESULT")
+    {
+        Description = "The folder of a training, of an adapted model, or of a logistic or linear regression. Or a "
+            + "model.json.",
+    };
+
+    public static Option<string?> Query() => Optional<string?>("--query", "SQL",
         "A query in DuckDB's SQL instead of a file. It can name files: SELECT * FROM 'patients.csv'.");
 }

@@ -38,13 +38,15 @@ internal static class SimulateCommand
             "Repeats the job with N seeds. Each seed also draws other test patients.");
         var sweep = Optional<string[]>("--sweep", "path=a,b,c",
             "Runs the job once for each value of a key, and prints one table. The option may be repeated.");
+        var unseen = Switch(UnseenHospitals.Option,
+            "Also trains without each hospital in turn, and tests that model on all patients of that hospital.");
         var command = new CommandWithExample(
             "simulate",
             "Runs a job on simulated hospitals. After a training, compares the federated model with a model of each "
                 + "hospital alone and a model of all data pooled.",
             "fedactors simulate samples/breast-tumour/job.conf --rounds 20 --set job.training.learning-rate=0.3")
         {
-            job, study, data, output, seed, rounds, set, fresh, only, folds, repeat, sweep,
+            job, study, data, output, seed, rounds, set, fresh, only, folds, repeat, sweep, unseen,
         };
         command.SetAction(async (parsed, cancellation) =>
         {
@@ -56,15 +58,16 @@ internal static class SimulateCommand
                 parsed.GetValue(fresh))
             {
                 Compares = !parsed.GetValue(only),
+                LeavesHospitalsOut = parsed.GetValue(unseen),
                 Study = parsed.GetValue(study) is { } vocabulary ? StudyFile.ReadWithoutJobs(vocabulary) : null,
             };
             var isJson = parsed.GetValue(json);
             var runs = Sweep.Parse(parsed.GetValue(folds), parsed.GetValue(repeat), parsed.GetValue(sweep) ?? []);
             if (StudyFile.ListJobFiles(options.JobFile) is not null)
             {
-                if (!runs.IsSingleRun || options.Study is not null)
+                if (!runs.IsSingleRun || options.Study is not null || options.LeavesHospitalsOut)
                     throw new FaultException(new Fault(InputFaults.Usage, "These options are for a single job.",
-                        "command line", "Leave out --folds, --repeat, --sweep and --study."));
+                        "command line", $"Leave out --folds, --repeat, --sweep, --study and {unseen.Name}."));
                 var outcomes = await StudySimulation.RunAsync(options, RunAsync, terminal.ToProgress());
                 return StudyCommands.Report(outcomes, terminal, isJson);
             }

@@ -1,6 +1,7 @@
 using System.Text.Encodings.Web;
 using System.Text.Unicode;
 using FedActors.Core.Results;
+using FedActors.Learning.Adaptation;
 using FedActors.Learning.Models;
 using FedActors.Reports.Cards;
 using FedActors.Reports.Comparisons;
@@ -44,6 +45,9 @@ public static class Pages
 
     /// <summary>A hospital's page about its own images.</summary>
     public static string Render(OwnImages view) => Render<ImagesReport>(view);
+
+    /// <summary>The model card of an adapted model.</summary>
+    public static string Render(AdaptedModel view) => Render<AdaptedCard>(view);
 
     /// <summary>Loads the code for results and reports on another thread, while the caller runs a job.</summary>
     /// <param name="model">Null if the job trains none.</param>

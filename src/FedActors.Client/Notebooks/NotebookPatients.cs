@@ -8,7 +8,6 @@ using FedActors.Data.Queries;
 using FedActors.Learning.Export;
 using FedActors.Learning.Models;
 using FedActors.Protocol.Faults;
-using FedActors.Protocol.Numerics;
 using FedActors.Protocol.Studies;
 using FedActors.Statistics.Regression;
 using FedActors.Tables.Formulas;
@@ -87,19 +86,13 @@ public static class NotebookPatients
         if (TableRules.FindMissing(needed.Entries.Select(column => column.Name), table) is { } missing)
             throw new FaultException(missing with { Where = "the new patients", Fix = "Add it to the data frame." });
 
-        // A formula holds beyond the range of its patients, although nothing has tested it there.
-        var unbounded = new DataDictionary(needed.Entries.Select(one => one with { Minimum = null, Maximum = null }));
-        table = new DictionaryCheck(table, frame.ToSource()).Apply(unbounded);
-        var check = new DictionaryCheck(table, frame.ToSource());
-        foreach (var column in needed.Entries.Where(column => !check.Passes(column)))
-            progress.Note($"'{column.Name}' leaves its range of {Write(column.Minimum)} to {Write(column.Maximum)}. "
-                + "These predictions extrapolate. Check the unit.");
+        table = NewPatients.CheckWithoutRanges(table, needed, frame.ToSource());
+        foreach (var note in table.Notes)
+            progress.Note(note);
         var (link, response) = predictor.Predict(table, variables);
         return [new("link", [.. link.Cast<object>()]), new("response", [.. response.Cast<object>()])];
 
         bool IsRead(string column) => needed.Find(column) is not null || EncodedColumns.IsMark(column);
-
-        static string Write(double? end) => end is { } number ? NumberText.Of(number) : "any number";
     }
 
     private static object? ReadCell(string cell, DeclaredColumn? column)

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Globalization;
 using FedActors.Client.Files;
+using FedActors.Core.Dictionaries;
 using FedActors.Data.Drafting;
 using FedActors.Data.Queries;
 using FedActors.Learning.Export;
@@ -53,7 +54,9 @@ public sealed class NewPatients
             .Select(column => column.Name).ToList();
         if (misread.Count > 0 && AreRead("read_csv"))
             table = ReadWith($"types = {TableFiles.WriteAsText(misread)}");
-        if (!sources.Entries.IsEmpty)
+        if (inputs.Any(RegressionModel.IsScore))
+            table = AddVariables(table, CheckWithoutRanges(table, sources, source));
+        else if (!sources.Entries.IsEmpty)
             table = AddVariables(table, new DictionaryCheck(table, source).Apply(sources));
         Table = model.Known(table);
         Numbers = model.Predict(Table);
@@ -93,12 +96,32 @@ public sealed class NewPatients
         WriteCsv(file, table);
     }
 
+    /// <summary>Checks the columns of a regression. A formula holds beyond the range of its patients, although nothing
+    /// has tested it there. So such values only give one of the table's notes.</summary>
+    /// <exception cref="FaultException">A value breaks another part of its declaration.</exception>
+    internal static Table CheckWithoutRanges(Table table, DataDictionary needed, PatientSource source)
+    {
+        var unbounded = new DataDictionary(needed.Entries.Select(one => one with { Minimum = null, Maximum = null }));
+        table = new DictionaryCheck(table, source).Apply(unbounded);
+        var check = new DictionaryCheck(table, source);
+        var notes = needed.Entries.Where(column => !check.Passes(column)).Select(column =>
+            $"'{column.Name}' leaves its range of {Write(column.Minimum)} to {Write(column.Maximum)}. "
+            + "These predictions extrapolate. Check the unit.");
+        return table with { Notes = [.. table.Notes, .. notes] };
+
+        static string Write(double? end) => end is { } number ? NumberText.Of(number) : "any number";
+    }
+
     // A column of the person may have a variable's name, and another meaning.
     private Table AddVariables(Table table, Table declared)
     {
         var variables = _model.Variables.Compute(_needed, declared);
         var shadowed = variables.Select(variable => table.Find(variable.Name)).OfType<Column>();
-        return table with { Columns = [.. table.Columns.Except(shadowed), .. variables] };
+        return table with
+        {
+            Columns = [.. table.Columns.Except(shadowed), .. variables],
+            Notes = [.. table.Notes.Union(declared.Notes)],
+        };
     }
 
     private void WriteCsv(TextWriter writer, Table table)

@@ -37,6 +37,18 @@ public sealed class ResultFolder(string path)
     public static readonly ImmutableArray<string> ModelFiles =
         ["model.json", "model.safetensors", "model.onnx", ModelCard];
 
+    /// <summary>Reads the model of a training, of an adaptation or of a regression.</summary>
+    /// <param name="path">A folder, or its <c>model.json</c>.</param>
+    /// <exception cref="FaultException">FA-4008: there is no such model. FA-3007: the result is damaged.</exception>
+    public static TrainedModel ReadModel(string path)
+    {
+        var folder = new ResultFolder(path);
+        if (File.Exists(folder.Locate("model.json")) || !File.Exists(folder.Locate("result.json")))
+            return TrainedModel.Read(path);
+        var result = folder.Read("result.json", text => JobResult.Parse(Encoding.UTF8.GetBytes(text)));
+        return result.WeightsSha256 is null ? RegressionModel.Read(result, path) : TrainedModel.Read(path);
+    }
+
     /// <summary>Writes the trained model and its rounds. This happens before the comparison.</summary>
     /// <exception cref="FaultException">FA-3001: a file could not be written.</exception>
     public void WriteModel(IReadOnlyList<RoundLine> rounds, TrainedModel model)
@@ -256,6 +268,9 @@ public sealed class ResultFolder(string path)
             return [];
         }
     }
+
+    /// <exception cref="FaultException">FA-3001: the file could not be written.</exception>
+    internal void WriteText(string name, string text) => Write(name, Encoding.UTF8.GetBytes(text));
 
     internal static string NameFile(Figure figure) => $"{figure.Name}.svg";
 

@@ -284,6 +284,12 @@ public sealed record TrainedModel(string Job, ModelPlan Model, GlobalModel Weigh
                 OutcomeKind.Binary or OutcomeKind.Class => answers[i],
                 _ => throw new InvalidOperationException($"Unknown kind of outcome: {Model.Outcome}."),
             };
+        // Nothing can stand in for the whole score of a regression.
+        foreach (var score in Form.Inputs.Where(RegressionModel.IsScore))
+        {
+            foreach (var row in rows.Where(table.Find(score.Column)!.IsMissing))
+                answers[row] = double.NaN;
+        }
         return answers;
     }
 

@@ -41,6 +41,10 @@ public sealed class TrainableModel(TrainingJob plan)
     /// <summary>False for a script that only gives the gradients of single patients.</summary>
     public bool CanTrainAlone => !(plan.Model.IsProgram && plan.Privacy.ClipsPatients);
 
+    /// <summary>Whether patients who do not train can change the weights: they choose the round, or a program may
+    /// use them.</summary>
+    public bool NeedsOtherPatients => plan.Model.IsProgram || plan.Evaluation.Selects;
+
     /// <summary>The specificity at which a report gives the sensitivity.</summary>
     public double Specificity => plan.Evaluation.Specificity;
 

@@ -2,6 +2,7 @@ using FedActors.Core.Results;
 using FedActors.Learning.Models;
 using FedActors.Learning.Training;
 using FedActors.Protocol.Studies;
+using FedActors.Reports.Sections;
 using FedActors.Reports.Wording;
 using FedActors.Statistics.Evaluation;
 using FedActors.Tables.Inputs;
@@ -92,6 +93,8 @@ internal sealed class CardWords(ModelCardView card)
         else
             yield return "The job’s own test is an internal validation: its patients come from the hospitals that "
                 + "trained the model. The model can be worse at another hospital.";
+        if (card.Report.Comparison?.Summary is { Unseen: { } unseen } run)
+            yield return new UnseenTable(run, unseen).Summarise();
         if (card.LaterTests.IsEmpty)
             yield return "This card has no external validation of this model.";
         else

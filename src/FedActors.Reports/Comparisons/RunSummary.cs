@@ -82,6 +82,9 @@ public sealed record RunSummary(
     /// <summary>A hash of the test patients and of the settings that only the evaluation uses.</summary>
     public string TestSha256 { get; init; } = "";
 
+    /// <summary>The test at each hospital of models that were trained without it; null if nobody asked.</summary>
+    public IReadOnlyList<UnseenHospital>? Unseen { get; init; }
+
     /// <summary>The held-out patients in words, and their records if there are more of them.</summary>
     public string HeldOutText(CaseWords words) => Patients.HeldOut switch
     {

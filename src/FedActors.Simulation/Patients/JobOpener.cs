@@ -45,7 +45,8 @@ internal sealed class JobOpener(JobFile file, SimulationOptions options)
             file.CheckWithoutTable();
         var training = file.Trains ? new WantedTraining(job) : null;
 
-        var table = PatientQuery.Read(source, PatientRoles.IsName, cancel);
+        var queried = options.Queried ?? PatientQuery.Read(source, PatientRoles.IsName, cancel);
+        var table = queried;
         // The user has said who tests, or asks for figures that need test patients.
         if (training is not null && (HasHeldOut(table) || options.Fold is not null || options.IsRepeated))
             job = training.KeepHeldOut();
@@ -81,6 +82,7 @@ internal sealed class JobOpener(JobFile file, SimulationOptions options)
         return new OpenedJob(file, run, source, cohort, [.. _notes])
         {
             Dataset = dataset,
+            Queried = queried,
             Start = start,
             Program = program,
         };

@@ -27,6 +27,9 @@ public sealed record OpenedJob(
     /// <summary>All patients and columns of the query.</summary>
     public Cohort Dataset { get; init; } = Cohort;
 
+    /// <summary>The rows as the query has returned them, in the order of <see cref="Cohort"/>'s table.</summary>
+    public Table Queried { get; init; } = Cohort.Table;
+
     /// <summary>The parameters that the job starts from; null if they follow from the seed.</summary>
     public GlobalModel? Start { get; init; }
 

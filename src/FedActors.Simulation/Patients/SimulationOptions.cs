@@ -3,6 +3,7 @@ using FedActors.Client.JobFiles;
 using FedActors.Data.Queries;
 using FedActors.Learning;
 using FedActors.Protocol.Studies;
+using FedActors.Tables.Patients;
 
 namespace FedActors.Simulation.Patients;
 
@@ -28,6 +29,12 @@ public sealed record SimulationOptions(
 
     /// <summary>Whether to train other models too, to compare the federated model with them.</summary>
     public bool Compares { get; init; } = true;
+
+    /// <summary>Whether to train again without each hospital in turn, and to test there.</summary>
+    public bool LeavesHospitalsOut { get; init; }
+
+    /// <summary>Takes the place of the rows that the job's query returns; null to run the query.</summary>
+    public Table? Queried { get; init; }
 
     /// <summary>The analyses that the job may name.</summary>
     public AnalysisCatalog Catalog { get; init; } = AnalysisCatalog.BuiltIn;

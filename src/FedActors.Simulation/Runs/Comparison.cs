@@ -107,6 +107,8 @@ internal sealed class Comparison : IDisposable
             return null;
         if (stored.WeightsSha256 != $"{finished.Weights.Hash}" || Compares && !stored.IsCompared)
             return null;
+        if (_options.LeavesHospitalsOut && stored.Unseen is null)
+            return null;
         if (stored.TestSha256 != RunIdentity.HashEvaluation(_job, _threshold))
             return null;
         foreach (var warning in stored.Warnings)
@@ -250,7 +252,8 @@ internal sealed class Comparison : IDisposable
         var set = string.Concat(_options.Overrides.Select(pair => $" --set {Quote($"{pair.Key}={pair.Value}")}"));
         var data = _options.DataDirectory is { } directory ? $" --data {Quote(directory)}" : "";
         var fold = _options.Fold is var (parts, part) ? $" --folds {parts}  # part {part + 1} is this model" : "";
-        return $"fedactors simulate {Quote(_options.JobFile)}{data}{set}{fold}";
+        var unseen = _options.LeavesHospitalsOut ? $" {UnseenHospitals.Option}" : "";
+        return $"fedactors simulate {Quote(_options.JobFile)}{data}{set}{unseen}{fold}";
 
         // A shell would split or expand other characters.
         static string Quote(string text) => text.All(one => char.IsLetterOrDigit(one) || "=./_-:,".Contains(one))

@@ -21,15 +21,18 @@ public sealed class SimulationRun
     private readonly SimulatedJob _job;
     private readonly SimulationOptions _options;
     private readonly Comparison? _comparison;
+    private readonly UnseenHospitals? _unseen;
     private readonly FindingNotes _findings = new();
     private readonly ConcurrentQueue<string> _programNotes = [];
     private readonly TaskCompletionSource<FinishedJob> _failure = new();
 
-    private SimulationRun(SimulatedJob job, SimulationOptions options, Comparison? comparison)
+    private SimulationRun(
+        SimulatedJob job, SimulationOptions options, Comparison? comparison = null, UnseenHospitals? unseen = null)
     {
         _job = job;
         _options = options;
         _comparison = comparison;
+        _unseen = unseen;
     }
 
     /// <exception cref="FaultException">The job, its data or the folder do not allow the run, or a sum ends the job.
@@ -45,8 +48,18 @@ public sealed class SimulationRun
     {
         FederationWarmUp.Begin(hasJournal: file.Trains);
         var job = SimulatedJob.Load(file, options, cancel);
+        var unseen = options.LeavesHospitalsOut ? new UnseenHospitals(job, options, observer, TrainFoldAsync) : null;
         using var comparison = job.Training is { } training ? new Comparison(job, training, options, observer) : null;
-        return await new SimulationRun(job, options, comparison).RunAsync(cancel);
+        return await new SimulationRun(job, options, comparison, unseen).RunAsync(cancel);
+    }
+
+    // A fold keeps no journal and no ledger. Masks would take time, and change no sum.
+    private static async Task<FinishedJob> TrainFoldAsync(
+        SimulatedJob fold, SimulationOptions options, CancellationToken cancel)
+    {
+        var run = new SimulationRun(fold, options);
+        using var privacy = run.OpenLedgers();
+        return await run.FederateAsync(privacy, masks: false, cancel);
     }
 
     private async Task<RunOutcome> RunAsync(CancellationToken cancel)
@@ -54,7 +67,7 @@ public sealed class SimulationRun
         _comparison?.Begin(cancel);
         using var privacy = OpenLedgers();
         Pages.WarmUp(_job.Training?.Model.Facts);
-        var finished = await FederateAsync(privacy, cancel);
+        var finished = await FederateAsync(privacy, masks: null, cancel);
 
         var result = finished.Result;
         var outcome = new RunOutcome(result, _job.Source.Story, _options.FolderOf(_job.Run.Job.ShortName));
@@ -78,6 +91,8 @@ public sealed class SimulationRun
         else
         {
             view = await _comparison.CompareAsync(view, finished, _findings.List(), privacy, cancel);
+            if (_unseen is not null)
+                view = await _unseen.AddToAsync(view, _comparison.Folder.Trainers, cancel);
             outcome = outcome with { Comparison = _comparison.Describe(view.Comparison!.Summary, finished) };
         }
         results.WriteReport(view);
@@ -93,9 +108,15 @@ public sealed class SimulationRun
             _comparison?.Folder.Ledgers, _job.CountPatients(), TimeProvider.System, patientId: patientId);
     }
 
-    private async Task<FinishedJob> FederateAsync(SimulatedPrivacy privacy, CancellationToken cancel)
+    private async Task<FinishedJob> FederateAsync(SimulatedPrivacy privacy, bool? masks, CancellationToken cancel)
     {
-        var setup = new FederationSetup { Analyses = _options.Catalog.Create, Privacy = privacy, Start = _job.Start };
+        var setup = new FederationSetup
+        {
+            Analyses = _options.Catalog.Create,
+            Privacy = privacy,
+            Start = _job.Start,
+            Masks = masks,
+        };
         var scratch = Directory.CreateTempSubdirectory("fedactors-");
         try
         {
@@ -103,7 +124,7 @@ public sealed class SimulationRun
             var hospitals = _job.Cohort.Hospitals.ToDictionary(
                 one => one.Hospital, IHospitalData (one) => _findings.Watch(one, trainers[one.Hospital]));
             await using var federation = InProcessFederation.Start(
-                _comparison?.Job ?? _job.Run.Compiled, hospitals, _comparison?.AddTo(setup) ?? setup);
+                _comparison?.Job ?? _job.Opened.Run.Compiled, hospitals, _comparison?.AddTo(setup) ?? setup);
             var running = federation.RunAsync(news => _comparison?.Follow(news), cancel);
             return await await Task.WhenAny(_failure.Task, running);
         }
@@ -119,7 +140,7 @@ public sealed class SimulationRun
     // said. An evaluation goes on without that hospital's predictions, as on real nodes.
     private void Fail(FaultException failure)
     {
-        if (_comparison is null)
+        if (_job.Training is null)
             _programNotes.Enqueue(failure.Message);
         else
             _failure.TrySetException(failure);

@@ -40,6 +40,9 @@ public sealed record SweepResult(Sweep Sweep, ImmutableArray<SweepRow> Rows)
         yield return "Each number is the mean over the runs, on held-out patients. If the runs differ, its 95 % "
             + "interval follows."
             + (Sweep.Folds > 1 ? "" : " Without --folds, it shows only how much the seed matters.");
+        if (Rows.SelectMany(row => row.Runs).Any(run => run.Unseen is not null))
+            yield return $"'{SweepRow.Unseen}' is the federated model at a hospital that took no part: the mean over "
+                + "the hospitals. The report of each run has every hospital.";
         // The first runs of all settings have the same seed and part, so they should test the same patients.
         var tested = Rows.Where(row => row.Failure is null).Select(row => row.Runs[0].Patients.HeldOut);
         var sweepsData = Sweep.Keys.Any(key => key.Path.StartsWith("job.data", StringComparison.Ordinal));
@@ -57,6 +60,9 @@ public sealed record SweepResult(Sweep Sweep, ImmutableArray<SweepRow> Rows)
 /// <param name="Runs">Empty if a run failed.</param>
 public sealed record SweepRow(string Setting, ImmutableArray<RunSummary> Runs, FaultException? Failure)
 {
+    /// <summary>The name of the federated model at hospitals that took no part.</summary>
+    public const string Unseen = "unseen";
+
     /// <summary>The number of the fault, such as FA-4004; null if all runs succeeded.</summary>
     public string? Failed => Failure?.Faults[0].Code;
 
@@ -68,6 +74,7 @@ public sealed record SweepRow(string Setting, ImmutableArray<RunSummary> Runs, F
             Collect("federated", run => run.Federated),
             Collect("pooled", run => run.Pooled),
             Collect("alone", run => run.Alone.Mean),
+            new(Unseen, [.. Runs.Select(run => run.Unseen?.Average(one => one.Federated)).OfType<Metrics>()]),
         ];
         return models.Where(model => !model.Runs.IsEmpty);
     }

@@ -116,6 +116,15 @@ public sealed class PatientTable
         return table;
     }
 
+    /// <summary>The features and outcomes of these rows. Each row counts as a patient of its own.</summary>
+    public PatientTable Select(int[] rows)
+    {
+        var values = new double[checked(rows.Length * Features)];
+        foreach (var (place, row) in rows.Index())
+            Row(row).CopyTo(values.AsSpan(place * Features));
+        return new PatientTable(FeatureNames, values, Outcomes.Select(rows));
+    }
+
     /// <summary>The same rows, as if each were a patient of its own.</summary>
     public PatientTable SeparateRows() =>
         new(FeatureNames, Outcomes, _values, unitOfRow: null) { Weights = Weights, Offsets = Offsets };

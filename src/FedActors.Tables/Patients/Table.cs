@@ -34,6 +34,10 @@ public sealed record Table(ImmutableArray<Column> Columns, int Rows)
     public Table Keep(DataDictionary dictionary) =>
         this with { Columns = Columns.RemoveAll(column => dictionary.Find(column.Name) is null) };
 
+    /// <summary>The table that a query would have returned with only these rows. No word of another row is left.
+    /// </summary>
+    public Table KeepRows(int[] rows) => new([.. Columns.Select(column => column.KeepRows(rows))], rows.Length);
+
     /// <summary>The names and declared types of the columns, without any row or word.</summary>
     public Table WithoutRows()
     {
@@ -249,6 +253,27 @@ public sealed partial class Column
     }
 
     public bool IsMissing(int row) => _numbers is null ? _codes[row] < 0 : double.IsNaN(Number(row));
+
+    /// <summary>The column with only these rows, and with only their words.</summary>
+    internal Column KeepRows(int[] rows)
+    {
+        if (!IsText)
+            return new Column(Name, Array.ConvertAll(rows, Number))
+            {
+                Declared = Declared,
+                HadPoints = HadPoints,
+                HadTruthValues = HadTruthValues,
+            };
+        int[] used = [.. rows.Select(Code).Where(code => code >= 0).Distinct().Order()];
+        var codes = Array.ConvertAll(rows, row => Math.Max(-1, Array.BinarySearch(used, Code(row))));
+        return new Column(Name, codes, [.. used.Select(code => Words[code])])
+        {
+            _isGuessedText = _isGuessedText,
+            Declared = Declared,
+            HoldsDates = HoldsDates,
+            PaddedRows = [.. PaddedRows.Select(row => Array.IndexOf(rows, row)).Where(place => place >= 0)],
+        };
+    }
 
     /// <summary>The same column with other words.</summary>
     /// <param name="wordFor">Two words can become one. Null stands for a missing value.</param>

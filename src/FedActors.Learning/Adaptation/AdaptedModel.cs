@@ -1,0 +1,44 @@
+using System.Collections.Immutable;
+using FedActors.Learning.Export;
+using FedActors.Statistics.Evaluation;
+
+namespace FedActors.Learning.Adaptation;
+
+/// <summary>The models that an adaptation compares. An earlier one is preferred if it is nearly as good.</summary>
+public enum RecommendedModel
+{
+    /// <summary>The model as it came.</summary>
+    Federated,
+
+    /// <summary>The federated model, recalibrated and with the hospital's own head.</summary>
+    Adapted,
+
+    /// <summary>A ridge regression on the same inputs, which knows only the hospital's patients.</summary>
+    Own,
+}
+
+/// <summary>A model that was fitted to one hospital, with its comparison.</summary>
+/// <param name="Adapted">Fitted to all patients.</param>
+/// <param name="Own">Fitted to all patients.</param>
+public sealed record AdaptedModel(TrainedModel Adapted, TrainedModel Own, AdaptationSummary Summary);
+
+/// <summary><c>adaptation.json</c>. Each metric is cross-validated: no model has seen the patient that tests it.
+/// </summary>
+/// <param name="Job">The job of the federated model.</param>
+/// <param name="FederatedSha256">The hash of that model.</param>
+/// <param name="Patients">Those with an outcome and with each input that the model needs.</param>
+/// <param name="OwnHeadShare">0 to 1: the weight of the own head in the adapted model. The rest only recalibrates.
+/// </param>
+/// <param name="Notes">What a reader of the metrics must know, one or two sentences each.</param>
+public sealed record AdaptationSummary(
+    string Job, string FederatedSha256, int Patients, int Folds,
+    EvaluatedMetrics Federated, EvaluatedMetrics Own, EvaluatedMetrics Adapted,
+    RecommendedModel Recommended, double OwnHeadShare, ImmutableArray<string> Notes)
+{
+    /// <summary>Each fitted model carries this warning.</summary>
+    public const string HoldsPatients =
+        "The adapted model holds this hospital's patients without noise, and so does the own model. No epsilon covers "
+        + "them, even if the federated model has one. Their weights can reveal patients: keep them at this hospital.";
+
+    public string Warning { get; } = HoldsPatients;
+}

@@ -1,0 +1,41 @@
+using FedActors.Protocol.Numerics;
+using FedActors.Tables.Inputs;
+using FedActors.Tables.Patients;
+
+namespace FedActors.Learning.Adaptation;
+
+/// <summary>One part of a cross-validation.</summary>
+/// <param name="Train">Numbers of rows, ascending.</param>
+/// <param name="Test">The other rows, ascending.</param>
+public sealed record Fold(int[] Train, int[] Test);
+
+/// <summary>Divides patients for a stratified cross-validation. The same rows always give the same folds.</summary>
+public static class Folds
+{
+    /// <summary>The number of folds.</summary>
+    public const int Count = 5;
+
+    private const ulong Seed = 1;
+
+    /// <summary>All rows of a patient test in the same fold. The folds have nearly the same outcomes.</summary>
+    /// <param name="patients">For each row, any number that names its patient. At least <see cref="Count"/> differ.
+    /// </param>
+    public static Fold[] Deal(Outcomes outcomes, int[] patients)
+    {
+        var rows = Enumerable.Range(0, patients.Length).ToArray();
+        var rowsOfPatients = rows.GroupBy(row => patients[row]).ToArray();
+        var shuffled = new SplitMix64(Seed).Permutation(rowsOfPatients.Length).Select(at => rowsOfPatients[at]);
+
+        var foldOfRow = new int[rows.Length];
+        foreach (var (place, own) in shuffled.OrderBy(ChooseStratum).Index())
+        {
+            foreach (var row in own)
+                foldOfRow[row] = place % Count;
+        }
+        return [.. Enumerable.Range(0, Count).Select(fold => new Fold(
+            Array.FindAll(rows, row => foldOfRow[row] != fold), Array.FindAll(rows, row => foldOfRow[row] == fold)))];
+
+        double ChooseStratum(IEnumerable<int> own) =>
+            outcomes.Kind == OutcomeKind.Real ? 0 : own.Max(row => outcomes.Labels[row]);
+    }
+}

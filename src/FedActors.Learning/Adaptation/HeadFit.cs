@@ -1,0 +1,218 @@
+//  The fit of a head at one hospital
+//      A head is a regression on some features. Each fit here is a ridge regression that shrinks towards a given
+//      head, and not towards 0. So a hospital with few patients stays near the federated model.
+//  Recalibration:  a regression on the given head's own scores. It begins with the intercept 0 and the slope 1.
+//  Choice:   the candidates are the recalibrated head, and that head with a correction from the features, at three
+//            penalties. An inner cross-validation scores each. The result is their mean, weighted by the likelihood
+//            of the patients whom each had not seen. With few events, the single best candidate would be chance.
+//  Tuned:    we chose the penalties, the prior weights and the temperature on the samples skin-lesions and leukaemia.
+//  Source:   Steyerberg et al., Stat Med 2004;23:2567 (updating with shrinkage); Van Hoorde et al., Stat Med
+//            2014;33:2585 (classes); Yao et al., Bayesian Analysis 2018;13:917, section 3.4 (the weights).
+
+using System.Numerics.Tensors;
+using FedActors.Learning.Models;
+using FedActors.Learning.Training;
+using FedActors.Statistics.Fits;
+using FedActors.Tables.Inputs;
+using FedActors.Tables.Patients;
+
+namespace FedActors.Learning.Adaptation;
+
+/// <summary>A head that was fitted to a hospital's patients.</summary>
+/// <param name="Weights">In the layout of a built-in regression.</param>
+/// <param name="OwnShare">0 to 1: the weight of the candidates that learn from the features themselves. The others
+/// only recalibrate.</param>
+internal sealed record FittedHead(double[] Weights, double OwnShare);
+
+/// <summary>Fits heads to some rows. A point holds the parameters of a fit: block after block, each with its
+/// intercept first.</summary>
+/// <param name="head">A built-in regression.</param>
+internal sealed class HeadFit(ModelPlan head)
+{
+    // Inverse variances of the priors. A slope has the deviation 0.5. An intercept is nearly free, but stays finite
+    // if no patient has an outcome.
+    private const double SlopePenalty = 4, InterceptPenalty = 0.1;
+
+    // The squared length of the last step, in standard errors.
+    private const double Tolerance = 1e-6;
+    private const int MostSteps = 200;
+
+    // A cross-validation with few events cannot show the use of a correction. So recalibration alone has a small prior
+    // weight. The losses are noisy themselves, so they count half.
+    private const double RecalibrationPrior = 0.1, Temperature = 2;
+
+    // Times the number of features. Independent features then move a score by a deviation of 1.4, 2.8 or 5.7.
+    private static readonly double[] HeadPenalties = [0.5, 0.125, 0.03125];
+
+    private readonly RegressionWeights _weights = new(head.Layout, new TargetPlan());
+
+    private int Intercepts => head.Outcome == OutcomeKind.Survival ? 0 : 1;
+
+    private int Blocks => head.Outcome == OutcomeKind.Class ? head.Classes.Length - 1 : 1;
+
+    /// <summary>Recalibrates a head, and adds what the features say beyond it.</summary>
+    /// <param name="patients">As for <see cref="Folds.Deal"/>.</param>
+    /// <param name="start">The weights of the federated head.</param>
+    public FittedHead Adapt(PatientTable rows, int[] patients, double[] start)
+    {
+        var point = _weights.ToPoint(start);
+        return Average(rows, patients, design =>
+        {
+            var recalibrated = Recalibrate(design, point);
+            return [recalibrated, .. AddHeads(design, recalibrated)];
+        });
+    }
+
+    /// <summary>Fits a head that knows only these rows.</summary>
+    /// <inheritdoc cref="Adapt" path="/param"/>
+    public FittedHead FitAlone(PatientTable rows, int[] patients) =>
+        Average(rows, patients, design => AddHeads(design, new double[Blocks * design.Features]));
+
+    /// <summary>The loss of some weights: minus the log-likelihood, or half the squared errors.</summary>
+    public double MeasureLoss(PatientTable rows, double[] weights) =>
+        _weights.Likelihood.Differentiate(_weights.Tabulate(rows), _weights.ToPoint(weights)).Loss;
+
+    /// <summary>Minus the log-likelihood of a loss over all these rows, up to a constant. The rows of one patient
+    /// count as one observation together.</summary>
+    /// <inheritdoc cref="Adapt" path="/param"/>
+    public double ToNats(double loss, int[] patients)
+    {
+        var count = patients.Distinct().Count();
+        if (head.Outcome == OutcomeKind.Real)
+            return count / 2.0 * Math.Log(Math.Max(loss, double.Epsilon));
+        return loss * count / patients.Length;
+    }
+
+    private FittedHead Average(PatientTable rows, int[] patients, Func<PatientTable, double[][]> fitCandidates)
+    {
+        var design = _weights.Tabulate(rows);
+        var candidates = fitCandidates(design);
+        var losses = new double[candidates.Length];
+        foreach (var fold in Folds.Deal(design.Outcomes, patients))
+        {
+            var test = design.Select(fold.Test);
+            foreach (var (at, point) in fitCandidates(design.Select(fold.Train)).Index())
+                losses[at] += _weights.Likelihood.Differentiate(test, point).Loss;
+        }
+
+        // A patient far from all others can make a loss overflow.
+        var nats = Array.ConvertAll(losses, loss => double.MinNumber(ToNats(loss, patients), double.MaxValue));
+        var shares = Array.ConvertAll(nats, own => Math.Exp((nats.Min() - own) / Temperature));
+        var recalibrations = shares.AsSpan(..^HeadPenalties.Length);
+        TensorPrimitives.Multiply(recalibrations, RecalibrationPrior, recalibrations);
+        TensorPrimitives.Divide(shares, shares.Sum(), shares);
+        var mean = new double[candidates[0].Length];
+        foreach (var (point, share) in candidates.Zip(shares))
+            TensorPrimitives.MultiplyAdd(point, share, mean, mean);
+        return new FittedHead(_weights.ToWeights(mean, isPenalised: true), shares[^HeadPenalties.Length..].Sum());
+    }
+
+    private double[] Recalibrate(PatientTable design, double[] point)
+    {
+        double[][] blocks = [.. point.Chunk(design.Features)];
+        var columns = Intercepts + Blocks;
+        var values = new double[design.Rows * columns];
+        for (var row = 0; row < design.Rows; row++)
+        {
+            values.AsSpan(row * columns, Intercepts).Fill(1);
+            for (var k = 0; k < Blocks; k++)
+                values[row * columns + Intercepts + k] = design.Score(row, blocks[k]);
+        }
+        var scores = new PatientTable([.. Enumerable.Repeat("score", columns)], values, design.Outcomes);
+
+        var unchanged = new double[Blocks * columns];
+        for (var k = 0; k < Blocks; k++)
+            unchanged[k * columns + Intercepts + k] = 1;
+        var centred = MeasureColumns(scores) with { Scales = ColumnScales.Keep(columns).Scales };
+        // Squared errors have the unit of the outcome, so the penalty needs it too.
+        var unit = head.Outcome == OutcomeKind.Real ? MeasureVariance(design.Labels.ToArray()) : 1;
+        var fitted = Fit(scores, centred, unchanged, SlopePenalty * unit);
+
+        var result = new double[point.Length];
+        foreach (var (k, line) in fitted.Chunk(columns).Index())
+        {
+            var into = result.AsSpan(k * design.Features, design.Features);
+            line.AsSpan(0, Intercepts).CopyTo(into);
+            for (var other = 0; other < Blocks; other++)
+                TensorPrimitives.MultiplyAdd(blocks[other], line[Intercepts + other], into, into);
+        }
+        return result;
+    }
+
+    private double[][] AddHeads(PatientTable design, double[] start)
+    {
+        var standard = MeasureColumns(design);
+        return Array.ConvertAll(HeadPenalties, penalty => Fit(design, standard, start, penalty * head.Features.Length));
+    }
+
+    // The penalty is on the change of the scaled columns' parameters. The start and the result are not scaled.
+    private double[] Fit(PatientTable design, ColumnScales scales, double[] start, double penalty)
+    {
+        var rows = design.Standardise(scales.Centres, scales.Scales);
+        var likelihood = _weights.Likelihood with { Columns = design.Features };
+        var penalties = Enumerable.Repeat(penalty, design.Features).ToArray();
+        penalties.AsSpan(0, Intercepts).Fill(head.Outcome == OutcomeKind.Real ? 0 : InterceptPenalty);
+        var objective = new Objective(start.Length, likelihood.Shape, likelihood.Penalise(new Ridge(penalties)));
+        var minimiser = new Minimiser(objective, MostSteps);
+
+        var origin = Scale(start, scales);
+        var point = new double[start.Length];
+        var search = Search.Begin(new double[start.Length]);
+        while (search is { Status: FitStatus.Running, Decrement: > Tolerance })
+        {
+            TensorPrimitives.Add<double>(origin, search.Propose(), point);
+            var sums = likelihood.Differentiate(rows, point);
+            search = minimiser.Advance(search, double.IsFinite(sums.Loss) ? sums : null);
+        }
+        TensorPrimitives.Add<double>(origin, search.Point, point);
+        return Unscale(point, scales);
+    }
+
+    private double[] Scale(double[] point, ColumnScales scales) =>
+    [
+        .. point.Chunk(scales.Scales.Length).SelectMany(block =>
+        {
+            if (Intercepts > 0)
+                block[0] += TensorPrimitives.Dot<double>(block, scales.Centres);
+            TensorPrimitives.Multiply<double>(block, scales.Scales, block);
+            return block;
+        }),
+    ];
+
+    private double[] Unscale(double[] point, ColumnScales scales) =>
+    [
+        .. point.Chunk(scales.Scales.Length).SelectMany(block =>
+        {
+            TensorPrimitives.Divide<double>(block, scales.Scales, block);
+            if (Intercepts > 0)
+                block[0] -= TensorPrimitives.Dot<double>(block, scales.Centres);
+            return block;
+        }),
+    ];
+
+    // A column with two values gets their distance as its scale. A rare value would otherwise have almost no penalty.
+    private ColumnScales MeasureColumns(PatientTable design)
+    {
+        var scales = ColumnScales.Keep(design.Features);
+        var values = new double[design.Rows];
+        for (var column = Intercepts; column < design.Features; column++)
+        {
+            for (var row = 0; row < values.Length; row++)
+                values[row] = design.Row(row)[column];
+            var least = values.Min();
+            var most = values.Max();
+            scales.Centres[column] = least == most ? least : values.Average();
+            if (least == most)
+                continue;
+            var hasTwoValues = Array.TrueForAll(values, value => value == least || value == most);
+            scales.Scales[column] = hasTwoValues ? most - least : Math.Sqrt(MeasureVariance(values));
+        }
+        return scales;
+    }
+
+    private static double MeasureVariance(double[] values)
+    {
+        var mean = values.Average();
+        return values.Average(value => (value - mean) * (value - mean));
+    }
+}

@@ -1,0 +1,50 @@
+using FedActors.Learning.Adaptation;
+using FedActors.Reports.Wording;
+using FedActors.Statistics.Evaluation;
+
+namespace FedActors.Reports.Comparisons;
+
+/// <summary>The comparison of an adaptation, for the console and the model card.</summary>
+public static class AdaptationText
+{
+    /// <summary>One row for each model.</summary>
+    public static TextTable WriteTable(AdaptationSummary summary)
+    {
+        var metrics = ComparisonColumns.MetricsOf(summary.Federated).Remove(Metric.Accuracy);
+        var hasRisks = summary.Federated.PredictedRisk is not null;
+        string[] risk = hasRisks ? ["Mean risk"] : [];
+        var observed = hasRisks ? $" The observed risk is {ResultText.Percent(summary.Federated.ObservedRisk)}." : "";
+        return new TextTable("adaptation",
+            $"On {summary.Patients:#,0} patients of this hospital, by {summary.Folds}-fold cross-validation",
+            ["Model", .. metrics.Select(metric => MetricInfo.Of(metric).Name), .. risk],
+            [
+                WriteRow("Federated", summary.Federated),
+                WriteRow("Own", summary.Own),
+                WriteRow("Adapted", summary.Adapted),
+            ])
+        {
+            Note = $"Brackets hold a 95 % confidence interval.{observed} The own model is a ridge regression on these "
+                + "patients alone. The adapted model is the federated one, recalibrated. An own head has "
+                + $"{summary.OwnHeadShare * 100:0} % of its weight.",
+        };
+
+        string[] WriteRow(string name, EvaluatedMetrics figures)
+        {
+            var main = ResultText.WithInterval(
+                figures.Of(metrics[0]), figures.MainInterval, value => ResultText.Brief(metrics[0], value));
+            var others = metrics.Skip(1).Select(metric => ResultText.Brief(metric, figures.Of(metric)));
+            return [name, main, .. others, .. risk.Select(_ => ResultText.Percent(figures.PredictedRisk))];
+        }
+    }
+
+    /// <summary>Which model to use, and why.</summary>
+    public static string Recommend(AdaptationSummary summary) => summary.Recommended switch
+    {
+        RecommendedModel.Federated =>
+            "Recommended: the federated model. Neither other model predicts these patients clearly better.",
+        RecommendedModel.Adapted =>
+            "Recommended: the adapted model. The federated model predicts these patients clearly worse than the best.",
+        _ => "Recommended: the own model. It predicts these patients clearly better than both others. Check that the "
+            + "columns have the units and the meaning that the federated model expects.",
+    };
+}

@@ -1,0 +1,83 @@
+using FedActors.Reports.Comparisons;
+using FedActors.Reports.Wording;
+using FedActors.Statistics.Evaluation;
+
+namespace FedActors.Reports.Sections;
+
+/// <summary>The main metric at each hospital that was left out, for the console and the report.</summary>
+/// <param name="hospitals">The <see cref="RunSummary.Unseen"/> of <paramref name="run"/>.</param>
+public sealed class UnseenTable(RunSummary run, IReadOnlyList<UnseenHospital> hospitals)
+{
+    // All means are over the same hospitals, so that a reader can compare them.
+    private readonly List<UnseenHospital> _measured = [.. hospitals.Where(one => HasMain(one.Federated))];
+
+    public Metric Metric { get; } = hospitals.First(one => one.Federated.Failed is null).Federated.List()[0];
+
+    public string MetricName => MetricInfo.Of(Metric).Name;
+
+    /// <summary>The heads of the rows' cells.</summary>
+    public string[] Heads => ["Tested on", "Federated (95 % CI)", .. IsCompared ? (string[])["Alone", "Pooled"] : []];
+
+    /// <summary>The mean of the federated models' metric; NaN if no hospital has it.</summary>
+    public double Mean => Average(one => one.Federated);
+
+    private bool IsCompared => hospitals.Any(one => one.Alone.Failed is null || one.Pooled.Failed is null);
+
+    /// <summary>One row for each hospital, and then their mean.</summary>
+    public IEnumerable<UnseenRow> ListRows()
+    {
+        foreach (var one in hospitals)
+        {
+            var value = one.Federated.Of(Metric);
+            var federated = ResultText.WithInterval(value, one.Federated.FindInterval(Metric), Write);
+            var alone = one.Alone.Of(Metric);
+            string[] cells = [$"{one.Federated.N:#,0}", federated, Write(alone), Write(one.Pooled.Of(Metric))];
+            yield return new UnseenRow(one.Hospital, cells[..Heads.Length], one.Federated, alone);
+        }
+        if (_measured.Average(one => one.Federated) is not { } mean)
+            yield break;
+        var meanAlone = Average(one => one.Alone);
+        string[] means = ["", Write(Mean), Write(meanAlone), Write(Average(one => one.Pooled))];
+        yield return new UnseenRow($"Mean of {_measured.Count:#,0}", means[..Heads.Length], mean, meanAlone)
+        {
+            IsSummary = true,
+        };
+    }
+
+    /// <summary>The mean in one sentence, without any count of patients.</summary>
+    public string Summarise() =>
+        "A simulation trained the same job without each hospital in turn. At the hospital that was left out, the "
+        + $"{MetricName} was {Write(Mean)} on average. No epsilon covers this figure.";
+
+    /// <summary>What a reader of the rows must know, one or two sentences each.</summary>
+    public IEnumerable<string> ListRemarks()
+    {
+        if (double.IsFinite(Mean + run.Federated.Of(Metric)) && run.Patients.HeldOut > 0)
+            yield return $"The {MetricName} is {Write(Mean)} at an unseen hospital, on average. It is "
+                + $"{Write(run.Federated.Of(Metric))} on the mixed held-out patients of hospitals that took part.";
+        if (IsCompared)
+            yield return "Alone: the mean of the models that the other hospitals train alone. Pooled: one model of "
+                + "their data in one place.";
+        foreach (var one in hospitals.Except(_measured))
+            yield return $"{one.Hospital} has no {MetricName}, and is not in the mean. "
+                + (one.Federated.Failed ?? "No two of its patients have outcomes that differ.");
+        if (run.Privacy.Mode != PrivacySummary.Off)
+            yield return "Only the federated models have noise, and each has the job's whole epsilon. No ledger was "
+                + "charged for them, and their tests have no noise. Only a simulation may do this.";
+    }
+
+    private static bool HasMain(Metrics metrics) => double.IsFinite(metrics.Main ?? double.NaN);
+
+    private double Average(Func<UnseenHospital, Metrics> model) =>
+        _measured.Select(one => model(one).Of(Metric)).DefaultIfEmpty(double.NaN).Average();
+
+    private string Write(double value) => ResultText.Brief(Metric, value);
+}
+
+/// <param name="Cells">One for each of <see cref="UnseenTable.Heads"/>.</param>
+/// <param name="Alone">The main metric of the other hospitals' own models; NaN if there are none.</param>
+public sealed record UnseenRow(string Label, string[] Cells, Metrics Federated, double Alone)
+{
+    /// <summary>Whether the row is the mean of the others.</summary>
+    public bool IsSummary { get; init; }
+}
