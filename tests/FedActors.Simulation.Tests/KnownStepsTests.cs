@@ -87,7 +87,7 @@ public sealed class KnownStepsTests
               name = small, target = y
               dataset = ward, {{SmallFederation.Dictionary}}
               model { kind = external, trainer = steps, start = start.safetensors }
-              training.rounds = 5
+              training.rounds = 5, evaluation.validation = 0
               data.trainer { {{command}} }
             }
             """);
@@ -127,7 +127,7 @@ public sealed class KnownStepsTests
             job {
               name = steps, target = sick
               model { kind = external, trainer = steps, start = start.safetensors }
-              training.rounds = 5
+              training.rounds = 5, evaluation.validation = 0
               data {
                 trainer.command = [{{Needs.Python}}, train.py, "{{stepOfTemperature}}"]
                 query = "SELECT 'h' || i % 3 AS hospital, i % 2 AS sick, i >= 24 AS held_out FROM range(30) numbers(i)"

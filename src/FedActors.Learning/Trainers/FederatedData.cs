@@ -52,8 +52,8 @@ public sealed record FederatedData(ImmutableArray<HospitalData> Hospitals, Patie
             Validation = Usable(one.Validation, $"{one.Hospital}"),
         }).OrderBy(one => one.Train.Rows.Length == 0).ToList();
         ImmutableArray<Records> tested = [.. hospitals.Select(one => one.Test), Usable(cohort.OfNoHospital, "")];
-        var trains = form.Tabulate(hospitals.ConvertAll(one => one.Train), where);
-        var tests = form.Tabulate(tested, where);
+        var trains = form.KeepDecided().Tabulate(hospitals.ConvertAll(one => one.Train), where);
+        var tests = form.KeepDecided().Tabulate(tested, where);
         var training = hospitals.Select((one, h) => new HospitalData(one.Hospital, trains[h], tests[h])
         {
             TrainRecords = one.Train,

@@ -79,6 +79,10 @@ public sealed record ShortForm(ImmutableArray<InputPlan> Inputs, TargetPlan Targ
         return new ShortForm([.. inputs], target);
     }
 
+    /// <summary>The form without the inputs that a program lists, and prepares itself.</summary>
+    public ShortForm KeepDecided() =>
+        Inputs.All(input => input.IsDecided) ? this : this with { Inputs = Inputs.RemoveAll(one => !one.IsDecided) };
+
     /// <summary>The form of a job whose sums are still to come. They may decide each scale, and join values.</summary>
     public ShortForm Reopen()
     {
