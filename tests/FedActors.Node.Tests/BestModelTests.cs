@@ -14,7 +14,7 @@ public sealed class BestModelTests
         // Such steps overshoot, so later models are worse than an early one.
         federation.WriteJob(keys: """
             training { rounds = 12, learning-rate = 10 }, secure-aggregation.range = 16, inputs.x.scale = 1, minimum-count = 1
-            evaluation { every = 1, keep = best, metric = log-loss, minimum-patients = 1, validation = 0.5 }
+            evaluation { every = 1, keep = best, metric = log-loss, minimum-patients = 1, validation = 0.4 }
             """);
         federation.Study.MinimumCount = 1;
         var hub = await federation.StartHubWith("small");
@@ -42,6 +42,6 @@ public sealed class BestModelTests
     private static async Task StartHospitalsAsync(SmallFederation federation)
     {
         foreach (var hospital in SmallFederation.Hospitals)
-            await federation.StartHoldingOut(hospital, "nr < 4");
+            await federation.StartHoldingOut(hospital, "false");
     }
 }
