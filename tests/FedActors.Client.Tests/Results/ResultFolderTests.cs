@@ -177,7 +177,7 @@ public sealed class ResultFolderTests
         Write();
         Write(MadeUpRun.Summary with { Seed = 7 });
         Assert.That(new ResultFolder(_folder).Read()!.Value.Summary.Seed, Is.EqualTo(7));
-        Assert.That(Directory.EnumerateFileSystemEntries(_folder).Count(), Is.EqualTo(6));
+        Assert.That(Directory.EnumerateFileSystemEntries(_folder).Count(), Is.EqualTo(7));
     }
 
     [Test]

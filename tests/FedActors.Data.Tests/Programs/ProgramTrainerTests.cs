@@ -429,7 +429,7 @@ public sealed class ProgramTrainerTests
     private ProgramTrainer Trainer(ImmutableArray<string> command, Func<TrainerProgram, TrainerProgram>? change = null)
     {
         var program = ProgramOf(command);
-        var site = new ProgramSite(Path.Combine(_disk.Folder, "trainer"), Log) { Gpus = new GpuPool([0], _disk.Folder) };
+        var site = new ProgramSite(Path.Combine(_disk.Folder, "trainer"), Log) { Gpus = new([0], _disk.Folder) };
         return new ProgramTrainer(change is null ? program : change(program), Patients(), site);
 
         void Log(string line)
