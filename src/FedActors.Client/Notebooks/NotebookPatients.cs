@@ -59,7 +59,10 @@ public static class NotebookPatients
                     + "strata(hospital).");
         var model = TrainedModel.Read(folder);
         if (model.Facts.Program is not null)
-            return [.. ListColumns(model.Facts, await new ProgramPredictor(request, model).PredictAsync(cancel))];
+        {
+            var numbers = await new ProgramPredictor(request, model, result.Hospitals).PredictAsync(cancel);
+            return [.. ListColumns(model.Facts, numbers)];
+        }
         var patients = new NewPatients(model, frame.ToSource(), [], readsTarget: false, cancel);
         foreach (var note in patients.Notes)
             progress.Note(note);

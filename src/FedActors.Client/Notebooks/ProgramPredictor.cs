@@ -25,7 +25,8 @@ namespace FedActors.Client.Notebooks;
 
 /// <summary>Lets a job's program apply its trained model to a data frame, on this machine.</summary>
 /// <param name="request">Has the job, the folder of its result, and the new patients.</param>
-internal sealed class ProgramPredictor(NotebookRequest request, TrainedModel model)
+/// <param name="hospitals">Those of the job, because its filter or its subgroups may name them.</param>
+internal sealed class ProgramPredictor(NotebookRequest request, TrainedModel model, IEnumerable<string> hospitals)
 {
     private const string LoadYourself = "Or load model.safetensors in your script.";
 
@@ -42,10 +43,10 @@ internal sealed class ProgramPredictor(NotebookRequest request, TrainedModel mod
         if (file?.ReadTrainer([]) is not { } program)
             throw Refuse("Only its program can apply this model, and the job does not say how to start it.",
                 "Run the job with the key data.trainer.");
-        var run = file.Check(AddDictionary(file.ReadWithVersion(program)));
+        var run = file.Check(AddDictionary(file.ReadWithVersion(program)), hospitals);
         var job = TrainableModel.Find(run.Model)!.Adopt(model.Form).Weights;
         var source = request.RequireFrame().ToSource();
-        var patients = ReadPatients(run, source);
+        var patients = ReadPatients(run, job.WithheldColumns, source);
 
         var scratch = Directory.CreateTempSubdirectory("fedactors-");
         try
@@ -83,13 +84,16 @@ internal sealed class ProgramPredictor(NotebookRequest request, TrainedModel mod
     }
 
     // A new patient may lie outside the range of the training, and need not pass the job's filter.
-    private Records ReadPatients(AnalysisRun run, PatientSource source)
+    private Records ReadPatients(AnalysisRun run, IEnumerable<string> withheld, PatientSource source)
     {
         var inputs = model.Form.Inputs.Select(input => input.Column).ToList();
         var sources = model.Variables.ListSources(inputs).Entries.Select(column => column.Name);
         var listed = inputs.Concat(sources).ToHashSet(StringComparer.OrdinalIgnoreCase);
+        var unread = Target.Columns.Concat(withheld).ToHashSet(StringComparer.OrdinalIgnoreCase);
+        if (!listed.Contains(StudyPlan.HospitalColumn))
+            unread.Add(StudyPlan.HospitalColumn);
         var needed = new DataDictionary(JobColumns.ListUsed(run).Entries
-            .Where(column => !Target.Columns.Contains(column.Name, StringComparer.OrdinalIgnoreCase))
+            .Where(column => !unread.Contains(column.Name))
             .Where(one => model.Form.TakesAllColumns || one.Type == ColumnType.File || listed.Contains(one.Name))
             .Select(column => column with { Minimum = null, Maximum = null }));
 
