@@ -23,8 +23,9 @@ public sealed partial class ModelCardTests
     {
         WriteJob("fit", "target = ill, evaluation.threshold = 0.5");
 
-        var card = Simulate("fit.conf", "model-card.html");
+        var card = Simulate("fit.conf", "model-card.html", "--leave-one-hospital-out");
 
+        Assert.That(card, Does.Contain("a hospital that took no part").And.Contain("Mean of 4"));
         var blanks = Blank().Matches(card).Select(blank => blank.Groups[1].Value);
         Assert.That(blanks, Is.EqualTo(["4", "3", "5", "8", "9", "10", "17", "18", "19", "25", "26", "27"]));
         Assert.That(card, Does.Contain("No differential privacy").And.Contain("no external validation"));
@@ -73,9 +74,10 @@ public sealed partial class ModelCardTests
     private void WriteJob(string name, string keys) =>
         File.WriteAllText(In($"{name}.conf"), $"job {{ name = {name}, {keys}, data.query = \"{Query}\" }}");
 
-    private string Simulate(string file, string page)
+    private string Simulate(string file, string page, params string[] options)
     {
-        var (exit, _, error) = Fedactors.RunHere("simulate", In(file), "--out", In("out"), "--no-comparison");
+        var (exit, _, error) =
+            Fedactors.RunHere(["simulate", In(file), "--out", In("out"), "--no-comparison", .. options]);
         Assert.That(exit, Is.Zero, error);
         return File.ReadAllText(In($"out/{page}"));
     }

@@ -93,7 +93,7 @@ internal sealed class CardWords(ModelCardView card)
         else
             yield return "The job’s own test is an internal validation: its patients come from the hospitals that "
                 + "trained the model. The model can be worse at another hospital.";
-        if (card.Report.Comparison?.Summary is { Unseen: { } unseen } run)
+        if (card.AtUnseenHospitals?.Comparison?.Summary is { Unseen: { } unseen } run)
             yield return new UnseenTable(run, unseen).Summarise();
         if (card.LaterTests.IsEmpty)
             yield return "This card has no external validation of this model.";
