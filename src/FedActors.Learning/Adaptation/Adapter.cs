@@ -3,7 +3,6 @@ using FedActors.Learning.Export;
 using FedActors.Learning.Models;
 using FedActors.Protocol.Faults;
 using FedActors.Statistics.Evaluation;
-using FedActors.Tables.Groups;
 using FedActors.Tables.Inputs;
 using FedActors.Tables.Patients;
 
@@ -17,6 +16,9 @@ public sealed class Adapter
 
     // A later model must make the patients' outcomes e² = 7 times as likely. A smaller gain is often chance.
     private const double LeastGain = 2;
+
+    // In nats: the loss of a probability of 1 in 1,000. One mistyped value must not decide the recommendation.
+    private const double LargestLoss = 7;
 
     private readonly TrainedModel _model;
     private readonly OwnPatients _patients;
@@ -109,7 +111,14 @@ public sealed class Adapter
             foreach (var place in fold.Test.SelectMany(row => Enumerable.Range(row * outputs, outputs)))
                 answers[place] = all[place] - zero;
         }
-        return new Validated(answers, measure.ToNats(losses.Sum(), _patients.PatientOfRow));
+        var loss = Truth.Kind is OutcomeKind.Binary or OutcomeKind.Class ? SumLimitedLosses(answers) : losses.Sum();
+        return new Validated(answers, measure.ToNats(loss, _patients.PatientOfRow));
+    }
+
+    private double SumLimitedLosses(double[] probabilities)
+    {
+        var predictions = new Predictions(probabilities, Truth);
+        return Enumerable.Range(0, Truth.Rows).Sum(row => Math.Min(LargestLoss, predictions.MeasureLoss(row)));
     }
 
     private EvaluatedMetrics Evaluate(Validated model, double threshold)
