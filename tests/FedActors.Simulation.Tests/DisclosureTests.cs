@@ -462,7 +462,9 @@ public sealed class DisclosureTests : IDisposable
     private static double[] ListNumbers(JobResult result)
     {
         var text = Encoding.UTF8.GetString((result with { ModelSha256 = null, WeightsSha256 = null }).ToBytes());
-        var words = text.Split([' ', '\n', ','], StringSplitOptions.RemoveEmptyEntries);
+        // The AUROC within hospitals names none, but it depends on who shares a hospital.
+        var lines = text.Split('\n').Where(line => !line.Contains("aurocWithinHospitals", StringComparison.Ordinal));
+        var words = lines.SelectMany(line => line.Split([' ', ','], StringSplitOptions.RemoveEmptyEntries));
         return [.. words.Where(word => double.TryParse(word, out _)).Select(double.Parse)];
     }
 
