@@ -11,6 +11,7 @@ public enum PatientSets
     /// <summary>Those who test a model.</summary>
     HeldOut = 2,
 
+    /// <summary>Both sets.</summary>
     All = Training | HeldOut,
 }
 

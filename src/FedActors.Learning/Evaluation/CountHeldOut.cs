@@ -27,7 +27,7 @@ public sealed class CountHeldOut(TrainingJob job) : IAnalysis
     /// </summary>
     public static PatientSets ChooseTraining(TrainingJob job, State state)
     {
-        var holdsOut = job.Evaluation.IsHeldOutGiven || EvaluateWithNoise.CanFollow(job, state);
+        var holdsOut = job.Evaluation.AlwaysHoldOut || EvaluateWithNoise.CanFollow(job, state);
         return holdsOut ? PatientSets.Training : PatientSets.All;
     }
 

@@ -63,12 +63,11 @@ public sealed record EvaluationPlan
     public double? Horizon { get; init; }
 
     [Setting("Share of each hospital's patients that only tests the model. If the patients have a column held_out, "
-        + "that column decides instead. 0: all patients train, whatever that column says. auto: 0.2. But if a job "
-        + "with noise can have no test, all its patients train.", IsAutomatic = true, Maximum = 0.9)]
+        + "that column decides instead. 0: all patients train, whatever that column says.", Maximum = 0.9)]
     public double HeldOut { get; init; } = KeyedHoldout.UsualShare;
 
-    /// <summary>Whether a job with noise holds its patients out even if no test can follow.</summary>
-    public bool IsHeldOutGiven { get; init; }
+    [Setting("With noise: the held-out patients never train. off: they train too, if no test with noise can follow.")]
+    public bool AlwaysHoldOut { get; init; }
 
     [Setting("Share of the remaining patients that validates: keep = best and patience choose on them, and a program "
         + "gets them as its held-out rows while it trains. They neither train nor test the model. auto: 0.125 for "

@@ -17,8 +17,6 @@ internal static class TrainDefaults
             job = job.AllowLongRounds(isGiven);
         if (job.Privacy is { ClipsPatients: true, NoiseMultiplier: null } && !isGiven("privacy.evaluation-share"))
             job = job.With(job.Privacy with { EvaluationShare = 1 });
-        if (job.HasNoise && isGiven("evaluation.held-out"))
-            settings = settings with { Evaluation = settings.Evaluation with { IsHeldOutGiven = true } };
         if (settings.Training is Newton && !isGiven("evaluation.every"))
             settings = settings with { Evaluation = settings.Evaluation with { Every = 1 } };
         if (settings.Model.Hidden is [ModelSettings.UsualNeurons])
@@ -33,9 +31,14 @@ internal static class TrainDefaults
         .. ListForTrainer(settings.Model, job.Privacy),
         .. ListKeysOfSteps(settings.Training),
         .. ListForModel(settings.Model),
+        .. ListForPrivacy(job),
         .. ListForValidation(settings, job.Privacy),
         new("privacy.rows-per-patient", "a training takes all rows of a patient", "choose another analysis"),
     ];
+
+    private static IEnumerable<IdleSetting> ListForPrivacy(JobContext job) => job.HasNoise
+        ? []
+        : IdleSetting.List("without noise, a test always follows", "set privacy.mode", "evaluation.always-hold-out");
 
     private static IEnumerable<IdleSetting> ListForAlgorithm(TrainingAlgorithm algorithm)
     {

@@ -22,7 +22,7 @@ public sealed class WantedTraining(JobContext job)
     /// <summary>The job for a simulation that tests the model itself. Its held-out patients never train.</summary>
     public JobContext KeepHeldOut()
     {
-        var evaluation = _settings.Evaluation with { IsHeldOutGiven = true };
+        var evaluation = _settings.Evaluation with { AlwaysHoldOut = true };
         return job.HasNoise ? job.WithOwn(_settings with { Evaluation = evaluation }) : job;
     }
 

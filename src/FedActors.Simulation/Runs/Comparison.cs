@@ -204,7 +204,7 @@ internal sealed class Comparison : IDisposable
                 + "because no two test patients have outcomes that differ. Hold out more patients, or use --folds.";
         if (result.AllHaveTrained && _job.Cohort.Hospitals.Any(hospital => hospital.Test.Count > 0))
             yield return "The federated model has also trained on the hospitals' test patients, as it would on real "
-                + "nodes. So its figures here look too good. For a fair test, set evaluation.held-out = 0.2.";
+                + "nodes. So its figures here look too good. For a fair test, set evaluation.always-hold-out = on.";
         if (result.KeptRound is { } kept)
             yield return $"The job keeps the model of round {kept:#,0} of {summary.Rounds:#,0}."
                 + (compares ? " Nobody chose the other models in this way, so the comparison favours it." : "");

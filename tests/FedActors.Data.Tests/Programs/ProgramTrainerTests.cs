@@ -7,7 +7,6 @@ using System.Runtime.InteropServices;
 using System.Text;
 using FedActors.Core.Settings;
 using FedActors.Core.Steps;
-using FedActors.Data.Processes;
 using FedActors.Data.Programs;
 using FedActors.Learning.Models;
 using FedActors.Learning.Trainers;

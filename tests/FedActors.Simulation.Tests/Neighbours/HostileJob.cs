@@ -263,6 +263,7 @@ internal sealed class HostileJob
             SetSometimes("inputs.crea.missing", "drop");
         }
         SetSometimes("evaluation.held-out", "0.3");
+        SetSometimes("evaluation.always-hold-out", "on");
         SetSometimes("evaluation.subgroups", "[g, hospital]");
         Set(Rounds, "2");
 

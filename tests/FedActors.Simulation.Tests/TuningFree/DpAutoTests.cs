@@ -162,7 +162,7 @@ public sealed class DpAutoTests
     {
         const string Query = "SELECT * EXCLUDE (held_out) FROM 'patients.csv'";
         var federation = Open("logistic-regression", "died", 1, "privacy.epsilon=0.2", $"data.query=\"{Query}\"",
-            $"evaluation.held-out={(holdsOut ? "0.2" : "auto")}");
+            $"evaluation.always-hold-out={(holdsOut ? "on" : "off")}");
 
         var trained = await federation.TrainAsync(seed: 6);
 
