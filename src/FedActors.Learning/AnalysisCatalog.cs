@@ -71,20 +71,23 @@ public sealed class AnalysisCatalog
         var names = analysis.Limits.Columns.AddRange(job.Settings.Variables.Select(variable => variable.Name));
         var population = job.Settings.Where.Length == 0 ? job.Settings.Population?.Label ?? "" : "";
         return new Sequence(analysis, new Publication(new Disclosure(0), (_, result) =>
-            labels.AddColumns(JobVariables.Publish(job, CountSelectedHospitals(job, result)), names)
+            labels.AddColumns(JobVariables.Publish(job, NameSelectedHospitals(job, result)), names)
                 .AddLabel(ResultRoles.Population, population)));
     }
 
-    // With noise, no count says which hospitals have patients. But a filter may name those that have none.
-    private static JobResult CountSelectedHospitals(JobContext job, JobResult result)
+    private static JobResult NameSelectedHospitals(JobContext job, JobResult result)
     {
-        if (result.Patients is not { Hospitals: null } patients)
-            return result;
         var filter = RowFilter.Parse(job);
         if (!filter.Columns.Any(StudyPlan.IsHospital))
             return result;
         var column = Expression.Read(job.Columns.Find(StudyPlan.HospitalColumn)!);
-        var selected = filter.ListPossibleLevels(column).Select(level => column.Levels[level]);
-        return result with { Patients = patients with { Hospitals = selected.Intersect(result.Hospitals).Count() } };
+        var possible = filter.ListPossibleLevels(column).Select(level => column.Levels[level]);
+        string[] selected = [.. possible.Intersect(result.Hospitals)];
+        // With noise, no count says which hospitals have patients. But a filter may name those that have none.
+        if (result.Patients is { Hospitals: null } patients)
+            result = result with { Patients = patients with { Hospitals = selected.Length } };
+        // A model that continues another one also holds that job's patients.
+        var continues = result.WeightsSha256 is not null && job.Terms.EarlierJob is not null;
+        return continues ? result : result.WithSelectedHospitals(selected);
     }
 }

@@ -25,7 +25,8 @@ public sealed partial class ModelCardTests
 
         var card = Simulate("fit.conf", "model-card.html", "--leave-one-hospital-out");
 
-        Assert.That(card, Does.Contain("a hospital that took no part").And.Contain("Mean of 4"));
+        Assert.That(card, Does.Contain("a hospital that took no part").And.Contain("on average"));
+        Assert.That(card, Does.Not.Contain("Left out"), "the rows of single hospitals hide no small count");
         var blanks = Blank().Matches(card).Select(blank => blank.Groups[1].Value);
         Assert.That(blanks, Is.EqualTo(["4", "3", "5", "8", "9", "10", "17", "18", "19", "25", "26", "27"]));
         Assert.That(card, Does.Contain("No differential privacy").And.Contain("no external validation"));
@@ -66,6 +67,9 @@ public sealed partial class ModelCardTests
         Assert.That(card, Does.Contain("the later test “external”").And.Contain("Find the ill."));
         Assert.That(card, Does.Contain(FormattableString.Invariant($"AUROC {auroc:0.000}")));
         Assert.That(File.ReadAllText(In("out/other.model-card.html")), Does.Not.Contain("the later test"));
+        const string External = "This is an external validation: no patient of h0 has trained the model.";
+        Assert.That(card, Does.Contain(External));
+        Assert.That(File.ReadAllText(In("out/study.html")), Does.Contain($"the model of Table 1. {External}"));
     }
 
     [GeneratedRegex(@"To be completed by the authors \(item (\d+)")]

@@ -43,7 +43,9 @@ public sealed class CountHeldOut(TrainingJob job) : IAnalysis
 
     public JobResult Finish(State state, JobResult result)
     {
-        if (job.Evaluation.HeldOut == 0 || ChooseTraining(job, state) == PatientSets.Training)
+        if (job.Evaluation.HeldOut == 0)
+            return result.WithAllTraining();
+        if (ChooseTraining(job, state) == PatientSets.Training)
             return result;
         return result.WithAllTraining().Explain("No test could follow, so nobody was held out. All patients trained.");
     }

@@ -20,6 +20,11 @@ public sealed class CountWithNoise(TrainingJob job) : IAnalysis
 
     public Disclosure Limits => field ??= DescribeLimits();
 
+    // Only dp-auto fills missing values, and a program treats them itself.
+    private bool CountsMissing => job.IsDpAuto && !job.Model.IsProgram;
+
+    private int Cells => CountsMissing ? 2 : 1;
+
     private int Parts => job.Budget!.CountParts;
 
     public Step? NextStep(State state) => state.Sums < Limits.MostRounds
@@ -33,7 +38,7 @@ public sealed class CountWithNoise(TrainingJob job) : IAnalysis
         // Most tables have no missing values. That count would only add its noise.
         var withMissing = totals[MissingAt] > Clear * sum.Noise ? totals[MissingAt] : 0;
         var counts = new NoisyCounts(totals[CompleteAt] + withMissing, sum.Noise, noiseOfPart, sum.Decoded.TotalWeight);
-        return state.With(counts with { WithMissing = withMissing });
+        return state.With(counts with { WithMissing = withMissing, Unbiased = totals[..Cells].Sum() });
     }
 
     public JobResult Finish(State state, JobResult result)
@@ -43,8 +48,8 @@ public sealed class CountWithNoise(TrainingJob job) : IAnalysis
         var least = Math.Max(job.Job.MinimumCount, Clear * counts.Noise);
         var holdsOut = job.Evaluation.HeldOut > 0 && CountHeldOut.ChooseTraining(job, state) == PatientSets.Training;
         var heldOut = holdsOut ? Show(state.Find<HeldOutCounts>()?.Total ?? double.NaN) : 0;
-        var patients = new PatientCounts(double.NaN, Show(counts.Training), heldOut, null, []);
-        return result with { Patients = patients with { Noise = Math.Ceiling(counts.Noise) } };
+        var patients = new PatientCounts(double.NaN, Show(counts.Unbiased), heldOut, null, []);
+        return result with { Patients = patients with { Noise = Math.Ceiling(counts.Noise * Math.Sqrt(Cells)) } };
 
         double Show(double count) => count < least ? double.NaN : Math.Round(count);
     }
@@ -65,10 +70,10 @@ public sealed class CountWithNoise(TrainingJob job) : IAnalysis
             (patient, counts) => counts[hasMissing(patient) ? MissingAt : CompleteAt] = 1));
     }
 
-    // Reads the first row of a training patient. Only dp-auto fills missing values, and a program treats them itself.
+    // Reads the first row of a training patient.
     private Func<int, bool> BindMissing(JobPatients patients)
     {
-        if (!job.IsDpAuto || job.Model.IsProgram)
+        if (!CountsMissing)
             return _ => false;
         var form = job.Model.Form;
         var rows = patients.Train.Usable(form, onlyLearnable: true).FirstRows;

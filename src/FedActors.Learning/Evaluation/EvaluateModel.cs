@@ -36,6 +36,7 @@ internal sealed class EvaluateModel(TrainingJob asSigned, Func<State, TrainingJo
         new(asSigned.Job, asSigned.Subgroups, asSigned.Goal.Target, CreateModel)
         {
             CountPatients = state => jobIn(state).Persons,
+            Described = asSigned.Model.IsProgram ? [] : ReachedColumns.List(asSigned.Inputs),
             OwnMetrics = asSigned.Evaluation.Metrics,
             OwnSumsIn = state => EvaluateOwnMetrics.Read(asSigned, state),
         };

@@ -13,6 +13,10 @@ internal sealed record NoisyCounts(double Training, double Noise, double NoiseOf
     /// <summary>The training patients that lack a number; 0 unless they stand out from the noise.</summary>
     public double WithMissing { get; init; }
 
+    /// <summary>The number for readers. It has all patients with missing values, and the noise of their count.
+    /// </summary>
+    public double Unbiased { get; init; }
+
     /// <summary>The divisor of a mean. A count near 0 says nothing, so it is at least twice its noise.</summary>
     public double Patients => Math.Max(Training, 2 * Noise);
 

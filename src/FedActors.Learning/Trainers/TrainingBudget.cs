@@ -29,7 +29,9 @@ public sealed class TrainingBudget
         var privacy = job.Privacy;
         var rounds = Math.Max(1, job.Training.Rounds);
         var testShare = job.MayEvaluateWithNoise ? privacy.EvaluationShare : 0;
-        var needsCount = job.IsDpAuto || testShare > 0;
+        var hasRisks = !job.Model.IsProgram && job.Model.Outcome is OutcomeKind.Binary or OutcomeKind.Class;
+        var correctsRisks = hasRisks && (job.IsDpAuto || privacy.EvaluationShare > 0);
+        var needsCount = job.IsDpAuto || testShare > 0 || correctsRisks;
 
         PartsPerRound = needsCount && privacy.SamplingRate == 1 ? (FewestParts + rounds - 1) / rounds : 1;
         if (job.IsDpAuto)
@@ -37,8 +39,6 @@ public sealed class TrainingBudget
         TrainingParts = rounds * PartsPerRound;
         CountParts = needsCount ? ToParts(ShareOfCount) : 0;
         HeldOutCountParts = testShare > 0 ? CountParts : 0;
-        var hasRisks = !job.Model.IsProgram && job.Model.Outcome is OutcomeKind.Binary or OutcomeKind.Class;
-        var correctsRisks = hasRisks && (job.IsDpAuto || privacy.EvaluationShare > 0);
         MeanRiskParts = correctsRisks ? Array.ConvertAll(SharesOfMeanRisk, ToParts) : [];
 
         // The test is many equal sums. So the reserve must pay for only one of them.

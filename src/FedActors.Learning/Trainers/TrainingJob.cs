@@ -9,6 +9,7 @@ using FedActors.Core.Steps;
 using FedActors.Core.VectorCodes;
 using FedActors.Learning.Algorithms;
 using FedActors.Learning.Models;
+using FedActors.Learning.Training;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Studies;
@@ -286,6 +287,15 @@ public sealed record TrainingJob(
     /// <inheritdoc/>
     public string? Inherit(JobResult earlier)
     {
+        var inherited = InheritModel(earlier);
+        return inherited is not null && earlier.AllHaveTrained ? Inheritance.MarkAllHaveTrained(inherited) : inherited;
+    }
+
+    // Does not print all properties, because the layout of an untrusted job can be too large.
+    public override string ToString() => $"{Job}";
+
+    private string? InheritModel(JobResult earlier)
+    {
         if (earlier is not { WeightsSha256: not null, Model: { } description })
             return null;
         var trained = ModelJson.Read(description);
@@ -297,9 +307,6 @@ public sealed record TrainingJob(
             && trained.HasWeightsOf(Model.With(trained.Form));
         return fits ? ModelJson.Describe(trained).ToJsonString() : null;
     }
-
-    // Does not print all properties, because the layout of an untrusted job can be too large.
-    public override string ToString() => $"{Job}";
 
     // dp-auto finds its fills anew, so those of an earlier model do not matter.
     private ModelPlan RestoreFills(ModelPlan trained)

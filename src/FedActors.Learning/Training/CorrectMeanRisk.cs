@@ -10,6 +10,7 @@ using FedActors.Core.Privacy;
 using FedActors.Core.Results;
 using FedActors.Core.Steps;
 using FedActors.Core.VectorCodes;
+using FedActors.Learning.Evaluation;
 using FedActors.Learning.Models;
 using FedActors.Learning.Trainers;
 using FedActors.Statistics.Evaluation;
@@ -58,13 +59,19 @@ internal sealed class CorrectMeanRisk(TrainingJob job) : IAnalysis
         var intercepts = weights.AsSpan(^job.Model.Layout.Outputs);
         for (var k = 0; k < intercepts.Length; k++)
             intercepts[k] += IsBinary ? moves[1] - moves[0] : moves[k];
+        var uncertainty = Interval.Reach * state.Find<NoisyCounts>()!.Divide(sum).Noise / ErrorWeight;
+        state = state.With(new MeanRisk(IsBinary ? uncertainty / Math.Sqrt(2) : uncertainty));
         return state with { Weights = GlobalModel.Of(weights, model.State, job.Model.Element) };
     }
 
-    public JobResult Finish(State state, JobResult result) => Parts.Length == 0
-        ? result
-        : result.Explain("Two sums with noise have moved the intercept, so that the mean predicted risk of the "
-            + "training patients comes near their observed risk (calibration in the large).");
+    public JobResult Finish(State state, JobResult result)
+    {
+        if (state.Find<MeanRisk>() is not { } found)
+            return result;
+        return result.Explain("Two sums with noise have moved the intercept towards the observed risk of the training "
+            + "patients (calibration in the large). Because of their noise, the mean predicted risk can still be off "
+            + $"by about {Math.Ceiling(100 * found.Uncertainty):0} in 100 patients.");
+    }
 
     private Disclosure DescribeLimits() => Parts.Length == 0
         ? new Disclosure(MostRounds: 0)
@@ -130,4 +137,8 @@ internal sealed class CorrectMeanRisk(TrainingJob job) : IAnalysis
             return place == 1 ? rows.GetAnswer(row, 0) : 1 - rows.GetAnswer(row, 0);
         }
     }
+
+    /// <param name="Uncertainty">Half the width of the 95 % interval of a mean risk, from the noise alone.</param>
+    [StatePart("mean-risk")]
+    private sealed record MeanRisk(double Uncertainty);
 }

@@ -60,6 +60,8 @@ public sealed class TrainKind : AnalysisKind<TrainSettings>
         yield return job.HasNoise
             ? new Sequence(ListPartsWithNoise(job))
             : new Sequence(ListExactParts(job, groups, patientsPerCoefficient));
+        yield return new Publication(
+            new Disclosure(0), (_, result) => Inheritance.WarnOfTrainedPatients(job.Job, result));
     }
 
     private static IEnumerable<IAnalysis> ListPartsWithNoise(TrainingJob job)

@@ -17,8 +17,12 @@ public static class TrainingResults
         /// </summary>
         public int? KeptRound => result.Find<int?>("keptRound");
 
-        /// <summary>Whether the held-out patients have trained too, because no test with noise could follow.</summary>
+        /// <summary>Whether a job with noise held nobody out, or this model continues that of such a job.</summary>
         public bool AllHaveTrained => result.Find<bool?>("allHaveTrained") == true;
+
+        /// <summary>The only hospitals whose patients can be in the result; null unless the job's filter names them.
+        /// </summary>
+        public string[]? SelectedHospitals => result.Find<string[]>("selectedHospitals");
 
         /// <summary>The model that the job has trained; null if it has none.</summary>
         public ModelFacts? ModelFacts => result.Model is { } model ? ModelJson.Read(model).ToFacts() : null;
@@ -36,7 +40,11 @@ public static class TrainingResults
         public JobResult WithTraining(TrainingSummary training) =>
             result.With("training", training).NameCells("training", Cells.None);
 
-        public JobResult WithAllTraining() => result.With("allHaveTrained", true);
+        public JobResult WithSelectedHospitals(string[] names) =>
+            result.With("selectedHospitals", names).NameCells("selectedHospitals", Cells.None);
+
+        public JobResult WithAllTraining() =>
+            result.With("allHaveTrained", true).NameCells("allHaveTrained", Cells.None);
 
         /// <summary>For a test of a finished training: that job's <see cref="JobResult.ModelSha256"/>. Else null.
         /// </summary>

@@ -19,6 +19,10 @@ public sealed class WantedTraining(JobContext job)
     /// <summary>The texts that divide the final test into subgroups.</summary>
     public IEnumerable<string> Subgroups => _settings.Evaluation.Subgroups;
 
+    /// <summary>False if the settings alone rule out a test with noise, however many patients there are.</summary>
+    public bool MayBeTestedWithNoise =>
+        job.Privacy.EvaluationShare > 0 && _settings.Evaluation.ByHospitals && _settings.Model.Kind != ModelKind.Cox;
+
     /// <summary>The job for a simulation that tests the model itself. Its held-out patients never train.</summary>
     public JobContext KeepHeldOut()
     {

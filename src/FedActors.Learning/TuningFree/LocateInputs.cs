@@ -87,10 +87,20 @@ internal sealed class LocateInputs(TrainingJob job) : IAnalysis
         var feature = 0;
         foreach (var input in job.Model.Form.Inputs)
         {
-            fills.Add(input.IsFilled ? input.Centre!.Value + input.Scale!.Value * after.Centre[feature] : input.Fill);
+            fills.Add(input.IsFilled ? Fill(input, after.Centre[feature]) : input.Fill);
             feature += input.Inputs.Length;
         }
         return state.With(new Fills([.. fills]));
+    }
+
+    // Noise can move a mean out of the declared range. A transformed number has another range.
+    private double Fill(InputPlan input, double centre)
+    {
+        var fill = input.Centre!.Value + input.Scale!.Value * centre;
+        if (input.Transform != Transform.None || job.Job.Columns.Find(input.Column) is not { } declared)
+            return fill;
+        var least = PublicConstants.FindMinimum(declared) ?? double.NegativeInfinity;
+        return Math.Min(Math.Max(fill, least), PublicConstants.FindMaximum(declared) ?? double.PositiveInfinity);
     }
 
     // A rare indicator has a small spread too. But widening it would only make its few patients' rows long.

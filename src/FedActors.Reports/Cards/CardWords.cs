@@ -2,7 +2,6 @@ using FedActors.Core.Results;
 using FedActors.Learning.Models;
 using FedActors.Learning.Training;
 using FedActors.Protocol.Studies;
-using FedActors.Reports.Sections;
 using FedActors.Reports.Wording;
 using FedActors.Statistics.Evaluation;
 using FedActors.Tables.Inputs;
@@ -93,13 +92,8 @@ internal sealed class CardWords(ModelCardView card)
         else
             yield return "The job’s own test is an internal validation: its patients come from the hospitals that "
                 + "trained the model. The model can be worse at another hospital.";
-        if (card.AtUnseenHospitals?.Comparison?.Summary is { Unseen: { } unseen } run)
-            yield return new UnseenTable(run, unseen).Summarise();
         if (card.LaterTests.IsEmpty)
             yield return "This card has no external validation of this model.";
-        else
-            yield return "A later test is an external validation only if none of its patients has trained the model. "
-                + "Compare the patients that the two jobs select.";
     }
 
     private string NameClasses() =>

@@ -2,9 +2,7 @@ using System.Collections.Immutable;
 using FedActors.Core.Results;
 using FedActors.Learning.Training;
 using FedActors.Protocol.Studies;
-using FedActors.Reports.Comparisons;
 using FedActors.Reports.Sections;
-using FedActors.Statistics.Evaluation;
 using FedActors.Tables.Patients;
 
 namespace FedActors.Reports.Cards;
@@ -23,24 +21,10 @@ public sealed record ModelCardView(ReportView Report)
     /// model.</summary>
     public ReportView Published => Report with { Comparison = null, Notes = [] };
 
-    /// <summary>The report with a simulation's tests at unseen hospitals; null if it has none. A hospital with fewer
-    /// patients than the minimum count stays out, also of the mean.</summary>
-    public ReportView? AtUnseenHospitals
-    {
-        get
-        {
-            if (Report.Comparison is not { Summary.Unseen: { } all } comparison)
-                return null;
-            var shown = all.Where(one => one.Federated.Failed is null && one.Federated.N >= Report.Result.MinimumCount);
-            var summary = comparison.Summary with { Unseen = [.. shown] };
-            if (summary.Unseen.Count == 0)
-                return null;
-            // A remark of that table repeats the main metric of the held-out patients.
-            if (Report.Result.Metrics?.Main is double.NaN)
-                summary = summary with { Federated = new ComparedMetrics() };
-            return Report with { Comparison = comparison with { Summary = summary } };
-        }
-    }
+    /// <summary>The mean of a simulation's tests at unseen hospitals, as sentences; null if it has none. Their rows
+    /// hide no small count, so only the simulation's report has them.</summary>
+    public string? SummariseUnseenHospitals() =>
+        Report.Comparison?.Summary is { Unseen: { } unseen } run ? new UnseenTable(run, unseen).Summarise() : null;
 
     /// <summary>The card of a study's model, with each test of it among the study's results.</summary>
     /// <param name="trained">Has a model.</param>

@@ -24,8 +24,8 @@ public static class AdaptationText
             ])
         {
             Note = $"Brackets hold a 95 % confidence interval.{observed} The own model is a ridge regression on these "
-                + "patients alone. The adapted model is the federated one, recalibrated. An own head has "
-                + $"{summary.OwnHeadShare * 100:0} % of its weight.",
+                + "patients alone. The adapted model is the federated one, recalibrated. An own head corrects "
+                + $"its score, at {summary.OwnHeadShare * 100:0} % of the head's strength.",
         };
 
         string[] WriteRow(string name, EvaluatedMetrics figures)

@@ -24,7 +24,8 @@ internal static class PatientFlowTable
         if (rows.Exists(row => row.Contains(ResultText.None)))
             note = $"A dash stands for a hidden count. {note}";
         // Cell suppression looks at one result. Only the authors can decide which of two they print.
-        if (counted.DistinctBy(chapter => double.IsNaN(chapter.Result.Patients!.Total)).Count() > 1)
+        var exact = counted.Where(chapter => chapter.Result.Patients!.Noise is null);
+        if (exact.DistinctBy(chapter => double.IsNaN(chapter.Result.Patients!.Total)).Count() > 1)
             note += " To the authors: the totals of the other analyses give the hidden count away. Before you publish, "
                 + "round the patients of the analysis with a dash, or leave that analysis out.";
         return new TextTable("flow", "The flow of patients", ["Analysis", "Patients"], [.. rows]) { Note = note };

@@ -1,6 +1,8 @@
 using System.Collections.Immutable;
 using FedActors.Core.Results;
+using FedActors.Learning.Training;
 using FedActors.Protocol.Studies;
+using FedActors.Reports.Cards;
 using FedActors.Reports.Papers;
 using FedActors.Reports.Studies;
 using FedActors.Reports.Wording;
@@ -59,7 +61,7 @@ public sealed class StudyPaper
                 AddFailure(chapter, mark);
                 continue;
             }
-            AddResult(chapter.Job, chapter.Result, mark);
+            AddResult(chapter.Job, chapter.Result, mark, NameTestedModel(done, chapter.Result));
             done.Add(new NumberedChapter(_main.Tables, chapter));
         }
         Methods = new Passage("Methods", StudyMethods.Write(plan, done));
@@ -87,6 +89,14 @@ public sealed class StudyPaper
 
     public ImmutableArray<PaperSection> Supplement { get; private set; } = [];
 
+    // Null unless the job tests the model of an earlier chapter.
+    private static string? NameTestedModel(List<NumberedChapter> earlier, JobResult test)
+    {
+        if (test.TestedModel is not { } model || earlier.Find(one => one.Result.ModelSha256 == model) is not { } source)
+            return null;
+        return $"This job tests the model of Table {source.Table}. {LaterTest.Judge(source.Result, test)}";
+    }
+
     private void AddFailure(Chapter chapter, string mark)
     {
         var section = new PaperSection(chapter.Job, $"The job {chapter.Job}");
@@ -98,16 +108,18 @@ public sealed class StudyPaper
         Supplement = Supplement.Add(section with { Cautions = [$"{chapter.Fault}"] });
     }
 
-    private void AddResult(string job, JobResult result, string mark)
+    private void AddResult(string job, JobResult result, string mark, string? introduction)
     {
         var content = new MainContent(result);
         var main = _main.Number(content.Table);
         var figures = content.Figures.ToLookup(content.IsMain);
         var section = new PaperSection(job, content.Table.Title) { HasResult = true };
+        string?[] paragraphs =
+            [introduction, content.Summarise() is { } summary ? $"{summary} (Table {_main.Tables})." : null];
         Results = Results.Add(section with
         {
             Mark = mark,
-            Paragraphs = content.Summarise() is { } summary ? [$"{summary} (Table {_main.Tables})."] : [],
+            Paragraphs = [.. paragraphs.OfType<string>()],
             Cautions = [.. content.ListCautions(_main.Tables)],
             Tables = [main],
             Figures = [.. figures[true].Select(_main.Number)],

@@ -1,6 +1,7 @@
 using FedActors.Client.JobFiles;
 using FedActors.Client.Results;
 using FedActors.Core.Privacy;
+using FedActors.Core.Results;
 using FedActors.Core.Settings;
 using FedActors.Core.Steps;
 using FedActors.Core.VectorCodes;
@@ -47,8 +48,9 @@ internal sealed class JobOpener(JobFile file, SimulationOptions options)
 
         var queried = options.Queried ?? PatientQuery.Read(source, PatientRoles.IsName, cancel);
         var table = queried;
-        // The user has said who tests, or asks for figures that need test patients.
-        if (training is not null && (HasHeldOut(table) || options.Fold is not null || options.IsRepeated))
+        // The user has said who tests, or asks for figures that need test patients, or can get no others.
+        var wantsOwnTest = HasHeldOut(table) || options.Fold is not null || options.IsRepeated;
+        if (training is not null && (wantsOwnTest || !training.MayBeTestedWithNoise))
             job = training.KeepHeldOut();
         var start = file.Start;
         TrainedModel? earlier = null;
@@ -172,6 +174,10 @@ internal sealed class JobOpener(JobFile file, SimulationOptions options)
     private AnalysisRun StartFrom(TrainedModel earlier, GlobalModel weights, AnalysisRun run)
     {
         var start = file.NameInFaults(() => WantedTraining.Inherit(run.Job, earlier, weights));
+        var folder = OutputFolder.Beside(options.FolderOf(run.Job.ShortName), run.Job.Terms.StartFrom!);
+        var result = Path.Combine(folder, "result.json");
+        if (File.Exists(result) && JobResult.Parse(File.ReadAllBytes(result)).AllHaveTrained)
+            start = start with { Inherited = Inheritance.MarkAllHaveTrained(start.Inherited) };
         return file.Check(run.Job with { Start = start });
     }
 

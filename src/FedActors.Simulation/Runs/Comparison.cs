@@ -202,7 +202,7 @@ internal sealed class Comparison : IDisposable
         if (trial.All.Truth.Rows > 0 && double.IsNaN(summary.Federated.Main ?? double.NaN))
             yield return $"The {RunMetrics.NameMainMetric(Model)} cannot be computed, "
                 + "because no two test patients have outcomes that differ. Hold out more patients, or use --folds.";
-        if (result.AllHaveTrained && _job.Cohort.Hospitals.Any(hospital => hospital.Test.Count > 0))
+        if (result is { AllHaveTrained: true, Metrics: null } && _job.Cohort.Hospitals.Any(hospital => hospital.Test.Count > 0))
             yield return "The federated model has also trained on the hospitals' test patients, as it would on real "
                 + "nodes. So its figures here look too good. For a fair test, set evaluation.always-hold-out = on.";
         if (result.KeptRound is { } kept)

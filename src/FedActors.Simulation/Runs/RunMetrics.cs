@@ -68,7 +68,7 @@ internal static class RunMetrics
             StoppedEarly: !schedule.EndsAtConvergence && records.Length < schedule.LastRound,
             evaluated is null ? null : new HospitalsEvaluation(evaluated.Id.Round - 1, evaluated.FindEvaluation()!))
         {
-            Patients = PatientsOf(job, file.Form),
+            Patients = CountAsTrained(PatientsOf(job, file.Form), job, model.Result),
             ModelSha256 = model.Result.ModelSha256!,
             Threshold = job.Model.Facts.Outcome == OutcomeKind.Binary ? threshold : null,
             AtSpecificity = federated.Auroc >= 0
@@ -128,6 +128,17 @@ internal static class RunMetrics
             });
         }
         return all with { ByHospital = byHospital };
+    }
+
+    // If the hospitals' test patients have trained, no text may call the test patients held out.
+    private static PatientsSummary CountAsTrained(PatientsSummary patients, SimulatedTraining job, JobResult result)
+    {
+        var cohort = job.Cohort;
+        var form = result.ModelFacts!.Form;
+        var tested = cohort.PatientsOf([.. cohort.Hospitals.Select(one => one.Test.Usable(form))]);
+        if (!result.AllHaveTrained || tested == 0)
+            return patients;
+        return patients with { Trained = patients.Trained + tested, HeldOut = 0 };
     }
 
     private static PatientsSummary PatientsOf(SimulatedTraining job, ShortForm form)

@@ -107,7 +107,7 @@ public sealed class UnseenHospitals
     private async Task<UnseenHospital> TestAsync(HospitalId hospital, string folder, CancellationToken cancel)
     {
         var own = Cohort.Hospitals.Single(one => one.Hospital == hospital);
-        var patients = Records.All([own.Train, own.Test]);
+        var patients = Records.All([own.Train, own.Validation, own.Test]);
         var rows = ListOtherRows(hospital);
         var options = _options with
         {

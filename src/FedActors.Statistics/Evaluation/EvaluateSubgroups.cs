@@ -59,6 +59,9 @@ public sealed class EvaluateSubgroups : IAnalysis
     /// <inheritdoc cref="EvaluatePredictions.CountPatients"/>
     public Func<State, long> CountPatients { get; init; } = _ => 0;
 
+    /// <summary>The columns of the result's Table 1, which describes the training patients.</summary>
+    public ImmutableArray<string> Described { get; init; } = [];
+
     /// <summary>The metrics that the job declares for the hospitals' program.</summary>
     public ImmutableArray<Metric> OwnMetrics { get; init; } = [];
 
@@ -75,7 +78,7 @@ public sealed class EvaluateSubgroups : IAnalysis
 
     public State Update(State state, OpenSum sum) => state.With(FindStage(state) switch
     {
-        Stage.Levels => Plan([.. sum.Totals]),
+        Stage.Levels => Plan([.. sum.Totals], _modelIn(state).IsHeldOut ? [] : Described),
         Stage.Ranks => Find(state) with { Ranks = [.. sum.Totals] },
         Stage.Measures => Find(state) with { Measures = Bind(state).CreateTally().Read(sum.Totals.AsSpan()) },
         _ => Find(state) with { Own = [.. sum.Totals] },
@@ -91,7 +94,7 @@ public sealed class EvaluateSubgroups : IAnalysis
         if (found is null && !hasClasses)
             return result;
 
-        var table = new PerformanceTable(_modelIn(state).Goal);
+        var table = new PerformanceTable(_modelIn(state).Goal with { MinimumCount = result.MinimumCount });
         if (hasPredictions)
             table.AddAll(state.Find<EvaluationSums>()!, result.MinimumCount);
         if (found?.Own is not null || !hasPredictions)
@@ -190,7 +193,8 @@ public sealed class EvaluateSubgroups : IAnalysis
         }
     }
 
-    private SubgroupSums Plan(double[] totals)
+    // Table 1 joins and hides in its own way. Two views of one column of the same patients could be subtracted.
+    private SubgroupSums Plan(double[] totals, ImmutableArray<string> described)
     {
         var planned = new SubgroupSums([], []);
         var at = LevelsAt;
@@ -203,6 +207,9 @@ public sealed class EvaluateSubgroups : IAnalysis
             if (totals[UnorderedAt] > 0 && !variable.IsOfHospitals)
                 planned = planned.Add([], $"The test leaves out the subgroup '{variable.Name}', because a program did "
                     + "not send its predictions and outcomes in the order of patients.csv. Do not shuffle these rows.");
+            else if (_job.MinimumCount > 1 && variable.Value.Columns.Intersect(described).Any())
+                planned = planned.Add([], $"The test leaves out the subgroup '{variable.Name}'. It uses the training "
+                    + "patients, so Table 1 and this subgroup together could reveal a small count. Hold patients out.");
             else
                 planned = planned.Add(levels, DescribeChange(variable, levels));
         }

@@ -19,17 +19,20 @@ public static class MetricWarnings
     }
 
     /// <summary>Warns if all risks are too high or too low. The AUROC does not show that.</summary>
-    /// <param name="blur">How far noise can move the two risks apart; 0 for exact sums.</param>
+    /// <param name="noise">The standard deviation that noise adds to their difference; 0 for exact sums.</param>
     /// <param name="ofClass">Follows the words "mean predicted risk".</param>
     public static JobResult WarnOfBias(
-        JobResult result, EvaluatedMetrics metrics, double patients, double blur = 0, string ofClass = "")
+        JobResult result, EvaluatedMetrics metrics, double patients, double noise = 0, string ofClass = "")
     {
         if (metrics is not { PredictedRisk: { } predicted, ObservedRisk: { } observed })
             return result;
-        var chance = 4 * Math.Sqrt(predicted * (1 - predicted) / patients);
-        if (Math.Abs(predicted - observed) <= Math.Max(chance, observed / 10) + blur)
+        var chance = Math.Sqrt(predicted * (1 - predicted) / patients);
+        var tolerated = Math.Max(4 * chance, observed / 10);
+        if (noise > 0)
+            tolerated = Math.Max(tolerated, observed / 10 + 2.5 * Math.Sqrt(chance * chance + noise * noise));
+        if (Math.Abs(predicted - observed) <= tolerated)
             return result;
-        var remedy = blur > 0 ? "Include more patients, or raise privacy.epsilon." : "Train more rounds.";
+        var remedy = noise > 0 ? "Include more patients, or raise privacy.epsilon." : "Train more rounds.";
         return result.Warn(AnalysisFaults.ModelDoubtful,
             $"The mean predicted risk{ofClass} is {100 * predicted:0.0} %, but the observed risk is "
             + $"{100 * observed:0.0} %. Do not use the probabilities. {remedy}");

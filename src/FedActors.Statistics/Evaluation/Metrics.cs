@@ -76,12 +76,16 @@ public record Metrics
         { Rmse: not null } => OutcomeKind.Real,
         { MacroAuroc: not null } => OutcomeKind.Class,
         { Auroc: null, Own.IsEmpty: false } => OutcomeKind.Nothing,
+        { HasOnlyAccuracy: true } => OutcomeKind.Class,
         _ => OutcomeKind.Binary,
     };
 
     /// <summary>The first declared metric, or else the first metric of the model's outcome.</summary>
     [JsonIgnore]
-    public double? Main => Own is [var first, ..] ? first.Mean : MacroAuroc ?? Rmse ?? CIndex ?? Auroc;
+    public double? Main => Own is [var first, ..] ? first.Mean : MacroAuroc ?? Rmse ?? CIndex ?? Auroc ?? Accuracy;
+
+    // With noise, a rare class can be too small for an AUROC.
+    private bool HasOnlyAccuracy => this is { Accuracy: not null, Auroc: null, MacroAuroc: null, LogLoss: null };
 
     // A file has each declared metric under its name too, like the others. Only Own is read again.
     [JsonInclude]
@@ -106,8 +110,11 @@ public record Metrics
     public Metrics ToPlain() => new(this);
 
     /// <summary>The declared metrics, then those of the model's outcome. The first one is <see cref="Main"/>.</summary>
-    public ImmutableArray<Metric> List() =>
-        [.. Own.Select(own => own.Metric).Concat(Metric.ListFor(Outcome)).DistinctBy(metric => metric.Name)];
+    public ImmutableArray<Metric> List()
+    {
+        var ofOutcome = HasOnlyAccuracy ? [Metric.Accuracy] : Metric.ListFor(Outcome);
+        return [.. Own.Select(own => own.Metric).Concat(ofOutcome).DistinctBy(metric => metric.Name)];
+    }
 
     /// <summary>The metrics for one line of progress: the declared ones, and the first one of the outcome.</summary>
     public ImmutableArray<Metric> ListLeading() => [.. List().Take(Own.Length + 1)];

@@ -127,13 +127,13 @@ internal sealed class NoisyClassEvaluation : NoisyEvaluation
 
     private JobResult WarnOfBias(JobResult result, double[] totals, double noise, NoisyConfusion table)
     {
-        var blur = ClearDifference * noise / ErrorWeight / table.Patients;
+        var noiseOfRisk = noise / ErrorWeight / table.Patients;
         foreach (var (k, name) in _names.Index())
         {
             var observed = ToShare(table.Observed[k]);
             var predicted = ToShare(observed + ReadErrors(totals, k) / table.Patients);
             var risks = new EvaluatedMetrics { PredictedRisk = predicted, ObservedRisk = observed };
-            result = MetricWarnings.WarnOfBias(result, risks, table.Patients, blur, $" of '{name}'");
+            result = MetricWarnings.WarnOfBias(result, risks, table.Patients, noiseOfRisk, $" of '{name}'");
         }
         return result;
     }

@@ -91,7 +91,10 @@ internal sealed class NoisyRiskEvaluation(double[] heldOut, double? threshold, d
         result = flagged < patients / 2
             ? WarnOfOneClass(result, flagged, cellNoise * Math.Sqrt(2 * (Bins - cut)))
             : WarnOfOneClass(result, patients - flagged, cellNoise * Math.Sqrt(2 * cut));
-        return MetricWarnings.WarnOfBias(result, metrics, patients, ClearDifference * noise / ErrorWeight / patients);
+        var noiseOfRisk = noise / ErrorWeight / patients;
+        result = result.Explain("The noise of the test can move its mean predicted risk by about "
+            + $"{Math.Ceiling(100 * Interval.Reach * noiseOfRisk):0} in 100 patients.");
+        return MetricWarnings.WarnOfBias(result, metrics, patients, noiseOfRisk);
     }
 
     private static double[] ReadCells(double[] totals) => Array.ConvertAll(totals[..^1], total => total / CellWeight);

@@ -13,6 +13,9 @@ internal sealed class PerformanceCells
     private const int FirstDepth = 10;
     private const int Any = CrossTable.Any, Yes = 1, No = 0;
 
+    // An AUROC is a multiple of 1 / (2 * cases * others). With fewer pairs, even three decimals tell the cases.
+    private const int FewestPairs = 500;
+
     private static readonly ImmutableArray<string> YesOrNo = ["FALSE", "TRUE"];
 
     private readonly EvaluationGoal _goal;
@@ -34,6 +37,11 @@ internal sealed class PerformanceCells
     private bool HasClasses => _goal.Target.Kind == OutcomeKind.Class;
 
     private bool HasLabels => _goal.Target.Kind == OutcomeKind.Labels;
+
+    /// <summary>Whether a group has few patients of an outcome. All digits of the other groups' AUROCs would give their
+    /// cases, and so that count.</summary>
+    public bool HasSmallOutcome => _groups.SelectMany(group => group.Outputs).Any(
+        sums => Cells.Of(sums.Found.Patients, sums.Cleared.Patients).HasSmall(_goal.MinimumCount));
 
     /// <summary>The cells of one figure.</summary>
     /// <param name="output">The place of the row's class; null for the model as a whole.</param>
@@ -80,7 +88,8 @@ internal sealed class PerformanceCells
         var sums = _groups[group].Outputs[output];
         var outcomes = Cells.Join(_groups[group].Cells.Whole, Cells.Of(sums.Found.Patients, sums.Cleared.Patients));
         // Without a standard error, the interval follows from the number of cases alone, and so tells it.
-        return sums.Influence.Error > 0 ? outcomes : Cells.Join(outcomes, RevealCases(group, output));
+        var hasFewPairs = !_isWhole && sums.Found.Patients * sums.Cleared.Patients < FewestPairs;
+        return sums.Influence.Error > 0 && !hasFewPairs ? outcomes : Cells.Join(outcomes, RevealCases(group, output));
     }
 
     private Cells RevealCases(int group, int output) => Reveal(output, group, HasClasses ? output : Yes, Any);

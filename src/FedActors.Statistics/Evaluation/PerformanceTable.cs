@@ -41,8 +41,13 @@ internal sealed class PerformanceTable(EvaluationGoal goal)
         if (groups.Count == 0)
             return;
         var cells = new PerformanceCells(goal, variable, groups);
+        var first = _lines.Count;
         foreach (var (k, group) in groups.Index())
             AddGroup(variable, group, (output, figure) => NameInGroup(cells.Name(k, output, figure), output, figure));
+        if (!cells.HasSmallOutcome)
+            return;
+        for (var place = first; place < _lines.Count; place++)
+            _lines[place] = _lines[place] with { Row = RoundAuroc(_lines[place].Row) };
     }
 
     /// <summary>Adds the metrics of a program to the row of a group. Without predictions, that row is new.</summary>
@@ -79,6 +84,13 @@ internal sealed class PerformanceTable(EvaluationGoal goal)
         var own = sums.Estimate(fewest: 1) ?? new OwnMetric(sums.Metric, double.NaN, double.NaN, double.NaN, 0);
         return [new($"{name}.mean", own.Mean), new($"{name}.low", own.Low), new($"{name}.high", own.High)];
     }
+
+    private static PerformanceRow RoundAuroc(PerformanceRow row) => row with
+    {
+        Auroc = Math.Round(row.Auroc, 3),
+        AurocLow = Math.Round(row.AurocLow, 3),
+        AurocHigh = Math.Round(row.AurocHigh, 3),
+    };
 
     private static string RemoveEnd(string column) =>
         column.Replace("Low", "", StringComparison.Ordinal).Replace("High", "", StringComparison.Ordinal);

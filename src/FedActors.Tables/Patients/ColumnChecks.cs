@@ -366,7 +366,7 @@ public static partial class ColumnChecks
             var column = records.Table.Find(input.Column)!;
             var empty = records.Rows.Count(column.IsMissing);
             if (input.Kind == ColumnKind.Number && empty > 0 && !input.MarksMissing)
-                yield return $"Empty cells in '{input.Column}': {empty:#,0}. The training had few or none. "
+                yield return $"Empty cells in '{input.Column}': {empty:#,0}. The model has no mark for them. "
                     + $"They count as the mean.{(input.Shares.IsEmpty ? "" : $" {TickAdvice(input.Column)}")}";
             else if (input.MarksMissing && empty == records.Rows.Length && empty >= Enough)
                 yield return $"'{input.Column}' is empty in every row.";

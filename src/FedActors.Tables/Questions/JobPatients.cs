@@ -11,7 +11,7 @@ namespace FedActors.Tables.Questions;
 public record JobPatients(Records Train, Records Test) : IJobData, IHospitalData
 {
     /// <inheritdoc cref="HospitalRecords.Validation"/>
-    public Records Validation { get; init; } = new(Train.Table, [], []);
+    public Records Validation { get => field ?? new(Train.Table, [], []); init; }
 
     /// <summary>The patients of the dataset that the job's <c>where</c> excludes.</summary>
     public int Excluded { get; init; }

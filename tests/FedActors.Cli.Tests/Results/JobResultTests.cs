@@ -2,6 +2,7 @@ using System.Text.Json.Nodes;
 using FedActors.Client.JobFiles;
 using FedActors.Core.Results;
 using FedActors.Hospital.Records;
+using FedActors.Learning.Training;
 using FedActors.Statistics.Evaluation;
 
 namespace FedActors.Cli.Tests.Results;
@@ -199,6 +200,37 @@ public sealed class JobResultTests
             .Select(file => LedgerReading.Of(file).Ledger!.Spent).ToList();
         Assert.That(spent.Select(one => one.Epsilon).Append(result.Privacy.Epsilon!.Value), Has.Exactly(4).InRange(7.99, 8));
         Assert.That(spent.Select(one => one.Delta), Is.All.EqualTo(result.Privacy.Delta).Within(1e-15));
+    }
+
+    [Test]
+    public void If_all_patients_have_trained_neither_the_simulation_nor_a_later_job_calls_any_of_them_held_out()
+    {
+        const string Few = "SELECT 'h' || i % 3 AS hospital, i AS age, i % 2 = 0 AS sick FROM range(240) t(i)";
+        using var job = Write(Few, "privacy { mode = patient-distributed, epsilon = 8 }, "
+            + "evaluation.minimum-patients = 1000");
+
+        Assert.That(Simulate(job).AllHaveTrained);
+
+        Assert.That(ReadReport(job), Does.Not.Contain("which no hospital had trained on").And.Contain("too good"));
+        var later = job.PathOf("later.conf");
+        File.WriteAllText(later, "job { name = later, start-from = out, target = sick, dictionary = out/dictionary.conf, "
+            + "inputs.age { centre = 119.5, scale = 119.5 }, training { algorithm = fedavg, rounds = 1 }\n"
+            + $"data.query = \"{Few}\" }}");
+        var run = Fedactors.RunHere("simulate", later, "--no-comparison", "--out", job.PathOf("later"));
+        Assert.That(run.ExitCode, Is.Zero, run.Error);
+        var result = JobResult.Parse(File.ReadAllBytes(job.PathOf("later", "result.json")));
+        Assert.That(result.Evaluation!.HeldOut, Is.False);
+        Assert.That(result.Warnings.Select(warning => warning.Code), Does.Contain("FA-4081"));
+    }
+
+    [Test]
+    public void A_test_on_the_training_patients_leaves_out_a_subgroup_that_Table_1_describes()
+    {
+        using var job = Write(Large, "evaluation { held-out = 0, subgroups = [treated, hospital] }");
+
+        var rows = PerformanceRow.Table.Read(Simulate(job));
+
+        Assert.That(rows.Select(row => row.Subgroup).Distinct(), Is.EqualTo([PerformanceRow.All, "hospital"]));
     }
 
     [Test]
