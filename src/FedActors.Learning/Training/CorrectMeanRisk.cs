@@ -16,6 +16,7 @@ using FedActors.Learning.Trainers;
 using FedActors.Statistics.Evaluation;
 using FedActors.Statistics.Numerics;
 using FedActors.Tables.Inputs;
+using FedActors.Tables.Numerics;
 using FedActors.Tables.Questions;
 
 namespace FedActors.Learning.Training;
@@ -29,7 +30,7 @@ internal sealed class CorrectMeanRisk(TrainingJob job) : IAnalysis
 
     // In log odds, for each class.
     private const double PriorDeviation = 0.4;
-    private const double LongestMove = 0.5;
+    private const double LongestMove = 0.75;
 
     public Disclosure Limits => field ??= DescribeLimits();
 
@@ -73,6 +74,11 @@ internal sealed class CorrectMeanRisk(TrainingJob job) : IAnalysis
             + $"by about {Math.Ceiling(100 * found.Uncertainty):0} in 100 patients.");
     }
 
+    // A rare risk grows exponentially with its intercept, so Newton's step would overshoot. Two classes move by half of
+    // the step each.
+    private static double Damp(double move) =>
+        double.CopySign(Math.Min(LongestMove, PortableMath.Log(1 + 2 * Math.Abs(move)) / 2), move);
+
     private Disclosure DescribeLimits() => Parts.Length == 0
         ? new Disclosure(MostRounds: 0)
         : new Disclosure(Parts.Length)
@@ -89,7 +95,7 @@ internal sealed class CorrectMeanRisk(TrainingJob job) : IAnalysis
         var prior = sum.Noise / ErrorWeight / PriorDeviation;
         var equations = new Cholesky(Square, classes, tolerance: 1e-12);
         var right = Array.ConvertAll(classes, k => classes.Sum(j => curvature[k, j] * sum.Totals[j] / ErrorWeight));
-        return Array.ConvertAll(equations.Solve(right), move => Math.Clamp(move, -LongestMove, LongestMove));
+        return Array.ConvertAll(equations.Solve(right), Damp);
 
         double Square(int row, int column) =>
             classes.Sum(k => curvature[row, k] * curvature[k, column]) + (row == column ? prior * prior : 0);

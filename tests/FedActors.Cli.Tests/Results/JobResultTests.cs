@@ -205,7 +205,8 @@ public sealed class JobResultTests
     [Test]
     public void If_all_patients_have_trained_neither_the_simulation_nor_a_later_job_calls_any_of_them_held_out()
     {
-        const string Few = "SELECT 'h' || i % 3 AS hospital, i AS age, i % 2 = 0 AS sick FROM range(240) t(i)";
+        const string Few = "SELECT 'h' || i % 3 AS hospital, i % 3 = 1 OR i > 99 AS old, i % 2 = 0 AS sick "
+            + "FROM range(240) t(i)";
         using var job = Write(Few, "privacy { mode = patient-distributed, epsilon = 8 }, "
             + "evaluation.minimum-patients = 1000");
 
@@ -213,9 +214,8 @@ public sealed class JobResultTests
 
         Assert.That(ReadReport(job), Does.Not.Contain("which no hospital had trained on").And.Contain("too good"));
         var later = job.PathOf("later.conf");
-        File.WriteAllText(later, "job { name = later, start-from = out, target = sick, dictionary = out/dictionary.conf, "
-            + "inputs.age { centre = 119.5, scale = 119.5 }, training { algorithm = fedavg, rounds = 1 }\n"
-            + $"data.query = \"{Few}\" }}");
+        File.WriteAllText(later, "job { name = later, start-from = out, target = sick\n"
+            + $"training {{ algorithm = fedavg, rounds = 1 }}, data.query = \"{Few}\" }}");
         var run = Fedactors.RunHere("simulate", later, "--no-comparison", "--out", job.PathOf("later"));
         Assert.That(run.ExitCode, Is.Zero, run.Error);
         var result = JobResult.Parse(File.ReadAllBytes(job.PathOf("later", "result.json")));
@@ -242,9 +242,10 @@ public sealed class JobResultTests
         Assert.That(ReadReport(job), Does.Contain("FA-4088"));
     }
 
-    [TestCase("auto", false)]
-    [TestCase("1.5", true)]
-    public void Several_rows_of_a_patient_lower_the_risks_only_with_a_given_clip_and_a_warning(string clip, bool isLow)
+    // A given clip shortens the sum of a patient's rows, and so lowers the risks.
+    [TestCase("auto")]
+    [TestCase("1.5")]
+    public void With_several_rows_of_a_patient_the_mean_risk_is_right_whatever_the_clip_is(string clip)
     {
         using var job = Write("SELECT 'h' || i % 3 AS hospital, i AS patient, i % 2 = 0 AS treated, i % 7 = 0 AS sick, "
             + "i >= 3000 AS held_out FROM range(6000) t(i), range(8)",
@@ -252,8 +253,20 @@ public sealed class JobResultTests
 
         var result = Simulate(job);
 
-        Assert.That(result.Metrics!.PredictedRisk, isLow ? Is.LessThan(0.07) : Is.InRange(0.1, 0.2));
-        Assert.That(result.Warnings.Any(warning => warning.Code == "FA-4083"), Is.EqualTo(isLow));
+        Assert.That(result.Metrics!.PredictedRisk, Is.InRange(0.1, 0.2));
+    }
+
+    [TestCase(0.06, 0.01, true)]
+    [TestCase(0.12, 0.01, false)]
+    [TestCase(0.06, 0.04, false)]
+    public void A_test_with_noise_warns_of_a_mean_risk_that_is_off_by_more_than_its_noise(
+        double predicted, double noise, bool warns)
+    {
+        var metrics = new EvaluatedMetrics { PredictedRisk = predicted, ObservedRisk = 0.14 };
+
+        var result = MetricWarnings.WarnOfBias(new JobResult("job", "train", []), metrics, patients: 1000, noise);
+
+        Assert.That(result.Warnings.Any(warning => warning.Code == "FA-4083"), Is.EqualTo(warns));
     }
 
     [Test]
