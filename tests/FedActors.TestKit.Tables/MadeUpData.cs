@@ -24,6 +24,9 @@ public sealed class MadeUpData(HospitalId hospital) : IHospitalData, ITrainingDa
     public ValueTask<IJobData> OpenAsync(
         HospitalId hospital, AnalysisRun job, Digest snapshot, CancellationToken stop) => new(this);
 
+    /// <summary>The answers are made up, so each set gives the same ones.</summary>
+    public IJobData Restrict(PatientSets sets) => this;
+
     public Readiness Check(IQuestion question) => new(null, PatientsEach);
 
     public ValueTask<Readiness> PrepareAsync(ITableModel job, CancellationToken stop) =>
