@@ -151,7 +151,7 @@ public sealed class PolicyCommandsTests
         Assert.That((double)document["epsilon"]!, Is.InRange(1.999, 2));
         Assert.That((double)document["epsilonShown"]!, Is.LessThan((double)document["epsilon"]!));
         Assert.That((double)document["found"]!, Is.InRange(0.01, 0.05));
-        Assert.That((long)document["releases"]!, Is.EqualTo(75), "60 rounds, 1 count, 7 for the test, 7 spare");
+        Assert.That((long)document["releases"]!, Is.EqualTo(74), "60 rounds, 2 counts, 5 for the mean risk, 7 spare");
         Assert.That(document["signalToNoise"], Is.Null);
 
         Assert.That(await Run("privacy", "plan", Path.Combine(_folder, "job.conf"), "--set", "job.privacy.mode=off"),

@@ -94,9 +94,9 @@ public sealed class DeclaredDataTests : IDisposable
     // The noise is so small that it cannot decide the test. A power of 4 puts most values at one end of their range.
     [TestCase(1, "auto", 0.9, 1.1)]
     [TestCase(4, "auto", 0.9, 1.1)]
-    [TestCase(1, "1", 0, 0.7)]
+    [TestCase(1, "1", 0.9, 1.1)]
     [Category("Slow")]
-    public async Task With_noise_the_default_clip_keeps_the_mean_risk(int power, string clip, double low, double high)
+    public async Task With_noise_the_mean_risk_is_right_even_if_a_given_clip_is_too_short(int power, string clip, double low, double high)
     {
         var labs = Enumerable.Range(1, 8).Select(k => $"100 * pow(hash(range * 9 + {k}) % 1000 / 1000, {power}) AS lab{k}");
         var options = Write($"{string.Join(", ", labs)}, hash(range * 9) % 1000 < 60 + lab1 AS y",

@@ -2,7 +2,6 @@ using FedActors.Core.Privacy;
 using FedActors.Core.Results;
 using FedActors.Core.Steps;
 using FedActors.Learning.Trainers;
-using FedActors.Learning.Training;
 using FedActors.Statistics.Evaluation;
 using FedActors.Tables.Groups;
 using FedActors.Tables.Inputs;
@@ -23,14 +22,6 @@ public sealed class CountHeldOut(TrainingJob job) : IAnalysis
 
     private int Outcomes => NoisyOutcome.CountOutcomes(job.Goal.Target);
 
-    /// <summary>The patients that the later sums of the training read. Only the job and a noisy sum decide this.
-    /// </summary>
-    public static PatientSets ChooseTraining(TrainingJob job, State state)
-    {
-        var holdsOut = job.Evaluation.AlwaysHoldOut || EvaluateWithNoise.CanFollow(job, state);
-        return holdsOut ? PatientSets.Training : PatientSets.All;
-    }
-
     public Step? NextStep(State state)
     {
         if (state.Sums >= Limits.MostRounds)
@@ -38,14 +29,17 @@ public sealed class CountHeldOut(TrainingJob job) : IAnalysis
         return new NoisyQuestion(job, state, Outcomes, Split).ToStep("count", Parts, PatientSets.HeldOut);
     }
 
-    public State Update(State state, OpenSum sum) =>
-        state.With(new HeldOutCounts([.. sum.Totals], sum.Noise, sum.Noise * Math.Sqrt(Parts)));
+    public State Update(State state, OpenSum sum)
+    {
+        state = state.With(new HeldOutCounts([.. sum.Totals], sum.Noise, sum.Noise * Math.Sqrt(Parts)));
+        return state.With(new TestFollows(EvaluateWithNoise.HasEnough(job, state)));
+    }
 
     public JobResult Finish(State state, JobResult result)
     {
         if (job.Evaluation.HeldOut == 0)
             return result.WithAllTraining();
-        if (ChooseTraining(job, state) == PatientSets.Training)
+        if (TestFollows.ChooseTraining(job, state) == PatientSets.Training)
             return result;
         return result.WithAllTraining().Explain("No test could follow, so nobody was held out. All patients trained.");
     }

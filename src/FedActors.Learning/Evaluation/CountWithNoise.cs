@@ -46,7 +46,7 @@ public sealed class CountWithNoise(TrainingJob job) : IAnalysis
         if (state.Find<NoisyCounts>() is not { } counts)
             return result;
         var least = Math.Max(job.Job.MinimumCount, Clear * counts.Noise);
-        var holdsOut = job.Evaluation.HeldOut > 0 && CountHeldOut.ChooseTraining(job, state) == PatientSets.Training;
+        var holdsOut = job.Evaluation.HeldOut > 0 && TestFollows.ChooseTraining(job, state) == PatientSets.Training;
         var heldOut = holdsOut ? Show(state.Find<HeldOutCounts>()?.Total ?? double.NaN) : 0;
         var patients = new PatientCounts(double.NaN, Show(counts.Unbiased), heldOut, null, []);
         return result with { Patients = patients with { Noise = Math.Ceiling(counts.Noise * Math.Sqrt(Cells)) } };

@@ -1,4 +1,3 @@
-using System.Runtime.CompilerServices;
 using FedActors.Core.Privacy;
 using FedActors.Core.Results;
 using FedActors.Core.Steps;
@@ -21,18 +20,12 @@ public sealed class EvaluateWithNoise(TrainingJob job)
     private const string NotEvaluated = "The final model is not tested by the hospitals.";
     private const double MostOfThem = 0.9;
 
-    // Every step of the training asks whether a test follows.
-    private static readonly ConditionalWeakTable<HeldOutCounts, NoisyTest> Planned = [];
-
     private TrainingBudget Budget => job.Budget!;
 
-    /// <summary>Whether the held-out patients are enough for a test. Only the job and their noisy count decide this.
-    /// </summary>
-    internal static bool CanFollow(TrainingJob job, State state)
+    /// <summary>Whether the counted held-out patients are enough for a test.</summary>
+    internal static bool HasEnough(TrainingJob job, State state)
     {
-        if (state.Find<HeldOutCounts>() is not { } counts)
-            return false;
-        var test = Planned.GetValue(counts, _ => Plan(job, State.Empty.With(counts)));
+        var test = Plan(job, state);
         return test.Patients >= CountNeeded(job, test);
     }
 
@@ -72,7 +65,7 @@ public sealed class EvaluateWithNoise(TrainingJob job)
 
     private SumStep? Ask(State state)
     {
-        if (!CanFollow(job, state))
+        if (!TestFollows.Read(state))
             return null;
         var test = Plan(job, state);
         var question = new NoisyQuestion(job, state, test.Length, (own, stop) => SplitAsync(own, state, test, stop));

@@ -1,6 +1,5 @@
 using FedActors.Core.Privacy;
 using FedActors.Core.Steps;
-using FedActors.Learning.Evaluation;
 using FedActors.Tables.Questions;
 
 namespace FedActors.Learning.Trainers;
@@ -21,7 +20,7 @@ internal sealed record NoisyQuestion(TrainingJob Job, State State, int Length, P
         new(name, Job.Job, this, Job.Budget!.PlanNoise(parts, Length))
         {
             Model = Fills.Complete(Job, State),
-            Sets = sets ?? CountHeldOut.ChooseTraining(Job, State),
+            Sets = sets ?? TestFollows.ChooseTraining(Job, State),
         };
 
     public ValueTask<Readiness> PrepareAsync(IJobData data) =>

@@ -9,7 +9,6 @@ using FedActors.Core.Steps;
 using FedActors.Core.VectorCodes;
 using FedActors.Learning.Algorithms;
 using FedActors.Learning.Models;
-using FedActors.Learning.Training;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Studies;

@@ -48,6 +48,9 @@ public sealed class TrainableModel(TrainingJob plan)
     /// <summary>The specificity at which a report gives the sensitivity.</summary>
     public double Specificity => plan.Evaluation.Specificity;
 
+    /// <inheritdoc cref="TrainingJob.Subgroups"/>
+    public TestSubgroups Subgroups => plan.Subgroups;
+
     /// <summary>The time until which the job wants risks; null if it leaves that open.</summary>
     public double? Horizon => plan.Evaluation.Horizon;
 

@@ -17,12 +17,13 @@ public static class TrainingResults
         /// </summary>
         public int? KeptRound => result.Find<int?>("keptRound");
 
-        /// <summary>Whether a job with noise held nobody out, or this model continues that of such a job.</summary>
-        public bool AllHaveTrained => result.Find<bool?>("allHaveTrained") == true;
-
         /// <summary>The only hospitals whose patients can be in the result; null unless the job's filter names them.
         /// </summary>
         public string[]? SelectedHospitals => result.Find<string[]>("selectedHospitals");
+
+        /// <summary>For a test of a finished training: that job's <see cref="JobResult.ModelSha256"/>. Else null.
+        /// </summary>
+        public string? TestedModel => result.Find<string>("testedModel");
 
         /// <summary>The model that the job has trained; null if it has none.</summary>
         public ModelFacts? ModelFacts => result.Model is { } model ? ModelJson.Read(model).ToFacts() : null;
@@ -42,13 +43,6 @@ public static class TrainingResults
 
         public JobResult WithSelectedHospitals(string[] names) =>
             result.With("selectedHospitals", names).NameCells("selectedHospitals", Cells.None);
-
-        public JobResult WithAllTraining() =>
-            result.With("allHaveTrained", true).NameCells("allHaveTrained", Cells.None);
-
-        /// <summary>For a test of a finished training: that job's <see cref="JobResult.ModelSha256"/>. Else null.
-        /// </summary>
-        public string? TestedModel => result.Find<string>("testedModel");
 
         public JobResult WithTestedModel(Digest model) =>
             result.With("testedModel", $"{model}").NameCells("testedModel", Cells.None);

@@ -59,7 +59,7 @@ public sealed class TrainingRounds(TrainingJob job, Func<State, TrainingJob> job
         if (IsOver(state, state.Sums))
             return null;
         var step = new TrainingStep(jobIn(state), state.Sums + 1, state.Weights);
-        return job.HasNoise ? step with { Sets = CountHeldOut.ChooseTraining(job, state) } : step;
+        return job.HasNoise ? step with { Sets = TestFollows.ChooseTraining(job, state) } : step;
     }
 
     public State Update(State state, OpenSum sum)

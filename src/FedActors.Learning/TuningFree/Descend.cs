@@ -69,7 +69,7 @@ internal sealed class Descend(TrainingJob job) : IAnalysis
         if (state.Sums >= Steps)
             return null;
         var later = Recalibrate.CountParts(job, state) + job.Budget!.MeanRiskParts.Sum();
-        var left = job.Budget.Whole.Parts - SpentParts.Read(state, CountHeldOut.ChooseTraining(job, state)) - later;
+        var left = job.Budget.Whole.Parts - SpentParts.Read(state, TestFollows.ChooseTraining(job, state)) - later;
         var question = new NoisyQuestion(job, state, Weights, (own, _) => new(Split(own, state)));
         var step = question.ToStep("train", Math.Max(1, left / (Steps - state.Sums)));
         return step with { Iteration = state.Sums + 1, FullWeight = job.Patients };

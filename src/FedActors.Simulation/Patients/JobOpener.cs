@@ -10,6 +10,7 @@ using FedActors.Data.Programs;
 using FedActors.Data.Queries;
 using FedActors.Learning;
 using FedActors.Learning.Export;
+using FedActors.Learning.Trainers;
 using FedActors.Learning.Training;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Studies;

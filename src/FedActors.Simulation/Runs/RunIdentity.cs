@@ -69,7 +69,7 @@ internal sealed class RunIdentity
         var form = job.Model.Facts.Form;
         if (hospital.Validation.Usable(form) is { Count: > 0 } validation)
             Append(hash, form.KeepDecided().Tabulate(validation, job.Opened.Source.Where));
-        foreach (var variable in job.Model.Plan.Subgroups.Variables)
+        foreach (var variable in job.Model.Subgroups.Variables)
         {
             var levels = variable.Value.Evaluate(Records.All([hospital.Train, hospital.Test]));
             hash.AppendData(MemoryMarshal.AsBytes(levels.AsSpan()));

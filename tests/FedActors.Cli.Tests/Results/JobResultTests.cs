@@ -2,7 +2,7 @@ using System.Text.Json.Nodes;
 using FedActors.Client.JobFiles;
 using FedActors.Core.Results;
 using FedActors.Hospital.Records;
-using FedActors.Learning.Training;
+using FedActors.Learning.Trainers;
 using FedActors.Statistics.Evaluation;
 
 namespace FedActors.Cli.Tests.Results;

@@ -227,7 +227,8 @@ public sealed class OnePatientTests : IDisposable
         WriteScript("", "if row['age'] == '97.5': os._exit(3)");
         await using var node = Start();
         var heldOut = "SELECT 95.5 + range, 100, 'F', false, true FROM range(3)";
-        var trainer = await OpenAsync(node, $"SELECT *, false AS held_out FROM ({Twenty}) UNION ALL {heldOut}");
+        var trainer = await OpenAsync(
+            node, $"SELECT *, false AS held_out FROM ({Twenty}) UNION ALL {heldOut}", PatientSets.HeldOut);
 
         var predictions = await trainer.PredictAsync(new byte[4 * sizeof(double)], default);
 
@@ -310,11 +311,12 @@ public sealed class OnePatientTests : IDisposable
         return await PrepareAsync(await OpenBeforeChargeAsync(node, Twenty));
     }
 
-    private async Task<IPatientGradients> OpenAsync(HospitalDatasets node, string query)
+    private async Task<IPatientGradients> OpenAsync(
+        HospitalDatasets node, string query, PatientSets sets = PatientSets.Training)
     {
         var nobody = await OpenBeforeChargeAsync(node, query);
         Assert.That(await PrepareAsync(nobody), Is.Null);
-        var patients = (JobPatients)nobody.ReadPatients();
+        var patients = (JobPatients)nobody.ReadPatients().Restrict(sets);
         Assert.That(await PrepareAsync(patients), Is.Null);
         return (IPatientGradients)patients.Trainer;
     }

@@ -1,4 +1,5 @@
 using FedActors.Learning.Export;
+using FedActors.Learning.Trainers;
 using FedActors.Learning.Training;
 using FedActors.Protocol.Numerics;
 using FedActors.Statistics.Evaluation;

@@ -5,13 +5,21 @@ using FedActors.Protocol.Studies;
 using FedActors.Statistics.Evaluation;
 using FedActors.Tables.Faults;
 
-namespace FedActors.Learning.Training;
+namespace FedActors.Learning.Trainers;
 
 /// <summary>What a training takes from an earlier one, in <see cref="JobStart.Inherited"/>: the description of that
 /// model if the job leaves its inputs open, and a mark if that job held nobody out.</summary>
 public static class Inheritance
 {
     private const string Key = "allHaveTrained";
+
+    extension(JobResult result)
+    {
+        /// <summary>Whether a job with noise held nobody out, or this model continues that of such a job.</summary>
+        public bool AllHaveTrained => result.Find<bool?>(Key) == true;
+
+        internal JobResult WithAllTraining() => result.With(Key, true).NameCells(Key, Cells.None);
+    }
 
     /// <param name="inherited">Empty, or the description of a model.</param>
     public static string MarkAllHaveTrained(string inherited)
