@@ -49,9 +49,7 @@ internal sealed class JobOpener(JobFile file, SimulationOptions options)
 
         var queried = options.Queried ?? PatientQuery.Read(source, PatientRoles.IsName, cancel);
         var table = queried;
-        // The user has said who tests, or asks for figures that need test patients, or can get no others.
-        var wantsOwnTest = HasHeldOut(table) || options.Fold is not null || options.IsRepeated;
-        if (training is not null && (wantsOwnTest || !training.MayBeTestedWithNoise))
+        if (training is not null && KeepsHeldOut(training, table))
             job = training.KeepHeldOut();
         var start = file.Start;
         TrainedModel? earlier = null;
@@ -92,6 +90,10 @@ internal sealed class JobOpener(JobFile file, SimulationOptions options)
     }
 
     private static bool HasHeldOut(Table table) => table.Find(PatientRoles.HeldOut) is not null;
+
+    // The user has said who tests, or asks for figures that need test patients, or can get no others.
+    private bool KeepsHeldOut(WantedTraining training, Table table) =>
+        HasHeldOut(table) || options.Fold is not null || options.IsRepeated || !training.MayBeTestedWithNoise;
 
     private void RequireFiles(JobContext job, TrainerProgram? program)
     {

@@ -2,6 +2,7 @@ using System.Text;
 using FedActors.Core.Results;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Numerics;
+using FedActors.Statistics.Evaluation;
 using FedActors.Statistics.Fits;
 using FedActors.Tables.Faults;
 using FedActors.Tables.Groups;
@@ -162,7 +163,8 @@ public sealed class TrainingAsRegressionTests
         string[] advice = [" To compare", " Join rare", " Leave the input", " The model's files"];
 
         // Only a training evaluates its model, here on the patients of its fit.
-        var ofFit = result.Warnings.Where(one => one.Code != $"{AnalysisFaults.MetricsTooGood}");
+        string[] ofEvaluation = [$"{AnalysisFaults.MetricsTooGood}", $"{EvaluationFaults.AurocRewardsHospitals}"];
+        var ofFit = result.Warnings.Where(one => !ofEvaluation.Contains(one.Code));
         return ofFit.Select(one => $"{one.Code} {one.Text.Split(advice, StringSplitOptions.None)[0]}")
             // Only a regression hides its formula for predictions. The model of a training is its product.
             .Select(text => text.Replace(", the formula that predicts for new patients", "", StringComparison.Ordinal));
