@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using FedActors.Core.Results;
 using FedActors.Core.Settings;
 using FedActors.Core.Steps;
+using FedActors.Learning.Trainers;
 using FedActors.Learning.Training;
 using FedActors.Learning.Validation;
 using FedActors.Protocol.Faults;
@@ -71,18 +72,17 @@ public sealed class AnalysisCatalog
         var names = analysis.Limits.Columns.AddRange(job.Settings.Variables.Select(variable => variable.Name));
         var population = job.Settings.Where.Length == 0 ? job.Settings.Population?.Label ?? "" : "";
         return new Sequence(analysis, new Publication(new Disclosure(0), (_, result) =>
-            labels.AddColumns(JobVariables.Publish(job, NameSelectedHospitals(job, result)), names)
-                .AddLabel(ResultRoles.Population, population)));
+        {
+            result = JobVariables.Publish(job, NameSelectedHospitals(job, result));
+            result = SelectedPatients.WarnOfTrainedPatients(job, result);
+            return labels.AddColumns(result, names).AddLabel(ResultRoles.Population, population);
+        }));
     }
 
     private static JobResult NameSelectedHospitals(JobContext job, JobResult result)
     {
-        var filter = RowFilter.Parse(job);
-        if (!filter.Columns.Any(StudyPlan.IsHospital))
+        if (RowFilter.Parse(job).SelectHospitals(result.Hospitals) is not { } selected)
             return result;
-        var column = Expression.Read(job.Columns.Find(StudyPlan.HospitalColumn)!);
-        var possible = filter.ListPossibleLevels(column).Select(level => column.Levels[level]);
-        string[] selected = [.. possible.Intersect(result.Hospitals)];
         // With noise, no count says which hospitals have patients. But a filter may name those that have none.
         if (result.Patients is { Hospitals: null } patients)
             result = result with { Patients = patients with { Hospitals = selected.Length } };

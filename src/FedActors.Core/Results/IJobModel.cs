@@ -22,7 +22,7 @@ public interface IJobModel : IHeir
     bool NeedsNominalPatients { get; }
 
     /// <summary>A JSON object that says what the weights mean. It is what an export shows, and what
-    /// a later job gets as <see cref="JobStart.Inherited"/>.</summary>
+    /// a later job inherits.</summary>
     string Description { get; }
 
     /// <summary>Identifies these weights together with their meaning.</summary>

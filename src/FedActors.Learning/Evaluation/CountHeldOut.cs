@@ -14,7 +14,7 @@ namespace FedActors.Learning.Evaluation;
 /// train with the others.</summary>
 public sealed class CountHeldOut(TrainingJob job) : IAnalysis
 {
-    public Disclosure Limits => field ??= DescribeLimits();
+    public Disclosure Limits => field ??= job.Budget!.Disclose(CountWithNoise.Sum, rounds: 1, Parts);
 
     public VectorLengths Longest => new(Parts == 0 ? 0 : Outcomes);
 
@@ -37,20 +37,11 @@ public sealed class CountHeldOut(TrainingJob job) : IAnalysis
 
     public JobResult Finish(State state, JobResult result)
     {
-        if (job.Evaluation.HeldOut == 0)
-            return result.WithAllTraining();
-        if (TestFollows.ChooseTraining(job, state) == PatientSets.Training)
+        if (job.Evaluation.HeldOut == 0 || TestFollows.ChooseTraining(job, state) == PatientSets.Training)
             return result;
-        return result.WithAllTraining().Explain("No test could follow, so nobody was held out. All patients trained.");
+        result = result.WithHeldOutShare(0);
+        return result.Explain("No test could follow, so nobody was held out. All patients trained.");
     }
-
-    private Disclosure DescribeLimits() => Parts == 0
-        ? new Disclosure(MostRounds: 0)
-        : new Disclosure(MostRounds: 1)
-        {
-            Sums = ["counts of patients, with noise"],
-            Noise = [job.Budget!.PlanNoise(Parts)],
-        };
 
     // Each patient adds 1 to the outcome of her first row.
     private ValueTask<IPatientVectors> Split(JobPatients patients, CancellationToken stop)

@@ -12,13 +12,15 @@ namespace FedActors.Learning.Evaluation;
 /// <see cref="CountHeldOut"/> must come first.</summary>
 public sealed class CountWithNoise(TrainingJob job) : IAnalysis
 {
+    internal const string Sum = "counts of patients, with noise";
+
     // A count is believed if it is this many times as large as its noise.
     private const double Clear = 4;
 
     // The counts: patients without missing values, and patients with some.
     private const int CompleteAt = 0, MissingAt = 1;
 
-    public Disclosure Limits => field ??= DescribeLimits();
+    public Disclosure Limits => field ??= job.Budget!.Disclose(Sum, rounds: 1, Parts);
 
     // Only dp-auto fills missing values, and a program treats them itself.
     private bool CountsMissing => job.IsDpAuto && !job.Model.IsProgram;
@@ -53,14 +55,6 @@ public sealed class CountWithNoise(TrainingJob job) : IAnalysis
 
         double Show(double count) => count < least ? double.NaN : Math.Round(count);
     }
-
-    private Disclosure DescribeLimits() => Parts == 0
-        ? new Disclosure(MostRounds: 0)
-        : new Disclosure(MostRounds: 1)
-        {
-            Sums = ["counts of patients, with noise"],
-            Noise = [job.Budget!.PlanNoise(Parts)],
-        };
 
     private ValueTask<IPatientVectors> Split(JobPatients patients, CancellationToken stop)
     {

@@ -55,13 +55,8 @@ public sealed class EvaluateWithNoise(TrainingJob job)
     private static double CountNeeded(TrainingJob job, NoisyTest test) =>
         Math.Max(test.Needed, job.Evaluation.MinimumPatients);
 
-    private Disclosure DescribeLimits() => Budget.EvaluationSums == 0
-        ? new Disclosure(MostRounds: 0)
-        : new Disclosure(Budget.EvaluationSums)
-        {
-            Sums = ["counts and errors of the test patients, with noise"],
-            Noise = [Budget.PlanNoise(Budget.PartsPerEvaluation)],
-        };
+    private Disclosure DescribeLimits() => Budget.Disclose(
+        "counts and errors of the test patients, with noise", Budget.EvaluationSums, Budget.PartsPerEvaluation);
 
     private SumStep? Ask(State state)
     {
@@ -91,13 +86,14 @@ public sealed class EvaluateWithNoise(TrainingJob job)
 
     private JobResult ExplainMissingEvaluation(State state, JobResult result)
     {
-        var canPay = job.Privacy is { ClipsPatients: true, Epsilon: not null };
-        if (canPay && job.Privacy.EvaluationShare == 0)
-            return result.Explain($"{NotEvaluated} The job has privacy.evaluation-share = 0.");
-        var text = $"{NotEvaluated} {FindObstacle(state)}";
-        if (job.Model is { IsProgram: true, Outcome: OutcomeKind.Binary } && job.Privacy.ClipsPatients)
-            text += " Clipping often makes a script's risks too low, and nothing has checked or corrected them.";
-        return result.Warn(AnalysisFaults.NotEvaluated, text);
+        var hasRisks = job.Privacy.ClipsPatients && job.Model.Outcome is OutcomeKind.Binary or OutcomeKind.Class;
+        var ofRisks = hasRisks && Budget.MeanRiskParts.Length == 0
+            ? " Clipping often makes the risks too low, and nothing has checked or corrected them."
+            : "";
+        if (job.Privacy is not { ClipsPatients: true, Epsilon: not null, EvaluationShare: 0 })
+            return result.Warn(AnalysisFaults.NotEvaluated, $"{NotEvaluated} {FindObstacle(state)}{ofRisks}");
+        var text = $"{NotEvaluated} The job has privacy.evaluation-share = 0.{ofRisks}";
+        return ofRisks.Length == 0 ? result.Explain(text) : result.Warn(AnalysisFaults.NotEvaluated, text);
     }
 
     private string FindObstacle(State state)
@@ -112,7 +108,7 @@ public sealed class EvaluateWithNoise(TrainingJob job)
         var withoutSubgroups = job.Evaluation.Subgroups.IsEmpty ? "" : " A test without subgroups needs fewer.";
         return $"With this noise, a test needs about {CountNeeded(job, test):#,0} {test.NameOfPatients}. The noisy "
             + $"count is {Math.Max(0, test.Patients):#,0}, give or take {2 * noise:#,0}.{ofProgram} No sum was spent "
-            + $"on a test. Raise evaluation.held-out, or privacy.epsilon.{withoutSubgroups}";
+            + $"on a test. Raise privacy.epsilon, or test the model with a planned validate job.{withoutSubgroups}";
     }
 
     private async ValueTask<IPatientVectors> SplitAsync(

@@ -1,60 +1,23 @@
-using System.Text.Json.Nodes;
+using System.Text.Json;
 using FedActors.Core.Results;
 using FedActors.Core.Settings;
 using FedActors.Protocol.Studies;
-using FedActors.Statistics.Evaluation;
-using FedActors.Tables.Faults;
 
 namespace FedActors.Learning.Trainers;
 
-/// <summary>What a training takes from an earlier one, in <see cref="JobStart.Inherited"/>: the description of that
-/// model if the job leaves its inputs open, and a mark if that job held nobody out.</summary>
-public static class Inheritance
+/// <summary>What a job takes from an earlier one beside its weights. <see cref="JobStart.Inherited"/> has it as text.
+/// </summary>
+/// <param name="Model">The description of a model, or the expression of a score. Empty if the job needs none.</param>
+/// <param name="Patients">Those who trained that model; null if nothing says who they are.</param>
+public sealed record Inheritance(string Model, SelectedPatients? Patients)
 {
-    private const string Key = "allHaveTrained";
+    /// <summary>What a job has inherited. A job that starts from none has no model and no patients.</summary>
+    public static Inheritance Read(JobContext job) => job.Start.Inherited.Length == 0
+        ? new Inheritance("", null)
+        : JsonSerializer.Deserialize<Inheritance>(job.Start.Inherited)!;
 
-    extension(JobResult result)
-    {
-        /// <summary>Whether a job with noise held nobody out, or this model continues that of such a job.</summary>
-        public bool AllHaveTrained => result.Find<bool?>(Key) == true;
-
-        internal JobResult WithAllTraining() => result.With(Key, true).NameCells(Key, Cells.None);
-    }
-
-    /// <param name="inherited">Empty, or the description of a model.</param>
-    public static string MarkAllHaveTrained(string inherited)
-    {
-        var marked = Parse(inherited);
-        marked[Key] = true;
-        return marked.ToJsonString();
-    }
-
-    /// <summary>The description of the earlier model; empty if the job takes none.</summary>
-    internal static string ReadModel(JobContext job)
-    {
-        if (!HasAllTrained(job))
-            return job.Start.Inherited;
-        var model = Parse(job.Start.Inherited);
-        model.Remove(Key);
-        return model.Count == 0 ? "" : model.ToJsonString();
-    }
-
-    /// <summary>Passes the mark on to the next job, and says that the job's own test is not honest.</summary>
-    internal static JobResult WarnOfTrainedPatients(JobContext job, JobResult result)
-    {
-        if (!HasAllTrained(job))
-            return result;
-        result = result.WithAllTraining();
-        if (result.Evaluation is not { HeldOut: true } test)
-            return result;
-        return result.WithEvaluation(test with { HeldOut = false }).Warn(AnalysisFaults.MetricsTooGood,
-            "The model that this job started from was trained on all patients. So the test patients have trained it, "
-            + "and the metrics are too good. For a fair test, train without start-from.");
-    }
-
-    private static bool HasAllTrained(JobContext job) =>
-        job.Start.Inherited.Contains($"\"{Key}\":true", StringComparison.Ordinal);
-
-    private static JsonObject Parse(string inherited) =>
-        inherited.Length == 0 ? [] : JsonNode.Parse(inherited)!.AsObject();
+    /// <summary>The text for a job that takes this model from that result; null if there is no model.</summary>
+    public static string? Write(string? model, JobResult? earlier) => model is null
+        ? null
+        : JsonSerializer.Serialize(new Inheritance(model, earlier is null ? null : SelectedPatients.Of(earlier)));
 }

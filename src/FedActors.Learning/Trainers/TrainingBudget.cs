@@ -1,5 +1,6 @@
 using FedActors.Core.Noise;
 using FedActors.Core.Settings;
+using FedActors.Core.Steps;
 using FedActors.Learning.Algorithms;
 using FedActors.Tables.Inputs;
 
@@ -30,7 +31,8 @@ public sealed class TrainingBudget
         var rounds = Math.Max(1, job.Training.Rounds);
         var testShare = job.MayEvaluateWithNoise ? privacy.EvaluationShare : 0;
         var hasRisks = !job.Model.IsProgram && job.Model.Outcome is OutcomeKind.Binary or OutcomeKind.Class;
-        var correctsRisks = hasRisks && (job.IsDpAuto || privacy.EvaluationShare > 0);
+        // A job that names its noise multiplier releases exactly its steps, so that any accountant can check it.
+        var correctsRisks = hasRisks && (job.IsDpAuto || privacy is { ClipsPatients: true, Epsilon: not null });
         var needsCount = job.IsDpAuto || testShare > 0 || correctsRisks;
 
         PartsPerRound = needsCount && privacy.SamplingRate == 1 ? (FewestParts + rounds - 1) / rounds : 1;
@@ -89,6 +91,12 @@ public sealed class TrainingBudget
     /// <summary>The noise of a sum over all patients, whose vectors have a length of at most 1.</summary>
     public StepNoise PlanNoise(int parts, int length = 1, int rounds = 1) =>
         StepNoise.ForSum(_job, Whole, length, parts, rounds);
+
+    /// <summary>What officers must know of some sums. A job has none of them if they get no parts.</summary>
+    /// <param name="parts">Of the dearest one.</param>
+    public Disclosure Disclose(string sum, int rounds, int parts) => parts == 0
+        ? new Disclosure(MostRounds: 0)
+        : new Disclosure(rounds) { Sums = [sum], Noise = [PlanNoise(parts)] };
 
     /// <summary>The standard deviation of each total if all <see cref="TrainingParts"/> paid for one sum. Times the
     /// root of the model's weights, it is the unit in which a training needs patients.</summary>

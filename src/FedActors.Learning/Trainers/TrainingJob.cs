@@ -284,11 +284,7 @@ public sealed record TrainingJob(
     }
 
     /// <inheritdoc/>
-    public string? Inherit(JobResult earlier)
-    {
-        var inherited = InheritModel(earlier);
-        return inherited is not null && earlier.AllHaveTrained ? Inheritance.MarkAllHaveTrained(inherited) : inherited;
-    }
+    public string? Inherit(JobResult earlier) => Inheritance.Write(InheritModel(earlier), earlier);
 
     // Does not print all properties, because the layout of an untrusted job can be too large.
     public override string ToString() => $"{Job}";

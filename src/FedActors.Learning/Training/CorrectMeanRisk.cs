@@ -32,7 +32,8 @@ internal sealed class CorrectMeanRisk(TrainingJob job) : IAnalysis
     private const double PriorDeviation = 0.4;
     private const double LongestMove = 0.75;
 
-    public Disclosure Limits => field ??= DescribeLimits();
+    public Disclosure Limits => field ??= job.Budget!.Disclose(
+        "the differences of observed and predicted risks, with noise", Parts.Length, Parts.DefaultIfEmpty().Max());
 
     public VectorLengths Longest => new(Parts.Length == 0 ? 0 : Length);
 
@@ -78,14 +79,6 @@ internal sealed class CorrectMeanRisk(TrainingJob job) : IAnalysis
     // the step each.
     private static double Damp(double move) =>
         double.CopySign(Math.Min(LongestMove, PortableMath.Log(1 + 2 * Math.Abs(move)) / 2), move);
-
-    private Disclosure DescribeLimits() => Parts.Length == 0
-        ? new Disclosure(MostRounds: 0)
-        : new Disclosure(Parts.Length)
-        {
-            Sums = ["the differences of observed and predicted risks, with noise"],
-            Noise = [job.Budget!.PlanNoise(Parts.Max())],
-        };
 
     // The errors are curvature * moves + noise. This is the posterior mean of the moves.
     private double[] FindMoves(OpenSum sum)

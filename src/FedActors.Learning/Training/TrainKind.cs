@@ -55,13 +55,12 @@ public sealed class TrainKind : AnalysisKind<TrainSettings>
         var groups = new CountGroups(job.Inputs);
         yield return groups;
         var subgroups = job.Subgroups;
-        yield return new Publication(subgroups.Limits, (_, result) => subgroups.AddLabels(result));
+        yield return new Publication(
+            subgroups.Limits, (_, result) => subgroups.AddLabels(result).WithHeldOutShare(job.Evaluation.HeldOut));
         // Exact sums would reveal more than the epsilon of a job with noise says.
         yield return job.HasNoise
             ? new Sequence(ListPartsWithNoise(job))
             : new Sequence(ListExactParts(job, groups, patientsPerCoefficient));
-        yield return new Publication(
-            new Disclosure(0), (_, result) => Inheritance.WarnOfTrainedPatients(job.Job, result));
     }
 
     private static IEnumerable<IAnalysis> ListPartsWithNoise(TrainingJob job)

@@ -84,7 +84,7 @@ internal static class TrainingBinder
     // Weights fit only the inputs that they were trained on. So an earlier job also gives its centres and scales.
     private static TrainingJob Inherit(TrainingJob job)
     {
-        var inherited = Inheritance.ReadModel(job.Job);
+        var inherited = Inheritance.Read(job.Job).Model;
         if (inherited.Length == 0)
         {
             if (!job.IsDecided && job.Job.StartWeights is not null)

@@ -17,10 +17,6 @@ public static class TrainingResults
         /// </summary>
         public int? KeptRound => result.Find<int?>("keptRound");
 
-        /// <summary>The only hospitals whose patients can be in the result; null unless the job's filter names them.
-        /// </summary>
-        public string[]? SelectedHospitals => result.Find<string[]>("selectedHospitals");
-
         /// <summary>For a test of a finished training: that job's <see cref="JobResult.ModelSha256"/>. Else null.
         /// </summary>
         public string? TestedModel => result.Find<string>("testedModel");
@@ -40,9 +36,6 @@ public static class TrainingResults
 
         public JobResult WithTraining(TrainingSummary training) =>
             result.With("training", training).NameCells("training", Cells.None);
-
-        public JobResult WithSelectedHospitals(string[] names) =>
-            result.With("selectedHospitals", names).NameCells("selectedHospitals", Cells.None);
 
         public JobResult WithTestedModel(Digest model) =>
             result.With("testedModel", $"{model}").NameCells("testedModel", Cells.None);

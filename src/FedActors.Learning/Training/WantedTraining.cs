@@ -1,7 +1,9 @@
+using FedActors.Core.Results;
 using FedActors.Core.Settings;
 using FedActors.Core.VectorCodes;
 using FedActors.Learning.Export;
 using FedActors.Learning.Models;
+using FedActors.Learning.Trainers;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Studies;
 
@@ -34,8 +36,9 @@ public sealed class WantedTraining(JobContext job)
     /// that model.</summary>
     /// <param name="declared">The job with its dictionary.</param>
     /// <param name="weights">As <see cref="TakeWeights"/> gives them.</param>
+    /// <param name="result">Of the earlier job; null if only its model is there.</param>
     /// <exception cref="FaultException">FA-4008: the job decides its inputs otherwise.</exception>
-    public static JobStart Inherit(JobContext declared, TrainedModel earlier, GlobalModel weights)
+    public static JobStart Inherit(JobContext declared, TrainedModel earlier, GlobalModel weights, JobResult? result)
     {
         var model = TrainKind.Bind(declared).Model;
         if (!earlier.Model.HasEncodersOf(model))
@@ -46,7 +49,7 @@ public sealed class WantedTraining(JobContext job)
                 "Give both jobs the same job.inputs, each with centre and scale. With noise, the dictionary decides "
                     + "what a job leaves open.");
         var inherited = model.IsDecided ? "" : ModelJson.Describe(earlier.Model).ToJsonString();
-        return new JobStart(weights.Hash, inherited, NominalPatients: 0);
+        return new JobStart(weights.Hash, Inheritance.Write(inherited, result)!, NominalPatients: 0);
     }
 
     /// <summary>The weights of an earlier model, in the job's type of number.</summary>

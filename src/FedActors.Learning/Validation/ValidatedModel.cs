@@ -34,7 +34,7 @@ internal sealed class ValidatedModel : IValidated, IHeir
     public ValidatedModel(ValidateSettings settings, JobContext job, ModelChanges changes)
     {
         _changes = changes;
-        _described = ReadModel(settings.Model, job.Start);
+        _described = ReadModel(settings.Model, Inheritance.Read(job).Model);
         _job = ReadJob(settings, job, _described);
         _form = _job.Model.Form;
         _dictionary = job.Columns;
@@ -98,7 +98,7 @@ internal sealed class ValidatedModel : IValidated, IHeir
         var hasForm = form.WithoutNumbers().IsSameAs(_described.Form) || form.Completes(_described.Form);
         var isSame = hasForm && trained.Trainer == _described.Trainer
             && trained.HasWeightsOf(_described.With(form));
-        return isSame ? description.ToJsonString() : null;
+        return isSame ? Inheritance.Write(description.ToJsonString(), earlier) : null;
     }
 
     // The same rows as ModelRows.Usable leaves to a trainer.
@@ -170,11 +170,11 @@ internal sealed class ValidatedModel : IValidated, IHeir
         return new TrainingJob(job, model, TrainingAlgorithm.None, evaluation);
     }
 
-    private static ModelPlan ReadModel(FinishedModelSettings settings, JobStart start)
+    private static ModelPlan ReadModel(FinishedModelSettings settings, string inherited)
     {
         try
         {
-            var model = ModelJson.Parse(start.Inherited.Length > 0 ? start.Inherited : settings.Description!);
+            var model = ModelJson.Parse(inherited.Length > 0 ? inherited : settings.Description!);
             return model with { Program = settings.Sha256, Settings = settings.Settings };
         }
         catch (JsonException)

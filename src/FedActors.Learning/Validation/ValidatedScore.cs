@@ -67,7 +67,7 @@ internal sealed class ValidatedScore : IValidated, IHeir
     {
         var declared = _columns.Select(column => column.Name).ToHashSet();
         return earlier.Score is { } score && score.Columns.All(column => declared.Contains(column.Name))
-            ? score.Prediction
+            ? Inheritance.Write(score.Prediction, earlier)
             : null;
     }
 
@@ -120,7 +120,7 @@ internal sealed class ValidatedScore : IValidated, IHeir
         if (job.Terms.StartFrom is null || settings.PredictionColumns.IsEmpty)
             return settings.Prediction;
         if (job.Start.Inherited.Length > 0)
-            return job.Start.Inherited;
+            return Inheritance.Read(job).Model;
         var terms = settings.PredictionColumns.Select(column => $"is.na({Syntax.QuoteName(column.Name)})");
         return $"plogis({string.Join(" + ", terms)})";
     }

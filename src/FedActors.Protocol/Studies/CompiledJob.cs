@@ -87,7 +87,7 @@ public sealed record CompiledJob(JobTerms Terms, string Settings)
 /// <summary>What is known only when a job begins. Each hospital takes the earlier model from its own results. The
 /// hub adds the public numbers of patients.</summary>
 /// <param name="Weights">SHA-256 of the weights of the earlier job; null unless the job starts from one.</param>
-/// <param name="Inherited">How the earlier job has described those weights; empty if the job needs no description.
+/// <param name="Inherited">What the analysis has taken from the earlier result; empty unless the job starts from one.
 /// </param>
 /// <param name="NominalPatients">The sum of the hospitals' public numbers of patients; 0 unless a job with noise needs
 /// it.</param>

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using FedActors.Core.Results;
+using FedActors.Learning.Trainers;
 using FedActors.Reports.TableOne;
 using FedActors.Reports.Wording;
 using FedActors.Statistics.Describe;
@@ -187,7 +188,8 @@ public static class PaperTables
         }
         if (metrics.RSquared is { } explained)
             rows.Add(["R²", ResultText.Score(explained)]);
-        var title = result.Formula is null ? "Performance" : "Performance at a hospital that was left out";
+        var place = result.SelectedHospitals is { } selected ? $" at {ResultText.Enumerate(selected)}" : "";
+        var title = result.Formula is null ? $"Performance{place}" : "Performance at a hospital that was left out";
         return new TextTable("performance", title, ["Metric", "Value (95 % CI)"], [.. rows]);
     }
 

@@ -10,7 +10,6 @@ using FedActors.Data.Programs;
 using FedActors.Data.Queries;
 using FedActors.Learning;
 using FedActors.Learning.Export;
-using FedActors.Learning.Trainers;
 using FedActors.Learning.Training;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Studies;
@@ -176,11 +175,10 @@ internal sealed class JobOpener(JobFile file, SimulationOptions options)
 
     private AnalysisRun StartFrom(TrainedModel earlier, GlobalModel weights, AnalysisRun run)
     {
-        var start = file.NameInFaults(() => WantedTraining.Inherit(run.Job, earlier, weights));
         var folder = OutputFolder.Beside(options.FolderOf(run.Job.ShortName), run.Job.Terms.StartFrom!);
-        var result = Path.Combine(folder, "result.json");
-        if (File.Exists(result) && JobResult.Parse(File.ReadAllBytes(result)).AllHaveTrained)
-            start = start with { Inherited = Inheritance.MarkAllHaveTrained(start.Inherited) };
+        var path = Path.Combine(folder, "result.json");
+        var result = File.Exists(path) ? JobResult.Parse(File.ReadAllBytes(path)) : null;
+        var start = file.NameInFaults(() => WantedTraining.Inherit(run.Job, earlier, weights, result));
         return file.Check(run.Job with { Start = start });
     }
 

@@ -55,6 +55,15 @@ public sealed class RowFilter
         return new RowFilter(dictionary, binder.BindCondition(syntax), [.. Split(syntax).Select(binder.BindCondition)]);
     }
 
+    /// <summary>Those of these hospitals whose patients the filter can keep; null if it reads no hospital.</summary>
+    public string[]? SelectHospitals(IEnumerable<string> hospitals)
+    {
+        if (!Columns.Any(StudyPlan.IsHospital))
+            return null;
+        var column = Expression.Read(_dictionary.Find(StudyPlan.HospitalColumn)!);
+        return [.. ListPossibleLevels(column).Select(level => column.Levels[level]).Intersect(hospitals)];
+    }
+
     /// <summary>The levels of a category that a kept row can have. This reads no patient. It finds the parts of the
     /// filter that read nothing but the same declared category, such as <c>hospital != 'lyon'</c>.</summary>
     public ImmutableArray<int> ListPossibleLevels(Expression category)

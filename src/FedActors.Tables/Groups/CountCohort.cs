@@ -107,7 +107,8 @@ public sealed class CountCohort : IAnalysis
             $"We analysed {counts.Used:#,0} patients of {counts.HospitalsWithPatients:#,0} {hospitals}. ")
             + "Each hospital sent sums over its patients, and only their totals were used.");
         result = CountGroups.AddFilter(_job, result);
-        if (state.Find<RemainingHospitals>() is { } remaining)
+        var selected = RowFilter.Parse(_job).SelectHospitals(result.Hospitals);
+        if (state.Find<RemainingHospitals>() is { } remaining && selected?.Length != counts.HospitalsWithPatients)
             result = result.Warn(AnalysisFaults.HospitalWithoutPatients, $"Only {remaining.Hospitals} of "
                 + $"{counts.Hospitals} hospitals gave a used patient, so the result does not describe the others. "
                 + remaining.Causes);

@@ -3,6 +3,7 @@ using FedActors.Core.Results;
 using FedActors.Core.Steps;
 using FedActors.Core.Studies;
 using FedActors.Learning;
+using FedActors.Learning.Trainers;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Studies;
 using FedActors.Statistics.Evaluation;
@@ -44,6 +45,24 @@ public sealed class PlannedTestTests : IDisposable
         Assert.That(start.Inherited, Is.Not.Null.And.Not.Empty);
         var completed = AnalysisRun.Open(signed.Compiled with { Start = start }, AnalysisCatalog.BuiltIn.Create);
         Assert.That(completed.Limits.Columns, Is.SubsetOf(signed.Limits.Columns));
+        Assert.That(tested.Warnings.Select(warning => warning.Code), Does.Not.Contain("FA-4116"));
+
+        // Only a test of other hospitals is external.
+        Assert.That(SelectedPatients.WarnOfTrainedPatients(completed.Job, tested), Is.SameAs(tested));
+        var atSource = SelectedPatients.WarnOfTrainedPatients(completed.Job, tested.WithSelectedHospitals(["b"]));
+        Assert.That((atSource.Warnings[^1].Code, atSource.Evaluation!.HeldOut), Is.EqualTo(("FA-4081", false)));
+    }
+
+    [TestCase(null, "year > 2020", Overlap.Shared)]
+    [TestCase("year > 2020", "year > 2020", Overlap.Shared)]
+    [TestCase("year > 2020", "sex == 'F'", Overlap.Shared)]
+    [TestCase("year > 2020", "year <= 2020", Overlap.Unknown)]
+    public void Only_filters_on_one_column_can_make_a_test_external(string? trained, string tested, Overlap overlap)
+    {
+        static SelectedPatients Select(string? where) =>
+            SelectedPatients.Of(new JobResult("", "", []) { Where = where });
+
+        Assert.That(Select(trained).Compare(Select(tested)), Is.EqualTo(overlap));
     }
 
     [Test]
