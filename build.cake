@@ -156,7 +156,8 @@ Task("Reference").IsDependentOn("Build").Does(() => DotNetTest(solution, new Dot
 {
     Configuration = configuration,
     NoBuild = true,
-    Filter = "Reference_conf_follows_from_the_settings|Commands_md_follows_from_the_commands|Errors_md_follows_from_the_faults",
+    Filter = "Reference_conf_follows_from_the_settings|Commands_md_follows_from_the_commands|Errors_md_follows_from_the_faults"
+        + "|The_table_of_combinations",
     EnvironmentVariables = { ["FEDACTORS_WRITE_REFERENCE"] = "true" },
 }));
 

@@ -2,6 +2,7 @@ using System.Text.Json;
 using System.Text.Json.Nodes;
 using FedActors.Core.Settings;
 using FedActors.Core.Steps;
+using FedActors.Learning.Trainers;
 using FedActors.Learning.Training;
 using FedActors.Learning.Validation;
 using FedActors.Protocol.Faults;
@@ -171,7 +172,7 @@ public sealed class HandWrittenJobTests
     [Test]
     public void The_hub_cannot_replace_the_inputs_that_a_job_has_decided()
     {
-        var job = Honest.StartingFrom("earlier") with { Start = new JobStart(Weights, Honest.Bind().Description, 0) };
+        var job = Honest.StartingFrom("earlier") with { Start = Inheriting(Honest.Bind().Description).Start };
 
         Assert.That(Name(job), Is.EqualTo("FA-8116 job.start-from"));
     }
@@ -208,7 +209,7 @@ public sealed class HandWrittenJobTests
     }
 
     private static SmallJob Inheriting(string description) =>
-        Open.StartingFrom("earlier") with { Start = new JobStart(Weights, description, 0) };
+        Open.StartingFrom("earlier") with { Start = new JobStart(Weights, Inheritance.Write(description, null)!, 0) };
 
     private static string? Name(SmallJob job) => job.FindFaults().Select(Name).FirstOrDefault();
 

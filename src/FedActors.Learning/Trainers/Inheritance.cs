@@ -1,7 +1,9 @@
 using System.Text.Json;
 using FedActors.Core.Results;
 using FedActors.Core.Settings;
+using FedActors.Protocol.Faults;
 using FedActors.Protocol.Studies;
+using FedActors.Tables.Faults;
 
 namespace FedActors.Learning.Trainers;
 
@@ -12,12 +14,28 @@ namespace FedActors.Learning.Trainers;
 public sealed record Inheritance(string Model, SelectedPatients? Patients)
 {
     /// <summary>What a job has inherited. A job that starts from none has no model and no patients.</summary>
-    public static Inheritance Read(JobContext job) => job.Start.Inherited.Length == 0
-        ? new Inheritance("", null)
-        : JsonSerializer.Deserialize<Inheritance>(job.Start.Inherited)!;
+    /// <exception cref="FaultException">FA-8116: the text is damaged.</exception>
+    public static Inheritance Read(JobContext job)
+    {
+        if (job.Start.Inherited.Length == 0)
+            return new Inheritance("", null);
+        try
+        {
+            return JsonSerializer.Deserialize<Inheritance>(job.Start.Inherited) is { Model: not null } inherited
+                ? inherited
+                : throw new JsonException();
+        }
+        catch (JsonException)
+        {
+            throw Refuse("The description of the earlier model cannot be read.");
+        }
+    }
 
     /// <summary>The text for a job that takes this model from that result; null if there is no model.</summary>
     public static string? Write(string? model, JobResult? earlier) => model is null
         ? null
         : JsonSerializer.Serialize(new Inheritance(model, earlier is null ? null : SelectedPatients.Of(earlier)));
+
+    internal static FaultException Refuse(string what) => SettingFault.Refuse(JobFaults.OfferNotSigned, "start-from",
+        what, "Use the same version of FedActors everywhere. If the error stays, tell the federation's office.");
 }

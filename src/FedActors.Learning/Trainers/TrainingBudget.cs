@@ -31,8 +31,11 @@ public sealed class TrainingBudget
         var rounds = Math.Max(1, job.Training.Rounds);
         var testShare = job.MayEvaluateWithNoise ? privacy.EvaluationShare : 0;
         var hasRisks = !job.Model.IsProgram && job.Model.Outcome is OutcomeKind.Binary or OutcomeKind.Class;
-        // A job that names its noise multiplier releases exactly its steps, so that any accountant can check it.
-        var correctsRisks = hasRisks && (job.IsDpAuto || privacy is { ClipsPatients: true, Epsilon: not null });
+        // Two kinds of job release exactly their steps: one that names its noise multiplier, and one that lets the
+        // hospitals apply no model at all.
+        var mayApply = job.Evaluation.ByHospitals || privacy.EvaluationShare > 0;
+        var paysForMore = mayApply && privacy is { ClipsPatients: true, Epsilon: not null };
+        var correctsRisks = hasRisks && (job.IsDpAuto || paysForMore);
         var needsCount = job.IsDpAuto || testShare > 0 || correctsRisks;
 
         PartsPerRound = needsCount && privacy.SamplingRate == 1 ? (FewestParts + rounds - 1) / rounds : 1;

@@ -148,9 +148,15 @@ public sealed class TrainedRegression : IAnalysis
     /// <summary>The checks of a regression that follow an exact fit.</summary>
     internal IEnumerable<IAnalysis> ListChecks()
     {
-        if (PlanMethod(_job.Model).Likelihood is GlmLikelihood)
-            yield return new CheckIntercepts(_job.Job, _fitting, state => FormulaIn(state).Design,
-                "fit the model with analysis = regression, and add strata(hospital) to its formula");
+        const string Advice = "fit the model with analysis = regression, and add strata(hospital) to its formula";
+        yield return new CheckIntercepts(_job.Job, ReadFit, () => Advice) { Longest = default };
+
+        CheckedFit ReadFit(State state)
+        {
+            var formula = FormulaIn(state);
+            var coefficients = formula.Model.ListCoefficients(formula.Design);
+            return new CheckedFit(_fitting.ReadInput(state)!, _fitting.Read(state), coefficients);
+        }
     }
 
     /// <summary>Runs at a hospital, before a later sum applies the weights of the fit.</summary>

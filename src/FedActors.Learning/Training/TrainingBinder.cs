@@ -88,15 +88,15 @@ internal static class TrainingBinder
         if (inherited.Length == 0)
         {
             if (!job.IsDecided && job.Job.StartWeights is not null)
-                throw RefuseStart("The job has start weights, but not the inputs that they were trained on.");
+                throw Inheritance.Refuse("The job has start weights, but not the inputs that they were trained on.");
             return job;
         }
 
         if (job.IsDecided)
-            throw RefuseStart("The job has inherited inputs, but has decided its own.");
+            throw Inheritance.Refuse("The job has inherited inputs, but has decided its own.");
         var earlier = ReadInherited(inherited);
         if (!earlier.IsDecided || !earlier.Completes(job.Model.Form))
-            throw RefuseStart("The inputs of the earlier model are not those that the job asks for.");
+            throw Inheritance.Refuse("The inputs of the earlier model are not those that the job asks for.");
         return job with { Model = job.Model.With(earlier) };
     }
 
@@ -108,11 +108,7 @@ internal static class TrainingBinder
         }
         catch (JsonException)
         {
-            throw RefuseStart("The description of the earlier model cannot be read.");
+            throw Inheritance.Refuse("The description of the earlier model cannot be read.");
         }
     }
-
-    private static FaultException RefuseStart(string what) => SettingFault.Refuse(JobFaults.OfferNotSigned,
-        "start-from", what,
-        "Use the same version of FedActors everywhere. If the error stays, tell the federation's office.");
 }

@@ -27,10 +27,13 @@ public sealed class MultinomialForm(Formula formula) : ClassForm(formula, isOrde
     public override string Title => "a multinomial logistic regression";
 
     public override ModelOptions Options => ModelOptions.Weights | ModelOptions.ModelErrors | ModelOptions.RobustErrors
-        | ModelOptions.LikelihoodRatios | ModelOptions.Penalty;
+        | ModelOptions.LikelihoodRatios | ModelOptions.Penalty | ModelOptions.HospitalStrata;
 
-    public override Likelihood CreateLikelihood(Design design) =>
-        new MultinomialLikelihood(design.Columns.Length, Intercept, ListClasses(design));
+    public override Likelihood CreateLikelihood(Design design)
+    {
+        var pooled = new MultinomialLikelihood(design.Columns.Length, Intercept, ListClasses(design));
+        return Formula.HasHospitalStrata ? pooled.Stratify() : pooled;
+    }
 
     public override string NameOutcome(Design design, Labels labels) =>
         $"{labels.Name(Outcome)} (against {labels.NameLevel(Outcome, ListClasses(design)[0])})";
@@ -47,7 +50,8 @@ public sealed class MultinomialForm(Formula formula) : ClassForm(formula, isOrde
         };
 
     public override IEnumerable<string> Describe(Design design) =>
-        [$"Each value of the outcome is compared with {Outcome.Levels[ListClasses(design)[0]]}."];
+        base.Describe(design)
+            .Prepend($"Each value of the outcome is compared with {Outcome.Levels[ListClasses(design)[0]]}.");
 }
 
 /// <summary>Each class but the first has one parameter for each column, class after class.</summary>
@@ -72,6 +76,8 @@ public sealed record MultinomialLikelihood(int Columns, InterceptKind Intercept,
 
     public override void Judge(PatientTable rows, double[] point) =>
         Tripwire.CheckClasses(rows, (row, label) => Score(rows.Row(row), Classes.IndexOf(label), point));
+
+    public override Likelihood Stratify() => new OwnIntercepts(this);
 
     /// <summary>The chance of each class.</summary>
     public double[] Predict(ReadOnlySpan<double> inputs, double[] point)
@@ -132,5 +138,24 @@ public sealed record MultinomialLikelihood(int Columns, InterceptKind Intercept,
                 into = into[Columns..];
             }
         }
+    }
+
+    /// <summary>Each hospital has an intercept of its own for each class but the first.</summary>
+    private sealed record OwnIntercepts(MultinomialLikelihood Slopes) : ProfileLikelihood(Slopes.Columns)
+    {
+        protected override RowLikelihood Whole => Slopes with { Columns = Columns + 1 };
+
+        protected override int[] Shared { get; } =
+            [.. Enumerable.Range(0, Slopes.Parameters).Select(slope => slope + slope / Slopes.Columns + 1)];
+
+        protected override int[] Own { get; } =
+            [.. Slopes.Classes.Skip(1).Select((_, block) => block * (Slopes.Columns + 1))];
+
+        public override Ridge Penalise(Ridge ofColumns) => Slopes.Penalise(ofColumns);
+
+        public override Contrast[] ListTerms(Contrast[] ofColumns, ColumnMoments moments) =>
+            Slopes.ListTerms(ofColumns, moments);
+
+        public override void Judge(PatientTable rows, double[] point) => Slopes.Judge(rows, point);
     }
 }

@@ -32,11 +32,14 @@ internal sealed class OrdinalFamily : RegressionFamily
 internal sealed class OrdinalForm(Formula formula) : ClassForm(formula, isOrdered: true)
 {
     public override string Title => "a proportional-odds logistic regression";
-    public override ModelOptions Options => ModelOptions.Usual | ModelOptions.Penalty;
-    public override InterceptKind Intercept => InterceptKind.Thresholds;
+    public override ModelOptions Options => ModelOptions.Usual | ModelOptions.Penalty | ModelOptions.HospitalStrata;
 
-    public override Likelihood CreateLikelihood(Design design) =>
-        new ProportionalOdds(design.Columns.Length, ListClasses(design));
+    public override InterceptKind Intercept =>
+        Formula.HasHospitalStrata ? InterceptKind.EachHospital : InterceptKind.Thresholds;
+
+    public override Likelihood CreateLikelihood(Design design) => Formula.HasHospitalStrata
+        ? new OwnShift(design.Columns.Length, ListClasses(design), FixedThresholds: 1)
+        : new ProportionalOdds(design.Columns.Length, ListClasses(design));
 
     // One odds ratio describes all classes together, so it tells no single class.
     public override IEnumerable<int>? ListCellClasses(Design design) =>
@@ -50,6 +53,8 @@ internal sealed class OrdinalForm(Formula formula) : ClassForm(formula, isOrdere
 
     public override IEnumerable<Coefficient> ListCoefficients(Design design, List<Coefficient> columns, Labels labels)
     {
+        if (Formula.HasHospitalStrata)
+            return columns;
         var classes = ListClasses(design);
         var thresholds = classes.Zip(classes.Skip(1), (below, above) => new Coefficient(
             $"{Outcome.Levels[below]}|{Outcome.Levels[above]}",
@@ -63,7 +68,30 @@ internal sealed class OrdinalForm(Formula formula) : ClassForm(formula, isOrdere
             + $"{string.Join(" < ", ListClasses(design).Select(level => Outcome.Levels[level]))}. An odds ratio above "
             + "1 means a later value. The model assumes the same odds ratio at each threshold, and nothing has tested "
             + "that.",
+        .. base.Describe(design),
     ];
+
+    /// <summary>Each hospital shifts all thresholds by an intercept of its own. They share their distances.</summary>
+    /// <param name="FixedThresholds">The first thresholds that stay 0. A fit needs one, because the intercepts take
+    /// its place.</param>
+    private sealed record OwnShift(int Columns, ImmutableArray<int> Classes, int FixedThresholds)
+        : ProfileLikelihood(Columns)
+    {
+        protected override RowLikelihood Whole => new ProportionalOdds(Columns + 1, Classes);
+
+        protected override int[] Shared => [.. Enumerable.Range(1, Columns), .. FreeThresholds];
+
+        protected override int[] Own => [0];
+
+        private IEnumerable<int> FreeThresholds =>
+            Enumerable.Range(Columns + 1, Math.Max(0, Classes.Length - 1)).Skip(FixedThresholds);
+
+        public override double[] Begin(ColumnMoments moments)
+        {
+            var start = Whole.Begin(moments);
+            return [.. new double[Columns], .. FreeThresholds.Select(place => start[place] - start[Columns + 1])];
+        }
+    }
 
     /// <summary>The slopes come first, and then the thresholds.</summary>
     private sealed record ProportionalOdds(int Columns, ImmutableArray<int> Classes)
@@ -74,6 +102,8 @@ internal sealed class OrdinalForm(Formula formula) : ClassForm(formula, isOrdere
         public override int Parameters => Columns + Thresholds;
 
         private int Thresholds => Classes.Length - 1;
+
+        public override Likelihood Stratify() => new OwnShift(Columns, Classes, FixedThresholds: 0);
 
         // All classes are equally likely at the mean offset.
         public override double[] Begin(ColumnMoments moments) =>

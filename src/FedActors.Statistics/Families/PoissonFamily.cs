@@ -52,7 +52,7 @@ internal sealed class PoissonFamily : GlmFamily, IProvenWithNoise
             var dispersion = GlmTotals.Read(finished.Fit.Final!).Pearson / unit / finished.Estimates.ResidualDf;
             if (dispersion > MostDispersion)
                 yield return $"The counts vary {NumberText.Of(dispersion, 3)} times as much as Poisson's, so the "
-                    + "errors are too small. Set errors = hc0, or family = negative-binomial.";
+                    + $"errors are too small.{finished.Advise(("errors", "hc0"), ("family", "negative-binomial"))}";
         }
     }
 }

@@ -36,6 +36,8 @@ internal sealed record Quadrature(GlmLikelihood Plain, Func<double, double> Vari
 
     public override bool CanFit(double outcomeMean) => Plain.CanFit(outcomeMean);
 
+    public override Likelihood Stratify() => Plain.Stratify();
+
     public override double[] Begin(ColumnMoments moments) => [.. Plain.Begin(moments), FirstDeviation];
 
     public override Derivatives Differentiate(PatientTable rows, double[] point)

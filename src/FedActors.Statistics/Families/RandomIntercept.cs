@@ -75,7 +75,7 @@ internal sealed class LinearMixedForm(GlmFamily family, Formula formula, bool is
     [
         .. base.Describe(design),
         $"The variances were estimated by {(isRestricted ? "restricted " : "")}maximum likelihood. The degrees of "
-            + "freedom count patients, so they are too many for a term that describes hospitals.",
+            + "freedom count hospitals for a term that varies within none, and else patients (between-within).",
     ];
 
     protected override double MeasureDeviation(FinishedFit finished) =>

@@ -98,6 +98,25 @@ public sealed class Estimates
         }
     }
 
+    /// <summary>The hospitals, less the coefficients that only differences between hospitals can estimate.</summary>
+    public int HospitalDf => Fit.Moments!.Hospitals - EstimatedOfHospitals.Count() - Intercepts;
+
+    private IEnumerable<int> EstimatedOfHospitals => Fit.Moments!.OfHospitals.Except(Search.Aliased);
+
+    private int Intercepts => Method.Likelihood.Intercept == InterceptKind.None ? 0 : 1;
+
+    /// <summary>The <see cref="Freedom"/> of a sum or a test of these coefficients. A mixed model counts hospitals for
+    /// a column that varies within none, as R's nlme does.</summary>
+    public double? CountFreedom(IEnumerable<int> columns)
+    {
+        if (!Method.IsMixed || Freedom is null)
+            return Freedom;
+        return columns.Intersect(EstimatedOfHospitals).Any() ? HospitalDf : ResidualDf - HospitalDf;
+    }
+
+    /// <summary>The coefficient as a sum of parameters.</summary>
+    public Contrast Relate(int column) => _terms[column];
+
     /// <summary>Whether the coefficient grows without end.</summary>
     public bool IsInfinite(int column)
     {
@@ -158,8 +177,8 @@ public sealed class Estimates
     /// <summary>The coefficients with their covariance.</summary>
     public Coefficients ToCoefficients() => new(
         [.. _terms.Select((_, k) => Exists(k) ? Read(k) : double.NaN)],
-        (i, j) => HasErrors && Exists(i) && Exists(j) ? ReadCovariance(i, j) : double.NaN,
-        _ => Freedom);
+        (i, j) => HasError(i) && HasError(j) ? ReadCovariance(i, j) : double.NaN,
+        factors => CountFreedom(Enumerable.Range(0, factors.Length).Where(k => factors[k] != 0)));
 
     /// <summary>The value; 0 for an aliased column.</summary>
     public double Read(int column) => _terms[column].Apply(Search.Point);
@@ -171,10 +190,10 @@ public sealed class Estimates
     {
         if (!Exists(column))
             return JobResult.Term.Hide(name);
-        var error = HasErrors ? Math.Sqrt(ReadCovariance(column, column)) : double.NaN;
+        var error = HasError(column) ? Math.Sqrt(ReadCovariance(column, column)) : double.NaN;
         if (error is not (> 0 and < double.PositiveInfinity))
             return new JobResult.Term(name, Read(column), null, null, null, null);
-        var term = Significance.Describe(name, Read(column), error, Freedom);
+        var term = Significance.Describe(name, Read(column), error, CountFreedom([column]));
         var isBiased = IsPenalised || (Search.Status == FitStatus.Given && !IsConverged);
         return isBiased ? term with { P = null } : term;
     }
@@ -183,15 +202,19 @@ public sealed class Estimates
     public ResultTest Test(string name, IEnumerable<int> columns)
     {
         int[] kept = [.. columns.Except(Search.Aliased)];
-        if (!HasErrors || !Array.TrueForAll(kept, Exists))
+        if (!HasErrors || !Array.TrueForAll(kept, HasError))
             return new ResultTest(name, double.NaN, kept.Length, double.NaN);
         var test = Significance.TestAllZero(
             name, Array.ConvertAll(kept, Read), (i, j) => ReadCovariance(kept[i], kept[j]));
         // With few clusters, a robust covariance can be singular.
         if (test.Df < kept.Length)
             return new ResultTest(name, double.NaN, kept.Length, double.NaN);
-        return Freedom is { } freedom ? Significance.TestF(name, test.Statistic / test.Df, test.Df, freedom) : test;
+        return CountFreedom(kept) is { } freedom
+            ? Significance.TestF(name, test.Statistic / test.Df, test.Df, freedom)
+            : test;
     }
+
+    private bool HasError(int column) => HasErrors && Exists(column) && CountFreedom([column]) is not < 1;
 
     private bool? CheckConvergence()
     {

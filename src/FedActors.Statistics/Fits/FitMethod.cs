@@ -56,6 +56,9 @@ public sealed record FitMethod(Likelihood Likelihood)
     public StandardErrors Errors { get; init; }
     public WeightKind Weights { get; init; }
 
+    /// <summary>Whether each hospital has a random intercept. The degrees of freedom then count hospitals.</summary>
+    public bool IsMixed { get; init; }
+
     /// <summary>Whether the <see cref="Tripwire"/> judges each point. It need not if the rows lie in one place.
     /// </summary>
     public bool IsJudged { get; init; } = true;

@@ -8,7 +8,16 @@ namespace FedActors.Statistics.Fits;
 /// <param name="Unfinished">For an exact fit that has not converged.</param>
 /// <param name="EntryTimes">For a survival model whose patients have several rows, but no entry times.</param>
 /// <param name="PenaltyKey">The key of the ridge penalty.</param>
-public sealed record FitRemedies(string Separation, string Unfinished, string EntryTimes, string PenaltyKey);
+public sealed record FitRemedies(string Separation, string Unfinished, string EntryTimes, string PenaltyKey)
+{
+    /// <summary>Gives a sentence for a term that varies within no hospital.</summary>
+    public Func<string> CountHospitals { get; init; } =
+        () => "To publish its effect, fit analysis = regression with (1 | hospital).";
+}
+
+/// <summary>Words a change of one key, as in "errors = hc0", with the keys that must go for it.</summary>
+/// <returns>Null if the job cannot have that change.</returns>
+public delegate string? Proposal(string key, string value);
 
 /// <summary>Publishes the coefficients of any fit, says how their errors were computed, and warns of doubtful ones.
 /// </summary>

@@ -44,6 +44,8 @@ public record GlmLikelihood(Distribution Distribution, int Columns, InterceptKin
     public override PatientTable Profile(PatientTable rows, double[] point) =>
         Intercept == InterceptKind.EachHospital ? OwnIntercept.Absorb(this, rows, point) : rows;
 
+    public override Likelihood Stratify() => this with { Intercept = InterceptKind.EachHospital };
+
     public override double CountProfiled(FinalSums final) =>
         Intercept == InterceptKind.EachHospital ? GlmTotals.Read(final).Hospitals : 0;
 

@@ -60,6 +60,13 @@ public abstract record Likelihood(int Columns, InterceptKind Intercept)
     /// <inheritdoc cref="Judge" path="/param"/>
     public virtual PatientTable Profile(PatientTable rows, double[] point) => rows;
 
+    /// <summary>The same model with own intercepts for the hospitals, for a check at this model's estimates. It has
+    /// the same coefficients in the same places. Null if there is no such model.</summary>
+    public virtual Likelihood? Stratify() => null;
+
+    /// <summary>The further parameters in the Hessian that a hospital computes for itself.</summary>
+    public virtual int CountOwnParameters() => 0;
+
     /// <summary>How many parameters <see cref="Profile"/> has fitted at all hospitals together.</summary>
     public virtual double CountProfiled(FinalSums final) => 0;
 

@@ -17,6 +17,12 @@ public sealed record ColumnMoments(double[] Centres, double[] Scales, double Mea
     public double OutcomeMean { get; init; }
 
     public double OutcomeDeviation { get; init; }
+
+    /// <summary>The hospitals that have a row.</summary>
+    public int Hospitals { get; init; }
+
+    /// <summary>The columns that differ between hospitals, but vary within none.</summary>
+    public int[] OfHospitals { get; init; } = [];
 }
 
 /// <summary>The first sum of a fit. Without centred columns, rounding would make year² look like a multiple of year.
@@ -25,16 +31,24 @@ public sealed class MomentsStep(FitMethod method) : IFitStep
 {
     private const int RowsAt = 0, WeightAt = 1, OffsetsAt = 2, ObservedAt = 3, ExposureAt = 4, OffsetSumAt = 5;
 
+    private const int HospitalsAt = 6;
+
     // Each column, and then the outcome, has a sum and a sum of squares.
-    private const int ColumnsAt = 6;
+    private const int ColumnsAt = 7;
 
     // A smaller share of the mean square is a rounding error.
     private const double LeastVariance = 1e-15;
 
+    // The same for a column that has one value at each hospital.
+    private const double LeastDifference = 1e-10;
+
     public int Length => OthersAt + (KeepsIndicators ? method.Columns : 0);
 
+    // For each column: the hospitals within which it varies.
+    private int VaryingAt => ColumnsAt + 2 * (method.Columns + 1);
+
     // For each column: the rows with another value than 0 and 1.
-    private int OthersAt => ColumnsAt + 2 * (method.Columns + 1);
+    private int OthersAt => VaryingAt + method.Columns;
 
     // A penalty depends on the scales. It takes standardised numbers, and columns of 0 and 1 as they are.
     private bool KeepsIndicators => method is { L2: > 0, Scaled: null };
@@ -42,6 +56,7 @@ public sealed class MomentsStep(FitMethod method) : IFitStep
     public double[] Sum(PatientTable rows)
     {
         var sums = new double[Length];
+        sums[HospitalsAt] = Math.Min(1, rows.Rows);
         for (var row = 0; row < rows.Rows; row++)
         {
             var weight = rows.GetWeight(row);
@@ -60,6 +75,7 @@ public sealed class MomentsStep(FitMethod method) : IFitStep
                 sums[ColumnsAt + 2 * k] += value;
                 sums[ColumnsAt + 2 * k + 1] += value * value;
             }
+            MarkVarying(rows.Row(0), rows.Row(row), sums.AsSpan(VaryingAt));
             if (KeepsIndicators)
                 CountOthers(rows.Row(row), sums.AsSpan(OthersAt));
         }
@@ -91,8 +107,20 @@ public sealed class MomentsStep(FitMethod method) : IFitStep
             MeanOffset = totals[OffsetSumAt] / rows,
             OutcomeMean = means[^1],
             OutcomeDeviation = ChooseScale(means[^1], squares[^1]),
+            Hospitals = (int)totals[HospitalsAt],
+            OfHospitals = [.. Enumerable.Range(0, method.Columns).Where(k =>
+                totals[VaryingAt + k] == 0 && squares[k] - means[k] * means[k] > LeastDifference * squares[k])],
         };
         return new Fit(FitStage.Search) { Moments = moments, Search = Search.Begin(method.Likelihood.Begin(moments)) };
+    }
+
+    private static void MarkVarying(ReadOnlySpan<double> first, ReadOnlySpan<double> values, Span<double> marks)
+    {
+        for (var k = 0; k < values.Length; k++)
+        {
+            if (values[k] != first[k])
+                marks[k] = 1;
+        }
     }
 
     private static void CountOthers(ReadOnlySpan<double> values, Span<double> counts)

@@ -74,8 +74,9 @@ internal static class OwnIntercept
         return intercept;
     }
 
-    // The mean is taken from the first row on, so a column that does not vary here becomes exactly 0.
-    private static double[] Average(PatientTable rows, double[] weights)
+    /// <summary>The mean of each column. It is taken from the first row on, so a column that does not vary here has
+    /// exactly its value.</summary>
+    public static double[] Average(PatientTable rows, double[] weights)
     {
         var first = rows.Row(0).ToArray();
         var sums = new double[first.Length];

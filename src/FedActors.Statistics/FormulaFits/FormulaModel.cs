@@ -116,8 +116,13 @@ public sealed class FormulaModel
     /// <summary>The columns without empty levels.</summary>
     public Design CreateDesign(CohortCounts counts) => Form.CreateDesign(Formula, counts.ListLevels);
 
-    public FitMethod CreateMethod(Design design) =>
-        new(Form.CreateLikelihood(design)) { Errors = Errors, Weights = Weights, L2 = L2 };
+    public FitMethod CreateMethod(Design design) => new(Form.CreateLikelihood(design))
+    {
+        Errors = Errors,
+        Weights = Weights,
+        L2 = L2,
+        IsMixed = Formula.HasRandomIntercept,
+    };
 
     /// <summary>The rows of a fit. All sums of a job share them, because they take longer than a sum.</summary>
     /// <param name="records">They have every value.</param>

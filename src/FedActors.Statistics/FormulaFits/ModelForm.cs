@@ -31,8 +31,19 @@ public sealed record FinishedFit(
 
     public FitMethod Method => Estimates.Method;
 
+    /// <summary>Every advice that sets a key gets its words here.</summary>
+    public Proposal Propose { get; init; } = (_, _) => null;
+
     /// <inheritdoc cref="ModelCells.Whole"/>
     public Cells Cells => field ??= ModelCells?.Whole ?? Cells.None;
+
+    /// <summary>A sentence with those of these alternatives that the job can have.</summary>
+    /// <returns>It begins with a space. Empty if the job can have none of them.</returns>
+    public string Advise(params (string Key, string Value)[] changes)
+    {
+        var possible = changes.Select(change => Propose(change.Key, change.Value)).OfType<string>().ToList();
+        return possible.Count == 0 ? "" : $" Set {string.Join(", or ", possible)}.";
+    }
 
     /// <summary>The result with the table <c>fit</c>.</summary>
     public JobResult AddStatistics(JobResult result, IReadOnlyList<StatisticRow> rows) => rows.Count == 0

@@ -48,6 +48,9 @@ internal sealed class MultipleImputation
     public Fit ChooseFit(State state) =>
         _fits.Read(state).MaxBy(fit => (fit.Search!.Status, fit.Search.Aliased.Length))!;
 
+    /// <summary>The first completed table, and its fit.</summary>
+    public (FitInput Input, Fit Fit) ReadFirst(State state) => (ListInputs(state)[0], _fits.Read(state)[0]);
+
     public Coefficients Pool(State state) => ReadRules(state).Pool();
 
     /// <summary>Replaces the terms of one fit with the pooled ones, and adds their tests.</summary>

@@ -128,6 +128,8 @@ public sealed class NoisyCohort : IAnalysis
             : $"A patient with up to {MostRows} rows counted once, with the mean of her rows. Patients with more were "
                 + "left out. The intervals allow for any correlation between the rows of a patient.";
         result = CountGroups.AddFilter(Job, result.Explain(DescribeGuarantee())).Explain(rows);
+        result = result.Explain("With noise, the checks of the data do not run. The hospitals have not compared their "
+            + "columns, and nothing has checked whether the hospital is a confounder, or the unit of an exposure.");
         return Selection.RowRules.Count == 0
             ? result
             : result.Explain("Rows without a usable value in a needed variable were left out, and were not counted.");

@@ -10,18 +10,19 @@ using FedActors.Protocol.Numerics;
 using FedActors.Statistics.Fits;
 using FedActors.Statistics.FormulaFits;
 using FedActors.Statistics.Numerics;
-using FedActors.Tables.Formulas;
 using FedActors.Tables.Patients;
 using FedActors.Tables.Questions;
 
 namespace FedActors.Statistics.Regression;
 
-/// <summary>Warns if own intercepts for the hospitals would move an estimate by more than its standard error. A Cox
-/// model needs no such check, because each hospital is a stratum of it.</summary>
-/// <param name="fitting">It has a <see cref="GlmLikelihood"/>.</param>
-/// <param name="advice">Completes "To compare patients only within their hospital,".</param>
-public sealed class CheckIntercepts(JobContext job, FitModel fitting, Func<State, Design> designIn, string advice)
-    : IAnalysis
+/// <summary>A finished fit with its rows.</summary>
+/// <param name="Coefficients">In the order of the result.</param>
+public sealed record CheckedFit(FitInput Input, Fit Fit, List<Coefficient> Coefficients);
+
+/// <summary>Warns if own intercepts for the hospitals would move an estimate by more than its standard error. Every
+/// exact fit has this part. If the check cannot run, the result says so.</summary>
+/// <param name="advise">Completes "To compare patients only within their hospital,".</param>
+public sealed class CheckIntercepts(JobContext job, Func<State, CheckedFit> fitIn, Func<string> advise) : IAnalysis
 {
     // A column that varies only between hospitals keeps less than this share of its curvature.
     private const double LeastShare = 1e-9;
@@ -30,25 +31,16 @@ public sealed class CheckIntercepts(JobContext job, FitModel fitting, Func<State
 
     public Disclosure Limits { get; } = new(MostRounds: 1) { Sums = [FitQuestion.Sums] };
 
-    // The last sum of the fit is longer.
-    public VectorLengths Longest => fitting.Longest;
-
-    /// <summary>Whether the model has one intercept for all hospitals, and could have one for each.</summary>
-    public static bool Suits(ModelForm form) =>
-        form.Allows(ModelOptions.HospitalStrata) && form.Intercept != InterceptKind.EachHospital;
+    /// <summary>That of the fit. Its last sum is longer than this one.</summary>
+    public required VectorLengths Longest { get; init; }
 
     public Step? NextStep(State state)
     {
-        var fit = fitting.Read(state);
-        var input = fitting.ReadInput(state)!;
-        if (state.Sums > 0 || fit.Final is null)
+        var (input, fit, _) = fitIn(state);
+        if (state.Sums > 0 || fit.Final is null || Stratify(input.Method) is not { } method)
             return null;
-        if (input.Method.Objective.IsWide || !ListSlopes(input.Method, fit).Any())
-            return null;
-        var within = input.Method.Likelihood with { Intercept = InterceptKind.EachHospital };
-        var method = input.Method with { Likelihood = within };
         var point = fit.Search!.Point;
-        var question = TableQuestion.AskForReals(Derivatives.Measure(method.Columns), async (patients, stop) =>
+        var question = TableQuestion.AskForReals(Derivatives.Measure(method.Parameters), async (patients, stop) =>
             method.Differentiate(await input.Read(patients, stop), fit, point).ToNumbers());
         return new SumStep("intercepts", job, question);
     }
@@ -58,42 +50,56 @@ public sealed class CheckIntercepts(JobContext job, FitModel fitting, Func<State
 
     public JobResult Finish(State state, JobResult result)
     {
-        if (state.Find<WithinHospitals>() is not { } within)
+        var fitted = fitIn(state);
+        if (!CanBeConfounded(fitted.Input.Method))
             return result;
-        var design = designIn(state);
-        var moved = ListMoves(state, within.Numbers).Where(move => move.Errors > 1).Select(move =>
-            $"'{design.Columns[move.Column].Name}' by about {NumberText.Of(move.Errors, 2)}").ToList();
+        if (state.Find<WithinHospitals>() is not { } within)
+            return result.Explain("Nothing has checked whether the hospital is a confounder, because the model is "
+                + "too large or has no estimates.");
+        var moved = ListMoves(fitted, within.Numbers).Where(move => move.Errors > 1)
+            .Select(move => $"'{move.Name}' by about {NumberText.Of(move.Errors, 2)}").ToList();
         if (moved.Count == 0)
             return result;
         return result.Warn(RegressionFaults.HospitalConfounds,
             "The hospital may be a confounder. An own intercept for each "
             + $"hospital would move {HospitalChecks.Some(moved, MostNamed)} standard errors. To compare patients only "
-            + $"within their hospital, {advice}.");
+            + $"within their hospital, {advise()}.");
     }
 
-    private static IEnumerable<int> ListSlopes(FitMethod method, Fit fit) =>
-        Enumerable.Range(0, method.Columns).Skip(method.HasIntercept ? 1 : 0).Except(fit.Search!.Aliased);
+    // Strata compare patients within their hospital already, and so does every Cox model.
+    private static bool CanBeConfounded(FitMethod method) =>
+        method.Likelihood.Intercept != InterceptKind.EachHospital && method.Columns > (method.HasIntercept ? 1 : 0);
 
-    private IEnumerable<(int Column, double Errors)> ListMoves(State state, double[] totals)
+    private static FitMethod? Stratify(FitMethod method)
     {
-        var fit = fitting.Read(state);
-        var method = fitting.ReadInput(state)!.Method;
-        var estimates = new Estimates(method, fit);
-        var pooled = fit.Final!.Derivatives;
-        var within = Derivatives.Read(totals, method.Columns);
-        var varying = ListSlopes(method, fit)
-            .Where(k => within.ReadCurvature(k, k) > LeastShare * pooled.ReadCurvature(k, k));
-        var objective = method.Objective;
+        if (!CanBeConfounded(method) || method.Likelihood.Stratify() is not { } within)
+            return null;
+        var isWide = method.Parameters + within.CountOwnParameters() > Derivatives.MostForHessian;
+        return isWide ? null : method with { Likelihood = within };
+    }
+
+    private static IEnumerable<(string Name, double Errors)> ListMoves(CheckedFit fitted, double[] totals)
+    {
+        var (input, fit, coefficients) = fitted;
         var point = fit.Search!.Point;
+        var pooled = fit.Final!.Derivatives;
+        var objective = Stratify(input.Method)!.Objective;
+        var within = Derivatives.Read(totals, objective.Parameters);
+        var varying = Enumerable.Range(0, objective.Parameters).Except(fit.Search.Aliased)
+            .Where(k => within.ReadCurvature(k, k) > LeastShare * pooled.ReadCurvature(k, k));
         var hessian = new Cholesky((i, j) => objective.ReadCurvature(within, i, j), varying, LeastShare);
         var step = hessian.Solve(objective.Differentiate(point, within));
 
         // Firth's estimate is not at the minimum of the loss. So even the pooled sums have a step. It does not count.
-        var pooledStep = estimates.SolveInformation(objective.Differentiate(point, pooled));
-        foreach (var column in hessian.Kept.Where(estimates.Exists))
+        var estimates = new Estimates(input.Method, fit);
+        var pooledStep = estimates.SolveInformation(input.Method.Objective.Differentiate(point, pooled));
+        double[] change = [.. step.Zip(pooledStep, (own, shared) => own - shared)];
+        foreach (var (place, coefficient) in coefficients.Index())
         {
-            var move = (step[column] - pooledStep[column]) / fit.Moments!.Scales[column];
-            yield return (column, Math.Abs(move) / Math.Sqrt(estimates.ReadCovariance(column, column)));
+            var term = estimates.Relate(place);
+            if (coefficient.Term is not null && estimates.Exists(place) && hessian.Kept.Contains(term.Parameter))
+                yield return (
+                    coefficient.Name, Math.Abs(term.Apply(change)) / Math.Sqrt(estimates.ReadCovariance(place, place)));
         }
     }
 

@@ -1,7 +1,11 @@
 using FedActors.Core.Results;
+using FedActors.Protocol.Numerics;
+using FedActors.Protocol.Studies;
 using FedActors.Statistics.Fits;
 using FedActors.Statistics.FormulaFits;
+using FedActors.Statistics.Numerics;
 using FedActors.Tables.Faults;
+using FedActors.Tables.Formulas;
 using FedActors.Tables.Groups;
 
 namespace FedActors.Statistics.Regression;
@@ -38,7 +42,7 @@ public sealed class FormulaReport(FormulaModel model, FinishedFit finished, FitR
         foreach (var term in model.Formula.Terms.Except(finished.Design.Columns.Select(column => column.Term)))
             result = result.Warn(
                 RegressionFaults.Aliased, $"'{term!.Name}' has no coefficient, because all patients have one value.");
-        result = WarnOfRows(result);
+        result = WarnOfRows(WarnOfExposures(result));
         foreach (var doubt in model.Form.ListDoubts(finished))
             result = result.Warn(AnalysisFaults.AssumptionDoubtful, doubt);
         return result;
@@ -63,16 +67,52 @@ public sealed class FormulaReport(FormulaModel model, FinishedFit finished, FitR
         return result.Explain($"Each term has a joint {test} test of its coefficients.");
     }
 
+    // The term hospital describes these very hospitals, so it needs no more of them.
+    private JobResult WarnOfExposures(JobResult result)
+    {
+        var moments = finished.Fit.Moments!;
+        string[] names =
+        [
+            .. moments.OfHospitals.Select(column => finished.Design.Columns[column].Term).OfType<FormulaTerm>()
+                .Where(term => !term.Variables.Any(variable => StudyPlan.IsHospital(variable.Name)))
+                .Select(term => term.Name).Distinct(),
+        ];
+        if (names.Length == 0)
+            return result;
+        var cause = $"Each hospital has only one value of {FitReport.Quote(names)}. So the units of this comparison "
+            + $"are the {moments.Hospitals} hospitals, and not their patients.";
+        return result.Warn(RegressionFaults.ExposureOfHospitals, $"{cause} {ExplainExposure()}");
+    }
+
+    private string ExplainExposure()
+    {
+        var freedom = Estimates.HospitalDf;
+        var oneRow = HasSeveralRows ? " That model needs one row of each patient." : "";
+        if (finished.Method.Likelihood.Intercept == InterceptKind.EachHospital)
+            return "This model compares patients only within their hospital, so it has no such estimate. "
+                + $"{remedies.CountHospitals()}{oneRow}";
+        if (freedom < 1)
+            return "They are too few to tell this effect from their other differences. Do not publish it.";
+        if (!finished.Method.IsMixed)
+            return $"The standard errors count patients, and can be far too small. {remedies.CountHospitals()}{oneRow}";
+        if (Estimates.Freedom is not null)
+            return $"Its intervals and p-values have {freedom} degrees of freedom.";
+        var widening = Significance.Describe("", 0, 1, freedom).High!.Value / Interval.Reach;
+        return $"Wald's intervals assume many hospitals. Student's t with {freedom} degrees of freedom would make them "
+            + $"{NumberText.Of(widening, 3)} times as wide.";
+    }
+
     private JobResult WarnOfRows(JobResult result)
     {
         var method = finished.Method;
         var errors = method.ChooseErrors(finished.Fit);
         if (finished.Fit.Counts!.IsClustered && errors != StandardErrors.Cluster && Estimates.HasErrors)
             result = result.Warn(AnalysisFaults.AssumptionDoubtful, "Some patients have several rows, but the standard "
-                + "errors treat all rows as independent. They are probably too small. Set errors = cluster.");
+                + "errors treat all rows as independent. They are probably too small."
+                + finished.Advise(("errors", "cluster")));
         if (method is { Weights: WeightKind.Precision, Likelihood.HasDispersion: false, Errors: StandardErrors.Model })
             result = result.Warn(AnalysisFaults.AssumptionDoubtful, "The standard errors take each weight for a number "
-                + "of patients, so they depend on the unit of the weights. Set errors = hc0.");
+                + $"of patients, so they depend on the unit of the weights.{finished.Advise(("errors", "hc0"))}");
         if (HasSeveralRows && model.Survival is { Start: null })
             result = result.Warn(AnalysisFaults.EntryTimesMissing,
                 $"Patients have several rows, and each counts as at risk from time 0. {remedies.EntryTimes}");

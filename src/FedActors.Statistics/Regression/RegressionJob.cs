@@ -79,6 +79,8 @@ internal sealed class RegressionJob
     /// <summary>Null if the job uses complete cases.</summary>
     public MultipleImputation? Imputation { get; }
 
+    public RegressionAdvice Advice => new(Settings, Job.Columns, Check);
+
     /// <summary>Whether the rows have weights of any kind.</summary>
     public bool HasWeights => Plan.Weights is not null || Plan.Propensity is not null;
 
@@ -114,8 +116,11 @@ internal sealed class RegressionJob
     public Coefficients ReadCoefficients(State state) =>
         Imputation?.Pool(state) ?? Main.Estimate(state).ToCoefficients();
 
-    private static bool IsTooWide(FormulaModel model) =>
-        model.CreateMethod(model.WidestDesign).Parameters >= Derivatives.MostForHessian;
+    private static bool IsTooWide(FormulaModel model)
+    {
+        var likelihood = model.WidestMethod.Likelihood;
+        return likelihood.Parameters + likelihood.CountOwnParameters() >= Derivatives.MostForHessian;
+    }
 
     private IEnumerable<IAnalysis> ListFits()
     {
@@ -147,13 +152,28 @@ internal sealed class RegressionJob
 
     private IEnumerable<IAnalysis> ListChecks()
     {
-        var keys = Plan.Propensity is null ? "job.formula" : "job.formula and job.propensity.formula";
-        if (CheckIntercepts.Suits(Plan.Model.Form) && Imputation is null)
-            yield return new CheckIntercepts(Job, Main.Fitting, Main.CreateDesign, $"add strata(hospital) to {keys}");
+        yield return new CheckIntercepts(Job, ReadFit, Advice.CompareWithinHospitals)
+        {
+            Longest = Main.Fitting.Longest,
+        };
         if (Settings.ByHospital)
             yield return new Sequence(new ByHospital(this).ListParts());
         if (Settings.LeaveOneHospitalOut)
             yield return new Sequence(new LeaveOneHospitalOut(this).ListParts());
+    }
+
+    // One completed table shows a confounder as well as all of them.
+    private CheckedFit ReadFit(State state)
+    {
+        var coefficients = Plan.Model.ListCoefficients(Main.CreateDesign(state));
+        var (input, fit) = Imputation?.ReadFirst(state) ?? (Main.CreateInput(state), Main.Fitting.Read(state));
+        return new CheckedFit(input, fit, coefficients);
+    }
+
+    private void Check(RegressionSettings other)
+    {
+        var family = other.Family == Settings.Family ? _family : FamilyCatalog.BuiltIn.Find(other.Family);
+        _ = new RegressionJob(other, family, Job).Compose();
     }
 
     private JobResult WarnOfEmptyModel(JobResult result) => (result with { Formula = Plan.Model.Formula.Text })

@@ -35,7 +35,8 @@ internal sealed class RegressionPlan
         CheckWeights();
         if (!settings.Subgroups.IsEmpty && settings.Effects is null)
             throw SettingFault.Refuse(
-                InputFaults.MissingKey, "effects", "The subgroups need a treatment.", "Write effects = arm.");
+                InputFaults.MissingKey, "effects", "The subgroups need a treatment.",
+                $"Write effects = {formula.Variables.FirstOrDefault()?.Name ?? "arm"}.");
         OptionRules.Check(settings, Model);
     }
 

@@ -24,8 +24,11 @@ internal sealed class RegressionReport(RegressionJob job, State state)
         var fit = job.Imputation?.ChooseFit(state) ?? job.Main.Fitting.Read(state);
         var cells = job.Main.NameCells(state);
         var estimates = new Estimates(Model.CreateMethod(_design), fit);
-        var finished = new FinishedFit(_design, estimates, state, job.HasWeights, cells);
-        var report = new FormulaReport(Model, finished, ListRemedies())
+        var finished = new FinishedFit(_design, estimates, state, job.HasWeights, cells)
+        {
+            Propose = job.Advice.Propose,
+        };
+        var report = new FormulaReport(Model, finished, ListRemedies(finished))
         {
             IsPooled = IsPooled,
             HasSeveralRows = _counts.Rows > _counts.Used,
@@ -68,13 +71,17 @@ internal sealed class RegressionReport(RegressionJob job, State state)
             yield return $"Rows had the {EnumText.Of(Model.Weights)} weights '{weights.Name}'.";
     }
 
-    private FitRemedies ListRemedies()
+    private FitRemedies ListRemedies(FinishedFit finished)
     {
-        var firth = Model.Form.Allows(ModelOptions.Firth) && Model.L2 == 0 ? " Or set firth = on." : "";
+        var isSeparated = finished.Estimates.Search.Status == FitStatus.Separated;
+        var firth = isSeparated && job.Advice.Propose("firth", "on") is { } change ? $" Or set {change}." : "";
         return new FitRemedies(
             Separation: $"Join rare values, or leave the term out.{firth}",
             Unfinished: "Look for separation, and for extreme values of the terms.",
             EntryTimes: "If the rows are periods of one follow-up, write Surv(start, stop, event).",
-            PenaltyKey: "l2");
+            PenaltyKey: "l2")
+        {
+            CountHospitals = job.Advice.CountHospitals,
+        };
     }
 }

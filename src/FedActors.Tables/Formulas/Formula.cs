@@ -80,11 +80,16 @@ public sealed record Formula(Binder Binder, Syntax Response, ImmutableArray<Form
         Variable Join(Variable variable) => variable with { Value = changes.Join(Key, variable.Value) };
     }
 
+    /// <summary>The text of this formula with another way to adjust for the hospital.</summary>
+    public string WriteWith(bool strata, bool random) =>
+        (this with { HasHospitalStrata = strata, HasRandomIntercept = random }).Write();
+
     /// <summary>This formula, for an analysis without random effects.</summary>
     /// <exception cref="FaultException">FA-1070: it has a random intercept.</exception>
     public Formula RequireFixed() => HasRandomIntercept
         ? throw Refuse($"This formula cannot have {RandomIntercept}.",
-            "Write strata(hospital). A random intercept needs family = gaussian, binomial or poisson, and no noise.")
+            "Write strata(hospital), or with noise the term hospital. A random intercept needs family = gaussian, "
+            + "binomial or poisson, and no noise.")
         : this;
 
     /// <summary>FA-1070 for a formula that does not suit its analysis.</summary>

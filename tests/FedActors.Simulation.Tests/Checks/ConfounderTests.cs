@@ -31,7 +31,7 @@ public sealed class ConfounderTests
         var warning = ListWarnings(pooled).Single();
         var said = double.Parse(warning.Split("'drug' by about ")[1].Split(' ', ',')[0], null);
         Assert.That(said, Is.EqualTo(errors).Within(10).Percent);
-        Assert.That(warning, Does.Contain("add strata(hospital) to job.formula"));
+        Assert.That(warning, Does.Match(@"add (strata\(hospital\)|the term hospital) to job.formula"));
         Assert.That(ListWarnings(within), Is.Empty);
     }
 

@@ -194,4 +194,9 @@ for (one in list(c("gaussian", "sbp"), c("binomial", "sick"), c("poisson", "visi
 subgroups("ordinal", "factor(grade)", function(f) polr(f, d, Hess = TRUE, control = list(reltol = 1e-16, maxit = 1000, ndeps = rep(1e-5, 11))))
 subgroups("cox", "Surv(days, died)", function(f) coxph(update(f, . ~ . + strata(hospital)), d))
 
+# Own intercepts give the slopes of a factor hospital.
+m <- polr(factor(grade) ~ arm + age + hospital, d, Hess = TRUE, control = list(reltol = 1e-16, maxit = 1000, ndeps = rep(1e-6, 9)))
+add("own intercepts, ordinal", keys_of("ordinal", "factor(grade) ~ arm + age + strata(hospital)"),
+  c(named(coef(m)[1:3], "terms", names(coef(m))[1:3], "estimate"), "fit/aic/value" = AIC(m)), names(coef(m))[1:3])
+
 writeLines(c("[", paste0(sapply(cases, toJSON, auto_unbox = TRUE, digits = I(12), na = "null"), c(rep(",", length(cases) - 1), "")), "]"), "reference.json")

@@ -203,7 +203,8 @@ public sealed class DpAutoTests
 
         var corrected = await Open(kind, target, 1, settings).TrainAsync(seed: 8);
 
-        var plain = await Open(kind, target, 1, [.. settings, "privacy.evaluation-share=0"]).TrainAsync(seed: 8);
+        string[] onlySteps = [.. settings, "privacy.evaluation-share=0", "evaluation.by-hospitals=off"];
+        var plain = await Open(kind, target, 1, onlySteps).TrainAsync(seed: 8);
         Assert.That(MeasureBias(corrected.Tested), Is.LessThan(MeasureBias(plain.Tested) / 3));
 
         static double MeasureBias(Predictions rows) => Math.Abs(Enumerable.Range(0, rows.Truth.Rows)

@@ -1,0 +1,124 @@
+//  Own parameters at each hospital
+//      A hospital finds its own parameters g for the shared ones b alone, and keeps them. Its sums are those of the
+//      profile likelihood. With the Hessian H of the whole model, each derivative by b loses Hbg Hgg⁻¹ times the
+//      derivative by g. The estimates and their errors equal those of a factor "hospital".
+//      OwnIntercept does the same for one linear predictor, with less work.
+//  Source:   Patefield, Sankhya B 1977;39:92.
+
+using FedActors.Core.Numerics;
+using FedActors.Statistics.Numerics;
+using FedActors.Tables.Patients;
+
+namespace FedActors.Statistics.Fits;
+
+/// <summary>A model with <c>strata(hospital)</c> whose outcome has several classes.</summary>
+public abstract record ProfileLikelihood(int Columns) : Likelihood(Columns, InterceptKind.EachHospital)
+{
+    private const int MostSteps = 200;
+
+    // In log odds.
+    private const double LongestStep = 5;
+
+    // A class without patients has an infinite intercept. The search ends where its chance no longer counts.
+    private const double LeastGain = 1e-14;
+
+    private const double RoundingError = 1e-12;
+
+    public sealed override int Parameters => Shared.Length;
+
+    /// <summary>The model of one hospital. Its first column is 1, and the other ones follow.</summary>
+    protected abstract RowLikelihood Whole { get; }
+
+    /// <summary>The places of this model's parameters among those of <see cref="Whole"/>.</summary>
+    protected abstract int[] Shared { get; }
+
+    /// <summary>The places of the hospital's own parameters. Any further parameter stays 0.</summary>
+    protected abstract int[] Own { get; }
+
+    // With centred columns, one that does not vary here becomes exactly 0.
+    public sealed override PatientTable Profile(PatientTable rows, double[] point)
+    {
+        var centres = rows.Rows == 0 ? [] : OwnIntercept.Average(rows, [.. Enumerable.Repeat(1.0, rows.Rows)]);
+        var values = new double[rows.Rows * (Columns + 1)];
+        for (var row = 0; row < rows.Rows; row++)
+        {
+            var into = values.AsSpan(row * (Columns + 1));
+            into[0] = 1;
+            for (var k = 0; k < Columns; k++)
+                into[k + 1] = rows.Row(row)[k] - centres[k];
+        }
+        var patients = rows.HasSeveralRows ? rows.UnitOfRow.ToArray() : null;
+        return new PatientTable(rows.FeatureNames.Insert(0, ""), values, rows.Outcomes, patients)
+        {
+            Weights = rows.Weights,
+            Offsets = rows.Offsets,
+        };
+    }
+
+    public sealed override Derivatives Differentiate(PatientTable rows, double[] point)
+    {
+        var (_, sums) = FitOwn(rows, point);
+        var shares = ListShares(sums);
+        var hessian = new List<double>();
+        foreach (var (k, first) in Shared.Index())
+        {
+            var row = Reduce([.. sums.Gradient.Select((_, second) => sums.ReadCurvature(first, second))], shares);
+            hessian.AddRange(row[k..]);
+        }
+        return new Derivatives(rows.Rows, sums.Loss, Reduce(sums.Gradient, shares), [.. hessian]);
+    }
+
+    public sealed override IEnumerable<double[]> ListScores(PatientTable rows, double[] point)
+    {
+        var (whole, sums) = FitOwn(rows, point);
+        var shares = ListShares(sums);
+        return Whole.ListScores(rows, whole).Select(score => Reduce(score, shares));
+    }
+
+    public sealed override int CountOwnParameters() => Whole.Parameters - Parameters;
+
+    public sealed override int MeasureDiagnostics() => 1;
+
+    public sealed override double[] SumDiagnostics(PatientTable rows, PatientTable prepared, Fit fit) => [Own.Length];
+
+    public sealed override double CountProfiled(FinalSums final) => final.Diagnostics[0];
+
+    // For each shared parameter: Hgg⁻¹ Hgb.
+    private double[][] ListShares(Derivatives sums)
+    {
+        var own = Factorise(sums);
+        return Array.ConvertAll(
+            Shared, shared => own.Solve([.. sums.Gradient.Select((_, k) => sums.ReadCurvature(k, shared))]));
+    }
+
+    private double[] Reduce(double[] derivatives, double[][] shares) =>
+        [.. Shared.Zip(shares, (place, share) => derivatives[place] - EightLanes.Dot(share, derivatives))];
+
+    private Cholesky Factorise(Derivatives sums) => new(sums.ReadCurvature, Own, RoundingError);
+
+    // Newton's method. A step that raises the loss is halved.
+    private Fitted FitOwn(PatientTable rows, double[] point)
+    {
+        var start = new double[Whole.Parameters];
+        foreach (var (k, place) in Shared.Index())
+            start[place] = point[k];
+        var best = new Fitted(start, Whole.Differentiate(rows, start));
+        var share = 1.0;
+        for (var k = 0; k < MostSteps && double.IsFinite(best.Sums.Loss); k++)
+        {
+            var step = Factorise(best.Sums).Solve(best.Sums.Gradient);
+            if (!(EightLanes.Dot(step, best.Sums.Gradient) > LeastGain))
+                break;
+            var factor = share * Math.Min(1, LongestStep / step.Max(Math.Abs));
+            double[] moved = [.. best.Point.Zip(step, (value, change) => value - factor * change)];
+            var next = new Fitted(moved, Whole.Differentiate(rows, moved));
+            var isBetter = next.Sums.Loss <= best.Sums.Loss * (1 + RoundingError);
+            best = isBetter ? next : best;
+            share = isBetter ? 1 : share / 2;
+        }
+        return best;
+    }
+
+    /// <param name="Point">Of the whole model.</param>
+    private sealed record Fitted(double[] Point, Derivatives Sums);
+}

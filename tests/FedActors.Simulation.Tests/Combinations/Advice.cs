@@ -1,0 +1,129 @@
+namespace FedActors.Simulation.Tests.Combinations;
+
+/// <summary>A job for <see cref="PlantedClinics"/> that gets some advice, and the same job after it.</summary>
+/// <param name="Text">A part of the message, as it stands in the source.</param>
+public sealed record Advice(string Text, string Job, string Followed, Planted Planted = Planted.Nothing)
+{
+    private const string Noise = "privacy { mode = patient-distributed, epsilon = 8 }";
+    private const string Faint = "privacy { mode = patient-distributed, epsilon = 0.05 }";
+    private const string Death = "Surv(days, died) ~ drug";
+    private const string Periods = "Surv(entry, days, died) ~ drug";
+    private const string Grid = "times = [7, 30, 90, 180]";
+
+    public static IEnumerable<Advice> All => [.. ListOfFamilies(), .. ListOfOptions(), .. ListOfNoise(), .. ListOthers()];
+
+    /// <summary>A part of a message, and the test that follows it.</summary>
+    public static Dictionary<string, string> FollowedElsewhere { get; } = new()
+    {
+        ["add the term hospital to job.formula"] = "Each_family_with_each_option_finds_each_planted_fault",
+        ["strata(hospital) in place of"] = "Each_family_with_each_option_finds_each_planted_fault",
+        ["add strata(hospital) to"] = "Each_family_with_each_option_finds_each_planted_fault",
+        ["in place of strata(hospital)"] = "Each_family_with_each_option_finds_each_planted_fault",
+        ["} to job.formula"] = "Each_family_with_each_option_finds_each_planted_fault",
+        ["Add strata(hospital) to job.propensity.formula"] =
+            "The_balance_covers_the_hospital_and_own_intercepts_restore_it",
+        ["Set estimand = overlap"] = "A_hospital_with_one_arm_cannot_be_balanced_unless_it_gets_no_weight",
+    };
+
+    public override string ToString() => Text;
+
+    private static string Fit(string family, string formula, string keys = "") =>
+        $"analysis = regression, family = {family}, formula = \"{formula}\"\n{keys}";
+
+    private static string Trace(string formula, string keys = "") => $"analysis = survival, formula = \"{formula}\"\n{keys}";
+
+    private static string Test(string prediction, string keys = "") =>
+        $"analysis = validate, target = sick, prediction = \"{prediction}\"\n{keys}";
+
+    private static Advice[] ListOfFamilies() =>
+    [
+        new("Set family = cox", Fit("ordinal", Death), Fit("cox", Death)),
+        new("or piecewise-exponential", Fit("binomial", Death), Fit("piecewise-exponential", Death, Grid)),
+        new("Or set family = fine-gray", Fit("cox", "Surv(days, cause) ~ drug"),
+            Fit("fine-gray", "Surv(days, cause) ~ drug", "etype = relapse")),
+        new("== VALUE in Surv()", Fit("cox", "Surv(days, cause) ~ drug"), Fit("cox", "Surv(days, cause == 'death') ~ drug")),
+        new("Write Surv(days, status)", Fit("fine-gray", "Surv(entry, days, cause) ~ drug", "etype = relapse"),
+            Fit("fine-gray", "Surv(days, cause) ~ drug", "etype = relapse")),
+        new("Write etype with one of", Fit("fine-gray", "Surv(days, cause) ~ drug"),
+            Fit("fine-gray", "Surv(days, cause) ~ drug", "etype = death")),
+        new("Surv(days + 1, died)", Fit("cox", "Surv(pmax(days - 20, 0), died) ~ drug"),
+            Fit("cox", "Surv(pmax(days - 20, 0) + 1, died) ~ drug")),
+        new("as in I(stage >= 3)", Fit("binomial", "visits ~ drug"), Fit("binomial", "I(visits >= 3) ~ drug")),
+        new("add offset(log(time))", Fit("poisson", "I(visits / days) ~ drug"),
+            Fit("poisson", "visits ~ drug + offset(log(days))")),
+        new("Write a column before the ~", Fit("gaussian", "1 ~ drug"), Fit("gaussian", "score ~ drug")),
+        new("as in I(count / 1e9)", Fit("gaussian", "score ~ I(age^30)"), Fit("gaussian", "score ~ I(age^30 / 1e55)")),
+        new("Write strata(hospital), or with noise", Fit("ordinal", "rankin ~ drug + (1 | hospital)"),
+            Fit("ordinal", "rankin ~ drug + strata(hospital)")),
+        new("Write times = [30, 90, 180]", Fit("piecewise-exponential", Death),
+            Fit("piecewise-exponential", Death, "times = [30, 90, 180]")),
+        new("write Surv(start, stop, event)", Fit("cox", Death), Fit("cox", Periods), Planted.SeveralRows),
+    ];
+
+    private static Advice[] ListOfOptions() =>
+    [
+        new("Write effects = ", Fit("binomial", "sick ~ drug", "subgroups = [female]"),
+            Fit("binomial", "sick ~ drug", "subgroups = [female], effects = drug")),
+        new("In place of a random intercept, write strata(hospital)",
+            Fit("binomial", "sick ~ drug + (1 | hospital)", "effects = drug"),
+            Fit("binomial", "sick ~ drug + strata(hospital)", "effects = drug")),
+        new("write rmean in analysis = survival", Fit("cox", Death, "effects = drug"), Trace(Death, "rmean = 400")),
+        new("Write an interaction as", Fit("binomial", "sick ~ drug + I(drug * age)", "effects = drug"),
+            Fit("binomial", "sick ~ drug + drug:age", "effects = drug")),
+        new("Write weights-are = frequency", Fit("binomial", "sick ~ drug", "weights = copies"),
+            Fit("binomial", "sick ~ drug", "weights = copies, weights-are = frequency")),
+        new("Write weights-are = sampling", Fit("binomial", "sick ~ drug", "weights = share, weights-are = frequency"),
+            Fit("binomial", "sick ~ drug", "weights = share, weights-are = sampling")),
+        new("so write hc0", Fit("binomial", "sick ~ drug", "weights = share, weights-are = sampling, errors = model"),
+            Fit("binomial", "sick ~ drug", "weights = share, weights-are = sampling, errors = hc0")),
+        new("Set errors = cluster (and remove job.test)", Fit("binomial", "sick ~ drug", "test = lrt"),
+            Fit("binomial", "sick ~ drug", "errors = cluster"), Planted.SeveralRows),
+        new("Set errors = hc0", Fit("binomial", "sick ~ drug", "weights = share, weights-are = precision, errors = model"),
+            Fit("binomial", "sick ~ drug", "weights = share, weights-are = precision, errors = hc0")),
+        new("Or set firth = on (and remove job.effects)",
+            Fit("binomial", "I(age > 70) ~ drug + I(age > 80)", "effects = drug"),
+            Fit("binomial", "I(age > 70) ~ drug + I(age > 80)", "firth = on")),
+        new("To turn the penalty off, set", Fit("binomial", "sick ~ drug", "l2 = 1"), Fit("binomial", "sick ~ drug", "l2 = 0")),
+        new("For another reference, write factor(", Fit("binomial", "sick ~ cut(age, c(0, 40, 70, 999))"),
+            Fit("binomial", "sick ~ factor(cut(age, c(0, 40, 70, 999)), levels = c('(40,70]', '(0,40]', '(70,999]'))")),
+    ];
+
+    private static Advice[] ListOfNoise() =>
+    [
+        new("Or set privacy.mode = off", Fit("cox", Death, Noise), Fit("cox", Death, "privacy.mode = off")),
+        new($"write family = piecewise-exponential, {Grid}", Fit("cox", Death, Noise),
+            Fit("piecewise-exponential", Death, $"{Grid}, {Noise}")),
+        new("Write family = poisson", Fit("negative-binomial", "visits ~ drug", Noise), Fit("poisson", "visits ~ drug", Noise)),
+        new("and write family = binomial", Fit("ordinal", "rankin ~ drug", Noise), Fit("binomial", "sick ~ drug", Noise)),
+        new("Write family = binomial, and only the arm", Fit("binomial", "sick ~ drug + age", $"effects = drug, {Noise}"),
+            Fit("binomial", "sick ~ drug", $"effects = drug, {Noise}")),
+        new("Write hospital as a term", Fit("binomial", "sick ~ drug + strata(hospital)", Noise),
+            Fit("binomial", "sick ~ drug + hospital", Noise)),
+        new("set privacy.rows-per-patient", Fit("binomial", "sick ~ drug", $"errors = cluster, {Noise}"),
+            Fit("binomial", "sick ~ drug", $"privacy.rows-per-patient = 2, {Noise}"), Planted.SeveralRows),
+        new("Write Surv(days, died)", Fit("piecewise-exponential", Periods, $"{Grid}, {Noise}"),
+            Fit("piecewise-exponential", Death, $"{Grid}, {Noise}")),
+        new("as in pmin(visits, 20)", Fit("gaussian", "score ~ I(1 / visits)", Noise),
+            Fit("gaussian", "score ~ I(1 / pmax(visits, 1))", Noise)),
+        new("raise privacy.epsilon", Fit("binomial", "sick ~ drug", Faint), Fit("binomial", "sick ~ drug", Noise)),
+        new("cap it with pmin()", Fit("poisson", "visits ~ drug", Faint), Fit("poisson", "pmin(visits, 10) ~ drug", Noise)),
+        new("write family = piecewise-exponential instead of an offset", Fit("poisson", "died ~ drug + offset(log(days))", Faint),
+            Fit("piecewise-exponential", Death, $"{Grid}, {Noise}")),
+        new("Write times = [30, 90, 180] for curves", Trace(Death, Noise), Trace(Death, $"times = [30, 90, 180], {Noise}")),
+        new("set privacy.mode = off", Fit("binomial", "sick ~ drug", $"patients-per-coefficient = 5, {Noise}"),
+            Fit("binomial", "sick ~ drug", "patients-per-coefficient = 5, privacy.mode = off")),
+    ];
+
+    private static Advice[] ListOthers() =>
+    [
+        new("Use analysis = regression, family = cox", Trace(Periods), Fit("cox", Periods)),
+        new("use analysis = regression, family = cox, with Surv(start", Trace(Death), Fit("cox", Periods), Planted.SeveralRows),
+        new("Lower rmean", Trace(Death, "rmean = 900"), Trace(Death, "rmean = 400")),
+        new("Write a job with analysis = survival", "analysis = describe, target { time = days, event = died }",
+            Trace("Surv(days, died) ~ 1")),
+        new("Write prediction = ", "analysis = validate, target = sick", Test("plogis(-5 + 0.04 * age)")),
+        new("Write plogis(...) around a linear predictor", Test("-5 + 0.04 * age"), Test("plogis(-5 + 0.04 * age)")),
+        new("Say which value is predicted", Test("plogis(age / 99)", "target = cause"),
+            Test("plogis(age / 99)", "target = \"cause == 'death'\"")),
+    ];
+}
