@@ -44,6 +44,7 @@ internal sealed class AllCommands
             PolicyCommands.Create(terminal, json),
             ReleaseCommands.Create(terminal, json),
             new IncidentCommands(terminal, json).Create(),
+            new FindingCommands(terminal, json).Create(),
             ResultCommands.Create(terminal, json),
             ConfigCommands.Config(terminal, json),
             ConfigCommands.Doctor(terminal, json),

@@ -45,7 +45,9 @@ internal sealed class HospitalDatasets(HospitalTrainers trainers, SnapshotStore 
     {
         using var turn = await trainers.Jobs.TakeTurnAsync(job, stop);
         var stored = snapshots.Open(snapshot);
-        var patients = job.Job.HasNoise ? OpenWithoutPatients(hospital, job, stored) : Open(hospital, job, stored);
+        var patients = job.Job.HasNoise
+            ? OpenWithoutPatients(hospital, job, stored, snapshot)
+            : ListenForFindings(Open(hospital, job, stored), job.Job, snapshot);
         var open = await trainers.Jobs.AddAsync(job, patients.Trainer);
         return patients with { Close = open.CloseAsync };
     }
@@ -61,14 +63,14 @@ internal sealed class HospitalDatasets(HospitalTrainers trainers, SnapshotStore 
     }
 
     // Everything that can refuse a job with noise gets this view, so no refusal depends on a row.
-    private ModelPatients OpenWithoutPatients(HospitalId hospital, AnalysisRun run, Snapshot snapshot)
+    private ModelPatients OpenWithoutPatients(HospitalId hospital, AnalysisRun run, Snapshot snapshot, Digest hash)
     {
         var nobody = Open(hospital, run, snapshot.WithoutPatients());
         return nobody with { ReadLater = ReadAfterCharge };
 
         JobPatients ReadAfterCharge()
         {
-            var patients = Read(hospital, run, snapshot);
+            var patients = ListenForFindings(Read(hospital, run, snapshot), run.Job, hash);
             OwnChecks.Run(run, patients);
             // A program gets its patients with each step's view.
             return nobody.Trainer is JobProgram program ? patients with { Trainer = program } : patients;
@@ -96,18 +98,23 @@ internal sealed class HospitalDatasets(HospitalTrainers trainers, SnapshotStore 
             Validation = own.Validation,
             Excluded = own.Excluded,
             WantsAdvice = true,
-            OnFinding = finding => KeepFinding(job, finding),
             OnEvaluated = (tested, weights, rows) =>
                 KeepEvaluation(tested, weights, rows, isHeldOut: tested.OnlyEvaluates || own.Test.Count > 0),
         };
     }
 
+    private ModelPatients ListenForFindings(ModelPatients patients, JobContext job, Digest snapshot) => patients with
+    {
+        OnFinding = finding => KeepFinding(job, snapshot, finding),
+        IsChecked = finding => snapshots.Findings.IsChecked(snapshot, finding),
+    };
+
     // Only a hospital with a finding writes. So a failure must change nothing that the hub can see.
-    private void KeepFinding(JobContext job, OwnFinding finding)
+    private void KeepFinding(JobContext job, Digest snapshot, OwnFinding finding)
     {
         try
         {
-            if (snapshots.KeepFinding(job.Name, finding))
+            if (snapshots.Findings.Keep(snapshot, job.Name, finding))
                 log($"Job {job.Name} found a difference in this hospital's data: {finding.Text} See the console.");
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)

@@ -5,7 +5,6 @@ using FedActors.Data.Faults;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Statistics.Evaluation;
-using FedActors.Tables.Questions;
 
 namespace FedActors.Data;
 
@@ -19,6 +18,9 @@ public sealed class SnapshotStore(SnapshotFolder folder)
 
     // An approval takes far less time than this.
     private static readonly TimeSpan LeftoverAge = TimeSpan.FromDays(1);
+
+    /// <summary>What the checks have found in the snapshots.</summary>
+    public FindingStore Findings { get; } = new(folder);
 
     /// <exception cref="FaultException">FA-2074: the snapshot is gone or damaged.
     /// The hub may read this fault.</exception>
@@ -71,21 +73,6 @@ public sealed class SnapshotStore(SnapshotFolder folder)
     /// <summary>Null if the job has tested no model here, or if the file is damaged.</summary>
     public OwnEvaluation? FindEvaluation(string job) => ReadJson<OwnEvaluation>(NameEvaluation(job));
 
-    /// <summary>Keeps what a job's checks have found in this hospital's data.</summary>
-    /// <returns>Whether the finding is new.</returns>
-    /// <exception cref="IOException">The folder cannot be written.</exception>
-    public bool KeepFinding(string job, OwnFinding finding)
-    {
-        var known = ListFindings(job);
-        if (known.Contains(finding))
-            return false;
-        WriteJson(NameFindings(job), known.Append(finding));
-        return true;
-    }
-
-    /// <summary>Empty if the job has found nothing here.</summary>
-    public IReadOnlyList<OwnFinding> ListFindings(string job) => ReadJson<OwnFinding[]>(NameFindings(job)) ?? [];
-
     /// <summary>Writes a new snapshot. No job can open it before <see cref="Draft.Publish"/>.</summary>
     /// <exception cref="IOException">The folder cannot be written.</exception>
     public Draft Write(Snapshot snapshot)
@@ -114,6 +101,7 @@ public sealed class SnapshotStore(SnapshotFolder folder)
     {
         if (Holds(hash))
             File.Delete(Name(hash, "rows"));
+        Findings.Delete(hash);
     }
 
     /// <summary>Deletes the rows of approvals that were interrupted.</summary>
@@ -151,12 +139,15 @@ public sealed class SnapshotStore(SnapshotFolder folder)
 
     private string NameEvaluation(string job) => Path.Combine(folder.Path, $"{job}.test.json");
 
-    private string NameFindings(string job) => Path.Combine(folder.Path, $"{job}.findings.json");
+    // A reader in another process never sees half a file.
+    internal static void WriteJson<T>(string path, T content)
+    {
+        var part = $"{path}.{Guid.NewGuid():N}.part";
+        WriteFile(part, writer => writer.Write(JsonSerializer.SerializeToUtf8Bytes(content, ResultJson.Compact)));
+        File.Move(part, path, overwrite: true);
+    }
 
-    private static void WriteJson<T>(string path, T content) =>
-        WriteFile(path, writer => writer.Write(JsonSerializer.SerializeToUtf8Bytes(content, ResultJson.Compact)));
-
-    private static T? ReadJson<T>(string path) where T : class
+    internal static T? ReadJson<T>(string path) where T : class
     {
         try
         {

@@ -50,6 +50,17 @@ public sealed partial class ConsoleClient : IDisposable
     public Task<Answer> ApproveAsync(Answer page, string path) =>
         PostAsync(path, Token().Match(page.Html).Groups[1].Value, seen: Seen().Match(page.Html).Groups[1].Value);
 
+    /// <summary>Sends the form of a page that marks its first finding as checked.</summary>
+    public Task<Answer> CheckFindingAsync(Answer page, string path, string column, string reason) =>
+        SendAsync(new HttpRequestMessage(HttpMethod.Post, path)
+        {
+            Content = new FormUrlEncodedContent(
+            [
+                new("token", Token().Match(page.Html).Groups[1].Value), new("column", column),
+                new("seen", Seen().Match(page.Html).Groups[1].Value), new("reason", reason),
+            ]),
+        });
+
     public Task<Answer> PostAsync(string path, string token, string reason = "", string seen = "") =>
         SendAsync(new HttpRequestMessage(HttpMethod.Post, path)
         {

@@ -72,6 +72,8 @@ public sealed class HospitalConsole(IRunningHospital hospital, TimeProvider cloc
             UseFirstFile(visit).RefuseAmendment(study, visit.ReadReason());
             return visit.GoTo($"studies/{study}");
         });
+        study.MapPost("/findings/check", CheckFinding);
+        study.MapPost("/findings/reopen", ReopenFinding);
         study.MapPost("/jobs/{job}/release", (Visit visit, string study, string job) =>
         {
             UsePage(visit).Release(study, job);
@@ -129,6 +131,18 @@ public sealed class HospitalConsole(IRunningHospital hospital, TimeProvider cloc
         return visit.GoTo($"studies/{study}");
     }
 
+    private IResult CheckFinding(Visit visit, string study)
+    {
+        UsePage(visit).CheckFinding(study, visit.Read("column"), visit.ReadReason());
+        return visit.GoTo($"studies/{study}");
+    }
+
+    private IResult ReopenFinding(Visit visit, string study)
+    {
+        UseFirstFile(visit).ReopenFinding(study, visit.Read("column"));
+        return visit.GoTo($"studies/{study}");
+    }
+
     // A fault in the node file must not hide the page with the withdrawal.
     private StudyReview Look(Visit visit, string study)
     {
@@ -152,8 +166,7 @@ public sealed class HospitalConsole(IRunningHospital hospital, TimeProvider cloc
     {
         var officer = UseFirstFile(visit);
         var model = new InboxPage.Model(
-            officer.ListStudies(), officer.ListIncidents().Open, _results.Holds, HasFindings, HasRejection,
-            officer.FindOldCopy());
+            officer.ListStudies(), officer.ListIncidents().Open, _results.Holds, HasRejection, officer.FindOldCopy());
         return visit.Show<InboxPage>("Inbox", model);
     }
 
@@ -171,10 +184,7 @@ public sealed class HospitalConsole(IRunningHospital hospital, TimeProvider cloc
     }
 
     private IResult ShowStudy(Visit visit, string study) =>
-        visit.Show<HospitalStudyPage>(
-            $"Study {study}", new HospitalStudyPage.Model(Look(visit, study), _results, HasFindings));
-
-    private bool HasFindings(string job) => Snapshots.ListFindings(job).Count > 0;
+        visit.Show<HospitalStudyPage>($"Study {study}", new HospitalStudyPage.Model(Look(visit, study), _results));
 
     private IResult ShowJob(Visit visit, string study, string job)
     {
@@ -183,11 +193,10 @@ public sealed class HospitalConsole(IRunningHospital hospital, TimeProvider cloc
         var name = $"{study}.{job}";
         var result = _results.Find(name);
         var test = Snapshots.FindEvaluation(name);
-        var model =
-            new HospitalJobPage.Model(review, review.Read(job), text, result, test, Snapshots.ListFindings(name))
-            {
-                Failure = _results.FindFailure(name),
-            };
+        var model = new HospitalJobPage.Model(review, review.Read(job), text, result, test)
+        {
+            Failure = _results.FindFailure(name),
+        };
         return visit.Show<HospitalJobPage>($"Job {job}", model);
     }
 

@@ -150,8 +150,8 @@ public static class HospitalFaults
     /// privacy new-population --config NODE.conf --reason TEXT</c>.</remedy>
     public static readonly FaultNumber ScopeChanged = new(8113, ExitCode.Refused);
 
-    /// <summary>The command needs an approved study, or a colleague has just decided about this study. Nothing was
-    /// changed.</summary>
+    /// <summary>The command needs an approved study, or a colleague has just decided about this study. Or the
+    /// incident or the finding that it names does not exist. Nothing was changed.</summary>
     /// <remedy>Run <c>fedactors study show NAME --config NODE.conf</c>, and decide again.</remedy>
     public static readonly FaultNumber DecisionImpossible = new(8114, ExitCode.BadInput);
 

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Globalization;
 using System.Runtime.CompilerServices;
+using System.Text;
 using FedActors.Core.Studies;
 using FedActors.Data;
 using FedActors.Hospital.Approvals;
@@ -273,6 +274,23 @@ public sealed class DataOfficer
         return ListIncidents();
     }
 
+    /// <summary>The value of <see cref="Seen"/> for <see cref="CheckFinding"/>.</summary>
+    public static string Stamp(KeptFinding finding) =>
+        $"{Digest.Of(Encoding.UTF8.GetBytes(string.Concat(finding.Kinds.Select(kind => kind.Text + kind.Details))))}";
+
+    /// <summary>Records that the findings in one column are no faults. Later results say so, and do not warn of them.
+    /// The mark covers neither another kind of finding, nor a snapshot with other patients.</summary>
+    /// <param name="subject">See <see cref="KeptFinding.Subject"/>.</param>
+    /// <param name="reason">It stays at the hospital.</param>
+    /// <returns>The finding as it is now.</returns>
+    /// <exception cref="FaultException">FA-8114: the study is not approved, or has no such finding.</exception>
+    public KeptFinding CheckFinding(string name, string subject, string reason) => SetMark(name, subject,
+        finding => new CheckedMark(Now, _officer, reason, [.. finding.Kinds.Select(kind => kind.Text)]));
+
+    /// <summary>Undoes <see cref="CheckFinding"/>.</summary>
+    /// <inheritdoc cref="CheckFinding" path="/param[@name='subject']|/returns|/exception"/>
+    public KeptFinding ReopenFinding(string name, string subject) => SetMark(name, subject, _ => null);
+
     /// <summary>Reads the date for <see cref="Close"/>.</summary>
     /// <exception cref="FaultException">The text is no date.</exception>
     public static DateOnly ReadDate(string text) =>
@@ -344,6 +362,30 @@ public sealed class DataOfficer
         var account = IsInBrowser || _officer.Length == 0 ? null : SystemAccount.Describe();
         _book.Write(book => decide(book) is { } entry ? entry with { Account = account } : null);
     }
+
+    private KeptFinding SetMark(string name, string subject, Func<KeptFinding, CheckedMark?> decide)
+    {
+        var snapshot = RequireApproved(name).Approval!.Snapshot;
+        var finding = _snapshots.Findings.List(snapshot).FirstOrDefault(kept => kept.Subject == subject);
+        if (finding is null || Seen is not null && Seen != Stamp(finding))
+            throw new FaultException(new Fault(HospitalFaults.DecisionImpossible,
+                $"Nothing was changed. The study has no finding in '{subject}', or it has changed since you read it.",
+                name, IsInBrowser ? "Go back, and load the page again." : "'findings list' shows the findings."));
+        var mark = decide(finding);
+        try
+        {
+            _snapshots.Findings.SetMark(snapshot, subject, mark);
+            return finding with { Mark = mark };
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            throw RefuseUnwritable("The mark", e);
+        }
+    }
+
+    private static FaultException RefuseUnwritable(string what, Exception cause) => new(new Fault(
+        FileFaults.OutputUnwritable, $"{what} cannot be written: {cause.Message.TrimEnd('.')}.", "node.data",
+        "Run the command as the user that runs the node. Check the free space on this disk."));
 
     private void DeleteUnused(StudyEntry study, DateTimeOffset confirmed, string closedBy = "")
     {
@@ -443,9 +485,7 @@ public sealed class DataOfficer
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            throw new FaultException(new Fault(FileFaults.OutputUnwritable,
-                $"The snapshot cannot be written: {e.Message.TrimEnd('.')}.", "node.data",
-                "Run the command as the user that runs the node. Check the free space on this disk."));
+            throw RefuseUnwritable("The snapshot", e);
         }
     }
 

@@ -137,6 +137,11 @@ public sealed record StudyReview(
     private bool HoldsSnapshot => Study.Approval is { } approval
         && new SnapshotStore(HospitalPatients.LocateSnapshots(Node)).Holds(approval.Snapshot);
 
+    /// <summary>What the checks have found in the approved snapshot, once for each column.</summary>
+    public ImmutableArray<KeptFinding> ListFindings() => Study.Approval is { } approval
+        ? new FindingStore(HospitalPatients.LocateSnapshots(Node)).List(approval.Snapshot)
+        : [];
+
     /// <summary>Why an ended study still has its snapshot; null if it has none, or has not ended.</summary>
     public string? ExplainKeptSnapshot()
     {

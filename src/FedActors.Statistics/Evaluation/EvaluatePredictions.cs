@@ -69,7 +69,7 @@ public sealed class EvaluatePredictions(
         if (!model.IsHeldOut)
             result = result.Warn(AnalysisFaults.MetricsTooGood, "No hospital holds patients out. "
                 + "The hospitals' own test uses training patients, so it looks too good.");
-        result = ScoreCheck.Warn(result, sums.Contradictions, model.Goal.Target.Name);
+        result = ScoreCheck.Report(result, sums, model.Goal.Target.Name);
         if (sums.OtherOutcomes > 0)
             result = result.Warn(AnalysisFaults.ModelDoubtful, "The outcomes that the program sent are not the values "
                 + $"of the target, at {sums.OtherOutcomes} hospitals. The metrics describe the program's outcomes.");
@@ -104,6 +104,7 @@ public sealed class EvaluatePredictions(
         return new EvaluationQuestion(model.Predict, CreateEvaluator(model), state.Find<EvaluationSums>()?.Histogram)
         {
             Threshold = model.Goal.Threshold,
+            Outcome = model.Goal.Target.Name,
         };
     }
 }

@@ -23,10 +23,14 @@ internal static class Predictors
 /// <param name="Histogram">The first sum; null while it is asked for.</param>
 public sealed record EvaluationQuestion(Predictor Predict, Evaluator Evaluator, double[]? Histogram) : ITableQuestion
 {
-    private const int PatientsAt = 0, FailuresAt = 1, OtherOutcomesAt = 2, ContradictionsAt = 3, TallyAt = 4;
+    private const int PatientsAt = 0, FailuresAt = 1, OtherOutcomesAt = 2, ContradictionsAt = 3, CheckedAt = 4;
+    private const int TallyAt = 5;
 
     /// <inheritdoc cref="EvaluationGoal.Threshold"/>
     public double Threshold { get; init; } = 0.5;
+
+    /// <summary>The name of the target; empty if the prediction has none.</summary>
+    public string Outcome { get; init; } = "";
 
     public int Length => ByOutputAt + (Histogram is null ? 0 : CreateTallyByOutput(Evaluator).Length);
 
@@ -70,6 +74,7 @@ public sealed record EvaluationQuestion(Predictor Predict, Evaluator Evaluator, 
             Measures = tally,
             ByOutput = CreateTallyByOutput(Evaluator).Read(sum.Totals.AsSpan()[ByOutputAt..]),
             Contradictions = sum.Totals[ContradictionsAt],
+            CheckedContradictions = sum.Totals[CheckedAt],
         };
     }
 
@@ -89,7 +94,8 @@ public sealed record EvaluationQuestion(Predictor Predict, Evaluator Evaluator, 
             Evaluator.Measure(rows, Histogram, tally);
         answer.Span[PatientsAt] = rows.PatientsOf(rows.Truth.Rows);
         answer.Span[OtherOutcomesAt] = rows.Match == OutcomeMatch.OtherValues ? 1 : 0;
-        answer.Span[ContradictionsAt] = Histogram is null ? 0 : ScoreCheck.Count(rows, patients);
+        if (Histogram is not null && ScoreCheck.Run(rows, patients, Outcome) is { } finding)
+            answer.Span[patients.IsChecked(finding) ? CheckedAt : ContradictionsAt] = 1;
         tally.Write(answer.Span[TallyAt..]);
         if (Histogram is not null)
             MeasureOutputs(rows, Histogram).Write(answer.Span[ByOutputAt..]);
@@ -127,4 +133,7 @@ public sealed record EvaluationSums(double Patients, double Failures, double Oth
 
     /// <summary>The hospitals whose outcomes contradict the model.</summary>
     public double Contradictions { get; init; }
+
+    /// <summary>Further such hospitals, whose officers have marked the finding as checked.</summary>
+    public double CheckedContradictions { get; init; }
 }

@@ -14,28 +14,29 @@ internal static class ScoreCheck
 
     /// <summary>Checks the predictions of a finished model, and tells the hospital what it finds. This also covers
     /// programs, whose inputs no other check knows.</summary>
-    /// <returns>1 if the outcomes contradict the model; else 0.</returns>
-    public static int Count(Predictions rows, JobPatients hospital)
+    /// <param name="outcome">The name of the target; empty if the prediction has none.</param>
+    /// <returns>Null unless the outcomes contradict the model.</returns>
+    public static OwnFinding? Run(Predictions rows, JobPatients hospital, string outcome)
     {
         if (rows.Truth.Kind == OutcomeKind.Nothing || rows.Answers.Length < rows.Truth.Rows * rows.Outputs)
-            return 0;
+            return null;
         var finding = Enumerable.Range(0, rows.Outputs).Select(output => CompareOutput(rows, output))
-            .FirstOrDefault(one => one is not null);
-        if (finding is null)
-            return 0;
-        hospital.OnFinding(finding.Describe("The outcome"));
-        return 1;
+            .FirstOrDefault(one => one is not null)?.DescribeOutcome(outcome.Length > 0 ? outcome : "outcome", outcome);
+        if (finding is not null)
+            hospital.OnFinding(finding);
+        return finding;
     }
 
-    /// <param name="hospitals">The total of <see cref="Count"/>.</param>
-    /// <param name="outcome">The name of the target; empty if the prediction has none.</param>
-    public static JobResult Warn(JobResult result, double hospitals, string outcome)
+    /// <inheritdoc cref="Run" path="/param[@name='outcome']"/>
+    public static JobResult Report(JobResult result, EvaluationSums sums, string outcome)
     {
+        var subject = Difference.NameOutcome(outcome);
         var code = CheckFaults.OutcomeContradicts.Code();
-        if (hospitals == 0 || result.Warnings.Any(warning => warning.Code == code))
+        if (sums.Contradictions > 0 && !result.Warnings.Any(warning => warning.Code == code))
+            result = Difference.Contradiction.Report(result, sums.Contradictions, subject, outcome, isChecked: false);
+        if (sums.CheckedContradictions == 0)
             return result;
-        var subject = outcome.Length > 0 ? $"the outcome '{outcome}'" : "the outcome";
-        return result.Warn(CheckFaults.OutcomeContradicts, Difference.Contradiction.Warn(hospitals, subject));
+        return Difference.Contradiction.Report(result, sums.CheckedContradictions, subject, outcome, isChecked: true);
     }
 
     private static DataFinding? CompareOutput(Predictions rows, int output)

@@ -77,6 +77,8 @@ internal sealed class Subdistribution(
         selection.Count(new Grouping("formula", Competing) { Consequence = "So they count as censored." });
         selection.Count(
             new Grouping("formula", Censored) { Consequence = "So they join those with a competing event." });
+        selection.Causes = DefineEndings();
+        selection.Count(new Grouping("formula", selection.Causes) { Role = GroupRole.Cells });
     }
 
     public override IEnumerable<string> Describe(Design design) =>
@@ -125,6 +127,21 @@ internal sealed class Subdistribution(
 
     private Variable Define(string name, Func<double, bool> holds) =>
         new(status.Test(holds) with { Name = $"({name} in {status.Name})" });
+
+    // The same three groups as one category, for the checks of the hospitals' data.
+    private Variable DefineEndings()
+    {
+        var endings = Expression.Combine(ValueKind.Category, level => FindEnding(level[0]), status);
+        var name = $"(ending in {status.Name})";
+        return new Variable(endings with { Name = name, Levels = ["censored", "event", "competing"] });
+
+        double FindEnding(double level)
+        {
+            if (level == cause)
+                return 1;
+            return level > 0 ? 2 : level;
+        }
+    }
 
     // A small group of competing events joins the censored patients, or the other way round.
     private double[] ReadCauses(Records records)

@@ -211,6 +211,7 @@ internal sealed class SurvivalJob
         Selection.Count(_grouping);
         Selection.Count(new Grouping(Key, Status) { Role = GroupRole.Cells });
         Selection.Count(new Grouping(Key, [.. _grouping.Variables, Status]) { Role = GroupRole.Cells });
+        Selection.Causes = Causes > 1 ? Status : null;
         Selection.Revisions.Add(new CauseRule(Status, Key).Revise);
     }
 

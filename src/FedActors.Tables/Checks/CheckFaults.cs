@@ -11,16 +11,18 @@ public static class CheckFaults
     public static readonly FaultNumber ColumnDoubtful = new(4086, ExitCode.Done);
 
     /// <summary>A warning in a result. At some hospitals, a column differs widely from that of the others: it is empty
-    /// or constant, has a heap at one value, lies far away as with another unit, or has swapped values. The result uses
+    /// or constant, has a heap at one value, lies far away as with another unit, or has other shares. The result uses
     /// these values as they are. A real difference of the patients can cause it too.</summary>
     /// <remedy>Ask the data officers. The console of each such hospital shows the details under "Check your data". A
     /// hospital corrects its query or declares the code under <c>missing</c>, and renews the study. Then run the job
-    /// under a new name.</remedy>
+    /// under a new name. If the data are right, the officer marks the finding as checked, and later jobs say so instead
+    /// of this warning.</remedy>
     public static readonly FaultNumber HospitalDiffers = new(4108, ExitCode.Done);
 
     /// <summary>A warning in a result. At some hospitals, the outcome goes against the model of the others, or against
-    /// their relation to one column.</summary>
-    /// <remedy>As for FA-4108. The hospital should check whether it has swapped yes and no, and whether its joins keep
-    /// each patient's values together.</remedy>
+    /// their relation to one column. Or its events happen at other times, as if event and censoring were swapped.
+    /// </summary>
+    /// <remedy>As for FA-4108. The hospital should check whether it has swapped yes and no, or event and censoring,
+    /// and whether its joins keep each patient's values together.</remedy>
     public static readonly FaultNumber OutcomeContradicts = new(4112, ExitCode.Done);
 }

@@ -51,10 +51,8 @@ public sealed class CheckHospitals(JobContext job, CountCohort cohort) : IAnalys
 
     public JobResult Finish(State state, JobResult result)
     {
-        var relations = cohort.Selection.Outcome is null ? "" : ", and their relation to the outcome,";
         if (state.Find<RaisedFlags>() is { } flags)
-            return Plan(state).Warn(result, flags.Hospitals).Explain($"Each hospital compared its columns{relations} "
-                + "with those of the other hospitals. These checks changed no number.");
+            return Plan(state).Report(result, flags.Hospitals);
         if (HasEnoughData(state))
             return result.Warn(CheckFaults.ColumnDoubtful, "Some numbers are so large that the hospitals could not "
                 + "compare their data. Declare the range of each column in the dictionary.");

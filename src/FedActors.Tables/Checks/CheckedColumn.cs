@@ -27,6 +27,7 @@ internal sealed class CheckedColumn
         var isOpen = all.Used.Known >= Math.Max(EnoughPatients, small.Minimum);
         // The sums of the large groups would tell those of a small one.
         isOpen &= !levels.Any(count => small.IsSmall(count)) && !small.IsSmall(others);
+        LacksMoments = !isOpen;
         if (all.Used.IsCategory)
         {
             // Of two values, the second says all.
@@ -45,6 +46,9 @@ internal sealed class CheckedColumn
     /// </summary>
     public IReadOnlyList<Expression> Features { get; }
 
+    /// <summary>Whether it has too few patients or a small group. Only its counts are compared then.</summary>
+    public bool LacksMoments { get; }
+
     /// <summary>The length of <see cref="Sum"/>.</summary>
     public int Length => HasProfile ? NumberProfile.Length : 0;
 
@@ -54,24 +58,27 @@ internal sealed class CheckedColumn
     public double[] Sum(PatientSample sample) =>
         HasProfile ? NumberProfile.Add(sample, sample.Read(_expression)).ToNumbers() : [];
 
-    /// <summary>The first way in which this hospital differs; null if there is none.</summary>
+    /// <summary>The answer of each test, the most telling one first. A test that finds nothing gives null.</summary>
     /// <param name="own">This hospital's counts of the column.</param>
     /// <param name="others">The total of <see cref="Sum"/>, without this hospital's part.</param>
-    public DataFinding? Compare(OwnData data, WatchedCounts own, ReadOnlySpan<double> others)
+    public IEnumerable<DataFinding?> Compare(OwnData data, WatchedCounts own, double[] others)
     {
         var given = new Proportion(own.Given, data.Counts.Candidates);
         var givenByOthers = new Proportion(_all.Given, data.Totals.Candidates).Without(given);
         if (IsEmpty(given, givenByOthers, data.Chance))
-            return new DataFinding(Difference.Empty,
+            yield return new DataFinding(Difference.Empty,
                 $"{given} of the patients here have a value, and {givenByOthers} at the other hospitals.");
         if (_all.Used.Others == 0)
-            return new LevelShares(own.Used, _all.Used).Compare(data.Chance);
-        var ofDefaults = LevelShares.CompareDefaults(own.Used, _all.Used, data.Chance);
-        if (!HasProfile)
-            return ofDefaults;
+        {
+            yield return new LevelShares(own.Used, _all.Used).Compare(data.Chance);
+            yield break;
+        }
         var values = data.Sample.Read(_expression);
-        var ofProfile = NumberProfile.Add(data.Sample, values).Compare(NumberProfile.Read(others), data.Chance);
-        return ofProfile ?? ofDefaults ?? FindOutliers(data.Used, values);
+        if (HasProfile)
+            yield return NumberProfile.Add(data.Sample, values).Compare(NumberProfile.Read(others), data.Chance);
+        yield return LevelShares.CompareDefaults(own.Used, _all.Used, data.Chance);
+        // This test needs no sum, so it also runs for a column with a small group.
+        yield return FindOutliers(data.Used, values);
     }
 
     private static bool IsEmpty(Proportion own, Proportion others, SignificanceLevel chance) => own.Total > 0

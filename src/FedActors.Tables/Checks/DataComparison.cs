@@ -18,6 +18,7 @@ internal sealed class DataComparison
     private readonly CohortCounts _totals;
     private readonly List<CheckedColumn> _columns;
     private readonly OutcomeRelations _relations;
+    private readonly EventTimes? _times;
 
     public DataComparison(Selection selection, CohortCounts totals, int minimumCount)
     {
@@ -25,17 +26,22 @@ internal sealed class DataComparison
         _totals = totals;
         _columns = [.. totals.ListWatched().Select(column => new CheckedColumn(column, new SmallCounts(minimumCount)))];
         _relations = new OutcomeRelations(selection, _columns, totals, minimumCount);
+        _times = EventTimes.Plan(selection, totals, minimumCount);
     }
 
     /// <summary>The length of <see cref="Sum(JobPatients)"/>.</summary>
-    public int Moments => _columns.Sum(column => column.Length) + _relations.Length;
+    public int Moments => TimesAt + (_times?.Length ?? 0);
 
-    /// <summary>The length of <see cref="Flag"/>. The last flag is that of the outcome.</summary>
-    public int Flags => _columns.Count * Kinds.Count + 1;
+    /// <summary>The length of <see cref="Flag"/>.</summary>
+    public int Flags => MeasureFlags(_columns.Count);
 
-    private static IReadOnlyList<Difference> Kinds => Difference.OfColumns;
+    private int RelationsAt => _columns.Sum(column => column.Length);
 
-    private string Outcome => $"outcome '{_selection.Outcome?.Name}'";
+    private int TimesAt => RelationsAt + _relations.Length;
+
+    private string Outcome => _selection.Outcome?.Name ?? "";
+
+    private IEnumerable<string> OutcomeColumns => _selection.Outcome?.Columns ?? [];
 
     /// <summary>The lengths of both sums if no group is too small for a comparison.</summary>
     public static VectorLengths MeasureLongest(Selection selection)
@@ -44,69 +50,147 @@ internal sealed class DataComparison
         var profiles = columns.Count(column => column.Kind != ColumnKind.Category) * (long)NumberProfile.Length;
         var features = columns.Sum(column => Math.Max(1L, column.Values.Length));
         var relations = Correlation.Length * OutcomeRelations.CountMostOutcomes(selection) * features;
-        return VectorLengths.OfReals(profiles + relations).Join(new VectorLengths(columns.Length * Kinds.Count + 1));
+        return VectorLengths.OfReals(profiles + relations + EventTimes.MeasureLongest(selection))
+            .Join(new VectorLengths(MeasureFlags(columns.Length)));
     }
 
     /// <summary>One hospital's moments.</summary>
-    public double[] Sum(JobPatients patients) => Sum(new PatientSample(_selection.Apply(patients)));
+    public double[] Sum(JobPatients patients) => Sum(_selection.Apply(patients));
 
     /// <summary>Compares one hospital with the others, and tells it the details.</summary>
     /// <param name="moments">The total of <see cref="Sum(JobPatients)"/>.</param>
-    /// <returns>1 for each finding, and else 0.</returns>
+    /// <returns>1 for each finding, and else 0. The second half has the findings that the officer has checked.
+    /// </returns>
     public double[] Flag(JobPatients patients, double[] moments)
     {
         var counts = new CohortCounts(_selection, CohortCounts.Count(_selection, patients));
         var chance = new SignificanceLevel((double)_totals.Hospitals * _columns.Count);
         var data = new OwnData(_selection.Apply(patients), counts, _totals, chance);
-        double[] others = [.. moments.Zip(Sum(data.Sample), (all, own) => all - own)];
-        var findings = CompareColumns(data, others);
-        var relations = others[^_relations.Length..];
-        var contradiction = _relations.CompareOutcome(data, relations, findings.Keys.ToHashSet());
-        foreach (var (column, finding) in _relations.CompareColumns(data, relations))
-            findings.TryAdd(column, finding);
-
+        var findings = Compare(data, others: [.. moments.Zip(Sum(data.Used), (all, own) => all - own)]);
         var flags = new double[Flags];
-        foreach (var (k, column) in _columns.Index().Where(column => findings.ContainsKey(column.Item.Name)))
+        foreach (var (k, place) in ListPlaces().Index())
         {
-            var finding = findings[column.Name];
-            flags[k * Kinds.Count + Kinds.ToList().IndexOf(finding.Kind)] = 1;
-            patients.OnFinding(finding.Describe($"'{column.Name}'"));
+            var finding = findings.Find(place.Column);
+            if (finding?.Kind != place.Kind)
+                continue;
+            var own = place.Column is null
+                ? finding.DescribeOutcome(OutcomeColumns.FirstOrDefault(Outcome), Outcome)
+                : finding.DescribeColumn(place.Column, Outcome);
+            patients.OnFinding(own);
+            flags[patients.IsChecked(own) ? Flags / 2 + k : k] = 1;
         }
-        if (contradiction is null)
-            return flags;
-        flags[^1] = 1;
-        patients.OnFinding(contradiction.Describe($"The {Outcome}"));
         return flags;
     }
 
+    /// <summary>Adds the findings, and says which checks ran.</summary>
     /// <param name="flags">The total of <see cref="Flag"/>.</param>
-    public JobResult Warn(JobResult result, double[] flags)
+    public JobResult Report(JobResult result, double[] flags)
     {
-        if (flags[^1] > 0)
-            result = result.Warn(
-                Difference.Contradiction.Number, Difference.Contradiction.Warn(flags[^1], $"the {Outcome}"));
-        var found = _columns.Zip(flags.Chunk(Kinds.Count), ListFound).SelectMany(column => column);
-        foreach (var same in found.GroupBy(one => (one.Kind, one.Hospitals), one => $"'{one.Column}'"))
-        {
-            var (kind, hospitals) = same.Key;
-            var names = HospitalChecks.Some([.. same], MostNamed);
-            var text = kind.Warn(hospitals, same.Count() == 1 ? names : $"each of {names}");
-            text = text.Replace("with the outcome", $"with the {Outcome}", StringComparison.Ordinal);
-            result = result.Warn(kind.Number, text);
-        }
-        return ListSpellings(result.MinimumCount)
+        // The halves never meet. So a mark at one hospital cannot silence a finding at another.
+        result = ReportFindings(result, flags[..(Flags / 2)], areChecked: false);
+        result = ListSpellings(result.MinimumCount)
             .Aggregate(result, (soFar, advice) => soFar.Warn(CheckFaults.ColumnDoubtful, advice));
+        result = DescribeChecks().Aggregate(result, (soFar, sentence) => soFar.Explain(sentence));
+        return ReportFindings(result, flags[(Flags / 2)..], areChecked: true);
+    }
+
+    private static int MeasureFlags(int columns) =>
+        2 * (columns * Difference.OfColumns.Count + Difference.OfOutcome.Count);
+
+    private static string Quote(IEnumerable<string> columns) =>
+        HospitalChecks.Some([.. columns.Select(column => $"'{column}'")], MostNamed);
+
+    private IEnumerable<Place> ListPlaces() => Difference.OfOutcome.Select(kind => new Place(Column: null, kind))
+        .Concat(_columns.SelectMany(column => Difference.OfColumns.Select(kind => new Place(column.Name, kind))));
+
+    private double[] Sum(Records used)
+    {
+        var sample = new PatientSample(used);
+        return [.. _columns.SelectMany(one => one.Sum(sample)), .. _relations.Sum(sample), .. _times?.Sum(used) ?? []];
+    }
+
+    private Findings Compare(OwnData data, double[] others)
+    {
+        var relations = others[RelationsAt..TimesAt];
+        var times = others[TimesAt..];
+        var ofColumns = CompareColumns(data, others, _times?.Explain(data, times) ?? ((_, _) => false));
+        var ofOutcome = _times?.Compare(data, times, ofColumns)
+            ?? _relations.CompareOutcome(data, relations, ofColumns.Keys.ToHashSet());
+        // The finding of the outcome explains its shares.
+        foreach (var column in OutcomeColumns.Where(_ => ofOutcome is not null))
+        {
+            var kind = ofColumns.GetValueOrDefault(column)?.Kind;
+            if (kind == Difference.Mirrored || kind == Difference.Shares)
+                ofColumns.Remove(column);
+        }
+        foreach (var (column, finding) in _relations.CompareColumns(data, relations))
+            ofColumns.TryAdd(column, finding);
+        return new Findings(ofColumns, ofOutcome);
+    }
+
+    private Dictionary<string, DataFinding> CompareColumns(
+        OwnData data, double[] others, Func<string, Difference, bool> isExplained)
+    {
+        var findings = new Dictionary<string, DataFinding>();
+        var at = 0;
+        foreach (var (column, own) in _columns.Zip(data.Counts.ListWatched()))
+        {
+            var found = column.Compare(data, own, others[at..(at + column.Length)]).OfType<DataFinding>();
+            if (found.FirstOrDefault(one => !isExplained(column.Name, one.Kind)) is { } finding)
+                findings.Add(column.Name, finding);
+            at += column.Length;
+        }
+        return findings;
+    }
+
+    private JobResult ReportFindings(JobResult result, double[] flags, bool areChecked)
+    {
+        var raised = ListPlaces().Zip(flags).Where(flag => flag.Second > 0).ToDictionary();
+        var groups = raised.Keys.Where(place => !raised.Keys.Any(other => IsEcho(place, other)))
+            .GroupBy(place => (place.Kind, Hospitals: place.Kind == Difference.Shares ? 0 : raised[place]));
+        foreach (var same in groups)
+        {
+            var names = same.Select(place => place.Column).OfType<string>().ToList();
+            var subject = names.Count switch
+            {
+                0 => Difference.NameOutcome(Outcome),
+                1 => Quote(names),
+                _ => $"each of {Quote(names)}",
+            };
+            result = same.Key.Kind.Report(result, same.Key.Hospitals, subject, Outcome, areChecked);
+        }
+        return result;
     }
 
     // Sound hospitals notice unlike shares too. So this kind counts only if no hospital has found its cause.
-    private static IEnumerable<(string Column, Difference Kind, double Hospitals)> ListFound(
-        CheckedColumn column, double[] flags)
+    private bool IsEcho(Place place, Place cause)
     {
-        var found = Kinds.Zip(flags).Where(one => one.Second > 0).ToList();
-        var causes = found.FindAll(one => one.First != Difference.Shares);
-        if (causes.Exists(one => one.First.Number == Difference.Shares.Number))
-            found = causes;
-        return found.Select(one => (column.Name, one.First, one.First == Difference.Shares ? 0 : one.Second));
+        if (place.Kind != Difference.Shares || cause.Kind == Difference.Shares)
+            return false;
+        if (cause.Column is null)
+            return OutcomeColumns.Contains(place.Column);
+        return cause.Column == place.Column && cause.Kind.Number == CheckFaults.HospitalDiffers;
+    }
+
+    private IEnumerable<string> DescribeChecks()
+    {
+        if (_totals.HospitalsWithPatients == 1)
+        {
+            yield return "The checks that compare hospitals did not run, because only one hospital gave patients.";
+            yield break;
+        }
+        var relations = _relations.Length > 0 ? ", and their relation to the outcome," : "";
+        yield return $"Each hospital compared its columns{relations} with those of the other hospitals. These checks "
+            + "changed no number.";
+        if (_columns.Where(column => column.LacksMoments).Select(column => column.Name).ToList() is [_, ..] closed)
+            yield return $"The checks of units and of the relation to an outcome did not run for {Quote(closed)}. "
+                + $"They need {CheckedColumn.EnoughPatients} patients with a value, and no small group.";
+        if (_relations.LacksOutcome)
+            yield return "The check of the columns' relation to the outcome did not run. It needs an outcome with at "
+                + $"most {OutcomeRelations.MostClasses} classes, and no small one.";
+        if (_selection.Time is not null && _times is null)
+            yield return "The check of event and censoring did not run. It needs at least "
+                + $"{EventTimes.EnoughPatients} patients with each, and no small group.";
     }
 
     private IEnumerable<string> ListSpellings(int minimumCount) =>
@@ -116,19 +200,11 @@ internal sealed class DataComparison
         where advice is not null
         select $"'{column.Name}': {advice}";
 
-    private double[] Sum(PatientSample sample) =>
-        [.. _columns.SelectMany(column => column.Sum(sample)), .. _relations.Sum(sample)];
+    // The meaning of one flag. That of the outcome has no column.
+    private sealed record Place(string? Column, Difference Kind);
 
-    private Dictionary<string, DataFinding> CompareColumns(OwnData data, double[] others)
+    private sealed record Findings(Dictionary<string, DataFinding> OfColumns, DataFinding? OfOutcome)
     {
-        var findings = new Dictionary<string, DataFinding>();
-        var at = 0;
-        foreach (var (column, own) in _columns.Zip(data.Counts.ListWatched()))
-        {
-            if (column.Compare(data, own, others.AsSpan(at, column.Length)) is { } finding)
-                findings.Add(column.Name, finding);
-            at += column.Length;
-        }
-        return findings;
+        public DataFinding? Find(string? column) => column is null ? OfOutcome : OfColumns.GetValueOrDefault(column);
     }
 }

@@ -1,9 +1,11 @@
+using FedActors.Core.Results;
 using FedActors.Protocol.Faults;
 using FedActors.Tables.Questions;
 
 namespace FedActors.Tables.Checks;
 
-/// <summary>A way in which one hospital's column can differ from that of the others.</summary>
+/// <summary>A way in which one hospital's column can differ from that of the others. Only a kind that has tested a swap
+/// speaks of one.</summary>
 /// <param name="Says">Follows "the column".</param>
 /// <param name="Cause">What usually causes it, as a sentence.</param>
 public sealed record Difference(string Says, string Cause)
@@ -18,28 +20,34 @@ public sealed record Difference(string Says, string Cause)
         "That value may be a default, or a code for missing that the dictionary does not declare.");
 
     public static Difference Far { get; } = new("lies far from the values of the other hospitals",
-        "It may have another unit, or two columns may be swapped.");
+        "The patients may differ, or the column may have another unit or meaning there.");
 
-    public static Difference Swapped { get; } = new("has two values whose shares look swapped",
-        "Its codes may have another meaning there.");
+    public static Difference Mirrored { get; } = new("differs from the other hospitals in the shares of its values",
+        "The patients may differ, or the codes may have another meaning there.");
 
     /// <summary>Both sides of such a difference notice it, so the number of hospitals says nothing.</summary>
     public static Difference Shares { get; } = new("has values that are frequent at some hospitals, and rare at others",
-        "Some hospitals may have a heap at a default value, or use other codes.");
+        "The patients may differ. Or some hospitals may have a default value, or use other codes.");
 
     /// <summary>This compares a hospital's values only with each other.</summary>
     public static Difference Outliers { get; } = new("has values that lie far from the rest",
         "They count as they are. They may be errors, codes for missing, or of another unit.");
 
     public static Difference Relation { get; } = new("does not go with the outcome as it does at the other hospitals",
-        "The values of this column or of the outcome may be swapped, or rows may be mixed up.");
+        "The codes of this column or of the outcome may have another meaning there, or rows may be mixed up.");
 
     public static Difference Contradiction { get; } = new("contradicts the model of the other hospitals",
         "Its values may be swapped.");
 
-    /// <summary>A hospital's answer has one place for each of these, for each column.</summary>
+    public static Difference Timing { get; } = new("has its events at other times than at the other hospitals",
+        "The codes of event and censoring, or of two causes, may be swapped there.");
+
+    /// <summary>A hospital's answer has places for each of these, for each column.</summary>
     public static IReadOnlyList<Difference> OfColumns { get; } =
-        [Empty, Constant, Heap, Far, Swapped, Shares, Outliers, Relation];
+        [Empty, Constant, Heap, Far, Mirrored, Shares, Outliers, Relation];
+
+    /// <summary>It also has places for each of these, for the outcome.</summary>
+    public static IReadOnlyList<Difference> OfOutcome { get; } = [Contradiction, Timing];
 
     /// <summary>The number of its warning.</summary>
     public FaultNumber Number
@@ -48,20 +56,37 @@ public sealed record Difference(string Says, string Cause)
         {
             if (this == Outliers)
                 return CheckFaults.ColumnDoubtful;
-            return this == Relation || this == Contradiction
+            return this == Relation || OfOutcome.Contains(this)
                 ? CheckFaults.OutcomeContradicts
                 : CheckFaults.HospitalDiffers;
         }
     }
 
-    /// <summary>The warning of a result. It names no hospital.</summary>
+    /// <summary>The words for an outcome, within a sentence.</summary>
+    /// <param name="name">Empty if the outcome has none.</param>
+    public static string NameOutcome(string name) => name.Length > 0 ? $"the outcome '{name}'" : "the outcome";
+
+    /// <summary>Adds a warning. A checked finding gets a sentence of the methods instead. Neither names a hospital.
+    /// </summary>
     /// <param name="subject">Names the columns, and is followed by a verb in the singular.</param>
-    public string Warn(double hospitals, string subject)
+    /// <param name="outcome">As in <see cref="NameOutcome"/>.</param>
+    /// <param name="isChecked">Whether the officers of these hospitals have marked the finding.</param>
+    public JobResult Report(JobResult result, double hospitals, string subject, string outcome, bool isChecked)
     {
         var place = hospitals == 1 ? "At one hospital" : $"At {hospitals} hospitals";
-        var sentence = this == Shares ? $"The column {subject} {Says}." : $"{place}, {subject} {Says}.";
-        return $"{sentence} {Cause} Ask the data officers: each hospital's console shows its own findings.";
+        var finding = Describe(subject, outcome);
+        var sentence = this == Shares ? $"The column {finding}" : $"{place}, {finding}";
+        if (!isChecked)
+            return result.Warn(
+                Number, $"{sentence} {Cause} Ask the data officers: each hospital's console shows its own findings.");
+        sentence += " A data officer has marked this finding as checked.";
+        return result.Methods.Contains(sentence) ? result : result.Explain(sentence);
     }
+
+    /// <summary>The sentence that names the subject and this kind.</summary>
+    /// <inheritdoc cref="Report" path="/param[@name='subject' or @name='outcome']"/>
+    public string Describe(string subject, string outcome) =>
+        $"{subject} {Says.Replace("the outcome", NameOutcome(outcome), StringComparison.Ordinal)}.";
 }
 
 /// <summary>One difference at this hospital.</summary>
@@ -71,9 +96,19 @@ public sealed record DataFinding(Difference Kind, string Figures)
     /// <summary>The significant digits of a figure.</summary>
     public const int Digits = 2;
 
-    public OwnFinding Describe(string subject)
-    {
-        var details = $"{Figures} {Kind.Cause}".Trim();
-        return new OwnFinding($"{subject} {Kind.Says}.", char.ToUpperInvariant(details[0]) + details[1..]);
-    }
+    /// <param name="outcome">The name of the job's outcome; empty if it has none.</param>
+    public OwnFinding DescribeColumn(string column, string outcome = "") => Describe($"'{column}'", column, outcome);
+
+    /// <param name="column">The column that holds the outcome.</param>
+    /// <inheritdoc cref="DescribeColumn" path="/param"/>
+    public OwnFinding DescribeOutcome(string column, string outcome) =>
+        Describe(Difference.NameOutcome(outcome), column, outcome);
+
+    private static string Capitalise(string text) => char.ToUpperInvariant(text[0]) + text[1..];
+
+    private OwnFinding Describe(string subject, string column, string outcome) =>
+        new(Capitalise(Kind.Describe(subject, outcome)), Capitalise($"{Figures} {Kind.Cause}".Trim()))
+        {
+            Column = column,
+        };
 }

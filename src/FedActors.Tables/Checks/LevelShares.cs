@@ -1,6 +1,6 @@
 //  Compares the shares of a category's values, or of yes and no, at one hospital and at the others. See Checks.md.
 //      constant:   no patient differs from one value, although the others' patients do.
-//      swapped:    the odds of two values are about the inverse of the others' odds.
+//      mirrored:   the odds of two values are almost exactly the inverse of the others' odds.
 //      shares:     a value is frequent on one side, and rare on the other.
 
 using FedActors.Tables.Groups;
@@ -15,8 +15,11 @@ internal sealed class LevelShares
 
     private const double RareFactor = 5;
 
-    // In log odds. Shares of 32 and 68 % differ this much from their swapped form.
-    private const double LeastSwap = 1.5;
+    // In log odds. Shares of 27 and 73 % differ this much from their swapped form. Real hospitals often differ by less.
+    private const double LeastSwap = 2;
+
+    // A swap must leave at most this part of the difference.
+    private const double Remnant = 0.25;
 
     private readonly Level[] _levels;
 
@@ -42,8 +45,8 @@ internal sealed class LevelShares
             return new DataFinding(Difference.Constant, $"{only}");
         foreach (var (k, first) in _levels.Index())
         {
-            if (Array.Find(_levels[..k], second => IsSwapped(first, second, chance)) is { } swapped)
-                return new DataFinding(Difference.Swapped, $"{swapped} {first}");
+            if (Array.Find(_levels[..k], second => IsMirrored(first, second, chance)) is { } mirrored)
+                return new DataFinding(Difference.Mirrored, $"{mirrored} {first}");
         }
         var unlike = Array.Find(
             _levels, level => IsRare(level.Own, level.Others, chance) || IsRare(level.Others, level.Own, chance));
@@ -71,7 +74,7 @@ internal sealed class LevelShares
     private static bool IsRare(Proportion rare, Proportion frequent, SignificanceLevel chance) =>
         rare.Total > 0 && chance.BoundBelow(frequent) > Math.Max(Frequent, RareFactor * chance.BoundAbove(rare));
 
-    private static bool IsSwapped(Level first, Level second, SignificanceLevel chance)
+    private static bool IsMirrored(Level first, Level second, SignificanceLevel chance)
     {
         if (Math.Min(first.Own.Value + second.Own.Value, first.Others.Value + second.Others.Value) < Frequent)
             return false;
@@ -83,7 +86,7 @@ internal sealed class LevelShares
         var error = Math.Sqrt(cells.Sum(count => 1 / count));
         var distance = Math.Abs(own - others);
         var distanceIfSwapped = Math.Abs(own + others);
-        return distance > Math.Max(LeastSwap, chance.Errors * error) && distanceIfSwapped < distance / 2;
+        return distance > Math.Max(LeastSwap, chance.Errors * error) && distanceIfSwapped < Remnant * distance;
     }
 
     private sealed record Level(string Name, Proportion Own, Proportion Others)

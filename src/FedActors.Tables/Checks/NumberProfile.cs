@@ -20,6 +20,9 @@ internal sealed record NumberProfile(PowerSums Values, PowerSums Logarithms, Pro
     // A heap holds this share of the patients more than the others' heaps, and this many times their share.
     private const double LeastHeap = 0.05, HeapFactor = 2.5;
 
+    // A score or a count has a frequent value at every hospital. A heap is this many times as frequent as that.
+    private const double ModeFactor = 2;
+
     // Rounded values are frequent too, but no single one is this many times as frequent as the next.
     private const double Peak = 3;
 
@@ -115,7 +118,8 @@ internal sealed record NumberProfile(PowerSums Values, PowerSums Logarithms, Pro
     {
         var isPeak = Mode.Count >= Peak * (Mode.Count - Excess);
         var isLarge = Heap.Value >= Math.Max(others.Heap.Value + LeastHeap, HeapFactor * others.Heap.Value);
-        return isPeak && isLarge && chance.BoundBelow(Heap) > chance.BoundAbove(others.Heap);
+        var isOwn = Mode.Value >= ModeFactor * others.Mode.Value;
+        return isPeak && isLarge && isOwn && chance.BoundBelow(Heap) > chance.BoundAbove(others.Heap);
     }
 
     private bool LiesFar(NumberProfile others, SignificanceLevel chance)

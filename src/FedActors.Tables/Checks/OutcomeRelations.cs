@@ -10,8 +10,8 @@ namespace FedActors.Tables.Checks;
 /// <summary>The correlations of a job's columns with its outcome.</summary>
 internal sealed class OutcomeRelations
 {
-    // An outcome with more classes would make the sum long.
-    private const int MostClasses = 8;
+    /// <summary>An outcome with more classes would make the sum long.</summary>
+    public const int MostClasses = 8;
 
     // A correlation counts in the others' model from this many standard errors on.
     private const double LeastErrors = 2;
@@ -24,13 +24,20 @@ internal sealed class OutcomeRelations
         string[] ofOutcome = [.. selection.Outcome?.Columns ?? [], .. selection.Time?.Columns ?? []];
         _features = [.. columns.ExceptBy(ofOutcome, column => column.Name, StringComparer.OrdinalIgnoreCase)
             .SelectMany(column => column.Features.Select(value => new Feature(column.Name, value)))];
-        if (selection.Outcome is not { } outcome || HasSmallGroup(outcome, totals, minimum))
+        if (selection.Outcome is not { } outcome)
+            return;
+        var hasSmallGroup = HasSmallGroup(outcome, totals, minimum);
+        LacksOutcome = hasSmallGroup || outcome.Levels.Length > MostClasses;
+        if (hasSmallGroup)
             return;
         foreach (var value in Split(outcome))
             _outcomes.Add(sample => sample.Read(value));
         if (selection is { Time: { } time, Event: { } happened })
             _outcomes.Add(sample => SubtractExpected(sample.Read(happened), sample.Read(time)));
     }
+
+    /// <summary>Whether the job has an outcome that no sum can use.</summary>
+    public bool LacksOutcome { get; }
 
     /// <summary>The length of <see cref="Sum"/>.</summary>
     public int Length => Correlation.Length * _outcomes.Count * _features.Count;

@@ -27,7 +27,7 @@ public static class OwnChecks
             if (values > 1)
                 continue;
             var finding = new DataFinding(values == 0 ? Difference.Empty : Difference.Constant, Figures: "");
-            patients.OnFinding(finding.Describe($"'{column.Name}'"));
+            patients.OnFinding(finding.DescribeColumn(column.Name));
         }
     }
 }

@@ -21,6 +21,10 @@ internal sealed record PowerSums(double Patients, double Rows, double Sum, doubl
         return new PowerSums(sample.CountPatients(values), known.Length, known.Sum(), known.Sum(x => x * x));
     }
 
+    /// <param name="values">One for each patient.</param>
+    public static PowerSums Add(double[] values) =>
+        new(values.Length, values.Length, values.Sum(), values.Sum(x => x * x));
+
     public static PowerSums Read(ReadOnlySpan<double> numbers) => new(numbers[0], numbers[1], numbers[2], numbers[3]);
 
     public double[] ToNumbers() => [Patients, Rows, Sum, Squares];

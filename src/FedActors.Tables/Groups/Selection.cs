@@ -67,6 +67,13 @@ public sealed class Selection
     /// <summary>The time until the <see cref="Outcome"/>; null unless that is an event of survival.</summary>
     public Expression? Time { get; set; }
 
+    /// <summary>The time from which a row is at risk; null if all are at risk from 0 on.</summary>
+    public Expression? Entry { get; private set; }
+
+    /// <summary>A category that this selection counts. Its first level means censored, and the others are competing
+    /// causes. Null if there is only the <see cref="Event"/>.</summary>
+    public Variable? Causes { get; set; }
+
     /// <summary>Pairs of groups that the first sum counts. A small one does not end the job.</summary>
     public JointGroups Joint { get; set; } = JointGroups.None;
 
@@ -140,6 +147,7 @@ public sealed class Selection
     public void KeepAtRisk(Expression? start, Expression time)
     {
         _rowRules.Add(new RowRule($"'{time.Name}' is below 0", time.Test(value => value >= 0), Warns: true));
+        Entry = start;
         if (start is null)
             return;
         var isAtRisk = Expression.Combine(ValueKind.Condition, times => times[0] < times[1] ? 1 : 0, start, time);

@@ -80,11 +80,15 @@ public static partial class NumberChecks
                 _ when hasLongTail => 10,
                 _ => 3,
             };
-            if (gap > widths * range)
+            if (gap > widths * range && !IsThinTail(sorted[k - 1], sorted[k], sorted[^1]))
                 return true;
         }
         return false;
     }
+
+    // The values of a skewed measurement thin out. Those beyond a gap are of a similar size, and spread more widely.
+    private static bool IsThinTail(double below, double above, double largest) =>
+        above / below is > 0.5 and < 2 && largest - above > above - below;
 
     // One negative value, several times, in a measurement that is otherwise above 0.
     private static bool HasLoneNegative(List<double> sorted) =>

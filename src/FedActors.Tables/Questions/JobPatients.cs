@@ -22,6 +22,9 @@ public record JobPatients(Records Train, Records Test) : IJobData, IHospitalData
     /// <summary>Hears what a check has found here, perhaps more than once. It never throws.</summary>
     public Action<OwnFinding> OnFinding { get; init; } = _ => { };
 
+    /// <summary>Whether the hospital's officer has marked a finding as checked. It never throws.</summary>
+    public Func<OwnFinding, bool> IsChecked { get; init; } = _ => false;
+
     /// <summary>Closes the job at a node. A simulation keeps its trainer until it ends.</summary>
     public Func<Task> Close { get; init; } = () => Task.CompletedTask;
 

@@ -5,6 +5,9 @@ namespace FedActors.Tables.Questions;
 /// <param name="Details">The figures and the remedy, for the hospital's data officer.</param>
 public sealed record OwnFinding(string Text, string Details)
 {
+    /// <summary>The column that it is about; null if it is about a whole job.</summary>
+    public string? Column { get; init; }
+
     /// <summary>A tripwire has withheld a sum. This names the harmless cause.</summary>
     internal static OwnFinding ContradictedFit { get; } = new(
         "The patients contradict the coefficients of a fit, so some sums were withheld.",

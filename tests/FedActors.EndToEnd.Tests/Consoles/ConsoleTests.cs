@@ -140,7 +140,7 @@ public sealed class ConsoleTests : StudyFixture
     }
 
     [Test]
-    public async Task Only_the_officer_of_the_hospital_that_differs_reads_the_details()
+    public async Task Only_the_officer_of_the_hospital_that_differs_reads_the_details_and_can_mark_them_as_checked()
     {
         await StartAsync();
         foreach (var hospital in SmallFederation.Hospitals)
@@ -148,7 +148,7 @@ public sealed class ConsoleTests : StudyFixture
             var rows = Enumerable.Range(1000, 60).Select(nr => $"{nr},{(hospital == "paris" ? 7 : nr % 10)},{"ab"[nr % 2]}");
             File.WriteAllLines(Office.PathOf(hospital, "p.csv"), rows.Prepend("nr,x,y"));
         }
-        Propose("table", "analysis = describe");
+        Propose("table", "analysis = describe", study: "explore { analyses = [describe], jobs = 2 }");
         foreach (var hospital in SmallFederation.Hospitals)
             Decide(hospital, "approve trial --accept-difference");
 
@@ -164,6 +164,26 @@ public sealed class ConsoleTests : StudyFixture
             Assert.That(inbox.Contains("Check your data"), Is.EqualTo(hospital == "paris"), hospital);
             Assert.That(page.Contains("All patients here have the value 7."), Is.EqualTo(hospital == "paris"), hospital);
         }
+
+        var other = SmallFederation.Hospitals.First(hospital => hospital != "paris");
+        Assert.That(Run(null, $"findings check trial x --reason No --config {NodeOf(other)}"), Does.EndWith("FA-8114"));
+        using var paris = new ConsoleClient(InviteOfficer("paris"));
+        await paris.LogInAsync();
+        var study = await paris.GetAsync("studies/trial");
+        await paris.CheckFindingAsync(study, "studies/trial/findings/check", "x", "Dose");
+        Assert.That((await paris.GetAsync("")).Html, Does.Not.Contain("Check your data"));
+
+        Research($"job run {Federation.WriteJob("again", "analysis = describe")} --study trial --out {In("again")}");
+
+        Assert.That(File.ReadAllText(In("again/result.json")),
+            Does.Contain("marked this finding as checked").And.Not.Contain("FA-4108").And.Not.Contain("Dose"));
+        var finding = Ask($"findings list --config {NodeOf("paris")}")["findings"]!.AsArray().Single()!;
+        Assert.That(finding["jobs"]!.AsArray(), Has.Count.EqualTo(2));
+        Assert.That($"{finding["mark"]!["reason"]}", Is.EqualTo("Dose"));
+        Ask($"findings reopen trial x --config {NodeOf("paris")}");
+        Assert.That((await paris.GetAsync("")).Html, Does.Contain("Check your data"));
+        Ask($"findings check trial x --reason Dose --config {NodeOf("paris")}");
+        Assert.That((await paris.GetAsync("studies/trial")).Html, Does.Contain("Remove the mark"));
     }
 
     [Test]

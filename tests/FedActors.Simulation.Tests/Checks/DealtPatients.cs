@@ -18,6 +18,9 @@ public sealed class DealtPatients(CompiledJob job, Table table)
     /// <summary>What the last job has found at each hospital, by the hospital's number.</summary>
     public ConcurrentBag<(int Hospital, OwnFinding Finding)> Findings { get; } = [];
 
+    /// <summary>Whether the officer of a hospital has marked its findings as checked.</summary>
+    public Func<int, bool> HasChecked { get; init; } = _ => false;
+
     /// <summary>The job and all rows of its query.</summary>
     /// <param name="data">The folder of the data files; null for that of the job file.</param>
     public static DealtPatients Open(string jobFile, string? data, params (string Key, string Value)[] settings)
@@ -38,6 +41,9 @@ public sealed class DealtPatients(CompiledJob job, Table table)
 
     /// <param name="hospitalOf">The hospital of a row, from 0.</param>
     public Task<JobResult> RunAsync(Func<int, int> hospitalOf) => RunAsync(hospitalOf, AnalysisCatalog.BuiltIn.Create);
+
+    /// <summary>Runs the job at the hospitals that the query names.</summary>
+    public Task<JobResult> RunAsync() => RunAsync(table.Find("hospital")!.Code);
 
     /// <summary>Runs only the count and the checks of the columns. Their findings are in <see cref="Findings"/>.
     /// </summary>
@@ -62,6 +68,7 @@ public sealed class DealtPatients(CompiledJob job, Table table)
         {
             Excluded = all.Count - selected.Count,
             OnFinding = finding => Findings.Add((hospital, finding)),
+            IsChecked = _ => HasChecked(hospital),
         };
     }
 

@@ -37,8 +37,8 @@ public sealed class HospitalDiffersTests
         Case("stage", 1, (_, _) => 1, "is constant"),
         Case("weight", 1, (value, row) => row % 20 == 0 ? 0 : value, "has a heap"),
         Case("age", 2, (value, row) => row / 4 % 3 == 0 ? 65 : value, "has a heap"),
-        Case("smoker", 1, (value, _) => 1 - value, "has two values whose shares look swapped"),
-        Case("stage", 1, (value, _) => 2 - value, "has two values whose shares look swapped"),
+        Case("smoker", 1, (value, _) => 1 - value, "differs from the other hospitals in the shares"),
+        Case("stage", 1, (value, _) => 2 - value, "differs from the other hospitals in the shares"),
         Case("treated", 1, (value, _) => 1 - value, "does not go with the outcome"),
         Case("weight", 1, (value, row) => row % 100 == 0 ? value : double.NaN, "is empty, or nearly empty"),
         Case("age", 1, (value, row) => row < 8 ? 999 : value, "has values that lie far from the rest"),
@@ -93,6 +93,85 @@ public sealed class HospitalDiffersTests
         var result = await clinics.RunAsync(Everything);
 
         Assert.That(ListFindings(result), Has.One.Contains($"'{column}' {kind}"));
+    }
+
+    [TestCase("stage", "ordinal", "stage ~ age + crp + treated")]
+    [TestCase("stage", "multinomial", "stage ~ age + crp + treated")]
+    [TestCase("visits", "poisson", "visits ~ age + crp + treated")]
+    [TestCase("visits", "gaussian", "visits ~ age + crp + treated + (1 | hospital)")]
+    public async Task Every_family_notices_a_reversed_outcome_with_equal_shares(
+        string outcome, string family, string formula)
+    {
+        var clinics = new MadeUpClinics();
+        clinics.Set(outcome, row => clinics.Draw(2 * clinics.Score(row)) + clinics.Draw(2 * clinics.Score(row)));
+        var job = $"analysis = regression, family = {family}, formula = \"{formula}\"";
+        Assert.That(ListFindings(await clinics.RunAsync(job)), Is.Empty);
+
+        clinics.Spoil(outcome, 1, (value, _) => 2 - value);
+
+        Assert.That(ListFindings(await clinics.RunAsync(job)),
+            Has.One.StartsWith($"FA-4112: At one hospital, the outcome '{outcome}' contradicts"));
+    }
+
+    [Test]
+    public async Task Other_shares_are_not_called_a_swap()
+    {
+        var clinics = new MadeUpClinics();
+        clinics.Spoil("smoker", 1, (_, _) => clinics.Draw(1.3));
+
+        Assert.That(ListFindings(await clinics.RunAsync(Everything)).Single(), Does.Not.Contain("swap"));
+    }
+
+    [Test]
+    public async Task A_mark_turns_only_its_own_hospitals_warning_into_a_sentence_of_the_methods()
+    {
+        var clinics = new MadeUpClinics { HasChecked = clinic => clinic == 0 };
+        clinics.Spoil("weight", 2, (_, _) => 0);
+
+        var result = await clinics.RunAsync(Everything);
+
+        Assert.That(ListFindings(result).Single(), Does.StartWith("FA-4108: At one hospital, 'weight' is constant"));
+        Assert.That(result.Methods, Has.One.EqualTo(
+            "At one hospital, 'weight' is constant. A data officer has marked this finding as checked."));
+    }
+
+    [Test]
+    public async Task A_result_does_not_tell_which_hospital_has_set_a_mark()
+    {
+        var clinics = new MadeUpClinics { HasChecked = clinic => clinic == 0 };
+        clinics.Spoil("weight", 2, (_, _) => 0);
+        var first = await clinics.RunAsync(Everything);
+
+        clinics.HasChecked = clinic => clinic == 1;
+        var second = await clinics.RunAsync(Everything);
+
+        Assert.That(second.Warnings, Is.EqualTo(first.Warnings));
+        Assert.That(second.Methods, Is.EqualTo(first.Methods));
+    }
+
+    [Test]
+    public async Task A_mark_also_covers_the_test_of_a_model()
+    {
+        var clinics = new MadeUpClinics { HasChecked = _ => true };
+        clinics.Spoil("died", 1, (value, _) => 1 - value);
+
+        var result = await clinics.RunAsync("analysis = validate, target = died, prediction = risk");
+
+        Assert.That(ListFindings(result), Is.Empty);
+        Assert.That(result.Methods, Has.Some.Match("the outcome contradicts .* as checked"));
+    }
+
+    [TestCase("crp", "analysis = describe, inputs = [age, crp]", "did not run for 'crp'")]
+    [TestCase("died", "analysis = describe, inputs = [age], by = died", "relation to the outcome did not run")]
+    [TestCase("died", "analysis = survival, formula = \"Surv(days, 1 - died) ~ 1\"", "and censoring did not run")]
+    public async Task A_result_says_which_check_did_not_run(string column, string job, string says)
+    {
+        var clinics = new MadeUpClinics();
+        Assert.That((await clinics.RunAsync(job)).Methods, Has.None.Contains("did not run"));
+
+        clinics.Spoil(column, 4, (_, row) => row < 3 ? 1 : 0);
+
+        Assert.That((await clinics.RunAsync(job)).Methods, Has.One.Contains(says));
     }
 
     [TestCase("days", "analysis = survival, formula = \"Surv(days, died) ~ drug\"")]

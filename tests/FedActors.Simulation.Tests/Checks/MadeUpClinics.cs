@@ -39,6 +39,9 @@ internal sealed class MadeUpClinics
 
     public DealtPatients Dealt { get; private set; } = null!;
 
+    /// <inheritdoc cref="DealtPatients.HasChecked"/>
+    public Func<int, bool> HasChecked { get; set; } = _ => false;
+
     public static int FindClinic(int row) => row % 4;
 
     public double Read(string column, int row) => _columns[column][row];
@@ -63,7 +66,7 @@ internal sealed class MadeUpClinics
             : new Column(column.Key, column.Value));
         var text = $"job {{\nname = clinics\ndictionary {{\n{Dictionary}\n}}\n{keys}\n}}";
         var job = JobFile.Of(text, "job.conf", []).Compile();
-        Dealt = new DealtPatients(job, new Table([.. columns], Patients));
+        Dealt = new DealtPatients(job, new Table([.. columns], Patients)) { HasChecked = HasChecked };
         return Dealt.RunAsync(FindClinic);
     }
 

@@ -21,6 +21,11 @@ public class NumberChecksTests
         Assert.That(DoubtOf("dose", i => Math.Pow(10, i % 3)), Is.Null);
     }
 
+    [TestCase(4, ExpectedResult = false)]
+    [TestCase(0, ExpectedResult = true)]
+    public bool Values_beyond_a_gap_are_a_thin_tail_if_they_spread_more_widely_than_the_gap(double distance) =>
+        DoubtOf("cells", i => i < 8 ? 36 + distance * i : i % 40 / 2.0) is not null;
+
     [TestCase("born", 19540301, ExpectedResult = true)]
     [TestCase("cells", 19543301, ExpectedResult = false)]
     [TestCase("ward", 101, ExpectedResult = true)]

@@ -1,0 +1,144 @@
+//  Compares when the events happen, at one hospital and at the others. See Checks.md.
+//      early events:   up to the others' median time of an event, this hospital has far more or far fewer events than
+//                      their hazard predicts. Its censored patients, or those of another cause, fit that hazard.
+//      order:          the others' events come before their censored times, and here after them; or the reverse.
+//      follow-up:      the hospital has followed its patients for a shorter or a longer time, and its early events fit
+//                      the others' hazard. That is no fault, and it explains other shares and other times.
+
+using FedActors.Protocol.Numerics;
+using FedActors.Tables.Formulas;
+using FedActors.Tables.Groups;
+using FedActors.Tables.Patients;
+
+namespace FedActors.Tables.Checks;
+
+/// <summary>The times of a job's outcome of survival. A patient's <i>ending</i> is 0 if she is censored, and else the
+/// number of her cause.</summary>
+internal sealed class EventTimes
+{
+    /// <summary>An ending needs so many patients. The moments of fewer would tell much about them, and little else.
+    /// </summary>
+    public const int EnoughPatients = 10;
+
+    // More causes count as one.
+    private const int MostEndings = 8;
+
+    // Sound hospitals with other patients differ by less than this factor in their early events, or in their mean time.
+    private const double LeastHazardRatio = 2.5, LeastFollowUpRatio = 1.5;
+
+    private readonly Selection _selection;
+    private readonly Expression _ending;
+    private readonly int _endings;
+
+    private EventTimes(Selection selection, Expression ending, int endings)
+    {
+        _selection = selection;
+        _ending = ending;
+        _endings = endings;
+    }
+
+    /// <summary>The length of <see cref="Sum"/>.</summary>
+    public int Length => FollowUp.Measure(_endings);
+
+    /// <summary>The most that <see cref="Length"/> can be.</summary>
+    public static int MeasureLongest(Selection selection) => selection.Time is null ? 0 : FollowUp.Measure(MostEndings);
+
+    /// <summary>Null if the outcome has no time, or if too few patients have the event or are censored.</summary>
+    public static EventTimes? Plan(Selection selection, CohortCounts totals, int minimum)
+    {
+        if (selection is not { Time: not null, Event: { } happened })
+            return null;
+        var small = new SmallCounts(Math.Max(EnoughPatients, minimum));
+        if (selection.Causes is { Value.Levels.Length: <= MostEndings } causes
+            && !totals.Read(causes).Any(small.IsSmall))
+            return new EventTimes(selection, causes.Value, causes.Value.Levels.Length);
+        var hasBothEndings = Math.Min(totals.WithEvent, totals.Used - totals.WithEvent) >= small.Minimum;
+        return hasBothEndings ? new EventTimes(selection, happened, endings: 2) : null;
+    }
+
+    /// <summary>One hospital's part of the sum.</summary>
+    public double[] Sum(Records used) => FollowUp.Add(ListPatients(used), _endings).ToNumbers();
+
+    /// <summary>Null unless this hospital's events seem to be its censored times, or another cause.</summary>
+    /// <param name="ofOthers">The total of <see cref="Sum"/>, without this hospital's part.</param>
+    /// <param name="findings">Those of the hospital's columns.</param>
+    public DataFinding? Compare(OwnData data, double[] ofOthers, IReadOnlyDictionary<string, DataFinding> findings)
+    {
+        // With another unit of time, the others' hazard predicts nothing here.
+        if (ListTimeColumns().Any(column => findings.GetValueOrDefault(column)?.Kind == Difference.Far))
+            return null;
+        var own = FollowUp.Add(ListPatients(data.Used), _endings);
+        var others = FollowUp.Read(ofOthers);
+        foreach (var cause in ListCauses(others))
+        {
+            var early = own.CountEarly(others, cause, ending: cause);
+            var rivals = Enumerable.Range(0, _endings).Select(ending => own.CountEarly(others, cause, ending));
+            if (IsLarge(early) && early.IsReal(data.Chance) && rivals.Any(rival => rival.Misfit < early.Misfit / 2))
+                return new DataFinding(Difference.Timing, "Up to the other hospitals' median time of an event, there "
+                    + $"are about {Write(early.Observed)} events here. "
+                    + $"The others' hazard predicts {Write(early.Expected)}.");
+        }
+        var isReversed = own.Order.IsReal(data.Chance) && own.Order.Value * others.Order.Value < 0;
+        if (HasOtherLength(own, others) || !isReversed || !own.Order.Contradicts(others.Order, data.Chance))
+            return null;
+        return new DataFinding(Difference.Timing,
+            $"The correlation of event and time is {own.Order} here, and {others.Order} at the other hospitals.");
+    }
+
+    /// <summary>Gives a test of whether this hospital's follow-up explains a finding in a column.</summary>
+    /// <inheritdoc cref="Compare" path="/param[@name='ofOthers']"/>
+    public Func<string, Difference, bool> Explain(OwnData data, double[] ofOthers)
+    {
+        var patients = ListPatients(data.Used);
+        var own = FollowUp.Add(patients, _endings);
+        var others = FollowUp.Read(ofOthers);
+        var causes = ListCauses(others);
+        var hasSameHazard = causes.Count > 0 && !causes.Exists(cause => IsLarge(own.CountEarly(others, cause, cause)));
+        return (column, kind) =>
+        {
+            if (!hasSameHazard || kind == Difference.Empty || kind == Difference.Outliers)
+                return false;
+            var isTime = ListTimeColumns().Contains(column);
+            if (isTime && kind == Difference.Heap)
+                return EndsAtOneTime(patients);
+            return HasOtherLength(own, others) && (isTime || _ending.Columns.Except(ListAllTimes()).Contains(column));
+        };
+    }
+
+    private static string Write(double events) =>
+        NumberText.Of(NumberText.Round(Math.Round(events), DataFinding.Digits));
+
+    private static bool IsLarge(EarlyEvents early) => early.Misfit > Math.Log(LeastHazardRatio);
+
+    private static bool HasOtherLength(FollowUp own, FollowUp others) =>
+        Math.Abs(Math.Log(own.MeanTime / others.MeanTime)) > Math.Log(LeastFollowUpRatio);
+
+    // The heap of a hospital that stops its follow-up at a fixed time is its last time, and has almost no event.
+    private static bool EndsAtOneTime(List<FollowedPatient> patients)
+    {
+        var heap = patients.GroupBy(patient => patient.Time).MaxBy(same => same.Count())!;
+        var events = heap.Count(patient => patient.Ending > 0);
+        return heap.Key == patients.Max(patient => patient.Time) && 20 * events < heap.Count();
+    }
+
+    private List<int> ListCauses(FollowUp others) =>
+        [.. Enumerable.Range(1, _endings - 1).Where(cause => others.Endings[cause].Patients >= EnoughPatients)];
+
+    private IEnumerable<string> ListAllTimes() => _selection.Time!.Columns.Union(_selection.Entry?.Columns ?? []);
+
+    // A time of entry, such as an age, does not depend on the length of the follow-up.
+    private IEnumerable<string> ListTimeColumns() => _selection.Time!.Columns.Except(_selection.Entry?.Columns ?? []);
+
+    // The rows of a patient are periods of her follow-up.
+    private List<FollowedPatient> ListPatients(Records used)
+    {
+        var times = _selection.Time!.Evaluate(used);
+        var entries = _selection.Entry?.Evaluate(used) ?? new double[times.Length];
+        var endings = _ending.Evaluate(used);
+        return
+        [
+            .. Enumerable.Range(0, times.Length).GroupBy(row => used.Patients[row], (_, rows) =>
+                new FollowedPatient(rows.Sum(row => times[row] - entries[row]), (int)rows.Max(row => endings[row]))),
+        ];
+    }
+}
