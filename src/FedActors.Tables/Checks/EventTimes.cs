@@ -23,8 +23,14 @@ internal sealed class EventTimes
     // More causes count as one.
     private const int MostEndings = 8;
 
-    // Sound hospitals with other patients differ by less than this factor in their early events, or in their mean time.
-    private const double LeastHazardRatio = 2.5, LeastFollowUpRatio = 1.5;
+    // Sound hospitals with other patients seldom differ by this factor in their early events.
+    private const double LeastHazardRatio = 2.5;
+
+    // A swap must leave at most this part of the misfit.
+    private const double Remnant = 1.0 / 3;
+
+    // Mean times that differ by the first factor can change the shares, and by the second one the order of the endings.
+    private const double ChangesShares = 1.25, ChangesOrder = 1.5;
 
     private readonly Selection _selection;
     private readonly Expression _ending;
@@ -73,13 +79,15 @@ internal sealed class EventTimes
         {
             var early = own.CountEarly(others, cause, ending: cause);
             var rivals = Enumerable.Range(0, _endings).Select(ending => own.CountEarly(others, cause, ending));
-            if (IsLarge(early) && early.IsReal(data.Chance) && rivals.Any(rival => rival.Misfit < early.Misfit / 2))
+            var hasBetterFit = rivals.Any(rival => rival.Misfit < Remnant * early.Misfit);
+            if (IsLarge(early) && early.IsReal(data.Chance) && hasBetterFit)
                 return new DataFinding(Difference.Timing, "Up to the other hospitals' median time of an event, there "
                     + $"are about {Write(early.Observed)} events here. "
                     + $"The others' hazard predicts {Write(early.Expected)}.");
         }
         var isReversed = own.Order.IsReal(data.Chance) && own.Order.Value * others.Order.Value < 0;
-        if (HasOtherLength(own, others) || !isReversed || !own.Order.Contradicts(others.Order, data.Chance))
+        if (!isReversed || HasOtherLength(own, others, ChangesOrder)
+            || !own.Order.Contradicts(others.Order, data.Chance))
             return null;
         return new DataFinding(Difference.Timing,
             $"The correlation of event and time is {own.Order} here, and {others.Order} at the other hospitals.");
@@ -94,14 +102,18 @@ internal sealed class EventTimes
         var others = FollowUp.Read(ofOthers);
         var causes = ListCauses(others);
         var hasSameHazard = causes.Count > 0 && !causes.Exists(cause => IsLarge(own.CountEarly(others, cause, cause)));
+        var hasOtherLength = HasOtherLength(own, others, ChangesShares);
+        var eventsFollowLength = own.MeanTime < others.MeanTime == own.EventShare < others.EventShare;
         return (column, kind) =>
         {
             if (!hasSameHazard || kind == Difference.Empty || kind == Difference.Outliers)
                 return false;
-            var isTime = ListTimeColumns().Contains(column);
-            if (isTime && kind == Difference.Heap)
+            if (!ListTimeColumns().Contains(column))
+                return hasOtherLength && eventsFollowLength && ListEventColumns().Contains(column);
+            if (kind == Difference.Heap)
                 return EndsAtOneTime(patients);
-            return HasOtherLength(own, others) && (isTime || _ending.Columns.Except(ListAllTimes()).Contains(column));
+            // A hospital without a heap notices that of a fixed end of follow-up at another one.
+            return hasOtherLength || kind == Difference.Shares;
         };
     }
 
@@ -110,8 +122,8 @@ internal sealed class EventTimes
 
     private static bool IsLarge(EarlyEvents early) => early.Misfit > Math.Log(LeastHazardRatio);
 
-    private static bool HasOtherLength(FollowUp own, FollowUp others) =>
-        Math.Abs(Math.Log(own.MeanTime / others.MeanTime)) > Math.Log(LeastFollowUpRatio);
+    private static bool HasOtherLength(FollowUp own, FollowUp others, double factor) =>
+        Math.Abs(Math.Log(own.MeanTime / others.MeanTime)) > Math.Log(factor);
 
     // The heap of a hospital that stops its follow-up at a fixed time is its last time, and has almost no event.
     private static bool EndsAtOneTime(List<FollowedPatient> patients)
@@ -124,7 +136,7 @@ internal sealed class EventTimes
     private List<int> ListCauses(FollowUp others) =>
         [.. Enumerable.Range(1, _endings - 1).Where(cause => others.Endings[cause].Patients >= EnoughPatients)];
 
-    private IEnumerable<string> ListAllTimes() => _selection.Time!.Columns.Union(_selection.Entry?.Columns ?? []);
+    private IEnumerable<string> ListEventColumns() => _ending.Columns.Except(_selection.Time!.Columns);
 
     // A time of entry, such as an age, does not depend on the length of the follow-up.
     private IEnumerable<string> ListTimeColumns() => _selection.Time!.Columns.Except(_selection.Entry?.Columns ?? []);

@@ -43,7 +43,12 @@ internal sealed record FollowUp(PowerSums[] Endings, double Time, Correlation Or
     private const double LeastDeviation = 0.01;
 
     /// <summary>NaN without patients.</summary>
-    public double MeanTime => Time / Endings.Sum(ending => ending.Patients);
+    public double MeanTime => Time / Patients;
+
+    /// <summary>The share of the patients who are not censored. NaN without patients.</summary>
+    public double EventShare => 1 - Endings[0].Patients / Patients;
+
+    private double Patients => Endings.Sum(ending => ending.Patients);
 
     /// <summary>The length of <see cref="ToNumbers"/>.</summary>
     public static int Measure(int endings) => EndingsAt + endings * PowerSums.Length;

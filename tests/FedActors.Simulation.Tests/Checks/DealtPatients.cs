@@ -21,6 +21,9 @@ public sealed class DealtPatients(CompiledJob job, Table table)
     /// <summary>Whether the officer of a hospital has marked its findings as checked.</summary>
     public Func<int, bool> HasChecked { get; init; } = _ => false;
 
+    // The hospital of each row, as the query names it.
+    private Dictionary<int, int> NamedHospitals { get; init; } = [];
+
     /// <summary>The job and all rows of its query.</summary>
     /// <param name="data">The folder of the data files; null for that of the job file.</param>
     public static DealtPatients Open(string jobFile, string? data, params (string Key, string Value)[] settings)
@@ -28,7 +31,11 @@ public sealed class DealtPatients(CompiledJob job, Table table)
         var overrides = settings.Select(setting => KeyValuePair.Create(setting.Key, setting.Value));
         var options = new SimulationOptions(jobFile, data, null, [.. overrides], Fresh: false);
         var opened = OpenedJob.Open(options.OpenFile(), options, CancellationToken.None);
-        return new DealtPatients(opened.Run.Compiled, opened.Cohort.Table);
+        return new DealtPatients(opened.Run.Compiled, opened.Cohort.Table)
+        {
+            NamedHospitals = opened.Cohort.Hospitals.Index().SelectMany(
+                own => own.Item.Train.Rows.Concat(own.Item.Test.Rows).Select(row => (row, own.Index))).ToDictionary(),
+        };
     }
 
     /// <summary>The place of each row among the sorted rows. A query returns its rows in any order.</summary>
@@ -43,7 +50,7 @@ public sealed class DealtPatients(CompiledJob job, Table table)
     public Task<JobResult> RunAsync(Func<int, int> hospitalOf) => RunAsync(hospitalOf, AnalysisCatalog.BuiltIn.Create);
 
     /// <summary>Runs the job at the hospitals that the query names.</summary>
-    public Task<JobResult> RunAsync() => RunAsync(table.Find("hospital")!.Code);
+    public Task<JobResult> RunAsync() => RunAsync(row => NamedHospitals[row]);
 
     /// <summary>Runs only the count and the checks of the columns. Their findings are in <see cref="Findings"/>.
     /// </summary>

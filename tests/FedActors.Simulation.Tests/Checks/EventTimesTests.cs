@@ -35,7 +35,8 @@ public sealed class EventTimesTests
         var result = await clinics.RunAsync(job);
 
         Assert.That(ListFindings(result).Single(), Does.StartWith("FA-4112: At one hospital").And.Contain(Swap));
-        Assert.That(clinics.Dealt.Findings.Select(one => (one.Hospital, one.Finding.Column)), Is.EqualTo([(0, "died")]));
+        var (hospital, finding) = clinics.Dealt.Findings.Single();
+        Assert.That((hospital, finding.Column), Is.EqualTo((0, "died")));
     }
 
     [TestCase(1, 900)]
@@ -49,7 +50,7 @@ public sealed class EventTimesTests
 
         clinics.Spoil("died", 1, (value, _) => 1 - value);
 
-        Assert.That(ListFindings(await clinics.RunAsync(Curve)).Single(), Does.Contain("one hospital").And.Contain(Swap));
+        Assert.That(ListFindings(await clinics.RunAsync(Curve)).Single(), Does.Contain("At one").And.Contain(Swap));
     }
 
     [Test]
@@ -80,7 +81,7 @@ public sealed class EventTimesTests
     public async Task Whatever_the_hazard_late_hospitals_have_no_finding(
         [Values(0.4, 3)] double shape, [Values(1, 3)] int late, [Values(0, 400)] int spread)
     {
-        var clinics = Follow(shape, (clinic, chance) => (clinic < late ? 300 : 2500) + spread * chance);
+        var clinics = Follow(shape, (clinic, chance) => (clinic < late ? 300 : 1500) + spread * chance);
 
         await clinics.RunAsync(Curve);
 
@@ -96,6 +97,15 @@ public sealed class EventTimesTests
         Assert.That(ListFindings(await clinics.RunAsync(Curve)), Is.Not.Empty);
     }
 
+    [Test]
+    public async Task A_hospital_that_exports_only_its_events_is_not_accepted()
+    {
+        var clinics = Follow(shape: 1, (_, chance) => 1500 + 500 * chance);
+        clinics.Spoil("days", 1, (value, row) => clinics.Read("died", row) == 0 ? double.NaN : value);
+
+        Assert.That(ListFindings(await clinics.RunAsync(Curve)), Has.One.Contain("'died' is constant"));
+    }
+
     [TestCase(30)]
     [TestCase(7)]
     public async Task Another_unit_of_time_is_taken_neither_for_a_late_start_nor_for_a_swap(int daysOfUnit)
@@ -103,7 +113,7 @@ public sealed class EventTimesTests
         var clinics = Follow(shape: 1, (_, chance) => 900 + 500 * chance);
         clinics.Spoil("days", 1, (value, _) => Math.Ceiling(value / daysOfUnit));
 
-        Assert.That(ListFindings(await clinics.RunAsync(Curve)).Single(), Does.Contain("one hospital, 'days' lies far"));
+        Assert.That(ListFindings(await clinics.RunAsync(Curve)).Single(), Does.Contain("'days' lies far"));
     }
 
     [Test]

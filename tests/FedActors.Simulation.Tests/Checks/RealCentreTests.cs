@@ -12,14 +12,15 @@ public sealed class RealCentreTests
     private const string Lung = "FROM 'data/survival-lung/lung_inst.csv' WHERE inst IS NOT NULL";
     private const string Curve = "analysis = survival, formula = \"Surv(days, died) ~ 1\"";
 
-    [TestCase("by = ID14", $"COUNTRY AS hospital, * EXCLUDE (HOSPNUM, COUNTRY, TD, DIED, OCCODE) {Stroke}", "RCT")]
+    [TestCase("by = ID14", $"COUNTRY AS hospital, * EXCLUDE (HOSPNUM, COUNTRY, TD, DIED, OCCODE) {Stroke}",
+        "RCT RCT")]
     [TestCase("by = pancreatitis", "* EXCLUDE (id) FROM 'reviews/2.0/study/cases/indomethacin/patients.csv'",
         "sodtype sodtype")]
     [TestCase("by = preterm37", $"* EXCLUDE (days37, end37) {Pregnancy}", "bop0 hispanic tobacco")]
     [TestCase("by = subtype", "* EXCLUDE (held_out) FROM 'data/leukaemia/patients.csv'",
         "fibrinogen mchc mchc mchc monocytes_percent platelets")]
-    public async Task A_table_of_all_columns_has_only_the_published_findings(string by, string query, string columns) =>
-        Assert.That(string.Join(' ', await ListFindingsAsync($"analysis = describe, {by}", query)), Is.EqualTo(columns));
+    public async Task A_table_of_all_columns_has_only_the_published_findings(string by, string query, string found) =>
+        Assert.That(await ListFindingsAsync($"analysis = describe, {by}", query), Is.EqualTo(found.Split(' ')));
 
     [TestCase($"COUNTRY AS hospital, TD AS days, DIED AS died {Stroke}")]
     [TestCase($"hospital, days37 AS days, preterm37 AS died {Pregnancy}")]
