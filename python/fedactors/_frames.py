@@ -11,17 +11,14 @@ if TYPE_CHECKING:
     import pandas as pd
 
 _NUMBERS = ("boolean", "integer", "floating", "mixed-integer-float", "decimal")
+_DURATIONS = ("timedelta", "timedelta64")
 
 
 def encode(frame: pd.DataFrame) -> dict[str, Any]:
-    """Returns the frame for a request. ``frame.attrs["labels"]`` and ``["units"]`` give words for its columns."""
+    """Returns the frame for a request. ``frame.attrs["labels"]`` and ``["units"]`` give words for its columns.
+    ``["variable_value_labels"]`` and ``["missing_ranges"]`` say what their codes mean, as pyreadstat writes it."""
     require_frame(frame)
-    labels, units = frame.attrs.get("labels", {}), frame.attrs.get("units", {})
-    columns = [
-        {"name": str(name), "label": str(labels.get(name, "")), "unit": str(units.get(name, "")), **_encode(column)}
-        for name, column in frame.items()
-    ]
-    return {"columns": columns}
+    return {"columns": [_encode_column(name, column, frame.attrs) for name, column in frame.items()]}
 
 
 def assign_roles(frame: pd.DataFrame, hospital: str, patient: Optional[str]) -> pd.DataFrame:
@@ -61,19 +58,51 @@ def require_frame(frame: Any) -> None:
         raise TypeError(f"The patients must be a pandas.DataFrame, not a {type(frame).__name__}.")
 
 
-def _encode(column: pd.Series) -> dict[str, Any]:
+def _encode_column(name: Any, column: pd.Series, attrs: Mapping[Any, Any]) -> dict[str, Any]:
+    def read(key: str, otherwise: Any) -> Any:
+        return (attrs.get(key) or {}).get(name, otherwise)
+
+    labels = read("variable_value_labels", {})
+    ranges = read("missing_ranges", [])
+    if ranges:
+        column = _remove(column, [value for value in column.dropna().unique() if _lies_in(value, ranges)])
+    known = [{"value": str(code), "label": str(label)} for code, label in labels.items() if not _lies_in(code, ranges)]
+    words = {"name": str(name), "label": str(read("labels", "")), "unit": str(read("units", ""))}
+    # pandas may have replaced the codes by their labels already.
+    is_converted = column.dtype.name == "category" and not column.isin(list(labels)).any()
+    return {**words, "valueLabels": [] if is_converted else known, **_encode_cells(column)}
+
+
+def _lies_in(value: Any, ranges: Sequence[Mapping[str, Any]]) -> bool:
+    comparable = [one for one in ranges if isinstance(one["lo"], str) == isinstance(value, str)]
+    return any(one["lo"] <= value <= one["hi"] for one in comparable)
+
+
+def _remove(column: pd.Series, values: Sequence[Any]) -> pd.Series:
+    return column.cat.remove_categories(values) if column.dtype.name == "category" else column.mask(column.isin(values))
+
+
+def _encode_cells(column: pd.Series) -> dict[str, Any]:
     import pandas as pd
 
-    if pd.api.types.is_timedelta64_dtype(column):
-        return {**_encode(column / pd.Timedelta(days=1)), "unit": "days"}
-    if pd.api.types.infer_dtype(column, skipna=True) in _NUMBERS:
-        cells = np.full(len(column), np.nan)
-        cells[column.notna().to_numpy()] = column.dropna().to_numpy(dtype=float)
+    known = column.dropna()
+    kind = pd.api.types.infer_dtype(known)
+    cells = np.full(len(column), np.nan)
+    if column.dtype.kind == "m" or kind in _DURATIONS:
+        cells[column.notna().to_numpy()] = pd.to_timedelta(known.to_numpy()) / pd.Timedelta(days=1)
+        return {"cells": _pack(cells), "unit": "days"}
+    if kind in _NUMBERS:
+        cells[column.notna().to_numpy()] = known.to_numpy(dtype=float)
         return {"cells": _pack(cells)}
     if not isinstance(column.dtype, pd.CategoricalDtype):
         column = column.astype(object).map(str, na_action="ignore").astype("category")
     codes = column.cat.codes.to_numpy()
-    return {"cells": _pack(np.where(codes < 0, np.nan, codes)), "values": [str(one) for one in column.cat.categories]}
+    return {
+        "cells": _pack(np.where(codes < 0, np.nan, codes)),
+        "values": [str(one) for one in column.cat.categories],
+        # astype("category") sorts the values, and does not call them ordered.
+        "isSorted": not column.cat.ordered and column.cat.categories.is_monotonic_increasing,
+    }
 
 
 def _decode(column: Mapping[str, Any]) -> Any:

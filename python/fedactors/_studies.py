@@ -8,6 +8,8 @@ from abc import ABC, abstractmethod
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Mapping, Optional, Sequence, Union
 
+import numpy as np
+
 from . import _frames
 from ._command import PathLike, call, locate
 from ._results import Report, Result
@@ -28,6 +30,13 @@ class Analyses(ABC):
 
         :param family: ``gaussian``, ``binomial``, ``poisson``, ``negative-binomial``, ``ordinal`` and others.
         """
+        for key in ("offset", "exposure"):
+            if np.ndim(keys.get(key)) > 0:
+                column = getattr(keys[key], "name", None) or "days"
+                raise TypeError(
+                    f"The patients' values cannot be the argument {key}. Name their column in the formula. "
+                    f"For a follow-up, write: {formula} + offset(log({column}))"
+                )
         return self._ask({"analysis": "regression", "family": family, "formula": formula}, keys)
 
     def coxph(self, formula: str, **keys: Any) -> Result:
@@ -133,10 +142,11 @@ def simulation(
 ) -> Simulation:
     """Deals a DataFrame out to simulated hospitals, which apply the disclosure rules of real ones.
 
-    :param frame: A categorical column keeps its order. Its first value is the reference.
+    :param frame: A categorical column keeps its order. Its first value is the reference. An ordinal outcome and a
+        status with several causes need an order: ``pd.Categorical(column, values, ordered=True)``.
     :param hospital: The column that names each row's hospital.
     :param patient: The column that says which rows are one person. Default: ``patient``, or else each row is one.
-    :param dictionary: Declares the columns. Default: a draft from the frame.
+    :param dictionary: A dict amends the draft from the frame: ``{"bmi": {"step": 0.1}}``. A file replaces it.
     :param variables: As in a study: ``{"old": {"is": "age >= 80", "label": "80 years or older"}}``.
     :param populations: As in a study: ``{"women": {"where": "sex == 'F'"}}``.
     :param out: Each result gets a folder below this one.

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import contextlib
+import datetime
 import io
 import math
 import os
@@ -113,6 +114,8 @@ class SimulationTests(unittest.TestCase):
         exec("\n".join(re.findall(r"```python\n(.*?)```", page, re.DOTALL)), names)
 
         self.assertRegex(printed.getvalue(), rf"AUROC +{names['auroc']:.3f} \(")
+        tested = names["fit"].json["evaluation"]["patients"]
+        self.assertRegex(printed.getvalue(), rf"Tested patients \(held out\) +{tested:,}")
         self.assertTrue(names["fit"].model_card.exists())
         for result in names["fit"], names["own"]:
             rows = result.tables["comparison"].set_index("model")
@@ -122,6 +125,29 @@ class SimulationTests(unittest.TestCase):
         scores = np.array([[1, -25 / 20, -35 / 30], [1, 30 / 20, 80 / 30]]) @ weights
         pd.testing.assert_series_equal(names["own_risks"], pd.Series(1 / (1 + np.exp(-scores)), index=["Ada", "Bob"]))
         np.testing.assert_allclose(names["risks"], names["own_risks"], atol=0.02)
+
+    def test_the_storage_of_a_column_does_not_decide_its_meaning(self) -> None:
+        rows = np.arange(80)
+        frame = self.frame.assign(
+            stay=[datetime.timedelta(days=int(row % 7), hours=12) for row in rows], sex=np.where(rows < 8, 9, 1 + rows % 2)
+        ).astype({"stay": object})
+        frame.attrs["variable_value_labels"] = {"sex": {1.0: "Male", 2.0: "Female", 9.0: "unknown"}}
+        frame.attrs["missing_ranges"] = {"sex": [{"lo": 9, "hi": 9}]}
+
+        fit = fa.simulation(frame, "centre", out=self.folder).glm("stay ~ C(sex, Treatment(2))")
+
+        self.assertEqual(fit.nobs, 72)
+        self.assertAlmostEqual(fit.params.iloc[0], np.mean(rows[9::2] % 7) + 0.5)
+        self.assertIn("Male vs Female", str(fit.summary()))
+
+    def test_an_ordinal_outcome_needs_an_order_that_a_person_gave(self) -> None:
+        pain = pd.Categorical(np.array(["mild", "none", "severe"])[np.arange(80) // 3 % 3])
+        with self.assertRaisesRegex(fa.JobError, "Only the alphabet"):
+            fa.simulation(self.frame.assign(pain=pain), "centre", out=self.folder).glm("pain ~ arm", "ordinal")
+
+        study = fa.simulation(self.frame.assign(pain=pain.as_ordered()), "centre", out=self.folder)
+
+        self.assertIn("mild|none", study.glm("pain ~ arm", "ordinal").params)
 
     def test_a_warning_of_the_result_is_a_warning_at_the_callers_line(self) -> None:
         with self.assertWarnsRegex(fa.JobWarning, "FA-4061") as caught:

@@ -76,7 +76,7 @@ simplify <- function(value) {
 
 write_expression <- function(expression) {
   text <- paste(trimws(deparse(expression, width.cutoff = 500, backtick = TRUE, control = NULL)), collapse = " ")
-  as_utf8(gsub("\\b(survival|splines|stats)::", "", text))
+  as_utf8(gsub("\\b(base|Hmisc|mgcv|rms|splines|stats|survival)::", "", text))
 }
 
 # In the C locale, R does not know that a file's text is UTF-8.

@@ -10,13 +10,37 @@ encode_frame <- function(data) {
 encode_column <- function(name, column) {
   read_text <- function(key) as.character(attr(column, key, exact = TRUE) %||% "")[1]
   encoded <- list(name = name, label = read_text("label"), unit = read_text("units"))
-  if (is.numeric(column) || is.logical(column) || inherits(column, "difftime")) {
-    return(c(encoded, cells = pack(as.double(column))))
-  }
-  if (!is.factor(column)) column <- factor(as.character(column))
+  if (inherits(column, c("Duration", "Period", "Interval"))) encoded$unit <- "seconds" # the classes of lubridate
+  if (is.factor(column)) return(c(encoded, encode_factor(column)))
+
+  encoded$valueLabels <- list_value_labels(column)
+  is_number <- is.numeric(column) || is.logical(column) || inherits(column, "difftime")
+  stored <- if (inherits(column, "haven_labelled")) as.vector(unclass(column)) else column
+  cells <- if (is_number) as.double(stored) else as.character(stored)
+  cells[is.na(column) | is_declared_missing(cells, column)] <- NA
+  if (is_number) return(c(encoded, cells = pack(cells)))
+  c(encoded, encode_factor(factor(cells)), isSorted = TRUE)
+}
+
+encode_factor <- function(column) {
   values <- levels(column)
   values[is.na(values)] <- "NA" # addNA() has made a level of the missing values
-  c(encoded, list(cells = pack(as.integer(column) - 1), values = as.list(values)))
+  list(cells = pack(as.integer(column) - 1), values = as.list(values))
+}
+
+# SPSS declares codes as missing. is.na() knows them only while haven is loaded, and readRDS() does not load it.
+is_declared_missing <- function(cells, column) {
+  is_missing <- cells %in% attr(column, "na_values", exact = TRUE)
+  range <- attr(column, "na_range", exact = TRUE)
+  if (is.null(range)) is_missing else is_missing | (cells >= range[1] & cells <= range[2]) %in% TRUE
+}
+
+# The labels of values, as the packages haven and foreign keep them.
+list_value_labels <- function(column) {
+  codes <- attr(column, "labels", exact = TRUE) %||% attr(column, "value.labels", exact = TRUE)
+  if (is.null(names(codes))) return(NULL)
+  codes <- codes[!is.na(codes) & !is_declared_missing(codes, column)]
+  unname(Map(function(value, label) list(value = value, label = label), as.character(codes), names(codes)))
 }
 
 pack <- function(cells) gsub("\n", "", jsonlite::base64_enc(writeBin(cells, raw(), endian = "little")), fixed = TRUE)

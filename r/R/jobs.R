@@ -8,9 +8,10 @@ fa_run <- function(job, study) {
   make_result(call_program(c("notebook", "run"), request), job, study)
 }
 
-fa_glm <- function(formula, family = "gaussian", study, ..., weights, subset) {
+fa_glm <- function(formula, family = "gaussian", study, ..., weights, subset, offset) {
   ask(study, list(...), analysis = "regression", family = name_family(family), formula = formula,
-      weights = read_column(substitute(weights)), where = read_column(substitute(subset)))
+      weights = read_column(substitute(weights)), where = read_column(substitute(subset)),
+      offset = read_column(substitute(offset)))
 }
 
 fa_coxph <- function(formula, study, ..., weights, subset) {

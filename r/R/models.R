@@ -11,6 +11,8 @@ logLik.fa_result <- function(object, ...) {
 
 deviance.fa_result <- function(object, ...) read_fit(object, "deviance")
 
+df.residual.fa_result <- function(object, ...) read_fit(object, "residualDf")
+
 formula.fa_result <- function(x, ...) {
   stats::as.formula(x$json[["formula"]] %||% refuse("This result has no formula."), env = globalenv())
 }

@@ -12,7 +12,7 @@ Each function runs one job. The job gets its name from its content, so the same 
 A job that waits says for whom. If you interrupt it in a federation, it goes on, and the same call picks it up.
 }
 \usage{
-fa_glm(formula, family = "gaussian", study, ..., weights, subset)
+fa_glm(formula, family = "gaussian", study, ..., weights, subset, offset)
 fa_coxph(formula, study, ..., weights, subset)
 fa_survfit(formula, study, times = NULL, ..., subset)
 fa_table_one(inputs = NULL, study, by = NULL, ..., subset)
@@ -30,6 +30,7 @@ fa_run(job, study)
     \code{privacy = list(mode = "patient-distributed", epsilon = 1)}.}
   \item{weights}{A column. Also give \code{weights_are}: \code{"frequency"}, \code{"sampling"} or \code{"precision"}.}
   \item{subset}{A condition on the columns, such as \code{age >= 80}.}
+  \item{offset}{Is refused, with the formula that has it as the term \code{offset()}.}
   \item{times}{The times at which the curves are printed. Without them, the job chooses its own.}
   \item{inputs}{The names of the columns, or a formula such as \code{~ age + sex | arm}. Default: all columns.}
   \item{by}{The column whose values are the groups.}

@@ -4,6 +4,7 @@
 \alias{coef.fa_result}
 \alias{confint.fa_result}
 \alias{deviance.fa_result}
+\alias{df.residual.fa_result}
 \alias{formula.fa_result}
 \alias{glance.fa_result}
 \alias{logLik.fa_result}

@@ -14,11 +14,13 @@ fa_study(name, identity = NULL, out = "out")
 }
 \arguments{
   \item{data}{A data frame. A factor keeps the order of its levels, and the first is the reference. The attributes
-    \code{label} and \code{units} of a column appear in tables and figures. An empty text is a missing value.}
+    \code{label} and \code{units} of a column appear in tables and figures. An empty text is a missing value.
+    The labels of values and the declared missing values of \pkg{haven} are kept. An ordinal outcome, and a status with
+    several causes, cannot be plain texts.}
   \item{hospital}{The column that names each row's hospital. A formula calls it \code{hospital}.}
   \item{patient}{The column that says which rows are one person. Default: \code{patient}, or else each row is one.}
-  \item{dictionary}{Declares the columns: a file, or a list as from \code{\link{fa_dictionary}}. Default: a draft from
-    the data.}
+  \item{dictionary}{A list amends the draft from the data: \code{list(bmi = list(step = 0.1))}, or a list from
+    \code{\link{fa_dictionary}}. A file replaces the draft.}
   \item{variables}{As in a study: \code{list(old = list(is = "age >= 80"))}.}
   \item{populations}{As in a study: \code{list(women = list(where = "sex == 'F'"))}.}
   \item{out}{Each result gets a folder below this one.}

@@ -19,6 +19,9 @@ namespace FedActors.Client.JobFiles;
 /// </summary>
 public sealed class JobFile
 {
+    /// <summary>The key below <c>job</c> whose entries amend the dictionary that a simulation drafts.</summary>
+    public const string DraftKey = "data.draft";
+
     private readonly JobText _text;
     private readonly AnalysisCatalog _catalog;
     private readonly List<Fault> _faults = [];
@@ -182,8 +185,17 @@ public sealed class JobFile
     /// <summary>The query that presents a simulation's patients.</summary>
     /// <param name="faults">Receives the faults.</param>
     /// <param name="folder">The folder of the data files; null for the folder of the job file.</param>
-    public PatientSource ReadPatients(List<Fault> faults, string? folder = null) =>
-        PatientSection.Read(HoconReader.Of(_text.Given, "job.data", Path, faults), folder);
+    public PatientSource ReadPatients(List<Fault> faults, string? folder = null)
+    {
+        var data = HoconReader.Of(_text.Given, "job.data", Path, faults);
+        data.Section("draft");                                                  // ListDraftChanges reads it
+        return PatientSection.Read(data, folder);
+    }
+
+    /// <summary>The entries of <see cref="DraftKey"/>, as they are written. Only a draft can complete them.</summary>
+    public JsonObject ListDraftChanges() => _text.Given.HasPath($"job.{DraftKey}")
+        ? HoconReader.Of(_text.Given, $"job.{DraftKey}", Path, []).ToTree()
+        : [];
 
     /// <summary>Checks the whole file, as far as that is possible without patients.</summary>
     /// <exception cref="FaultException">The file has faults.</exception>

@@ -62,6 +62,8 @@ internal sealed class JobReader(JobText text, AnalysisCatalog catalog, List<Faul
         var own = Own.Read(analysis, job);
 
         job.Section("data");
+        ReportOffset(job, "offset", value => value);
+        ReportOffset(job, "exposure", value => $"log({value})");
         foreach (var section in _records.Sections)
             ReportUnknownKeys(section, analysis);
         HoconReader.ReportStrayKeys(config, "job", text.Path, faults, "akka", "fedactors");
@@ -220,6 +222,17 @@ internal sealed class JobReader(JobText text, AnalysisCatalog catalog, List<Faul
             faults.AddRange(e.Faults);
             return [];
         }
+    }
+
+    // glm() and statsmodels take an offset as an argument.
+    private void ReportOffset(HoconReader job, string key, Func<string, string> writeOffset)
+    {
+        var formula = text.Peek("formula");
+        if (formula.Length == 0 || text.Peek(key).Length == 0)
+            return;
+        var offset = writeOffset(job.Text(key));
+        job.Report(InputFaults.UnknownKey, $"'{key}' is not a key, because an offset is a term of the formula.", key,
+            $"Remove it. Write: {formula} + offset({offset})");
     }
 
     private void ReportUnknownKeys(HoconReader section, AnalysisKind analysis)

@@ -30,7 +30,8 @@ public sealed record NotebookRequest
     /// <summary>The patients of a simulation or a prediction.</summary>
     public DataFrame? Frame { get; init; }
 
-    /// <summary>In a simulation, it replaces the job's own. For <c>write</c>, it replaces the hospitals'.</summary>
+    /// <summary>In a simulation, it replaces the job's own. If the job has none, an object amends the draft. For
+    /// <c>write</c>, it replaces the hospitals'.</summary>
     public JsonNode? Dictionary { get; init; }
 
     /// <summary>What a study would give to all jobs of a simulation.</summary>
@@ -64,6 +65,8 @@ public sealed record NotebookRequest
         var job = ReadJob(Job);
         if (Dictionary is null)
             return job;
+        if (Dictionary is JsonObject entries && !job.Has(DictionaryFile.Key))
+            return job.Set(JobFile.DraftKey, HoconWriter.WriteValue(entries));
         return job.Set(DictionaryFile.Key, HoconWriter.WriteValue(DictionaryFile.Describe(ReadDictionary().Entries)));
     }
 

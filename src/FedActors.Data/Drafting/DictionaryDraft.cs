@@ -3,7 +3,8 @@
 //      chooses no outcome.
 //  Missing:  only words such as NA or ?. A number such as 999 or -1 can be real, so it only gets advice.
 //  Range:    rounded outwards, so that it seldom shows the value of one patient.
-//  Step:     1 for whole numbers, else a power of ten near a hundredth of the range.
+//  Step:     the last decimal that the values have. If nobody has rounded them, at most a thousandth of the range.
+//  Order:    values are sorted, and the entry says that this order is guessed.
 
 using System.Collections.Immutable;
 using System.Globalization;
@@ -20,6 +21,7 @@ public static class DictionaryDraft
     // With fewer rows, any category can have another value for most patients.
     private const int Enough = 20;
     private const int MostValues = 1000;
+    private const int MostDecimals = 6;
 
     /// <summary>The entries of all columns that can have one.</summary>
     public static DataDictionary Propose(Table table)
@@ -52,7 +54,12 @@ public static class DictionaryDraft
         // As in R, the code 2 comes before 10.
         var values = words.Except(missing).OrderBy(Column.NumberOf)
             .ThenBy(word => word, StringComparer.OrdinalIgnoreCase).ThenBy(word => word, StringComparer.Ordinal);
-        return new DeclaredColumn(column.Name, ColumnType.Category) { Values = [.. values], Missing = missing };
+        return new DeclaredColumn(column.Name, ColumnType.Category)
+        {
+            Values = [.. values],
+            IsOrderGuessed = true,
+            Missing = missing,
+        };
     }
 
     /// <summary>What a person should check in a proposed entry, one sentence each.</summary>
@@ -101,6 +108,7 @@ public static class DictionaryDraft
             .All(number => double.IsNaN(number) || double.IsInteger(number));
         if (isWhole && least >= 0 && most <= 1)
             return entry with { Type = ColumnType.Boolean };
+        entry = entry with { Step = isWhole ? 1 : FindLastDecimal(column, rows) };
         if (!double.IsFinite(most - least))
             return entry;
         var width = Math.Max(most > least ? most - least : Math.Abs(most), 1e-12);
@@ -114,8 +122,22 @@ public static class DictionaryDraft
             // A quotient can be rounded to the wrong side.
             Minimum = Math.Min(least, Scale(low, power)),
             Maximum = Math.Max(most, Scale(high, power)),
-            Step = isWhole ? 1 : Scale(1, (int)Math.Round(Math.Log10(width / 100))),
+            Step = entry.Step ?? Scale(1, (int)Math.Floor(Math.Log10(width / 1000))),
         };
+    }
+
+    // Null if the values have more decimals than a measurement. A rounding error, as in 5.6999998, is no decimal.
+    private static double? FindLastDecimal(Column column, int rows)
+    {
+        var numbers = Enumerable.Range(0, rows).Select(column.Number).Where(double.IsFinite);
+        foreach (var decimals in Enumerable.Range(0, MostDecimals + 1))
+        {
+            var step = Scale(1, -decimals);
+            var snapped = numbers.Select(new StepGrid(step).Snap);
+            if (snapped.All(number => Math.Round(number, decimals) == number))
+                return step;
+        }
+        return null;
     }
 
     // In binary arithmetic, 3 * 0.1 is not 0.3.

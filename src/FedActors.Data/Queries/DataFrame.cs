@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Globalization;
 using System.Runtime.InteropServices;
 using FedActors.Core.Dictionaries;
 using FedActors.Protocol.Faults;
@@ -24,7 +25,7 @@ public sealed record DataFrame(ImmutableArray<FrameColumn> Columns)
         MayQuote = true,
     };
 
-    /// <exception cref="FaultException">The frame is empty, repeats a name, or has an infinite number.</exception>
+    /// <exception cref="FaultException">The frame is empty, or repeats a name.</exception>
     public Table ToTable()
     {
         if (Columns is not [{ Cells.Length: > 0 } first, ..])
@@ -47,6 +48,23 @@ public sealed record DataFrame(ImmutableArray<FrameColumn> Columns)
         return new DataDictionary(draft.Entries.Select(entry => Complete(entry, columns[entry.Name])));
     }
 
+    /// <summary>What has become of the labels of a column's codes; null if there is nothing to say.</summary>
+    /// <param name="entry">As <see cref="Complete(DataDictionary)"/> has drafted it.</param>
+    public string? ExplainLabels(DeclaredColumn entry)
+    {
+        if (Columns.FirstOrDefault(one => one.Name == entry.Name) is not { Values: null, ValueLabels: [_, ..] labels })
+            return null;
+        var some = HospitalChecks.Some([.. labels.Select(one => $"{one.Value} = {one.Label}")]);
+        return entry.Type switch
+        {
+            ColumnType.Category => $"'{entry.Name}' is a category, because each code has a label: {some}. To compute "
+                + "with the codes, declare it with type = number.",
+            ColumnType.Number => $"'{entry.Name}' is a number, because only some values have a label: {some}. If one "
+                + "means unknown, declare it: missing = [CODE].",
+            _ => null,
+        };
+    }
+
     /// <summary>Covers every cell, name and label.</summary>
     public Digest Hash()
     {
@@ -56,6 +74,9 @@ public sealed record DataFrame(ImmutableArray<FrameColumn> Columns)
             writer.Text(column.Name).Text(column.Label).Text(column.Unit).Int32(column.Values?.Length ?? -1);
             foreach (var value in column.Values ?? [])
                 writer.Text(value);
+            writer.Int32(column.IsSorted ? 1 : 0).Int32(column.ValueLabels?.Length ?? 0);
+            foreach (var (value, label) in column.ValueLabels ?? [])
+                writer.Text(value).Text(label);
             // R and NumPy have several bit patterns for a missing value.
             var cells = Array.ConvertAll(column.ListCells(), cell => double.IsNaN(cell) ? double.NaN : cell);
             writer.Digest(Digest.Of(MemoryMarshal.AsBytes(cells.AsSpan())));
@@ -63,19 +84,36 @@ public sealed record DataFrame(ImmutableArray<FrameColumn> Columns)
         return writer.Hash();
     }
 
+    /// <summary>The fault for a column that a job reads. Any other column may have such a value.</summary>
+    internal static Fault ReportInfinite(string column) => new(AnalysisFaults.ValueNotAllowed,
+        $"'{column}' has an infinite value.", Where, "Correct the value, make it missing, or leave the column out.");
+
     private static DeclaredColumn Complete(DeclaredColumn entry, FrameColumn column)
     {
-        if (column.ListWords() is [_, ..] values && entry.Type != ColumnType.File)
-            entry = new DeclaredColumn(entry.Name, ColumnType.Category) { Values = values };
+        if (column.ListWords() is [_, ..] words && entry.Type != ColumnType.File)
+            entry = DeclareCategory(column, words) with { IsOrderGuessed = column.IsSorted };
+        else if (column.ListLabelledCodes() is [_, _, ..] codes && !column.MeansNoAndYes)
+            entry = DeclareCategory(column, codes) with { IsOrderGuessed = true };
         return entry with { Label = column.Label, Unit = entry.Type == ColumnType.Number ? column.Unit : "" };
+    }
+
+    private static DeclaredColumn DeclareCategory(FrameColumn column, ImmutableArray<string> values)
+    {
+        var entry = new DeclaredColumn(column.Name, ColumnType.Category) { Values = values };
+        if (column.ValueLabels is not [_, ..])
+            return entry;
+        ImmutableArray<string> labels = [.. values.Select(value => column.FindLabel(value) ?? value)];
+        // A dictionary needs different labels.
+        if (labels.Distinct().Count() < labels.Length)
+            labels = [.. labels.Zip(values, (label, value) => $"{label} ({value})")];
+        return entry with { Labels = labels };
     }
 
     private static Column Convert(FrameColumn column)
     {
         var cells = column.ListCells();
-        if (Array.Exists(cells, double.IsInfinity))
-            throw Refuse(AnalysisFaults.ValueNotAllowed, $"'{column.Name}' has an infinite value.",
-                "Correct the value, make it missing, or leave the column out.");
+        if (PatientRoles.IsRole(column.Name) && Array.Exists(cells, double.IsInfinity))
+            throw new FaultException(ReportInfinite(column.Name));
         if (column.Values is { } values)
             return ListWords(column.Name, cells.Select(place => double.IsNaN(place) ? null : values[(int)place]));
         var numbers = new Column(column.Name, cells);
@@ -111,7 +149,33 @@ public sealed record DataFrame(ImmutableArray<FrameColumn> Columns)
 public sealed record FrameColumn(
     string Name, byte[] Cells, ImmutableArray<string>? Values = null, string Label = "", string Unit = "")
 {
+    /// <summary>Whether the package has sorted the <see cref="Values"/>, because the column gave them no order.
+    /// </summary>
+    public bool IsSorted { get; init; }
+
+    /// <summary>What some values or codes mean, as SPSS and Stata say it; null if nothing says it.</summary>
+    public ImmutableArray<ValueLabel>? ValueLabels { get; init; }
+
+    /// <summary>Whether the only labels say that 0 is no and 1 is yes.</summary>
+    internal bool MeansNoAndYes => ValueLabels is { Length: 2 } labels
+        && labels.All(one => Table.AnswerOf(one.Label) == Column.NumberOf(one.Value));
+
     internal double[] ListCells() => MemoryMarshal.Cast<byte, double>(Cells).ToArray();
 
     internal ImmutableArray<string> ListWords() => [.. (Values ?? []).Where(value => value.Length > 0).Distinct()];
+
+    /// <summary>The labelled codes of a column of numbers, ascending. Empty if a cell has any other number.</summary>
+    internal ImmutableArray<string> ListLabelledCodes()
+    {
+        var codes = (ValueLabels ?? []).Select(one => Column.NumberOf(one.Value)).Where(double.IsFinite).ToHashSet();
+        if (codes.Count == 0 || !Array.TrueForAll(ListCells(), cell => double.IsNaN(cell) || codes.Contains(cell)))
+            return [];
+        return [.. codes.Order().Select(code => code.ToString("R", CultureInfo.InvariantCulture))];
+    }
+
+    internal string? FindLabel(string value) => ValueLabels?.FirstOrDefault(
+        one => one.Value == value || Values is null && Column.NumberOf(one.Value) == Column.NumberOf(value))?.Label;
 }
+
+/// <summary>What one value of a <see cref="FrameColumn"/> means.</summary>
+public sealed record ValueLabel(string Value, string Label);

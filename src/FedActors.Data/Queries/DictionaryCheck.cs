@@ -62,6 +62,8 @@ public sealed class DictionaryCheck(Table table, PatientSource source)
         var numbers = column.IsText || !declared.Missing.IsEmpty ? Convert(column, isGap, column.Number) : column;
         numbers = SnapToSteps(numbers, declared);
         var (least, most) = numbers.Range(table.Rows);
+        if (source.Frame is not null && (double.IsInfinity(least) || double.IsInfinity(most)))
+            return new Checked(column, DataFrame.ReportInfinite(column.Name));
         if (!IsOutside(least) && !IsOutside(most))
             return new Checked(numbers, null);
         var range = $"{declared.Minimum ?? double.NegativeInfinity} to {declared.Maximum ?? double.PositiveInfinity}";

@@ -40,10 +40,17 @@ public static class DictionarySection
         if (column.Type == ColumnType.Number)
             column = ReadNumber(entry, column);
         if (column.Type == ColumnType.Category)
-            column = column with { Values = [.. entry.Cells("values")], Labels = [.. entry.Cells("labels")] };
+            column = ReadCategory(entry, column);
         entry.Done();
         return column;
     }
+
+    private static DeclaredColumn ReadCategory(ISectionReader entry, DeclaredColumn column) => column with
+    {
+        Values = [.. entry.Cells("values")],
+        IsOrderGuessed = entry.OneOf("order", ["declared", "guessed"], "declared") == "guessed",
+        Labels = [.. entry.Cells("labels")],
+    };
 
     private static DeclaredColumn ReadNumber(ISectionReader entry, DeclaredColumn column)
     {

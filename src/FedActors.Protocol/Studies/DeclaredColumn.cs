@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Text.Json.Serialization;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 
@@ -14,6 +15,10 @@ public record DeclaredColumn(string Name, ColumnType Type)
 
     /// <summary>For a category: its values. The first is the reference.</summary>
     public ImmutableArray<string> Values { get; init; } = [];
+
+    /// <summary>For a category: whether a draft has sorted its values, so that their order means nothing.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool IsOrderGuessed { get; init; }
 
     /// <summary>For a category: what each value means, for people. Empty if the values say it.</summary>
     public ImmutableArray<string> Labels { get; init; } = [];
@@ -39,7 +44,8 @@ public record DeclaredColumn(string Name, ColumnType Type)
     /// <summary>Whether the name stands for many columns, as <c>f*</c> does.</summary>
     public bool IsPattern => Name.Contains('*', StringComparison.Ordinal);
 
-    /// <summary>The keys in which two declarations differ. A label changes no result, so it may differ.</summary>
+    /// <summary>The keys in which two declarations differ. A label changes no result, so it may differ. Nor does
+    /// <see cref="IsOrderGuessed"/>.</summary>
     public IEnumerable<string> ListDifferences(DeclaredColumn other) =>
         ListKeys().Except(other.ListKeys()).Select(key => key.Key);
 
@@ -49,7 +55,7 @@ public record DeclaredColumn(string Name, ColumnType Type)
     /// <summary>Writes every key, with the labels.</summary>
     internal void WriteTo(CanonicalWriter writer)
     {
-        writer.Text(Name).Text(Label).Int32(Labels.Length);
+        writer.Text(Name).Text(Label).Int32(IsOrderGuessed ? 1 : 0).Int32(Labels.Length);
         foreach (var text in Labels.Concat(ListKeys().Values))
             writer.Text(text);
     }

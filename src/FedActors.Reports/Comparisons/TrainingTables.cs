@@ -2,6 +2,7 @@ using FedActors.Core.Results;
 using FedActors.Learning.Training;
 using FedActors.Reports.Papers;
 using FedActors.Reports.Wording;
+using FedActors.Statistics.Evaluation;
 using FedActors.Tables.Patients;
 
 namespace FedActors.Reports.Comparisons;
@@ -15,6 +16,12 @@ public static class TrainingTables
     {
         if (result.ModelFacts is not { } model || PaperTables.WriteMetrics(result) is not { } metrics)
             return [];
+        if (result.Evaluation is var (isHeldOut, patients))
+        {
+            var name = isHeldOut ? "Tested patients (held out)" : "Tested patients (also trained on)";
+            var about = result.Privacy.Epsilon is null ? "" : "about ";
+            metrics = metrics with { Rows = [[name, $"{about}{ResultText.Count(patients)}"], .. metrics.Rows] };
+        }
         return [metrics, .. EvaluationTables.List(result, CaseWords.Choose(DataStory.None, model))];
     }
 

@@ -60,6 +60,11 @@ internal sealed class ResultEffects
 
     private string Horizon => _result.FindRole(ResultRoles.Horizon);
 
+    private string Offset => _result.FindRole(ResultRoles.Offset);
+
+    // An offset is mostly the logarithm of the follow-up, and a reader would take the mean for a rate.
+    private string MeanWithOffset => Offset.Length == 0 ? Mean : $"{Mean} at each patient’s own offset";
+
     private string Reference => ArmFigure.Parse(OfArms[0].Name).Arm;
 
     /// <summary>An effect of an arm. It has no numbers if the result lacks it.</summary>
@@ -77,7 +82,7 @@ internal sealed class ResultEffects
         return (kind, IsRisk) switch
         {
             ("mean", true) => $"Risk, % ({NameArm(level)})",
-            ("mean", false) => $"{ResultText.Capital(Mean)} ({NameArm(level)})",
+            ("mean", false) => $"{ResultText.Capital(MeanWithOffset)} ({NameArm(level)})",
             ("difference", true) => $"Risk difference, percentage points ({versus})",
             ("difference", false) => $"Difference ({versus})",
             (_, true) => $"Risk ratio ({versus})",
@@ -104,6 +109,7 @@ internal sealed class ResultEffects
         return new TextTable("effects-table", title, ["Measure", $"Estimate{unit} (95 % CI)", "p"], [.. rows])
         {
             Note = (isAdjusted ? "Standardised to the other characteristics of all analysed patients. " : "")
+                + ExplainOffset()
                 + (AreRisksCrude && ArmRow.Table.IsIn(_result) ? "The intervals of the risks are exact. " : "")
                 + EffectText.ExplainDash(_result, rows)
                 + (_result.Privacy.Epsilon is null ? "" : "Intervals and p-values include the noise. ")
@@ -162,10 +168,15 @@ internal sealed class ResultEffects
             return SummariseSubgroups();
         var unit = IsRisk ? " %" : $" {_result.FindRole(ResultRoles.TimeUnit)}".TrimEnd();
         var change = Headline.Spell(WriteCell(difference), IsRisk ? " percentage points" : unit);
-        return $"{ResultText.Capital(Mean)} {WriteArm(level)} vs {WriteArm(Reference)}, a difference of {change}";
+        return $"{ResultText.Capital(MeanWithOffset)} {WriteArm(level)} vs {WriteArm(Reference)}, "
+            + $"a difference of {change}";
 
         string WriteArm(string arm) => $"{WriteCell(_byName[$"mean:{arm}"]).Split(' ').First()}{unit} ({NameArm(arm)})";
     }
+
+    private string ExplainOffset() => Offset.Length == 0
+        ? ""
+        : $"Each patient keeps her own {Offset}. So a mean is for the observed follow-up, and is no rate. ";
 
     private string? SummariseSubgroups()
     {

@@ -30,8 +30,16 @@ public static class ResultText
         return all.Count < 2 ? string.Concat(all) : $"{string.Join(", ", all[..^1])} and {all[^1]}";
     }
 
-    /// <summary>The text with a capital first letter.</summary>
-    public static string Capital(string text) => text.Length == 0 ? text : char.ToUpperInvariant(text[0]) + text[1..];
+    /// <summary>The text with a capital first letter, unless it begins with a name such as eGFR, p53 or β-blocker.
+    /// </summary>
+    public static string Capital(string text)
+    {
+        var word = text.Split(' ', 2)[0];
+        var isName = word.Any(letter => char.IsUpper(letter) || char.IsDigit(letter));
+        if (word.Length == 0 || isName || !char.IsAscii(word[0]))
+            return text;
+        return char.ToUpperInvariant(text[0]) + text[1..];
+    }
 
     /// <summary>A metric with the few digits of a report.</summary>
     public static string Brief(Metric metric, double value)

@@ -66,7 +66,8 @@ public static class DictionaryFile
     public static JsonObject Describe(IEnumerable<DeclaredColumn> entries) =>
         new(entries.Select(entry => KeyValuePair.Create(entry.Name, (JsonNode?)Describe(entry))));
 
-    private static JsonObject Describe(DeclaredColumn column)
+    /// <summary>The keys of one entry.</summary>
+    public static JsonObject Describe(DeclaredColumn column)
     {
         var keys = new OrderedDictionary<string, JsonNode?>
         {
@@ -76,6 +77,7 @@ public static class DictionaryFile
             ["maximum"] = column.Maximum,
             ["step"] = column.Step,
             ["values"] = HoconWriter.List(column.Values),
+            ["order"] = column.IsOrderGuessed ? "guessed" : null,
             ["missing"] = HoconWriter.List(column.Missing),
             ["label"] = column.Label,
             ["labels"] = HoconWriter.List(column.Labels),

@@ -11,22 +11,35 @@ internal sealed class FindingNotes
 {
     private const int MostNotes = 5;
 
-    private readonly ConcurrentDictionary<string, bool> _notes = [];
+    private readonly ConcurrentDictionary<Finding, bool> _findings = [];
 
     /// <summary>The patients of one simulated hospital, whose findings come here.</summary>
     public JobPatients Watch(HospitalRecords own, ITrainer trainer) => new ModelPatients(own.Train, own.Test, trainer)
     {
         Validation = own.Validation,
         Excluded = own.Excluded,
-        OnFinding = finding => _notes.TryAdd($"{own.Hospital}: {finding.Text} {finding.Details}", true),
+        OnFinding = finding => _findings.TryAdd(new Finding($"{own.Hospital}", finding.Text, finding.Details), true),
     };
 
-    /// <summary>One sentence for each of the first findings, with its hospital.</summary>
+    /// <summary>One note for each of the first findings, with all hospitals that have it.</summary>
     public List<string> List()
     {
-        var notes = _notes.Keys.Order(StringComparer.Ordinal).Take(MostNotes).ToList();
-        if (_notes.Count > MostNotes)
-            notes.Add($"The checks have {_notes.Count - MostNotes:#,0} more findings at single hospitals.");
+        var all = _findings.Keys.GroupBy(finding => finding.Text).Select(Write).Order(StringComparer.Ordinal).ToList();
+        var notes = all.Take(MostNotes).ToList();
+        if (all.Count > MostNotes)
+            notes.Add($"The checks have {all.Count - MostNotes:#,0} more findings at single hospitals.");
         return notes;
     }
+
+    private static string Write(IEnumerable<Finding> same)
+    {
+        var sorted = same.OrderBy(one => one.Hospital, StringComparer.Ordinal)
+            .ThenBy(one => one.Details, StringComparer.Ordinal).DistinctBy(one => one.Hospital).ToList();
+        var hospitals = HospitalChecks.Some(sorted.ConvertAll(one => one.Hospital));
+        var first = sorted[0];
+        var place = sorted.Exists(one => one.Details != first.Details) ? $"At {first.Hospital}: " : "";
+        return $"{hospitals}: {first.Text} {place}{first.Details}";
+    }
+
+    private sealed record Finding(string Hospital, string Text, string Details);
 }

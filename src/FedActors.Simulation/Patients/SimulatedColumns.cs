@@ -17,7 +17,8 @@ using FedActors.Tables.Patients;
 
 namespace FedActors.Simulation.Patients;
 
-/// <summary>Gives a simulation its dictionary: the job's own, or else a draft from the table.</summary>
+/// <summary>Gives a simulation its dictionary: the job's own, or else a draft from the table, which the job may amend.
+/// </summary>
 internal sealed class SimulatedColumns
 {
     // A category with more values becomes an input only if the job lists it.
@@ -29,6 +30,8 @@ internal sealed class SimulatedColumns
     private readonly string _where;
     private readonly HashSet<string> _named;
     private readonly DataDictionary _dictionary;
+    private readonly DraftChanges _changes;
+    private readonly DataFrame? _frame;
 
     /// <exception cref="FaultException">The job names a column that cannot be used, or a row breaks the dictionary.
     /// </exception>
@@ -40,6 +43,8 @@ internal sealed class SimulatedColumns
         _runsProgram = file.FindProgram() is not null;
         Wanted = listed ?? file.FinishedModel?.Form ?? new ShortForm([], new TargetPlan());
         _where = source.Where;
+        _frame = source.Frame;
+        _changes = new DraftChanges(file);
         _named = new(Wanted.ListColumns().Except([InputPlan.AllColumns]), StringComparer.OrdinalIgnoreCase);
         _named.ExceptWith(job.Settings.Variables.Select(variable => variable.Name));
         var subgroups = file.Trains ? new WantedTraining(job).Subgroups : [];
@@ -50,7 +55,7 @@ internal sealed class SimulatedColumns
             table = DeclareFiles(table, source);
         foreach (var name in _named.Where(name => !StudyPlan.IsHospital(name)))
             RequireUsable(name, table);
-        var dictionary = IsDrafted ? Draft(table, source.Frame) : new DataDictionary(job.Dictionary);
+        var dictionary = IsDrafted ? _changes.Apply(Draft(table)) : new DataDictionary(job.Dictionary);
         _dictionary = dictionary.Expand(table.Columns.Select(column => column.Name));
         _named.UnionWith(file.NameInFaults(() => RowFilter.Parse(WithDictionary()).Columns));
         if (!_listsInputs)
@@ -58,7 +63,10 @@ internal sealed class SimulatedColumns
 
         var check = new DictionaryCheck(table, source);
         if (IsDrafted)
-            dictionary = new DataDictionary(dictionary.Entries.Where(one => IsWanted(one.Name) || check.Passes(one)));
+        {
+            var kept = dictionary.Entries.Where(one => IsWanted(one.Name) || !IsGuessed(one.Name) || check.Passes(one));
+            dictionary = new DataDictionary(kept);
+        }
         Table = check.Apply(dictionary);
     }
 
@@ -86,11 +94,11 @@ internal sealed class SimulatedColumns
         }
         foreach (var (column, why) in trains ? Suspect(cohort, [.. free.Intersect(wanted)]) : [])
         {
-            var remedy = IsDrafted
+            var remedy = IsGuessed(column.Name)
                 ? $"It is not an input. To use it all the same, add it: inputs {{ \"*\" {{}}, \"{column.Name}\" {{}} }}"
                 : "To leave it out, list the job's inputs";
             notes.Add($"'{column.Name}' {why}. {remedy}.");
-            if (IsDrafted)
+            if (IsGuessed(column.Name))
                 wanted.Remove(column);
         }
         if (trains && _job.Settings.Variables.IsEmpty && !_named.Contains(StudyPlan.HospitalColumn)
@@ -104,12 +112,16 @@ internal sealed class SimulatedColumns
         if (!IsDrafted)
             return _dictionary;
         var draft = _dictionary.Expand(wanted.Select(column => column.Name));
-        notes.AddRange(draft.Entries.SelectMany(DictionaryDraft.Advise));
-        if (_job.HasNoise && !_runsProgram)
+        var guessed = draft.Entries.Where(entry => IsGuessed(entry.Name)).ToList();
+        notes.AddRange(guessed.SelectMany(DictionaryDraft.Advise));
+        notes.AddRange(guessed.Select(entry => _frame?.ExplainLabels(entry)).OfType<string>());
+        if (_job.HasNoise && !_runsProgram && guessed.Count > 0)
             notes.Add("The ranges and categories of this job come from a dictionary that was drafted from the "
                 + "patients. Epsilon does not cover them. For a real study, agree on a public dictionary.");
         return draft;
     }
+
+    private bool IsGuessed(string column) => IsDrafted && !_changes.Declares(column);
 
     private bool IsWanted(string column) => _named.Contains(column) || Wanted.TakesAllColumns && _listsInputs;
 
@@ -139,15 +151,15 @@ internal sealed class SimulatedColumns
             throw new FaultException(new Fault(DataFaults.UnknownColumn, $"The query returns no column '{name}'.",
                 _where, $"{hint}Correct {key}. The columns are: {string.Join(", ", all)}."));
         }
-        if (IsDrafted && DictionaryDraft.ExplainUnfit(column, table.Rows) is { } why)
+        if (IsGuessed(name) && DictionaryDraft.ExplainUnfit(column, table.Rows) is { } why)
             throw new FaultException(new Fault(AnalysisFaults.InputUnusable, $"The job cannot use '{name}'.", key, why));
     }
 
     // The job says what its target is, so nothing about the target's type is guessed.
-    private DataDictionary Draft(Table table, DataFrame? frame)
+    private DataDictionary Draft(Table table)
     {
         var draft = DictionaryDraft.Propose(table);
-        draft = frame?.Complete(draft) ?? draft;
+        draft = _frame?.Complete(draft) ?? draft;
         var target = Wanted.Target;
         if (draft.Find(target.Name) is not { } guessed)
             return draft;

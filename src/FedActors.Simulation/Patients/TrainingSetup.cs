@@ -119,8 +119,9 @@ internal sealed class TrainingSetup(OpenedJob opened, SimulationOptions options,
         int[] trained = [.. Cohort.Hospitals.SelectMany(one => one.Train.Rows)];
         notes.AddRange(ColumnChecks.UnknownWords(form, new Records(Cohort.Table, trained, trained)));
         notes.AddRange(ColumnChecks.OutOfRange(form, Cohort.Table));
-        foreach (var hospital in opened.Roster.Except(data.Hospitals.Select(one => one.Hospital)))
-            notes.Add($"All patients of {hospital} are left out, so {hospital} does not train.");
+        var idle = opened.Roster.Except(data.Hospitals.Select(one => one.Hospital)).ToList();
+        if (idle.Count > 0)
+            notes.Add(HospitalChecks.ExplainIdle(idle, "left out"));
         if (CountUnusedRecords(data) is > 0 and var records)
             notes.Add($"Records without a usable value in '{string.Join("' or '", form.Needed)}': "
                 + $"{records:#,0}. They are left out. A patient with other records still counts.");
@@ -143,7 +144,9 @@ internal sealed class TrainingSetup(OpenedJob opened, SimulationOptions options,
         let own = hospital.Train
         let why = ColumnChecks.NearCopy(own.Table.Find(input.Column)!, form.Target, own.Table, own.Rows)
         where why is not null
-        select $"{hospital.Hospital}: '{input.Column}' {why}. If so, leave the column out.";
+        group (Name: $"{hospital.Hospital}", Why: why) by input.Column into same
+        let hospitals = HospitalChecks.Some([.. same.Select(one => one.Name)])
+        select $"{hospitals}: '{same.Key}' {same.First().Why}. If so, leave the column out.";
 
     private List<string> CheckAlone(AnalysisRun run)
     {

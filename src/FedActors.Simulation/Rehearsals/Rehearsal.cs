@@ -1,4 +1,3 @@
-using System.Collections.Concurrent;
 using FedActors.Client.Connection;
 using FedActors.Client.Results;
 using FedActors.Client.Signing;
@@ -37,7 +36,7 @@ public sealed class Rehearsal : IAsyncDisposable
     private readonly LocalFederation _federation;
     private readonly int _managementPort;
     private readonly TaskCompletionSource<Fault> _failure = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private readonly ConcurrentDictionary<string, bool> _shownWarnings = [];
+    private readonly NodeWarnings _warnings;
     private readonly SortedDictionary<string, string> _dropouts = new(StringComparer.Ordinal);
     private readonly HashSet<string> _shownRounds = [];
     private readonly Dictionary<(string Job, int Round), double> _roundSeconds = [];
@@ -52,6 +51,7 @@ public sealed class Rehearsal : IAsyncDisposable
         _study = study;
         _folder = folder;
         _progress = progress;
+        _warnings = new NodeWarnings(Say);
         if (port == 0)
             port = FreePorts.Reserve();
         _managementPort = port + 1;
@@ -391,8 +391,8 @@ public sealed class Rehearsal : IAsyncDisposable
         // The rehearsal plays the officers itself.
         else if (!_showsWarnings || message.Contains("waits for the data officer", StringComparison.Ordinal))
             return;
-        else if (level == "warning" && _shownWarnings.TryAdd(message, true))
-            Say($"  [{node.Name}] {message}");
+        else if (level == "warning")
+            _warnings.Add(node.Name, message);
         else if (TransferProgress.IsProgress(message))
             Say($"  [{node.Name}] {message}");
     }

@@ -53,6 +53,7 @@ public static class SimulatedFrame
         var job = file.ReadWithVersion(file.ReadTrainer([]));
         using var content = new CanonicalWriter("FA/simulated/v1");
         content.Text(SoftwareVersion.Text).Digest(job.Compile().Hash).Digest(frame.Hash());
+        content.Text(file.ListDraftChanges().ToJsonString());
         var start = source.FindName() is { Length: > 0 } own ? own : job.Settings.Analysis;
         return ContentName.Write(start, content.Hash());
     }

@@ -24,6 +24,7 @@ public sealed class SimulationRun
     private readonly UnseenHospitals? _unseen;
     private readonly FindingNotes _findings = new();
     private readonly ConcurrentQueue<string> _programNotes = [];
+    private readonly ConcurrentDictionary<string, bool> _logged = [];
     private readonly TaskCompletionSource<FinishedJob> _failure = new();
 
     private SimulationRun(
@@ -79,7 +80,7 @@ public sealed class SimulationRun
         var view = new ReportView(result, outcome.Story)
         {
             IsSimulation = true,
-            Notes = [.. notes, .. _programNotes, .. _findings.List()],
+            Notes = [.. notes, .. _programNotes.Distinct(), .. _findings.List()],
         };
         var results = new ResultFolder(outcome.OutDirectory);
         if (_comparison is null)
@@ -134,7 +135,12 @@ public sealed class SimulationRun
         }
     }
 
-    private void Log(string text) => _comparison?.Note(text);
+    // The programs of all hospitals often say the same.
+    private void Log(string text)
+    {
+        if (_logged.TryAdd(text, true))
+            _comparison?.Note(text);
+    }
 
     // People simulate a training to try their program out. So its first failure ends the run, and says what the program
     // said. An evaluation goes on without that hospital's predictions, as on real nodes.

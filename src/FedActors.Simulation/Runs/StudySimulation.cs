@@ -21,6 +21,7 @@ public static class StudySimulation
     {
         var study = StudyFile.ReadWithoutJobs(options.JobFile);
         var planned = ReadPlanned(options, progress);
+        var told = new HashSet<string>();
         var outcomes = new List<PlannedOutcome>();
         foreach (var path in StudyFile.ListJobFiles(options.JobFile)!)
         {
@@ -33,7 +34,7 @@ public static class StudySimulation
                 var folder = Path.Combine(options.FolderOf(study.Name), name);
                 progress.Say($"Simulating job {name}.");
                 var done = await simulate(file, own with { OutDirectory = folder });
-                foreach (var note in done.Notes)
+                foreach (var note in done.Notes.Where(told.Add))
                     progress.Note(note);
                 outcomes.Add(new PlannedOutcome(name, folder, done.Result, Fault: null));
             }

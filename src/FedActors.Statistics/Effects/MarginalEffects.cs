@@ -13,6 +13,7 @@ using FedActors.Statistics.Fits;
 using FedActors.Statistics.FormulaFits;
 using FedActors.Statistics.Numerics;
 using FedActors.Tables.Faults;
+using FedActors.Tables.Formulas;
 using FedActors.Tables.Numerics;
 using FedActors.Tables.Patients;
 using FedActors.Tables.Questions;
@@ -73,11 +74,20 @@ internal sealed class MarginalEffects(FormulaFit main, Treatment treatment, bool
         var arms = treatment.ListArms(counts);
         foreach (var (effect, term) in effects.Zip(terms))
             result = result.AddEffect(term, NameCells(effect, arms, cells));
-        return treatment.AddNames(result)
+        return ExplainOffset(treatment.AddNames(result))
             .Add(MarginalRow.Table.Write(rows), (row, _) => NameCells(found[row], arms, cells))
             .Explain($"For each value of '{treatment.Arms.Name}', we averaged the model's predictions as if all "
                 + "patients had that value (standardisation). The intervals of means, differences and ratios come from "
                 + "the delta method, with the patients' other values as fixed.");
+    }
+
+    private JobResult ExplainOffset(JobResult result)
+    {
+        if (main.Model.Formula.Offsets.IsEmpty)
+            return result;
+        var offset = string.Join(" + ", main.Model.Formula.Offsets.Select(one => one.Name));
+        return result.AddLabel(ResultRoles.Offset, offset).Explain("The mean of each arm keeps each patient's own "
+            + $"offset, {offset}. So it is no rate per unit of follow-up.");
     }
 
     // A hospital without events has the risk 0 in every arm.

@@ -9,13 +9,15 @@ namespace FedActors.Statistics.Families;
 /// <summary>A regression whose outcome is a category. Levels without patients are dropped.</summary>
 public abstract class ClassForm : ModelForm
 {
-    /// <exception cref="FaultException">FA-1070: the outcome is no category.</exception>
+    /// <exception cref="FaultException">FA-1070: the outcome is no category, or lacks a needed order.</exception>
     protected ClassForm(Formula formula, bool isOrdered)
         : base(formula)
     {
         if (formula.Response.Calls("Surv"))
             throw formula.Refuse("Surv() needs a survival model.", "Set family = cox.");
         var classes = formula.Binder.BindCategory(formula.Response);
+        if (isOrdered)
+            LevelOrder.RequireRanks(formula, classes);
         Outcome = formula.Changes.Join(formula.Key, classes with { IsOrdered = isOrdered || classes.IsOrdered });
     }
 

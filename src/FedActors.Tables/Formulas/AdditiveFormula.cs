@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using FedActors.Core.Dictionaries;
 using FedActors.Protocol.Faults;
 using FedActors.Tables.Inputs;
 
@@ -16,9 +17,12 @@ public sealed record AdditiveFormula(ImmutableArray<InputSettings> Inputs, Targe
     public static AdditiveFormula Parse(string text, string key)
     {
         var source = new Source(text, key, Example);
-        var syntax = Parser.Read(source);
+        var syntax = Respelling.Read(source, new DataDictionary());
         if (!syntax.Calls("~") || syntax.Arguments is not [var response, var right])
             throw source.Refuse(syntax, "The formula has no ~ between its outcome and its terms.");
+        if (ListTerms(right).FirstOrDefault(term => term.Token.Text == ".") is { } dot)
+            throw source.Refuse(dot, "A formula cannot have a dot.",
+                $"In place of the formula, write target = {response}. A job without inputs takes all columns.");
         var inputs = ListTerms(right).Select(term => ReadInput(term, source));
         return new AdditiveFormula([.. inputs], ReadTarget(response, source));
     }

@@ -61,7 +61,7 @@ public sealed class Binder(Source source, DataDictionary dictionary)
         if (expression.Size > LargestSize)
             throw source.Refuse(
                 syntax, $"With its variables, the text has more than {LargestSize} parts.", "Shorten it.");
-        var computes = syntax is { IsCall: true, Token.Text: not ("(" or "I" or "factor" or "as.factor") };
+        var computes = syntax.IsCall && syntax.Token.Text is not ("(" or "I" or "factor" or "as.factor" or "relevel");
         return _bound[syntax] = expression with { Name = $"{syntax}", IsOwn = expression.IsOwn || computes };
     }
 
@@ -91,10 +91,12 @@ public sealed class Binder(Source source, DataDictionary dictionary)
     public Expression BindNumber(Syntax syntax)
     {
         var expression = Bind(syntax);
-        if (expression.Kind == ValueKind.Category)
-            throw source.Refuse(syntax, $"'{syntax}' is a category, but a number is needed here.",
-                $"Compare it with a value: {syntax} == '{expression.Levels.LastOrDefault()}'.");
-        return expression;
+        if (expression.Kind != ValueKind.Category)
+            return expression;
+        var fix = $"Compare it with a value: {syntax} == '{expression.Levels.LastOrDefault()}'.";
+        if (expression is { Column.Labels.IsEmpty: false, IsOrdered: true })
+            fix += " To compute with its codes, declare it with type = number.";
+        throw source.Refuse(syntax, $"'{syntax}' is a category, but a number is needed here.", fix);
     }
 
     public Expression BindCondition(Syntax syntax)
@@ -196,6 +198,7 @@ public sealed class Binder(Source source, DataDictionary dictionary)
     {
         "(" or "I" => Bind(RequireArguments(call, 1)[0]),
         "factor" or "as.factor" => Categories.BindFactor(call),
+        "relevel" => Categories.BindReference(call),
         "cut" => Categories.BindCut(call),
         "is.na" => BindIsMissing(call),
         "ifelse" when CategoryBinder.GivesText(call) => Categories.BindTexts(call),
@@ -222,8 +225,8 @@ public sealed class Binder(Source source, DataDictionary dictionary)
         "pmax" => Compute(call, 2, x => Math.Max(x[0], x[1]), picks: true),
         var name when Functions.TryGetValue(name, out var function) => Compute(call, 1, x => function(x[0])),
         var other => throw source.Refuse(call.Token.At, $"'{other}' cannot be used here.",
-            $"Functions of a row are: I, factor, cut, is.na, ifelse, pmin, pmax, {string.Join(", ", Functions.Keys)}. "
-            + "In a formula, ns, offset and strata are terms of their own."),
+            "Functions of a row are: I, factor, relevel, cut, is.na, ifelse, pmin, pmax, "
+            + $"{string.Join(", ", Functions.Keys)}. In a formula, ns, offset and strata are terms of their own."),
     };
 
     // "picks" says that the result is one of the arguments.
@@ -324,9 +327,12 @@ public sealed class Binder(Source source, DataDictionary dictionary)
         return DerivedColumn.Declare(new Definition(category.Name, category.Name), new Variable(category));
     }
 
-    /// <summary>The values of <c>c(...)</c>. A single value is a list too.</summary>
-    public Syntax[] ListItems(Syntax list) =>
-        list.Calls("c") ? RequireArguments(list, Math.Max(1, list.Arguments.Length)) : [list];
+    /// <summary>The values of <c>c(...)</c>. A single value or a range is a list too.</summary>
+    public Syntax[] ListItems(Syntax list)
+    {
+        var items = list.Calls("c") ? RequireArguments(list, Math.Max(1, list.Arguments.Length)) : [list];
+        return [.. items.SelectMany(WholeRange.Expand)];
+    }
 
     private double ReadValue(DeclaredColumn column, Syntax value)
     {

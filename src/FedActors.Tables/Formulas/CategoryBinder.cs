@@ -3,13 +3,16 @@ using FedActors.Protocol.Numerics;
 
 namespace FedActors.Tables.Formulas;
 
-/// <summary>Binds the calls that make a category: <c>cut</c>, <c>factor</c>, and <c>ifelse</c> with texts.</summary>
+/// <summary>Binds the calls that make a category: <c>cut</c>, <c>factor</c>, <c>relevel</c>, and <c>ifelse</c> with
+/// texts.</summary>
 internal sealed class CategoryBinder(Binder binder)
 {
     private const string CutForm = "Write cut(age, c(0, 60, 80, Inf)). You can add labels = c('a', 'b', 'c'), "
         + "right = FALSE and include.lowest = TRUE.";
 
     private const string FactorForm = "Write factor(stage), or factor(stage, levels = c('late', 'early')).";
+
+    private const string RelevelForm = "Write relevel(factor(stage), ref = 'late'), with the value in quotes.";
 
     private Source Source => binder.Source;
 
@@ -43,9 +46,32 @@ internal sealed class CategoryBinder(Binder binder)
         if (MatchArguments(call, FactorForm, "x", "levels") is not [{ } input, var list])
             throw Source.Refuse(call, "factor() needs a value.", FactorForm);
         var category = binder.BindCategory(input with { Label = "" });
-        if (list is null)
-            return category;
-        var levels = ReadTexts(list);
+        return list is null ? category : Reorder(category, ReadTexts(list), list);
+    }
+
+    /// <summary>R would take a number for a place among the levels that patients have. No hospital knows these.
+    /// </summary>
+    public Expression BindReference(Syntax call)
+    {
+        if (MatchArguments(call, RelevelForm, "x", "ref") is not [{ } input, { Token.Kind: TokenKind.Text } reference])
+            throw Source.Refuse(call, "relevel() needs a category and one of its values.", RelevelForm);
+        var category = binder.BindCategory(input.WithoutLabel);
+        var first = reference.Token.Text;
+        var reordered = Reorder(category, [first, .. category.Levels.Remove(first)], reference);
+        return category.Guessed == GuessedLevels.None
+            ? reordered
+            : reordered with { Guessed = GuessedLevels.AllButFirst };
+    }
+
+    /// <summary>As in R, the levels are in alphabetical order.</summary>
+    public Expression BindTexts(Syntax choice)
+    {
+        ImmutableArray<string> levels = [.. ListTexts(choice).Distinct().Order(StringComparer.OrdinalIgnoreCase)];
+        return BindTexts(choice, levels) with { Guessed = GuessedLevels.All };
+    }
+
+    private Expression Reorder(Expression category, ImmutableArray<string> levels, Syntax list)
+    {
         if (levels.Except(category.Levels).FirstOrDefault() is { } unknown)
             throw Source.Refuse(list, $"'{unknown}' is not a value of '{category.Name}'.",
                 $"The values are: {string.Join(", ", category.Levels)}.");
@@ -62,10 +88,6 @@ internal sealed class CategoryBinder(Binder binder)
             IsOwn = ordered.IsOwn || dropsLevel,
         };
     }
-
-    /// <summary>As in R, the levels are in alphabetical order.</summary>
-    public Expression BindTexts(Syntax choice) =>
-        BindTexts(choice, [.. ListTexts(choice).Distinct().Order(StringComparer.OrdinalIgnoreCase)]);
 
     private static IEnumerable<string> ListTexts(Syntax syntax)
     {

@@ -22,7 +22,7 @@ internal static class Cuts
         if (ToDecimal(number) is not { } cut || cut % step != 0)
             return new Fault(FormulaFaults.ExpressionRefused,
                 $"{number} is not a multiple of {step}, the step of '{column.Name}'.", "",
-                "Choose a multiple of the step.");
+                "Choose a multiple of the step, or declare a finer step in the dictionary.");
         return null;
     }
 

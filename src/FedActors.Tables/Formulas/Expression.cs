@@ -49,6 +49,9 @@ public sealed record Expression(ValueKind Kind, Func<Table, Func<int, double>> B
         init;
     }
 
+    /// <summary>The levels whose place nobody has declared. <see cref="LevelOrder"/> guards their use.</summary>
+    public GuessedLevels Guessed { get; init; }
+
     /// <summary>The columns that it reads, as the dictionary spells them.</summary>
     public ImmutableArray<string> Columns { get; init; } = [];
 
@@ -110,6 +113,8 @@ public sealed record Expression(ValueKind Kind, Func<Table, Func<int, double>> B
         expression = declared is DerivedColumn { Value: var value }
             ? value with { Kind = expression.Kind, IsOwn = false, HasArithmetic = true }
             : expression with { Columns = [declared.Name] };
+        if (declared.IsOrderGuessed)
+            expression = expression with { Guessed = GuessedLevels.All };
         return expression with
         {
             Name = Syntax.QuoteName(declared.Name),

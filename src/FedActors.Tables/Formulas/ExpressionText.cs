@@ -31,7 +31,7 @@ public static class ExpressionText
         if (dictionary.Entries.Any(entry => entry.Name == text))
             text = Syntax.QuoteName(text);
         var source = new Source(text, key, Example);
-        var expression = new Binder(source, dictionary).Bind(Parser.Read(source));
+        var expression = new Binder(source, dictionary).Bind(Respelling.Read(source, dictionary));
         return expression.Columns.IsEmpty ? throw source.Refuse(0, $"'{text}' reads no column.") : expression;
     }
 
@@ -40,10 +40,12 @@ public static class ExpressionText
         new Binder(new Source(text, key, Example), dictionary).MakeCategory(Read(text, key, dictionary), at: 0);
 
     /// <summary>The text without a call around it that changes no value, such as <c>I()</c>.</summary>
-    public static string Unwrap(string text) =>
-        Parse(text) is { IsCall: true, Token.Text: "I" or "(" or "factor" or "as.factor", Arguments: [var inner, ..] }
-            ? $"{inner with { Label = "" }}"
-            : text;
+    public static string Unwrap(string text) => Parse(text) switch
+    {
+        { Token.Text: "relevel", Arguments: [var category, ..] } => Unwrap($"{category.WithoutLabel}"),
+        { Token.Text: "I" or "(" or "factor" or "as.factor", Arguments: [var inner, ..] } => $"{inner.WithoutLabel}",
+        _ => text,
+    };
 
     /// <summary>The sign and the number of a text such as <c>age > 45</c>; null for any other text.</summary>
     internal static (string Sign, string Number)? ReadCut(string text)

@@ -45,7 +45,7 @@ public sealed record Formula(Binder Binder, Syntax Response, ImmutableArray<Form
     public static Formula Parse(string text, string key, DataDictionary dictionary)
     {
         var source = new Source(text, key, Example);
-        var syntax = Parser.Read(source);
+        var syntax = Respelling.Read(source, dictionary);
         if (!syntax.Calls("~") || syntax.Arguments is not [var response, var right])
             throw source.Refuse(syntax, "The formula has no ~ between its outcome and its terms.");
         var binder = new Binder(source, dictionary);

@@ -79,7 +79,7 @@ public static class JobVariables
         var key = PeerText.Safe($"{Key}.{definition.Name}");
         CheckName(definition, key, dictionary);
         var source = new Source(definition.Is, key, Example);
-        var syntax = Parser.Read(source);
+        var syntax = Respelling.Read(source, dictionary);
         var variable = new Binder(source, dictionary).BindTerm(syntax);
         if (variable.Value.Columns.IsEmpty)
             throw source.Refuse(syntax, "The variable reads no column.");

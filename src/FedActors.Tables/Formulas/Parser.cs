@@ -1,7 +1,8 @@
 //  The language of filters and formulas, a part of R
 //      expression = operand { operator operand }
 //      operand    = ( "-" | "+" | "!" ) expression | primary [ "[," number "]" ]
-//      primary    = number | text | name | name "(" [ argument { "," argument } ] ")" | "(" expression ")"
+//      primary    = number | text | name | name "(" arguments ")" | "[" arguments "]" | "(" expression ")"
+//      arguments  = [ argument { "," argument } ]
 //      argument   = [ name "=" ] expression
 //  Source:   The R Language Definition, 10.4 (precedence); Pratt, POPL 1973.
 //  Limits:   another party writes the text. Its length and depth are limited, so it cannot overflow a stack.
@@ -11,7 +12,7 @@ using FedActors.Protocol.Faults;
 
 namespace FedActors.Tables.Formulas;
 
-/// <summary>Turns a text into its <see cref="Syntax"/>. It knows no column and no function.</summary>
+/// <summary>Turns a text into its <see cref="Syntax"/>. It knows no column.</summary>
 public sealed class Parser
 {
     private const int MostCharacters = 20_000;
@@ -32,8 +33,12 @@ public sealed class Parser
 
     private Token Next => _tokens[_next];
 
+    /// <summary>The syntax, with each accepted one of the <see cref="OtherSpellings"/> in ours.</summary>
     /// <exception cref="FaultException">FA-1070, with the place in the text.</exception>
-    public static Syntax Read(Source source)
+    public static Syntax Read(Source source) => OtherSpellings.Translate(ReadAsWritten(source));
+
+    /// <inheritdoc cref="Read" path="/exception"/>
+    internal static Syntax ReadAsWritten(Source source)
     {
         if (source.Text.Length > MostCharacters)
             throw source.Refuse(MostCharacters, $"The text has more than {MostCharacters} characters.", "Shorten it.");
@@ -100,6 +105,9 @@ public sealed class Parser
             Expect(")");
             return brackets;
         }
+        // A list of Python.
+        if (Next.IsSymbol("["))
+            return Syntax.Call(Take() with { Kind = TokenKind.Name, Text = "c" }, ReadArguments("]", level));
         if (Next.Kind is TokenKind.Symbol or TokenKind.End)
             throw Unexpected("a column or a value");
         var token = Take();
@@ -108,14 +116,19 @@ public sealed class Parser
         // Otherwise, `+`(a) would pass for the operator.
         if (Syntax.QuoteName(token.Text) != token.Text)
             throw _source.Refuse(token.At, $"'{token.Text}' is not a function.");
+        return Syntax.Call(token, ReadArguments(")", level));
+    }
+
+    private ImmutableArray<Syntax> ReadArguments(string end, int level)
+    {
         var arguments = ImmutableArray.CreateBuilder<Syntax>();
-        while (!TryTake(")"))
+        while (!TryTake(end))
         {
             if (arguments.Count > 0 && !TryTake(","))
-                throw Unexpected("',' or ')'");
+                throw Unexpected($"',' or '{end}'");
             arguments.Add(ReadArgument(level + 1));
         }
-        return Syntax.Call(token, arguments.ToImmutable());
+        return arguments.ToImmutable();
     }
 
     private Syntax ReadArgument(int level)

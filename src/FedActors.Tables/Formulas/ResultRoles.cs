@@ -33,6 +33,9 @@ public static class ResultRoles
     /// <summary>The variable of <c>effects</c>.</summary>
     public const string Treatment = "(treatment)";
 
+    /// <summary>The offsets of a model whose result has the mean of each arm.</summary>
+    public const string Offset = "(offset)";
+
     /// <summary>What a mean outcome is: <see cref="Risk"/>, or nothing special.</summary>
     public const string Family = "(mean)";
 

@@ -51,7 +51,7 @@ public sealed class RowFilter
             return new RowFilter(dictionary, condition: null);
         var source = new Source(text, "where", Example);
         var binder = new Binder(source, dictionary);
-        var syntax = Parser.Read(source);
+        var syntax = Respelling.Read(source, dictionary);
         return new RowFilter(dictionary, binder.BindCondition(syntax), [.. Split(syntax).Select(binder.BindCondition)]);
     }
 

@@ -17,7 +17,10 @@ public sealed record SurvivalOutcome(Expression? Start, Expression Time, Express
         var call = formula.Response;
         if (!call.Calls("Surv") || call.Arguments.Length is not (2 or 3))
             throw formula.Refuse("The outcome must be a time and an event.", "Write Surv(days, died) before the ~.");
-        var arguments = binder.RequireArguments(call, call.Arguments.Length);
+        var arguments = call.Arguments;
+        if (arguments.Any(argument => argument.Label.Length > 0))
+            throw formula.Refuse("Surv() takes only time, time2 and event, for times that are censored on the right.",
+                "Write Surv(days, died), or Surv(start, stop, died). To compare, write ==.");
         var start = arguments.Length == 3 ? MergeTies(binder.BindNumber(arguments[0])) : null;
         var status = binder.BindCategory(arguments[^1]);
         // Nothing but the dictionary says which value means censored. R would guess for the codes 1 and 2.
@@ -25,10 +28,12 @@ public sealed record SurvivalOutcome(Expression? Start, Expression Time, Express
         if (status.Column is null or DerivedColumn && hasCodes && status.Levels[0] != "0")
             throw binder.Source.Refuse(arguments[^1], $"The codes of '{status.Name}' do not begin with 0 for censored.",
                 $"Say which value is the event: {status.Name} == {status.Levels[^1]}.");
-        var isIndicator = status.Kind == ValueKind.Condition || hasCodes && status.Column is null or DerivedColumn;
+        var isIndicator = status.Kind == ValueKind.Condition || hasCodes && status.Column is null or DerivedColumn
+            || status.Levels is ["0", "1"];
         if (status.Levels.Length < (isIndicator ? 2 : 3))
             throw binder.Source.Refuse(arguments[^1], $"Nothing says which value of '{status.Name}' is the event.",
                 $"Compare it with that value: {status.Name} == '{status.Levels.LastOrDefault()}'.");
+        LevelOrder.RequireCensored(binder.Source, arguments[^1], status);
         return new SurvivalOutcome(start, MergeTies(binder.BindNumber(arguments[^2])), status);
     }
 

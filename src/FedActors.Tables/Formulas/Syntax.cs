@@ -23,6 +23,11 @@ public sealed partial record Syntax(Token Token)
 
     public bool IsName => !IsCall && Token.Kind == TokenKind.Name;
 
+    /// <summary>Whether it is the call of a sign, such as + or !. Brackets are none.</summary>
+    internal bool IsOperator => IsCall && Token is { Kind: TokenKind.Symbol, Text: not ("(" or "[") };
+
+    internal Syntax WithoutLabel => this with { Label = "" };
+
     public static Syntax Call(Token function, params ImmutableArray<Syntax> arguments) => new(function)
     {
         IsCall = true,
@@ -37,6 +42,12 @@ public sealed partial record Syntax(Token Token)
     public static string QuoteText(string text) => text.Contains('"') ? $"'{text}'" : $"\"{text}\"";
 
     public bool Calls(string function) => IsCall && Token.Text == function;
+
+    /// <summary>The argument of this name, without the name; null if the call has none.</summary>
+    internal Syntax? FindArgument(string label) => Arguments.FirstOrDefault(one => one.Label == label)?.WithoutLabel;
+
+    /// <summary>The same in brackets, if it needs them to be an operand.</summary>
+    internal Syntax Enclose() => IsOperator ? Call(new Token(TokenKind.Symbol, "(", At), this) : this;
 
     /// <summary>The text as R's <c>deparse</c> writes it. R names coefficients in this way.</summary>
     public override string ToString() => Write(_ => null);

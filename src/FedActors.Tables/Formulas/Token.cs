@@ -16,7 +16,9 @@ public sealed partial record Token(TokenKind Kind, string Text, int At)
         foreach (Match match in Pattern().Matches(text))
         {
             var kind = Enum.GetValues<TokenKind>().First(one => match.Groups[$"{one}"].Success);
-            tokens.Add(new Token(kind, match.Groups[$"{kind}"].Value, match.Index));
+            var word = match.Groups[$"{kind}"].Value;
+            // R reads Python's sign of a power too.
+            tokens.Add(new Token(kind, match.Value == "**" ? "^" : word, match.Index));
         }
         tokens.Add(new Token(TokenKind.End, "", text.Length));
         return tokens;
@@ -26,9 +28,9 @@ public sealed partial record Token(TokenKind Kind, string Text, int At)
 
     [GeneratedRegex("""
         (?<Number>([0-9]+\.?[0-9]*|\.[0-9]+)([eE][-+]?[0-9]+)?)
-        | (?<Name>[\p{L}_][\w.]*) | `(?<Name>[^`]+)`
+        | (?<Name>[\p{L}_][\w.]*|\.) | `(?<Name>[^`]+)`
         | '(?<Text>[^']*)' | "(?<Text>[^"]*)"
-        | (?<Symbol>%in%|[<>=!]=|\S)
+        | (?<Symbol>%in%|\*\*|[<>=!]=|\S)
         """, RegexOptions.IgnorePatternWhitespace)]
     private static partial Regex Pattern();
 }

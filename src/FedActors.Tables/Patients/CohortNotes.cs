@@ -102,8 +102,9 @@ internal sealed class CohortNotes(Table table)
 
     public void CheckTraining(IEnumerable<HospitalRecords> records)
     {
-        foreach (var empty in records.Where(one => one.Train.Rows.Length == 0))
-            _notes.Add($"All patients of {empty.Hospital} are held out, so {empty.Hospital} does not train.");
+        var idle = records.Where(one => one.Train.Rows.Length == 0).Select(one => one.Hospital).ToList();
+        if (idle.Count > 0)
+            _notes.Add(HospitalChecks.ExplainIdle(idle, "held out"));
     }
 
     private static bool[] AtSeveralHospitals(int[] patientOf, int patients, Func<int, int> hospitalAt)

@@ -5,6 +5,7 @@
 //  Words:      a hospital writes numbers where others write words, or has none of the words of the others.
 
 using System.Text.RegularExpressions;
+using FedActors.Protocol.Identity;
 using FedActors.Protocol.Numerics;
 
 namespace FedActors.Tables.Patients;
@@ -116,6 +117,15 @@ public static partial class HospitalChecks
     /// <summary>The first entries of a list, and how many more there are.</summary>
     public static string Some(IReadOnlyList<string> all, int most = 10) =>
         string.Join(", ", all.Take(most)) + (all.Count > most ? $" and {all.Count - most:#,0} more" : "");
+
+    /// <summary>One note for all hospitals without a training patient.</summary>
+    /// <param name="fate">What has become of their patients, such as "held out".</param>
+    public static string ExplainIdle(IReadOnlyList<HospitalId> hospitals, string fate)
+    {
+        var names = Some([.. hospitals.Select(hospital => $"{hospital}")]);
+        var consequence = hospitals.Count == 1 ? $"{names} does not train" : "these hospitals do not train";
+        return $"All patients of {names} are {fate}, so {consequence}.";
+    }
 
     // Few different numbers are codes, such as 1 and 2 for sex. They are compared like words.
     private static string? OwnNumbers(Column column, IReadOnlyList<(string Hospital, int[] Rows)> hospitals)

@@ -60,7 +60,7 @@ internal sealed class HostileExpressions
 
     public string DrawCategory() => Choose(
         () => Pick("sex", "ward", "factor(stage)", "as.factor(died)", "factor(ward, levels = c('rare', 'a'))"),
-        () => Pick("hospital", "factor(hospital, levels = c('b', 'a'))"),
+        () => Pick("hospital", "factor(hospital, levels = c('b', 'a'))", "relevel(ward, ref = 'rare')"),
         () => _hasLevels ? Pick("factor(v)", "factor(v, levels = c(2, 1))") : DrawTexts(),
         () => _hasVariables ? "g" : DrawTexts(),
         DrawCut,

@@ -19,7 +19,7 @@ public sealed class ReviewerMethodTests
         + "if(n % 5 = 0 OR n = 1, NULL, sbp) AS nearly, if(n % 4 = 0, NULL, crp + 0.1) AS skewed, "
         + "if(n % 3 = 0, NULL, arm) AS part FROM (SELECT *, row_number() OVER () AS n FROM 'ward.csv' WHERE crp >= 0)";
 
-    [TestCase($"{Regression} = ordinal, formula = \"arm ~ age\"")]
+    [TestCase($"{Regression} = ordinal, formula = \"grade ~ age\"")]
     [TestCase($"{Regression} = multinomial, formula = \"arm ~ age\"")]
     [TestCase($"{Regression} = fine-gray, formula = \"Surv(days, cause) ~ age\", etype = 1")]
     [TestCase($"{Logistic}, formula = \"sick ~ age + (1 | hospital)\"")]

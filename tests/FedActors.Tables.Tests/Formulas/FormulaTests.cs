@@ -54,7 +54,7 @@ public sealed class FormulaTests
     [TestCase("y ~ age + sexx", 11, "Did you mean 'sex'?")]
     [TestCase("y ~ age^2", 8, "I(age^2)")]
     [TestCase("y ~ age / 10", 9, "I()")]
-    [TestCase("y ~ age + (1 | sex)", 14, "only random effect")]
+    [TestCase("y ~ age + (age | sex)", 16, "only random effect")]
     [TestCase("y ~ age + patient", 11, "special meaning")]
     [TestCase("y ~ I(age > 82)", 13, "not a multiple of 5")]
     [TestCase("y ~ I(age + 3 > 85)", 7, "needs a column")]
@@ -62,11 +62,11 @@ public sealed class FormulaTests
     [TestCase("y ~ ns(age, df = 3)", 5, "df is not supported")]
     [TestCase("y ~ ns(age, knots = 95, Boundary.knots = c(40, 90))", 5, "between")]
     [TestCase("y ~ log(sex)", 9, "is a category")]
-    [TestCase("y ~ log(age, base = 2)", 5, "takes 1 value")]
+    [TestCase("y ~ sqrt(age, base = 2)", 5, "takes 1 value")]
     [TestCase("y ~ sex:offset(age)", 9, "terms of their own")]
     [TestCase("y ~ system('ls')", 5, "cannot be used")]
     [TestCase("y ~ age + y", 11, "is the outcome")]
-    [TestCase("y ~ .", 5, "a column or a value")]
+    [TestCase("y ~ .", 5, "cannot have a dot")]
     [TestCase("y ~ age +", 10, "but ends")]
     [TestCase("y + age", 1, "no ~")]
     public void A_refusal_points_at_its_place(string formula, int character, string cause)
@@ -120,7 +120,8 @@ public sealed class FormulaTests
         var calls = Choose("I({0})", "({0})", "-{0}", "!{0}", "log({0})", "factor({0})", "is.na({0})", "offset({0})",
             "strata({0}, {1})", "ifelse({0}, {1}, 1)", "{0}[, 1]", "{0} + {1}", "{0} - {1}", "{0} * {1}", "{0}:{1}",
             "{0}^{1}",
-            "{0} == {1}",
+            "{0} == {1}", "relevel({0}, ref = {1})", "np.log1p({0})", "np.power({0}, {1})", "C({0}, Treatment({1}))",
+            "poly({0}, {1})", "rcs({0}, {1})", "pmin({0}, {1}, na.rm = {1})", "({0} | {1})", "[{0}, {1}]",
             "{0} < {1}", "{0} & {1}", "{0} %in% {1}", "ns({0}, knots = {1}, Boundary.knots = {1})", "`+`({0})");
         var trees = Gen.Recursive<string>((depth, tree) => depth > 2
             ? leaves

@@ -1,0 +1,53 @@
+using FedActors.Protocol.Faults;
+using FedActors.Tables.Formulas;
+
+namespace FedActors.Simulation.Tests.Papers;
+
+/// <summary>Follows the advice for formulas as people write them in R and patsy.</summary>
+[Category("Slow")]
+public sealed class WrittenFormulaTests
+{
+    private const string Query = "SELECT hospital, person AS patient, age, crp + 1 AS crp, days, died, w AS dose, sex, "
+        + "['I', 'II', 'III', 'IV'][grade] AS stage, year FROM 'ward.csv' WHERE crp >= 0";
+
+    private static readonly string[] Refused =
+    [
+        .. OtherSpellings.All.Where(row => !row.IsAccepted).Select(row => row.Written),
+        "rcs(age, 4) + (1 | hospital) + (1 | patient)",
+    ];
+
+    [TestCaseSource(nameof(Refused))]
+    public async Task The_formula_that_a_refusal_prints_runs(string written)
+    {
+        var fix = Refuse(WriteJob(written.Contains('~') ? written : $"died ~ {written}"));
+        var errors = fix.Contains("errors = \"cluster\"", StringComparison.Ordinal) ? "errors = cluster" : "";
+
+        var result = await Paper.RunAsync($"{WriteJob(fix.Split("Write: ")[1])}\n{errors}", Query);
+
+        Assert.That(result.Terms[1].StandardError, Is.Positive);
+    }
+
+    [TestCase("offset = \"log(days)\"")]
+    [TestCase("exposure = days")]
+    public async Task An_offset_as_a_key_gets_its_formula(string key)
+    {
+        var printed = Refuse($"{WriteJob("died ~ sex")}\n{key}").Split("Write: ")[1];
+
+        Assert.That((await Paper.RunAsync(WriteJob(printed), Query)).Formula, Is.EqualTo("died ~ sex + offset(log(days))"));
+    }
+
+    [Test]
+    public async Task A_training_with_a_dot_gets_its_target()
+    {
+        const string Keys = "model.kind = logistic-regression, evaluation.held-out = 0";
+        Assert.That(Refuse($"{Keys}, formula = \"died ~ .\""), Does.Contain("write target = died."));
+
+        Assert.That((await Paper.RunAsync($"{Keys}, target = died", Query)).WeightsSha256, Is.Not.Null);
+    }
+
+    private static string WriteJob(string formula) =>
+        $"analysis = regression, family = binomial, formula = \"{formula.Replace('"', '\'')}\"";
+
+    private static string Refuse(string keys) =>
+        Assert.ThrowsAsync<FaultException>(() => Paper.RunAsync(keys, Query))!.Faults.Single().Fix;
+}
