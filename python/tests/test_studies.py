@@ -128,9 +128,9 @@ class SimulationTests(unittest.TestCase):
 
     def test_the_storage_of_a_column_does_not_decide_its_meaning(self) -> None:
         rows = np.arange(80)
+        stays = [datetime.timedelta(days=int(row % 7), hours=12) for row in rows]
         frame = self.frame.assign(
-            stay=[datetime.timedelta(days=int(row % 7), hours=12) for row in rows], sex=np.where(rows < 8, 9, 1 + rows % 2)
-        ).astype({"stay": object})
+            stay=pd.Series(stays, self.frame.index, dtype=object), sex=np.where(rows < 8, 9, 1 + rows % 2))
         frame.attrs["variable_value_labels"] = {"sex": {1.0: "Male", 2.0: "Female", 9.0: "unknown"}}
         frame.attrs["missing_ranges"] = {"sex": [{"lo": 9, "hi": 9}]}
 

@@ -4,6 +4,7 @@ fa_run <- function(job, study) {
   job <- keep(job)
   if (inherits(study, "fa_study")) return(make_result(ask_study(study, "run", job = job), job, study))
   if (!inherits(study, "fa_simulation")) refuse("study must come from fa_simulation(), fa_study() or fa_propose().")
+  if (is.list(job)) warn_of_alphabet(simplify(job), study$data)
   request <- c(list(job = job, frame = encode_frame(study$data)), study$shared)
   make_result(call_program(c("notebook", "run"), request), job, study)
 }
@@ -54,6 +55,21 @@ ask <- function(study, keys, ...) {
   if (!all(nzchar(names(job)))) refuse("Each further argument needs a name: the key of the job.")
   if (anyDuplicated(names(job))) refuse("The key '", names(job)[anyDuplicated(names(job))], "' is given twice.")
   fa_run(simplify(job), study)
+}
+
+# A factor's order counts, as in polr() and Surv(). But factor() and read.csv() sort the levels without a word.
+warn_of_alphabet <- function(job, data) {
+  outcome <- tryCatch(str2lang(job[["formula"]])[[2]], error = function(e) NULL)
+  is_status <- is.call(outcome) && identical(outcome[[1]], quote(Surv))
+  if (is_status) outcome <- as.list(outcome)[["event"]] %||% outcome[[length(outcome)]]
+  if (!is.name(outcome) || !(is_status || identical(job[["family"]], "ordinal"))) return(invisible())
+  column <- data[[as.character(outcome)]]
+  values <- levels(column)
+  is_sorted <- !is.ordered(column) && length(values) > 2 && !is.unsorted(values)
+  if (!is_sorted || !anyNA(suppressWarnings(as.double(values)))) return(invisible())
+  meaning <- if (is_status) "The first counts as censored" else "They count from the lowest to the highest"
+  warning("The levels of '", outcome, "' are in alphabetical order: ", paste(values, collapse = ", "), ". ", meaning,
+          ". To confirm or change that order, make the column with ordered(x, levels = c(...)).", call. = FALSE)
 }
 
 # The program fits only the usual link of each family.

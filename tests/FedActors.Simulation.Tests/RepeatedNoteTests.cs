@@ -28,10 +28,12 @@ public sealed class RepeatedNoteTests
         var file = Path.GetTempFileName();
         try
         {
-            await File.WriteAllTextAsync(file, """
+            const string Query = "SELECT 'h' || range % 6 AS hospital, hash(range) % 3 = 0 AS died, "
+                + "if(range % 6 < 2, 50, 20 + range * 37 % 61) AS age FROM range(900)";
+            await File.WriteAllTextAsync(file, $$"""
                 job {
                   name = notes, analysis = regression, family = binomial, formula = "died ~ age"
-                  data.query = "SELECT 'h' || range % 6 AS hospital, hash(range) % 3 = 0 AS died, if(range % 6 < 2, 50, 20 + range * 37 % 61) AS age FROM range(900)"
+                  data.query = "{{Query}}"
                 }
                 """);
 

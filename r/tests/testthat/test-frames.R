@@ -10,7 +10,8 @@ plain <- data.frame(
   frailty = replace(score, runif(n) < 0.1, NA), sex = sample(1:2, n, TRUE), bmi = round(rnorm(n, 26, 5), 1),
   pain = sample(scale, n, TRUE), year = sample(2012:2020, n, TRUE), ratio = c(Inf, runif(n - 1)))
 spss <- plain
-spss$frailty <- label(replace(plain$frailty, is.na(plain$frailty), 9), c(fit = 1, frail = 5, unknown = 9), na_values = 9)
+codes <- replace(plain$frailty, is.na(plain$frailty), 9)
+spss$frailty <- label(codes, c(fit = 1, frail = 5, unknown = 9), na_values = 9)
 spss$sex <- label(plain$sex, c(Male = 1, Female = 2, refused = 99), na_range = c(90, 99))
 simulate <- function(data, ...) fa_simulation(data, ..., out = tempfile())
 
@@ -31,7 +32,9 @@ test_that("declared missing values, labels and decimals survive, and an unused c
 test_that("an ordinal outcome refuses texts, and takes a factor", {
   expect_error(fa_glm(pain ~ bmi, "ordinal", simulate(plain)), "Only the alphabet")
 
-  fit <- fa_glm(pain ~ bmi, "ordinal", simulate(transform(plain, pain = factor(pain, scale))))
+  expect_warning(fa_glm(pain ~ bmi, "ordinal", simulate(transform(plain, pain = factor(pain)))), "alphabetical order")
+
+  fit <- fa_glm(pain ~ bmi, "ordinal", simulate(transform(plain, pain = ordered(pain, levels = scale))))
 
   expect_equal(names(coef(fit)), c("bmi", "none|mild", "mild|moderate", "moderate|severe"))
 })

@@ -67,7 +67,8 @@ internal sealed class SimulatedColumns
             var kept = dictionary.Entries.Where(one => IsWanted(one.Name) || !IsGuessed(one.Name) || check.Passes(one));
             dictionary = new DataDictionary(kept);
         }
-        Table = check.Apply(dictionary);
+        table = check.Apply(dictionary);
+        Table = table with { Columns = table.Columns.RemoveAll(column => IsIdleAndHuge(column, table.Rows)) };
     }
 
     /// <summary>The inputs and the target that the job lists; none if its analysis finds them elsewhere.</summary>
@@ -122,6 +123,16 @@ internal sealed class SimulatedColumns
     }
 
     private bool IsGuessed(string column) => IsDrafted && !_changes.Declares(column);
+
+    // Such a value would end the job, although nothing declares or reads its column.
+    private bool IsIdleAndHuge(Column column, int rows)
+    {
+        var isDeclared = _dictionary.Find(column.Name) is not null && !IsGuessed(column.Name);
+        if (isDeclared || IsWanted(column.Name) || PatientRoles.IsRole(column.Name) || column.HoldsWords)
+            return false;
+        var (least, most) = column.Range(rows);
+        return least < -Cohort.LargestValue || most > Cohort.LargestValue;
+    }
 
     private bool IsWanted(string column) => _named.Contains(column) || Wanted.TakesAllColumns && _listsInputs;
 

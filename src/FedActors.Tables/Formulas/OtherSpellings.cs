@@ -54,7 +54,7 @@ public static class OtherSpellings
         Refuse("age ** 2", "I(age^2)", Proposals.WrapPower),
         Refuse("(age >= 80)", "I(age >= 80)", Proposals.WrapComparison),
         Refuse("I(stage >= 'III')", "I(stage == 'III' | stage == 'IV')", Proposals.ListValues),
-        Refuse("I(days %in% 1:365)", "I(days >= 1 & days <= 365)", Proposals.CompareWithEnds),
+        Refuse("I(days %in% 30:365)", "I(days >= 30 & days <= 365)", Proposals.CompareWithEnds),
         Refuse("rcs(age, c(40, 60, 80))", "ns(age, knots = c(60), Boundary.knots = c(40, 80))", SplineProposal.Write),
         Refuse("s(age)", "ns(age, knots = c(47, 73), Boundary.knots = c(20, 100))", SplineProposal.Write),
         Refuse("bs(age, df = 4)", "ns(age, knots = c(40, 60, 80), Boundary.knots = c(20, 100))", SplineProposal.Write),

@@ -16,8 +16,7 @@ namespace FedActors.Tables.Patients;
 /// <summary>Makes one <see cref="Cohort"/>. The parameters are those of <see cref="Cohort.Of"/>.</summary>
 internal sealed class CohortBuilder(Table table, HospitalId? only, KeyedHoldout holdout, string where, bool isFold)
 {
-    // No measurement of a patient is larger. Sums of squares stay exact below it.
-    private const double Largest = 1e15;
+    private const double Largest = Cohort.LargestValue;
 
     private readonly PatientRoles _roles = new(table, where);
     private readonly CohortNotes _notes = new(table);

@@ -12,8 +12,8 @@ public sealed class DraftedMeaningTests
     private const string Regression = "analysis = regression, family";
     private const string Ranks = "'none', 'mild', 'moderate', 'severe'";
 
-    private const string Query = $"SELECT *, [{Ranks}][grade] AS pain, ['no event', 'relapse', 'death'][cause + 1] "
-        + "AS ending, round(sbp / 5.3, 1) AS bmi, sbp // 5 AS whole FROM 'ward.csv'";
+    private const string Query = $"SELECT *, [{Ranks}][grade + 1] AS pain, round(sbp / 5.3, 1) AS bmi, "
+        + "['no event', 'relapse', 'death'][cause + 1] AS ending, sbp // 5 AS whole, 'inf'::DOUBLE AS unused FROM 'ward.csv'";
 
     [TestCase("pain")]
     [TestCase("factor(pain)")]
@@ -59,7 +59,8 @@ public sealed class DraftedMeaningTests
     {
         var slope = await FitAsync($"{Regression} = {family}, formula = \"Surv(days, {status}) ~ age\"");
 
-        Assert.That(slope, Is.EqualTo(await FitAsync($"{Regression} = {codedFamily}, formula = \"Surv(days, {coded}) ~ age\"")));
+        var expected = await FitAsync($"{Regression} = {codedFamily}, formula = \"Surv(days, {coded}) ~ age\"");
+        Assert.That(slope, Is.EqualTo(expected));
     }
 
     [Test]

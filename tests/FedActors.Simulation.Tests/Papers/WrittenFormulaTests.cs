@@ -7,8 +7,8 @@ namespace FedActors.Simulation.Tests.Papers;
 [Category("Slow")]
 public sealed class WrittenFormulaTests
 {
-    private const string Query = "SELECT hospital, person AS patient, age, crp + 1 AS crp, days, died, w AS dose, sex, "
-        + "['I', 'II', 'III', 'IV'][grade] AS stage, year FROM 'ward.csv' WHERE crp >= 0";
+    private const string Query = "SELECT hospital, person, age, crp + 1 AS crp, days, died, w AS dose, sex, "
+        + "['I', 'II', 'III', 'IV'][grade + 1] AS stage, year FROM 'ward.csv' WHERE crp >= 0";
 
     private static readonly string[] Refused =
     [
@@ -20,9 +20,11 @@ public sealed class WrittenFormulaTests
     public async Task The_formula_that_a_refusal_prints_runs(string written)
     {
         var fix = Refuse(WriteJob(written.Contains('~') ? written : $"died ~ {written}"));
-        var errors = fix.Contains("errors = \"cluster\"", StringComparison.Ordinal) ? "errors = cluster" : "";
+        var printed = WriteJob(fix.Split("Write: ")[1]);
 
-        var result = await Paper.RunAsync($"{WriteJob(fix.Split("Write: ")[1])}\n{errors}", Query);
+        var result = fix.Contains("errors = \"cluster\"", StringComparison.Ordinal)
+            ? await Paper.RunAsync($"{printed}, errors = cluster", Query.Replace("person", "person AS patient"))
+            : await Paper.RunAsync(printed, Query);
 
         Assert.That(result.Terms[1].StandardError, Is.Positive);
     }
@@ -33,7 +35,9 @@ public sealed class WrittenFormulaTests
     {
         var printed = Refuse($"{WriteJob("died ~ sex")}\n{key}").Split("Write: ")[1];
 
-        Assert.That((await Paper.RunAsync(WriteJob(printed), Query)).Formula, Is.EqualTo("died ~ sex + offset(log(days))"));
+        var result = await Paper.RunAsync(WriteJob(printed), Query);
+
+        Assert.That(result.Formula, Is.EqualTo("died ~ sex + offset(log(days))"));
     }
 
     [Test]

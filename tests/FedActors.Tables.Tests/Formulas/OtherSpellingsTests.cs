@@ -53,8 +53,8 @@ public sealed class OtherSpellingsTests
     [Test]
     public void The_guide_has_the_table()
     {
-        var rows = OtherSpellings.All.Select(row => $"| {Quote(row.Written)} | {(row.IsAccepted ? "accepted" : "refused")} "
-            + $"| {Quote(row.Here)} |\n");
+        var rows = OtherSpellings.All.Select(
+            row => $"| {Quote(row.Written)} | {(row.IsAccepted ? "accepted" : "refused")} | {Quote(row.Here)} |\n");
 
         Assert.That(File.ReadAllText(Path.Combine(Checkout.Root, "docs", "analyses.md")),
             Does.Contain($"|---|\n{string.Concat(rows)}\n"), string.Concat(rows));
