@@ -45,7 +45,7 @@ public sealed record HospitalRecords(HospitalId Hospital, Records Train, Records
 /// <param name="Table">All rows, without the columns that have a special meaning.</param>
 public sealed record Cohort(ImmutableArray<HospitalRecords> Hospitals, Records OfNoHospital, Table Table)
 {
-    /// <summary>No measurement is further from 0. A table with such a value is refused.</summary>
+    /// <summary>No measurement of a patient is larger. Sums of squares stay exact below it.</summary>
     public const double LargestValue = 1e15;
 
     /// <summary>Patients in the whole table. A patient of several hospitals counts once.</summary>

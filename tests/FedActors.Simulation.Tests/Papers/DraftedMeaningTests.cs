@@ -13,7 +13,8 @@ public sealed class DraftedMeaningTests
     private const string Ranks = "'none', 'mild', 'moderate', 'severe'";
 
     private const string Query = $"SELECT *, [{Ranks}][grade + 1] AS pain, round(sbp / 5.3, 1) AS bmi, "
-        + "['no event', 'relapse', 'death'][cause + 1] AS ending, sbp // 5 AS whole, 'inf'::DOUBLE AS unused FROM 'ward.csv'";
+        + "['no event', 'relapse', 'death'][cause + 1] AS ending, sbp // 5 AS whole, "
+        + "'inf'::DOUBLE AS unused FROM 'ward.csv'";
 
     [TestCase("pain")]
     [TestCase("factor(pain)")]
