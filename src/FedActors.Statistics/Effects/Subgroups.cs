@@ -12,10 +12,10 @@ using FedActors.Tables.Groups;
 namespace FedActors.Statistics.Effects;
 
 /// <summary>The key <c>subgroups</c>. For each subgroup, one model has that subgroup, and an effect of the treatment in
-/// each of its levels. All models use the rows of the main one.</summary>
+/// each of its levels. No subgroup changes the main model, or its rows.</summary>
 internal sealed class Subgroups
 {
-    private const string Key = "subgroups";
+    private const string Key = Subgroup.Key;
     private const int Most = 20;
     private const int Any = CrossTable.Any;
 
@@ -38,33 +38,32 @@ internal sealed class Subgroups
             throw SettingFault.Forbid(Key, $"a job has at most {Most} of them");
         _model = model;
         _treatment = treatment;
-        _all = [.. texts.Select(text => Bind(model, text)).DistinctBy(one => one.Variable.Name)];
-        _all.RemoveAll(one => model.Formula.Changes.LeavesOut(Key, one.Variable.Name));
+        _all = [.. texts.Select(text => new Subgroup(model, treatment, text)).DistinctBy(one => one.Name)];
+        _all.RemoveAll(one => model.Formula.Changes.LeavesOut(Key, one.Name));
         var parameters = _all.Select(one => one.Model.WidestMethod.Parameters).DefaultIfEmpty().Max();
         FitSeveral.CheckSize(_all.Count, parameters, Key);
     }
 
-    public IEnumerable<string> Names => _all.Select(one => one.Variable.Name);
+    public IEnumerable<string> Names => _all.Select(one => one.Name);
 
     /// <summary>Adds the values, the groups of subgroup and treatment, and their cells.</summary>
-    public void AddTo(Selection selection)
+    public void AddTo(Selection selection, int patientsPerCoefficient)
     {
         var arms = _treatment.Arms;
-        foreach (var (variable, _) in _all)
+        foreach (var subgroup in _all)
         {
-            selection.Need(Key, variable.Value);
-            selection.Count(new Grouping(Key, variable));
-            selection.Count(new Grouping(Key, variable, arms) { Role = GroupRole.Subgroup });
-            foreach (var table in ListRelated(variable).Append([variable, arms]))
+            selection.Read(Key, subgroup.Variable.Value);
+            selection.Count(new Grouping(Key, subgroup.Variable));
+            selection.Count(new Grouping(Key, subgroup.Variable, arms) { Role = GroupRole.Subgroup });
+            foreach (var table in ListRelated(subgroup).Append([subgroup.WithMissing, arms]))
                 selection.Count(new Grouping(Key, [.. table, _model.Form.CellOutcome]) { Role = GroupRole.Cells });
         }
+        new SubgroupRule(_all, _model, arms, patientsPerCoefficient).AddTo(selection);
     }
 
-    /// <exception cref="FaultException">The patients are too few, or not in exactly two arms.</exception>
-    public void Check(CohortCounts counts, int patientsPerCoefficient)
+    /// <exception cref="FaultException">The patients are not in exactly two arms.</exception>
+    public void Check(CohortCounts counts)
     {
-        var widest = _all.Select(one => one.Model.CreateDesign(counts).Columns.Length).DefaultIfEmpty().Max();
-        CoefficientRule.Check(widest, counts.Used, patientsPerCoefficient, $"job.{Key}");
         if (_treatment.ListArms(counts).Length != 2)
             throw SettingFault.Refuse(AnalysisFaults.ValueNotAllowed, Key,
                 $"Subgroups compare two arms, but '{_treatment.Arms.Name}' has another number of values.",
@@ -76,8 +75,8 @@ internal sealed class Subgroups
     {
         var models = _all.Select(one => one.Model).Concat(testsLikelihood ? _all.Select(RemoveInteraction) : [])
             .ToList();
-        var fits = new FitSeveral(
-            main.Job, Key, main.MostSums, state => models.ConvertAll(model => main.CreateInput(state, model)))
+        var fits = new FitSeveral(main.Job, Key, main.MostSums,
+            state => [.. models.Select((model, k) => main.CreateInput(state, model, _all[k % _all.Count].Rows))])
         {
             Widest = models.Select(model => model.WidestMethod),
         };
@@ -91,28 +90,11 @@ internal sealed class Subgroups
         subgroup.Model.WithTerms(
             subgroup.Model.Formula.Terms.SkipLast(1).Append(new FormulaTerm([_treatment.Variable])));
 
-    private Subgroup Bind(FormulaModel model, string text)
-    {
-        var formula = model.Formula;
-        var value = ExpressionText.ReadCategory(text, Key, formula.Binder.Dictionary);
-        if (value.Columns.Intersect(_treatment.Arms.Value.Columns.Concat(model.Outcome.Columns)).Any())
-            throw SettingFault.Forbid(Key, $"'{value.Name}' reads the treatment or the outcome");
-        var subgroup = new Variable(formula.Changes.Join(Key, value));
-        var terms = formula.Terms.Where(term => !term.Variables.Contains(_treatment.Variable))
-            .Select(term => new FormulaTerm([.. term.Variables.Select(one => IsSame(one) ? subgroup : one)])).ToList();
-        if (!terms.Exists(term => term.Variables is [var only] && only == subgroup))
-            terms.Add(new FormulaTerm([subgroup]));
-        // Without a main effect of the treatment, each level gets an effect of its own.
-        return new Subgroup(subgroup, model.WithTerms([.. terms, new FormulaTerm([subgroup, _treatment.Variable])]));
-
-        bool IsSame(Variable known) => known.Spline is null && Treatment.IsNamed(known, value.Name);
-    }
-
     // Two cuts of one column tell of the patients between them.
-    private IEnumerable<Variable[]> ListRelated(Variable subgroup) =>
-        from earlier in _all.Select(one => one.Variable).TakeWhile(one => one != subgroup)
-        where earlier.Value.Columns.Intersect(subgroup.Value.Columns).Any()
-        select new[] { earlier, subgroup, _treatment.Arms };
+    private IEnumerable<Variable[]> ListRelated(Subgroup subgroup) =>
+        from earlier in _all.TakeWhile(one => one != subgroup)
+        where earlier.Variable.Value.Columns.Intersect(subgroup.Variable.Value.Columns).Any()
+        select new[] { earlier.WithMissing, subgroup.WithMissing, _treatment.Arms };
 
     private JobResult Publish(FormulaFit main, State state, List<Estimates> fits, JobResult result)
     {
@@ -126,11 +108,12 @@ internal sealed class Subgroups
         List<Line> lines =
             [new(SubgroupRow.All, "", cells.Tabulate(_treatment.Arms), [], counts.Read(_treatment.Arms))];
         result = AddEffect(_treatment.AddNames(result), main.Estimate(state), overall.Index, lines[0]);
-        foreach (var (k, (variable, model)) in _all.Index())
+        foreach (var (k, subgroup) in _all.Index())
         {
-            var table = cells.Tabulate(variable, _treatment.Arms);
+            var (variable, model) = (subgroup.Variable, subgroup.Model);
+            var table = cells.Tabulate(subgroup.WithMissing, _treatment.Arms);
             var sizes = counts.Read(variable, _treatment.Arms).Chunk(_treatment.Arms.Value.Levels.Length).ToList();
-            var related = ListRelated(variable).Select(variables => cells.Tabulate(variables)[Any, Any, Any, Any]);
+            var related = ListRelated(subgroup).Select(variables => cells.Tabulate(variables)[Any, Any, Any, Any]);
             var own = model.CreateDesign(counts).Columns.Index().Where(one => one.Item.Term == model.Formula.Terms[^1])
                 .Select(one => (Place: one.Index, Level: one.Item.Factors[0].Index))
                 .Where(one => sizes[one.Level].Sum() > 0).ToList();
@@ -146,7 +129,8 @@ internal sealed class Subgroups
             var test = fits.Count > _all.Count
                 ? LikelihoodRatios.Test(title, fits[k], fits[_all.Count + k])
                 : TestEquality(title, fits[k], [.. own.Select(one => one.Place)]);
-            result = result.Add(test, cells.SettleEffect(table.Select(null, arms, cells.Classes)))
+            var tested = table.Select(own.Select(one => one.Level), arms, cells.Classes);
+            result = result.Add(test, cells.SettleEffect(tested))
                 .AddLabel(title, $"Interaction with {labels.Name(variable.Value)}")
                 .AddLabel(ResultRoles.NameSubgroup(variable.Name), labels.Name(variable.Value));
             if (own.Exists(one => !fits[k].Exists(one.Place)))
@@ -155,9 +139,10 @@ internal sealed class Subgroups
                     + "of its arms has no patients or no events, or only events. Join that level with another.");
         }
         return AddCounts(result, lines, arms).Explain(
-            $"For each subgroup, we added it and its interaction with '{_treatment.Arms.Name}' to the model, on the "
-            + $"same patients. The interactions have {(fits.Count > _all.Count ? "likelihood-ratio" : "Wald")} tests, "
-            + "without a correction for their number.");
+            $"For each subgroup, we added it and its interaction with '{_treatment.Arms.Name}' to the model. Each "
+            + "such model used the analysed patients who have a value in its subgroup. The interactions have "
+            + $"{(fits.Count > _all.Count ? "likelihood-ratio" : "Wald")} tests, without a correction for their "
+            + "number.");
 
         JobResult AddEffect(JobResult soFar, Estimates fit, int place, Line line)
         {
@@ -202,8 +187,6 @@ internal sealed class Subgroups
             (i, j) => fit.ReadCovariance(others[i], others[j]) - fit.ReadCovariance(others[i], first)
                 - fit.ReadCovariance(first, others[j]) + fit.ReadCovariance(first, first));
     }
-
-    private sealed record Subgroup(Variable Variable, FormulaModel Model);
 
     /// <summary>One row of the forest plot.</summary>
     /// <param name="Table">Its last dimensions are the arm and the outcome.</param>

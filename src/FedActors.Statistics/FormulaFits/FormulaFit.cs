@@ -43,12 +43,14 @@ public sealed class FormulaFit
     public FitInput CreateInput(State state) => CreateInput(state, Model);
 
     /// <summary>Another model for the same rows.</summary>
-    public FitInput CreateInput(State state, FormulaModel model)
+    /// <param name="narrower">Keeps only some of these rows; null for all.</param>
+    public FitInput CreateInput(State state, FormulaModel model, Selection? narrower = null)
     {
         var design = model.CreateDesign(Cohort.Read(state));
         return new FitInput(model.CreateMethod(design), (patients, _) =>
         {
-            var records = Cohort.Selection.Apply(patients);
+            var all = Cohort.Selection.Apply(patients);
+            var records = narrower?.Keep(all) ?? all;
             return new ValueTask<PatientTable>(model.Tabulate(design, records, Weigh(state, records)));
         });
     }

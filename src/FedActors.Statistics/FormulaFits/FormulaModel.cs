@@ -140,15 +140,17 @@ public sealed class FormulaModel
     }
 
     /// <summary>As <see cref="Tabulate"/>, but nothing keeps the rows.</summary>
-    public PatientTable TabulateOnce(Design design, Records records, double[]? weights) =>
-        Form.Expand(Evaluate(design, records, weights), records, design, Errors);
+    /// <remarks>Any <paramref name="labels"/> take the place of the records' own outcomes.</remarks>
+    public PatientTable TabulateOnce(Design design, Records records, double[]? weights, double[]? labels = null) =>
+        Form.Expand(Evaluate(design, records, weights, assigned: null, labels), records, design, Errors);
 
     /// <summary>One row for each record.</summary>
     /// <inheritdoc cref="Tabulate" path="/param"/>
-    public PatientTable Evaluate(Design design, Records records, double[]? weights, Assignment? assigned = null)
+    public PatientTable Evaluate(
+        Design design, Records records, double[]? weights, Assignment? assigned = null, double[]? labels = null)
     {
         ImmutableArray<string> names = [.. design.Columns.Select(column => column.Name)];
-        var labels = Outcome.Evaluate(records);
+        labels ??= Outcome.Evaluate(records);
         var outcomes = Survival is null
             ? Outcomes.Real(labels)
             : Outcomes.Survival(Survival.Time.Evaluate(records), labels, Strata.Number(Formula.Strata, records),

@@ -37,7 +37,7 @@ internal sealed class ChainedEquations(ImputationPlan plan, FormulaFit main, int
     private readonly ConditionalWeakTable<Records, CompletedRecords> _completed = [];
 
     public Disclosure Limits { get; } = new(1 + plan.Settings.Maxit * plan.ListPredictors(FormulaModel.ListAllLevels)
-        .Take(plan.Imputed.Length).Sum(one => one.Classes.IsEmpty ? 1 : MostSumsOfClasses))
+        .Take(plan.Targets.Length).Sum(one => one.Classes.IsEmpty ? 1 : MostSumsOfClasses))
     {
         Sums = [FitQuestion.Sums],
         Work = [$"imputes missing values {plan.Settings.M} times, and these values stay at the hospital"],
@@ -49,16 +49,16 @@ internal sealed class ChainedEquations(ImputationPlan plan, FormulaFit main, int
         {
             var widest = new ImputationModels(plan.ListPredictors(FormulaModel.ListAllLevels), moments: []);
             var moments = ImputationModels.MomentsOfPredictor * widest.Predictors.Count;
-            var models = plan.Imputed.Select((_, column) => (long)Imputations * Measure(widest, column));
+            var models = plan.Targets.Select((_, column) => (long)Imputations * Measure(widest, column));
             return VectorLengths.OfReals(models.Append(moments).Max());
         }
     }
 
     private int Imputations => plan.Settings.M;
 
-    /// <summary>The patients who lack each of the plan's columns.</summary>
+    /// <summary>The patients who lack each of the plan's targets.</summary>
     public double[] CountMissing(State state) =>
-        RarePatterns.CountMissing(main.Cohort.Read(state), plan.Imputed.Length);
+        RarePatterns.CountMissing(main.Cohort.Read(state), plan.Targets.Length);
 
     /// <summary>The column of each draw, in order.</summary>
     public int[] Schedule(State state)
@@ -67,11 +67,12 @@ internal sealed class ChainedEquations(ImputationPlan plan, FormulaFit main, int
         return [.. Enumerable.Repeat(cycle, cycle.Length > 1 ? plan.Settings.Maxit : 1).SelectMany(columns => columns)];
     }
 
-    /// <summary>The columns whose last model had predictors that repeat each other.</summary>
-    public static IEnumerable<int> ListAliased(State state) => state.Find<Chains>()!.Aliased;
+    /// <summary>After this part.</summary>
+    public ImputationDoubts ReadDoubts(State state) =>
+        new(plan, main.Cohort.Read(state), ReadModels(state), state.Find<Chains>()!.Aliased);
 
     /// <summary>Runs at a hospital, after this part.</summary>
-    public Records Complete(State state, JobPatients patients, int imputation) =>
+    public Completed Complete(State state, JobPatients patients, int imputation) =>
         Open(state, patients).Complete(state.Find<Chains>()!.Draws, imputation);
 
     /// <exception cref="FaultException">Too few patients have a column to fit its model.</exception>
@@ -84,7 +85,7 @@ internal sealed class ChainedEquations(ImputationPlan plan, FormulaFit main, int
             var known = counts.Used - missing;
             if (known == 0 || predictors[column].Width == 0)
                 throw SettingFault.Refuse(AnalysisFaults.ValueNotAllowed, "mice",
-                    $"'{plan.Imputed[column].Name}' has at most one value, so nothing can predict its missing values.",
+                    $"'{plan.Name(column)}' has at most one value, so nothing can predict its missing values.",
                     "Leave it out of the job.");
             CoefficientRule.Check(
                 ImputationModels.CountParameters(predictors, column), known, patientsPerCoefficient, "job.mice");
@@ -111,8 +112,9 @@ internal sealed class ChainedEquations(ImputationPlan plan, FormulaFit main, int
         var column = Schedule(state)[chains.Draws.Length];
         var models = ReadModels(state);
         var parts = totals?.Chunk(Measure(models, column)).ToArray();
+        var known = main.Cohort.Read(state).Used - CountMissing(state)[column];
         if (models.FindLikelihood(column) is not { Parameters: var size })
-            return state.With(DrawNumbers(chains, column, Require(parts), models.CountInputs(column)));
+            return state.With(DrawNumbers(chains, column, Require(parts), models.CountInputs(column), known));
         // A number that is too large halves the step of each imputation.
         var sums = parts?.Select(part => Derivatives.Read(part, size)).ToArray() ?? new Derivatives?[Imputations];
         return state.With(AdvanceClasses(chains, column, sums, size));
@@ -135,7 +137,7 @@ internal sealed class ChainedEquations(ImputationPlan plan, FormulaFit main, int
         return Search.Begin(last?.Parameters[imputation] ?? new double[parameters]);
     }
 
-    private static Chains DrawNumbers(Chains chains, int column, double[][] products, int inputs)
+    private static Chains DrawNumbers(Chains chains, int column, double[][] products, int inputs, double patients)
     {
         var random = new PublicDraws(chains.Draws.Length);
         var parameters = new List<double[]>();
@@ -146,7 +148,7 @@ internal sealed class ChainedEquations(ImputationPlan plan, FormulaFit main, int
             double[] right = [.. Enumerable.Range(0, inputs).Select(k => Read(k, inputs))];
             var best = factors.Solve(right);
             var squares = Math.Max(0, Read(inputs, inputs) - EightLanes.Dot(best, right));
-            var deviation = Math.Sqrt(squares / random.DrawChiSquare(Math.Max(2, Read(0, 0) - factors.Kept.Count)));
+            var deviation = Math.Sqrt(squares / random.DrawChiSquare(Math.Max(2, patients - factors.Kept.Count)));
             var errors = factors.Scatter(random.DrawNormals(inputs));
             parameters.Add([.. best.Zip(errors, (estimate, error) => estimate + deviation * error), deviation]);
             isAliased |= factors.Kept.Count < inputs;
@@ -174,7 +176,7 @@ internal sealed class ChainedEquations(ImputationPlan plan, FormulaFit main, int
         if (searches[0].Sums < MostSumsOfClasses)
             return chains with { Searches = searches };
         throw SettingFault.Refuse(AnalysisFaults.ValueNotAllowed, "mice",
-            $"The model that imputes '{plan.Imputed[column].Name}' has not converged.",
+            $"The model that imputes '{plan.Name(column)}' has not converged.",
             "Look for extreme values in the other columns. Or add this column to the list mice.complete.");
     }
 
@@ -203,10 +205,15 @@ internal sealed class ChainedEquations(ImputationPlan plan, FormulaFit main, int
         {
             var rows = Enumerable.Range(0, known.Rows)
                 .Select(double[] (row) => [.. known.Row(row), models.Standardise(column, known.Labels[row])]);
-            return OuterProducts.Sum(rows, known.Features + 1);
+            var products = OuterProducts.Sum(rows, known.Features + 1);
+            if (plan.HasOwnIntercepts)
+                OwnIntercepts.Profile(products, known.Features + 1);
+            return products;
         }
         var point = FindSearch(chains, column, imputation, likelihood.Parameters).Propose();
         likelihood.Judge(known, point);
+        if (plan.HasOwnIntercepts)
+            return OwnIntercepts.Profile(likelihood, known, point).ToNumbers();
         return likelihood.Differentiate(known, point).ToNumbers();
     }
 

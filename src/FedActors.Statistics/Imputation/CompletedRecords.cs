@@ -10,6 +10,10 @@ using FedActors.Tables.Patients;
 
 namespace FedActors.Statistics.Imputation;
 
+/// <summary>One hospital's patients in one imputation.</summary>
+/// <param name="Outcomes">One for each record; null unless the job imputes the outcome.</param>
+internal sealed record Completed(Records Records, double[]? Outcomes);
+
 /// <summary>One hospital's patients with their imputed values. These follow from the public draws and a secret of the
 /// hospital. So they are never stored or sent, and a restarted node computes the same values.</summary>
 internal sealed class CompletedRecords
@@ -21,11 +25,12 @@ internal sealed class CompletedRecords
     private readonly ImputationModels _models;
     private readonly Design _design;
     private readonly byte[] _secret;
-    private readonly double[][] _observed;                                      // by predictor and record
-    private readonly int[][] _missing;                                             // by imputed column
+    private readonly double[][] _observed;                          // by predictor and record, on the predictor's scale
+    private readonly int[][] _missing;                              // by target
+    private readonly List<ImputedColumn> _columns;
     private readonly List<(DeclaredColumn Column, double[] Values)> _others;
 
-    // By imputation and column: one value for each missing value.
+    // By imputation and target: one value for each missing value, on the predictor's scale.
     private readonly Dictionary<(int Imputation, int Column), double[]> _filled = [];
     private ImmutableArray<Draw> _applied = [];
 
@@ -39,8 +44,9 @@ internal sealed class CompletedRecords
         _secret = HMACSHA256.HashData(
             MemoryMarshal.AsBytes(lots.AsSpan()), Encoding.UTF8.GetBytes($"imputation of {job}"));
         _observed = [.. models.Predictors.Select(predictor => predictor.Read(records))];
-        _missing = [.. plan.Imputed.Select(
+        _missing = [.. plan.Targets.Select(
             (_, k) => Enumerable.Range(0, lots.Length).Where(i => double.IsNaN(_observed[k][i])).ToArray())];
+        _columns = [.. plan.Imputed.Select((_, column) => new ImputedColumn(plan, column, records))];
         var read = plan.ListColumns(
             [.. plan.Model.Formula.Inputs, .. plan.Model.Survival?.Values ?? [plan.Model.Outcome]]);
         _others = [.. read.Except(plan.Imputed).Select(column => (column, Expression.Read(column).Evaluate(records)))];
@@ -56,7 +62,11 @@ internal sealed class CompletedRecords
 
     /// <summary>All patients, with the values of one imputation.</summary>
     /// <inheritdoc cref="ListKnown(ImmutableArray{Draw}, int, int)" path="/param|/exception"/>
-    public Records Complete(ImmutableArray<Draw> draws, int imputation) => Tabulate(Read(draws, imputation), [.. All]);
+    public Completed Complete(ImmutableArray<Draw> draws, int imputation)
+    {
+        var values = Read(draws, imputation);
+        return new Completed(Tabulate(values, [.. All]), _plan.ImputesOutcome ? values[_columns.Count] : null);
+    }
 
     private PatientTable ListKnown(double[][] values, int column)
     {
@@ -103,29 +113,19 @@ internal sealed class CompletedRecords
     private void Apply(Draw draw, int step)
     {
         var column = draw.Column;
-        var declared = _plan.Imputed[column];
-        var readers = _plan.Model.Formula.Variables.Where(one => one.Value.Columns.Contains(declared.Name)).ToList();
-        // A term can compare or cut a number, so it gets a value that the column can have. Like R's mice, we cut no
-        // value at the column's range, because that would add a bias.
-        var grid = readers.TrueForAll(one => one.Value.Column == declared) ? null : declared.Step;
         foreach (var (imputation, parameters) in draw.Parameters.Index())
         {
             var seed = HMACSHA256.HashData(_secret, MemoryMarshal.AsBytes<int>([step, imputation]));
             var secret = new SplitMix64(BitConverter.ToUInt64(seed));
             var values = Fill(imputation);
-            _models.Judge(column, ListKnown(values, column), parameters);
+            var impute = BindDraw(column, ListKnown(values, column), parameters, secret);
             values[column] = [.. values[column]];
             var open = _missing[column];
             for (var tries = 0; tries < MostTries && open.Length > 0; tries++)
             {
                 foreach (var record in open)
-                {
-                    var value = _models.Impute(column, _models.Encode(values, record, column), parameters, secret);
-                    values[column][record] = grid is { } size
-                        ? Math.Round(size * Math.Round(value / size), Digits)
-                        : value;
-                }
-                open = ListUnusable(readers, values, open);
+                    values[column][record] = impute(_models.Encode(values, record, column));
+                open = _plan.IsOutcome(column) ? [] : ListUnusable(column, values, open);
             }
             // An unusable value must not count as the reference of its category.
             foreach (var record in open)
@@ -134,13 +134,27 @@ internal sealed class CompletedRecords
         }
     }
 
+    // Gives a function from a patient's inputs to her value.
+    private Func<double[], double> BindDraw(int column, PatientTable known, double[] parameters, SplitMix64 secret)
+    {
+        _models.Judge(column, known, parameters);
+        if (_plan.HasOwnIntercepts)
+            parameters = OwnIntercepts.DrawShift(_models, column, known, parameters, secret);
+        if (!_plan.IsMatched(column))
+            return inputs => _models.Impute(column, inputs, parameters, secret);
+        if (known.Rows >= Donors.Fewest)
+            return new Donors(known, parameters, secret).Match;
+        return inputs => Math.Max(0, Math.Round(_models.Impute(column, inputs, parameters, secret)));
+    }
+
     // Such as a number below 0 in a logarithm, or a level that no patient has. A term waits for its other missing
     // values.
-    private int[] ListUnusable(List<Variable> readers, double[][] values, int[] records)
+    private int[] ListUnusable(int column, double[][] values, int[] records)
     {
         var table = Tabulate(values, records);
-        var unusable = new SortedSet<int>();
-        foreach (var reader in readers)
+        var own = table.Table.Find(_plan.Imputed[column].Name)!;
+        var unusable = new SortedSet<int>(records.Where((_, row) => own.IsMissing(row)));
+        foreach (var reader in _columns[column].Readers)
         {
             var sources = reader.Value.Columns.Select(name => table.Table.Find(name)!).ToList();
             var levels = reader.Value.Kind == ValueKind.Category ? _design.ListLevels(reader) : [];
@@ -156,8 +170,10 @@ internal sealed class CompletedRecords
 
     private Records Tabulate(double[][] values, int[] records)
     {
-        var columns = _plan.Imputed.Zip(values).Concat(_others)
-            .Select(one => ToColumn(one.Item1, Array.ConvertAll(records, record => one.Item2[record])));
+        var imputed = _columns.Select((column, k) =>
+            ToColumn(_plan.Imputed[k], Array.ConvertAll(records, record => column.Read(record, values[k][record]))));
+        var columns = imputed.Concat(
+            _others.Select(other => ToColumn(other.Column, Array.ConvertAll(records, record => other.Values[record]))));
         int[] rows = [.. Enumerable.Range(0, records.Length)];
         return new Records(new Table([.. columns], rows.Length), rows, rows);
     }
@@ -165,4 +181,38 @@ internal sealed class CompletedRecords
     private static Column ToColumn(DeclaredColumn declared, double[] values) => declared.Type == ColumnType.Category
         ? new Column(declared.Name, Array.ConvertAll(values, level => level >= 0 ? (int)level : -1), declared.Values)
         : new Column(declared.Name, values);
+
+    /// <summary>Turns the drawn values of one column into those that its terms read.</summary>
+    private sealed class ImputedColumn
+    {
+        private readonly double[] _observed;
+        private readonly ColumnScale? _scale;
+        private readonly double? _step;
+
+        public ImputedColumn(ImputationPlan plan, int column, Records records)
+        {
+            var declared = plan.Imputed[column];
+            var formula = plan.Model.Formula;
+            Readers = [.. formula.Variables.Where(one => one.Value.Columns.Contains(declared.Name))];
+            _observed = plan.Targets[column].Evaluate(records);
+            _scale = plan.FindScale(column);
+            // A term that compares or cuts a number gets a value that the column can have. Like R's mice, we cut no
+            // value at the column's range, because that would add a bias.
+            if (!Readers.TrueForAll(one => ColumnScale.IsSmooth(one.Value, formula.Binder)))
+                _step = declared.Step;
+        }
+
+        public List<Variable> Readers { get; }
+
+        /// <summary>The record's own value if it has one. NaN if the drawn value stands for none.</summary>
+        public double Read(int record, double drawn)
+        {
+            if (!double.IsNaN(_observed[record]))
+                return _observed[record];
+            var value = _scale?.Invert(drawn) ?? drawn;
+            if (!double.IsFinite(value))
+                return double.NaN;
+            return _step is { } step ? Math.Round(step * Math.Round(value / step), Digits) : value;
+        }
+    }
 }

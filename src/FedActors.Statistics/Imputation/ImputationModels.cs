@@ -2,6 +2,7 @@ using FedActors.Core.Numerics;
 using FedActors.Protocol.Numerics;
 using FedActors.Statistics.Families;
 using FedActors.Statistics.Fits;
+using FedActors.Tables.Numerics;
 using FedActors.Tables.Patients;
 
 namespace FedActors.Statistics.Imputation;
@@ -13,10 +14,10 @@ internal sealed record Draw(int Column, double[][] Parameters);
 
 /// <summary>The regressions of each column on an intercept and all other predictors. A number has a linear model, and
 /// a category has a multinomial one. Numbers are standardised.</summary>
-/// <param name="moments">For each predictor: the patients with a value, its sum, and the sum of its squares.</param>
+/// <param name="moments">For each predictor: the patients with a value, and the sums of its first three powers.</param>
 internal sealed class ImputationModels(List<Predictor> predictors, double[] moments)
 {
-    public const int MomentsOfPredictor = 3;
+    public const int MomentsOfPredictor = 4;
 
     // A perfect fit has only rounding errors.
     private const double LeastDeviation = 1e-6;
@@ -32,7 +33,8 @@ internal sealed class ImputationModels(List<Predictor> predictors, double[] mome
     [
         .. from predictor in predictors
            let known = Array.FindAll(predictor.Read(records), double.IsFinite)
-           from moment in (double[])[known.Length, known.Sum(), EightLanes.Dot(known, known)]
+           let cubes = known.Sum(value => value * value * value)
+           from moment in (double[])[known.Length, known.Sum(), EightLanes.Dot(known, known), cubes]
            select moment,
     ];
 
@@ -68,6 +70,14 @@ internal sealed class ImputationModels(List<Predictor> predictors, double[] mome
     }
 
     public double Standardise(int predictor, double value) => (value - ReadMean(predictor)) / ReadScale(predictor);
+
+    /// <summary>The third standardised moment of the known values.</summary>
+    public double MeasureSkewness(int predictor)
+    {
+        var mean = ReadMean(predictor);
+        var central = Average(predictor, power: 3) - 3 * mean * Average(predictor, power: 2) + 2 * mean * mean * mean;
+        return central / PortableMath.Raise(ReadScale(predictor), 3);
+    }
 
     /// <summary>Gives parameters of a column's model to the <see cref="Tripwire"/>.</summary>
     /// <param name="known">The patients who have the column.</param>

@@ -1,6 +1,8 @@
 using System.Collections.Immutable;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Studies;
+using FedActors.Statistics.Families;
+using FedActors.Statistics.Fits;
 using FedActors.Statistics.FormulaFits;
 using FedActors.Tables.Faults;
 using FedActors.Tables.Formulas;
@@ -25,41 +27,72 @@ internal sealed record Predictor(Func<Records, double[]> Read, ImmutableArray<in
     public int Width => Classes.IsEmpty ? 1 : Classes.Length - 1;
 }
 
-/// <summary>Which columns a job imputes, and from what. It imputes the columns that its terms read, and computes the
-/// terms from them. It never imputes an outcome, an offset or a stratum.</summary>
+/// <summary>Which values a job imputes, and from what. It imputes the columns that its terms read, each on the scale of
+/// its term, and computes the terms from them. With auxiliary columns, it also imputes the outcome. It never imputes a
+/// survival time, an event, an offset or a stratum.</summary>
 internal sealed class ImputationPlan
 {
     private const string Key = "mice";
 
     private readonly List<Expression> _given;
+    private readonly Dictionary<string, ColumnScale> _scales;
 
     private ImputationPlan(FormulaModel model, MiceSettings settings)
     {
         Model = model;
         Settings = settings;
         var formula = model.Formula;
-        List<Expression> fixedValues = [model.Outcome, .. formula.Offsets, .. formula.Strata.Select(one => one.Value)];
+        List<Expression> terms = [.. formula.Variables.Select(one => one.Value)];
+        List<Expression> auxiliary = [.. Bind(settings.Auxiliary, "auxiliary")];
+        List<Expression> fixedValues = [.. formula.Offsets, .. formula.Strata.Select(one => one.Value)];
         var ofOutcome = ListColumns(model.Survival?.Values ?? [model.Outcome]);
-        var read =
-            ListColumns(formula.Variables.Select(one => one.Value).Concat(Bind(settings.Auxiliary, "auxiliary")));
+        var read = ListColumns(terms.Concat(auxiliary));
         var complete = ListColumns(Bind(settings.Complete, "complete"));
-        if (IsAsked && complete.Except(read).FirstOrDefault() is { } unused)
-            throw SettingFault.Forbid($"{Key}.complete", $"neither a term nor auxiliary reads '{unused.Name}'");
+        if (IsAsked && complete.Except(read).Except(ofOutcome).FirstOrDefault() is { } unused)
+            throw SettingFault.Forbid($"{Key}.complete", $"neither the formula nor auxiliary reads '{unused.Name}'");
         read.RemoveAll(column => Changes.LeavesOut(Key, Expression.Read(column).Name));
-        Imputed = [.. read.Except(ofOutcome).Except(ListColumns(fixedValues)).Except(complete)];
-        var given = fixedValues.Concat(read.Except(Imputed).Except(ofOutcome).Select(Expression.Read));
-        _given = [.. given.DistinctBy(value => value.Name).Where(value => !Changes.LeavesOut(Key, value.Name))];
+        // Such a column would only repeat the outcome. But the baseline of a change is a predictor of its own.
+        if (model.Survival is not null || ofOutcome.Count == 1)
+            read.RemoveAll(ofOutcome.Contains);
+        List<DeclaredColumn> required = [.. complete, .. ListColumns(fixedValues)];
+        List<DeclaredColumn> optional = [.. ofOutcome.Except(ListColumns(terms)).Except(required)];
+        ImputesOutcome = auxiliary.Count > 0 && optional.Count > 0 && model.Survival is null
+            && !Changes.LeavesOut(Key, model.Outcome.Name);
+        Imputed = [.. read.Except(required).Except(ImputesOutcome ? [] : ofOutcome)];
+        Targets = [.. Imputed.Select(Expression.Read), .. ImputesOutcome ? [model.Outcome] : (Expression[])[]];
+        Optional = ImputesOutcome ? [.. Imputed.Union(optional)] : Imputed;
+        var given = fixedValues.Concat(read.Except(Imputed).Select(Expression.Read)).Prepend(model.Outcome);
+        _given = [.. given.DistinctBy(value => value.Name).Skip(ImputesOutcome ? 1 : 0)];
+        _given.RemoveAll(value => Changes.LeavesOut(Key, value.Name));
+        _scales = ChooseScales(read, terms, auxiliary);
     }
 
     public FormulaModel Model { get; }
 
     public MiceSettings Settings { get; }
 
-    /// <summary>The columns whose missing values the job fills, if they have any. They are the first
-    /// predictors.</summary>
+    /// <summary>The columns whose missing values the job fills, if they have any.</summary>
     public ImmutableArray<DeclaredColumn> Imputed { get; }
 
-    private IEnumerable<Expression> Values => Imputed.Select(Expression.Read).Concat(_given);
+    /// <summary>Whether the job fills missing outcomes. It draws the outcome itself, and not its columns.</summary>
+    public bool ImputesOutcome { get; }
+
+    /// <summary>The <see cref="Imputed"/> columns, and then the outcome if it is imputed. They are the first
+    /// predictors.</summary>
+    public ImmutableArray<Expression> Targets { get; }
+
+    /// <summary>The columns in which an analysed patient may lack a value.</summary>
+    public ImmutableArray<DeclaredColumn> Optional { get; }
+
+    /// <summary>Whether the imputation models have <see cref="OwnIntercepts"/>, because the analysis compares patients
+    /// only within their hospital. The term <c>hospital</c> is a predictor like any other.</summary>
+    public bool HasOwnIntercepts =>
+        Model.Formula.HasHospitalStrata || Model.Form.Intercept == InterceptKind.EachHospital;
+
+    private IEnumerable<Expression> Values => Targets.Concat(_given);
+
+    // The outcome of a logistic regression has two classes, whatever its column declares.
+    private bool HasOutcomeClasses => Model.Form.Event is not null || !Model.Outcome.Levels.IsEmpty;
 
     private ModelChanges Changes => Model.Formula.Changes;
 
@@ -73,13 +106,27 @@ internal sealed class ImputationPlan
         if (model.Survival?.Start is not null)
             throw SettingFault.Forbid(Key, "the imputation knows no entry times");
         var plan = new ImputationPlan(model, settings);
-        if (plan.Imputed.IsEmpty)
+        if (plan.Targets.IsEmpty)
             return plan.IsAsked ? throw SettingFault.Forbid(Key, "the formula has no column to impute") : null;
         if (model.Formula.Variables.FirstOrDefault(variable => plan.FillsMissing(variable.Value)) is { } filling)
             throw SettingFault.Forbid(
                 Key, $"'{filling.Name}' gives missing values a value of its own, as is.na() does");
         return plan;
     }
+
+    /// <summary>Whether this place of the <see cref="Targets"/> is the outcome.</summary>
+    public bool IsOutcome(int target) => target == Imputed.Length;
+
+    /// <summary>Whether <see cref="Donors"/> give the values of a target. An outcome such as a count must be a value
+    /// that its family allows.</summary>
+    public bool IsMatched(int target) =>
+        IsOutcome(target) && !HasOutcomeClasses && Model.WidestMethod.Likelihood is not LeastSquares;
+
+    /// <summary>The name of a target in a result.</summary>
+    public string Name(int target) => Targets[target].Column?.Name ?? Targets[target].Name;
+
+    /// <summary>The scale on which a target is drawn; null if it is drawn as it is.</summary>
+    public ColumnScale? FindScale(int target) => _scales.GetValueOrDefault(Targets[target].Name);
 
     /// <summary>The declarations of the columns that these values read.</summary>
     public List<DeclaredColumn> ListColumns(IEnumerable<Expression> values) =>
@@ -89,13 +136,13 @@ internal sealed class ImputationPlan
     /// <summary>The sums of the imputation models tell the values of each predictor apart.</summary>
     public void AddTo(Selection selection)
     {
-        selection.Need(Key, Values);
+        selection.Need(Key, Values.Concat(Values.Select(Rescale)));
         foreach (var value in Values)
             selection.Count(new Grouping(Key, Join(value))
             {
                 Consequence = $"So job.{Key} neither imputes '{value.Name}', nor predicts from it.",
             });
-        RarePatterns.AddTo(selection, Imputed, Changes);
+        RarePatterns.AddTo(selection, this, Changes);
     }
 
     /// <param name="levelsOf">The levels of a category that patients have.</param>
@@ -110,8 +157,9 @@ internal sealed class ImputationPlan
         Predictor Describe(Expression value) => value switch
         {
             { Kind: ValueKind.Category } => DescribeCategory(value, Join(value), levelsOf),
-            { IsYesOrNo: true } or { Column: { Minimum: 0, Maximum: 1, Step: 1 } } => new(value.Evaluate, [0, 1]),
-            _ => new(value.Evaluate, []),
+            _ when IsYesOrNo(value) => new(value.Evaluate, [0, 1]),
+            _ when ReferenceEquals(value, Model.Outcome) && HasOutcomeClasses => new(value.Evaluate, [0, 1]),
+            _ => new(Rescale(value).Evaluate, []),
         };
     }
 
@@ -147,6 +195,29 @@ internal sealed class ImputationPlan
         int Represent(JoinedLevel level) =>
             Enumerable.Range(0, value.Levels.Length).First(own => value.ListMembers(own).Contains(level.Largest));
     }
+
+    private static bool IsYesOrNo(Expression value) =>
+        value is { IsYesOrNo: true } or { Column: { Minimum: 0, Maximum: 1, Step: 1 } };
+
+    // The first curve of a column counts. Auxiliary chooses no scale for a column of the formula.
+    private Dictionary<string, ColumnScale> ChooseScales(
+        List<DeclaredColumn> columns, List<Expression> terms, List<Expression> auxiliary)
+    {
+        var scales = new Dictionary<string, ColumnScale>();
+        foreach (var column in columns.Select(Expression.Read).Where(one => !IsYesOrNo(one)))
+        {
+            var name = column.Columns[0];
+            var readers = terms.FindAll(term => term.Columns.Contains(name));
+            if (readers.Count == 0)
+                readers = auxiliary.FindAll(value => value.Columns.Contains(name));
+            var curves = readers.SelectMany(reader => ColumnScale.ListCurves(reader, Model.Formula.Binder));
+            if (curves.FirstOrDefault(curve => curve.Value.Columns.Contains(name)) is { } scale)
+                scales[column.Name] = scale;
+        }
+        return scales;
+    }
+
+    private Expression Rescale(Expression value) => _scales.GetValueOrDefault(value.Name)?.Value ?? value;
 
     private Variable Join(Expression value) => new(Changes.Join(Key, value));
 

@@ -14,7 +14,8 @@ public sealed record MiceSettings
         1, Maximum = 50)]
     public int Maxit { get; init; } = 10;
 
-    [Setting("Further columns that help to predict the missing values.", Example = "[crp]", IsExpression = true)]
+    [Setting("Further columns that help to predict the missing values. With them, the job also imputes the outcome, "
+        + "unless that is a survival time.", Example = "[crp]", IsExpression = true)]
     public ImmutableArray<string> Auxiliary { get; init; } = [];
 
     [Setting(

@@ -14,11 +14,6 @@ namespace FedActors.Statistics.Imputation;
 /// </summary>
 internal sealed class MultipleImputation
 {
-    // White, Royston and Wood (Stat. Med. 2011;30:377) ask for one imputation for each percent of missing information.
-    private const double ImputationsForAll = 100;
-
-    private const int EnoughCycles = 5;
-
     private readonly ImputationPlan _plan;
     private readonly FormulaFit _main;
     private readonly ChainedEquations _chains;
@@ -28,7 +23,7 @@ internal sealed class MultipleImputation
     public MultipleImputation(ImputationPlan plan, FormulaFit main, int patientsPerCoefficient)
     {
         var predictors = plan.ListPredictors(FormulaModel.ListAllLevels);
-        var widest = plan.Imputed.Select((_, column) => ImputationModels.CountParameters(predictors, column)).Max();
+        var widest = plan.Targets.Select((_, column) => ImputationModels.CountParameters(predictors, column)).Max();
         FitSeveral.CheckSize(plan.Settings.M, Math.Max(widest, plan.Model.WidestDesign.Columns.Length), "mice");
         _plan = plan;
         _main = main;
@@ -66,17 +61,17 @@ internal sealed class MultipleImputation
             result = result.Add(
                 rules.Test(term.Name, [.. places.Where(k => design.Columns[k].Term == term)]), cells.Find(term));
         var shares = places.ConvertAll(own => rules.MeasureShare(Coefficients.Pick(own, places.Count)));
-        var incomplete = _plan.Imputed.Zip(_chains.CountMissing(state)).Where(one => one.Second > 0).ToList();
+        var missing = _chains.CountMissing(state);
+        var incomplete = Enumerable.Range(0, missing.Length).Where(target => missing[target] > 0).ToList();
         result = result
-            .Add(ImputedRow.Table.Write(incomplete.Select(one => new ImputedRow(one.First.Name, one.Second))),
-                (row, _) => Cells.Of(incomplete[row].Second))
+            .Add(ImputedRow.Table.Write(incomplete.Select(one => new ImputedRow(_plan.Name(one), missing[one]))),
+                (row, _) => Cells.Of(missing[incomplete[row]]))
             .Add(ImputationRow.Table.Write(
                 design.Columns.Zip(shares, (column, share) => new ImputationRow(column.Name, share))),
                 (_, _) => Cells.None);
-        result = result with { Methods = [.. result.Methods, .. Describe(state, incomplete.Count)] };
+        result = result with { Methods = [.. result.Methods, .. Describe(state, incomplete)] };
         var largestShare = shares.Where(double.IsFinite).DefaultIfEmpty().Max();
-        return ListDoubts(state, [.. incomplete.Select(one => one.First.Name)], largestShare)
-            .Aggregate(result, (soFar, text) => soFar.Warn(AnalysisFaults.AssumptionDoubtful, text));
+        return _chains.ReadDoubts(state).AddTo(result, largestShare);
     }
 
     private RubinsRules ReadRules(State state)
@@ -97,58 +92,41 @@ internal sealed class MultipleImputation
     }
 
     // A missing value that no draw could fill makes the sum unusable, so the job ends.
-    private PatientTable Tabulate(Design design, Records completed)
+    private PatientTable Tabulate(Design design, Completed completed)
     {
-        var rows = _plan.Model.TabulateOnce(design, completed, weights: null);
-        var hasMissing =
-            _plan.Model.Formula.Variables.Any(one => Array.Exists(one.Value.Evaluate(completed), double.IsNaN));
+        var rows = _plan.Model.TabulateOnce(design, completed.Records, weights: null, completed.Outcomes);
+        var hasMissing = _plan.Model.Formula.Variables
+            .Any(one => Array.Exists(one.Value.Evaluate(completed.Records), double.IsNaN));
         return hasMissing ? throw new FaultException(new Fault(AnalysisFaults.ValueNotAllowed,
             "The imputation found no value that the formula can use.", "job.mice",
             "Guard the term, as in log(pmax(crp, 0.1)), or add its column to the list mice.complete.")) : rows;
     }
 
-    private IEnumerable<string> Describe(State state, int columns)
+    private IEnumerable<string> Describe(State state, List<int> incomplete)
     {
-        if (columns == 0)
+        if (incomplete.Count == 0)
         {
             yield return "No analysed patient had a missing value, so nothing was imputed.";
             yield break;
         }
-        var cycles = _chains.Schedule(state).Length / columns;
+        var cycles = _chains.Schedule(state).Length / incomplete.Count;
         var outcome = _plan.Model.Survival is null ? "the outcome" : "the event, each hospital's Nelson-Aalen estimate";
         var auxiliary = _plan.Settings.Auxiliary.IsEmpty ? "" : $", with {string.Join(", ", _plan.Settings.Auxiliary)}";
         yield return $"Missing values were imputed {Imputations} times by chained equations, in {cycles} "
             + $"{(cycles == 1 ? "cycle" : "cycles")}, assuming that they are missing at random. Any number had a "
             + $"Bayesian linear model, and any category a logistic one. The predictors were {outcome} and all columns "
             + $"of the formula{auxiliary}. Imputed values stayed at their hospital.";
+        if (_plan.HasOwnIntercepts)
+            yield return "In these models, each hospital had an intercept of its own, with a weak normal prior.";
+        if (incomplete.Select(_plan.FindScale).OfType<ColumnScale>().ToList() is [_, ..] scales)
+            yield return $"We imputed on these scales: {string.Join(", ", scales.Select(one => one.Value.Name))}.";
+        yield return incomplete.Exists(_plan.IsOutcome)
+            ? "We imputed the outcome too. Any count of events includes only observed ones."
+            : "We imputed no outcome.";
+        if (incomplete.Exists(_plan.IsMatched))
+            yield return "The outcome was imputed by predictive mean matching, with donors from the same hospital. A "
+                + $"hospital with fewer than {Donors.Fewest} donors rounded the draws of the linear model.";
         yield return "Rubin's rules pooled the estimates. The 95 % intervals and two-sided p-values use Student's t, "
             + "with the degrees of freedom of Barnard and Rubin. Each term has the joint test D1.";
-    }
-
-    private IEnumerable<string> ListDoubts(State state, string[] incomplete, double largestShare)
-    {
-        var formula = _plan.Model.Formula;
-        var columns = formula.Variables.SelectMany(one => one.Value.Columns).ToList();
-        var curved =
-            formula.Terms.Where(term => term.Variables.SelectMany(one => one.Value.Columns).Intersect(incomplete).Any()
-            && (term.Variables.Length > 1 || term.Variables[0].Spline is not null || SharesColumn(term.Variables[0])));
-        if (curved.Select(term => term.Name).ToArray() is [_, ..] terms)
-            yield return $"The imputation knows no interactions and no curves. So it weakens those of "
-                + $"{FitReport.Quote(terms)}. Compare the result with that of the complete cases.";
-        if (incomplete.Length > 0 && formula.HasHospitalStrata && _plan.Model.Survival is null)
-            yield return "The imputation does not know the hospital. If hospitals differ in their values, it can bias "
-                + "the result.";
-        if (ChainedEquations.ListAliased(state).Select(k => _plan.Imputed[k].Name).ToArray() is [_, ..] aliased)
-            yield return $"Among the patients who have {FitReport.Quote(aliased)}, a predictor never varies or repeats "
-                + "others. If that is not so for those with a missing value, nothing in the data says "
-                + "what it is.";
-        if (incomplete.Length > 1 && _plan.Settings.Maxit < EnoughCycles)
-            yield return $"The imputation may not have settled. Raise mice.maxit to at least {EnoughCycles}.";
-        if (Imputations < ImputationsForAll * largestShare)
-            yield return $"Missing values cause up to {100 * largestShare:0} % of a coefficient's variance, so chance "
-                + $"affects the result. Raise mice.m to at least {Math.Ceiling(ImputationsForAll * largestShare)}.";
-
-        bool SharesColumn(Variable variable) =>
-            variable.Value.Columns.Any(own => columns.Count(other => other == own) > 1);
     }
 }

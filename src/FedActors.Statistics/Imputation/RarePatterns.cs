@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
 using FedActors.Core.Numerics;
-using FedActors.Protocol.Studies;
 using FedActors.Statistics.Fits;
 using FedActors.Statistics.Numerics;
 using FedActors.Tables.Formulas;
@@ -15,24 +14,28 @@ namespace FedActors.Statistics.Imputation;
 /// </summary>
 internal sealed class RarePatterns
 {
-    private const string Key = "mice.patterns";
     private const double Rounding = 1e-9;
+    private const int Digits = 6;
 
     // Each count can make further patterns rare. From this one on, a column loses all patients who lack it.
     private const int LastPairs = Replanning.MostRecounts / 2;
 
-    private readonly ImmutableArray<DeclaredColumn> _columns;
+    private readonly ImmutableArray<Expression> _columns;
+    private readonly ImmutableArray<string> _names;
 
-    private RarePatterns(ImmutableArray<DeclaredColumn> columns) => _columns = columns;
+    private RarePatterns(ImputationPlan plan)
+    {
+        _columns = plan.Targets;
+        _names = [.. plan.Targets.Select((_, target) => plan.Name(target))];
+    }
 
     // All patients count as a last pattern.
     private int Patterns => _columns.Length + 1;
 
     /// <summary>Adds the counts, and the rule for the patients who are left out so far.</summary>
-    /// <param name="columns">Those that the job imputes.</param>
-    public static void AddTo(Selection selection, ImmutableArray<DeclaredColumn> columns, ModelChanges changes)
+    public static void AddTo(Selection selection, ImputationPlan plan, ModelChanges changes)
     {
-        var patterns = new RarePatterns(columns);
+        var patterns = new RarePatterns(plan);
         selection.Keep("a rare pattern of missing values", patterns.TestUsual(changes));
         selection.Further = new FurtherCounts(PackedUpper.Length(patterns.Patterns), patterns.Count);
         selection.Revisions.Add(patterns.Revise);
@@ -50,32 +53,40 @@ internal sealed class RarePatterns
         var small = new SmallCounts(minimum);
         // Two imputations differ only in those who lack one column and have another.
         var ofPairs = all.Where(k => all.Exists(other => small.IsSmall(overlap(k, k) - overlap(k, other))));
-        // The inverse of a diagonal element is the least that remains of a pattern if others are subtracted.
-        var factors = new Cholesky(overlap, all, Rounding);
-        var ofMany =
-            factors.Kept.Where(k => 1 / factors.Solve(Coefficients.Pick(k, patterns))[k] < minimum - 1 + Rounding);
-        return ofPairs.Union(ofMany);
+        return ofPairs.Union(ListContrasts(overlap, patterns, minimum).Select(contrast => contrast.Pattern));
+    }
+
+    // What remains of each pattern if the others are subtracted as well as possible, if that is only a few patients.
+    private static IEnumerable<(int Pattern, double[] Weights)> ListContrasts(
+        Func<int, int, double> overlap, int patterns, int minimum)
+    {
+        var factors = new Cholesky(overlap, Enumerable.Range(0, patterns), Rounding);
+        foreach (var k in factors.Kept)
+        {
+            // The inverse of the diagonal element is the sum of the squares of what remains.
+            var inverse = factors.Solve(Coefficients.Pick(k, patterns));
+            if (1 / inverse[k] < minimum - 1 + Rounding)
+                yield return (k, Array.ConvertAll(inverse, weight => Math.Round(weight / inverse[k], Digits)));
+        }
     }
 
     private double[] Count(Records records)
     {
-        var columns = _columns.Select(column => Expression.Read(column).Evaluate(records)).ToList();
+        var columns = _columns.Select(column => column.Evaluate(records)).ToList();
         var rows =
             records.Rows.Select(double[] (_, i) => [.. columns.Select(values => double.IsNaN(values[i]) ? 1 : 0), 1]);
         return OuterProducts.Sum(rows, Patterns);
     }
 
-    // A rare pattern names the column that its patients lack, and perhaps one that they have.
     private Expression TestUsual(ModelChanges changes)
     {
-        var names = _columns.Select(column => column.Name).ToList();
-        var rare = changes.LeftOut.Where(pattern => pattern.Key == Key && pattern.Variables.All(names.Contains))
-            .Select(pattern => pattern.Variables.Select(name => names.IndexOf(name)).ToArray()).ToList();
-        Expression[] read = rare.Count == 0 ? [] : [.. _columns.Select(Expression.Read)];
-        return Expression.Combine(ValueKind.Condition, values => rare.Exists(one => Has(values, one)) ? 0 : 1, read);
+        var rare = changes.Patterns.Where(pattern => pattern.Values.All(_names.Contains)).ToList();
+        var places = rare.ConvertAll(pattern => pattern.Values.Select(name => _names.IndexOf(name)).ToArray());
+        Expression[] read = rare.Count == 0 ? [] : [.. _columns];
+        return Expression.Combine(ValueKind.Condition, values => IsRare(values) ? 0 : 1, read);
 
-        static bool Has(double[] values, int[] pattern) =>
-            double.IsNaN(values[pattern[0]]) && !pattern.Skip(1).Any(known => double.IsNaN(values[known]));
+        bool IsRare(double[] values) =>
+            rare.Where((pattern, k) => pattern.Has(places[k].Select(place => double.IsNaN(values[place])))).Any();
     }
 
     private ModelChanges Revise(CohortCounts counts, ModelChanges before, int minimum)
@@ -95,6 +106,10 @@ internal sealed class RarePatterns
         if (rare.Count > 0)
             return rare.Aggregate(before, (soFar, pattern) =>
                 LeaveOut(soFar, pattern, $"Fewer than {minimum} patients {Describe(pattern)}. They are left out."));
+        var strays = ListStrays(Overlap, minimum).Where(one => !before.Patterns.Any(one.IsSame)).ToList();
+        if (strays.Count > 0 && before.Recounts < LastPairs)
+            return before.Add(strays, "A few patients differ from all others in which of these they lack: "
+                + $"{FitReport.Quote([.. strays.SelectMany(one => one.Values).Distinct()])}. They are left out.");
         // The column with the fewest missing values is the cheapest to give up.
         var suspects = incomplete.Intersect(isolating).ToList() is [_, ..] named ? named : incomplete;
         int[] cheapest = [suspects.MinBy(k => Overlap(k, k))];
@@ -105,9 +120,20 @@ internal sealed class RarePatterns
         double Overlap(int first, int second) => overlaps[PackedUpper.Locate(Patterns, first, second)];
     }
 
-    private string Describe(int[] pattern) =>
-        $"lack '{string.Join("' and have '", pattern.Select(k => _columns[k].Name))}'";
+    // A contrast is near 0 for nearly all patients. The others lie on either side of it.
+    private IEnumerable<MissingPattern> ListStrays(Func<int, int, double> overlap, int minimum) =>
+        from contrast in ListContrasts(overlap, Patterns, minimum)
+        let involved = Enumerable.Range(0, _columns.Length).Where(k => contrast.Weights[k] != 0).ToList()
+        from side in (double[])[1, -1]
+        select new MissingPattern([.. involved.Select(k => _names[k])],
+            [.. involved.Select(k => side * contrast.Weights[k])], side * contrast.Weights[^1]);
 
-    private ModelChanges LeaveOut(ModelChanges changes, int[] pattern, string note) =>
-        changes.Add(new LeftOutTerm(Key, [.. pattern.Select(k => _columns[k].Name)]), note);
+    // A pattern names the column that its patients lack, and perhaps one that they have.
+    private string Describe(int[] pattern) => $"lack '{string.Join("' and have '", pattern.Select(k => _names[k]))}'";
+
+    private ModelChanges LeaveOut(ModelChanges changes, int[] pattern, string note)
+    {
+        ImmutableArray<double> weights = pattern.Length == 1 ? [1] : [1, -1];
+        return changes.Add([new MissingPattern([.. pattern.Select(k => _names[k])], weights, Constant: 0)], note);
+    }
 }

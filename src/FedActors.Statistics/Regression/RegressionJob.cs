@@ -45,7 +45,7 @@ internal sealed class RegressionJob
         _treatment = settings.Effects is { } arms && !HasLostTreatment ? new Treatment(Plan.Model, arms) : null;
         if (_treatment is not null && !settings.Subgroups.IsEmpty)
             _subgroups = new Subgroups(Plan.Model, _treatment, settings.Subgroups);
-        Selection = new Selection { Imputed = imputation?.Imputed ?? [] };
+        Selection = new Selection { Imputed = imputation?.Optional ?? [] };
         SelectRows();
         imputation?.AddTo(Selection);
         foreach (var model in Models.Where(IsTooWide))
@@ -190,7 +190,7 @@ internal sealed class RegressionJob
         if (Plan.Weights is { } weights)
             NeedWeights(weights);
         _treatment?.AddTo(Selection);
-        _subgroups?.AddTo(Selection);
+        _subgroups?.AddTo(Selection, Settings.PatientsPerCoefficient);
         ReferenceCentre.AddTo(Selection, Plan.Model);
         // A random intercept would reveal the mean of a small hospital.
         if (Plan.Model.Formula.HasRandomIntercept)
@@ -223,11 +223,11 @@ internal sealed class RegressionJob
             var key = $"job.{model.Formula.Key}";
             CoefficientRule.Check(coefficients, counts.Used, Settings.PatientsPerCoefficient, key);
         }
-        var needsSingleRows = Imputation is not null || _subgroups is not null || Plan.Model.Form.NeedsSingleRows;
+        var needsSingleRows = Imputation is not null || Plan.Model.Form.NeedsSingleRows;
         if (needsSingleRows && counts.Rows > counts.Used)
             throw SettingFault.Refuse(AnalysisFaults.ValueNotAllowed, "where",
                 "Some patients have several rows, but this method takes each row for another patient.",
                 "Select one row of each patient.");
-        _subgroups?.Check(counts, Settings.PatientsPerCoefficient);
+        _subgroups?.Check(counts);
     }
 }

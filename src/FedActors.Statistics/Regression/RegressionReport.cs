@@ -63,8 +63,8 @@ internal sealed class RegressionReport(RegressionJob job, State state)
     private IEnumerable<string> DescribeModel(FinishedFit finished)
     {
         var form = Model.Form;
-        yield return $"We fitted {form.NameFitted(finished)}, {Model.Formula.Text}, by {form.Criterion}. "
-            + (IsPooled ? "We imputed no outcome." : "The same model gives the same estimates on the pooled rows.");
+        yield return $"We fitted {form.NameFitted(finished)}, {Model.Formula.Text}, by {form.Criterion}."
+            + (IsPooled ? "" : " The same model gives the same estimates on the pooled rows.");
         foreach (var sentence in form.Describe(_design).Concat(Model.DescribeTerms(_counts.ListLevels)))
             yield return sentence;
         if (job.Plan.Weights is { } weights)

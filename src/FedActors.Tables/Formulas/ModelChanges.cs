@@ -18,6 +18,18 @@ public sealed record JoinedCategory(string Key, string Variable, ImmutableArray<
 /// <param name="Variables">Of a term. Every term that has all of them is left out.</param>
 public sealed record LeftOutTerm(string Key, ImmutableArray<string> Variables);
 
+/// <summary>The patients for whom a constant, plus the weights of the values that they lack, exceeds a half. So the
+/// weights 1 and -1 mean those who lack the first value and have the second.</summary>
+public sealed record MissingPattern(ImmutableArray<string> Values, ImmutableArray<double> Weights, double Constant)
+{
+    /// <param name="isMissing">For each of the values.</param>
+    public bool Has(IEnumerable<bool> isMissing) =>
+        Constant + Weights.Zip(isMissing, (weight, lacks) => lacks ? weight : 0).Sum() > 0.5;
+
+    public bool IsSame(MissingPattern other) =>
+        Values.SequenceEqual(other.Values) && Weights.SequenceEqual(other.Weights) && Constant == other.Constant;
+}
+
 /// <summary>How a job has changed to keep small groups out of its sums. It holds no count.</summary>
 /// <param name="Joined">In the order in which they apply.</param>
 /// <param name="Notes">One warning for each change.</param>
@@ -29,6 +41,12 @@ public sealed record ModelChanges(
 
     /// <summary>How often the job has begun again, each time with another count of its groups.</summary>
     public int Recounts { get; init; }
+
+    /// <summary>The patients whom an imputation leaves out.</summary>
+    public ImmutableArray<MissingPattern> Patterns { get; init; } = [];
+
+    public ModelChanges Add(IEnumerable<MissingPattern> patterns, string note) =>
+        this with { Patterns = Patterns.AddRange(patterns), Notes = Notes.Add(note) };
 
     public ModelChanges Add(JoinedCategory joined, string note) =>
         this with { Joined = Joined.Add(joined), Notes = Notes.Add(note) };

@@ -33,6 +33,7 @@ public sealed class Selection
     private const int MostWatchedLevels = 50;
 
     private readonly List<Expression> _needed = [];
+    private readonly List<Expression> _read = [];
     private readonly HashSet<string> _categories = [];
     private readonly List<RowRule> _rowRules = [];
     private readonly List<ValueRule> _valueRules = [];
@@ -93,7 +94,10 @@ public sealed class Selection
     /// </summary>
     public ImmutableArray<InputPlan> Watched { get; private set; } = [];
 
-    public ImmutableArray<string> Columns => [.. _needed.SelectMany(value => value.Columns).Distinct()];
+    public ImmutableArray<string> Columns => [.. _read.SelectMany(value => value.Columns).Distinct()];
+
+    /// <summary>The <see cref="RowRule.Reason"/> for the rows that lack a needed value.</summary>
+    public static string DescribeMissing(Expression value) => value.Reason ?? $"no value in '{value.Name}'";
 
     /// <param name="key">The key of the job that reads these values.</param>
     public void Need(string key, params IEnumerable<Expression> values)
@@ -103,14 +107,21 @@ public sealed class Selection
             if (!_needed.Exists(known => known.Name == value.Name))
             {
                 _needed.Add(value);
-                Keep(value.Reason ?? $"no value in '{value.Name}'", TestPresence(value));
+                Keep(DescribeMissing(value), TestPresence(value));
             }
-            // One text can be a number in one place of a job, and a category in another.
-            if (value.Kind == ValueKind.Category && _categories.Add(value.Name))
-                Refuse(value.Test(level => level == Expression.NoLevel), key,
-                    $"'{value.Name}' counts as a category, but has values between the multiples of its step.",
-                    "Use it as a number, or correct the step in the dictionary.");
+            Read(key, value);
         }
+    }
+
+    /// <summary>As <see cref="Need(string, IEnumerable{Expression})"/>, but a row stays without this value.</summary>
+    public void Read(string key, Expression value)
+    {
+        _read.Add(value);
+        // One text can be a number in one place of a job, and a category in another.
+        if (value.Kind == ValueKind.Category && _categories.Add(value.Name))
+            Refuse(value.Test(level => level == Expression.NoLevel), key,
+                $"'{value.Name}' counts as a category, but has values between the multiples of its step.",
+                "Use it as a number, or correct the step in the dictionary.");
     }
 
     /// <summary>Needs the right side of a formula, and counts the groups of each of its terms.</summary>
