@@ -3,6 +3,7 @@ using FedActors.Core.Results;
 using FedActors.Core.Steps;
 using FedActors.Protocol.Studies;
 using FedActors.Tables.Formulas;
+using FedActors.Tables.Faults;
 using FedActors.Tables.Groups;
 using FedActors.Tables.Inputs;
 using FedActors.Tables.Patients;
@@ -65,7 +66,18 @@ internal sealed class DescribePatients(JobInputs inputs, CountCohort cohort) : I
             LeftOut = (long)(counts.Candidates - counts.Used),
             Needed = [.. inputs.Form.Needed],
         };
-        return PublishedStatistics.Add(statistics, refined, result);
+        return PublishedStatistics.Add(statistics, refined, WarnOfUngrouped(result, counts));
+    }
+
+    // The groups of a table add up to its total, so a patient without a group is in neither.
+    private JobResult WarnOfUngrouped(JobResult result, CohortCounts counts)
+    {
+        var by = inputs.Form.Target.Column;
+        if (!counts.Losses.Any(loss => loss.Patients > 0 && loss.Rule.Reason == CompiledForm.DescribeNoTarget(by)))
+            return result;
+        return result.Warn(AnalysisFaults.InputsChanged, $"Some patients have no value in '{by}'. They are left out "
+            + "of the whole table, also of its column for all patients. To describe them too, run the job without by "
+            + "or target.");
     }
 
     // A target that does not divide the patients into groups is described like an input.

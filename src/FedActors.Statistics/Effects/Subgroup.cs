@@ -65,6 +65,15 @@ internal sealed class Subgroup
     /// <summary>The key of the terms that only this model leaves out.</summary>
     public string OwnKey => $"{Key}: {Name}";
 
+    /// <summary>For readers. It says if the level also holds the patients without a value.</summary>
+    public string NameLevel(int level)
+    {
+        var label = Model.Labels.NameSubgroup(Variable.Value, level);
+        var hidesMissing = Variable.Value.ListMembers(level).Contains(Missing)
+            && !label.Contains(Missing, StringComparison.Ordinal);
+        return hidesMissing ? $"{label} or {Missing}" : label;
+    }
+
     private static Expression Fill(Expression value, int level) => value with
     {
         Bind = Expression.Combine(value.Kind, own => double.IsNaN(own[0]) ? level : own[0], value).Bind,

@@ -122,8 +122,7 @@ internal sealed class Subgroups
                 var name = $"{variable.Name}: {variable.Value.Levels[level]}";
                 lines.Add(
                     new Line(name, variable.Name, table, [level], sizes[level]) { Related = Cells.Join(related) });
-                result = AddEffect(result, fits[k], place, lines[^1]).AddLabel(
-                    name, labels.NameSubgroup(variable.Value, level));
+                result = AddEffect(result, fits[k], place, lines[^1]).AddLabel(name, subgroup.NameLevel(level));
             }
             var title = $"interaction: {variable.Name}";
             var test = fits.Count > _all.Count

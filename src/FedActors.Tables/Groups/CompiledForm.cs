@@ -67,11 +67,14 @@ public sealed class CompiledForm
         return new Variable(ReadColumn(input) with { Columns = column.Columns, IsOrdered = column.IsOrdered });
     }
 
+    /// <summary>The <see cref="RowRule.Reason"/> for the rows that lack a column of the target.</summary>
+    public static string DescribeNoTarget(string column) => $"no value in the target '{column}'";
+
     /// <summary>Adds the rules for the rows that the form can use.</summary>
     public Selection SelectRows(Selection selection)
     {
         foreach (var name in Target.Columns)
-            selection.Keep($"no value in the target '{name}'", Test(name, (column, row) => !column.IsMissing(row)));
+            selection.Keep(DescribeNoTarget(name), Test(name, (column, row) => !column.IsMissing(row)));
         foreach (var input in _form.Inputs.Where(input => input.Missing == MissingRule.Drop))
         {
             var hasValue = Test(input.Column, (column, row) => !input.IsMissing(column, row));

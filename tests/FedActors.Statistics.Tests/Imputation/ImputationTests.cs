@@ -52,7 +52,7 @@ public sealed class ImputationTests
 
     private static double[] ReadValues(CompletedRecords hospital)
     {
-        var completed = hospital.Complete(Draws, imputation: 0);
+        var completed = hospital.Complete(Draws, imputation: 0).Records;
         return [.. completed.Rows.Select(completed.Table.Find("a")!.Number)];
     }
 
