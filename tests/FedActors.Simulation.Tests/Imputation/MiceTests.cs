@@ -22,7 +22,14 @@ public sealed partial class MiceTests
     private static readonly JsonObject Reference =
         JsonNode.Parse(File.ReadAllText(Path.Combine(Folder, "reference.json")))!.AsObject();
 
-    private static IEnumerable<string> Cases => Reference.Select(one => one.Key);
+    private static readonly string[] Quick =
+    [
+        "log2", "variable", "outcome", "binary-outcome", "count-outcome", "number, strata(hospital)",
+        "class, strata(hospital)",
+    ];
+
+    private static IEnumerable<TestCaseData> Cases => Reference.Select(one =>
+        Quick.Contains(one.Key) ? new TestCaseData(one.Key) : new TestCaseData(one.Key).SetCategory("ManyRuns"));
 
     // With 20 imputations, chance moves an estimate by up to 0.16 standard errors, and its error by a tenth.
     [TestCaseSource(nameof(Cases))]

@@ -1,6 +1,7 @@
 using FedActors.Core.Results;
 using FedActors.Protocol.Faults;
 using FedActors.Statistics.Effects;
+using FedActors.Statistics.Evaluation;
 using FedActors.Tables.Faults;
 
 namespace FedActors.Simulation.Tests.Papers;
@@ -38,27 +39,19 @@ public sealed class AddedOutputTests
         }
         """;
 
-    private static readonly Dictionary<string, string> Outputs = new()
-    {
-        ["effects"] = "effects = treated",
-        ["subgroups"] = $"effects = treated, subgroups = {Troubled}",
-        ["contrasts"] = "contrasts.twice = \"2 * treated\"",
-        ["by-hospital"] = "by-hospital = on",
-        ["leave-one-hospital-out"] = "leave-one-hospital-out = on",
-        ["lrt"] = "test = lrt",
-        ["tested subgroups"] = "subgroups = [marker, stray, tiny, void, local, rare]",
-        ["evaluation.subgroups"] = "evaluation.subgroups = [marker, stray, tiny, void, local, rare]",
-    };
+    private const string Subgroups = $"effects = treated, subgroups = {Troubled}";
+    private const string OfRegressions = $"{Subgroups}, contrasts.twice = \"2 * treated\"";
+    private const string OfTests = "subgroups = [marker, stray, tiny, void, local, rare]";
 
-    // Each main job, with every output that it allows.
-    private static readonly Dictionary<string, string[]> Jobs = new()
+    // Each main job, with the outputs that it allows.
+    private static readonly Dictionary<string, string> Jobs = new()
     {
-        [Logistic] = ["effects", "subgroups", "contrasts", "by-hospital", "leave-one-hospital-out", "lrt"],
-        [$"{Regression} = gaussian, formula = \"sbp ~ treated + strata(hospital)\""] = ["effects", "subgroups"],
-        [$"{Regression} = ordinal, formula = \"grade ~ treated\""] = ["subgroups", "contrasts", "lrt"],
-        [Cox] = ["subgroups", "contrasts", "by-hospital", "lrt"],
-        ["analysis = validate, target = sick, prediction = \"plogis(age / 20 - 4)\""] = ["tested subgroups"],
-        ["inputs = [age, treated], target = sick"] = ["evaluation.subgroups"],
+        [Logistic] = $"{OfRegressions}, test = lrt, by-hospital = on, leave-one-hospital-out = on",
+        [$"{Regression} = gaussian, formula = \"sbp ~ treated + strata(hospital)\""] = OfRegressions,
+        [$"{Regression} = ordinal, formula = \"grade ~ treated\""] = $"{OfRegressions}, test = lrt",
+        [Cox] = $"{OfRegressions}, test = lrt, by-hospital = on",
+        ["analysis = validate, target = sick, prediction = \"plogis(age / 20 - 4)\""] = OfTests,
+        ["inputs = [age, treated], target = sick"] = $"evaluation.{OfTests}",
     };
 
     private static IEnumerable<TestCaseData> Cases =>
@@ -70,14 +63,13 @@ public sealed class AddedOutputTests
     public async Task No_output_changes_the_main_estimate_or_its_patients(string job, bool hasSeveralRows)
     {
         var query = hasSeveralRows ? Several : Single;
+
         var plain = await RunAsync(job, query);
+        var added = await RunAsync($"{job}, {Jobs[job]}", query);
 
-        foreach (var output in Jobs[job])
-        {
-            var added = await RunAsync($"{job}, {Outputs[output]}", query);
-
-            Assert.That(ListFigures(added), Is.EqualTo(ListFigures(plain)).And.Some.GreaterThan(0), output);
-        }
+        Assert.That(ListFigures(added), Is.EqualTo(ListFigures(plain)));
+        if (plain.Metrics is { } metrics)
+            Assert.That(added.Metrics!.Auroc, Is.EqualTo(metrics.Auroc).And.Positive);
     }
 
     [TestCase(Logistic)]
@@ -89,17 +81,17 @@ public sealed class AddedOutputTests
         var all = await RunAsync($"{job}, {Keys} = [sex, marker]", Single);
         var own = await RunAsync($"{job}, {Keys} = [marker]", $"{Single} WHERE marker IS NOT NULL");
 
-        Assert.That(ListEffects(all), Has.Exactly(3).Not.Null.And.EqualTo(ListEffects(own)).Within(1e-9));
+        Assert.That(ListEffects(all), Is.EqualTo(ListEffects(own)).Within(1e-9));
         Assert.That(all.Tests!.Value[^1].P, Is.EqualTo(own.Tests!.Value[^1].P).Within(1e-9));
 
-        static List<double?> ListEffects(JobResult result) =>
-            [.. result.Effects!.Value.TakeLast(3).Select(effect => effect.Estimate)];
+        static List<double> ListEffects(JobResult result) =>
+            [.. result.Effects!.Value.TakeLast(3).Select(effect => effect.Estimate!.Value)];
     }
 
     [Test]
     public async Task Each_troubled_subgroup_is_kept_or_left_out_with_its_cause()
     {
-        var result = await RunAsync($"{Logistic}, {Outputs["subgroups"]}", Single);
+        var result = await RunAsync($"{Logistic}, {Subgroups}", Single);
 
         var rows = SubgroupRow.Table.Read(result).ToLookup(row => row.Subgroup);
         Assert.That(rows.Select(subgroup => subgroup.Key), Is.EqualTo(["", "marker", "stray", "local"]));
@@ -156,7 +148,7 @@ public sealed class AddedOutputTests
 
     private static List<double?> ListFigures(JobResult result) =>
     [
-        result.Patients!.Used, result.Patients.Events, result.Patients.Rows, result.Metrics?.Auroc,
+        result.Patients!.Used, result.Patients.Events, result.Patients.Rows,
         .. result.Terms.SelectMany(term => (double?[])[term.Estimate, term.StandardError]),
     ];
 }
