@@ -99,15 +99,14 @@ internal sealed class ImputationPlan
     // Small groups have not changed the job.
     private bool IsAsked => Changes.Recounts == 0;
 
-    /// <summary>Null if small groups have left no column to impute.</summary>
     /// <exception cref="FaultException">A list has an unknown column, or the model has entry times.</exception>
-    public static ImputationPlan? Bind(FormulaModel model, MiceSettings settings)
+    public static ImputationPlan Bind(FormulaModel model, MiceSettings settings)
     {
         if (model.Survival?.Start is not null)
             throw SettingFault.Forbid(Key, "the imputation knows no entry times");
         var plan = new ImputationPlan(model, settings);
-        if (plan.Targets.IsEmpty)
-            return plan.IsAsked ? throw SettingFault.Forbid(Key, "the formula has no column to impute") : null;
+        if (plan.Targets.IsEmpty && plan.IsAsked && settings.Complete.IsEmpty)
+            throw SettingFault.Forbid(Key, "the formula has no column to impute");
         if (model.Formula.Variables.FirstOrDefault(variable => plan.FillsMissing(variable.Value)) is { } filling)
             throw SettingFault.Forbid(
                 Key, $"'{filling.Name}' gives missing values a value of its own, as is.na() does");

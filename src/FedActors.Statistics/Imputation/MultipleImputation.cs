@@ -23,8 +23,9 @@ internal sealed class MultipleImputation
     public MultipleImputation(ImputationPlan plan, FormulaFit main, int patientsPerCoefficient)
     {
         var predictors = plan.ListPredictors(FormulaModel.ListAllLevels);
-        var widest = plan.Targets.Select((_, column) => ImputationModels.CountParameters(predictors, column)).Max();
-        FitSeveral.CheckSize(plan.Settings.M, Math.Max(widest, plan.Model.WidestDesign.Columns.Length), "mice");
+        var widest = plan.Targets.Select((_, column) => ImputationModels.CountParameters(predictors, column))
+            .Append(plan.Model.WidestDesign.Columns.Length).Max();
+        FitSeveral.CheckSize(plan.Settings.M, widest, "mice");
         _plan = plan;
         _main = main;
         _chains = new ChainedEquations(plan, main, patientsPerCoefficient);
@@ -99,7 +100,7 @@ internal sealed class MultipleImputation
             .Any(one => Array.Exists(one.Value.Evaluate(completed.Records), double.IsNaN));
         return hasMissing ? throw new FaultException(new Fault(AnalysisFaults.ValueNotAllowed,
             "The imputation found no value that the formula can use.", "job.mice",
-            "Guard the term, as in log(pmax(crp, 0.1)), or add its column to the list mice.complete.")) : rows;
+            "Guard the term, as in log(pmax(a - b, 0.1)), or add its columns to the list mice.complete.")) : rows;
     }
 
     private IEnumerable<string> Describe(State state, List<int> incomplete)

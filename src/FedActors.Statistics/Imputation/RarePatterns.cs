@@ -15,7 +15,7 @@ namespace FedActors.Statistics.Imputation;
 internal sealed class RarePatterns
 {
     private const double Rounding = 1e-9;
-    private const int Digits = 6;
+    private const int Digits = 6, MostNamed = 4;
 
     // Each count can make further patterns rare. From this one on, a column loses all patients who lack it.
     private const int LastPairs = Replanning.MostRecounts / 2;
@@ -104,8 +104,7 @@ internal sealed class RarePatterns
                           where small.IsSmall(Overlap(lacking, lacking) - Overlap(lacking, known))
                           select new[] { lacking, known });
         if (rare.Count > 0)
-            return rare.Aggregate(before, (soFar, pattern) =>
-                LeaveOut(soFar, pattern, $"Fewer than {minimum} patients {Describe(pattern)}. They are left out."));
+            return before.Add(rare.Select(ToPattern), DescribeRare(rare, minimum));
         var strays = ListStrays(Overlap, minimum).Where(one => !before.Patterns.Any(one.IsSame)).ToList();
         if (strays.Count > 0 && before.Recounts < LastPairs)
             return before.Add(strays, "A few patients differ from all others in which of these they lack: "
@@ -113,9 +112,8 @@ internal sealed class RarePatterns
         // The column with the fewest missing values is the cheapest to give up.
         var suspects = incomplete.Intersect(isolating).ToList() is [_, ..] named ? named : incomplete;
         int[] cheapest = [suspects.MinBy(k => Overlap(k, k))];
-        return LeaveOut(
-            before, cheapest, $"The patterns of missing values set fewer than {minimum} patients apart from "
-            + $"the others. So all patients who {Describe(cheapest)} are left out, which can bias the result.");
+        return before.Add([ToPattern(cheapest)], $"The patterns of missing values set fewer than {minimum} patients "
+            + $"apart from the others. So all patients who {Describe(cheapest)} are left out.");
 
         double Overlap(int first, int second) => overlaps[PackedUpper.Locate(Patterns, first, second)];
     }
@@ -131,9 +129,13 @@ internal sealed class RarePatterns
     // A pattern names the column that its patients lack, and perhaps one that they have.
     private string Describe(int[] pattern) => $"lack '{string.Join("' and have '", pattern.Select(k => _names[k]))}'";
 
-    private ModelChanges LeaveOut(ModelChanges changes, int[] pattern, string note)
+    private string DescribeRare(List<int[]> patterns, int minimum)
     {
-        ImmutableArray<double> weights = pattern.Length == 1 ? [1] : [1, -1];
-        return changes.Add([new MissingPattern([.. pattern.Select(k => _names[k])], weights, Constant: 0)], note);
+        var named = string.Join(", or ", patterns.Take(MostNamed).Select(Describe));
+        var further = patterns.Count > MostNamed ? ", or have some further patterns" : "";
+        return $"Fewer than {minimum} patients {named}{further}. They are left out.";
     }
+
+    private MissingPattern ToPattern(int[] pattern) =>
+        new([.. pattern.Select(k => _names[k])], pattern.Length == 1 ? [1] : [1, -1], Constant: 0);
 }

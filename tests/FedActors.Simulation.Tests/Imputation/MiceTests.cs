@@ -103,6 +103,35 @@ public sealed partial class MiceTests
     }
 
     [Test]
+    public async Task The_proposed_numbers_of_imputations_and_cycles_work()
+    {
+        const string Job = "family = gaussian, formula = \"albumin ~ sbp + smokes\"";
+        const string Query = $"{All} WHERE base = 34";
+
+        var first = await RunAsync($"{Job}, mice {{ m = 2, maxit = 1 }}", Query);
+        var keys = first.Warnings.Select(warning => RaisedKey().Match(warning.Text)).Where(match => match.Success)
+            .Select(match => $"{match.Groups[1]} = {match.Groups[2]}").ToList();
+        var second = await RunAsync($"{Job}, {string.Join(", ", keys)}", Query);
+
+        Assert.That(keys, Has.Count.EqualTo(2));
+        Assert.That(second.Methods, Has.One.Contain("in 5 cycles"));
+    }
+
+    [TestCase("log(pmax(sbp - least, 0.1))\"", Patients)]
+    [TestCase("log(sbp - least)\", mice.complete = [sbp, least]", null)]
+    public async Task Each_remedy_for_a_term_that_no_draw_suits_works(string remedy, int? patients)
+    {
+        const string Job = "family = binomial, mice.m = 2, formula = \"poor ~";
+        const string Query = "SELECT *, if(sbp IS NULL, 1000, 10) AS least FROM 'gaps.csv'";
+
+        var refusal = Assert.ThrowsAsync<FaultException>(() => RunAsync($"{Job} log(sbp - least)\"", Query))!;
+        var result = await RunAsync($"{Job} {remedy}", Query);
+
+        Assert.That(refusal.Faults[0].Fix, Does.Contain("log(pmax(").And.Contain("mice.complete"));
+        Assert.That(result.Patients!.Used, patients is null ? Is.LessThan(Patients) : Is.EqualTo(patients));
+    }
+
+    [Test]
     public async Task A_hospital_without_any_value_gets_those_of_the_others()
     {
         var result = await RunAsync(
@@ -152,6 +181,9 @@ public sealed partial class MiceTests
 
     private static List<string> ListLosses(JobResult result) =>
         [.. result.Warnings.Where(one => one.Code == ImputationFaults.NotImputed.Code()).Select(one => one.Text)];
+
+    [GeneratedRegex(@"Raise (mice\.\w+) to at least (\d+)")]
+    private static partial Regex RaisedKey();
 
     [GeneratedRegex("write (.+) in its place")]
     private static partial Regex Proposal();

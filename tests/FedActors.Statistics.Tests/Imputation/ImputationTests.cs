@@ -63,7 +63,7 @@ public sealed class ImputationTests
             new DataDictionary([.. "yab".Select(name => new DeclaredColumn($"{name}", ColumnType.Number))]);
         var formula = Formula.Parse("y ~ a + b", "formula", dictionary);
         var model = new FormulaModel(formula, new GaussianFamily().Bind(formula, new FamilyKeys()));
-        var plan = ImputationPlan.Bind(model, new MiceSettings())!;
+        var plan = ImputationPlan.Bind(model, new MiceSettings());
         var table = new Table([new("y", [1, 2, 3, 4]), new("a", [Gap, 1, Gap, 3]), new("b", [Gap, Gap, 2, 5])], 4)
         {
             Lots = new Lazy<ulong[]>([lot, 7, 8, 9]),
