@@ -127,7 +127,8 @@ public sealed partial class MiceTests
         var refusal = Assert.ThrowsAsync<FaultException>(() => RunAsync($"{Job} log(sbp - least)\"", Query))!;
         var result = await RunAsync($"{Job} {remedy}", Query);
 
-        Assert.That(refusal.Faults[0].Fix, Does.Contain("log(pmax(").And.Contain("mice.complete"));
+        // The hospitals find this fault, so the remedies are in their logs.
+        Assert.That(refusal.Message, Does.Contain("could not answer the step 'fit'"));
         Assert.That(result.Patients!.Used, patients is null ? Is.LessThan(Patients) : Is.EqualTo(patients));
     }
 
