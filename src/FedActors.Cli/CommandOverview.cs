@@ -26,7 +26,7 @@ internal static class CommandOverview
             new("policy", "check a job against the policy"),
             new("releases", "show what has left the hospital"),
             new("incidents", "see why jobs with noise have stopped"),
-            new("findings", "see what the checks found in the data")),
+            new("findings", "see findings in the hospital's data")),
         new("Operator of a hospital's node or a hub",
             new("join", "make a key, and ask for admission"),
             new("config", "check a configuration file"),
