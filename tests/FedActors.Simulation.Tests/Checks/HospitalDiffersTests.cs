@@ -113,6 +113,21 @@ public sealed class HospitalDiffersTests
             Has.One.StartsWith($"FA-4112: At one hospital, the outcome '{outcome}' contradicts"));
     }
 
+    [TestCase("mice { m = 2, maxit = 1, auxiliary = [weight] }")]
+    [TestCase("weights = weight, weights-are = sampling")]
+    public async Task Imputation_and_weights_keep_the_checks(string option)
+    {
+        var clinics = new MadeUpClinics();
+        clinics.Spoil("age", 4, (value, row) => row % 7 == 0 ? double.NaN : value);
+        clinics.Spoil("weight", 1, (value, _) => value * 2.2);
+        clinics.Spoil("treated", 1, (value, _) => 1 - value);
+
+        var result = await clinics.RunAsync($"{Logistic}, formula = \"died ~ age + crp + treated\", {option}");
+
+        Assert.That(ListFindings(result), Has.One.Contains("'weight' lies far"));
+        Assert.That(ListFindings(result), Has.One.Contains("'treated' does not go with the outcome"));
+    }
+
     [Test]
     public async Task Other_shares_are_not_called_a_swap()
     {
