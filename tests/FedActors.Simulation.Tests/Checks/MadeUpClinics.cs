@@ -66,7 +66,9 @@ internal sealed class MadeUpClinics
             : new Column(column.Key, column.Value));
         var text = $"job {{\nname = clinics\ndictionary {{\n{Dictionary}\n}}\n{keys}\n}}";
         var job = JobFile.Of(text, "job.conf", []).Compile();
-        Dealt = new DealtPatients(job, new Table([.. columns], Patients)) { HasChecked = HasChecked };
+        ulong[] lots = [.. Enumerable.Range(0, Patients).Select(row => (ulong)row)];
+        var table = new Table([.. columns], Patients) { Lots = new Lazy<ulong[]>(lots) };
+        Dealt = new DealtPatients(job, table) { HasChecked = HasChecked };
         return Dealt.RunAsync(FindClinic);
     }
 
