@@ -15,6 +15,10 @@ public sealed record Advice(string Text, string Job, string Followed, Planted Pl
     /// <summary>A part of a message, and the test that follows it.</summary>
     public static Dictionary<string, string> FollowedElsewhere { get; } = new()
     {
+        ["Write relevel(factor(stage)"] = "A_status_that_names_its_meaning_equals_its_codes",
+        ["In place of the formula, write target"] = "A_training_with_a_dot_gets_its_target",
+        ["For several rows of one patient, set errors"] = "The_formula_that_a_refusal_prints_runs",
+        ["as in I((age - 60)/10)"] = "The_example_of_a_centred_number_runs",
         ["add the term hospital to job.formula"] = "Each_family_with_each_option_finds_each_planted_fault",
         ["strata(hospital) in place of"] = "Each_family_with_each_option_finds_each_planted_fault",
         ["add strata(hospital) to"] = "Each_family_with_each_option_finds_each_planted_fault",

@@ -87,6 +87,16 @@ public sealed class DraftedMeaningTests
         Assert.That(await FitAsync($"{Keys}\n{entry}"), Is.Not.Null);
     }
 
+    [Test]
+    public async Task Codes_with_labels_become_a_number_by_their_type()
+    {
+        const string Keys = $"{Regression} = binomial, formula = \"sick ~ I(2 * smokes)\", data.draft.smokes";
+
+        Assert.That(Refuse($"{Keys} {{ type = category, values = [0, 1], labels = [never, ever] }}"),
+            Does.Contain("declare it with type = number"));
+        Assert.That(await FitAsync($"{Keys}.type = number"), Is.Not.Null);
+    }
+
     [TestCase("data.draft.bmi.stepp = 1", "job.data.draft.bmi.stepp")]
     [TestCase("data.draft.bmii.step = 1", "job.data.draft.bmii.type")]
     [TestCase("data.draft.bmi.step = 1, dictionary { sick.type = boolean }", "no draft to amend")]

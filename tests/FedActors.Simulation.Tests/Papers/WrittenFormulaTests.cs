@@ -41,6 +41,15 @@ public sealed class WrittenFormulaTests
     }
 
     [Test]
+    public async Task The_example_of_a_centred_number_runs()
+    {
+        const string Term = "I((age - 60)/10)";
+        Assert.That(Refuse(WriteJob("died ~ scale(age)")), Does.Contain(Term));
+
+        Assert.That((await Paper.RunAsync(WriteJob($"died ~ {Term}"), Query)).Terms[1].Name, Is.EqualTo(Term));
+    }
+
+    [Test]
     public async Task A_training_with_a_dot_gets_its_target()
     {
         const string Keys = "model.kind = logistic-regression, evaluation.held-out = 0";
