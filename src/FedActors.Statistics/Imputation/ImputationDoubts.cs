@@ -53,7 +53,7 @@ internal sealed class ImputationDoubts(ImputationPlan plan, CohortCounts counts,
     private string AdviseOnOutcome()
     {
         if (plan.Model.Survival is not null)
-            return " The job imputes no time and no event. A patient who was lost should be censored at her last visit.";
+            return " The job imputes no time and no event. Censor a lost patient at her last visit.";
         return plan.Settings.Auxiliary.IsEmpty
             ? " To impute the outcome too, list columns that predict it in mice.auxiliary, such as an earlier visit."
             : "";
