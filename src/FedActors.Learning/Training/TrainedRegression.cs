@@ -139,6 +139,8 @@ public sealed class TrainedRegression : IAnalysis
             RareGroup = state.Find<AllowedGroups>()?.RareColumn,
         };
         result = report.AddTerms(result);
+        if (!IsExact && finished.Estimates.HasErrors && formula.Model.Survival is null)
+            result = result.Explain("After gradient steps, nothing checks whether the hospital is a confounder.");
         return IsExact && fit.Final is not null ? report.AddTests(result, testsTerms: true) : result;
     }
 

@@ -103,6 +103,9 @@ internal sealed class SurvivalJob
         {
             var groups = search.Read(state);
             result = new CurveReport(this, state, groups).AddTo(result);
+            if (Groups > 1)
+                result = result.Explain("The curves pool the hospitals. Nothing has checked whether the hospital is a "
+                    + "confounder of their differences.");
             return means?.AddTo(result, groups) ?? result;
         }
     }

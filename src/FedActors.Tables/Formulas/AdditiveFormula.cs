@@ -10,7 +10,7 @@ namespace FedActors.Tables.Formulas;
 public sealed record AdditiveFormula(ImmutableArray<InputSettings> Inputs, TargetSettings Target)
 {
     private const string Example = "Write the outcome, ~ and terms that are joined by +: died ~ arm + log(crp). "
-        + "For a product, write I(age * dose).";
+        + "For a product, add a variable: variables.load.is = \"age * dose\".";
 
     /// <param name="key">The formula's key below <c>job</c>, for faults.</param>
     /// <exception cref="FaultException">FA-1070, with the place in the text.</exception>

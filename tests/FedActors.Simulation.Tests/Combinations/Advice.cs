@@ -8,9 +8,11 @@ public sealed record Advice(string Text, string Job, string Followed, Planted Pl
     private const string Faint = "privacy { mode = patient-distributed, epsilon = 0.05 }";
     private const string Death = "Surv(days, died) ~ drug";
     private const string Periods = "Surv(entry, days, died) ~ drug";
+    private const string Train = "inputs = [drug, age], target = sick, evaluation.held-out = 0";
     private const string Grid = "times = [7, 30, 90, 180]";
 
-    public static IEnumerable<Advice> All => [.. ListOfFamilies(), .. ListOfOptions(), .. ListOfNoise(), .. ListOthers()];
+    public static IEnumerable<Advice> All =>
+        [.. ListOfFamilies(), .. ListOfOptions(), .. ListOfNoise(), .. ListOfFormulas(), .. ListOthers()];
 
     /// <summary>A part of a message, and the test that follows it.</summary>
     public static Dictionary<string, string> FollowedElsewhere { get; } = new()
@@ -118,8 +120,39 @@ public sealed record Advice(string Text, string Job, string Followed, Planted Pl
             Fit("binomial", "sick ~ drug", "patients-per-coefficient = 5, privacy.mode = off")),
     ];
 
+    private static Advice[] ListOfFormulas() =>
+    [
+        Rewrite("For a condition, write I(a | b)", "drug | smoker", "I(drug | smoker)"),
+        Rewrite("as in I(age / 10)", "age / 10", "I(age / 10)"),
+        Rewrite("For a power, write I(", "age^2", "I(age^2)"),
+        Rewrite("Write cut(age, c(0, 60, 80, Inf))", "cut(age, 3)", "cut(age, c(0, 60, 80, Inf))"),
+        Rewrite("or factor(stage, levels = ", "factor(cause, order = 2)", "factor(cause, levels = c('death', 'relapse', 'censored'))"),
+        Rewrite("Write I(age >= 80) or cut(", "factor(crp)", "I(crp >= 80)"),
+        Rewrite("Write ns(age, knots = ", "ns(age, df = 3)", "ns(age, knots = c(60, 75), Boundary.knots = c(40, 90))"),
+        new("Write the outcome, ~ and the terms", Fit("binomial", "sick + drug"), Fit("binomial", "sick ~ drug * female")),
+        new("Write a term of a formula", Fit("binomial", "sick ~ old", "variables.old.is = \"age >=\""),
+            Fit("binomial", "sick ~ old", "variables.old.is = \"age >= 80\"")),
+        new("Add step = 1", Fit("binomial", "sick ~ I(half > 30)", "variables.half.is = \"age / 2\""),
+            Fit("binomial", "sick ~ I(half > 30)", "variables.half { is = \"age / 2\", step = 1 }")),
+        new("Write a column, or an expression such as", Test("0.5"), Test("plogis(0.04 * age - 5)")),
+    ];
+
+    private static Advice Rewrite(string text, string term, string followed) =>
+        new(text, Fit("gaussian", $"score ~ {term}"), Fit("gaussian", $"score ~ {followed}"));
+
     private static Advice[] ListOthers() =>
     [
+        new("Use fewer terms, or analysis = train", Fit("binomial", "sick ~ cut(age, c(0, 50, 60, 70, 80, 999)) * rankin * cause * hospital * drug"),
+            "analysis = train, inputs = [age, rankin, cause, drug], target = sick, evaluation.held-out = 0"),
+        new("For a product, add a variable", "formula = \"sick ~ age * drug\"",
+            "formula = \"sick ~ load\", variables.load.is = \"age * drug\""),
+        new("set training.algorithm = newton", $"{Train}, training {{ algorithm = fedavg, rounds = 1 }}",
+            $"{Train}, training.algorithm = newton"),
+        new("To select patients, write job.where",
+            $"{Train}, variables.known.is = \"sodium * 0\", inputs {{ drug {{}}, known.missing = drop }}",
+            $"{Train}, where = \"!is.na(sodium)\""),
+        new("raise job.privacy.rows-per-patient", Fit("binomial", "sick ~ drug", Noise),
+            Fit("binomial", "sick ~ drug", $"privacy.rows-per-patient = 2, {Noise}"), Planted.SeveralRows),
         new("Use analysis = regression, family = cox", Trace(Periods), Fit("cox", Periods)),
         new("use analysis = regression, family = cox, with Surv(start", Trace(Death), Fit("cox", Periods), Planted.SeveralRows),
         new("Lower rmean", Trace(Death, "rmean = 900"), Trace(Death, "rmean = 400")),

@@ -21,7 +21,7 @@ public sealed partial class AdviceTests
         var result = await clinics.RunAsync(advice.Followed);
 
         Assert.That(result.Converged, Is.Not.False);
-        Assert.That(string.Join('\n', result.Warnings), Does.Not.Contain(advice.Text));
+        Assert.That(string.Join('\n', result.Warnings) + clinics.Notes, Does.Not.Contain(advice.Text));
         var keys = Setting().Matches(advice.Text).Select(setting => setting.Value);
         Assert.That(keys.Where(key => !advice.Followed.Contains(key, StringComparison.Ordinal)), Is.Empty);
     }
@@ -53,7 +53,8 @@ public sealed partial class AdviceTests
         try
         {
             var result = await clinics.RunAsync(job);
-            return string.Join('\n', result.Warnings.Select(warning => warning.Text).Concat(result.Methods));
+            return string.Join('\n', result.Warnings.Select(warning => warning.Text).Concat(result.Methods))
+                + clinics.Notes;
         }
         catch (FaultException e)
         {
@@ -69,6 +70,7 @@ public sealed partial class AdviceTests
     private static IEnumerable<string> ListTexts(string file)
     {
         var code = Plus().Replace(CommentOrAttribute().Replace(File.ReadAllText(file), ""), "");
+        code = Call().Replace(code, "{}");
         return Literal().Matches(code).Select(text => text.Groups[1].Value.Replace("\\\"", "\"", StringComparison.Ordinal));
     }
 
@@ -84,6 +86,10 @@ public sealed partial class AdviceTests
 
     [GeneratedRegex(@"(?m:^\s*//.*$)|(?s:\[Setting\(.*?\)\])")]
     private static partial Regex CommentOrAttribute();
+
+    // A hole that computes its text.
+    [GeneratedRegex(@"\{(?:string\.Join|Write)\([^}]*\}")]
+    private static partial Regex Call();
 
     [GeneratedRegex("\"\\s*\\+\\s*\\$?\"")]
     private static partial Regex Plus();

@@ -81,6 +81,9 @@ internal sealed class PlantedClinics
         Spoil(Planted.SwappedOutcome, "visits", 3, value => Math.Max(0, 8 - value));
     }
 
+    /// <summary>What the hospitals of the last whole simulation have noted for their officers.</summary>
+    public string Notes { get; private set; } = "";
+
     /// <summary>Checks a job as its researcher's program does, before any officer sees it.</summary>
     /// <param name="keys">A later key replaces an earlier one.</param>
     /// <exception cref="FaultException">The job is refused.</exception>
@@ -94,7 +97,7 @@ internal sealed class PlantedClinics
     public async Task<JobResult> RunAsync(string keys)
     {
         var run = Check(keys);
-        if (run.Job.HasNoise)
+        if (run.Job.HasNoise || run.Job.Settings.Variables.Length > 0 || run.Model is not null)
             return await SimulateAsync(keys);
         var cohort = Cohort.Of(ToTable(), only: null, new KeyedHoldout([0]) { Share = 0 }, where: "");
         var columns = HospitalColumn.Add(cohort.Table, run, cohort.Hospitals);
@@ -107,7 +110,7 @@ internal sealed class PlantedClinics
     private static string WriteJob(string keys) =>
         $"job {{\nname = clinics, dataset = clinics\ndictionary {{\n{Dictionary}\n}}\n{keys}\n}}";
 
-    // Noise needs the ledgers of a whole simulation.
+    // Noise, variables and trainings need a whole simulation.
     private async Task<JobResult> SimulateAsync(string keys)
     {
         var folder = Directory.CreateTempSubdirectory("clinics");
@@ -118,7 +121,9 @@ internal sealed class PlantedClinics
             var head = string.Join(',', columns.Select(column => column.Name));
             await File.WriteAllLinesAsync(Path.Combine(folder.FullName, "clinics.csv"), rows.Prepend(head));
             var job = WriteJob($"{keys}\ndata.query = \"SELECT * FROM 'clinics.csv'\"");
-            return await Paper.RunTextAsync(job, folder.FullName);
+            var simulated = await Paper.SimulateAsync(job, folder.FullName);
+            Notes = string.Join('\n', simulated.Notes);
+            return simulated.Result;
         }
         finally
         {

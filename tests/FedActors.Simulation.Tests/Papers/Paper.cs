@@ -1,6 +1,7 @@
 using FedActors.Core.Results;
 using FedActors.Learning;
 using FedActors.Simulation.Patients;
+using FedActors.Simulation.Runs;
 using FedActors.Tables.Questions;
 
 namespace FedActors.Simulation.Tests.Papers;
@@ -16,7 +17,10 @@ internal static class Paper
         string keys, string query = "SELECT * FROM 'ward.csv'", AnalysisCatalog? catalog = null) =>
         RunTextAsync($"job {{\nname = paper\n{keys}\ndata.query = \"{query}\"\n}}", Folder, catalog);
 
-    public static async Task<JobResult> RunTextAsync(string job, string data, AnalysisCatalog? catalog = null)
+    public static async Task<JobResult> RunTextAsync(string job, string data, AnalysisCatalog? catalog = null) =>
+        (await SimulateAsync(job, data, catalog)).Result;
+
+    public static async Task<RunOutcome> SimulateAsync(string job, string data, AnalysisCatalog? catalog = null)
     {
         var file = Path.GetTempFileName();
         try
@@ -29,7 +33,7 @@ internal static class Paper
             var simulated = await Simulated.RunAsync(options, default);
             Assert.That(simulated.Notes, Has.None.Contain(OwnFinding.ContradictedFit.Text));
             Assert.That(simulated.Result.Warnings.Select(one => one.Code), Has.None.EqualTo("FA-4105"));
-            return simulated.Result;
+            return simulated;
         }
         finally
         {
