@@ -51,11 +51,4 @@ public static class RegressionFaults
     /// <remedy>Add <c>strata(hospital)</c> to the formula, and to the propensity formula. A training has no formula, so
     /// publish the effects of a regression. Odds ratios also move if hospitals only differ in their risk.</remedy>
     public static readonly FaultNumber HospitalConfounds = new(4120, ExitCode.Done);
-
-    /// <summary>A warning in a regression or an exact training. A term has one value at each hospital, such as a care
-    /// bundle or the number of beds. The hospitals are then the units of its comparison, as in a cluster-randomised
-    /// trial. Errors that count patients are far too small.</summary>
-    /// <remedy>Add <c>(1 | hospital)</c> to the formula, and report the number of hospitals. That needs the family
-    /// <c>gaussian</c>, <c>binomial</c> or <c>poisson</c>.</remedy>
-    public static readonly FaultNumber ExposureOfHospitals = new(4130, ExitCode.Done);
 }

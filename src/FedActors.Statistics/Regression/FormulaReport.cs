@@ -1,9 +1,11 @@
 using FedActors.Core.Results;
+using FedActors.Protocol.Faults;
 using FedActors.Protocol.Numerics;
 using FedActors.Protocol.Studies;
 using FedActors.Statistics.Fits;
 using FedActors.Statistics.FormulaFits;
 using FedActors.Statistics.Numerics;
+using FedActors.Tables.Checks;
 using FedActors.Tables.Faults;
 using FedActors.Tables.Formulas;
 using FedActors.Tables.Groups;
@@ -81,7 +83,10 @@ public sealed class FormulaReport(FormulaModel model, FinishedFit finished, FitR
             return result;
         var cause = $"Each hospital has only one value of {FitReport.Quote(names)}. So the units of this comparison "
             + $"are the {moments.Hospitals} hospitals, and not their patients.";
-        return result.Warn(RegressionFaults.ExposureOfHospitals, $"{cause} {ExplainExposure()}");
+        // The checks of the columns know less than the fit.
+        var code = CheckFaults.ExposureOfHospitals.Code();
+        result = result with { Warnings = result.Warnings.RemoveAll(warning => warning.Code == code) };
+        return result.Warn(CheckFaults.ExposureOfHospitals, $"{cause} {ExplainExposure()}");
     }
 
     private string ExplainExposure()

@@ -25,4 +25,11 @@ public static class CheckFaults
     /// <remedy>As for FA-4108. The hospital should check whether it has swapped yes and no, or event and censoring,
     /// and whether its joins keep each patient's values together.</remedy>
     public static readonly FaultNumber OutcomeContradicts = new(4112, ExitCode.Done);
+
+    /// <summary>A warning in a result. A column or a term has one value at each hospital, such as a care bundle or the
+    /// number of beds. The hospitals are then the units of its comparison, as in a cluster-randomised trial. Errors
+    /// that count patients are far too small.</summary>
+    /// <remedy>Fit a regression with <c>(1 | hospital)</c>, and report the number of hospitals. That needs the family
+    /// <c>gaussian</c>, <c>binomial</c> or <c>poisson</c>.</remedy>
+    public static readonly FaultNumber ExposureOfHospitals = new(4130, ExitCode.Done);
 }

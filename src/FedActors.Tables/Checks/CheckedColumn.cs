@@ -54,6 +54,10 @@ internal sealed class CheckedColumn
 
     private bool HasProfile { get; }
 
+    /// <summary>Whether these patients have more than one value.</summary>
+    public bool Varies(Records used) =>
+        _expression.Evaluate(used).Where(value => !double.IsNaN(value)).Distinct().Skip(1).Any();
+
     /// <summary>One hospital's part of the sum.</summary>
     public double[] Sum(PatientSample sample) =>
         HasProfile ? NumberProfile.Add(sample, sample.Read(_expression)).ToNumbers() : [];

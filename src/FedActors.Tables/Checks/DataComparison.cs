@@ -35,6 +35,11 @@ internal sealed class DataComparison
     /// <summary>The length of <see cref="Flag"/>.</summary>
     public int Flags => MeasureFlags(_columns.Count);
 
+    // The findings come first, and then those that an officer has checked.
+    private int Places => CountPlaces(_columns.Count);
+
+    private int VaryingAt => 2 * Places;
+
     private int RelationsAt => _columns.Sum(column => column.Length);
 
     private int TimesAt => RelationsAt + _relations.Length;
@@ -59,8 +64,8 @@ internal sealed class DataComparison
 
     /// <summary>Compares one hospital with the others, and tells it the details.</summary>
     /// <param name="moments">The total of <see cref="Sum(JobPatients)"/>.</param>
-    /// <returns>1 for each finding, and else 0. The second half has the findings that the officer has checked.
-    /// </returns>
+    /// <returns>1 for each finding, and else 0. The findings that the officer has checked follow. The last flags say
+    /// which columns vary at this hospital.</returns>
     public double[] Flag(JobPatients patients, double[] moments)
     {
         var counts = new CohortCounts(_selection, CohortCounts.Count(_selection, patients));
@@ -77,8 +82,10 @@ internal sealed class DataComparison
                 ? finding.DescribeOutcome(OutcomeColumns.FirstOrDefault(Outcome), Outcome)
                 : finding.DescribeColumn(place.Column, Outcome);
             patients.OnFinding(own);
-            flags[patients.IsChecked(own) ? Flags / 2 + k : k] = 1;
+            flags[patients.IsChecked(own) ? Places + k : k] = 1;
         }
+        foreach (var (k, column) in _columns.Index())
+            flags[VaryingAt + k] = column.Varies(data.Used) ? 1 : 0;
         return flags;
     }
 
@@ -87,15 +94,27 @@ internal sealed class DataComparison
     public JobResult Report(JobResult result, double[] flags)
     {
         // The halves never meet. So a mark at one hospital cannot silence a finding at another.
-        result = ReportFindings(result, flags[..(Flags / 2)], areChecked: false);
+        var ofHospitals = _columns.Where((_, k) => flags[VaryingAt + k] == 0).Select(one => one.Name).ToHashSet();
+        var open = ListRaised(flags[..Places]);
+        var explained = open.Keys.Where(place => ofHospitals.Contains(place.Column!)).ToList();
+        result = WarnOfExposures(result, [.. explained.Select(place => place.Column!).Distinct()]);
+        explained.ForEach(place => open.Remove(place));
+        result = ReportFindings(result, open, areChecked: false);
         result = ListSpellings(result.MinimumCount)
             .Aggregate(result, (soFar, advice) => soFar.Warn(CheckFaults.ColumnDoubtful, advice));
         result = DescribeChecks().Aggregate(result, (soFar, sentence) => soFar.Explain(sentence));
-        return ReportFindings(result, flags[(Flags / 2)..], areChecked: true);
+        return ReportFindings(result, ListRaised(flags[Places..VaryingAt]), areChecked: true);
     }
 
-    private static int MeasureFlags(int columns) =>
-        2 * (columns * Difference.OfColumns.Count + Difference.OfOutcome.Count);
+    private static int CountPlaces(int columns) => columns * Difference.OfColumns.Count + Difference.OfOutcome.Count;
+
+    private static int MeasureFlags(int columns) => 2 * CountPlaces(columns) + columns;
+
+    // A column that varies within no hospital differs between them by nature.
+    private static JobResult WarnOfExposures(JobResult result, List<string> columns) => columns.Count == 0
+        ? result
+        : result.Warn(CheckFaults.ExposureOfHospitals, $"Each hospital has only one value of {Quote(columns)}. So the "
+            + "units of a comparison by such a column are the hospitals, and not their patients.");
 
     private static string Quote(IEnumerable<string> columns) =>
         HospitalChecks.Some([.. columns.Select(column => $"'{column}'")], MostNamed);
@@ -143,9 +162,11 @@ internal sealed class DataComparison
         return findings;
     }
 
-    private JobResult ReportFindings(JobResult result, double[] flags, bool areChecked)
+    private Dictionary<Place, double> ListRaised(double[] flags) =>
+        ListPlaces().Zip(flags).Where(flag => flag.Second > 0).ToDictionary();
+
+    private JobResult ReportFindings(JobResult result, Dictionary<Place, double> raised, bool areChecked)
     {
-        var raised = ListPlaces().Zip(flags).Where(flag => flag.Second > 0).ToDictionary();
         var groups = raised.Keys.Where(place => !raised.Keys.Any(other => IsEcho(place, other)))
             .GroupBy(place => (place.Kind, Hospitals: place.Kind == Difference.Shares ? 0 : raised[place]));
         foreach (var same in groups)

@@ -144,6 +144,8 @@ public sealed class CombinationTests
             yield return "the useless drug has an effect, without a warning";
         if (planted.HasFlag(Planted.ExposureOfHospitals) && !Warns(result, "FA-4130", "'bundle'"))
             yield return "no warning names the hospitals as the units";
+        if (Warns(result, "FA-4108", "'bundle'"))
+            yield return "a warning takes the bundle for a fault of the data";
         (Planted Fault, string Word)[] expected =
         [
             (Planted.OtherUnit, "'crp'"), (Planted.CodeForMissing, "'age'"), (Planted.SwappedTerm, "'smoker'"),

@@ -30,7 +30,15 @@ public sealed class HospitalAdjustmentTests
         Assert.That(result.Warnings.Select(one => $"{one}"), Has.One.Match("^FA-4130.*Do not publish"));
     }
 
-    // The first hospital lacks the reference class, and the second another one.
+    [Test]
+    public async Task Curves_by_an_exposure_of_hospitals_name_their_units_too()
+    {
+        var result = await Paper.RunAsync("analysis = survival, formula = \"Surv(days, died) ~ bundle\"", WithBundle);
+
+        Assert.That(result.Warnings.Select(one => one.Code), Does.Contain("FA-4130").And.Not.Contain("FA-4108"));
+    }
+
+    // One hospital lacks the reference class, and another one lacks a middle class.
     [TestCase("ordinal", "errors = cluster, weights = w, weights-are = sampling")]
     [TestCase("multinomial", "errors = cluster, weights = w, weights-are = sampling")]
     [TestCase("ordinal", "test = lrt")]
