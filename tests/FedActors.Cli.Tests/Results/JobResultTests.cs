@@ -175,7 +175,7 @@ public sealed class JobResultTests
     [Test]
     public void With_noise_the_result_has_no_figure_that_the_budget_did_not_pay_for()
     {
-        using var job = Write(Large, $"{Noise}, privacy.evaluation-share = 0, {Tuned}");
+        using var job = Write(Large, $"{Noise}, privacy.evaluation-share = 0, evaluation.by-hospitals = off, {Tuned}");
 
         var result = Simulate(job);
 

@@ -28,6 +28,8 @@ public sealed record Advice(string Text, string Job, string Followed, Planted Pl
         ["} to job.formula"] = "Each_family_with_each_option_finds_each_planted_fault",
         ["Add strata(hospital) to job.propensity.formula"] =
             "The_balance_covers_the_hospital_and_own_intercepts_restore_it",
+        ["to the list mice.complete"] = "Each_remedy_for_a_term_that_no_draw_suits_works",
+        ["Raise mice.m"] = "The_proposed_numbers_of_imputations_and_cycles_work",
         ["Set estimand = overlap"] = "A_hospital_with_one_arm_cannot_be_balanced_unless_it_gets_no_weight",
     };
 
