@@ -7,7 +7,6 @@ using FedActors.Learning.Training;
 using FedActors.Learning.Validation;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
-using FedActors.Protocol.Studies;
 using FedActors.Statistics.Describe;
 using FedActors.Statistics.Regression;
 using FedActors.Statistics.Survival;

@@ -1,5 +1,4 @@
 using FedActors.Core.Results;
-using FedActors.Protocol.Faults;
 using FedActors.Protocol.Numerics;
 using FedActors.Protocol.Studies;
 using FedActors.Statistics.Fits;

@@ -1,5 +1,4 @@
 using FedActors.Core.Results;
-using FedActors.Protocol.Faults;
 using FedActors.Statistics.Effects;
 using FedActors.Statistics.Evaluation;
 using FedActors.Tables.Faults;
