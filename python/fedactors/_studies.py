@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import copy
 import os
+import re
+import warnings
 from abc import ABC, abstractmethod
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Mapping, Optional, Sequence, Union
@@ -12,7 +14,7 @@ import numpy as np
 
 from . import _frames
 from ._command import PathLike, call, locate
-from ._results import Report, Result
+from ._results import JobWarning, Report, Result, _find_caller
 
 if TYPE_CHECKING:
     import pandas as pd
@@ -92,6 +94,8 @@ class Simulation(Analyses):
     def _run(self, job: Any) -> Result:
         frame = _frames.assign_roles(self._frame, self._hospital, self._patient)
         request = {"job": job, "frame": _frames.encode(frame), **self._shared}
+        if isinstance(job, Mapping):
+            _warn_of_alphabet(job, frame)
         return Result(call("notebook", "run", request=request), job, self.run, frame, self._shared)
 
     def __repr__(self) -> str:
@@ -251,3 +255,22 @@ def _write_plan(plan: Any, target: Mapping[str, str], dictionary: Any, identity:
 def _keep(settings: Any) -> Any:
     """Returns settings that a later change of the original, or of the current folder, does not reach."""
     return locate(settings) if isinstance(settings, (str, os.PathLike)) else copy.deepcopy(settings)
+
+
+# The order of an ordered Categorical counts. But pandas sorts its values without a word if nobody lists them.
+def _warn_of_alphabet(job: Mapping[str, Any], frame: pd.DataFrame) -> None:
+    outcome = str(job.get("formula", "")).split("~")[0].strip()
+    status = re.fullmatch(r"Surv\(.*[,=]\s*([^,=]+?)\s*\)", outcome)
+    name = (status[1] if status else outcome).strip("`")
+    if not (status or job.get("family") == "ordinal") or name not in frame or frame[name].dtype.name != "category":
+        return
+    values = list(frame[name].cat.categories)
+    are_words = all(isinstance(value, str) and not value.isdigit() for value in values)
+    if frame[name].cat.ordered and are_words and len(values) > 2 and values == sorted(values):
+        meaning = "The first counts as censored" if status else "They count from the lowest to the highest"
+        warnings.warn(
+            f"The values of '{name}' are in alphabetical order: {', '.join(values)}. {meaning}. To confirm or change "
+            f"that order, write factor({name}, levels = c(...)) in the formula.",
+            JobWarning,
+            stacklevel=_find_caller(),
+        )

@@ -147,7 +147,10 @@ class SimulationTests(unittest.TestCase):
 
         study = fa.simulation(self.frame.assign(pain=pain.as_ordered()), "centre", out=self.folder)
 
-        self.assertIn("mild|none", study.glm("pain ~ arm", "ordinal").params)
+        with self.assertWarnsRegex(fa.JobWarning, "alphabetical order: mild, none, severe"):
+            self.assertIn("mild|none", study.glm("pain ~ arm", "ordinal").params)
+        ordered = study.glm("factor(pain, levels = c('none', 'mild', 'severe')) ~ arm", "ordinal")
+        self.assertIn("none|mild", ordered.params)
 
     def test_a_warning_of_the_result_is_a_warning_at_the_callers_line(self) -> None:
         with self.assertWarnsRegex(fa.JobWarning, "FA-4061") as caught:

@@ -57,12 +57,19 @@ public sealed record RemainingHospitals(int Hospitals, string Causes)
     /// <summary>Whether the job selects hospitals by name. Their figures are approved then, so one is enough.</summary>
     public bool AreSelected { get; init; }
 
+    /// <summary>The value that the fewest hospitals have, if a sum holds only the patients with it.</summary>
+    public HeldValue? Rarest { get; init; }
+
     /// <summary>The state with this finding. Each hospital then compares it with its policy.</summary>
     /// <exception cref="FaultException">FA-6016: the job itself needs more hospitals.</exception>
     public State AddTo(State state, JobContext job)
     {
-        var wereSelected = state.Find<RemainingHospitals>() is { AreSelected: true };
-        var remaining = this with { AreSelected = AreSelected || wereSelected };
+        var earlier = state.Find<RemainingHospitals>() ?? this;
+        var remaining = this with
+        {
+            AreSelected = AreSelected || earlier.AreSelected,
+            Rarest = Rarest ?? earlier.Rarest,
+        };
         // A job that allows fewer hospitals than usual leaves the decision to the hospitals' policies.
         if (remaining.Check(Math.Min(job.Participation.CountLeast(), UsualMinimum)) is { } tooFew)
             throw new FaultException(tooFew);
@@ -70,10 +77,22 @@ public sealed record RemainingHospitals(int Hospitals, string Causes)
     }
 
     /// <summary>FA-6016 if fewer hospitals remain; else null.</summary>
-    public Fault? Check(int minimum) => AreSelected || Hospitals >= minimum ? null : new Fault(
+    public Fault? Check(int minimum)
+    {
+        if (AreSelected)
+            return null;
+        if (Hospitals < minimum)
+            return Refuse(minimum, $"{Hospitals} gave a used patient", Causes);
+        return Rarest?.Hospitals < minimum ? Refuse(minimum, $"{Rarest.Hospitals} have '{Rarest.Name}'", "") : null;
+    }
+
+    private static Fault Refuse(int minimum, string finding, string causes) => new(
         PrivacyFaults.HospitalsBelowPolicy,
         PeerText.Safe(
-            $"The job needs patients of at least {minimum} hospitals (minimum-hospitals), but only {Hospitals} "
-            + $"gave a used patient. Their sums would reveal their own figures. {Causes}"),
+            $"The job needs patients of at least {minimum} hospitals (minimum-hospitals), but only {finding}. "
+            + $"Their sums would reveal their own figures. {causes}".TrimEnd()),
         "job", "Leave out the column or the filter that removes hospitals, or let these hospitals correct their data.");
 }
+
+/// <param name="Hospitals">Those at which a used patient has this value.</param>
+public sealed record HeldValue(string Name, int Hospitals);

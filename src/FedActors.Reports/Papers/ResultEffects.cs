@@ -113,9 +113,6 @@ internal sealed class ResultEffects
                 + (AreRisksCrude && ArmRow.Table.IsIn(_result) ? "The intervals of the risks are exact. " : "")
                 + EffectText.ExplainDash(_result, rows)
                 + (_result.Privacy.Epsilon is null ? "" : "Intervals and p-values include the noise. ")
-                + (Horizon.Length > 0
-                    ? "Averages of the hospitals’ own means, so they can differ from a pooled curve. "
-                    : "")
                 + "CI: confidence interval.",
         };
     }

@@ -163,7 +163,8 @@ internal sealed class SimulatedColumns
                 _where, $"{hint}Correct {key}. The columns are: {string.Join(", ", all)}."));
         }
         if (IsGuessed(name) && DictionaryDraft.ExplainUnfit(column, table.Rows) is { } why)
-            throw new FaultException(new Fault(AnalysisFaults.InputUnusable, $"The job cannot use '{name}'.", key, why));
+            throw new FaultException(
+                new Fault(AnalysisFaults.InputUnusable, $"The job cannot use '{name}'.", key, why));
     }
 
     // The job says what its target is, so nothing about the target's type is guessed.

@@ -22,6 +22,7 @@ internal sealed class Subgroup
         var asked = ExpressionText.ReadCategory(text, Key, formula.Binder.Dictionary);
         if (asked.Columns.Intersect(treatment.Arms.Value.Columns.Concat(main.Outcome.Columns)).Any())
             throw SettingFault.Forbid(Key, $"'{asked.Name}' reads the treatment or the outcome");
+        Known = asked;
         var value = formula.Changes.ListJoins(Key, asked.Name).Aggregate(asked, (soFar, one) => soFar.Join(one.Levels));
         if (value.Joined.ToList().FindIndex(level => level.Members.Contains(Missing)) is >= 0 and var host)
             value = Fill(value, host);
@@ -44,6 +45,9 @@ internal sealed class Subgroup
     }
 
     public Variable Variable { get; }
+
+    /// <summary>The values as the hospitals have them, before any missing one has joined a level.</summary>
+    public Expression Known { get; }
 
     public string Name => Variable.Name;
 

@@ -3,9 +3,10 @@
 //      few lack a value in one arm:            they join the largest level.
 //      few have one value of a covariate:      the subgroup's model does without that term.
 //      two subgroups differ in few patients:   the later one is left out.
-//      too few patients or outcomes remain:    the subgroup is left out.
+//      too few patients, outcomes or hospitals: the subgroup is left out.
 //      No change touches the main model or its patients.
 
+using FedActors.Core.Steps;
 using FedActors.Statistics.FormulaFits;
 using FedActors.Tables.Formulas;
 using FedActors.Tables.Groups;
@@ -25,6 +26,7 @@ internal sealed class SubgroupRule(List<Subgroup> all, FormulaModel main, Variab
     {
         foreach (var subgroup in all)
         {
+            selection.Partial.Add(subgroup.Known);
             var divided = subgroup.Covariates.Select(term => term.Variables).Append([arms]).Append([Outcome]);
             foreach (var variables in divided)
                 selection.Count(new Grouping(Key, [subgroup.IsKnown, .. variables]) { Role = GroupRole.Cells });
@@ -106,6 +108,10 @@ internal sealed class SubgroupRule(List<Subgroup> all, FormulaModel main, Variab
         var patients = Count(counts, subgroup.IsKnown, holds: true, arms).Sum();
         if (patients == 0)
             return $"No analysed patient has a value in '{subgroup.Name}'.";
+        var holders = counts.CountHolders(subgroup.Known);
+        if (holders < Math.Min(RemainingHospitals.UsualMinimum, counts.HospitalsWithPatients))
+            return $"Fewer than {RemainingHospitals.UsualMinimum} hospitals have '{subgroup.Name}', so its sums would "
+                + "reveal their own figures.";
         if (patients < (double)patientsPerCoefficient * subgroup.Model.CreateDesign(counts).Columns.Length)
             return $"The model of '{subgroup.Name}' has fewer than {patientsPerCoefficient} patients for each "
                 + "coefficient.";

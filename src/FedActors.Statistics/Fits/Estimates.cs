@@ -103,7 +103,9 @@ public sealed class Estimates
 
     private IEnumerable<int> EstimatedOfHospitals => Fit.Moments!.OfHospitals.Except(Search.Aliased);
 
-    private int Intercepts => Method.Likelihood.Intercept == InterceptKind.None ? 0 : 1;
+    // Without an intercept, the levels of the first term take its place.
+    private int Intercepts =>
+        Method.Likelihood.Intercept == InterceptKind.None && EstimatedOfHospitals.Contains(0) ? 0 : 1;
 
     /// <summary>The <see cref="Freedom"/> of a sum or a test of these coefficients. A mixed model counts hospitals for
     /// a column that varies within none, as R's nlme does.</summary>

@@ -186,7 +186,7 @@ internal sealed class CompletedRecords
     private sealed class ImputedColumn
     {
         private readonly double[] _observed;
-        private readonly ColumnScale? _scale;
+        private readonly ColumnCurve? _scale;
         private readonly double? _step;
 
         public ImputedColumn(ImputationPlan plan, int column, Records records)
@@ -198,7 +198,7 @@ internal sealed class CompletedRecords
             _scale = plan.FindScale(column);
             // A term that compares or cuts a number gets a value that the column can have. Like R's mice, we cut no
             // value at the column's range, because that would add a bias.
-            if (!Readers.TrueForAll(one => ColumnScale.IsSmooth(one.Value, formula.Binder)))
+            if (!Readers.TrueForAll(one => ColumnCurve.IsSmooth(one.Value, formula.Binder)))
                 _step = declared.Step;
         }
 

@@ -1,5 +1,4 @@
 using FedActors.Core.Results;
-using FedActors.Protocol.Numerics;
 using FedActors.Statistics.Fits;
 using FedActors.Tables.Faults;
 using FedActors.Tables.Formulas;
@@ -77,7 +76,7 @@ internal sealed class ImputationDoubts(ImputationPlan plan, CohortCounts counts,
             if (variable.Spline is not null || value.Columns.Any(own => columns.Count(other => other == own) > 1))
                 return true;
             var isFunction = value is { Kind: ValueKind.Number, Columns.Length: 1, Outcomes: null };
-            return isFunction && !ColumnScale.IsInvertible(value, formula.Binder);
+            return isFunction && !ColumnCurve.IsInvertible(value, formula.Binder);
         }
     }
 
@@ -92,7 +91,7 @@ internal sealed class ImputationDoubts(ImputationPlan plan, CohortCounts counts,
             var advice = skewness > 0 && ProposeLogarithm(value) is { } logarithm
                 ? $"If its logarithm suits the question, write {logarithm} in its place."
                 : "Compare the result with that of the complete cases.";
-            yield return $"'{value.Name}' is skewed (skewness {NumberText.Of(skewness, 2)}), but its imputed values "
+            yield return $"'{value.Name}' is skewed (skewness beyond {MostSkewness}), but its imputed values "
                 + $"have normal errors. This can bias the result. {advice}";
         }
     }

@@ -35,7 +35,7 @@ internal sealed class ImputationPlan
     private const string Key = "mice";
 
     private readonly List<Expression> _given;
-    private readonly Dictionary<string, ColumnScale> _scales;
+    private readonly Dictionary<string, ColumnCurve> _scales;
 
     private ImputationPlan(FormulaModel model, MiceSettings settings)
     {
@@ -125,7 +125,7 @@ internal sealed class ImputationPlan
     public string Name(int target) => Targets[target].Column?.Name ?? Targets[target].Name;
 
     /// <summary>The scale on which a target is drawn; null if it is drawn as it is.</summary>
-    public ColumnScale? FindScale(int target) => _scales.GetValueOrDefault(Targets[target].Name);
+    public ColumnCurve? FindScale(int target) => _scales.GetValueOrDefault(Targets[target].Name);
 
     /// <summary>The declarations of the columns that these values read.</summary>
     public List<DeclaredColumn> ListColumns(IEnumerable<Expression> values) =>
@@ -136,6 +136,7 @@ internal sealed class ImputationPlan
     public void AddTo(Selection selection)
     {
         selection.Need(Key, Values.Concat(Values.Select(Rescale)));
+        selection.Partial.AddRange(Targets);
         foreach (var value in Values)
             selection.Count(new Grouping(Key, Join(value))
             {
@@ -199,17 +200,17 @@ internal sealed class ImputationPlan
         value is { IsYesOrNo: true } or { Column: { Minimum: 0, Maximum: 1, Step: 1 } };
 
     // The first curve of a column counts. Auxiliary chooses no scale for a column of the formula.
-    private Dictionary<string, ColumnScale> ChooseScales(
+    private Dictionary<string, ColumnCurve> ChooseScales(
         List<DeclaredColumn> columns, List<Expression> terms, List<Expression> auxiliary)
     {
-        var scales = new Dictionary<string, ColumnScale>();
+        var scales = new Dictionary<string, ColumnCurve>();
         foreach (var column in columns.Select(Expression.Read).Where(one => !IsYesOrNo(one)))
         {
             var name = column.Columns[0];
             var readers = terms.FindAll(term => term.Columns.Contains(name));
             if (readers.Count == 0)
                 readers = auxiliary.FindAll(value => value.Columns.Contains(name));
-            var curves = readers.SelectMany(reader => ColumnScale.ListCurves(reader, Model.Formula.Binder));
+            var curves = readers.SelectMany(reader => ColumnCurve.ListCurves(reader, Model.Formula.Binder));
             if (curves.FirstOrDefault(curve => curve.Value.Columns.Contains(name)) is { } scale)
                 scales[column.Name] = scale;
         }

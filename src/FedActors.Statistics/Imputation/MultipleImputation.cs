@@ -119,7 +119,7 @@ internal sealed class MultipleImputation
             + $"of the formula{auxiliary}. Imputed values stayed at their hospital.";
         if (_plan.HasOwnIntercepts)
             yield return "In these models, each hospital had an intercept of its own, with a weak normal prior.";
-        if (incomplete.Select(_plan.FindScale).OfType<ColumnScale>().ToList() is [_, ..] scales)
+        if (incomplete.Select(_plan.FindScale).OfType<ColumnCurve>().ToList() is [_, ..] scales)
             yield return $"We imputed on these scales: {string.Join(", ", scales.Select(one => one.Value.Name))}.";
         yield return incomplete.Exists(_plan.IsOutcome)
             ? "We imputed the outcome too. Any count of events includes only observed ones."

@@ -72,20 +72,24 @@ public sealed class FormulaReport(FormulaModel model, FinishedFit finished, FitR
     private JobResult WarnOfExposures(JobResult result)
     {
         var moments = finished.Fit.Moments!;
+        var columns = finished.Design.Columns;
+        var constant = moments.OfHospitals.Select(place => columns[place]).ToList();
         string[] names =
         [
-            .. moments.OfHospitals.Select(column => finished.Design.Columns[column].Term).OfType<FormulaTerm>()
-                .Where(term => !term.Variables.Any(variable => StudyPlan.IsHospital(variable.Name)))
-                .Select(term => term.Name).Distinct(),
+            .. constant.Where(column => column.Term?.Variables.Any(one => StudyPlan.IsHospital(one.Name)) == false)
+                .Select(Name).Distinct(),
         ];
         if (names.Length == 0)
             return result;
-        var cause = $"Each hospital has only one value of {FitReport.Quote(names)}. So the units of this comparison "
-            + $"are the {moments.Hospitals} hospitals, and not their patients.";
-        // The checks of the columns know less than the fit.
-        var code = CheckFaults.ExposureOfHospitals.Code();
-        result = result with { Warnings = result.Warnings.RemoveAll(warning => warning.Code == code) };
-        return result.Warn(CheckFaults.ExposureOfHospitals, $"{cause} {ExplainExposure()}");
+        var finding = $"Each hospital has only one value of {FitReport.Quote(names)}.";
+        // The checks of the columns say the same, but know less than the fit.
+        var others = result.Warnings.RemoveAll(warning => warning.Text.StartsWith(finding, StringComparison.Ordinal));
+        return (result with { Warnings = others }).Warn(CheckFaults.ExposureOfHospitals, $"{finding} So the units of "
+            + $"this comparison are the {moments.Hospitals} hospitals, and not their patients. {ExplainExposure()}");
+
+        // Other levels of the same term may vary within hospitals.
+        string Name(DesignColumn column) =>
+            columns.Where(one => one.Term == column.Term).All(constant.Contains) ? column.Term!.Name : column.Name;
     }
 
     private string ExplainExposure()
@@ -93,7 +97,7 @@ public sealed class FormulaReport(FormulaModel model, FinishedFit finished, FitR
         var freedom = Estimates.HospitalDf;
         var oneRow = HasSeveralRows ? " That model needs one row of each patient." : "";
         if (finished.Method.Likelihood.Intercept == InterceptKind.EachHospital)
-            return "This model compares patients only within their hospital, so it has no such estimate. "
+            return "This model compares patients only within their hospital, so it cannot estimate that. "
                 + $"{remedies.CountHospitals()}{oneRow}";
         if (freedom < 1)
             return "They are too few to tell this effect from their other differences. Do not publish it.";

@@ -39,9 +39,14 @@ internal sealed class RegressionAdvice(
         var change = Formula.HasHospitalStrata
             ? $"Write {Formula.RandomIntercept} in place of strata(hospital)"
             : $"Add {Formula.RandomIntercept} to job.formula";
-        return Word(change, FormulaKey, Formula.WriteWith(strata: false, random: true)) is { } advice
-            ? $"{advice}."
-            : $"Fit an outcome of yes or no, with family = binomial and {Formula.RandomIntercept}.";
+        var mixed = Formula.WriteWith(strata: false, random: true);
+        if (Word(change, FormulaKey, mixed) is { } advice)
+            return $"{advice}.";
+        var ofCounts = new RegressionAdvice(settings with { Family = "poisson" }, dictionary, check);
+        var poisson = $"For this term only, fit family = poisson with {Formula.RandomIntercept}";
+        if (settings.Family == "negative-binomial" && ofCounts.Word(poisson, FormulaKey, mixed) is { } forCounts)
+            return $"{forCounts}.";
+        return $"Fit an outcome of yes or no, with family = binomial and {Formula.RandomIntercept}.";
     }
 
     // Null if the change itself is refused.

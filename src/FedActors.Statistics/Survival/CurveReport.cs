@@ -162,7 +162,8 @@ internal sealed class CurveReport
             return result;
         return result.Warn(AnalysisFaults.AssumptionDoubtful, $"A step of a curve joins at least {Minimum} events. "
             + $"Where few patients are at risk, a printed share can be off by about {Math.Ceiling(100 * largest)} "
-            + "percentage points. The intervals and the medians do not include this error. "
+            + "percentage points. A median or a restricted mean can then be off too, and no interval includes this "
+            + "error. "
             + "Join some groups, include more patients, or declare a finer step for the time. Only a study with "
             + "minimum-count = 1 has exact curves.");
     }

@@ -47,6 +47,6 @@ internal sealed class RestrictedMeans(SurvivalJob survival, double end)
             return result;
         return result.Warn(AnalysisFaults.AssumptionDoubtful, $"Too few patients were observed until "
             + $"{NumberText.Of(end)} in {FitReport.Quote([.. early.Select(survival.NameGroup)])}. Such a curve keeps "
-            + "its last value, so the restricted mean is too high. Lower rmean.");
+            + "its last value, so its restricted mean can be too high. Lower rmean.");
     }
 }

@@ -71,7 +71,8 @@ internal sealed class DataComparison
         var counts = new CohortCounts(_selection, CohortCounts.Count(_selection, patients));
         var chance = new SignificanceLevel((double)_totals.Hospitals * _columns.Count);
         var data = new OwnData(_selection.Apply(patients), counts, _totals, chance);
-        var findings = Compare(data, others: [.. moments.Zip(Sum(data.Used), (all, own) => all - own)]);
+        double[] others = [.. moments.Zip(Sum(data.Used), (all, own) => all - own)];
+        var findings = Compare(data, others, patients.IsChecked);
         var flags = new double[Flags];
         foreach (var (k, place) in ListPlaces().Index())
         {
@@ -94,23 +95,24 @@ internal sealed class DataComparison
     public JobResult Report(JobResult result, double[] flags)
     {
         // The halves never meet. So a mark at one hospital cannot silence a finding at another.
-        var ofHospitals = _columns.Where((_, k) => flags[VaryingAt + k] == 0).Select(one => one.Name).ToHashSet();
         var open = ListRaised(flags[..Places]);
-        var explained = open.Keys.Where(place => ofHospitals.Contains(place.Column!)).ToList();
-        result = WarnOfExposures(result, [.. explained.Select(place => place.Column!).Distinct()]);
-        explained.ForEach(place => open.Remove(place));
+        var marked = ListRaised(flags[Places..VaryingAt]);
+        var ofHospitals = _columns.Where((_, k) => flags[VaryingAt + k] == 0).Select(column => column.Name)
+            .Where(name => open.Keys.Concat(marked.Keys).Any(place => place.Column == name)).ToList();
+        result = WarnOfExposures(result, ofHospitals);
+        open = open.Where(flag => !flag.Key.Kind.IsOfShares || !ofHospitals.Contains(flag.Key.Column!)).ToDictionary();
         result = ReportFindings(result, open, areChecked: false);
         result = ListSpellings(result.MinimumCount)
             .Aggregate(result, (soFar, advice) => soFar.Warn(CheckFaults.ColumnDoubtful, advice));
         result = DescribeChecks().Aggregate(result, (soFar, sentence) => soFar.Explain(sentence));
-        return ReportFindings(result, ListRaised(flags[Places..VaryingAt]), areChecked: true);
+        return ReportFindings(result, marked, areChecked: true);
     }
 
     private static int CountPlaces(int columns) => columns * Difference.OfColumns.Count + Difference.OfOutcome.Count;
 
     private static int MeasureFlags(int columns) => 2 * CountPlaces(columns) + columns;
 
-    // A column that varies within no hospital differs between them by nature.
+    // A column that varies within no hospital has other shares at each one by nature. No officer's mark changes that.
     private static JobResult WarnOfExposures(JobResult result, List<string> columns) => columns.Count == 0
         ? result
         : result.Warn(CheckFaults.ExposureOfHospitals, $"Each hospital has only one value of {Quote(columns)}. So the "
@@ -128,13 +130,15 @@ internal sealed class DataComparison
         return [.. _columns.SelectMany(one => one.Sum(sample)), .. _relations.Sum(sample), .. _times?.Sum(used) ?? []];
     }
 
-    private Findings Compare(OwnData data, double[] others)
+    private Findings Compare(OwnData data, double[] others, Func<OwnFinding, bool> isChecked)
     {
         var relations = others[RelationsAt..TimesAt];
         var times = others[TimesAt..];
         var ofColumns = CompareColumns(data, others, _times?.Explain(data, times) ?? ((_, _) => false));
-        var ofOutcome = _times?.Compare(data, times, ofColumns)
-            ?? _relations.CompareOutcome(data, relations, ofColumns.Keys.ToHashSet());
+        // A doubtful column takes no part in the check of the outcome. One that an officer has checked does.
+        var doubtful = ofColumns.Where(one => !isChecked(one.Value.DescribeColumn(one.Key, Outcome))).ToDictionary();
+        var ofOutcome = _times?.Compare(data, times, doubtful)
+            ?? _relations.CompareOutcome(data, relations, doubtful.Keys.ToHashSet());
         // The finding of the outcome explains its shares.
         foreach (var column in OutcomeColumns.Where(_ => ofOutcome is not null))
         {

@@ -49,6 +49,9 @@ public sealed record Difference(string Says, string Cause)
     /// <summary>It also has places for each of these, for the outcome.</summary>
     public static IReadOnlyList<Difference> OfOutcome { get; } = [Contradiction, Timing];
 
+    /// <summary>Whether it only says how often a hospital has its values, and nothing about their size.</summary>
+    public bool IsOfShares => this == Constant || this == Heap || this == Mirrored || this == Shares;
+
     /// <summary>The number of its warning.</summary>
     public FaultNumber Number
     {

@@ -9,8 +9,9 @@ public enum GuessedLevels { None, AllButFirst, All }
 /// reference of a term, because the result names that reference.</summary>
 public static class LevelOrder
 {
-    private const string Declare = "You can also give the column that order: as a factor in R, as an ordered "
-        + "Categorical in pandas, or as values in the dictionary, without order = guessed.";
+    private const string Declare = "You can also give the column that order: with the levels of a factor in R, with "
+        + "the categories of an ordered Categorical in pandas, or as values in the dictionary, without order = "
+        + "guessed.";
 
     /// <summary>Checks the outcome of an ordinal model.</summary>
     /// <exception cref="Protocol.Faults.FaultException">FA-1070: only the alphabet has ordered its levels.</exception>

@@ -27,15 +27,20 @@ public sealed record SurvivalOutcome(Expression? Start, Expression Time, Express
         var hasCodes = status.Levels.All(level => double.TryParse(level, CultureInfo.InvariantCulture, out _));
         if (status.Column is null or DerivedColumn && hasCodes && status.Levels[0] != "0")
             throw binder.Source.Refuse(arguments[^1], $"The codes of '{status.Name}' do not begin with 0 for censored.",
-                $"Say which value is the event: {status.Name} == {status.Levels[^1]}.");
+                $"Say which value is the event: {ListEvents(status, quote: "")}.");
         var isIndicator = status.Kind == ValueKind.Condition || hasCodes && status.Column is null or DerivedColumn
             || status.Levels is ["0", "1"];
         if (status.Levels.Length < (isIndicator ? 2 : 3))
             throw binder.Source.Refuse(arguments[^1], $"Nothing says which value of '{status.Name}' is the event.",
-                $"Compare it with that value: {status.Name} == '{status.Levels.LastOrDefault()}'.");
+                $"Compare it with that value: {ListEvents(status)}.");
         LevelOrder.RequireCensored(binder.Source, arguments[^1], status);
         return new SurvivalOutcome(start, MergeTies(binder.BindNumber(arguments[^2])), status);
     }
+
+    // Only the researcher knows which one it is. A comparison needs a column, and no other expression.
+    private static string ListEvents(Expression status, string quote = "'") => status.Column is null
+        ? $"{Syntax.QuoteName(status.Columns.FirstOrDefault("status"))} == VALUE"
+        : string.Join(", or ", status.Levels.Take(4).Select(level => $"{status.Name} == {quote}{level}{quote}"));
 
     // 5.3 - 5.2 and 0.1 are one time, although their last bits differ. R merges such times too ("timefix").
     private static Expression MergeTies(Expression time) =>

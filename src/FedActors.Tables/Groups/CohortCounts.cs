@@ -80,7 +80,7 @@ public sealed class CohortCounts(Selection selection, double[] numbers)
     public double[] Joint => numbers[JointAt..FurtherAt];
 
     /// <inheritdoc cref="Selection.Further"/>
-    public double[] Further => numbers[FurtherAt..WatchedAt];
+    public double[] Further => numbers[FurtherAt..HoldersAt];
 
     private int UncomputableAt => LossesAt + CountsOfRule * selection.RowRules.Count;
 
@@ -92,7 +92,9 @@ public sealed class CohortCounts(Selection selection, double[] numbers)
 
     private int FurtherAt => JointAt + selection.Joint.Length;
 
-    private int WatchedAt => FurtherAt + selection.Further.Length;
+    private int HoldersAt => FurtherAt + selection.Further.Length;
+
+    private int WatchedAt => HoldersAt + selection.Partial.Count;
 
     /// <summary>The length of <see cref="Count"/>.</summary>
     public static int Measure(Selection selection) =>
@@ -122,9 +124,13 @@ public sealed class CohortCounts(Selection selection, double[] numbers)
             .. selection.Groupings.SelectMany(grouping => grouping.Count(used)),
             .. selection.Joint.Count(used),
             .. selection.Further.Count(used),
+            .. selection.Partial.Select(value => Array.TrueForAll(value.Evaluate(used), double.IsNaN) ? 0 : 1),
             .. watched.SelectMany(counts => counts),
         ];
     }
+
+    /// <summary>The hospitals at which a used patient has this value of <see cref="Selection.Partial"/>.</summary>
+    public int CountHolders(Expression value) => (int)numbers[HoldersAt + selection.Partial.IndexOf(value)];
 
     /// <summary>In the order of <see cref="Selection.Watched"/>.</summary>
     public IEnumerable<WatchedCounts> ListWatched()

@@ -70,7 +70,7 @@ public sealed class CountCohort : IAnalysis
             throw SmallGroupRule.Refuse($"'{small.Name}' still has a group of fewer than {_job.MinimumCount} patients, "
                 + "the study's minimum-count.", $"job.{small.Key}", "Leave the term out.");
         Check(counts);
-        return state;
+        return RequireHolders(state, counts);
     }
 
     /// <summary>The changes that this sum makes necessary; the same object if it needs none.</summary>
@@ -108,7 +108,9 @@ public sealed class CountCohort : IAnalysis
             + "Each hospital sent sums over its patients, and only their totals were used.");
         result = CountGroups.AddFilter(_job, result);
         var selected = RowFilter.Parse(_job).SelectHospitals(result.Hospitals);
-        if (state.Find<RemainingHospitals>() is { } remaining && selected?.Length != counts.HospitalsWithPatients)
+        var isAsSelected = selected?.Length == counts.HospitalsWithPatients;
+        if (state.Find<RemainingHospitals>() is { } remaining && remaining.Hospitals < counts.Hospitals
+            && !isAsSelected)
             result = result.Warn(AnalysisFaults.HospitalWithoutPatients, $"Only {remaining.Hospitals} of "
                 + $"{counts.Hospitals} hospitals gave a used patient, so the result does not describe the others. "
                 + remaining.Causes);
@@ -140,6 +142,16 @@ public sealed class CountCohort : IAnalysis
         if (SmallGroupRule.CheckExcluded(_job, counts.Excluded).ToList() is [_, ..] small)
             throw SmallGroupRule.Refuse(small);
         return state;
+    }
+
+    private State RequireHolders(State state, CohortCounts counts)
+    {
+        var rarest = Selection.Partial.Where(value => counts.CountHolders(value) > 0).MinBy(counts.CountHolders);
+        if (rarest is null || counts.CountHolders(rarest) == counts.HospitalsWithPatients)
+            return state;
+        var remaining = state.Find<RemainingHospitals>()
+            ?? new RemainingHospitals(counts.Hospitals, Causes: "") { AreSelected = SelectsHospitals(counts) };
+        return (remaining with { Rarest = new HeldValue(rarest.Name, counts.CountHolders(rarest)) }).AddTo(state, _job);
     }
 
     // By the filter, or by a value that only some hospitals have, such as factor(hospital, levels = c('a', 'b')).

@@ -81,6 +81,10 @@ public sealed class Selection
     /// <summary>What a <see cref="Revisions"/> needs beside the groups.</summary>
     public FurtherCounts Further { get; set; } = new(0, _ => []);
 
+    /// <summary>The values that a used row may lack, although some sum holds only the rows that have them. The first
+    /// sum counts the hospitals that have each one, because such a sum needs as many hospitals as any other.</summary>
+    public List<Expression> Partial { get; } = [];
+
     /// <summary>Further rules that change the job. They apply once no grouping has a small group.</summary>
     public List<Revision> Revisions { get; } = [];
 

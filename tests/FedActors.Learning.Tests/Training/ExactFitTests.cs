@@ -130,7 +130,9 @@ public sealed class ExactFitTests
     public async Task Cox_names_an_input_that_varies_within_no_hospital([Values(0, 1)] double l2)
     {
         var hospitals = AddInput(ReferencePatients.Hospitals(OutcomeKind.Survival), (table, _) => table.Rows / 7.0);
-        Assert.That((await FitAsync(hospitals, l2)).Warnings.Single().Text, Does.Contain("aliased: 'extra'."));
+        var warnings = (await FitAsync(hospitals, l2)).Warnings;
+        Assert.That(warnings.Select(warning => warning.Code), Is.EqualTo(["FA-4061", "FA-4130"]));
+        Assert.That(warnings.Select(warning => warning.Text), Is.All.Contains("'extra'."));
     }
 
     [Test]

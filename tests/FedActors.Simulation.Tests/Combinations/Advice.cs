@@ -38,7 +38,8 @@ public sealed record Advice(string Text, string Job, string Followed, Planted Pl
     private static string Fit(string family, string formula, string keys = "") =>
         $"analysis = regression, family = {family}, formula = \"{formula}\"\n{keys}";
 
-    private static string Trace(string formula, string keys = "") => $"analysis = survival, formula = \"{formula}\"\n{keys}";
+    private static string Trace(string formula, string keys = "") =>
+        $"analysis = survival, formula = \"{formula}\"\n{keys}";
 
     private static string Test(string prediction, string keys = "") =>
         $"analysis = validate, target = sick, prediction = \"{prediction}\"\n{keys}";
@@ -49,9 +50,12 @@ public sealed record Advice(string Text, string Job, string Followed, Planted Pl
         new("or piecewise-exponential", Fit("binomial", Death), Fit("piecewise-exponential", Death, Grid)),
         new("Or set family = fine-gray", Fit("cox", "Surv(days, cause) ~ drug"),
             Fit("fine-gray", "Surv(days, cause) ~ drug", "etype = relapse")),
-        new("== VALUE in Surv()", Fit("cox", "Surv(days, cause) ~ drug"), Fit("cox", "Surv(days, cause == 'death') ~ drug")),
+        new("== VALUE in Surv()", Fit("cox", "Surv(days, cause) ~ drug"), Fit("cox",
+            "Surv(days, cause == 'death') ~ drug")),
         new("Write Surv(days, status)", Fit("fine-gray", "Surv(entry, days, cause) ~ drug", "etype = relapse"),
             Fit("fine-gray", "Surv(days, cause) ~ drug", "etype = relapse")),
+        new("Say which value is the event", Fit("cox", "Surv(days, died + 1) ~ drug"),
+            Fit("cox", "Surv(days, died == 1) ~ drug")),
         new("Write etype with one of", Fit("fine-gray", "Surv(days, cause) ~ drug"),
             Fit("fine-gray", "Surv(days, cause) ~ drug", "etype = death")),
         new("Surv(days + 1, died)", Fit("cox", "Surv(pmax(days - 20, 0), died) ~ drug"),
@@ -86,12 +90,14 @@ public sealed record Advice(string Text, string Job, string Followed, Planted Pl
             Fit("binomial", "sick ~ drug", "weights = share, weights-are = sampling, errors = hc0")),
         new("Set errors = cluster (and remove job.test)", Fit("binomial", "sick ~ drug", "test = lrt"),
             Fit("binomial", "sick ~ drug", "errors = cluster"), Planted.SeveralRows),
-        new("Set errors = hc0", Fit("binomial", "sick ~ drug", "weights = share, weights-are = precision, errors = model"),
+        new("Set errors = hc0", Fit("binomial", "sick ~ drug",
+            "weights = share, weights-are = precision, errors = model"),
             Fit("binomial", "sick ~ drug", "weights = share, weights-are = precision, errors = hc0")),
         new("Or set firth = on (and remove job.effects)",
             Fit("binomial", "I(age > 70) ~ drug + I(age > 80)", "effects = drug"),
             Fit("binomial", "I(age > 70) ~ drug + I(age > 80)", "firth = on")),
-        new("To turn the penalty off, set", Fit("binomial", "sick ~ drug", "l2 = 1"), Fit("binomial", "sick ~ drug", "l2 = 0")),
+        new("To turn the penalty off, set", Fit("binomial", "sick ~ drug", "l2 = 1"), Fit("binomial", "sick ~ drug",
+            "l2 = 0")),
         new("For another reference, write factor(", Fit("binomial", "sick ~ cut(age, c(0, 40, 70, 999))"),
             Fit("binomial", "sick ~ factor(cut(age, c(0, 40, 70, 999)), levels = c('(40,70]', '(0,40]', '(70,999]'))")),
     ];
@@ -101,9 +107,12 @@ public sealed record Advice(string Text, string Job, string Followed, Planted Pl
         new("Or set privacy.mode = off", Fit("cox", Death, Noise), Fit("cox", Death, "privacy.mode = off")),
         new($"write family = piecewise-exponential, {Grid}", Fit("cox", Death, Noise),
             Fit("piecewise-exponential", Death, $"{Grid}, {Noise}")),
-        new("Write family = poisson", Fit("negative-binomial", "visits ~ drug", Noise), Fit("poisson", "visits ~ drug", Noise)),
-        new("and write family = binomial", Fit("ordinal", "rankin ~ drug", Noise), Fit("binomial", "sick ~ drug", Noise)),
-        new("Write family = binomial, and only the arm", Fit("binomial", "sick ~ drug + age", $"effects = drug, {Noise}"),
+        new("Write family = poisson", Fit("negative-binomial", "visits ~ drug", Noise), Fit("poisson", "visits ~ drug",
+            Noise)),
+        new("and write family = binomial", Fit("ordinal", "rankin ~ drug", Noise), Fit("binomial", "sick ~ drug",
+            Noise)),
+        new("Write family = binomial, and only the arm", Fit("binomial", "sick ~ drug + age",
+            $"effects = drug, {Noise}"),
             Fit("binomial", "sick ~ drug", $"effects = drug, {Noise}")),
         new("Write hospital as a term", Fit("binomial", "sick ~ drug + strata(hospital)", Noise),
             Fit("binomial", "sick ~ drug + hospital", Noise)),
@@ -114,10 +123,13 @@ public sealed record Advice(string Text, string Job, string Followed, Planted Pl
         new("as in pmin(visits, 20)", Fit("gaussian", "score ~ I(1 / visits)", Noise),
             Fit("gaussian", "score ~ I(1 / pmax(visits, 1))", Noise)),
         new("raise privacy.epsilon", Fit("binomial", "sick ~ drug", Faint), Fit("binomial", "sick ~ drug", Noise)),
-        new("cap it with pmin()", Fit("poisson", "visits ~ drug", Faint), Fit("poisson", "pmin(visits, 10) ~ drug", Noise)),
-        new("write family = piecewise-exponential instead of an offset", Fit("poisson", "died ~ drug + offset(log(days))", Faint),
+        new("cap it with pmin()", Fit("poisson", "visits ~ drug", Faint), Fit("poisson", "pmin(visits, 10) ~ drug",
+            Noise)),
+        new("write family = piecewise-exponential instead of an offset", Fit("poisson",
+            "died ~ drug + offset(log(days))", Faint),
             Fit("piecewise-exponential", Death, $"{Grid}, {Noise}")),
-        new("Write times = [30, 90, 180] for curves", Trace(Death, Noise), Trace(Death, $"times = [30, 90, 180], {Noise}")),
+        new("Write times = [30, 90, 180] for curves", Trace(Death, Noise), Trace(Death,
+            $"times = [30, 90, 180], {Noise}")),
         new("set privacy.mode = off", Fit("binomial", "sick ~ drug", $"patients-per-coefficient = 5, {Noise}"),
             Fit("binomial", "sick ~ drug", "patients-per-coefficient = 5, privacy.mode = off")),
     ];
@@ -126,12 +138,15 @@ public sealed record Advice(string Text, string Job, string Followed, Planted Pl
     [
         Rewrite("For a condition, write I(a | b)", "drug | smoker", "I(drug | smoker)"),
         Rewrite("as in I(age / 10)", "age / 10", "I(age / 10)"),
-        Rewrite("For a power, write I(", "age^2", "I(age^2)"),
+        Rewrite("For a power, write I(", "(age + crp)^0.5", "I((age + crp)^0.5)"),
         Rewrite("Write cut(age, c(0, 60, 80, Inf))", "cut(age, 3)", "cut(age, c(0, 60, 80, Inf))"),
-        Rewrite("or factor(stage, levels = ", "factor(cause, order = 2)", "factor(cause, levels = c('death', 'relapse', 'censored'))"),
+        Rewrite("or factor(stage, levels = ", "factor(cause, order = 2)",
+            "factor(cause, levels = c('death', 'relapse', 'censored'))"),
         Rewrite("Write I(age >= 80) or cut(", "factor(crp)", "I(crp >= 80)"),
-        Rewrite("Write ns(age, knots = ", "ns(age, df = 3)", "ns(age, knots = c(60, 75), Boundary.knots = c(40, 90))"),
-        new("Write the outcome, ~ and the terms", Fit("binomial", "sick + drug"), Fit("binomial", "sick ~ drug * female")),
+        Rewrite("Write ns(age, knots = ", "ns(age, knots = c(60), Boundary.knots = c(40))",
+            "ns(age, knots = c(60, 75), Boundary.knots = c(40, 90))"),
+        new("Write the outcome, ~ and the terms", Fit("binomial", "sick + drug"), Fit("binomial",
+            "sick ~ drug * female")),
         new("Write a term of a formula", Fit("binomial", "sick ~ old", "variables.old.is = \"age >=\""),
             Fit("binomial", "sick ~ old", "variables.old.is = \"age >= 80\"")),
         new("Add step = 1", Fit("binomial", "sick ~ I(half > 30)", "variables.half.is = \"age / 2\""),
@@ -144,7 +159,8 @@ public sealed record Advice(string Text, string Job, string Followed, Planted Pl
 
     private static Advice[] ListOthers() =>
     [
-        new("Use fewer terms, or analysis = train", Fit("binomial", "sick ~ cut(age, c(0, 50, 60, 70, 80, 999)) * rankin * cause * hospital * drug"),
+        new("Use fewer terms, or analysis = train", Fit("binomial",
+            "sick ~ cut(age, c(0, 50, 60, 70, 80, 999)) * rankin * cause * hospital * drug"),
             "analysis = train, inputs = [age, rankin, cause, drug], target = sick, evaluation.held-out = 0"),
         new("For a product, add a variable", "formula = \"sick ~ age * drug\"",
             "formula = \"sick ~ load\", variables.load.is = \"age * drug\""),
@@ -156,7 +172,8 @@ public sealed record Advice(string Text, string Job, string Followed, Planted Pl
         new("raise job.privacy.rows-per-patient", Fit("binomial", "sick ~ drug", Noise),
             Fit("binomial", "sick ~ drug", $"privacy.rows-per-patient = 2, {Noise}"), Planted.SeveralRows),
         new("Use analysis = regression, family = cox", Trace(Periods), Fit("cox", Periods)),
-        new("use analysis = regression, family = cox, with Surv(start", Trace(Death), Fit("cox", Periods), Planted.SeveralRows),
+        new("use analysis = regression, family = cox, with Surv(start", Trace(Death), Fit("cox", Periods),
+            Planted.SeveralRows),
         new("Lower rmean", Trace(Death, "rmean = 900"), Trace(Death, "rmean = 400")),
         new("Write a job with analysis = survival", "analysis = describe, target { time = days, event = died }",
             Trace("Surv(days, died) ~ 1")),

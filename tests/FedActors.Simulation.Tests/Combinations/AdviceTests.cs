@@ -45,7 +45,8 @@ public sealed partial class AdviceTests
             .Select(File.ReadAllText));
 
         Assert.That(
-            Advice.FollowedElsewhere.Values.Where(name => !tests.Contains($" {name}(", StringComparison.Ordinal)), Is.Empty);
+            Advice.FollowedElsewhere.Values.Where(name => !tests.Contains($" {name}(", StringComparison.Ordinal)),
+                Is.Empty);
     }
 
     private static async Task<string> ReadMessagesAsync(PlantedClinics clinics, string job)
@@ -64,14 +65,16 @@ public sealed partial class AdviceTests
 
     private static IEnumerable<string> ListSources(params string[] folder) =>
         Directory.EnumerateFiles(Path.Combine([Checkout.Root, .. folder]), "*.cs", SearchOption.AllDirectories)
-            .Where(file => !file.Contains($"{Path.DirectorySeparatorChar}obj{Path.DirectorySeparatorChar}", StringComparison.Ordinal));
+            .Where(file => !file.Contains($"{Path.DirectorySeparatorChar}obj{Path.DirectorySeparatorChar}",
+                StringComparison.Ordinal));
 
     // The string literals, with those joined that a + connects.
     private static IEnumerable<string> ListTexts(string file)
     {
         var code = Plus().Replace(CommentOrAttribute().Replace(File.ReadAllText(file), ""), "");
         code = Call().Replace(code, "{}");
-        return Literal().Matches(code).Select(text => text.Groups[1].Value.Replace("\\\"", "\"", StringComparison.Ordinal));
+        return Literal().Matches(code).Select(text => text.Groups[1].Value.Replace("\\\"", "\"",
+            StringComparison.Ordinal));
     }
 
     // An imperative, and in the same sentence a key, a value for one, or a function of a formula.

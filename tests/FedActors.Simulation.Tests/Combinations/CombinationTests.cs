@@ -23,7 +23,8 @@ public sealed class CombinationTests
 
     [Test]
     [Category("Slow")]
-    public async Task Each_family_with_each_option_finds_each_planted_fault([ValueSource(nameof(Families))] string family)
+    public async Task Each_family_with_each_option_finds_each_planted_fault(
+        [ValueSource(nameof(Families))] string family)
     {
         // These faults lie in different columns, so few runs carry them all.
         var problems = await AttackAsync(
@@ -78,7 +79,8 @@ public sealed class CombinationTests
 
     private static string WriteTable()
     {
-        List<string> lines = [$"| | {string.Join(" | ", Families)} |", $"|---|{string.Concat(Families.Select(_ => "---|"))}"];
+        List<string> lines = [$"| | {string.Join(" | ", Families)} |",
+            $"|---|{string.Concat(Families.Select(_ => "---|"))}"];
         foreach (var option in RegressionOption.All.Skip(1).Append(new RegressionOption("noise", Keys: Noise)))
         {
             var cells = Families.Select(family => Combination.Of(family, option).IsRefused ? "–" : "yes");
@@ -93,16 +95,20 @@ public sealed class CombinationTests
         foreach (var planted in faults)
         {
             var clinics = new PlantedClinics(planted);
+            var followed = new HashSet<string>();
             foreach (var job in jobs)
             {
-                var found = await JudgeAsync(clinics, planted, job);
-                problems.AddRange(found.Select(problem => $"[{planted}] {job}".ReplaceLineEndings("; ") + $": {problem}"));
+                var found = await JudgeAsync(clinics, planted, job, followed);
+                problems.AddRange(found.Select(problem =>
+                    $"[{planted}] {job}".ReplaceLineEndings("; ") + $": {problem}"));
             }
         }
         return problems;
     }
 
-    private static async Task<List<string>> JudgeAsync(PlantedClinics clinics, Planted planted, Combination job)
+    /// <param name="followed">Many jobs get advice that leads to the same one. That one runs once.</param>
+    private static async Task<List<string>> JudgeAsync(
+        PlantedClinics clinics, Planted planted, Combination job, HashSet<string> followed)
     {
         var result = await clinics.RunAsync($"{job}");
         List<string> problems = [.. ListProblems(result, planted)];
@@ -112,7 +118,7 @@ public sealed class CombinationTests
             var changes = Adviser.Follow(job, warning.Text).ToList();
             if (changes.Count == 0 && warning.Code == "FA-4120")
                 problems.Add($"no advice in {warning}");
-            foreach (var changed in changes)
+            foreach (var changed in changes.Where(one => followed.Add($"{warning.Code} {one}")))
             {
                 if (await FollowAsync(clinics, changed, warning) is { } problem)
                     problems.Add($"after \"{warning.Text}\", {problem}");
@@ -121,7 +127,8 @@ public sealed class CombinationTests
         return problems;
     }
 
-    private static async Task<string?> FollowAsync(PlantedClinics clinics, Combination changed, JobResult.Warning warning)
+    private static async Task<string?> FollowAsync(PlantedClinics clinics, Combination changed,
+        JobResult.Warning warning)
     {
         if (changed.IsRefused)
             return "the job is refused";

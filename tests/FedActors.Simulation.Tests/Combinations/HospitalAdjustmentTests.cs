@@ -1,4 +1,5 @@
 using FedActors.Core.Results;
+using FedActors.Protocol.Faults;
 using FedActors.Simulation.Tests.Papers;
 
 namespace FedActors.Simulation.Tests.Combinations;
@@ -36,6 +37,40 @@ public sealed class HospitalAdjustmentTests
         var result = await Paper.RunAsync("analysis = survival, formula = \"Surv(days, died) ~ bundle\"", WithBundle);
 
         Assert.That(result.Warnings.Select(one => one.Code), Does.Contain("FA-4130").And.Not.Contain("FA-4108"));
+    }
+
+    [Test]
+    public async Task A_code_in_a_column_of_hospitals_is_still_found()
+    {
+        var result = await Paper.RunAsync(
+            "analysis = regression, family = poisson, formula = \"visits ~ bundle + offset(log(beds))\"",
+            $"SELECT *, if(hospital = 'd', 9999, 200 + ascii(hospital)) AS beds FROM ({WithBundle})");
+
+        Assert.That(result.Warnings.Select(one => $"{one}"), Has.Some.Match("^FA-41.*'beds'"));
+    }
+
+    [Test]
+    public async Task A_subgroup_that_only_two_hospitals_have_is_left_out()
+    {
+        var result = await Paper.RunAsync(
+            "analysis = regression, family = binomial, formula = \"sick ~ treated\"\n"
+                + "effects = treated, subgroups = [sex]",
+            "SELECT * REPLACE (if(hospital < 'c', sex, NULL) AS sex) FROM 'ward.csv'");
+
+        Assert.That(result.Patients!.Used, Is.EqualTo(600));
+        Assert.That(result.FindTable("subgroups")?.Rows.Length ?? 1, Is.EqualTo(1));
+        Assert.That(result.Warnings.Select(one => one.Text), Has.One.Contains("Fewer than 3 hospitals have 'sex'"));
+    }
+
+    [TestCase("sbp")]
+    [TestCase("age")]
+    public void No_imputation_learns_from_two_hospitals_alone(string column)
+    {
+        var end = Assert.ThrowsAsync<FaultException>(() => Paper.RunAsync(
+            "analysis = regression, family = gaussian, formula = \"sbp ~ age\", mice { m = 2, auxiliary = [year] }",
+            $"SELECT * REPLACE (if(hospital < 'c', {column}, NULL) AS {column}) FROM 'ward.csv'"))!;
+
+        Assert.That(end.Message, Does.Contain("FA-6016").And.Contain($"only 2 have '{column}'"));
     }
 
     // One hospital lacks the reference class, and another one lacks a middle class.

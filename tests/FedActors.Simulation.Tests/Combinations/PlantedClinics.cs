@@ -103,7 +103,8 @@ internal sealed class PlantedClinics
         var columns = HospitalColumn.Add(cohort.Table, run, cohort.Hospitals);
         cohort = cohort.Select(records => records, columns).Select(RowFilter.Parse(run.Job).Apply, columns);
         var hospitals = cohort.Hospitals.Select(own =>
-            new ModelPatients(own.Train, own.Test, new TabularTrainer(own.Train, own.Test)) { Excluded = own.Excluded });
+            new ModelPatients(own.Train, own.Test, new TabularTrainer(own.Train,
+                own.Test)) { Excluded = own.Excluded });
         return (await DirectFederation.RunAsync(run, [.. hospitals])).Result;
     }
 
@@ -179,7 +180,8 @@ internal sealed class PlantedClinics
         columns = columns.Append(ToCategory("hospital", [.. rows.Select(row => (double)FindClinic(row))], Names));
         if (Has(Planted.SeveralRows))
             columns = columns.Append(ToCategory(
-                "patient", [.. rows.Select(row => (double)(row / 2))], [.. rows.Take(Rows / 2).Select(id => $"p{id}")]));
+                "patient", [.. rows.Select(row => (double)(row / 2))], [.. rows.Take(Rows / 2).Select(id =>
+                    $"p{id}")]));
         return new Table([.. columns], Rows);
     }
 

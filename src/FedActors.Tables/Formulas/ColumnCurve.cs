@@ -6,7 +6,7 @@ namespace FedActors.Tables.Formulas;
 /// <param name="Value">It reads exactly one column.</param>
 /// <param name="Invert">Gives a value of the column for a value of the function. It need not lie in the column's range.
 /// It is not finite if no such value exists.</param>
-public sealed record ColumnScale(Expression Value, Func<double, double> Invert)
+public sealed record ColumnCurve(Expression Value, Func<double, double> Invert)
 {
     // The functions that shorten a long tail, each with its inverse.
     private static readonly Dictionary<string, Func<double, double>> Curves = new()
@@ -36,15 +36,15 @@ public sealed record ColumnScale(Expression Value, Func<double, double> Invert)
     /// <summary>The logarithms, roots, reciprocals and logits of single columns in a value, also within its variables.
     /// The logarithm of a product or a ratio counts as that of each factor.</summary>
     /// <inheritdoc cref="IsInvertible" path="/param"/>
-    public static IEnumerable<ColumnScale> ListCurves(Expression value, Binder binder) =>
+    public static IEnumerable<ColumnCurve> ListCurves(Expression value, Binder binder) =>
         ListCurves(Expand(value.Name, binder), binder);
 
-    private static IEnumerable<ColumnScale> ListCurves(Syntax syntax, Binder binder)
+    private static IEnumerable<ColumnCurve> ListCurves(Syntax syntax, Binder binder)
     {
         if (!syntax.IsCall || Guards.Contains(syntax.Token.Text))
             return [];
         if (IsCurve(syntax) && FindInverse(syntax, binder) is { } inverse)
-            return [new ColumnScale(binder.Bind(syntax with { Label = "" }), inverse)];
+            return [new ColumnCurve(binder.Bind(syntax with { Label = "" }), inverse)];
         var parts = syntax.Arguments.AsEnumerable();
         var isLogarithm = syntax.Token.Text is "log" or "log2" or "log10";
         if (isLogarithm && syntax.Arguments is [var inner] && ListFactors(inner) is [_, _, ..] factors)

@@ -5,7 +5,7 @@ using FedActors.Tables.Patients;
 
 namespace FedActors.Tables.Tests.Formulas;
 
-public sealed class ColumnScaleTests
+public sealed class ColumnCurveTests
 {
     private const double Value = 0.7;
 
@@ -32,7 +32,7 @@ public sealed class ColumnScaleTests
         var formula = Formula.Parse($"b ~ {term}", "formula", Columns);
         var table = new Table([new Column("a", [Value]), new Column("b", [Value])], Rows: 1);
 
-        var scales = ColumnScale.ListCurves(formula.Variables.Single().Value, formula.Binder).ToList();
+        var scales = ColumnCurve.ListCurves(formula.Variables.Single().Value, formula.Binder).ToList();
 
         Assert.That(scales.Select(scale => scale.Value.Name), Is.EqualTo(expected));
         foreach (var scale in scales)
