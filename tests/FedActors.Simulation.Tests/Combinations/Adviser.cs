@@ -19,8 +19,11 @@ internal static partial class Adviser
     {
         var term = match.Groups["term"].Value;
         if (match.Groups["old"].Success)
-            return job with { Formula = job.Formula.Replace(match.Groups["old"].Value, term,
-                StringComparison.Ordinal) };
+            return job with
+            {
+                Formula = job.Formula.Replace(match.Groups["old"].Value, term,
+                StringComparison.Ordinal)
+            };
         if (match.Groups["yes"].Success)
             return new Combination("binomial", "sick ~ drug + bundle + age + (1 | hospital)", []);
         if (match.Groups["counts"].Success)

@@ -104,7 +104,8 @@ internal sealed class PlantedClinics
         cohort = cohort.Select(records => records, columns).Select(RowFilter.Parse(run.Job).Apply, columns);
         var hospitals = cohort.Hospitals.Select(own =>
             new ModelPatients(own.Train, own.Test, new TabularTrainer(own.Train,
-                own.Test)) { Excluded = own.Excluded });
+                own.Test))
+            { Excluded = own.Excluded });
         return (await DirectFederation.RunAsync(run, [.. hospitals])).Result;
     }
 
