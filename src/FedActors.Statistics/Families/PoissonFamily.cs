@@ -25,7 +25,7 @@ internal sealed class PoissonFamily : GlmFamily, IProvenWithNoise
     public override ModelForm Bind(Formula formula, FamilyKeys keys)
     {
         if (formula.HasRandomIntercept)
-            return new QuadratureForm(this, formula, keys, varianceSlope: _ => 1);
+            return new QuadratureForm(this, formula, keys, varianceSlope: _ => 1) { Doubt = DoubtMixed };
         return new Form(this, formula);
     }
 
@@ -42,17 +42,33 @@ internal sealed class PoissonFamily : GlmFamily, IProvenWithNoise
         ? "If the outcome has a long tail, cap it with pmin()."
         : "If a row has at most one event, write family = piecewise-exponential instead of an offset.";
 
+    // Null unless the counts vary too much.
+    private static string? DescribeDispersion(FinishedFit finished, double freedom)
+    {
+        var unit = finished.Method.Weights == WeightKind.Frequency ? 1 : finished.Fit.Moments!.MeanWeight;
+        var dispersion = GlmTotals.Read(finished.Fit.Final!).Pearson / unit / freedom;
+        return dispersion > MostDispersion
+            ? $"The counts vary {NumberText.Of(dispersion, 3)} times as much as Poisson's, so the errors are too small."
+            : null;
+    }
+
+    private static string? DoubtMixed(FinishedFit finished)
+    {
+        var freedom = finished.Estimates.ResidualDf - finished.Estimates.HospitalDf;
+        return DescribeDispersion(finished, freedom) is { } doubt
+            ? $"{doubt} A random intercept does not allow for that. For a term that varies within hospitals, a "
+                + "negative binomial model with own intercepts does."
+            : null;
+    }
+
     private sealed class Form(GlmFamily family, Formula formula) : GlmForm(family, formula)
     {
         public override IEnumerable<string> ListDoubts(FinishedFit finished)
         {
             if (finished.Method.Errors != StandardErrors.Model)
                 yield break;
-            var unit = finished.Method.Weights == WeightKind.Frequency ? 1 : finished.Fit.Moments!.MeanWeight;
-            var dispersion = GlmTotals.Read(finished.Fit.Final!).Pearson / unit / finished.Estimates.ResidualDf;
-            if (dispersion > MostDispersion)
-                yield return $"The counts vary {NumberText.Of(dispersion, 3)} times as much as Poisson's, so the "
-                    + $"errors are too small.{finished.Advise(("errors", "hc0"), ("family", "negative-binomial"))}";
+            if (DescribeDispersion(finished, finished.Estimates.ResidualDf) is { } doubt)
+                yield return doubt + finished.Advise(("errors", "hc0"), ("family", "negative-binomial"));
         }
     }
 }

@@ -38,6 +38,15 @@ internal sealed record Quadrature(GlmLikelihood Plain, Func<double, double> Vari
 
     public override Likelihood Stratify() => Plain.Stratify();
 
+    public override int MeasureDiagnostics() => Plain.MeasureDiagnostics();
+
+    // Pearson's chi-square within hospitals shows overdispersion, which no intercept explains.
+    public override double[] SumDiagnostics(PatientTable rows, PatientTable prepared, Fit fit)
+    {
+        var within = Stratify();
+        return within.SumDiagnostics(rows, within.Profile(prepared, fit.Search!.Point), fit);
+    }
+
     public override double[] Begin(ColumnMoments moments) => [.. Plain.Begin(moments), FirstDeviation];
 
     public override Derivatives Differentiate(PatientTable rows, double[] point)

@@ -99,9 +99,14 @@ internal sealed class QuadratureForm(
     GlmFamily family, Formula formula, FamilyKeys keys, Func<double, double> varianceSlope)
     : RandomIntercept(family, formula)
 {
+    /// <summary>The family's own check of a fit. It gives a sentence, or null.</summary>
+    public Func<FinishedFit, string?> Doubt { get; init; } = _ => null;
+
     protected override ModelOptions OwnOptions => ModelOptions.Quadrature;
 
     private int Points => keys.Nagq;
+
+    public override IEnumerable<string> ListDoubts(FinishedFit finished) => Doubt(finished) is { } doubt ? [doubt] : [];
 
     public override Likelihood CreateLikelihood(Design design) =>
         new Quadrature(new GlmLikelihood(Distribution, design.Columns.Length, Intercept), varianceSlope, Points);

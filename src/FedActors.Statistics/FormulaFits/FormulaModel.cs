@@ -2,7 +2,6 @@ using System.Collections.Immutable;
 using System.Runtime.CompilerServices;
 using FedActors.Core.Results;
 using FedActors.Protocol.Faults;
-using FedActors.Protocol.Studies;
 using FedActors.Statistics.Fits;
 using FedActors.Tables.Formulas;
 using FedActors.Tables.Groups;
@@ -109,8 +108,7 @@ public sealed class FormulaModel
     public bool SeparatesOnlyHospitals(Design design, Estimates estimates)
     {
         var infinite = ListCoefficients(design).Where((_, place) => estimates.IsInfinite(place)).ToList();
-        return infinite.Count > 0 && infinite.TrueForAll(coefficient =>
-            coefficient.Term?.Variables.Any(variable => StudyPlan.IsHospital(variable.Name)) == true);
+        return infinite.Count > 0 && infinite.TrueForAll(coefficient => coefficient.Term is { HasHospital: true });
     }
 
     /// <summary>The columns without empty levels.</summary>

@@ -1,6 +1,5 @@
 using FedActors.Core.Results;
 using FedActors.Protocol.Numerics;
-using FedActors.Protocol.Studies;
 using FedActors.Statistics.Fits;
 using FedActors.Statistics.FormulaFits;
 using FedActors.Statistics.Numerics;
@@ -74,11 +73,7 @@ public sealed class FormulaReport(FormulaModel model, FinishedFit finished, FitR
         var moments = finished.Fit.Moments!;
         var columns = finished.Design.Columns;
         var constant = moments.OfHospitals.Select(place => columns[place]).ToList();
-        string[] names =
-        [
-            .. constant.Where(column => column.Term?.Variables.Any(one => StudyPlan.IsHospital(one.Name)) == false)
-                .Select(Name).Distinct(),
-        ];
+        string[] names = [.. constant.Where(column => column.Term is { HasHospital: false }).Select(Name).Distinct()];
         if (names.Length == 0)
             return result;
         var finding = $"Each hospital has only one value of {FitReport.Quote(names)}.";
@@ -96,7 +91,8 @@ public sealed class FormulaReport(FormulaModel model, FinishedFit finished, FitR
     {
         var freedom = Estimates.HospitalDf;
         var oneRow = HasSeveralRows ? " That model needs one row of each patient." : "";
-        if (finished.Method.Likelihood.Intercept == InterceptKind.EachHospital)
+        var hasOwnTerm = model.Formula.Terms.Any(term => term is { HasHospital: true, Variables.Length: 1 });
+        if (hasOwnTerm || finished.Method.Likelihood.Intercept == InterceptKind.EachHospital)
             return "This model compares patients only within their hospital, so it cannot estimate that. "
                 + $"{remedies.CountHospitals()}{oneRow}";
         if (freedom < 1)

@@ -36,14 +36,19 @@ internal sealed class RegressionAdvice(
     /// <summary>A sentence that says how to estimate an exposure of whole hospitals.</summary>
     public string CountHospitals()
     {
-        var change = Formula.HasHospitalStrata
-            ? $"Write {Formula.RandomIntercept} in place of strata(hospital)"
-            : $"Add {Formula.RandomIntercept} to job.formula";
-        var mixed = Formula.WriteWith(strata: false, random: true);
+        var asked = Formula;
+        var change = $"Add {Formula.RandomIntercept} to job.formula";
+        if (asked.Terms.Any(term => term.HasHospital))
+            change = $"Write {Formula.RandomIntercept} in place of each term with hospital";
+        else if (asked.HasHospitalStrata)
+            change = $"Write {Formula.RandomIntercept} in place of strata(hospital)";
+        var others = asked with { Terms = asked.Terms.RemoveAll(term => term.HasHospital) };
+        var mixed = others.WriteWith(strata: false, random: true);
         if (Word(change, FormulaKey, mixed) is { } advice)
             return $"{advice}.";
         var ofCounts = new RegressionAdvice(settings with { Family = "poisson" }, dictionary, check);
-        var poisson = $"For this term only, fit family = poisson with {Formula.RandomIntercept}";
+        var poisson = $"For this term only, fit family = poisson with {Formula.RandomIntercept} in place of any "
+            + "other hospital term";
         if (settings.Family == "negative-binomial" && ofCounts.Word(poisson, FormulaKey, mixed) is { } forCounts)
             return $"{forCounts}.";
         return $"Fit an outcome of yes or no, with family = binomial and {Formula.RandomIntercept}.";

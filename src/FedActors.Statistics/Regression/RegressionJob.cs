@@ -79,7 +79,16 @@ internal sealed class RegressionJob
     /// <summary>Null if the job uses complete cases.</summary>
     public MultipleImputation? Imputation { get; }
 
-    public RegressionAdvice Advice => new(Settings, Job.Columns, Check);
+    public RegressionAdvice Advice
+    {
+        get
+        {
+            // A job file may have written out the errors that its weights need anyway.
+            var usual = Settings.ChooseErrors(_family);
+            var errors = Settings.Errors ?? (usual == ErrorMethod.Model ? null : usual);
+            return new RegressionAdvice(Settings with { Errors = errors }, Job.Columns, Check);
+        }
+    }
 
     /// <summary>Whether the rows have weights of any kind.</summary>
     public bool HasWeights => Plan.Weights is not null || Plan.Propensity is not null;

@@ -1,3 +1,5 @@
+using FedActors.Protocol.Studies;
+
 namespace FedActors.Tables.Formulas;
 
 /// <summary>One part of a term: a number, a category or a spline.</summary>
@@ -31,4 +33,7 @@ public sealed record Variable(Expression Value, NaturalSpline? Spline = null)
 public sealed record FormulaTerm(Variable[] Variables)
 {
     public string Name => string.Join(':', Variables.Select(variable => variable.Name));
+
+    /// <summary>Whether one of its variables is the column <c>hospital</c> itself.</summary>
+    public bool HasHospital => Variables.Any(variable => StudyPlan.IsHospital(variable.Name));
 }

@@ -25,6 +25,7 @@ public sealed record Advice(string Text, string Job, string Followed, Planted Pl
         ["strata(hospital) in place of"] = "Each_family_with_each_option_finds_each_planted_fault",
         ["add strata(hospital) to"] = "Each_family_with_each_option_finds_each_planted_fault",
         ["in place of strata(hospital)"] = "Each_family_with_each_option_finds_each_planted_fault",
+        ["in place of each term with hospital"] = "Each_family_with_each_option_finds_each_planted_fault",
         ["} to job.formula"] = "Each_family_with_each_option_finds_each_planted_fault",
         ["Add strata(hospital) to job.propensity.formula"] =
             "The_balance_covers_the_hospital_and_own_intercepts_restore_it",

@@ -19,18 +19,11 @@ internal static partial class Adviser
     {
         var term = match.Groups["term"].Value;
         if (match.Groups["old"].Success)
-            return job with
-            {
-                Formula = job.Formula.Replace(match.Groups["old"].Value, term,
-                StringComparison.Ordinal)
-            };
+            return job with { Formula = $"{Hospital().Replace(job.Formula, "")} + {term}" };
         if (match.Groups["yes"].Success)
             return new Combination("binomial", "sick ~ drug + bundle + age + (1 | hospital)", []);
         if (match.Groups["counts"].Success)
-        {
-            var pooled = job.Formula.Replace(" + strata(hospital)", "", StringComparison.Ordinal);
-            return job with { Family = "poisson", Formula = $"{pooled} + (1 | hospital)" };
-        }
+            return job with { Family = "poisson", Formula = $"{Hospital().Replace(job.Formula, "")} + (1 | hospital)" };
         if (match.Groups["key"].Success)
             return Set(job, match.Groups["key"].Value, match.Groups["value"].Value);
         var keys = match.Groups["keys"].Value;
@@ -54,13 +47,16 @@ internal static partial class Adviser
         (?: [Aa]dd\ (?:the\ term\ )?(?<term>strata\(hospital\)|\(1\ \|\ hospital\)|hospital)
                 \ to\ (?<keys>job\.[a-z.]*formula(?:\ and\ job\.[a-z.]*formula)?)
           | [Ww]rite\ (?<term>strata\(hospital\)|\(1\ \|\ hospital\))
-                \ in\ place\ of\ (?<old>strata\(hospital\)|\(1\ \|\ hospital\))
+                \ in\ place\ of\ (?<old>each\ term\ with\ hospital|strata\(hospital\)|\(1\ \|\ hospital\))
           | (?<yes>Fit\ an\ outcome\ of\ yes\ or\ no,\ with\ family\ =\ binomial\ and\ \(1\ \|\ hospital\))
-          | (?<counts>fit\ family\ =\ poisson\ with\ \(1\ \|\ hospital\))
+          | (?<counts>fit\ family\ =\ poisson\ with\ \(1\ \|\ hospital\)[a-z\ ]*term)
           | (?:[Ss]et|,\ or)\ (?<key>[a-z0-9-]+)\ =\ (?<value>[a-z0-9-]+) )
         (?:\ \(and\ remove\ (?<removed>[^)]*)\))?
         """, RegexOptions.IgnorePatternWhitespace)]
     private static partial Regex Proposal();
+
+    [GeneratedRegex(@" \+ (strata\(hospital\)|\(1 \| hospital\)|hospital)")]
+    private static partial Regex Hospital();
 
     [GeneratedRegex(@"job\.([A-Za-z0-9-]+)")]
     private static partial Regex Key();

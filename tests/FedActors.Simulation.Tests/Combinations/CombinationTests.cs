@@ -112,6 +112,9 @@ public sealed class CombinationTests
     {
         var result = await clinics.RunAsync($"{job}");
         List<string> problems = [.. ListProblems(result, planted)];
+        var isRobust = result.Methods.Any(method => method.Contains("are robust", StringComparison.Ordinal));
+        if (job.Family == "poisson" && !isRobust && !Warns(result, "FA-", "as much as Poisson's"))
+            problems.Add("no warning of the overdispersion that all these counts have");
         // Advice depends on the job, and not on which column is spoilt.
         foreach (var warning in (planted & OfDesign) == 0 ? [] : result.Warnings)
         {
@@ -138,7 +141,8 @@ public sealed class CombinationTests
         var isAboutFit = warning.Text.Contains("own intercept", StringComparison.Ordinal);
         if (isAboutFit && HasEffect(result, "drug"))
             return "the drug still has an effect";
-        return warning.Code == "FA-4130" && HasEffect(result, "bundle") ? "the bundle still has an effect" : null;
+        var isSilent = HasEffect(result, "bundle") && !Warns(result, "FA-", "as much as Poisson's");
+        return warning.Code == "FA-4130" && isSilent ? "the bundle still has an effect" : null;
     }
 
     private static IEnumerable<string> ListProblems(JobResult result, Planted planted)

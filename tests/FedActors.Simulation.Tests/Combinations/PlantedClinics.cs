@@ -103,9 +103,10 @@ internal sealed class PlantedClinics
         var columns = HospitalColumn.Add(cohort.Table, run, cohort.Hospitals);
         cohort = cohort.Select(records => records, columns).Select(RowFilter.Parse(run.Job).Apply, columns);
         var hospitals = cohort.Hospitals.Select(own =>
-            new ModelPatients(own.Train, own.Test, new TabularTrainer(own.Train,
-                own.Test))
-            { Excluded = own.Excluded });
+            new ModelPatients(own.Train, own.Test, new TabularTrainer(own.Train, own.Test))
+            {
+                Excluded = own.Excluded,
+            });
         return (await DirectFederation.RunAsync(run, [.. hospitals])).Result;
     }
 
