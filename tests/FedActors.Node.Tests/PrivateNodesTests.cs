@@ -257,8 +257,8 @@ public sealed class PrivateNodesTests : IAsyncDisposable
         ended = await EndOf(await StartAll("third"));
 
         Assert.That(ended.Stage, Is.EqualTo(JobStage.Done), ended.Reason);
-        Assert.That(Recorded("round-committed/1"), Has.Count.EqualTo(isStateDeleted ? 3 : 6),
-            "three rounds of the third job, plus three of the first if the hub kept its state");
+        Assert.That(Recorded("round-committed/1"), Has.Count.EqualTo(isStateDeleted ? 6 : 12),
+            "a job has a count, three rounds and two sums for the mean risk; the hub may have kept the first job");
 
         async Task StopAll()
         {
