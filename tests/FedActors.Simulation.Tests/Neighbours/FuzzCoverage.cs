@@ -34,8 +34,8 @@ internal sealed partial class FuzzCoverage
     private static readonly string[] GrammarFiles =
         ["Parser", "Binder", "CategoryBinder", "TermReader", "SurvivalOutcome"];
 
-    // Texts in these files that no job with noise can use.
-    private static readonly string[] OtherTexts = ["s", "ends", "E9", "strata"];
+    // Texts in these files that no job with noise can use, or that belong to a message.
+    private static readonly string[] OtherTexts = ["s", "ends", "E9", "strata", "'", "status"];
 
     private static readonly string[] Steps =
     [
