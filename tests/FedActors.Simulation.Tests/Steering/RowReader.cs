@@ -65,10 +65,12 @@ internal sealed class RowReader(Func<RowReader, double[]> aim) : Partner
         return totals;
     }
 
-    // Each column ends with a sum and a sum of squares, and so does the outcome. The first column is the intercept.
+    // Each column has a sum and a sum of squares, and so has the outcome. One count for each column follows them. The
+    // first column is the intercept.
     private static long[] ShrinkScales(double[] moments, int columns)
     {
-        for (var at = moments.Length - 2 * columns; at < moments.Length - 2; at += 2)
+        var end = moments.Length - columns;
+        for (var at = end - 2 * columns; at < end - 2; at += 2)
         {
             var ofMean = moments[at] * moments[at] / moments[0];
             moments[at + 1] = ofMean + (moments[at + 1] - ofMean) * 1e-8;

@@ -95,7 +95,7 @@ public sealed class TripwireTests
     [TestCase($"{Regression} = binomial, formula = \"died ~ heparin\", propensity.formula = \"heparin ~ age + sbp\"",
         "propensity balance")]
     [TestCase($"{Newton}, target = died", "errors intercepts")]
-    [TestCase($"{Newton}, target = stage, model.kind = softmax", "errors patients")]
+    [TestCase($"{Newton}, target = stage, model.kind = softmax", "errors intercepts")]
     [TestCase($"{Newton}, target {{ event = died, time = days }}, model.kind = cox", "errors baseline")]
     public async Task The_sums_after_a_fit_are_withheld_although_the_flag_was_removed(string keys, string steps)
     {
