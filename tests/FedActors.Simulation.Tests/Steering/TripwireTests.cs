@@ -67,6 +67,8 @@ public sealed class TripwireTests
     [TestCase($"{Regression} = multinomial, formula = \"factor(grade) ~ {Terms}\"")]
     [TestCase($"{Regression} = binomial, nAGQ = 1, formula = \"died ~ age + sbp + (1 | hospital)\"")]
     [TestCase($"{Regression} = binomial, formula = \"died ~ {Terms} + strata(hospital)\"")]
+    [TestCase($"{Regression} = ordinal, formula = \"factor(grade) ~ {Terms} + strata(hospital)\"")]
+    [TestCase($"{Regression} = multinomial, formula = \"factor(grade) ~ {Terms} + strata(hospital)\"")]
     [TestCase($"{Newton}, target = died")]
     [TestCase($"{Newton}, target = stage, model.kind = softmax")]
     [TestCase($"{Newton}, target {{ event = died, time = days }}, model.kind = cox")]
