@@ -77,19 +77,18 @@ internal sealed class OrdinalForm(Formula formula) : ClassForm(formula, isOrdere
     private sealed record OwnShift(int Columns, ImmutableArray<int> Classes, int FixedThresholds)
         : ProfileLikelihood(Columns)
     {
-        protected override RowLikelihood Whole => new ProportionalOdds(Columns + 1, Classes);
+        protected override RowLikelihood Whole { get; } = new ProportionalOdds(Columns + 1, Classes);
 
-        protected override int[] Shared => [.. Enumerable.Range(1, Columns), .. FreeThresholds];
+        protected override int[] Shared { get; } =
+            [.. Enumerable.Range(1, Columns), .. Enumerable.Range(Columns + 1, Math.Max(0, Classes.Length - 1))
+                .Skip(FixedThresholds)];
 
         protected override int[] Own => [0];
-
-        private IEnumerable<int> FreeThresholds =>
-            Enumerable.Range(Columns + 1, Math.Max(0, Classes.Length - 1)).Skip(FixedThresholds);
 
         public override double[] Begin(ColumnMoments moments)
         {
             var start = Whole.Begin(moments);
-            return [.. new double[Columns], .. FreeThresholds.Select(place => start[place] - start[Columns + 1])];
+            return [.. new double[Columns], .. Shared[Columns..].Select(place => start[place] - start[Columns + 1])];
         }
     }
 

@@ -7,7 +7,7 @@ using FedActors.Tables.Formulas;
 namespace FedActors.Statistics.Regression;
 
 /// <summary>Words the advice of a regression's warnings. It first tries each change against the rules of a job, and
-/// names the keys that must go with it. So advice never leads to a refusal.</summary>
+/// names the keys that must go with it. It reads no patients, so their counts can still end the changed job.</summary>
 /// <param name="check">Throws the refusal of a job with these settings.</param>
 internal sealed class RegressionAdvice(
     RegressionSettings settings, DataDictionary dictionary, Action<RegressionSettings> check)

@@ -94,7 +94,7 @@ internal sealed class DataComparison
     /// <param name="flags">The total of <see cref="Flag"/>.</param>
     public JobResult Report(JobResult result, double[] flags)
     {
-        // The halves never meet. So a mark at one hospital cannot silence a finding at another.
+        // Open and checked findings are counted apart. So one hospital's mark cannot silence another's finding.
         var open = ListRaised(flags[..Places]);
         var marked = ListRaised(flags[Places..VaryingAt]);
         var ofHospitals = _columns.Where((_, k) => flags[VaryingAt + k] == 0).Select(column => column.Name)

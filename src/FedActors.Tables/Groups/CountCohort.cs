@@ -107,10 +107,8 @@ public sealed class CountCohort : IAnalysis
             $"We analysed {counts.Used:#,0} patients of {counts.HospitalsWithPatients:#,0} {hospitals}. ")
             + "Each hospital sent sums over its patients, and only their totals were used.");
         result = CountGroups.AddFilter(_job, result);
-        var selected = RowFilter.Parse(_job).SelectHospitals(result.Hospitals);
-        var isAsSelected = selected?.Length == counts.HospitalsWithPatients;
-        if (state.Find<RemainingHospitals>() is { } remaining && remaining.Hospitals < counts.Hospitals
-            && !isAsSelected)
+        var expected = RowFilter.Parse(_job).SelectHospitals(result.Hospitals)?.Length ?? counts.Hospitals;
+        if (state.Find<RemainingHospitals>() is { } remaining && remaining.Hospitals < expected)
             result = result.Warn(AnalysisFaults.HospitalWithoutPatients, $"Only {remaining.Hospitals} of "
                 + $"{counts.Hospitals} hospitals gave a used patient, so the result does not describe the others. "
                 + remaining.Causes);

@@ -62,6 +62,17 @@ public sealed class HospitalAdjustmentTests
         Assert.That(result.Warnings.Select(one => one.Text), Has.One.Contains("Fewer than 3 hospitals have 'sex'"));
     }
 
+    [Test]
+    public async Task A_filter_on_hospitals_hides_no_warning_of_one_whose_patients_have_no_weight()
+    {
+        var result = await Paper.RunAsync(
+            "analysis = regression, family = binomial, formula = \"sick ~ treated\", where = \"hospital != 'd'\"\n"
+                + "propensity { formula = \"treated ~ age + strata(hospital)\", estimand = overlap }",
+            "SELECT * REPLACE (if(hospital = 'c', 0, treated) AS treated) FROM 'ward.csv'");
+
+        Assert.That(result.Warnings.Select(one => $"{one}"), Has.One.StartsWith("FA-4116: Only 2 of 4"));
+    }
+
     [TestCase("sbp")]
     [TestCase("age")]
     public void No_imputation_learns_from_two_hospitals_alone(string column)
