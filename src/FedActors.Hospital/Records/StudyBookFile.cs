@@ -51,6 +51,9 @@ public sealed class StudyBookFile : IStoredBook, IChain
     /// <summary>The number of <see cref="ReadLinks"/> that the hub says it has stored.</summary>
     public Bookmark Witnessed => new(Path.Combine(_folder, "witnessed"));
 
+    /// <summary>The file that each entry is added to.</summary>
+    public string LinesPath => _file.LinesPath;
+
     public StudyBook Read()
     {
         lock (_reading)

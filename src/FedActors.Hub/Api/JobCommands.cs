@@ -14,8 +14,6 @@ namespace FedActors.Hub.Api;
 /// <summary>The hub's commands that submit, show and change jobs.</summary>
 public static class JobCommands
 {
-    internal static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(250);
-
     internal static async Task<OperatorReply> SubmitAsync(OperatorHub hub, SubmitJob request, CancellationToken cancel)
     {
         var signed = StudyCommands.ReadSigned<SignedJob>(hub, request.Signed, job => job.Author);
@@ -37,18 +35,11 @@ public static class JobCommands
         return new OperatorReply(document, $"Job '{accepted.Job}' is accepted.{notice}");
     }
 
-    // A job that cannot run fails within a moment. Wait that long, so that the submitter sees the reason.
+    // The scheduler accepts a job once its hospitals have answered. If they have refused it, it has failed already.
     private static async Task ThrowIfFailedAsync(OperatorHub hub, string name, CancellationToken cancel)
     {
-        for (var look = 0; look < 4; look++)
-        {
-            var job = await hub.JobAsync(name, cancel);
-            if (job.Job.Fault is { } fault && !IsSealed(fault))
-                throw new FaultException(fault);
-            if (job.Stage != JobStage.Waiting)
-                return;
-            await Task.Delay(PollInterval, hub.Clock, cancel);
-        }
+        if ((await hub.JobAsync(name, cancel)).Job.Fault is { } fault && !IsSealed(fault))
+            throw new FaultException(fault);
     }
 
     // The researcher's program reads such a reason when it follows the job.

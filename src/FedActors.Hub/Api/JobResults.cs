@@ -100,7 +100,7 @@ public static class JobResults
 
         await hub.AskAsync<SchedulerProtocol.CommandAccepted>(new SchedulerProtocol.NewestModelWanted(name), cancel);
         while ((job = await hub.JobAsync(name, cancel)).Job.WantsNewestModel)
-            await Task.Delay(JobCommands.PollInterval, hub.Clock, cancel);
+            await hub.AwaitNewsAsync(name, cancel);
         return job;
     }
 }

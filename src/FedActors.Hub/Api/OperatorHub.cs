@@ -103,6 +103,10 @@ public sealed record OperatorHub(IActorRef Scheduler, Func<ImmutableArray<HubNod
         return job.Job.CheckReader(Caller.Key) is { } closed ? throw new FaultException(closed) : job;
     }
 
+    /// <summary>Waits until the job has ended, or until it is time to show its progress again.</summary>
+    public Task AwaitNewsAsync(string job, CancellationToken cancel) =>
+        AskAsync<SchedulerProtocol.News>(new SchedulerProtocol.NewsWanted(job), cancel);
+
     /// <summary>A job's rounds, as far as the caller may see them.</summary>
     /// <param name="job">As <see cref="JobAsync"/> has found it.</param>
     public async Task<JobProtocol.JobRecords> RecordsAsync(SchedulerProtocol.JobView job, CancellationToken cancel)

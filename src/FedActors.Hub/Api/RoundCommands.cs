@@ -131,7 +131,7 @@ internal static class RoundCommands
                 told = now.Text;
                 yield return now;
             }
-            await Task.Delay(JobCommands.PollInterval, hub.Clock, cancel);
+            await hub.AwaitNewsAsync(job.Job.Name, cancel);
         }
     }
 }

@@ -96,6 +96,7 @@ public sealed class GatewayMachine(HubIdentity identity, Func<string> leader) : 
     private readonly Dictionary<HospitalId, Mailbox> _boxes = [];
     private readonly Dictionary<Peer, long> _conversations = [];
     private readonly Dictionary<long, Asker> _askers = [];
+    private readonly Dictionary<Type, IWireMessage> _lastSaid = [];
     private readonly LogLimit _strangers = new(), _errors = new();
     private long _lastConversation;
     private HospitalPresence? _hospitals;
@@ -382,8 +383,16 @@ public sealed class GatewayMachine(HubIdentity identity, Func<string> leader) : 
         else if (message is RoundProtocol.JobClosed closed)
             Effects.Add(new CloseJobFiles(closed.Id.Job));
         var box = BoxOf(hospital);
-        box.Outbox.Add(conversation, message);
+        box.Outbox.Add(conversation, Share(message));
         SendReady(box);
+    }
+
+    // A message is serialised once for each instance. So the equal messages of a broadcast must be one instance.
+    private IWireMessage Share(IWireMessage message)
+    {
+        if (_lastSaid.TryGetValue(message.GetType(), out var last) && last.Equals(message))
+            return last;
+        return _lastSaid[message.GetType()] = message;
     }
 
     /// <summary>Returns the message without the bytes of its payload.</summary>

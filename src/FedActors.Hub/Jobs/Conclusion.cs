@@ -36,6 +36,7 @@ internal sealed class Conclusion(
     private readonly SortedDictionary<HospitalId, ImmutableArray<ReaderBox>> _boxes = [];
     private readonly SortedDictionary<HospitalId, Dropout> _lost = [];
     private readonly Dictionary<HospitalId, DateTimeOffset> _held = [];         // when their officers were last asked
+    private readonly HashSet<HospitalId> _decided = [];                         // since they were last asked
     private RollCall _roll = null!;
     private Step _step;
     private SealedResult? _result;
@@ -87,6 +88,9 @@ internal sealed class Conclusion(
             case RollCall.Look:
                 AskOfficersAgain(now);
                 break;
+            case JobProtocol.OfficerDecided decided:
+                OnOfficerDecided(decided.Hospital);
+                break;
         }
         if (_roll.Awaited.Count == 0)
             Settle(now);
@@ -120,6 +124,8 @@ internal sealed class Conclusion(
             case RoundProtocol.Declined { Reason: DropReason.Held } when _step == Step.Signing:
                 _held[hospital] = now;
                 _roll.Restart(_wait, now);
+                if (_decided.Remove(hospital))
+                    AskAgain(hospital);
                 break;
             case RoundProtocol.Declined declined:
                 WantsKeys |= declined.Reason == DropReason.NeedsKeys;
@@ -128,14 +134,27 @@ internal sealed class Conclusion(
         }
     }
 
+    // A decision can overtake the hospital's word that it holds the result.
+    private void OnOfficerDecided(HospitalId hospital)
+    {
+        if (_held.ContainsKey(hospital))
+            AskAgain(hospital);
+        else if (_step == Step.Signing)
+            _decided.Add(hospital);
+    }
+
+    // The news of a decision can get lost.
     private void AskOfficersAgain(DateTimeOffset now)
     {
-        foreach (var (hospital, askedAt) in _held.ToArray())
-        {
-            if (now - askedAt < OfficerInterval || !_held.Remove(hospital) || !_roll.Awaited.Contains(hospital))
-                continue;
+        foreach (var (hospital, _) in _held.Where(asked => now - asked.Value >= OfficerInterval).ToArray())
+            AskAgain(hospital);
+    }
+
+    private void AskAgain(HospitalId hospital)
+    {
+        _held.Remove(hospital);
+        if (_step == Step.Signing && _roll.Awaited.Contains(hospital))
             effects.Tell(hospital, new ResultOffered(id, generation.Id, _result!));
-        }
     }
 
     private void Settle(DateTimeOffset now)

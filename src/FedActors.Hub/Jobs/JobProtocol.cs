@@ -71,6 +71,9 @@ public static class JobProtocol
     /// </summary>
     public sealed record LedgersSeen(ImmutableArray<SignedLedgerHead> Heads) : IJobMessage;
 
+    /// <summary>Scheduler → coordinator. This hospital's officer may have released the result that it holds.</summary>
+    public sealed record OfficerDecided(HospitalId Hospital) : IJobMessage;
+
     /// <summary>Coordinator → requester. There is no such round.</summary>
     public sealed record NoRound : IJobMessage;
 

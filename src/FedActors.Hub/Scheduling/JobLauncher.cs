@@ -46,11 +46,16 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
     private DateTimeOffset _restUntil;
     private TimeSpan _pause = scheduler.Hub.FirstPause;
     private JobProgress? _progress;
+    private bool _hasAttempted;                                                 // since the job last began
+    private bool _wasSentBack;                                                  // by its coordinator
 
     public string Name => name;
 
     /// <summary>Whether the job runs or is about to.</summary>
     public bool IsActive => _phase != Phase.Idle;
+
+    /// <summary>Whether the job is active, and its first attempt has not ended.</summary>
+    public bool IsBeginning => IsActive && !_hasAttempted;
 
     /// <summary>The job's coordinator. It is started when it is first needed.</summary>
     public Peer Coordinator => _coordinator ??= scheduler.StartCoordinatorFor(this);
@@ -88,6 +93,15 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
     {
         _askedAt = Now;
         scheduler.Relay.AskAnew(Job.Signed.Hash, Hospitals.Study);
+        scheduler.LookEarly();
+    }
+
+    /// <summary>Whether this look concerns the job. A job that its coordinator has sent back to wait lacks hospitals.
+    /// It skips the early looks until the next regular one, or it could begin and wait without a pause.</summary>
+    public bool TakeLook(bool isEarly)
+    {
+        _wasSentBack &= isEarly;
+        return !_wasSentBack;
     }
 
     /// <summary>Whether the job can begin now. Ends a job that can never begin.</summary>
@@ -140,6 +154,7 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
     public void Begin()
     {
         _phase = Phase.Asking;
+        _hasAttempted = false;
         Effects.Info("Job {Job} begins with {Attached} hospitals attached",
             name, Hospitals.ListAttached().Count());
         if (HasNoise && !Job.WantsNewestModel)
@@ -189,6 +204,12 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
             ContinueIfAnswered();
     }
 
+    public void OnOfficerDecided(HospitalId hospital)
+    {
+        if (_phase == Phase.Running)
+            Effects.Send(Coordinator, new JobProtocol.OfficerDecided(hospital));
+    }
+
     public void OnAnswersDue()
     {
         if (_awaited.Count == 0)
@@ -219,6 +240,7 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
             case var _ when sender == _coordinator && _phase == Phase.Running:
                 Effects.Send(scheduler.Follower, report);
                 OnProgress(report);
+                NoteAttempt(report);
                 break;
         }
     }
@@ -255,6 +277,7 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
                 break;
             case JobProtocol.JobWaits waits:
                 Hospitals.Required = waits.Required;
+                _wasSentBack = true;
                 AskHospitals();
                 Wait(waits.Reason);
                 break;
@@ -268,6 +291,15 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
                 Finish(finished.Result);
                 break;
         }
+    }
+
+    // The next job with noise may begin now, and so may a job that has waited for this one's place.
+    private void NoteAttempt(JobProtocol.IJobMessage report)
+    {
+        var isFirst = IsBeginning && report is JobProtocol.RoundReported or JobProtocol.AttemptReported;
+        _hasAttempted |= isFirst;
+        if (isFirst || !IsActive)
+            scheduler.LookEarly();
     }
 
     private void OnCommitted(CommittedSum record)
@@ -423,6 +455,7 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
 
         // The next look begins the completed job.
         _phase = Phase.Idle;
+        scheduler.LookEarly();
     }
 
     private void Start()

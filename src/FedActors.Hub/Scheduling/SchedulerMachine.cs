@@ -39,14 +39,16 @@ public sealed class SchedulerMachine(HubContext hub) : StateMachine
     /// each hospital's. Paused and waiting jobs do not count.</summary>
     public const int MostRunning = 32;
 
-    // How often the scheduler looks for newly attached hospitals.
+    // Events begin jobs. This timer only notices deadlines and hospitals that return, and paces the lines of progress.
     private static readonly TimeSpan LookInterval = TimeSpan.FromMilliseconds(200);
 
     private readonly OrderedDictionary<string, JobLauncher> _launchers = [];    // unfinished jobs, oldest first
     private readonly Dictionary<Peer, JobLauncher> _byChild = [];
     private readonly HashSet<HospitalId> _owingLedgers = [];
     private readonly List<Peer> _awaitingEnd = [];
+    private readonly List<Peer> _awaitingNews = [];
     private long _children;
+    private bool _isLookSent;
 
     internal HubContext Hub => hub;
 
@@ -83,8 +85,13 @@ public sealed class SchedulerMachine(HubContext hub) : StateMachine
             case Signal.WriteFailed failed:
                 Effects.Error("The scheduler's journal refused a write: {Reason}", failed.Reason);
                 break;
-            case Look or EarlyLook:
-                BeginWaitingJobs();
+            case Look:
+                BeginWaitingJobs(isEarly: false);
+                TellNews();
+                break;
+            case EarlyLook:
+                _isLookSent = false;
+                BeginWaitingJobs(isEarly: true);
                 break;
             case JobLauncher.AnswersDue due:
                 _launchers.GetValueOrDefault(due.Job)?.OnAnswersDue();
@@ -178,6 +185,12 @@ public sealed class SchedulerMachine(HubContext hub) : StateMachine
                 _awaitingEnd.Add(sender);
                 AnswerIfAllEnded();
                 break;
+            case SchedulerProtocol.NewsWanted wanted when _launchers.ContainsKey(wanted.Job):
+                _awaitingNews.Add(sender);
+                break;
+            case SchedulerProtocol.NewsWanted:
+                Effects.Send(sender, new SchedulerProtocol.News());
+                break;
             default:
                 OnQuery(command, sender);
                 break;
@@ -244,23 +257,43 @@ public sealed class SchedulerMachine(HubContext hub) : StateMachine
         return launcher;
     }
 
-    // A single job begins as soon as its hospitals have answered. Several jobs wait for the regular looks, which keep
-    // jobs with noise apart. Each answer restarts the timer, so many answers cause one look.
-    private void LookEarly()
+    /// <summary>Something has happened that may let a waiting job begin. The look queues behind the messages that have
+    /// already arrived, so many answers cause one look.</summary>
+    internal void LookEarly()
     {
-        if (_launchers.Count == 1 && !_launchers.GetAt(0).Value.IsActive)
-            Effects.StartTimer(new EarlyLook(), TimeSpan.Zero);
+        if (_isLookSent || _launchers.Values.All(launcher => launcher.IsActive))
+            return;
+        _isLookSent = true;
+        Effects.Send(Peer.Self, new EarlyLook());
     }
 
-    private void BeginWaitingJobs()
+    /// <summary>An officer has decided something. A job or a result may have waited for that.</summary>
+    internal void OnOfficerDecided(HospitalId hospital)
+    {
+        Relay.AskAgain(hospital);
+        foreach (var launcher in Unfinished)
+            launcher.OnOfficerDecided(hospital);
+    }
+
+    private void TellNews()
+    {
+        foreach (var asker in _awaitingNews)
+            Effects.Send(asker, new SchedulerProtocol.News());
+        _awaitingNews.Clear();
+    }
+
+    private void BeginWaitingJobs(bool isEarly)
     {
         var running = _launchers.Values.Count(launcher => launcher.IsActive);
-        // Only one job with noise begins in each call. So all hospitals give their last budget to the same job.
-        var hasNoisyBegun = false;
+        // Jobs with noise begin one after the other. So all hospitals give their last budget to the same job. The next
+        // one follows the first attempt of the last one. If that attempt is slow, the regular look does not wait for it.
+        var hasNoisyBegun = isEarly && _launchers.Values.Any(launcher => launcher.HasNoise && launcher.IsBeginning);
         foreach (var launcher in _launchers.Values.Where(launcher => !launcher.IsActive).ToArray())
         {
             // A job that has just failed has also ended the jobs that start from it.
             if (!_launchers.ContainsKey(launcher.Name))
+                continue;
+            if (!launcher.TakeLook(isEarly))
                 continue;
             if (!launcher.IsDue(isHubFull: running >= MostRunning))
                 continue;
@@ -483,7 +516,10 @@ public sealed class SchedulerMachine(HubContext hub) : StateMachine
             follower.OnOtherEnded(ended);
         if (_launchers.Count == 0)
             Effects.CancelTimer(new Look());
+        Relay.Forget(State.Find(ended.Job)!.Signed.Hash);
         AnswerIfAllEnded();
+        TellNews();
+        LookEarly();
     }
 
     private void LogEnd(SchedulerEvent.JobEnded ended)

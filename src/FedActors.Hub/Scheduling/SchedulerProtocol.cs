@@ -168,6 +168,13 @@ public static class SchedulerProtocol
     /// </summary>
     public sealed record WhenEnded;
 
+    /// <summary>Anyone → scheduler. Answered by <see cref="News"/> as soon as this job has ended. While it goes on, the
+    /// answer comes within a moment, so that the asker can show its progress.</summary>
+    public sealed record NewsWanted(string Job) : IJobCommand;
+
+    /// <summary>Scheduler → requester. It is time to look at the job again.</summary>
+    public sealed record News;
+
     /// <summary>Anyone → scheduler. From now on, the sender gets a copy of each report of a running job's coordinator,
     /// each <see cref="Stalled"/>, and each <see cref="SchedulerEvent.JobEnded"/>. It replaces an earlier follower.
     /// </summary>

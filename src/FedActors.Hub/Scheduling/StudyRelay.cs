@@ -54,6 +54,13 @@ internal sealed class StudyRelay(SchedulerMachine scheduler)
             Ask(hospital);
     }
 
+    /// <summary>Forgets all that the hospitals have said about a job that has ended.</summary>
+    public void Forget(Digest request)
+    {
+        foreach (var partner in _partners.Values)
+            partner.Forget(request);
+    }
+
     /// <summary>Each hospital's answer about the job. If it has none, its refusal of the study counts.</summary>
     public Consent GetConsent(ScheduledJob job)
     {
@@ -300,6 +307,14 @@ internal sealed class StudyRelay(SchedulerMachine scheduler)
         /// <summary>Whether the hospital has kept the request, or has refused it for good.</summary>
         public bool Has(Digest request) =>
             Answers.TryGetValue(request, out var answer) && (answer.IsFinal || !Unknown.Contains(request));
+
+        public void Forget(Digest request)
+        {
+            Answers.Remove(request);
+            Unknown.Remove(request);
+            Relayed.Remove(request);
+            FirstCurrent.Remove(request);
+        }
 
         public void Remember(RequestVerdict answer, bool isKept)
         {

@@ -43,6 +43,7 @@ internal sealed class WitnessRelay(SchedulerMachine scheduler)
     {
         var partner = FindPartner(answer.Hospital);
         partner.Unread = answer;
+        NoteDecisions(partner, answer);
         if (partner.ReadAt == _looks)
             return;
         Read(partner, answer);
@@ -59,6 +60,16 @@ internal sealed class WitnessRelay(SchedulerMachine scheduler)
         }
         foreach (var hospital in Hospitals.Members)
             ShowIfDue(hospital);
+    }
+
+    // The number only causes a question to the hospital itself. So it needs no signature, and waits for no look.
+    private void NoteDecisions(Partner partner, HeadsRemembered answer)
+    {
+        var own = answer.Heads.FirstOrDefault(head => head.Hospital == answer.Hospital);
+        if (own is null || own.Decisions == partner.Decisions)
+            return;
+        partner.Decisions = own.Decisions;
+        scheduler.OnOfficerDecided(answer.Hospital);
     }
 
     private void Read(Partner partner, HeadsRemembered answer)
@@ -141,6 +152,9 @@ internal sealed class WitnessRelay(SchedulerMachine scheduler)
         public long ShownAt { get; set; } = -LooksBetweenQuestions;
 
         public bool IsAsked { get; set; }
+
+        /// <summary>As <see cref="RecordHead.Decisions"/>, in the hospital's last answer.</summary>
+        public long Decisions { get; set; }
 
         public bool LacksNews { get; set; }
 

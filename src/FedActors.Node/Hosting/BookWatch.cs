@@ -22,6 +22,7 @@ internal sealed class BookWatch(HospitalRole hospital, TimeProvider clock, ILogg
     private readonly RulesWatch _rules = new(hospital.Started, hospital.Book, clock);
     private readonly Lock _looking = new();
     private Timer? _timer;
+    private FileSystemWatcher? _watcher;
     private StudyBook? _book;
     private long _releasedBytes;
     private int _unannouncedLooks;
@@ -45,7 +46,27 @@ internal sealed class BookWatch(HospitalRole hospital, TimeProvider clock, ILogg
         if (_timer is null)
             return;
         await _timer.DisposeAsync();
+        _watcher?.Dispose();
         SaveBookmark();
+    }
+
+    // A job may wait for the officer, so the hub hears of each entry at once. The timer finds the entries that the
+    // operating system does not report, as on a network drive.
+    private FileSystemWatcher? TryWatch(string file)
+    {
+        var watcher = new FileSystemWatcher { Filter = Path.GetFileName(file), NotifyFilter = NotifyFilters.Size };
+        watcher.Changed += (_, _) => hospital.Announce();
+        try
+        {
+            watcher.Path = Path.GetDirectoryName(file)!;
+            watcher.EnableRaisingEvents = true;
+            return watcher;
+        }
+        catch (Exception e) when (e is IOException or ArgumentException or UnauthorizedAccessException)
+        {
+            watcher.Dispose();
+            return null;
+        }
     }
 
     // A disk that hangs must not collect threads.
@@ -61,7 +82,11 @@ internal sealed class BookWatch(HospitalRole hospital, TimeProvider clock, ILogg
             var isNewBook = !ReferenceEquals(book, _book);
             _book = book;
             if (isNewBook)
+            {
+                // The first entry creates the folder.
+                _watcher ??= TryWatch(hospital.Book.LinesPath);
                 LogDecisions();
+            }
             if (AreReleasesDue() || isNewBook)
                 hospital.Announce();
         }

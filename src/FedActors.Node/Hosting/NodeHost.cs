@@ -54,6 +54,10 @@ public sealed class NodeHost : IAsyncDisposable
         _host = builder.Build();
     }
 
+    /// <summary>Akka settings that take precedence, for the nodes that a test starts in its own flow of control.
+    /// </summary>
+    internal static AsyncLocal<string?> TestSettings { get; } = new();
+
     public ActorSystem System => _system!;
 
     /// <summary>The hub's interface for operators. Null at a hospital.</summary>
@@ -168,7 +172,7 @@ public sealed class NodeHost : IAsyncDisposable
             var role = provider.GetRequiredService<TRole>();
             akka.AddHocon(Reference.Config, HoconAddMode.Prepend)
                 .AddHocon(AkkaLogger.Config, HoconAddMode.Prepend)
-                .AddHocon(AkkaSettings, HoconAddMode.Prepend);
+                .AddHocon($"{AkkaSettings}\n{TestSettings.Value}", HoconAddMode.Prepend);
             role.Configure(akka);
             akka.WithActors((system, _) =>
             {

@@ -63,7 +63,7 @@ public sealed class WireSerializer(ExtendedActorSystem system) : SerializerWithS
     public static IReadOnlyList<SessionProtocol.Envelope> Seal(
         SessionEndpoint end, long conversation, IWireMessage message) =>
         end.Seal(conversation, ManifestOf(message),
-            message is IRoundMessage and not IFromHospital ? Encoded.GetValue(message, Write) : Write(message));
+            message is IFromHospital ? Write(message) : Encoded.GetValue(message, Write));
 
     /// <exception cref="SerializationException">An unknown manifest, or bytes that are not what
     /// the manifest says.</exception>

@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using FedActors.Hub.Adding;
 using FedActors.Hub.Gateway;
 using FedActors.Protocol.Identity;
@@ -96,6 +97,24 @@ public sealed class GatewayMachineTests : IDisposable
 
         Assert.That(((OfferFile)effects[^2]).Message.GetPayload().IsInMemory);
         Assert.That(((Mail)ListSent(effects).Single()).Messages.Single().Bytes.Length, Is.LessThan(200));
+    }
+
+    [Test]
+    public void Equal_messages_are_serialised_once_also_if_others_come_between_them()
+    {
+        ImmutableArray<HospitalId> survivors = [Berlin];
+        for (var copy = 0; copy < 3; copy++)
+        {
+            Handle(new Say(Berlin, new RoundProtocol.Survivors(new RoundId("job", 1, 1), survivors)), Asker);
+            Handle(new Say(Berlin, Closing(round: 1 + copy)), Asker);
+        }
+
+        var pieces = ((Mail)ListSent(Handle(WantMail(heard: 0))).Single()).Messages;
+
+        var first = pieces[0].Bytes;
+        Assert.That(pieces.Select(piece => piece.Bytes.Span.Overlaps(first.Span)),
+            Is.EqualTo((bool[])[true, false, true, false, true, false]));
+        Assert.That(pieces.Select(piece => piece.Bytes).Distinct().Count(), Is.EqualTo(4));
     }
 
     [Test]
