@@ -11,7 +11,7 @@ namespace FedActors.Data;
 internal sealed class OpenJobs : IAsyncDisposable
 {
     // Both use the name of the job's work folder as their key.
-    private readonly ConcurrentDictionary<string, SemaphoreSlim> _turns = new();
+    private readonly NamedTurns _turns = new();
     private readonly ConcurrentDictionary<string, OpenJob> _open = new();
     private readonly Lock _gate = new();
     private bool _isStopped;
@@ -20,7 +20,7 @@ internal sealed class OpenJobs : IAsyncDisposable
     public async Task<Turn> TakeTurnAsync(AnalysisRun job, CancellationToken stop)
     {
         var name = WorkFolder.Name(job.Hash);
-        var turn = await Turn.TakeAsync(FindTurns(name), stop);
+        var turn = await _turns.TakeAsync(name, stop);
         // The caller of CloseAsync receives a failure of the former view.
         if (_open.TryGetValue(name, out var former))
             await former.CloseAsync().ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
@@ -31,7 +31,7 @@ internal sealed class OpenJobs : IAsyncDisposable
     /// <param name="name">The name of the job's work folder.</param>
     public Turn? TryKeepClosed(string name)
     {
-        var turn = Turn.TryTake(FindTurns(name));
+        var turn = _turns.TryTake(name);
         if (!_open.ContainsKey(name))
             return turn;
         turn?.Dispose();
@@ -59,6 +59,4 @@ internal sealed class OpenJobs : IAsyncDisposable
             _isStopped = true;
         await Task.WhenAll(_open.Values.Select(job => job.StopAsync()));
     }
-
-    private SemaphoreSlim FindTurns(string name) => _turns.GetOrAdd(name, _ => new SemaphoreSlim(1));
 }

@@ -10,7 +10,6 @@
 //  Error:    none, given independent random bits: integers and fractions decide every draw.
 //  Proof:    DiscreteGaussian.md
 
-using System.Collections.Concurrent;
 using System.Numerics;
 using System.Runtime.CompilerServices;
 using FedActors.Core.Numerics;
@@ -35,7 +34,7 @@ public sealed class DiscreteGaussian
     // A job needs about ten tables. These take ten megabytes.
     private const int MostShared = 64;
 
-    private static readonly ConcurrentDictionary<Rational, Lazy<DiscreteGaussian>> Shared = [];
+    private static readonly LimitedCache<Rational, Lazy<DiscreteGaussian>> Shared = new(MostShared);
 
     private readonly DyadicTable _table;
     private readonly int _scaleBits;
@@ -72,12 +71,8 @@ public sealed class DiscreteGaussian
     internal DyadicTable Table => _table;
 
     /// <summary>The sampler that this process shares for a variance, so that its tables are built once.</summary>
-    internal static DiscreteGaussian GetShared(Rational variance)
-    {
-        if (Shared.Count >= MostShared && !Shared.ContainsKey(variance))
-            Shared.Clear();
-        return Shared.GetOrAdd(variance, key => new(() => new DiscreteGaussian(key))).Value;
-    }
+    internal static DiscreteGaussian GetShared(Rational variance) =>
+        Shared.GetOrAdd(variance, () => new(() => new DiscreteGaussian(variance))).Value;
 
     /// <summary>Checks a variance as the constructor does, but builds no table.</summary>
     internal static void RequireInRange(Rational variance)

@@ -73,9 +73,9 @@ public sealed record StudyAccess(ImmutableArray<AccessNeed> Needs)
         [
             Find(AccessFeature.ExactJob, _ => true),
             Find(AccessFeature.Exploring, job => job.HasExplored, isInStudy: explores),
-            Find(AccessFeature.TrainingWithoutNoise, job => job.Limits.CanHoldRows),
+            Find(AccessFeature.TrainingWithoutNoise, job => job.CanHoldRows),
             Find(AccessFeature.MissingHospitals, job => !job.NeedsAll),
-            Find(AccessFeature.LowMinimumCount, job => job.Job.MinimumCount < leastCount, isInStudy: hasLowCount),
+            Find(AccessFeature.LowMinimumCount, job => job.MinimumCount < leastCount, isInStudy: hasLowCount),
         ];
         return new StudyAccess([.. needs.OfType<AccessNeed>()]);
 
@@ -83,7 +83,7 @@ public sealed record StudyAccess(ImmutableArray<AccessNeed> Needs)
         {
             if (isInStudy)
                 return new AccessNeed(feature, Jobs: []);
-            var names = exact.Where(hasIt).Select(job => job.Job.ShortName).Distinct().ToImmutableArray();
+            var names = exact.Where(hasIt).Select(job => job.ShortName).Distinct().ToImmutableArray();
             return names.IsEmpty ? null : new AccessNeed(feature, names);
         }
     }

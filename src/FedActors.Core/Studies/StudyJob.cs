@@ -1,4 +1,6 @@
 using System.Collections.Immutable;
+using System.Runtime.CompilerServices;
+using FedActors.Core.Privacy;
 using FedActors.Core.Settings;
 using FedActors.Core.Steps;
 using FedActors.Protocol.Identity;
@@ -7,10 +9,47 @@ using FedActors.Protocol.Studies;
 
 namespace FedActors.Core.Studies;
 
-/// <summary>A job, read within its study.</summary>
-/// <param name="Cost">The most that the job's noise lets it reveal; default for a job without noise.</param>
-public sealed record StudyJob(AnalysisRun Run, PrivacyBudget Cost)
+/// <summary>A job, read within its study. It keeps the few facts that a hospital needs about each earlier job when it
+/// judges the next one. The whole analysis may have to be built again.</summary>
+public sealed record StudyJob
 {
+    private readonly StrongBox<PrivacyTerms> _terms = new();                    // all copies of this record share it
+
+    /// <param name="cost">As <see cref="Cost"/>.</param>
+    public StudyJob(AnalysisRun run, PrivacyBudget cost)
+    {
+        OpenRun = () => run;
+        Cost = cost;
+        Hash = run.Hash;
+        ShortName = run.Job.ShortName;
+        HasNoise = run.Job.HasNoise;
+        MinimumCount = run.Job.MinimumCount;
+        CanHoldRows = run.Limits.CanHoldRows;
+    }
+
+    public AnalysisRun Run => OpenRun();
+
+    /// <summary>The most that the job's noise lets it reveal; default for a job without noise.</summary>
+    public PrivacyBudget Cost { get; }
+
+    /// <summary>The releases of a job with noise.</summary>
+    /// <inheritdoc cref="Noise.NoiseBudget.Terms" path="/exception"/>
+    public PrivacyTerms Terms => _terms.Value ??= Run.Budget!.Terms;
+
+    /// <inheritdoc cref="AnalysisRun.Hash"/>
+    public Digest Hash { get; }
+
+    /// <inheritdoc cref="JobContext.ShortName"/>
+    public string ShortName { get; }
+
+    public bool HasNoise { get; }
+
+    /// <inheritdoc cref="JobContext.MinimumCount"/>
+    public int MinimumCount { get; }
+
+    /// <inheritdoc cref="Disclosure.CanHoldRows"/>
+    public bool CanHoldRows { get; }
+
     /// <summary>As <see cref="SignedJob.NeedsAll"/>. For a planned job: as a researcher's program will sign it.
     /// </summary>
     public bool NeedsAll { get; init; }
@@ -23,7 +62,7 @@ public sealed record StudyJob(AnalysisRun Run, PrivacyBudget Cost)
     /// <summary>The most that the job can ask.</summary>
     public Disclosure Limits => Run.Limits;
 
-    public bool HasNoise => Job.HasNoise;
+    internal Func<AnalysisRun> OpenRun { get; init; }
 
     /// <summary>A job of a study with these hospitals.</summary>
     /// <param name="hospitals">Sorted.</param>

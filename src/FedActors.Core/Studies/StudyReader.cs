@@ -1,19 +1,29 @@
-using System.Collections.Concurrent;
 using System.Collections.Immutable;
 using FedActors.Core.Privacy;
 using FedActors.Core.Steps;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
+using FedActors.Protocol.Numerics;
 using FedActors.Protocol.Studies;
 
 namespace FedActors.Core.Studies;
 
 /// <summary>Reads studies and their jobs, and checks that they agree. The client and each hospital make the same
-/// checks. Each job is read once. Thread-safe.</summary>
+/// checks. The reader remembers the jobs that it has used last. Thread-safe.</summary>
 public sealed class StudyReader(AnalysisFactory analyses)
 {
-    private readonly ConcurrentDictionary<(Digest Study, Digest Job), StudyJob> _jobs = new();
-    private readonly ConcurrentDictionary<Digest, PlannedJobs> _planned = new();
+    /// <summary>The most analyses that a reader keeps. One with noise takes about 50 kB. A hospital works on at most
+    /// half as many jobs at a time.</summary>
+    public const int MostRuns = 128;
+
+    private const int MostStudies = 1024;
+
+    // A hospital judges each job by all earlier jobs of its study. This holds 16 full studies, in a few megabytes.
+    private const int MostJobs = 16 * StudyRules.MostJobs;
+
+    private readonly LimitedCache<Digest, AnalysisRun> _runs = new(MostRuns);
+    private readonly LimitedCache<(Digest Study, Digest Job), StudyJob> _jobs = new(MostJobs);
+    private readonly LimitedCache<Digest, PlannedJobs> _planned = new(MostStudies);
 
     /// <summary>Whether the study's budget pays for its planned jobs and these others. Their Renyi divergences add up.
     /// The order follows from the study alone, so it is fixed before the first release.</summary>
@@ -33,13 +43,13 @@ public sealed class StudyReader(AnalysisFactory analyses)
         return Admit(chosen, others) is not null;
 
         PrivacyFilter? Admit(PrivacyFilter? filter, IEnumerable<StudyJob> jobs) => jobs.Where(job => job.HasNoise)
-            .Aggregate(filter, (soFar, job) => soFar?.Admit(job.Run.Budget!.Terms, budget));
+            .Aggregate(filter, (soFar, job) => soFar?.Admit(job.Terms, budget));
     }
 
     /// <summary>What these jobs with noise cost together, for people. One job shows its own cost.</summary>
     public static double MeasureEpsilon(IReadOnlyList<StudyJob> jobs, double delta)
     {
-        var all = jobs.Aggregate(RdpAccountant.Integer, (soFar, job) => soFar.Compose(job.Run.Budget!.Terms.Whole));
+        var all = jobs.Aggregate(RdpAccountant.Integer, (soFar, job) => soFar.Compose(job.Terms.Whole));
         return jobs.Count <= 1 ? jobs.Sum(job => job.Cost.Epsilon) : all.Spent(delta).Epsilon;
     }
 
@@ -93,12 +103,12 @@ public sealed class StudyReader(AnalysisFactory analyses)
     public StudyJob ReadJob(SignedStudy study, CompiledJob job, string where)
     {
         var all = job.Terms.WriteTo(new CanonicalWriter("FA/read-job/v1").Digest(job.Hash)).Seal();
-        return _jobs.GetOrAdd((study.Hash, all), _ => Read(study.Plan, job, where));
+        return _jobs.GetOrAdd((study.Hash, all), () => Read(study.Plan, job, all, where));
     }
 
     /// <summary>Checks a study, and returns its planned jobs.</summary>
     /// <exception cref="FaultException">The study or one of its jobs has faults.</exception>
-    public PlannedJobs ReadPlanned(SignedStudy study) => _planned.GetOrAdd(study.Hash, _ => Check(study));
+    public PlannedJobs ReadPlanned(SignedStudy study) => _planned.GetOrAdd(study.Hash, () => Check(study));
 
     private PlannedJobs Check(SignedStudy study)
     {
@@ -137,7 +147,7 @@ public sealed class StudyReader(AnalysisFactory analyses)
         return new PlannedJobs(known.ToImmutable(), unknown.ToImmutable());
     }
 
-    private StudyJob Read(StudyPlan study, CompiledJob compiled, string where)
+    private StudyJob Read(StudyPlan study, CompiledJob compiled, Digest key, string where)
     {
         if (compiled.Terms.Study != study.Name || compiled.Start != JobStart.None)
             throw new FaultException(Exceed("The job was not made for this study.", where, "name"));
@@ -145,7 +155,8 @@ public sealed class StudyReader(AnalysisFactory analyses)
         if (study.CheckName(compiled) is { } reserved)
             throw new FaultException(reserved with { Where = $"{where}: {reserved.Where}" });
 
-        var job = StudyJob.Of(Open(compiled, where), study.Hospitals);
+        Func<AnalysisRun> open = () => _runs.GetOrAdd(key, () => Open(compiled, where));
+        var job = StudyJob.Of(open(), study.Hospitals) with { OpenRun = open };
         if (job.Job.Settings.Hospitals is { } hospitals && !hospitals.SequenceEqual(study.NameHospitals()))
             throw new FaultException(Exceed("The job was made for other hospitals than its study has.", where, "name"));
         if ((FindExcess(study, job, where) ?? CheckHospitalColumn(study, job, where)) is { } excess)
@@ -184,7 +195,7 @@ public sealed class StudyReader(AnalysisFactory analyses)
 public sealed record PlannedJobs(ImmutableArray<StudyJob> Known, ImmutableArray<UnknownJob> Unknown)
 {
     /// <summary>Whether exactly this job is among the known ones. How long the hub waits does not matter.</summary>
-    public bool Contains(StudyJob job) => Known.Any(planned => planned.Run.Hash == job.Run.Hash);
+    public bool Contains(StudyJob job) => Known.Any(planned => planned.Hash == job.Hash);
 }
 
 /// <param name="Name">The name in the job file.</param>

@@ -1,20 +1,16 @@
 namespace FedActors.Data.Processes;
 
 /// <summary>Holds a semaphore until it is disposed.</summary>
-internal sealed class Turn : IDisposable
+internal sealed class Turn(Action end) : IDisposable
 {
-    private readonly SemaphoreSlim _turns;
-
-    private Turn(SemaphoreSlim turns) => _turns = turns;
-
     public static async Task<Turn> TakeAsync(SemaphoreSlim turns, CancellationToken stop)
     {
         await turns.WaitAsync(stop);
-        return new Turn(turns);
+        return new Turn(() => turns.Release());
     }
 
     /// <summary>Null if another caller has the turn.</summary>
-    public static Turn? TryTake(SemaphoreSlim turns) => turns.Wait(0) ? new Turn(turns) : null;
+    public static Turn? TryTake(SemaphoreSlim turns) => turns.Wait(0) ? new Turn(() => turns.Release()) : null;
 
-    public void Dispose() => _turns.Release();
+    public void Dispose() => end();
 }

@@ -49,6 +49,8 @@ public sealed class HospitalMachine : StateMachine
     // So many messages wait for the witnesses. The hub's deadline or its next question makes up for an older one.
     private const int MostHeld = 2 * MostJobs;
 
+    private const int MostLogged = 1000;
+
     private static readonly TimeSpan SweepInterval = TimeSpan.FromMinutes(10);
 
     private readonly OrderedDictionary<string, RoundParticipation> _jobs = [];
@@ -219,6 +221,8 @@ public sealed class HospitalMachine : StateMachine
     {
         if (message is RoundProtocol.JobClosed or RoundProtocol.AttemptClosed)
             return;
+        if (_loggedRefusals.Count >= MostLogged)
+            _loggedRefusals.Clear();
         // A hub that invents jobs must not fill the memory or the log.
         if (_book.FindJob(message.Id.Job) is { } job && _loggedRefusals.Add((job.Name, objection.Number)))
             Effects.Info("{Hospital} declines job {Job}: {Reason}", Id, job.Name, objection.Detail);

@@ -129,13 +129,13 @@ public sealed class JobStanding(StudyReader reader, StudyEntry study, JobEntry e
     }
 
     private IEnumerable<StudyJob> ListPlanned(SignedStudy version) => reader.ReadPlanned(version).Known
-        .Where(job => !study.Approval!.UnknownJobs.Contains(job.Job.ShortName));
+        .Where(job => !study.Approval!.UnknownJobs.Contains(job.ShortName));
 
     // A planned job runs once on the same data. A renewal or another set of hospitals gives it other data.
     private bool IsPlannedIn(SignedStudy version)
     {
         var first = entry.Signed.Job.FirstRun.Hash;
-        if (!ListPlanned(version).Any(planned => planned.Run.Hash == first && (_job.NeedsAll || !planned.NeedsAll)))
+        if (!ListPlanned(version).Any(planned => planned.Hash == first && (_job.NeedsAll || !planned.NeedsAll)))
             return false;
         var runs = study.Jobs.Where(other => other != entry && other.Begun is { IsPlanned: true })
             .Where(other => other.Signed.Job.FirstRun.Hash == first && HasSameHospitals(other)).ToList();

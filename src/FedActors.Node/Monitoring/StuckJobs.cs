@@ -31,6 +31,11 @@ internal sealed class StuckJobs(NodePlan node, HubRole hub, TimeProvider clock) 
 
     private Need? Describe(SchedulerProtocol.JobView job)
     {
+        if (job.Stage.IsOver())
+        {
+            _starts.TryRemove(job.Job.Name, out _);
+            return null;
+        }
         var since = FindLastMove(job);
         var isDue = clock.GetUtcNow() - since >= node.Hub!.StuckAfter;
         if (job.Stage != JobStage.Waiting && !(job.Stage == JobStage.Running && isDue))

@@ -10,7 +10,10 @@ internal sealed class Sessions : CookieAuthenticationEvents
 {
     private const string Number = "session";
 
-    private readonly ConcurrentDictionary<string, bool> _ended = [];
+    private static readonly TimeSpan LongestClockError = TimeSpan.FromDays(30);
+
+    // When the cookie of each ended login expires. Until then, a copy of it could return.
+    private readonly ConcurrentDictionary<string, DateTimeOffset?> _ended = [];
 
     public override Task SigningIn(CookieSigningInContext context)
     {
@@ -28,7 +31,10 @@ internal sealed class Sessions : CookieAuthenticationEvents
     public override async Task SigningOut(CookieSigningOutContext context)
     {
         var login = await context.HttpContext.AuthenticateAsync();
+        var now = (context.Options.TimeProvider ?? TimeProvider.System).GetUtcNow();
+        foreach (var expired in _ended.Where(ended => ended.Value < now - LongestClockError))
+            _ended.TryRemove(expired);
         if (login.Properties?.GetString(Number) is { } number)
-            _ended[number] = true;
+            _ended[number] = login.Properties.ExpiresUtc;
     }
 }
