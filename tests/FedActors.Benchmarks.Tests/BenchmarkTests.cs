@@ -1,20 +1,36 @@
 using System.CommandLine;
 using System.Text.Json.Nodes;
+using FedActors.Benchmarks.Floors;
 using FedActors.CommandLine;
+using FedActors.Simulation.Rehearsals;
 
 namespace FedActors.Benchmarks.Tests;
 
 [Category("Slow")]
+[Platform(Include = "Linux")]
 public sealed class BenchmarkTests
 {
     [TestCase("noisyRatio", "training --model logistic-regression --dp")]
     [TestCase("clientsPerCpuSecond", "simulation --hospitals 20 --rounds 2 --model mlp")]
+    [TestCase("floorCpuSeconds", "regression --rows 1000 --repeats 1")]
     public async Task A_benchmark_prints_its_figures_as_json(string figure, string command)
     {
         var (exit, output, error) = await RunAsync($"{command} --json");
 
         Assert.That(exit, Is.Zero, error);
         Assert.That((double)JsonNode.Parse(output)![figure]!, Is.Positive);
+        Assert.That((double)JsonNode.Parse(output)!["ratio"]!, Is.Positive);
+    }
+
+    // A floor's hospital fails unless it opens each sum, and its model is right.
+    [Test]
+    public async Task The_lean_round_trains_the_right_model()
+    {
+        var seconds = await Programs.InFolderAsync(folder =>
+            new LeanRound(FreePorts.Reserve(), folder, Hospitals: 3, Weights: 31, WarmUp: 1, Rounds: 2)
+                .MeasureAsync(CancellationToken.None));
+
+        Assert.That(seconds, Is.Positive);
     }
 
     [Test]

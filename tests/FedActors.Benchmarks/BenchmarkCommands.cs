@@ -3,17 +3,19 @@ using FedActors.CommandLine;
 using FedActors.Learning.Models;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.SecureSum;
+using FedActors.Protocol.Studies;
 using FedActors.Runtime.Hocon;
 using static FedActors.CommandLine.CommandOptions;
 
 namespace FedActors.Benchmarks;
 
-/// <summary>The benchmarks that have named options, and print their result as text or JSON.</summary>
+/// <summary>The benchmarks. Each measures its floor in the same run, and prints the ratio as text or JSON.</summary>
 internal static class BenchmarkCommands
 {
     public const string Program = "dotnet run -c Release --project tests/FedActors.Benchmarks --";
 
-    public static IReadOnlyList<Benchmark> All { get; } = [Simulation(), Training(), SecureSum(), Round()];
+    public static IReadOnlyList<Benchmark> All { get; } =
+        [Notebook(), Regression(), Round(), Simulation(), Training(), SecureSum()];
 
     /// <returns>The exit code.</returns>
     public static Task<int> RunAsync(Terminal terminal, IEnumerable<Benchmark> benchmarks, IReadOnlyList<string> args)
@@ -40,27 +42,61 @@ internal static class BenchmarkCommands
                 parsed.GetValue(hospitals), parsed.GetValue(rounds), KindOf(parsed, model), cancel));
     }
 
+    private static Benchmark Notebook()
+    {
+        var calls = Count("--calls", "N", "Number of calls. Each is a job.", 100, 10, StudyRules.MostJobs);
+        var noise = Switch("--dp", "Let each second job have noise.");
+        return new Benchmark(
+            "notebook", "Measures small regressions from Python on real nodes, and the growth of the live heap.",
+            "--calls 100", [calls, noise],
+            async (parsed, cancel) =>
+                await new NotebookBench(parsed.GetValue(calls), parsed.GetValue(noise)).RunAsync(cancel));
+    }
+
+    private static Benchmark Regression()
+    {
+        var rows = Count("--rows", "N", "Number of patients, with 20 inputs each.", 1_000_000, 1000, 100_000_000);
+        var repeats = CountRepeats();
+        return new Benchmark(
+            "regression", "Measures 'fedactors simulate' of a logistic regression.", "--rows 1000000", [rows, repeats],
+            async (parsed, cancel) =>
+                await RegressionBench.RunAsync(parsed.GetValue(rows), parsed.GetValue(repeats), cancel));
+    }
+
     private static Benchmark Round()
     {
         var hospitals = Count("--hospitals", "N", "Number of hospitals.", 5, 3, Thresholds.MostHospitals);
         var parameters = Count("--parameters", "D", "Number of weights of the model.", 31, 2, 100_000_000);
         var rounds = Count("--rounds", "R", "Number of measured rounds, after a warm-up.", 200, 1, 100_000);
+        var warmUp = Count("--warm-up", "R", "Rounds of the warm-up. 0: twice --rounds, at most 400.", 0, 0, 100_000);
+        var repeats = CountRepeats();
         var guarded = Switch("--guarded", "Let the job allow dropouts, so that its attempts are guarded.");
+        var program = Switch("--program", "A Python script holds the weights in float32, and only adds a constant.");
         var proxy = Optional<string?>("--proxy", "URL", "The hospitals reach the hub through this HTTP proxy.");
+        var megabits = Count(
+            "--megabits", "N", "Each hospital's line has so many Mbit/s, and 20 ms of delay. 0: loopback.", 0, 0, 1000);
         return new Benchmark(
             "round", "Measures rounds of training on real nodes: one process for the hub and for each hospital.",
-            "--hospitals 5 --parameters 31 --rounds 200", [hospitals, parameters, rounds, guarded, proxy],
+            "--hospitals 5 --parameters 31 --rounds 200",
+            [hospitals, parameters, rounds, warmUp, repeats, guarded, program, proxy, megabits],
             async (parsed, cancel) =>
             {
-                var bench = new NodeRoundBench(
-                    parsed.GetValue(hospitals), parsed.GetValue(parameters), parsed.GetValue(rounds))
+                using var link = parsed.GetValue(megabits) is > 0 and var rate ? new SlowLink(rate) : null;
+                var measured = parsed.GetValue(rounds);
+                var bench = new NodeRoundBench(parsed.GetValue(hospitals), parsed.GetValue(parameters), measured)
                 {
+                    WarmUp = parsed.GetValue(warmUp) is > 0 and var chosen ? chosen : Math.Min(2 * measured, 400),
                     IsGuarded = parsed.GetValue(guarded),
-                    Proxy = parsed.GetValue(proxy),
+                    HasProgram = parsed.GetValue(program),
+                    Proxy = link?.Url ?? parsed.GetValue(proxy),
                 };
-                return await bench.RunAsync(cancel);
+                return await Repeats.TakeMedianAsync(
+                    parsed.GetValue(repeats), () => bench.RunAsync(cancel), cost => cost.Ratio);
             });
     }
+
+    private static Option<int> CountRepeats() =>
+        Count("--repeats", "N", "How often floor and product alternate. The median ratio counts.", 3, 1, 100);
 
     private static Benchmark Training()
     {

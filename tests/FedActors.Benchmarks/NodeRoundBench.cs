@@ -1,5 +1,7 @@
 using System.Diagnostics;
+using System.Text;
 using System.Text.RegularExpressions;
+using FedActors.Benchmarks.Floors;
 using FedActors.Client.Connection;
 using FedActors.Protocol.Numerics;
 using FedActors.Protocol.SecureSum;
@@ -8,121 +10,165 @@ using FedActors.Simulation.Rehearsals;
 
 namespace FedActors.Benchmarks;
 
-/// <summary>The cost of a round on real nodes.</summary>
-/// <param name="Parameters">The weights of the model. A large one has about as many as were asked for.</param>
-/// <param name="MedianRoundSeconds">From one commit to the next, as the hub's log reports them.</param>
-/// <param name="CpuSecondsPerRound">Of all nodes together.</param>
-/// <param name="HubMemoryMb">The hub's peak memory above that of the idle node.</param>
+/// <summary>The cost of a round on real nodes. Processor time is that of all nodes, without training programs.</summary>
+/// <param name="Parameters">The weights of the model. A perceptron has about as many as were asked for.</param>
+/// <param name="MedianRoundSeconds">From one commit to the next, after the warm-up.</param>
+/// <param name="CpuSecondsPerRound">After the warm-up.</param>
+/// <param name="HubMemoryMb">The hub's peak memory in the whole job, above its memory before the job.</param>
 /// <param name="HospitalMemoryMb">The same for the hospital that needs the most.</param>
 public sealed record NodeRoundCost(
     int Hospitals, int Parameters, int Rounds, bool Guarded, double MedianRoundSeconds, double CpuSecondsPerRound,
-    double HubMemoryMb, double HospitalMemoryMb);
+    double HubMemoryMb, double HospitalMemoryMb)
+{
+    /// <summary>Of the first rounds of new nodes, at most 20.</summary>
+    public double FirstCpuSecondsPerRound { get; init; }
+
+    /// <summary>Of the <see cref="LeanRound"/>.</summary>
+    public double FloorCpuSecondsPerRound { get; init; }
+
+    public double Ratio => CpuSecondsPerRound / FloorCpuSecondsPerRound;
+
+    public double FirstRatio => FirstCpuSecondsPerRound / FloorCpuSecondsPerRound;
+
+    /// <summary>In models of four bytes for each weight.</summary>
+    public double HubMemoryRatio => HubMemoryMb / ModelMb;
+
+    /// <inheritdoc cref="HubMemoryRatio"/>
+    public double HospitalMemoryRatio => HospitalMemoryMb / ModelMb;
+
+    /// <summary>What the hub writes to files in a round.</summary>
+    public double HubWrittenMb { get; init; }
+
+    private double ModelMb => sizeof(float) * (double)Parameters / 1e6;
+}
 
 /// <summary>Rehearses a training with few made-up patients, so that the rounds cost little beside the protocol. Each
 /// node is a process, with TLS and a database on the disk.</summary>
-internal sealed class NodeRoundBench(int hospitals, int parameters, int rounds)
+internal sealed record NodeRoundBench(int Hospitals, int Parameters, int Rounds)
 {
     private const int MostInputs = 100;
     private const int PatientsEach = 4;
+    private const int MostFirstRounds = 20;
 
-    private readonly Dictionary<int, (long Timestamp, TimeSpan Cpu)> _commits = [];
-    private readonly Dictionary<string, (Process Process, long Idle)> _nodes = [];
+    /// <summary>The rounds before the measured ones. The runtime optimises the code of a round meanwhile.</summary>
+    public int WarmUp { get; init; }
 
     /// <summary>Whether the job allows dropouts. Without noise, all its attempts are guarded then.</summary>
     public bool IsGuarded { get; init; }
 
+    /// <summary>Whether a script that only adds a constant stands for a network in float32.</summary>
+    public bool HasProgram { get; init; }
+
     /// <inheritdoc cref="Rehearsal.Proxy"/>
     public string? Proxy { get; init; }
 
-    // The runtime compiles the code of a round during the first ones.
-    private int WarmUp => Math.Min(rounds, 200);
+    private int Inputs => Math.Min(Parameters - 1, MostInputs);
 
-    private int Inputs => Math.Min(parameters - 1, MostInputs);
-
-    public async Task<NodeRoundCost> RunAsync(CancellationToken cancel)
+    public Task<NodeRoundCost> RunAsync(CancellationToken cancel) => Programs.InFolderAsync(async folder =>
     {
-        var folder = Directory.CreateTempSubdirectory("fedactors-bench-").FullName;
-        try
+        var options = new SimulationOptions(WriteJob(folder), null, null, [], Fresh: true);
+        var study = RehearsedStudy.Load(options, long.MaxValue, cancel);
+        var weights = HasProgram ? Parameters : study.Setup.Model!.Facts.Layout.Length;
+        var floor = new LeanRound(FreePorts.Reserve(), folder, Hospitals, weights, WarmUp, Rounds);
+        var floorSeconds = await floor.MeasureAsync(cancel);
+        var cost = await RehearseAsync(study, Path.Combine(folder, "out"), cancel);
+        return cost with { Parameters = weights, FloorCpuSecondsPerRound = floorSeconds };
+    });
+
+    private async Task<NodeRoundCost> RehearseAsync(RehearsedStudy study, string folder, CancellationToken cancel)
+    {
+        var idle = new Dictionary<LocalNode, long>();
+        var commits = new List<Commit>();
+        var progress = new ProgressLog(_ => { }, TimeProvider.System);
+        await using var rehearsal = new Rehearsal(study, folder, port: 0, progress) { Proxy = Proxy };
+        var nodes = rehearsal.Federation.Nodes;
+        rehearsal.Federation.Logged += (node, line) =>
         {
-            var options = new SimulationOptions(WriteJob(folder), null, null, [], Fresh: true);
-            var study = RehearsedStudy.Load(options, long.MaxValue, cancel);
-            var progress = new ProgressLog(_ => { }, TimeProvider.System);
-            await using var rehearsal =
-                new Rehearsal(study, Path.Combine(folder, "out"), port: 0, progress) { Proxy = Proxy };
-            rehearsal.Federation.Logged += (node, line) => Observe(rehearsal.Federation, node, line);
-            await rehearsal.RunAsync(cancel);
-            return Summarise(study.Setup.Model!.Facts.Layout.Length);
-        }
-        finally
-        {
-            Directory.Delete(folder, recursive: true);
-        }
+            if (node.Name != LocalFederation.Hub)
+                return;
+            if (idle.Count == 0 && Regex.IsMatch(line, "Study .* is proposed"))
+                idle = nodes.Values.ToDictionary(one => one, one => Programs.ReadCounter(one.Id, "status", "VmRSS"));
+            if (Regex.IsMatch(line, @"Round \d+ is committed"))
+                commits.Add(new Commit(Stopwatch.GetTimestamp(), nodes.Values.Sum(one => Programs.MeasureCpu(one.Id)),
+                    Programs.ReadCounter(node.Id, "io", "wchar")));
+        };
+        await rehearsal.RunAsync(cancel);
+
+        var growth = idle.ToLookup(
+            node => node.Key.Name == LocalFederation.Hub,
+            node => Math.Round((Programs.ReadCounter(node.Key.Id, "status", "VmHWM") - node.Value) * 1024 / 1e6));
+        return Summarise(commits) with { HubMemoryMb = growth[true].Single(), HospitalMemoryMb = growth[false].Max() };
     }
 
-    private void Observe(LocalFederation federation, LocalNode node, string line)
+    private NodeRoundCost Summarise(List<Commit> commits)
     {
-        if (node.Name != LocalFederation.Hub
-            || Regex.Match(line, @"Round (\d+) is committed") is not { Success: true } commit)
-            return;
-        var now = Stopwatch.GetTimestamp();
-        var round = int.Parse(commit.Groups[1].Value);
-        foreach (var other in federation.Nodes.Values.Where(other => !_nodes.ContainsKey(other.Name)))
+        var measured = commits.GetRange(WarmUp, Rounds + 1);
+        var seconds = measured.Zip(measured.Skip(1), (one, next) => Stopwatch.GetElapsedTime(one.At, next.At));
+        var median = seconds.Order().ElementAt(Rounds / 2).TotalSeconds;
+        var cpu = (measured[^1].CpuSeconds - measured[0].CpuSeconds) / Rounds;
+        var first = Math.Min(WarmUp, MostFirstRounds);
+        return new NodeRoundCost(Hospitals, Parameters, Rounds, IsGuarded, median, cpu, 0, 0)
         {
-            var process = Process.GetProcessById(other.Id);
-            _nodes[other.Name] = (process, process.WorkingSet64);
-        }
-        var isBoundary = round == WarmUp + 1 || round == WarmUp + rounds + 1;
-        _commits[round] = (now, isBoundary ? MeasureCpu() : default);
-    }
-
-    private TimeSpan MeasureCpu() =>
-        _nodes.Values.Aggregate(TimeSpan.Zero, (sum, node) => sum + node.Process.TotalProcessorTime);
-
-    // The first round only counts patients.
-    private NodeRoundCost Summarise(int weights)
-    {
-        var first = WarmUp + 1;
-        var seconds = Enumerable.Range(first, rounds)
-            .Select(round => Stopwatch.GetElapsedTime(_commits[round].Timestamp,
-                _commits[round + 1].Timestamp).TotalSeconds);
-        var cpu = _commits[first + rounds].Cpu - _commits[first].Cpu;
-        var hospitalMemory = _nodes.Keys.Where(name => name != LocalFederation.Hub).Max(MeasureGrowth);
-        return new NodeRoundCost(
-            hospitals, weights, rounds, IsGuarded, seconds.Order().ElementAt(rounds / 2), cpu.TotalSeconds / rounds,
-            MeasureGrowth(LocalFederation.Hub), hospitalMemory);
-    }
-
-    private double MeasureGrowth(string name)
-    {
-        var (process, idle) = _nodes[name];
-        process.Refresh();
-        return Math.Round((process.PeakWorkingSet64 - idle) / 1e6);
+            FirstCpuSecondsPerRound = (commits[first].CpuSeconds - commits[0].CpuSeconds) / first,
+            HubWrittenMb = (measured[^1].HubBytes - measured[0].HubBytes) / 1e6 / Rounds,
+        };
     }
 
     private string WriteJob(string folder)
     {
         var random = new SplitMix64(1);
         var names = MadeUpTraining.NameFeatures(Inputs);
-        var rows = Enumerable.Range(0, hospitals * PatientsEach).Select(row => string.Join(',',
+        var rows = Enumerable.Range(0, Hospitals * PatientsEach).Select(row => string.Join(',',
             [$"h{row / PatientsEach:000}", $"{row % 2 == 0}", .. names.Select(
                 _ => NumberText.Of(random.NextUniform() - 0.5))]));
         File.WriteAllLines(Path.Combine(folder, "patients.csv"), rows.Prepend($"hospital,y,{string.Join(',', names)}"));
 
-        // A job lists each of its inputs. So a large model is a perceptron with two wide layers.
-        var width = Math.Max(1, (int)(Math.Sqrt(parameters + 51 * 51) - 51));
-        var model = parameters <= MostInputs + 1 ? "" : $"model {{ kind = mlp, hidden = [{width}, {width}] }}";
+        // The first round may only count patients.
         var file = Path.Combine(folder, "job.conf");
         File.WriteAllText(file, $$"""
             job {
               name = bench, target = y, minimum-count = 1
               data.query = "FROM 'patients.csv'"
-              inputs { {{string.Join(", ", names.Select(name => $"{name} {{ centre = 0, scale = 1 }}"))}} }
-              {{model}}
-              training { algorithm = fedavg, rounds = {{WarmUp + rounds}}, local-steps = 1, learning-rate = 0.01 }
+              {{(HasProgram ? WriteProgram(folder) : DescribeBuiltInModel(names))}}
+              training { algorithm = fedavg, rounds = {{WarmUp + Rounds + 1}} }
               evaluation.by-hospitals = off
-              participation.minimum = {{(IsGuarded ? Thresholds.LeastHospitals : hospitals)}}
+              participation.minimum = {{(IsGuarded ? Thresholds.LeastHospitals : Hospitals)}}
             }
             """);
         return file;
     }
+
+    // A job lists each of its inputs. So a large model is a perceptron with two wide layers.
+    private string DescribeBuiltInModel(IEnumerable<string> inputs)
+    {
+        var width = Math.Max(1, (int)(Math.Sqrt(Parameters + 51 * 51) - 51));
+        return $$"""
+            inputs { {{string.Join(", ", inputs.Select(name => $"{name} {{ centre = 0, scale = 1 }}"))}} }
+            {{(Parameters <= MostInputs + 1 ? "" : $"model {{ kind = mlp, hidden = [{width}, {width}] }}")}}
+            training { local-steps = 1, learning-rate = 0.01 }
+            """;
+    }
+
+    private string WriteProgram(string folder)
+    {
+        File.WriteAllText(Path.Combine(folder, "train.py"), $$"""
+            import numpy as np, fedactors as fa
+            fa.init({"w": np.zeros({{Parameters}}, np.float32)})
+            while fa.is_running():
+                fa.send({"w": fa.receive().weights["w"] + np.float32(0.25)}, patients={{PatientsEach}}, loss=1)
+            """);
+        var bytes = sizeof(float) * (long)Parameters;
+        var header = $$$"""{"w":{"dtype":"F32","shape":[{{{Parameters}}}],"data_offsets":[0,{{{bytes}}}]}}""";
+        using var start = File.Create(Path.Combine(folder, "start.safetensors"));
+        start.Write(BitConverter.GetBytes(120L));
+        start.Write(Encoding.ASCII.GetBytes(header.PadRight(120)));
+        start.SetLength(start.Position + bytes);
+        return $$"""
+            model { kind = external, trainer = bench, start = start.safetensors }
+            data.trainer.command = ["{{Programs.Python}}", train.py]
+            """;
+    }
+
+    /// <summary>The counters when the hub's log has reported a round.</summary>
+    private sealed record Commit(long At, double CpuSeconds, long HubBytes);
 }

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.Runtime.InteropServices;
 using FedActors.Protocol.Exchanges;
 using FedActors.Protocol.Identity;
+using FedActors.Protocol.Keys;
 using FedActors.Protocol.Messages;
 using FedActors.Protocol.Numerics;
 using FedActors.Protocol.SecureSum;
@@ -11,7 +12,7 @@ using static FedActors.Protocol.Messages.RoundProtocol;
 
 namespace FedActors.Benchmarks;
 
-/// <summary>The cost of one secure sum in memory, on one thread.</summary>
+/// <summary>The cost of one secure sum in memory, in processor time.</summary>
 /// <param name="Dropout">The share of hospitals that drop out after they have dealt their shares. This is the most
 /// expensive moment. Without dropouts, the attempt is direct.</param>
 /// <param name="ClientCpuMs">Mean over the hospitals that stay: masking, shares, and opening the sum.</param>
@@ -21,7 +22,17 @@ namespace FedActors.Benchmarks;
 /// <param name="SumVerified">Whether the opened sum equals the integer sum over the survivors.</param>
 public sealed record SecureAggregationCost(
     int Hospitals, int Parameters, double Dropout, double ClientCpuMs, double ServerCpuMs, double GenerationCpuMs,
-    long BytesUpPerHospital, bool SumVerified);
+    long BytesUpPerHospital, bool SumVerified)
+{
+    /// <summary>A hospital's AES streams and its two tags, and nothing else.</summary>
+    public double FloorCpuMs { get; init; }
+
+    /// <summary>As <see cref="ClientCpuMs"/>, in the first sum of the process. It has 12 hospitals and 20,000 weights.
+    /// </summary>
+    public double FirstClientCpuMs { get; init; }
+
+    public double Ratio => ClientCpuMs / FloorCpuMs;
+}
 
 /// <summary>Measures one secure sum, without actors. It keeps one hospital's vector at a time.</summary>
 internal sealed class SecureAggregationBench
@@ -55,16 +66,28 @@ internal sealed class SecureAggregationBench
     /// <param name="seed">Of the vectors.</param>
     public static SecureAggregationCost Run(int hospitals, int parameters, double dropout, long seed)
     {
-        // The first run only makes the runtime compile the code.
-        new SecureAggregationBench(hospitals: 12, parameters: 20_000, seed).Measure(dropout: 0.25);
-        return new SecureAggregationBench(hospitals, parameters, seed).Measure(dropout);
+        var first = new SecureAggregationBench(hospitals: 12, parameters: 20_000, seed).Measure(dropout: 0.25);
+        var cost = new SecureAggregationBench(hospitals, parameters, seed).Measure(dropout);
+        // A hospital masks with one stream for each hospital, and opens the sum with one for each survivor.
+        var streams = 2 * hospitals - (int)(dropout * hospitals);
+        return cost with { FirstClientCpuMs = first.ClientCpuMs, FloorCpuMs = MeasureFloor(streams, parameters) };
+    }
+
+    private static double MeasureFloor(int streams, int parameters)
+    {
+        var words = new byte[sizeof(int) * parameters];
+        using var key = SecretKey.Copy(new byte[SecretKey.Size]);
+        var times = CpuClock.Medians(
+            () => MaskStream.Apply(0, words, WordBits, new byte[streams * MaskStream.KeySize], new bool[streams]),
+            () => LinearTag.Compute(key, words, WordBits));
+        return times[0] + 2 * times[1];
     }
 
     private static T Time<T>(ref double total, Func<T> work)
     {
-        var start = ThreadCpuClock.Milliseconds;
+        var start = CpuClock.Milliseconds;
         var result = work();
-        total += ThreadCpuClock.Milliseconds - start;
+        total += CpuClock.Milliseconds - start;
         return result;
     }
 

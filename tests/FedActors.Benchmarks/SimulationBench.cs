@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.Diagnostics;
 using FedActors.Learning.Models;
 using FedActors.Learning.Numerics;
+using FedActors.Learning.Trainers;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Numerics;
 using FedActors.Runtime.Hocon;
@@ -18,7 +19,18 @@ namespace FedActors.Benchmarks;
 /// <param name="Gen2PerRound">Full garbage collections per round.</param>
 public sealed record SimulationBenchResult(
     int Hospitals, int Rounds, string Model, double ClientsPerCpuSecond, double BytesPerClient, double RoundMs,
-    double PeakRssMb, double Gen2PerRound);
+    double PeakRssMb, double Gen2PerRound)
+{
+    /// <summary>As <see cref="ClientsPerCpuSecond"/>, in the first job of the process.</summary>
+    public double FirstClientsPerCpuSecond { get; init; }
+
+    /// <summary>The same for a plain loop that only trains each hospital's model.</summary>
+    public double FloorClientsPerCpuSecond { get; init; }
+
+    public double Ratio => FloorClientsPerCpuSecond / ClientsPerCpuSecond;
+
+    public double FirstRatio => FloorClientsPerCpuSecond / FirstClientsPerCpuSecond;
+}
 
 /// <summary>
 /// Trains made-up hospitals of 50 patients and 30 features, batches of 10, one pass a round, without masks and with the
@@ -50,8 +62,26 @@ public static class SimulationBench
                 Model = new ModelSettings { Kind = kind, Hidden = [64], Activation = Activation.Relu },
                 Classes = 2,
             };
-        await MeasureAsync(plan with { Training = training with { Rounds = WarmUpRounds } }, sites, cancel);
-        return await MeasureAsync(plan, sites, cancel);
+        var first = await MeasureAsync(plan with { Training = training with { Rounds = WarmUpRounds } }, sites, cancel);
+        return await MeasureAsync(plan, sites, cancel) with
+        {
+            FirstClientsPerCpuSecond = first.ClientsPerCpuSecond,
+            FloorClientsPerCpuSecond = MeasureFloor(plan, [.. sites.Select(site => site.Value)]),
+        };
+    }
+
+    private static double MeasureFloor(MadeUpTraining plan, PatientTable[] hospitals)
+    {
+        var model = ModelCatalog.Create(plan.Bind().Model);
+        double[] start = [.. model.Layout.Start(seed: 1)];
+        var update = new double[start.Length];
+        var scratch = new TrainingScratch();
+        var milliseconds = CpuClock.Medians(() =>
+        {
+            foreach (var patients in hospitals)
+                LocalTraining.Run(plan.Training, plan.Patients, model, start, patients, batchSeed: 1, update, scratch);
+        });
+        return 1000 * hospitals.Length / milliseconds[0];
     }
 
     private static async Task<SimulationBenchResult> MeasureAsync(

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Numerics.Tensors;
 using FedActors.Core.Noise;
 using FedActors.Core.Settings;
 using FedActors.Learning.Algorithms;
@@ -20,7 +21,17 @@ namespace FedActors.Benchmarks;
 /// <param name="NoisyRatio"><paramref name="NoisyEpochMs"/> divided by <paramref name="EpochMs"/>.</param>
 public sealed record TrainingBenchResult(
     string Model, int Rows, int Features, int BatchSize, int Parameters, double EpochMs, double? NoisyEpochMs,
-    double? NoisyRatio);
+    double? NoisyRatio)
+{
+    /// <summary>The first pass of the process, which also compiles the code.</summary>
+    public double FirstEpochMs { get; init; }
+
+    /// <summary>Two bare multiplications for each row and weight: one for the prediction, and one for the gradient.
+    /// </summary>
+    public double FloorMs { get; init; }
+
+    public double Ratio => EpochMs / FloorMs;
+}
 
 /// <summary>
 /// Logistic regression on 5,000 patients of 30 features in batches of 32, or a perceptron 784-256-10 (relu) on 10,000
@@ -30,6 +41,7 @@ public static class TrainingBench
 {
     private const double Rate = 0.05;
     private const double Noise = 1;
+    private const int FloorBlock = 2048;
 
     /// <param name="private">Whether to measure the pass with clipping and noise too.</param>
     public static TrainingBenchResult Run(ModelKind kind, bool @private)
@@ -57,11 +69,26 @@ public static class TrainingBench
         var trainer = new TabularTrainer(patients);
         trainer.PrepareAsync(plan, CancellationToken.None).AsTask().Wait();
 
-        var times = @private ? ThreadCpuClock.Medians(Plain, Noisy) : ThreadCpuClock.Medians(Plain);
+        var began = CpuClock.Milliseconds;
+        Plain();
+        var first = CpuClock.Milliseconds - began;
+        var times = @private ? CpuClock.Medians(Floor, Plain, Noisy) : CpuClock.Medians(Floor, Plain);
         return new TrainingBenchResult(
             kind == ModelKind.Mlp ? "mlp 784-256-10" : Names.Of(kind), rows, features, batch, model.Layout.Length,
-            Math.Round(times[0], 3), @private ? Math.Round(times[1], 3) : null,
-            @private ? Math.Round(times[1] / times[0], 2) : null);
+            Math.Round(times[1], 3), @private ? Math.Round(times[2], 3) : null,
+            @private ? Math.Round(times[2] / times[1], 2) : null)
+        {
+            FirstEpochMs = first,
+            FloorMs = times[0],
+        };
+
+        // The numbers stay in the first-level cache, as they do in a blocked product of matrices.
+        void Floor()
+        {
+            var block = new double[FloorBlock];
+            for (var left = 2L * rows * start.Length; left > 0; left -= block.Length)
+                update[0] += TensorPrimitives.SumOfSquares<double>(block);
+        }
 
         void Plain() => LocalTraining.Run(
             steps with { BatchSize = batch }, plan.Patients, model, start, patients, batchSeed: 1, update, scratch);

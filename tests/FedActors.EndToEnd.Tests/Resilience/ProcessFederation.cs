@@ -111,7 +111,11 @@ public sealed class ProcessFederation(
         var launch = new NodeLaunch(node, _nodes[node])
         {
             Command = [.. machine, "dotnet", program],
-            Variables = new Dictionary<string, string>(Fedactors.QuickStart) { [JobBrake.Variable] = Brake.Folder },
+            Variables = new Dictionary<string, string>(Fedactors.QuickStart)
+            {
+                [JobBrake.Variable] = Brake.Folder,
+                [LiveHeap.Variable] = "on",
+            },
         };
         lock (_starting)
             Office.Local.Start(launch, Processes?.Contains(node) == false ? HostedNode.Start : NodeProcess.Start);

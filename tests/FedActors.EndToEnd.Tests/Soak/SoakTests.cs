@@ -58,7 +58,7 @@ public sealed class SoakTests
         foreach (var node in federation.Office.Local.Nodes.Values)
             File.Copy(node.LogFile, Path.Combine(artifacts, $"soak-{node.Name}.log"), overwrite: true);
         await TestContext.Progress.WriteLineAsync(string.Join('\n', report));
-        Assert.That(string.Join('\n', losses), Is.Empty, $"seed {seed}");
+        Assert.That(string.Join('\n', losses.Concat(usage.ListLeaks())), Is.Empty, $"seed {seed}");
     }
 
     private static int? ReadNumber(string variable) =>

@@ -3,19 +3,14 @@ using System.Runtime.InteropServices;
 
 namespace FedActors.Benchmarks;
 
-/// <summary>CPU time of the calling thread. If the system cannot measure single threads, CPU time of the
-/// process.</summary>
-internal static class ThreadCpuClock
+/// <summary>The processor time of this process, on all its threads.</summary>
+internal static class CpuClock
 {
     private const int Repetitions = 7;
-    private const int ThreadCpuTime = 3;                                        // CLOCK_THREAD_CPUTIME_ID of Linux
     private static readonly TimeSpan WarmUp = TimeSpan.FromSeconds(1.5);
 
     /// <summary>CPU time so far, in milliseconds.</summary>
-    public static double Milliseconds =>
-        OperatingSystem.IsLinux() && clock_gettime(ThreadCpuTime, out var time) == 0
-            ? time.Seconds * 1e3 + time.Nanoseconds * 1e-6
-            : Process.GetCurrentProcess().TotalProcessorTime.TotalMilliseconds;
+    public static double Milliseconds => Environment.CpuUsage.TotalTime.TotalMilliseconds;
 
     /// <summary>
     /// The CPU time of each piece of work in milliseconds: the median of seven repetitions after a warm-up. Each
@@ -35,6 +30,11 @@ internal static class ThreadCpuClock
             return Milliseconds - start;
         }
     }
+
+    /// <summary>A clock of Linux, by its number.</summary>
+    public static double ReadSeconds(int clock) => clock_gettime(clock, out var time) == 0
+        ? time.Seconds + time.Nanoseconds * 1e-9
+        : throw new InvalidOperationException("The process has ended.");
 
     [DllImport("libc")]
     private static extern int clock_gettime(int clock, out Timespec time);

@@ -1,0 +1,28 @@
+"""The notebook of the benchmark "notebook". Each line of its input asks for one fit, and gets one line as its answer."""
+
+import glob
+import json
+import os
+import sys
+
+import fedactors as fa
+
+
+def list_programs():
+    files = glob.glob("/proc/self/task/*/children")
+    return [int(pid) for file in files for pid in open(file).read().split()]
+
+
+def measure_programs():
+    """The processor time in seconds of all programs that the package has started, also of those that have ended."""
+    ended = os.times().children_user + os.times().children_system
+    ticks = [open(f"/proc/{pid}/stat").read().rpartition(")")[2].split()[11:15] for pid in list_programs()]
+    return ended + sum(int(count) for counts in ticks for count in counts) / os.sysconf("SC_CLK_TCK")
+
+
+for line in sys.stdin:
+    call = json.loads(line)
+    noise = {"privacy": {"mode": "patient-distributed", "epsilon": 0.1, "delta": 1e-7}} if call["HasNoise"] else {}
+    study = fa.study(call["Study"], call["Identity"], out="results")
+    study.glm("died ~ arm + age + sex", "binomial", name=call["Name"], **noise)
+    print(json.dumps({"CpuSeconds": measure_programs(), "Programs": list_programs()}), flush=True)
