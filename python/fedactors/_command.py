@@ -1,4 +1,4 @@
-"""Starts the program ``fedactors``. Keys, rules and arithmetic stay there."""
+"""Calls the program ``fedactors``. Keys, rules and arithmetic stay there."""
 
 from __future__ import annotations
 
@@ -6,13 +6,12 @@ import datetime
 import json
 import os
 import shutil
-import subprocess
 import sys
-from concurrent.futures import ThreadPoolExecutor
-from contextlib import suppress
-from typing import IO, Any, Mapping, Optional, Sequence, Union
+from typing import Any, Mapping, Optional, Sequence, Union
 
 import numpy as np
+
+from . import _server
 
 PathLike = Union[str, "os.PathLike[str]"]
 
@@ -37,25 +36,16 @@ def call(*arguments: str, request: Optional[Mapping[str, Any]] = None, identity:
     """Runs a command, shows its progress, and returns its answer. The request is piped, so it reaches no file."""
     text = b"" if request is None else json.dumps(request, default=_simplify, allow_nan=False).encode()
     options = [] if identity is None else ["--identity", locate(identity)]
-    pipe = subprocess.PIPE
-    # In a session of its own, the program gets one signal from here, and no second one from the terminal.
-    command = [_find_program(), *arguments, *options, "--json"]
-    with subprocess.Popen(command, stdin=pipe, stdout=pipe, stderr=pipe, start_new_session=True) as program:
-        assert program.stdin and program.stdout and program.stderr
-        with ThreadPoolExecutor(2) as threads:
-            output = threads.submit(program.stdout.read)
-            try:
-                threads.submit(_send, program.stdin, text)
-                for line in program.stderr:
-                    print(line.decode(errors="replace").rstrip(), file=sys.stderr, flush=True)
-                program.wait()
-            except BaseException:
-                program.terminate()
-                print(JobError(1, _read_faults(output.result())), file=sys.stderr, flush=True)
-                raise
-    if program.returncode != 0:
-        raise JobError(program.returncode, _read_faults(output.result()))
-    return json.loads(output.result())
+    command = [*arguments, *options, "--json"]
+    program = _find_program()
+    kept = _server.take(program)
+    answer = None if kept is None else _ask(kept, command, text, is_kept=True)
+    if answer is None:
+        answer = _ask(_server.Server(program), command, text, is_kept=False)
+    assert answer is not None
+    if answer.exit_code != 0:
+        raise JobError(answer.exit_code, _read_faults(answer.output))
+    return json.loads(answer.output)
 
 
 def locate(path: PathLike) -> str:
@@ -70,9 +60,16 @@ def _find_program() -> str:
     return program
 
 
-def _send(pipe: IO[bytes], text: bytes) -> None:
-    with suppress(BrokenPipeError), pipe:  # the program's answer says why it has ended early
-        pipe.write(text)
+# Returns None if a kept program has died before this call began. Only such a call is safe to send again.
+def _ask(server: _server.Server, command: Sequence[str], text: bytes, is_kept: bool) -> Optional[_server.Answer]:
+    try:
+        answer = server.ask(command, text)
+        return None if is_kept and not server.has_begun else answer
+    except BaseException:
+        print(JobError(1, _read_faults(server.interrupt().output)), file=sys.stderr, flush=True)
+        raise
+    finally:
+        _server.release(server)
 
 
 def _simplify(value: Any) -> Any:
@@ -89,7 +86,7 @@ def _simplify(value: Any) -> Any:
     raise TypeError(f"A setting cannot be a {type(value).__name__}. Give a text, a number, a list or a dict.")
 
 
-def _read_faults(output: bytes) -> Any:
+def _read_faults(output: str) -> Any:
     try:
         return json.loads(output)["error"]["faults"]
     except (ValueError, KeyError, TypeError):

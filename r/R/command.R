@@ -1,23 +1,29 @@
-# Starts the program fedactors. Keys, rules and arithmetic stay there.
+# Calls the program fedactors. Keys, rules and arithmetic stay there.
 
 # Runs a command, shows its progress, and returns its answer. The request is piped, so it reaches no file.
 call_program <- function(arguments, request = NULL, identity = NULL) {
   text <- if (is.null(request)) "" else write_json(request)
   options <- if (!is.null(identity)) c("--identity", locate(identity))
-  program <- processx::process$new(
-    find_program(), c(arguments, options, "--json"), stdin = "|", stdout = "|", stderr = "|", encoding = "UTF-8")
-  on.exit(stop_program(program))
-  send(program, charToRaw(text))
-  output <- character()
-  while (program$is_incomplete_output() || program$is_incomplete_error()) {
-    program$poll_io(200)
-    output <- c(output, program$read_output())
-    for (line in program$read_error_lines()) message(line)
-  }
-  program$wait()
-  output <- paste(output, collapse = "")
-  if (program$get_exit_status() != 0) stop(make_error(output, program$get_exit_status()))
-  jsonlite::parse_json(output)
+  command <- c(arguments, options, "--json")
+  program <- find_program()
+  kept <- take_server(program)
+  answer <- if (!is.null(kept)) ask_program(kept, command, text, is_kept = TRUE)
+  if (is.null(answer)) answer <- ask_program(start_server(program), command, text, is_kept = FALSE)
+  if (answer$exitCode != 0) stop(make_error(answer$output, answer$exitCode))
+  jsonlite::parse_json(answer$output)
+}
+
+# Returns NULL if a kept program has died before this call began. Only such a call is safe to send again.
+ask_program <- function(server, command, text, is_kept) {
+  force(server)
+  answer <- NULL
+  on.exit({
+    stopped <- if (is.null(answer)) interrupt_server(server)
+    release_server(server)
+    if (!is.null(stopped)) message(conditionMessage(make_error(stopped$output, 1)))
+  })
+  answer <- ask_server(server, command, charToRaw(text))
+  if (is_kept && !server$has_begun) NULL else answer
 }
 
 find_program <- function() {
@@ -25,27 +31,6 @@ find_program <- function() {
   program <- Sys.which(if (nzchar(named)) path.expand(named) else "fedactors")
   if (!nzchar(program)) refuse("The program fedactors was not found. Put it on the PATH, or set FEDACTORS_PROGRAM.")
   unname(program)
-}
-
-# A write takes only what fits into the pipe.
-send <- function(program, bytes) {
-  sent <- 0
-  while (sent < length(bytes) && program$is_alive()) {
-    piece <- bytes[(sent + 1):min(sent + 65536, length(bytes))]
-    left <- tryCatch(program$write_input(piece), error = function(e) piece)
-    if (length(left) > 0) Sys.sleep(0.002)
-    sent <- sent + length(piece) - length(left)
-  }
-  close(program$get_input_connection())
-}
-
-# After Ctrl+C, the program says what goes on at the hub.
-stop_program <- function(program) {
-  if (!program$is_alive()) return(invisible())
-  program$interrupt()
-  program$wait(6000)
-  message(conditionMessage(make_error(program$read_output(), 1)))
-  program$kill()
 }
 
 make_error <- function(output, exit_code) {

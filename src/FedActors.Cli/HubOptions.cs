@@ -28,12 +28,13 @@ internal sealed class HubOptions
     /// <exception cref="Protocol.Faults.FaultException">The person is not admitted, or the hub is away.</exception>
     public async Task<HubEndpoint> ConnectAsync(ParseResult parsed, Terminal terminal, CancellationToken cancel)
     {
+        var kept = (terminal as NotebookTerminal)?.Connection;
         if (parsed.GetValue(_identity) is { } folder)
-            return await HubEndpoint.ConnectAsync(folder, terminal.ToProxy(), terminal.ToProgress(), cancel);
+            return await HubEndpoint.ConnectAsync(folder, terminal.ToProxy(), kept, terminal.ToProgress(), cancel);
         if (parsed.GetValue(_node) is { } node)
             return HubEndpoint.AtLoopback(node);
         if (terminal.Variable(IdentityVariable) is { Length: > 0 } usual)
-            return await HubEndpoint.ConnectAsync(usual, terminal.ToProxy(), terminal.ToProgress(), cancel);
+            return await HubEndpoint.ConnectAsync(usual, terminal.ToProxy(), kept, terminal.ToProgress(), cancel);
         return HubEndpoint.AtLoopback(terminal.Variable(NodeVariable) is { Length: > 0 } named ? named : UsualNode);
     }
 }

@@ -35,7 +35,21 @@ internal sealed class NotebookCommands(Terminal terminal, Simulate simulate)
     public Command Create() => new("notebook", "Serves the packages for Python and R. See docs/python-and-r.md.")
     {
         CreateRun(), CreatePropose(), CreateWrite(), CreateReport(), CreatePredict(), CreateDictionary(), CreateMock(),
+        CreateServe(),
     };
+
+    private CommandWithExample CreateServe()
+    {
+        var command = new CommandWithExample("serve",
+            "Runs the commands that a package pipes to it, until the package ends.", "fedactors notebook serve");
+        command.SetAction(async (_, cancel) =>
+        {
+            var pipes = new NotebookPipes(Console.OpenStandardInput(), Console.OpenStandardOutput());
+            using var server = new NotebookServer(terminal, simulate, pipes);
+            await server.RunAsync(cancel);
+        });
+        return command;
+    }
 
     private CommandWithExample CreateRun()
     {
@@ -159,6 +173,8 @@ internal sealed class NotebookCommands(Terminal terminal, Simulate simulate)
         return result.ToDocument(string.Join('\n', lines));
     }
 
+    private Stream OpenInput() => (terminal as NotebookTerminal)?.Request ?? Console.OpenStandardInput();
+
     private CommandWithExample Begin(string name, string description) =>
         new(name, description, $"fedactors notebook {name} request.json --json") { _request };
 
@@ -167,7 +183,7 @@ internal sealed class NotebookCommands(Terminal terminal, Simulate simulate)
         command.SetAction(async (parsed, cancel) =>
         {
             var file = parsed.GetValue(_request);
-            await using var json = file is null ? Console.OpenStandardInput() : File.OpenRead(file);
+            await using var json = file is null ? OpenInput() : File.OpenRead(file);
             var request = await NotebookRequest.ReadAsync(json, cancel);
             terminal.Answer(isJson: true, await answer(request, parsed, cancel), text: "");
         });

@@ -12,7 +12,7 @@ namespace FedActors.CommandLine;
 /// <param name="Progress">Progress, notes and faults.</param>
 /// <param name="IsLive">Standard error is a terminal, so progress may move the cursor.</param>
 /// <param name="Variable">Reads an environment variable.</param>
-public sealed record Terminal(
+public record Terminal(
     IAnsiConsole Output, IAnsiConsole Progress, bool IsLive, Func<string, string?> Variable, TimeProvider Clock)
 {
     // Lines in a file or a pipe must not wrap.

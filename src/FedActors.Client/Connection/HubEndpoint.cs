@@ -24,9 +24,13 @@ public sealed class HubEndpoint : IDisposable
 
     private readonly TimeProvider _clock;
     private readonly ProxyPlan _proxy;
+    private readonly HubConnection _connection;
+    private readonly bool _ownsConnection;
 
-    private HubEndpoint(Uri address, MemberIdentity? person, TimeProvider clock, ProxyPlan proxy)
+    private HubEndpoint(Uri address, MemberIdentity? person, TimeProvider clock, ProxyPlan proxy, HubConnection? kept)
     {
+        _connection = kept ?? new HubConnection();
+        _ownsConnection = kept is null;
         Address = address;
         Person = person;
         _clock = clock;
@@ -34,7 +38,7 @@ public sealed class HubEndpoint : IDisposable
         Opener = person?.Role == Role.Researcher ? new ReplyOpener(this) : null;
     }
 
-    public Uri Address { get; }
+    public Uri Address { get; private set; }
 
     /// <summary>The person's name, key and roster. Null at the loopback port.</summary>
     public MemberIdentity? Person { get; }
@@ -59,7 +63,7 @@ public sealed class HubEndpoint : IDisposable
     {
         if (Uri.TryCreate($"http://{node}/", UriKind.Absolute, out var uri) && uri.PathAndQuery == "/"
             && uri.UserInfo.Length == 0 && !uri.IsDefaultPort)
-            return new HubEndpoint(uri, null, TimeProvider.System, ProxyPlan.OfSystem);
+            return new HubEndpoint(uri, null, TimeProvider.System, ProxyPlan.OfSystem, kept: null);
         throw new FaultException(new Fault(InputFaults.Usage, $"'{node}' is not of the form HOST:PORT.",
             $"--node or {NodeVariable}", "Write, for example, 127.0.0.1:7072."));
     }
@@ -74,14 +78,25 @@ public sealed class HubEndpoint : IDisposable
         ConnectAsync(identityFolder, ProxyPlan.OfSystem, progress, cancel);
 
     /// <inheritdoc cref="ConnectAsync(string, ProgressLog, CancellationToken)"/>
+    public static Task<HubEndpoint> ConnectAsync(
+        string identityFolder, ProxyPlan proxy, ProgressLog progress, CancellationToken cancel) =>
+        ConnectAsync(identityFolder, proxy, kept: null, progress, cancel);
+
+    /// <inheritdoc cref="ConnectAsync(string, ProgressLog, CancellationToken)"/>
+    /// <param name="kept">The connection of earlier endpoints, which are all disposed. It stays open for later ones.
+    /// Null: the endpoint has its own connection.</param>
     public static async Task<HubEndpoint> ConnectAsync(
-        string identityFolder, ProxyPlan proxy, ProgressLog progress, CancellationToken cancel)
+        string identityFolder, ProxyPlan proxy, HubConnection? kept, ProgressLog progress, CancellationToken cancel)
     {
         var clock = progress.Clock;
         var folder = new IdentityFolder(identityFolder);
         if (folder.IsWaiting)
             await MembershipClient.JoinAsync(folder, [], proxy, clock, cancel);
         var person = MemberIdentity.Open(identityFolder);
+        var endpoint = new HubEndpoint(new Uri($"https://{person.HubAddress}/"), person, clock, proxy, kept)
+        {
+            Memory = new StudyMemory(folder.StudiesFolder, progress.Note),
+        };
         try
         {
             if (person.Roster.FindPerson(person.Name) is null)
@@ -90,17 +105,16 @@ public sealed class HubEndpoint : IDisposable
                     identityFolder, "Use the identity folder of a researcher, an operator or an auditor."));
             if (person.CheckCertificate(clock.GetUtcNow()) is { } invalid)
                 throw new FaultException(invalid);
-            await RefreshMembersAsync(person, proxy, clock, cancel);
+            await endpoint.RefreshMembersAsync(cancel);
+            endpoint._connection.CloseRetired();
             foreach (var notice in person.ListNotices(clock.GetUtcNow()))
                 progress.Note($"{notice}");
-            return new HubEndpoint(await FindLeaderAsync(person, proxy, clock, cancel), person, clock, proxy)
-            {
-                Memory = new StudyMemory(folder.StudiesFolder, progress.Note),
-            };
+            endpoint.Address = await endpoint.FindLeaderAsync(person, cancel);
+            return endpoint;
         }
         catch
         {
-            person.Dispose();
+            endpoint.Dispose();
             throw;
         }
     }
@@ -111,20 +125,44 @@ public sealed class HubEndpoint : IDisposable
         RuntimeFaults.RoleRefused, "This command needs the key of a person.", "command line",
         $"Name your identity folder with --identity, or in the environment variable {IdentityVariable}."));
 
-    /// <summary>A client without a time limit. The caller disposes it.</summary>
+    /// <summary>A client without a time limit. The caller disposes it, and a person's connection stays open.
+    /// </summary>
     internal HttpClient CreateClient()
     {
         if (Person is not null)
-            return HubTls.CreateClient(Person, _clock, _proxy);
+            return _connection.CreateClient(Person, _clock, _proxy);
         // A loopback address is never behind a proxy.
         return new HttpClient(new SocketsHttpHandler { UseProxy = false }) { Timeout = Timeout.InfiniteTimeSpan };
     }
 
-    public void Dispose() => Person?.Dispose();
+    public void Dispose()
+    {
+        if (_ownsConnection)
+            _connection.Dispose();
+        Person?.Dispose();
+    }
+
+    /// <inheritdoc cref="HubConnection.Retire"/>
+    internal void RetireConnection() => _connection.Retire();
 
     /// <summary>Fetches the office's members file from the hub, if the hub has a newer one.</summary>
-    internal Task RefreshMembersAsync(CancellationToken cancel) =>
-        RefreshMembersAsync(RequirePerson(), _proxy, _clock, cancel);
+    internal async Task RefreshMembersAsync(CancellationToken cancel)
+    {
+        var person = RequirePerson();
+        try
+        {
+            using var usual = new MembershipClient(CreateClient());
+            await usual.RefreshAsync(person, person.Members.List.Hubs, cancel);
+        }
+        catch (FaultException e) when (e.Faults[0].Number == RuntimeFaults.HubUnreachable && _connection.HasMetServer)
+        {
+            // The hub may have restarted, or have a key that only a newer file names. This request changes nothing,
+            // and begins each command. So no command that acts is ever sent twice.
+            _connection.Retire();
+            using var fresh = new MembershipClient(person, _proxy, _clock);
+            await fresh.RefreshAsync(person, person.Members.List.Hubs, cancel);
+        }
+    }
 
     /// <summary>Stops a person whose members file has expired, because a hub may be withholding a revocation.</summary>
     /// <exception cref="FaultException">FA-7200: the hub has no newer file either.</exception>
@@ -138,22 +176,14 @@ public sealed class HubEndpoint : IDisposable
             throw new FaultException(expired);
     }
 
-    private static async Task RefreshMembersAsync(
-        MemberIdentity person, ProxyPlan proxy, TimeProvider clock, CancellationToken cancel)
-    {
-        using var client = new MembershipClient(person, proxy, clock);
-        await client.RefreshAsync(person, person.Members.List.Hubs, cancel);
-    }
-
     // Without a leader, a node that answers explains this best.
-    private static async Task<Uri> FindLeaderAsync(
-        MemberIdentity person, ProxyPlan proxy, TimeProvider clock, CancellationToken cancel)
+    private async Task<Uri> FindLeaderAsync(MemberIdentity person, CancellationToken cancel)
     {
         var nodes = person.Members.List.Hubs.Select(hub => new Uri($"https://{hub}/")).ToList();
         var chosen = nodes[0];
         if (nodes.Count == 1)
             return chosen;
-        using var http = HubTls.CreateClient(person, clock, proxy);
+        using var http = CreateClient();
         http.Timeout = LeaderTimeout;
         foreach (var node in nodes)
         {

@@ -22,16 +22,20 @@ internal static class HubExchange
 
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(15);
 
+    private enum Wait { Question, Change, Transfer }
+
     /// <summary>Sends a command, and returns the hub's replies one by one.</summary>
     /// <exception cref="FaultException">The node cannot be reached, or it refused the command.</exception>
     public static async IAsyncEnumerable<OperatorReply> AskAsync(
         OperatorRequest request, HubEndpoint node, [EnumeratorCancellation] CancellationToken cancel)
     {
         var command = OperatorPalette.Find(request);
+        var wait = command.IsChange ? Wait.Change : Wait.Question;
         using var http = node.CreateClient();
         using var message = WriteMessage(command, node, request);
+        message.Version = http.DefaultRequestVersion;
         using var response = await ReachAsync(node, () => WhileAliveAsync(
-            http.SendAsync(message, HttpCompletionOption.ResponseHeadersRead, cancel), node, command.IsChange, cancel));
+            http.SendAsync(message, HttpCompletionOption.ResponseHeadersRead, cancel), node, wait, cancel));
         await ThrowIfFailedAsync(node, response, cancel);
         await using var stream = await ReachAsync(node, () => response.Content.ReadAsStreamAsync(cancel));
         if (response.Content.Headers.ContentType?.MediaType != "text/event-stream")
@@ -45,7 +49,7 @@ internal static class HubExchange
         while (true)
         {
             var line = await ReachAsync(
-                    node, () => WhileAliveAsync(lines.ReadLineAsync(cancel).AsTask(), node, command.IsChange, cancel))
+                    node, () => WhileAliveAsync(lines.ReadLineAsync(cancel).AsTask(), node, wait, cancel))
                 ?? throw Unreachable(node, "the connection was closed too early");
             if (line == "event: end")
                 yield break;
@@ -68,7 +72,7 @@ internal static class HubExchange
         using var content = new Upload(weights.ParameterBytes(), progress);
         var address = new Uri(node.Address, $"weights/{Uri.EscapeDataString(job)}");
         using var response = await ReachAsync(node, () => WhileAliveAsync(
-            http.PutAsync(address, content, cancel), node, isChange: false, cancel));
+            http.PutAsync(address, content, cancel), node, Wait.Transfer, cancel));
         await ThrowIfFailedAsync(node, response, cancel);
     }
 
@@ -80,12 +84,12 @@ internal static class HubExchange
         using var http = node.CreateClient();
         var address = new Uri(node.Address, $"models/{Uri.EscapeDataString(job)}");
         using var response = await ReachAsync(node, () => WhileAliveAsync(
-            http.GetAsync(address, HttpCompletionOption.ResponseHeadersRead, cancel), node, isChange: false, cancel));
+            http.GetAsync(address, HttpCompletionOption.ResponseHeadersRead, cancel), node, Wait.Transfer, cancel));
         await ThrowIfFailedAsync(node, response, cancel);
         if (response.Content.Headers.ContentLength is not { } length || length > Array.MaxLength)
             throw Unreachable(node, NotAnEndpoint);
         var file = await ReachAsync(node, () => WhileAliveAsync(
-            ReadAsync(response.Content, (int)length, progress, cancel), node, isChange: false, cancel));
+            ReadAsync(response.Content, (int)length, progress, cancel), node, Wait.Transfer, cancel));
         return ByteString.Own(file);
     }
 
@@ -120,11 +124,14 @@ internal static class HubExchange
 
     // A command can take long, for example the export of a large model. A frozen hub does not even answer /livez.
     private static async Task<T> WhileAliveAsync<T>(
-        Task<T> answer, HubEndpoint node, bool isChange, CancellationToken cancel)
+        Task<T> answer, HubEndpoint node, Wait wait, CancellationToken cancel)
     {
         while (await Task.WhenAny(answer, Task.Delay(Timeout, cancel)) != answer)
         {
             using var http = node.CreateClient();
+            // On a slow line, the probe would wait behind the weights. HTTP/1.1 gives it another connection.
+            if (wait == Wait.Transfer)
+                http.DefaultRequestVersion = HttpVersion.Version11;
             try
             {
                 (await http.GetAsync(new Uri(node.Address, "livez"), cancel).WaitAsync(Timeout, cancel)).Dispose();
@@ -135,8 +142,9 @@ internal static class HubExchange
             }
             catch (TimeoutException)
             {
+                node.RetireConnection();
                 throw Unreachable(node, "the hub accepted the connection, but does not answer"
-                    + (isChange ? ". The hub may still run the command if it wakes up" : ""));
+                    + (wait == Wait.Change ? ". The hub may still run the command if it wakes up" : ""));
             }
         }
         return await answer;

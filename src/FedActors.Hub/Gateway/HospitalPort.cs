@@ -21,6 +21,7 @@ using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
+using Microsoft.AspNetCore.Server.Kestrel.Core.Features;
 using Microsoft.AspNetCore.Server.Kestrel.Https;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
@@ -49,6 +50,9 @@ public sealed class HospitalPort : IAsyncDisposable
     /// <summary>The most connections of one hospital. It needs four: for messages and files, in both directions. Each
     /// connection carries one request at a time, so this also limits a flood of requests.</summary>
     public const int MostOfOneHospital = 16;
+
+    // Only a person may use HTTP/2. Her command watches a job, and fetches its letters on the same connection.
+    private const int MostRequestsOfOneConnection = 8;
 
     private const int LongestMessage = 1 << 17;
     private const int PieceBytes = 1 << 18;
@@ -91,6 +95,7 @@ public sealed class HospitalPort : IAsyncDisposable
             kestrel.Limits.MaxResponseBufferSize = BufferBytes;
             kestrel.Limits.RequestHeadersTimeout = Timeout;
             kestrel.Limits.KeepAliveTimeout = TimeSpan.FromMinutes(2);
+            kestrel.Limits.Http2.MaxStreamsPerConnection = MostRequestsOfOneConnection;
             kestrel.Limits.MinRequestBodyDataRate = new MinDataRate(1000, 2 * Timeout);
             // Each piece of a file has its own time limit. See SendFileAsync.
             kestrel.Limits.MinResponseDataRate = null;
@@ -158,7 +163,7 @@ public sealed class HospitalPort : IAsyncDisposable
 
     private void Secure(ListenOptions listen)
     {
-        listen.Protocols = HttpProtocols.Http1;
+        listen.Protocols = HttpProtocols.Http1AndHttp2;
         listen.Use(next => connection => LimitUnprovenAsync(next, connection));
         listen.UseHttps(new TlsHandshakeCallbackOptions
         {
@@ -191,6 +196,11 @@ public sealed class HospitalPort : IAsyncDisposable
         ((IDisposable)connection.Items[_unproven]!).Dispose();
         var shown = connection.Features.Get<ITlsConnectionFeature>()!.ClientCertificate!;
         var peer = new Peer(Certificates.NameOf(shown), Certificates.KeyOf(shown), shown);
+        if (UsesHttp2(connection) && FindRole(peer) is null or Role.Hub or Role.Hospital)
+        {
+            Abort(connection, $"{peer.Name} is no person, and must use HTTP/1.1");
+            return;
+        }
         using var place = _proven.Enter(peer.Key, () =>
             Abort(connection, $"{peer.Name} has more than {MostOfOneHospital} connections"));
         connection.Items[typeof(Peer)] = peer;
@@ -217,6 +227,12 @@ public sealed class HospitalPort : IAsyncDisposable
             if (_identity.Members.Revokes(peer.Key))
                 Abort(connection, $"{peer.Name} is not a member any more");
         }
+    }
+
+    private static bool UsesHttp2(ConnectionContext connection)
+    {
+        var agreed = connection.Features.Get<ITlsApplicationProtocolFeature>()!.ApplicationProtocol;
+        return agreed.Span.SequenceEqual(SslApplicationProtocol.Http2.Protocol.Span);
     }
 
     private void Abort(ConnectionContext connection, string reason)

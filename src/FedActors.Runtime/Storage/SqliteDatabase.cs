@@ -58,6 +58,9 @@ public class SqliteDatabase : StateDatabase
         return database;
     }
 
+    /// <summary>Closes the files that this process holds open only for its pools of connections.</summary>
+    public static void CloseIdleConnections() => SqliteConnection.ClearAllPools();
+
     internal override DbConnection CreateConnection() => new SqliteConnection(ConnectionString);
 
     public override void Shrink(DbConnection connection)

@@ -16,26 +16,30 @@ public static class HubTls
 
     private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(10);
 
-    /// <summary>A client for a person's commands. It accepts only the hub of the person's members file.</summary>
-    public static HttpClient CreateClient(MemberIdentity person, TimeProvider clock, ProxyPlan? proxy = null)
-    {
-        var own = new OwnCertificate(person);
-        var admission = new Admission(person, member => member.Role == Role.Hub, clock);
-        return CreateClient(
-            () => own.Newest.TargetCertificate, person.Members.Root, shown => admission.RefusalOf(shown) is null,
-            proxy ?? ProxyPlan.OfSystem);
-    }
+    /// <summary>Accepts only the hub of a member's newest members file.</summary>
+    public static Admission AdmitHub(MemberIdentity own, TimeProvider clock) =>
+        new(own, member => member.Role == Role.Hub, clock);
 
+    /// <summary>A client with its own connections, and without a time limit.</summary>
     public static HttpClient CreateClient(
         Func<X509Certificate2> own, X509Certificate2 root, Func<X509Certificate2, bool> isHub, ProxyPlan proxy)
     {
-        var handler = new SocketsHttpHandler
+        var handler = CreateHandler(own, root, isHub, proxy);
+        return new HttpClient(proxy.Intercept?.Invoke(handler) ?? handler) { Timeout = Timeout.InfiniteTimeSpan };
+    }
+
+    /// <summary>Holds connections that several clients can share.</summary>
+    public static HttpMessageHandler CreateHandler(
+        Func<X509Certificate2> own, X509Certificate2 root, Func<X509Certificate2, bool> isHub, ProxyPlan proxy) =>
+        new SocketsHttpHandler
         {
             AllowAutoRedirect = false,
             UseCookies = false,
             ConnectTimeout = ConnectTimeout,
             ConnectCallback = ConnectAsync,
             PooledConnectionLifetime = ConnectionLifetime,
+            // The hub limits the requests on one connection. A console can have more.
+            EnableMultipleHttp2Connections = true,
             Proxy = new HubProxy(proxy),
             SslOptions = new SslClientAuthenticationOptions
             {
@@ -45,8 +49,6 @@ public static class HubTls
                 RemoteCertificateValidationCallback = (_, shown, _, _) => shown is X509Certificate2 hub && isHub(hub),
             },
         };
-        return new HttpClient(proxy.Intercept?.Invoke(handler) ?? handler) { Timeout = Timeout.InfiniteTimeSpan };
-    }
 
     // An answer may take long, so a request has no time limit. Only keep-alive probes show that the hub has vanished.
     private static async ValueTask<Stream> ConnectAsync(SocketsHttpConnectionContext context, CancellationToken cancel)

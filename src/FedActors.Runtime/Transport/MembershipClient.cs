@@ -25,14 +25,18 @@ public sealed class MembershipClient : IDisposable
     {
     }
 
-    private MembershipClient(Func<X509Certificate2> own, X509Certificate2 root, ProxyPlan proxy, TimeProvider clock)
+    /// <summary>A client on a person's own connection, which decides whether a server is the hub.</summary>
+    /// <param name="http">This client disposes it.</param>
+    public MembershipClient(HttpClient http)
     {
-        _http = HubTls.CreateClient(own, root, IsHub, proxy);
+        _http = http;
         _http.Timeout = Timeout;
         _http.MaxResponseContentBufferSize = LongestAnswer;
+    }
 
-        bool IsHub(X509Certificate2 shown) =>
-            Certificates.FaultOfMember(shown, root, Certificates.ServerUsage, clock.GetUtcNow(), "") is null;
+    private MembershipClient(Func<X509Certificate2> own, X509Certificate2 root, ProxyPlan proxy, TimeProvider clock)
+        : this(HubTls.CreateClient(own, root, shown => IsHub(shown, root, clock), proxy))
+    {
     }
 
     /// <summary>
@@ -83,6 +87,9 @@ public sealed class MembershipClient : IDisposable
     /// <inheritdoc/>
     public void Dispose() => _http.Dispose();
 
+    private static bool IsHub(X509Certificate2 shown, X509Certificate2 root, TimeProvider clock) =>
+        Certificates.FaultOfMember(shown, root, Certificates.ServerUsage, clock.GetUtcNow(), "") is null;
+
     private static Func<X509Certificate2> ShowCertificate(MemberIdentity identity)
     {
         var own = new OwnCertificate(identity);
@@ -98,6 +105,7 @@ public sealed class MembershipClient : IDisposable
         {
             using var request = new HttpRequestMessage(
                 body is null ? HttpMethod.Get : HttpMethod.Post, $"https://{hub}/v1/{path}");
+            request.Version = _http.DefaultRequestVersion;
             if (body is not null)
                 request.Content = new ByteArrayContent(body);
             try

@@ -99,6 +99,38 @@ public sealed class NotebookTests
         Assert.That(ListJobs("waits"), Is.EqualTo([$"waits.{name.Trim().Split('.')[^1]}"]));
     }
 
+    [Test]
+    public async Task All_calls_of_a_notebook_share_one_connection_and_a_stale_one_is_replaced()
+    {
+        Needs.RequireProgram(R, "r-base-core");
+        const string InPython = """
+            import fedactors as fa
+            study = fa.propose({
+                "name": "kept", "purpose": "A test.", "ends": "2035-12-31", "hospitals": ["berlin", "milan", "paris"],
+                "dataset": "stroke", "columns": ["age", "died"], "explore": {"analyses": ["regression"], "jobs": 5}})
+            study.glm("died ~ age", family="binomial")
+            study.glm("died ~ age")
+            open("restart", "w").close()
+            study.glm("died ~ age")
+            """;
+        var inR = $"""
+            for (file in dir("{Checkout.Root}/r/R", full.names = TRUE)) source(file)
+            fit <- fa_glm(age ~ died, gaussian, fa_study("kept"))
+            fit <- fa_glm(died ~ age, binomial, fa_study("kept"))
+            file.create("restart")
+            fit <- fa_glm(died ~ age, binomial, fa_study("kept"))
+            """;
+        string[][] calls = [[Needs.Python, "-c", InPython], [R, "--no-echo", "-e", inR.ReplaceLineEndings("; ")]];
+        foreach (var call in calls)
+        {
+            using var proxy = new CountingProxy(Path.Combine(_folder, "restart"));
+
+            await RunWithOfficersAsync([$"https_proxy={proxy.Address}", "no_proxy=", "NO_PROXY=", .. call]);
+
+            Assert.That(proxy.ConnectionsBeforeRestart, Is.EqualTo(1), call[0]);
+        }
+    }
+
     private static Task SignalAsync(Fedactors.RunningProcess process, string signal) =>
         Process.Start("kill", [$"-{signal}", $"{process.Id}"]).WaitForExitAsync();
 

@@ -224,12 +224,34 @@ public sealed class HospitalPortTests : ActorTest
     [Platform(Include = "Linux")]
     public async Task Both_ends_of_an_idle_connection_send_keep_alive_probes()
     {
-        using var berlin = _office.Open("berlin");
-        using var http = HubTls.CreateClient(berlin, TimeProvider.System);
+        using var http = CreateClient("berlin");
 
         (await http.GetAsync(new Uri($"https://127.0.0.1:{_port.Port}/v1/nothing"))).Dispose();
 
         Assert.That(CountProbingSockets, Is.EqualTo(2).After(30_000, 20));
+    }
+
+    // The limit on a hospital's connections also limits its requests, as long as each connection carries only one.
+    [Test]
+    public async Task Only_a_person_may_use_HTTP_2()
+    {
+        using var researcher = CreateClient("researcher-1");
+        using var berlin = CreateClient("berlin");
+        researcher.DefaultRequestVersion = HttpVersion.Version20;
+        berlin.DefaultRequestVersion = HttpVersion.Version20;
+        var members = new Uri($"https://127.0.0.1:{_port.Port}/v1/members");
+
+        using var answer = await researcher.GetAsync(members);
+
+        Assert.That(answer.Version, Is.EqualTo(HttpVersion.Version20));
+        await Assert.ThatAsync(() => berlin.GetAsync(members), Throws.TypeOf<HttpRequestException>());
+    }
+
+    private HttpClient CreateClient(string member)
+    {
+        using var identity = _office.Open(member);
+        var own = new OwnCertificate(identity).Newest.TargetCertificate;
+        return HubTls.CreateClient(() => own, _identity.Members.Root, _ => true, ProxyPlan.OfSystem);
     }
 
     // See proc_net_tcp.txt of Linux. The state 01 is "established", and the timer 02 is that of keep-alive.
