@@ -38,7 +38,7 @@ def mock(_=None): return len(fa.mock({"age": {"type": "number", "minimum": 0, "m
 def wait(): fa.datasets()
 def change_variable(): os.environ["FEDACTORS_IDENTITY"] = "nobody"
 def change_folder(): os.chdir("other")
-def read_file(): return fa._command.call("notebook", "mock", "request.json")["columns"][-1]["name"]
+def read_file(): return "moved" in str(fa._command.call("notebook", "mock", "request.json"))
 def work(pipe):
     pipe.send(mock())
     signal.pause()
@@ -69,7 +69,7 @@ mock <- function(...) nrow(fa_mock(list(age = list(type = "number", minimum = 0,
 wait <- function() fa_datasets()
 change_variable <- function() Sys.setenv(FEDACTORS_IDENTITY = "nobody")
 change_folder <- function() setwd("other")
-read_file <- function() rev(call_program(c("notebook", "mock", "request.json"))$columns)[[1]]$name
+read_file <- function() grepl("moved", write_json(call_program(c("notebook", "mock", "request.json"))))
 fork <- function() {
   worker <- parallel::mcparallel({
     parallel:::sendMaster(mock())
@@ -231,7 +231,7 @@ class InPython(unittest.TestCase):
         first = self.watch(self.notebook.find_program())
 
         self.notebook.run("change_folder")
-        self.assertEqual(self.notebook.run("read_file"), "moved")
+        self.assertEqual(self.notebook.run("read_file").lower(), "true")
         self.notebook.run("change_variable")
 
         self.assertRegex(self.notebook.run("wait"), "FA-70")  # the identity is missing
@@ -276,11 +276,11 @@ class StateTests(unittest.TestCase):
         files = [os.path.realpath(link) for link in Path(f"/proc/{program}/fd").iterdir()]
         self.assertEqual([file for file in files if file.startswith(str(self.folder))], [])
 
-    def test_a_program_stays_after_a_wrong_formula_but_not_after_a_simulation_that_has_failed(self) -> None:
+    def test_a_program_stays_after_a_wrong_formula_but_not_after_a_training_that_has_failed(self) -> None:
         self.assertRaises(fa.JobError, fa.simulation(self.frame, out=self.folder).glm, "y ~ z")
         self.assertEqual(len(list_programs(os.getpid())), 1)
 
-        self.assertRaises(fa.JobError, fa.simulation(self.frame[:6], out=self.folder).glm, "y ~ x")
+        self.assertRaises(fa.JobError, fa.simulation(self.frame, out=self.folder).train, "z")
         self.assertEqual(list_programs(os.getpid()), [])
 
     def test_a_program_that_has_grown_large_does_not_stay(self) -> None:

@@ -15,7 +15,7 @@ namespace FedActors.Cli;
 /// only compiled code and the connection to the hub.
 /// </summary>
 /// <remarks>The program stays only if a call has left nothing behind. An interruption, an unexpected error or a failed
-/// simulation can leave threads that still work on patients. A large call leaves memory. The program then ends, and
+/// training can leave threads that still work on patients. A large call leaves memory. The program then ends, and
 /// the package starts another for its next call.</remarks>
 internal sealed class NotebookServer(Terminal terminal, Simulate simulate, NotebookPipes pipes) : IDisposable
 {
@@ -27,7 +27,7 @@ internal sealed class NotebookServer(Terminal terminal, Simulate simulate, Noteb
     private static readonly TimeSpan BetweenParentChecks = TimeSpan.FromSeconds(1);
 
     private readonly HubConnection _connection = new();
-    private int _unfinishedSimulations;
+    private bool _hasUnfinishedTraining;
 
     /// <summary>Serves calls until the input ends, the parent ends, or the program cannot stay.</summary>
     /// <exception cref="FaultException">The input is no call.</exception>
@@ -68,7 +68,7 @@ internal sealed class NotebookServer(Terminal terminal, Simulate simulate, Noteb
             return false;
 
         var exitCode = await running;
-        var isClean = !isStopped && exitCode != (int)ExitCode.Failed && _unfinishedSimulations == 0;
+        var isClean = !isStopped && exitCode != (int)ExitCode.Failed && !_hasUnfinishedTraining;
         var stays = isClean && !cancel.IsCancellationRequested && Environment.WorkingSet <= MostIdleBytes;
         pipes.Answer(exitCode, output.ToString(), stays);
         return stays;
@@ -103,9 +103,10 @@ internal sealed class NotebookServer(Terminal terminal, Simulate simulate, Noteb
     private async Task<RunOutcome> SimulateAsync(
         JobFile file, SimulationOptions options, IRunObserver observer, CancellationToken cancellation)
     {
-        Interlocked.Increment(ref _unfinishedSimulations);
+        // A training computes its baselines on other threads, and waits for them only if it succeeds.
+        _hasUnfinishedTraining = file.Trains;
         var outcome = await simulate(file, options, observer, cancellation);
-        Interlocked.Decrement(ref _unfinishedSimulations);
+        _hasUnfinishedTraining = false;
         return outcome;
     }
 

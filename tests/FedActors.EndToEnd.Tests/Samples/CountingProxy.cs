@@ -49,7 +49,7 @@ internal sealed class CountingProxy : IDisposable
         await Task.WhenAny(hub.GetStream().CopyToAsync(near), ForwardAsync(near, hub.GetStream()));
     }
 
-    private async Task ForwardAsync(Stream client, Stream hub)
+    private async Task ForwardAsync(NetworkStream client, NetworkStream hub)
     {
         var bytes = new byte[1 << 14];
         while (await client.ReadAsync(bytes) is > 0 and var length)
