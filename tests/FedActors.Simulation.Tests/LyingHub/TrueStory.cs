@@ -241,6 +241,9 @@ public sealed class TrueStory : IAsyncDisposable
         protected override async Task<HttpResponseMessage> SendAsync(
             HttpRequestMessage request, CancellationToken cancellationToken)
         {
+            // On a slow machine, a waiting command asks whether the hub lives. It does not read the answer.
+            if (request.RequestUri!.AbsolutePath == "/livez")
+                return await base.SendAsync(request, cancellationToken);
             using var response = await base.SendAsync(request, cancellationToken);
             var exchange = new Exchange(
                 Exchange.Name(request), (int)response.StatusCode, response.Content.Headers.ContentType?.MediaType,
