@@ -129,15 +129,31 @@ public static class DictionaryDraft
     // Null if the values have more decimals than a measurement. A rounding error, as in 5.6999998, is no decimal.
     private static double? FindLastDecimal(Column column, int rows)
     {
-        var numbers = Enumerable.Range(0, rows).Select(column.Number).Where(double.IsFinite);
         foreach (var decimals in Enumerable.Range(0, MostDecimals + 1))
         {
             var step = Scale(1, -decimals);
-            var snapped = numbers.Select(new StepGrid(step).Snap);
-            if (snapped.All(number => Math.Round(number, decimals) == number))
+            if (HasDecimals(column, rows, new StepGrid(step), decimals))
                 return step;
         }
         return null;
+    }
+
+    private static bool HasDecimals(Column column, int rows, StepGrid grid, int decimals)
+    {
+        for (var row = 0; row < rows; row++)
+        {
+            if (!HasDecimals(column.Number(row), grid, decimals))
+                return false;
+        }
+        return true;
+    }
+
+    private static bool HasDecimals(double number, StepGrid grid, int decimals)
+    {
+        if (!double.IsFinite(number))
+            return true;
+        var snapped = grid.Snap(number);
+        return Math.Round(snapped, decimals) == snapped;
     }
 
     // In binary arithmetic, 3 * 0.1 is not 0.3.

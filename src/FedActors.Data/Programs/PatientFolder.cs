@@ -120,8 +120,8 @@ public sealed class PatientFolder
         if (target.Joined.IsEmpty)
             return table;
         var column = table.Find(target.Column)!;
-        var findClass = target.AsInput().BindLevels(column);
-        int[] codes = [.. Enumerable.Range(0, table.Rows).Select(findClass).Select(k => k >= 0 ? (int)k : -1)];
+        var classes = target.AsInput().ReadLevels(column);
+        int[] codes = [.. Enumerable.Range(0, table.Rows).Select(classes.ReadRow).Select(k => k >= 0 ? (int)k : -1)];
         var joined = new Column(column.Name, codes, target.Classes) { Declared = column.Declared };
         return table with { Columns = table.Columns.Replace(column, joined) };
     }

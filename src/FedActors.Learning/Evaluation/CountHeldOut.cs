@@ -59,8 +59,8 @@ public sealed class CountHeldOut(TrainingJob job) : IAnalysis
             return _ => 0;
         if (job.Model.Outcome == OutcomeKind.Binary)
             return row => column.Number(row) == 1 ? 1 : 0;
-        var findClass = target.AsInput().BindLevels(column);
-        return row => (int)findClass(row);
+        var classes = target.AsInput().ReadLevels(column);
+        return row => (int)classes.ReadRow(row);
     }
 }
 

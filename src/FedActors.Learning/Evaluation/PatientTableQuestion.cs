@@ -90,12 +90,12 @@ internal sealed class PatientTableQuestion : ITableQuestion
         if (HasEvents && used.Table.Find(_form.Target.Name) is { } outcome)
             tally.Counts[EventRowsAt] = used.Rows.Count(row => outcome.Number(row) == 1);
         if (Table.Columns is [{ IsCategory: false } first, ..])
-            AddOutcomes(used.Map(used.Table.Find(first.Input.Column)!.Number), tally);
+            AddOutcomes(ValueReader.ReadNumbers(used.Table.Find(first.Input.Column)!).Read(used), tally);
         Filled.Count(Records.All([used, heldOut]), tally.Counts.AsSpan(^Filled.Length));
         tally.Write(answer.Span);
         Table.Count(used).CopyTo(answer[tally.Length..]);
         if (Cells is not null)
-            CohortCounts.Count(Cells, patients).CopyTo(answer[CellsAt..]);
+            Cells.CountPatients(patients).CopyTo(answer[CellsAt..]);
         return ValueTask.CompletedTask;
     }
 

@@ -298,7 +298,8 @@ public sealed record TrainedModel(string Job, ModelPlan Model, GlobalModel Weigh
     {
         if (Form.Inputs.FirstOrDefault(input => StudyPlan.IsHospital(input.Column)) is not { } input)
             return;
-        var unknown = rows.Select(table.Find(input.Column)!.BindLevels(input.Words)).Count(level => !(level >= 0));
+        var levels = table.Find(input.Column)!.ReadLevels(input.Words);
+        var unknown = rows.Select(levels.ReadRow).Count(level => !(level >= 0));
         if (unknown > 0)
             throw new FaultException(new Fault(AnalysisFaults.ValueNotAllowed,
                 $"The model has a term for each of its hospitals, and {unknown:#,0} rows name none of them.",

@@ -33,8 +33,8 @@ public sealed record ColumnPair(TableColumn First, TableColumn Second)
     public double[] Count(Records records)
     {
         var counter = new PatientCounter(Length);
-        var first = records.Map(First.BindLevel(records.Table));
-        var second = records.Map(Second.BindLevel(records.Table));
+        var first = First.ListLevels(records);
+        var second = Second.ListLevels(records);
         for (var i = 0; i < first.Length; i++)
             counter.Add(Locate(first[i], second[i]), records.Patients[i]);
         return counter.Counts;

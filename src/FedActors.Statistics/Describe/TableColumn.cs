@@ -24,7 +24,7 @@ public sealed record TableColumn(InputPlan Input)
     public double[] CountLevels(Records records)
     {
         var counter = new PatientCounter(1 + Levels.Length);
-        foreach (var (i, level) in records.Map(BindLevel(records.Table)).Index())
+        foreach (var (i, level) in ListLevels(records).Index())
         {
             if (level < 0)
                 continue;
@@ -37,14 +37,14 @@ public sealed record TableColumn(InputPlan Input)
     /// <summary>The records of each level.</summary>
     public IEnumerable<Records> Divide(Records records)
     {
-        var findLevel = BindLevel(records.Table);
-        return Levels.Select((_, level) => records.Where(row => findLevel(row) == level));
+        var levels = ListLevels(records);
+        return Levels.Select((_, level) => records.Keep(Array.ConvertAll(levels, own => own == level)));
     }
 
     /// <summary>One number for each patient who has a value.</summary>
     public double[] ListMeans(Records records)
     {
-        var values = records.Map(records.Table.Find(Input.Column)!.Number);
+        var values = ValueReader.ReadNumbers(records.Table.Find(Input.Column)!).Read(records);
         if (!records.HasSeveralRows)
             return Array.FindAll(values, double.IsFinite);
         var known = records.Patients.Zip(values).Where(record => double.IsFinite(record.Second));
@@ -54,18 +54,26 @@ public sealed record TableColumn(InputPlan Input)
     // A value that never changes stays exactly as it is.
     private static double FindMean(double[] values) => values[0] + values.Average(value => value - values[0]);
 
-    /// <summary>Gives the level of a row; -1 for a missing value.</summary>
-    internal Func<int, int> BindLevel(Table table)
+    /// <summary>The level of each record; -1 for a missing value.</summary>
+    internal int[] ListLevels(Records records)
     {
-        var column = table.Find(Input.Column)!;
-        if (!IsCategory)
-            return row => column.Number(row) switch { 0 => 0, 1 => Yes, var any => double.IsFinite(any) ? Other : -1 };
-        var read = Input.BindLevels(column);
-        return row => read(row) switch
-        {
-            double.NaN => -1,
-            InputValues.NoLevel => Input.Values.Length,
-            var level => (int)level,
-        };
+        var column = records.Table.Find(Input.Column)!;
+        if (IsCategory)
+            return Array.ConvertAll(Input.ReadLevels(column).Read(records), PlaceWord);
+        return Array.ConvertAll(ValueReader.ReadNumbers(column).Read(records), PlaceNumber);
     }
+
+    private static int PlaceNumber(double number) => number switch
+    {
+        0 => 0,
+        1 => Yes,
+        _ => double.IsFinite(number) ? Other : -1,
+    };
+
+    private int PlaceWord(double level) => level switch
+    {
+        double.NaN => -1,
+        InputValues.NoLevel => Input.Values.Length,
+        _ => (int)level,
+    };
 }

@@ -80,6 +80,6 @@ internal sealed class Subgroup
 
     private static Expression Fill(Expression value, int level) => value with
     {
-        Bind = Expression.Combine(value.Kind, own => double.IsNaN(own[0]) ? level : own[0], value).Bind,
+        Open = Expression.Combine(value.Kind, own => double.IsNaN(own[0]) ? level : own[0], value).Open,
     };
 }

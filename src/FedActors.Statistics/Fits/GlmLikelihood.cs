@@ -28,11 +28,30 @@ public sealed record GlmTotals(double Hospitals, double NullLoss, double Saturat
 public record GlmLikelihood(Distribution Distribution, int Columns, InterceptKind Intercept)
     : RowLikelihood(Columns, Intercept)
 {
+    private const int RowsAtOnce = 32;
+
     public override bool HasDispersion => Distribution.HasDispersion;
 
     /// <summary>The distribution at a point. It differs from <see cref="Distribution"/> if it has a parameter.
     /// </summary>
     public virtual Distribution FindDistribution(double[] point) => Distribution;
+
+    // The same bits as AddRow for one row after the other.
+    public override Derivatives Differentiate(PatientTable rows, double[] point)
+    {
+        var gradient = new double[Parameters];
+        var hessian = new double[Derivatives.MeasureHessian(Parameters)];
+        var loss = 0.0;
+        Span<double> buffer = stackalloc double[RowsAtOnce];
+        for (var first = 0; first < rows.Rows; first += RowsAtOnce)
+        {
+            var curvatures = buffer[..Math.Min(RowsAtOnce, rows.Rows - first)];
+            loss = AddSlopes(rows, first, point, loss, gradient, curvatures);
+            var values = rows.Values.Slice(first * rows.Features, curvatures.Length * rows.Features);
+            OuterProducts.AddRows(values, curvatures, hessian);
+        }
+        return new Derivatives(rows.Rows, loss, gradient, hessian);
+    }
 
     public override void Judge(PatientTable rows, double[] point)
     {
@@ -96,6 +115,20 @@ public record GlmLikelihood(Distribution Distribution, int Columns, InterceptKin
         var (loss, residual, curvature) = Evaluate(rows, row, point);
         TensorPrimitives.FusedMultiplyAdd(rows.Row(row), residual, gradient, gradient);
         OuterProducts.Add(rows.Row(row), curvature, hessian);
+        return loss;
+    }
+
+    // Adds some rows to the loss and the gradient, and writes their curvatures. Returns the new loss.
+    private double AddSlopes(
+        PatientTable rows, int first, double[] point, double loss, double[] gradient, Span<double> curvatures)
+    {
+        for (var i = 0; i < curvatures.Length; i++)
+        {
+            var own = Evaluate(rows, first + i, point);
+            TensorPrimitives.FusedMultiplyAdd(rows.Row(first + i), own.Residual, gradient, gradient);
+            curvatures[i] = own.Curvature;
+            loss += own.Loss;
+        }
         return loss;
     }
 

@@ -50,12 +50,22 @@ internal static class Tripwire
 
     private static void Check(PatientTable rows, Func<OutcomePair, double> measureGap)
     {
-        // A predictor beyond the range of a double is as steep as any.
-        var gaps = rows.Pairs.Select(measureGap).Select(gap => double.IsNaN(gap) ? double.PositiveInfinity : gap);
-        var widestFirst = gaps.Where(gap => gap > 0).OrderDescending().ToList();
+        var limit = LargestMeanGap * (rows.Pairs.Count + SparePairs);
+        var gaps = new List<double>();
+        foreach (var pair in rows.Pairs)
+        {
+            // A predictor beyond the range of a double is as steep as any.
+            var gap = measureGap(pair);
+            if (!(gap <= 0))
+                gaps.Add(double.IsNaN(gap) ? double.PositiveInfinity : gap);
+        }
+        // Most points lie far below the limit, even with their outliers. They need no sorting.
+        if (gaps.Sum() < limit / 2)
+            return;
+        var widestFirst = gaps.OrderDescending().ToList();
         var ofOutliers = widestFirst.Take(Outliers).Sum(gap => Math.Min(gap, LargestOutlier));
         var total = ofOutliers + widestFirst.Skip(Outliers).Sum();
-        if (total > LargestMeanGap * (rows.Pairs.Count + SparePairs))
+        if (total > limit)
             throw new SteeredFitException();
     }
 }

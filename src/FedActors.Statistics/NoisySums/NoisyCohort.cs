@@ -110,9 +110,10 @@ public sealed class NoisyCohort : IAnalysis
         var all = data.Select(own => Selection.Apply((JobPatients)own)).ToList();
         var patients = all.Sum(records => (long)records.Count);
         var need = _need(noise) with { GivenPatients = patients };
-        if (Selection.Event?.Bind is not { } bind)
+        if (Selection.Event is not { } happened)
             return need;
-        var events = all.Sum(records => (long)records.FirstRows.Select(bind(records.Table)).Count(value => value == 1));
+        var events = all.Sum(
+            records => (long)records.FirstRows.Select(happened.Bind(records.Table)).Count(value => value == 1));
         var hasTime = Selection.Time is not null;
         return need with { GivenEvents = hasTime ? events : Math.Min(events, patients - events) };
     }

@@ -81,9 +81,14 @@ internal sealed class Centres(FormulaFit main) : IAnalysis
         var question = state.Sums == 0
             ? new OwnFigures(
                 state.Find<FixedHospitals>()!.ToIds(), 1, (patients, _) => [selection.Apply(patients).Count])
-            : Ask(state, Width, (patients, _) =>
-                [.. _tables.SelectMany(table => table.Count(selection.Apply(patients)))]);
+            : Ask(state, Width, (patients, _) => ReadTables(patients));
         return new SumStep("centres", main.Job, question);
+
+        double[] ReadTables(JobPatients patients)
+        {
+            var own = new CohortCounts(selection, selection.CountPatients(patients));
+            return [.. _tables.SelectMany(table => own.Read(table.Variables))];
+        }
     }
 
     public State Update(State state, OpenSum sum)

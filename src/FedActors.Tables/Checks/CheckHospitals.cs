@@ -14,6 +14,9 @@ namespace FedActors.Tables.Checks;
 /// </summary>
 public sealed class CheckHospitals(JobContext job, CountCohort cohort) : IAnalysis
 {
+    private readonly Lock _planning = new();
+    private DataComparison? _plan;
+
     public Disclosure Limits { get; } = new(MostRounds: 2)
     {
         Sums =
@@ -63,8 +66,18 @@ public sealed class CheckHospitals(JobContext job, CountCohort cohort) : IAnalys
     private bool HasEnoughData(State state) =>
         !CohortIn(state).Selection.Watched.IsEmpty && CohortIn(state).Read(state).Used >= CheckedColumn.EnoughPatients;
 
-    private DataComparison Plan(State state) =>
-        new(CohortIn(state).Selection, CohortIn(state).Read(state), job.MinimumCount);
+    // Both sums use the same comparison, because it keeps a hospital's moments.
+    private DataComparison Plan(State state)
+    {
+        var last = CohortIn(state);
+        var totals = last.Read(state);
+        lock (_planning)
+        {
+            if (_plan is null || !_plan.Totals.IsSame(totals))
+                _plan = new DataComparison(last.Selection, totals, job.MinimumCount);
+            return _plan;
+        }
+    }
 
     [StatePart("pooled-moments")]
     private sealed record PooledMoments(double[] Numbers);

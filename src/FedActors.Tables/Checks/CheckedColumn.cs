@@ -49,23 +49,26 @@ internal sealed class CheckedColumn
     /// <summary>Whether it has too few patients or a small group. Only its counts are compared then.</summary>
     public bool LacksMoments { get; }
 
-    /// <summary>The length of <see cref="Sum"/>.</summary>
+    /// <summary>The numbers of its <see cref="Profile"/>.</summary>
     public int Length => HasProfile ? NumberProfile.Length : 0;
 
     private bool HasProfile { get; }
 
-    /// <summary>Whether these patients have more than one value.</summary>
-    public bool Varies(Records used) =>
-        _expression.Evaluate(used).Where(value => !double.IsNaN(value)).Distinct().Skip(1).Any();
+    /// <summary>One hospital's part of the sum; null if the column has none.</summary>
+    public NumberProfile? Profile(PatientSample sample) =>
+        HasProfile ? NumberProfile.Add(sample, sample.Read(_expression)) : null;
 
-    /// <summary>One hospital's part of the sum.</summary>
-    public double[] Sum(PatientSample sample) =>
-        HasProfile ? NumberProfile.Add(sample, sample.Read(_expression)).ToNumbers() : [];
+    /// <summary>Reads the column of all used patients.</summary>
+    public OwnColumn Inspect(Records used, NumberProfile? profile)
+    {
+        var (least, most) = _expression.Open(used.Table).FindEnds(used);
+        return new OwnColumn(profile, least, most);
+    }
 
     /// <summary>The answer of each test, the most telling one first. A test that finds nothing gives null.</summary>
     /// <param name="own">This hospital's counts of the column.</param>
-    /// <param name="others">The total of <see cref="Sum"/>, without this hospital's part.</param>
-    public IEnumerable<DataFinding?> Compare(OwnData data, WatchedCounts own, double[] others)
+    /// <param name="others">The total of <see cref="Profile"/>, without this hospital's part.</param>
+    public IEnumerable<DataFinding?> Compare(OwnData data, WatchedCounts own, OwnColumn values, double[] others)
     {
         var given = new Proportion(own.Given, data.Counts.Candidates);
         var givenByOthers = new Proportion(_all.Given, data.Totals.Candidates).Without(given);
@@ -77,12 +80,11 @@ internal sealed class CheckedColumn
             yield return new LevelShares(own.Used, _all.Used).Compare(data.Chance);
             yield break;
         }
-        var values = data.Sample.Read(_expression);
-        if (HasProfile)
-            yield return NumberProfile.Add(data.Sample, values).Compare(NumberProfile.Read(others), data.Chance);
+        if (values.Profile is { } profile)
+            yield return profile.Compare(NumberProfile.Read(others), data.Chance);
         yield return LevelShares.CompareDefaults(own.Used, _all.Used, data.Chance);
         // This test needs no sum, so it also runs for a column with a small group.
-        yield return FindOutliers(data.Used, values);
+        yield return FindOutliers(values, data.Sample.Read(_expression));
     }
 
     private static bool IsEmpty(Proportion own, Proportion others, SignificanceLevel chance) => own.Total > 0
@@ -90,15 +92,14 @@ internal sealed class CheckedColumn
 
     private Expression Indicate(int level) => _expression.Test(value => value == level);
 
-    private DataFinding? FindOutliers(Records used, double[] values)
+    private static DataFinding? FindOutliers(OwnColumn all, double[] sample)
     {
-        var sorted = values.Where(value => !double.IsNaN(value)).Order().ToList();
+        var sorted = sample.Where(value => !double.IsNaN(value)).Order().ToList();
         if (sorted.Count < EnoughPatients)
             return null;
         // The sample can miss a single far value.
-        var all = _expression.Evaluate(used).Where(value => !double.IsNaN(value)).ToList();
-        sorted[0] = all.Min();
-        sorted[^1] = all.Max();
+        sorted[0] = all.Least;
+        sorted[^1] = all.Most;
         if (!NumberChecks.HasFarGroup(sorted) && !NumberChecks.HaveTwoScales(sorted))
             return null;
         return new DataFinding(Difference.Outliers, "Look at the smallest and the largest values.");
@@ -108,7 +109,9 @@ internal sealed class CheckedColumn
 /// <summary>What a hospital knows when it compares itself with the others.</summary>
 /// <param name="Counts">Its own part of the first sum.</param>
 /// <param name="Totals">The first sum.</param>
-internal sealed record OwnData(Records Used, CohortCounts Counts, CohortCounts Totals, SignificanceLevel Chance)
-{
-    public PatientSample Sample { get; } = new(Used);
-}
+internal sealed record OwnData(
+    Records Used, PatientSample Sample, CohortCounts Counts, CohortCounts Totals, SignificanceLevel Chance);
+
+/// <summary>The values of one column at one hospital.</summary>
+/// <param name="Least">Of all used patients; NaN if none has a value.</param>
+internal sealed record OwnColumn(NumberProfile? Profile, double Least, double Most);

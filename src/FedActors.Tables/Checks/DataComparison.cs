@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using FedActors.Core.Results;
 using FedActors.Core.Steps;
 using FedActors.Tables.Groups;
@@ -15,21 +16,24 @@ internal sealed class DataComparison
     private const int MostNamed = 30;
 
     private readonly Selection _selection;
-    private readonly CohortCounts _totals;
     private readonly List<CheckedColumn> _columns;
     private readonly OutcomeRelations _relations;
     private readonly EventTimes? _times;
+    private readonly ConditionalWeakTable<JobPatients, OwnMoments> _own = [];
 
     public DataComparison(Selection selection, CohortCounts totals, int minimumCount)
     {
         _selection = selection;
-        _totals = totals;
+        Totals = totals;
         _columns = [.. totals.ListWatched().Select(column => new CheckedColumn(column, new SmallCounts(minimumCount)))];
         _relations = new OutcomeRelations(selection, _columns, totals, minimumCount);
         _times = EventTimes.Plan(selection, totals, minimumCount);
     }
 
-    /// <summary>The length of <see cref="Sum(JobPatients)"/>.</summary>
+    /// <summary>The job's first sum.</summary>
+    public CohortCounts Totals { get; }
+
+    /// <summary>The length of <see cref="Sum"/>.</summary>
     public int Moments => TimesAt + (_times?.Length ?? 0);
 
     /// <summary>The length of <see cref="Flag"/>.</summary>
@@ -60,19 +64,21 @@ internal sealed class DataComparison
     }
 
     /// <summary>One hospital's moments.</summary>
-    public double[] Sum(JobPatients patients) => Sum(_selection.Apply(patients));
+    public double[] Sum(JobPatients patients) => _own.GetValue(patients, Measure).Numbers;
 
     /// <summary>Compares one hospital with the others, and tells it the details.</summary>
-    /// <param name="moments">The total of <see cref="Sum(JobPatients)"/>.</param>
+    /// <param name="moments">The total of <see cref="Sum"/>.</param>
     /// <returns>1 for each finding, and else 0. The findings that the officer has checked follow. The last flags say
     /// which columns vary at this hospital.</returns>
     public double[] Flag(JobPatients patients, double[] moments)
     {
-        var counts = new CohortCounts(_selection, CohortCounts.Count(_selection, patients));
-        var chance = new SignificanceLevel((double)_totals.Hospitals * _columns.Count);
-        var data = new OwnData(_selection.Apply(patients), counts, _totals, chance);
-        double[] others = [.. moments.Zip(Sum(data.Used), (all, own) => all - own)];
-        var findings = Compare(data, others, patients.IsChecked);
+        var counts = new CohortCounts(_selection, _selection.CountPatients(patients));
+        var chance = new SignificanceLevel((double)Totals.Hospitals * _columns.Count);
+        var measured = _own.GetValue(patients, Measure);
+        var data = new OwnData(_selection.Apply(patients), measured.Sample, counts, Totals, chance);
+        List<OwnColumn> columns = [.. _columns.Select((one, k) => one.Inspect(data.Used, measured.Profiles[k]))];
+        double[] others = [.. moments.Zip(measured.Numbers, (all, own) => all - own)];
+        var findings = Compare(data, columns, measured.Numbers[RelationsAt..TimesAt], others, patients.IsChecked);
         var flags = new double[Flags];
         foreach (var (k, place) in ListPlaces().Index())
         {
@@ -85,8 +91,8 @@ internal sealed class DataComparison
             patients.OnFinding(own);
             flags[patients.IsChecked(own) ? Places + k : k] = 1;
         }
-        foreach (var (k, column) in _columns.Index())
-            flags[VaryingAt + k] = column.Varies(data.Used) ? 1 : 0;
+        foreach (var (k, column) in columns.Index())
+            flags[VaryingAt + k] = column.Least < column.Most ? 1 : 0;
         return flags;
     }
 
@@ -124,17 +130,21 @@ internal sealed class DataComparison
     private IEnumerable<Place> ListPlaces() => Difference.OfOutcome.Select(kind => new Place(Column: null, kind))
         .Concat(_columns.SelectMany(column => Difference.OfColumns.Select(kind => new Place(column.Name, kind))));
 
-    private double[] Sum(Records used)
+    private OwnMoments Measure(JobPatients patients)
     {
+        var used = _selection.Apply(patients);
         var sample = new PatientSample(used);
-        return [.. _columns.SelectMany(one => one.Sum(sample)), .. _relations.Sum(sample), .. _times?.Sum(used) ?? []];
+        var profiles = _columns.ConvertAll(column => column.Profile(sample));
+        var ofColumns = profiles.SelectMany(profile => profile?.ToNumbers() ?? []);
+        return new OwnMoments(sample, profiles, [.. ofColumns, .. _relations.Sum(sample), .. _times?.Sum(used) ?? []]);
     }
 
-    private Findings Compare(OwnData data, double[] others, Func<OwnFinding, bool> isChecked)
+    private Findings Compare(
+        OwnData data, List<OwnColumn> columns, double[] ownRelations, double[] others, Func<OwnFinding, bool> isChecked)
     {
         var relations = others[RelationsAt..TimesAt];
         var times = others[TimesAt..];
-        var ofColumns = CompareColumns(data, others, _times?.Explain(data, times) ?? ((_, _) => false));
+        var ofColumns = CompareColumns(data, columns, others, _times?.Explain(data, times) ?? ((_, _) => false));
         // A doubtful column takes no part in the check of the outcome. One that an officer has checked does.
         var doubtful = ofColumns.Where(one => !isChecked(one.Value.DescribeColumn(one.Key, Outcome))).ToDictionary();
         var ofOutcome = _times?.Compare(data, times, doubtful)
@@ -146,19 +156,19 @@ internal sealed class DataComparison
             if (kind == Difference.Mirrored || kind == Difference.Shares)
                 ofColumns.Remove(column);
         }
-        foreach (var (column, finding) in _relations.CompareColumns(data, relations))
+        foreach (var (column, finding) in _relations.CompareColumns(ownRelations, relations, data.Chance))
             ofColumns.TryAdd(column, finding);
         return new Findings(ofColumns, ofOutcome);
     }
 
     private Dictionary<string, DataFinding> CompareColumns(
-        OwnData data, double[] others, Func<string, Difference, bool> isExplained)
+        OwnData data, List<OwnColumn> columns, double[] others, Func<string, Difference, bool> isExplained)
     {
         var findings = new Dictionary<string, DataFinding>();
         var at = 0;
-        foreach (var (column, own) in _columns.Zip(data.Counts.ListWatched()))
+        foreach (var (column, own, values) in _columns.Zip(data.Counts.ListWatched(), columns))
         {
-            var found = column.Compare(data, own, others[at..(at + column.Length)]).OfType<DataFinding>();
+            var found = column.Compare(data, own, values, others[at..(at + column.Length)]).OfType<DataFinding>();
             if (found.FirstOrDefault(one => !isExplained(column.Name, one.Kind)) is { } finding)
                 findings.Add(column.Name, finding);
             at += column.Length;
@@ -199,7 +209,7 @@ internal sealed class DataComparison
 
     private IEnumerable<string> DescribeChecks()
     {
-        if (_totals.HospitalsWithPatients == 1)
+        if (Totals.HospitalsWithPatients == 1)
         {
             yield return "The checks that compare hospitals did not run, because only one hospital gave patients.";
             yield break;
@@ -219,11 +229,14 @@ internal sealed class DataComparison
     }
 
     private IEnumerable<string> ListSpellings(int minimumCount) =>
-        from column in _totals.ListWatched()
+        from column in Totals.ListWatched()
         let values = column.Used.Input.Values.Where((_, level) => column.Used.Levels[level] >= minimumCount)
         let advice = ColumnChecks.CaseAdvice(column.Name, values)
         where advice is not null
         select $"'{column.Name}': {advice}";
+
+    // A hospital's part of the first of the two sums.
+    private sealed record OwnMoments(PatientSample Sample, List<NumberProfile?> Profiles, double[] Numbers);
 
     // The meaning of one flag. That of the outcome has no column.
     private sealed record Place(string? Column, Difference Kind);

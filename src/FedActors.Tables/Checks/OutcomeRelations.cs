@@ -55,20 +55,22 @@ internal sealed class OutcomeRelations
         [.. _outcomes.SelectMany(read => Correlate(sample, read(sample))).SelectMany(one => one.ToNumbers())];
 
     /// <summary>The columns whose relation to the outcome differs here.</summary>
+    /// <param name="own">This hospital's <see cref="Sum"/>.</param>
     /// <param name="others">The total of <see cref="Sum"/>, without this hospital's part.</param>
-    public IEnumerable<(string Column, DataFinding Finding)> CompareColumns(OwnData data, double[] others) =>
-        from outcome in _outcomes.Zip(ReadOthers(others))
-        from one in _features.Zip(Correlate(data.Sample, outcome.First(data.Sample)), outcome.Second)
-        where one.Second.Contradicts(one.Third, data.Chance)
+    public IEnumerable<(string Column, DataFinding Finding)> CompareColumns(
+        double[] own, double[] others, SignificanceLevel chance) =>
+        from outcome in Read(own).Zip(Read(others))
+        from one in _features.Zip(outcome.First, outcome.Second)
+        where one.Second.Contradicts(one.Third, chance)
         select (one.First.Column, new DataFinding(Difference.Relation,
             $"Its correlation with the outcome is {one.Second} here, and {one.Third} at the other hospitals."));
 
     /// <summary>Tests the others' model on this hospital's patients; null if they agree with it.</summary>
-    /// <inheritdoc cref="CompareColumns" path="/param"/>
+    /// <inheritdoc cref="CompareColumns" path="/param[@name='others']"/>
     /// <param name="faulty">Columns with another finding. They would make a sound outcome look wrong.</param>
     public DataFinding? CompareOutcome(OwnData data, double[] others, IReadOnlySet<string> faulty)
     {
-        foreach (var (read, correlations) in _outcomes.Zip(ReadOthers(others)))
+        foreach (var (read, correlations) in _outcomes.Zip(Read(others)))
         {
             var model = _features.Zip(correlations).Where(term => !faulty.Contains(term.First.Column)).ToList();
             if (!model.Exists(term => term.Second.IsReal(data.Chance)))
@@ -116,8 +118,8 @@ internal sealed class OutcomeRelations
         _features.Select(feature => Correlation.Measure(sample.Read(feature.Value), outcome, sample.Records.Count));
 
     // For each outcome, the correlation of each feature.
-    private IEnumerable<Correlation[]> ReadOthers(double[] others) =>
-        others.Chunk(Correlation.Length).Select(sums => new Correlation(sums[0], sums[1]))
+    private IEnumerable<Correlation[]> Read(double[] numbers) =>
+        numbers.Chunk(Correlation.Length).Select(sums => new Correlation(sums[0], sums[1]))
             .Chunk(Math.Max(1, _features.Count));
 
     private sealed record Feature(string Column, Expression Value);

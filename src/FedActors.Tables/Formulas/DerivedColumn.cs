@@ -36,7 +36,8 @@ internal sealed record DerivedColumn(Definition Definition, Expression Value, Na
     /// <summary>The values of all rows, as a query would have returned them.</summary>
     public Column Compute(Table table)
     {
-        double[] values = [.. Enumerable.Range(0, table.Rows).Select(Value.Bind(table))];
+        int[] rows = [.. Enumerable.Range(0, table.Rows)];
+        var values = Value.Evaluate(new Records(table, rows, Patients: rows));
         if (Type != ColumnType.Category)
             return new Column(Name, values);
         var codes = Array.ConvertAll(values, level => level >= 0 ? (int)level : -1);

@@ -118,15 +118,18 @@ public sealed class Design
         var rowsInPart = 1 + CellsInPart / Math.Max(1, width);
         var parts = (ordered.Rows.Length + rowsInPart - 1) / rowsInPart;
 
-        // A bound expression has buffers, so each thread needs its own.
-        Parallel.For(0, parts, () => Bind(records.Table, assigned), WritePart, _ => { });
+        // A reader has buffers, so each thread needs its own.
+        Parallel.For(0, parts, () => Open(records.Table, assigned), WritePart, _ => { });
 
-        Action<int, Span<double>> WritePart(int part, ParallelLoopState _, Action<int, Span<double>> write)
+        OpenVariable[] WritePart(int part, ParallelLoopState _, OpenVariable[] variables)
         {
             var end = Math.Min(ordered.Rows.Length, (part + 1) * rowsInPart);
-            for (var i = part * rowsInPart; i < end; i++)
-                write(ordered.Rows[i], matrix.AsSpan(ordered.Places[i] * width, width));
-            return write;
+            for (var first = part * rowsInPart; first < end; first += ValueReader.RowsAtOnce)
+            {
+                var count = Math.Min(ValueReader.RowsAtOnce, end - first);
+                WriteRows(variables, ordered.Rows.AsSpan(first, count), ordered.Places.AsSpan(first, count), matrix);
+            }
+            return variables;
         }
     }
 
@@ -134,17 +137,39 @@ public sealed class Design
     /// <inheritdoc cref="Evaluate" path="/param[@name='assigned']"/>
     public Action<int, Span<double>> Bind(Table table, Assignment? assigned = null)
     {
-        var uses = Columns.SelectMany((column, place) => column.Factors.Select(factor => new Use(place, factor)))
-            .GroupBy(use => use.Factor.Variable, (_, same) => same.ToArray()).ToArray();
-        var variables = Array.ConvertAll(uses, same => same[0].Factor.Variable);
-        var readers = Array.ConvertAll(
-            variables, variable => variable == assigned?.Variable ? _ => assigned.Value : variable.Value.Bind(table));
+        var variables = Open(table, assigned);
         return (row, cells) =>
         {
             cells.Fill(1);
-            for (var k = 0; k < variables.Length; k++)
-                Multiply(variables[k], readers[k](row), uses[k], cells);
+            foreach (var (variable, reader, uses) in variables)
+                Multiply(variable, reader.ReadRow(row), uses, cells);
         };
+    }
+
+    private OpenVariable[] Open(Table table, Assignment? assigned)
+    {
+        var uses = Columns.SelectMany((column, place) => column.Factors.Select(factor => new Use(place, factor)));
+        var byVariable = uses.GroupBy(use => use.Factor.Variable);
+        return [.. byVariable.Select(same => new OpenVariable(same.Key, Read(same.Key), [.. same]))];
+
+        ValueReader Read(Variable variable) =>
+            variable == assigned?.Variable ? ValueReader.ReadEach(_ => assigned.Value) : variable.Value.Open(table);
+    }
+
+    // Each row of the table goes to the row of the matrix that its place names.
+    private void WriteRows(
+        OpenVariable[] variables, ReadOnlySpan<int> rows, ReadOnlySpan<int> places, Span<double> matrix)
+    {
+        var width = Columns.Length;
+        foreach (var place in places)
+            matrix.Slice(place * width, width).Fill(1);
+        Span<double> values = stackalloc double[rows.Length];
+        foreach (var (variable, reader, uses) in variables)
+        {
+            reader.Read(rows, values);
+            for (var i = 0; i < values.Length; i++)
+                Multiply(variable, values[i], uses, matrix.Slice(places[i] * width, width));
+        }
     }
 
     // Code that is compiled ahead would call a method for each small step.
@@ -171,4 +196,6 @@ public sealed class Design
     }
 
     private sealed record Use(int Column, DesignFactor Factor);
+
+    private sealed record OpenVariable(Variable Variable, ValueReader Reader, Use[] Uses);
 }

@@ -22,8 +22,8 @@ public enum ValueKind
 
 /// <summary>A checked expression. It gives one number for each row. NaN is a missing value, and so is the result of an
 /// arithmetic error.</summary>
-/// <param name="Bind">Gives the value as a function of a row's number. The table follows the dictionary.</param>
-public sealed record Expression(ValueKind Kind, Func<Table, Func<int, double>> Bind)
+/// <param name="Open">Gives a reader of its values in a table. The table follows the dictionary.</param>
+public sealed record Expression(ValueKind Kind, Func<Table, ValueReader> Open)
 {
     /// <summary>The value of a number that is read as a category, and is none of its levels.</summary>
     public const double NoLevel = InputValues.NoLevel;
@@ -106,9 +106,9 @@ public sealed record Expression(ValueKind Kind, Func<Table, Func<int, double>> B
     {
         var expression = declared.Type switch
         {
-            ColumnType.Category => new Expression(ValueKind.Category, table => Find(table).BindLevels(declared.Values)),
-            ColumnType.Boolean => new Expression(ValueKind.Boolean, table => Find(table).Number),
-            _ => new Expression(ValueKind.Number, table => Find(table).Number),
+            ColumnType.Category => new Expression(ValueKind.Category, table => Find(table).ReadLevels(declared.Values)),
+            ColumnType.Boolean => new Expression(ValueKind.Boolean, table => ValueReader.ReadNumbers(Find(table))),
+            _ => new Expression(ValueKind.Number, table => ValueReader.ReadNumbers(Find(table))),
         };
         expression = declared is DerivedColumn { Value: var value }
             ? value with { Kind = expression.Kind, IsOwn = false, HasArithmetic = true }
@@ -131,7 +131,7 @@ public sealed record Expression(ValueKind Kind, Func<Table, Func<int, double>> B
     /// <param name="compute">Gets one value of each part.</param>
     public static Expression Combine(ValueKind kind, Func<double[], double> compute, params Expression[] parts)
     {
-        return new Expression(kind, Bind)
+        return new Expression(kind, OpenAll)
         {
             Levels = kind == ValueKind.Condition ? ["FALSE", "TRUE"] : [],
             Columns = [.. parts.SelectMany(part => part.Columns).Distinct()],
@@ -140,18 +140,8 @@ public sealed record Expression(ValueKind Kind, Func<Table, Func<int, double>> B
             Size = 1 + parts.Sum(part => part.Size),
         };
 
-        Func<int, double> Bind(Table table)
-        {
-            var readers = Array.ConvertAll(parts, part => part.Bind(table));
-            var values = new double[parts.Length];
-            return row =>
-            {
-                for (var k = 0; k < values.Length; k++)
-                    values[k] = readers[k](row);
-                var result = compute(values);
-                return double.IsFinite(result) ? result : double.NaN;
-            };
-        }
+        ValueReader OpenAll(Table table) =>
+            ValueReader.Combine(compute, Array.ConvertAll(parts, part => part.Open(table)));
     }
 
     /// <summary>A number as a category whose levels are these values.</summary>
@@ -174,7 +164,7 @@ public sealed record Expression(ValueKind Kind, Func<Table, Func<int, double>> B
         var joined = Combine(Kind, level => level[0] >= 0 ? places[(int)level[0]] : level[0], this);
         return this with
         {
-            Bind = joined.Bind,
+            Open = joined.Open,
             Levels = [.. levels.Select(level => level.Name)],
             Joined = levels,
             IsOrdered = IsOrdered,
@@ -193,5 +183,12 @@ public sealed record Expression(ValueKind Kind, Func<Table, Func<int, double>> B
     }, this);
 
     /// <summary>The values of some rows, in their order.</summary>
-    public double[] Evaluate(Records records) => records.Map(Bind(records.Table));
+    public double[] Evaluate(Records records) => Open(records.Table).Read(records);
+
+    /// <summary>The records for which this condition is true.</summary>
+    public Records Filter(Records records) => records.Keep(Array.ConvertAll(Evaluate(records), value => value == 1));
+
+    /// <summary>Gives the value as a function of a row's number. For many rows, <see cref="Evaluate"/> is faster.
+    /// </summary>
+    public Func<int, double> Bind(Table table) => Open(table).ReadRow;
 }

@@ -85,13 +85,7 @@ public sealed class RowFilter
 
     /// <summary>The records for which the filter is true. As with R's subset, an unknown row is left out.</summary>
     /// <param name="records">Their table follows the dictionary.</param>
-    public Records Apply(Records records)
-    {
-        if (_condition is null)
-            return records;
-        var value = _condition.Bind(records.Table);
-        return records.Where(row => value(row) == 1);
-    }
+    public Records Apply(Records records) => _condition?.Filter(records) ?? records;
 
     private static IEnumerable<Syntax> Split(Syntax condition) =>
         condition.Calls("&") || condition.Calls("(") ? condition.Arguments.SelectMany(Split) : [condition];

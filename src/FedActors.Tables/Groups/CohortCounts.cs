@@ -1,7 +1,6 @@
 using System.Collections.Immutable;
 using FedActors.Core.Results;
 using FedActors.Tables.Formulas;
-using FedActors.Tables.Inputs;
 using FedActors.Tables.Patients;
 using FedActors.Tables.Questions;
 
@@ -96,23 +95,23 @@ public sealed class CohortCounts(Selection selection, double[] numbers)
 
     private int WatchedAt => HoldersAt + selection.Partial.Count;
 
-    /// <summary>The length of <see cref="Count"/>.</summary>
+    /// <summary>The length of <see cref="Selection.CountPatients"/>.</summary>
     public static int Measure(Selection selection) =>
         new CohortCounts(selection, []).WatchedAt
         + selection.Watched.Sum(column => CountsOfGiven + ColumnSizes.Measure(column));
 
-    /// <summary>One hospital's numbers.</summary>
-    public static double[] Count(Selection selection, JobPatients patients)
+    /// <summary>Counts one hospital's numbers. <see cref="Selection.CountPatients"/> keeps them.</summary>
+    internal static double[] Count(Selection selection, JobPatients patients)
     {
         var candidates = selection.ListCandidates(patients);
         var tests = selection.ListHeldOut(patients);
         var used = selection.Keep(candidates);
         var selected = candidates.Count + tests.Count + patients.Validation.Count;
-        var withEvent = selection.Event is null ? 0 : CountWhere(used, selection.Event);
+        var withEvent = selection.Event is null ? 0 : selection.Event.Filter(used).Count;
         var isExcluded = selected == 0 && patients.Excluded > 0;
         var watched = new double[selection.Watched.Length][];
         // PLINQ would wait for a free thread. In a simulation, a thousand hospitals are in the queue before it.
-        Parallel.For(0, watched.Length, k => watched[k] = CountWatched(selection.Watched[k], candidates, used));
+        Parallel.For(0, watched.Length, k => watched[k] = CountWatched(selection, k, candidates, used));
         return
         [
             selected, patients.Excluded, candidates.Count, used.Count, used.Rows.Length, withEvent,
@@ -120,14 +119,16 @@ public sealed class CohortCounts(Selection selection, double[] numbers)
             selection.Keep(patients.Validation).Count,
             .. CountLosses(selection, candidates, [tests, patients.Validation], isRemoved: used.Count == 0),
             .. selection.Needed.Select(value => CountUncomputable(candidates, value)),
-            .. selection.ValueRules.Select(rule => CountWhere(used, rule.IsWrong)),
-            .. selection.Groupings.SelectMany(grouping => grouping.Count(used)),
-            .. selection.Joint.Count(used),
+            .. selection.ValueRules.Select(rule => rule.IsWrong.Filter(used).Count),
+            .. CountGroupsAndPairs(selection, used),
             .. selection.Further.Count(used),
             .. selection.Partial.Select(value => Array.TrueForAll(value.Evaluate(used), double.IsNaN) ? 0 : 1),
             .. watched.SelectMany(counts => counts),
         ];
     }
+
+    /// <summary>Whether both are counts of one selection, and are equal.</summary>
+    internal bool IsSame(CohortCounts other) => other.Holds(selection, numbers);
 
     /// <summary>The hospitals at which a used patient has this value of <see cref="Selection.Partial"/>.</summary>
     public int CountHolders(Expression value) => (int)numbers[HoldersAt + selection.Partial.IndexOf(value)];
@@ -180,6 +181,8 @@ public sealed class CohortCounts(Selection selection, double[] numbers)
         where new SmallCounts(minimum).IsSmall(cell.Item)
         select (groups.Grouping, cell.Index);
 
+    private bool Holds(Selection counted, double[] counts) => counted == selection && counts.SequenceEqual(numbers);
+
     private static double[] CountLosses(Selection selection, Records candidates, Records[] others, bool isRemoved)
     {
         var counts = new double[CountsOfRule * selection.RowRules.Count];
@@ -200,45 +203,68 @@ public sealed class CohortCounts(Selection selection, double[] numbers)
 
     private static void AddLosses(Selection selection, Records records, double[] counts)
     {
-        var reasons = selection.ListReasons(records);
-        var patients = records.Patients.Zip(reasons).Where(row => row.Second >= 0)
-            .GroupBy(row => row.First, row => row.Second);
-        var staying = records.Patients.Where((_, row) => reasons[row] < 0).ToHashSet();
-        foreach (var lost in patients)
+        if (selection.ListReasons(records) is not { } reasons)
+            return;
+        for (int first = 0, next = 0; first < reasons.Length; first = next)
         {
-            if (!staying.Contains(lost.Key))
-            {
-                counts[CountsOfRule * lost.Min() + LeftOutAt]++;
-                continue;
-            }
-            foreach (var (reason, rows) in lost.CountBy(reason => reason))
-            {
-                counts[CountsOfRule * reason + LostRowsAt] += rows;
-                counts[CountsOfRule * reason + WithLostRowsAt]++;
-            }
+            while (next < reasons.Length && records.Patients[next] == records.Patients[first])
+                next++;
+            AddLosses(reasons.AsSpan(first..next), counts);
         }
     }
 
-    private static double[] CountWatched(InputPlan column, Records candidates, Records used)
+    // The reasons are those of one patient's rows.
+    private static void AddLosses(ReadOnlySpan<int> reasons, double[] counts)
     {
-        var groups = ColumnSizes.Count(column, used);
-        var ofCandidates = used.Rows.Length == candidates.Rows.Length ? groups : ColumnSizes.Count(column, candidates);
-        var given = ColumnSizes.Read(column, ofCandidates).Known;
-        return [given, given == 0 && candidates.Count > 0 ? 1 : 0, .. groups];
+        var least = int.MaxValue;
+        foreach (var reason in reasons)
+            least = Math.Min(least, reason);
+        if (least >= 0)
+        {
+            counts[CountsOfRule * least + LeftOutAt]++;
+            return;
+        }
+        for (var i = 0; i < reasons.Length; i++)
+        {
+            if (reasons[i] < 0)
+                continue;
+            counts[CountsOfRule * reasons[i] + LostRowsAt]++;
+            if (reasons[..i].LastIndexOf(reasons[i]) < 0)
+                counts[CountsOfRule * reasons[i] + WithLostRowsAt]++;
+        }
     }
 
-    private static double CountWhere(Records records, Expression condition)
+    // The groupings and the pairs share the bit sets of their variables.
+    private static double[] CountGroupsAndPairs(Selection selection, Records used)
     {
-        var value = condition.Bind(records.Table);
-        return records.Where(row => value(row) == 1).Count;
+        var counts = new double[selection.Cells + selection.Joint.Length];
+        foreach (var part in GroupSets.Divide(used))
+        {
+            var at = 0;
+            foreach (var grouping in selection.Groupings)
+            {
+                part.AddPatients(grouping, counts.AsSpan(at));
+                at += (int)grouping.Cells;
+            }
+            selection.Joint.AddPatients(part, counts.AsSpan(at));
+        }
+        return counts;
+    }
+
+    private static double[] CountWatched(Selection selection, int place, Records candidates, Records used)
+    {
+        var column = selection.Watched[place];
+        var groups = selection.CountSizes(column, used, ValueRange.YesOrNo);
+        var given = ColumnSizes.Read(column, selection.CountSizes(column, candidates, ValueRange.YesOrNo).Span).Known;
+        return [given, given == 0 && candidates.Count > 0 ? 1 : 0, .. groups.Span];
     }
 
     private static double CountUncomputable(Records records, Expression expression)
     {
         if (!expression.HasArithmetic)
             return 0;
-        var value = expression.Bind(records.Table);
         var columns = expression.Columns.Select(name => records.Table.Find(name)!).ToList();
-        return records.Where(row => double.IsNaN(value(row)) && !columns.Exists(one => one.IsMissing(row))).Count;
+        var lacking = records.Keep(Array.ConvertAll(expression.Evaluate(records), double.IsNaN));
+        return lacking.Where(row => !columns.Exists(one => one.IsMissing(row))).Count;
     }
 }

@@ -40,34 +40,57 @@ public sealed record ColumnSizes(InputPlan Input, long Missing, long Others, Imm
     /// <summary>One hospital's counts.</summary>
     /// <param name="sides">The two values that take the places of 0 and 1 in the <see cref="Levels"/> of a number.
     /// </param>
-    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     public static double[] Count(InputPlan input, Records records, ValueRange? sides = null)
     {
         var groups = new PatientCounter(Measure(input));
         // A pattern also declares columns that the query does not return.
         if (records.Table.Find(input.Column) is not { } column)
             return groups.Counts;
-        var levels = input.Words.Zip(input.ListLevelsOfWords()).DistinctBy(word => word.First).ToDictionary();
-        var pair = sides ?? ValueRange.YesOrNo;
-        // The order of the table is faster. If each row is a patient, any numbers tell the patients apart.
-        var rows = records.HasSeveralRows ? records.Rows : records.InTableOrder.Rows;
-        for (var i = 0; i < rows.Length; i++)
+        if (input.Kind == ColumnKind.Category)
         {
-            if (input.Kind == ColumnKind.Category)
-                AddWord(groups, column.Text(rows[i]), levels, records.Patients[i]);
-            else
-                AddNumber(groups, input.ReadNumber(column, rows[i]), pair, records.Patients[i]);
+            AddWords(groups, input, column, records);
+            return groups.Counts;
+        }
+        var rows = records.RowsToCount;
+        Span<double> buffer = stackalloc double[ValueReader.RowsAtOnce];
+        for (var first = 0; first < rows.Length; first += buffer.Length)
+        {
+            var numbers = buffer[..Math.Min(buffer.Length, rows.Length - first)];
+            input.ReadNumbers(column, rows.AsSpan(first, numbers.Length), numbers);
+            AddNumbers(groups, numbers, sides ?? ValueRange.YesOrNo, records.Patients.AsSpan(first));
         }
         return groups.Counts;
     }
 
-    private static void AddWord(PatientCounter groups, string? word, Dictionary<string, int> levels, int patient)
+    private static void AddWords(PatientCounter groups, InputPlan input, Column column, Records records)
     {
-        groups.Add(word is null ? MissingAt : KnownAt, patient);
-        if (word is not null && levels.TryGetValue(word, out var level))
-            groups.Add(LevelsAt + level, patient);
+        var levels = input.Words.Zip(input.ListLevelsOfWords()).DistinctBy(word => word.First).ToDictionary();
+        int[] ofWords = [.. column.Words.Select(FindLevel)];
+        var rows = records.RowsToCount;
+        for (var i = 0; i < rows.Length; i++)
+        {
+            if (column.IsMissing(rows[i]))
+            {
+                groups.Add(MissingAt, records.Patients[i]);
+                continue;
+            }
+            groups.Add(KnownAt, records.Patients[i]);
+            var level = column.IsText ? ofWords[column.Code(rows[i])] : FindLevel(column.Text(rows[i])!);
+            if (level >= 0)
+                groups.Add(LevelsAt + level, records.Patients[i]);
+        }
+
+        int FindLevel(string word) => levels.GetValueOrDefault(word, -1);
     }
 
+    private static void AddNumbers(
+        PatientCounter groups, ReadOnlySpan<double> numbers, ValueRange sides, ReadOnlySpan<int> patients)
+    {
+        for (var i = 0; i < numbers.Length; i++)
+            AddNumber(groups, numbers[i], sides, patients[i]);
+    }
+
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private static void AddNumber(PatientCounter groups, double number, ValueRange sides, int patient)
     {
         if (double.IsNaN(number))

@@ -156,7 +156,7 @@ public sealed class CompiledForm
         var value = ApplyTransform(input, column);
         var isCategory = input.Kind == ColumnKind.Category;
         var scaling = new Scaling(input.Centre ?? 0, input.Scale ?? 1, input.Fill);
-        yield return new Variable(value with { Bind = Substitute(input, value).Bind })
+        yield return new Variable(value with { Open = Substitute(input, value).Open })
         {
             Scaling = isCategory ? null : scaling,
         };
@@ -183,12 +183,12 @@ public sealed class CompiledForm
 
     private static Expression Test(string name, Func<Column, int, bool> holds)
     {
-        return new Expression(ValueKind.Condition, Bind) { Columns = [name] };
+        return new Expression(ValueKind.Condition, Open) { Columns = [name] };
 
-        Func<int, double> Bind(Table table)
+        ValueReader Open(Table table)
         {
             var column = table.Find(name)!;
-            return row => holds(column, row) ? 1 : 0;
+            return ValueReader.ReadEach(row => holds(column, row) ? 1 : 0);
         }
     }
 

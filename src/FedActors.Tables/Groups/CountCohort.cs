@@ -57,8 +57,7 @@ public sealed class CountCohort : IAnalysis
     {
         if (state.Sums > 0)
             return null;
-        var question = TableQuestion.AskForCounts(
-            CohortCounts.Measure(Selection), patients => CohortCounts.Count(Selection, patients));
+        var question = TableQuestion.AskForCounts(CohortCounts.Measure(Selection), Selection.CountPatients);
         return new SumStep("groups", _job, question with { Columns = Selection.Columns });
     }
 

@@ -45,7 +45,7 @@ internal sealed class GroupSizesQuestion : ITableQuestion
 
     public ValueTask AnswerAsync(JobPatients patients, Memory<double> answer, CancellationToken stop)
     {
-        CohortCounts.Count(_selection, patients).CopyTo(answer);
+        _selection.CountPatients(patients).CopyTo(answer);
         var candidates = _selection.ListCandidates(patients);
         var cohort = _selection.Keep(candidates);
         var heldOut = _selection.Keep(_selection.ListHeldOut(patients));
@@ -59,7 +59,7 @@ internal sealed class GroupSizesQuestion : ITableQuestion
         return ValueTask.CompletedTask;
 
         void Count(CountedColumn column, Records records) =>
-            ColumnSizes.Count(column.Input, records, column.Sides).CopyTo(answer[column.At..]);
+            _selection.CountSizes(column.Input, records, column.Sides).CopyTo(answer[column.At..]);
     }
 
     /// <summary>The totals of all hospitals.</summary>

@@ -2,7 +2,6 @@ using System.Collections.Immutable;
 using FedActors.Core.Results;
 using FedActors.Protocol.Numerics;
 using FedActors.Tables.Formulas;
-using FedActors.Tables.Patients;
 
 namespace FedActors.Tables.Groups;
 
@@ -38,51 +37,9 @@ public sealed record Grouping(string Key, params Variable[] Variables)
 
     public string Name => new FormulaTerm(Variables).Name;
 
-    /// <summary>The number of groups. A double cannot overflow.</summary>
+    /// <summary>The number of groups. The class of the last variable changes fastest. A double cannot overflow.
+    /// </summary>
     public double Cells => Variables.Aggregate(1.0, (cells, variable) => cells * CountClasses(variable));
-
-    /// <summary>The patients of each group. The class of the last variable changes fastest.</summary>
-    public double[] Count(Records records)
-    {
-        var counter = new PatientCounter((int)Cells);
-        var visit = Bind(records, (i, cell) => counter.Add(cell, records.Patients[i]));
-        for (var i = 0; i < records.Rows.Length; i++)
-            visit(i);
-        return counter.Counts;
-    }
-
-    /// <summary>Gives a function that finds the groups of a record. A record with a missing value is in no
-    /// group.</summary>
-    /// <param name="found">Gets the place of the record, and one of its groups.</param>
-    public Action<int> Bind(Records records, Action<int, int> found)
-    {
-        var values = Array.ConvertAll(Variables, variable => variable.Value.Evaluate(records));
-        var sides = Array.ConvertAll(Variables, FindSides);
-        return i => Add(i, place: 0, cell: 0);
-
-        void Add(int i, int place, int cell)
-        {
-            if (place == Variables.Length)
-            {
-                found(i, cell);
-                return;
-            }
-            var variable = Variables[place];
-            var value = values[place][i];
-            if (double.IsNaN(value))
-                return;
-            var first = cell * CountClasses(variable);
-            if (variable.HasLevels || variable.Spline is not null)
-            {
-                Add(i, place + 1, first + FindClass(variable, value));
-                return;
-            }
-            if (value != sides[place].High)
-                Add(i, place + 1, first + ColumnSizes.No);
-            if (value != sides[place].Low)
-                Add(i, place + 1, first + ColumnSizes.Yes);
-        }
-    }
 
     /// <summary>The patients of a group, in words that follow "patients have".</summary>
     public string Describe(int cell) => string.Join(" and ", Variables.Zip(Split(cell), Describe));
@@ -129,14 +86,18 @@ public sealed record Grouping(string Key, params Variable[] Variables)
         return [NumberText.Of(low), NumberText.Of(high)];
     }
 
-    private static int FindClass(Variable variable, double value) =>
-        variable.HasLevels ? (int)Math.Max(0, value) : CountKnotsBelow(variable.Spline!, value);
+    /// <summary>The class of a value of a category or a spline.</summary>
+    internal static int FindClass(Variable variable, double value)
+    {
+        if (variable.HasLevels)
+            return value > 0 ? (int)value : 0;
+        var below = 0;
+        foreach (var knot in variable.Spline!.InnerKnots)
+            below += knot < value ? 1 : 0;
+        return below;
+    }
 
-    // A method of its own, so that other variables allocate no closure for each row.
-    private static int CountKnotsBelow(NaturalSpline spline, double value) =>
-        spline.InnerKnots.Count(knot => knot < value);
-
-    private static int CountClasses(Variable variable) =>
+    internal static int CountClasses(Variable variable) =>
         variable.HasLevels ? variable.Value.Levels.Length : variable.Spline?.Columns ?? 2;
 
     private static string Describe(Variable variable, int index)

@@ -1,5 +1,4 @@
 using FedActors.Core.Numerics;
-using FedActors.Tables.Patients;
 
 namespace FedActors.Tables.Groups;
 
@@ -12,45 +11,37 @@ public sealed class JointGroups(IReadOnlyList<Grouping> terms)
     /// <summary>The groups of all terms together.</summary>
     public double Groups { get; } = terms.Sum(term => term.Cells);
 
-    /// <summary>The length of <see cref="Count"/>.</summary>
+    /// <summary>The number of counts.</summary>
     public int Length => PackedUpper.Length((int)Groups);
 
     /// <summary>The patients in each group of one term and each group of another.</summary>
-    /// <param name="counts">The sum of <see cref="Count"/>.</param>
+    /// <param name="counts">The <see cref="CohortCounts.Joint"/> of all hospitals.</param>
     /// <param name="first">The place of a term.</param>
     public IEnumerable<double> ListPairs(double[] counts, int first, int second) =>
         from one in ListGroups(first)
         from other in ListGroups(second)
         select counts[PackedUpper.Locate((int)Groups, one, other)];
 
-    public double[] Count(Records records)
+    /// <summary>Adds the patients of one part. Both groups must hold the same row of a patient.</summary>
+    internal void AddPatients(GroupSets part, Span<double> counts)
     {
-        var counter = new PatientCounter(Length);
-        var own = new List<int>();
-        var visits = terms.Select((term, k) =>
+        var groups = new List<GroupSet>();
+        var first = 0;
+        foreach (var term in terms)
         {
-            var first = (int)terms.Take(k).Sum(earlier => earlier.Cells);
-            return term.Bind(records, (_, cell) => own.Add(first + cell));
-        }).ToArray();
-        for (var i = 0; i < records.Rows.Length; i++)
-        {
-            own.Clear();
-            foreach (var visit in visits)
-                visit(i);
-            AddPairs(counter, own, records.Patients[i]);
+            groups.AddRange(part.List(term).Select(group => group with { Cell = first + group.Cell }));
+            first += (int)term.Cells;
         }
-        return counter.Counts;
+        for (var a = 0; a < groups.Count; a++)
+        {
+            for (var b = a + 1; b < groups.Count; b++)
+            {
+                var place = PackedUpper.Locate((int)Groups, groups[a].Cell, groups[b].Cell);
+                counts[place] += part.CountPatients(groups[a], groups[b]);
+            }
+        }
     }
 
     private IEnumerable<int> ListGroups(int term) =>
         Enumerable.Range((int)terms.Take(term).Sum(earlier => earlier.Cells), (int)terms[term].Cells);
-
-    private void AddPairs(PatientCounter counter, List<int> groups, int patient)
-    {
-        for (var a = 0; a < groups.Count; a++)
-        {
-            for (var b = a + 1; b < groups.Count; b++)
-                counter.Add(PackedUpper.Locate((int)Groups, groups[a], groups[b]), patient);
-        }
-    }
 }

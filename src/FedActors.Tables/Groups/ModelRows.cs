@@ -74,10 +74,10 @@ public static class ModelRows
             throw new FaultException(InputValues.DescribeUnlearnable(target.Kind!.Value, column.Name, where));
         return target.Kind switch
         {
-            OutcomeKind.Binary => Outcomes.Binary(records.Map(column.Number)),
+            OutcomeKind.Binary => Outcomes.Binary(ValueReader.ReadNumbers(column).Read(records)),
             OutcomeKind.Class =>
-                Outcomes.Class(records.Map(target.AsInput().BindLevels(column)), target.Classes.Length),
-            OutcomeKind.Real => ReadNumbers(target, records.Map(column.Number)),
+                Outcomes.Class(target.AsInput().ReadLevels(column).Read(records), target.Classes.Length),
+            OutcomeKind.Real => ReadNumbers(target, ValueReader.ReadNumbers(column).Read(records)),
             OutcomeKind.Survival => ReadSurvival(target, records),
             _ => throw new InvalidOperationException($"A model cannot learn {target.Kind}."),
         };
@@ -101,6 +101,6 @@ public static class ModelRows
         var entries = target.Start is { } start ? Read(start) : null;
         return Outcomes.Survival(Read(target.Time), Read(target.Event), strata: null, entries);
 
-        double[] Read(string name) => records.Map(records.Table.Find(name)!.Number);
+        double[] Read(string name) => ValueReader.ReadNumbers(records.Table.Find(name)!).Read(records);
     }
 }

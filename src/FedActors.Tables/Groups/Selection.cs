@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Collections.Immutable;
 using System.Runtime.CompilerServices;
 using FedActors.Core.Dictionaries;
@@ -40,7 +41,13 @@ public sealed class Selection
     private readonly List<Grouping> _groupings = [];
     private readonly HashSet<string> _counted = [];
     private readonly Dictionary<string, int> _places = [];
-    private readonly ConditionalWeakTable<Records, Records> _kept = [];
+
+    // A selection belongs to one job, and each of these entries ends with its key.
+    private readonly ConditionalWeakTable<Records, JudgedRows> _judged = [];
+    private readonly ConditionalWeakTable<JobPatients, Records> _withHeldOut = [];
+    private readonly ConditionalWeakTable<JobPatients, double[]> _counts = [];
+    private readonly ConditionalWeakTable<Records, ConcurrentDictionary<SizesKey, double[]>> _sizes = [];
+
     private RowRule? _hospitalRule;
     private int _leastAtHospital;
 
@@ -229,67 +236,59 @@ public sealed class Selection
     public Records Apply(JobPatients patients) => Keep(ListCandidates(patients));
 
     /// <summary>The rows that the filter has kept, and that the analysis uses unless they break a rule.</summary>
-    public Records ListCandidates(JobPatients patients) =>
-        UsesHeldOut ? Records.All([patients.Train, patients.Test]) : patients.Train;
+    public Records ListCandidates(JobPatients patients)
+    {
+        if (!UsesHeldOut || patients.Test.Count == 0)
+            return patients.Train;
+        return _withHeldOut.GetValue(patients, all => Records.All([all.Train, all.Test]));
+    }
 
     /// <summary>The rows that the filter has kept, and that only test a model.</summary>
-    public Records ListHeldOut(JobPatients patients) => UsesHeldOut ? patients.Test.Where(_ => false) : patients.Test;
+    public Records ListHeldOut(JobPatients patients) =>
+        UsesHeldOut ? new Records(patients.Test.Table, [], []) : patients.Test;
 
     /// <summary>The rows that break no rule. All sums of a job share them, so add no rule afterwards.</summary>
-    public Records Keep(Records records) => _kept.GetValue(records, all =>
-    {
-        var kept = KeepRows(all);
-        return kept.Count < _leastAtHospital ? kept.Where(_ => false) : kept;
-    });
+    public Records Keep(Records records) => Judge(records).Kept;
+
+    /// <summary>One hospital's <see cref="CohortCounts"/>. All sums of a job share them, so add no group afterwards.
+    /// </summary>
+    public double[] CountPatients(JobPatients patients) =>
+        [.. _counts.GetValue(patients, own => CohortCounts.Count(this, own))];
 
     /// <summary>The patients whom one rule alone would keep.</summary>
     public int CountKept(Records records, RowRule rule)
     {
-        if (ReferenceEquals(rule, _hospitalRule))
-            return IsSmallHospital(records) ? 0 : records.Count;
-        var keeps = rule.Keeps.Bind(records.Table);
-        return records.Where(row => keeps(row) == 1).Count;
-    }
-
-    /// <summary>For each record: the place of the first rule that it breaks; -1 if it breaks none.</summary>
-    public int[] ListReasons(Records records)
-    {
-        var reasons = records.Map(BindReasons(records.Table));
-        if (IsSmallHospital(records))
-            reasons.AsSpan().Replace(-1, _rowRules.IndexOf(_hospitalRule!));
-        return reasons;
+        if (!ReferenceEquals(rule, _hospitalRule))
+            return rule.Keeps.Filter(records).Count;
+        var isSmall = ListReasons(records)?.Contains(_rowRules.IndexOf(rule)) ?? false;
+        return isSmall ? 0 : records.Count;
     }
 
     /// <summary>The patients without a usable row, by the first rule that one of their rows breaks.</summary>
     public IEnumerable<KeyValuePair<string, int>> CountLeftOut(Records records) =>
-        records.Patients.Zip(ListReasons(records))
+        records.Patients.Zip(ListReasons(records) ?? [])
             .GroupBy(row => row.First, (_, rows) => rows.Min(row => row.Second))
             .Where(reason => reason >= 0)
             .CountBy(reason => _rowRules[reason].Reason);
 
-    // Gives the place of the first rule that a row breaks; -1 if it breaks none.
-    private Func<int, int> BindReasons(Table table)
+    /// <inheritdoc cref="JudgedRows.Reasons"/>
+    internal int[]? ListReasons(Records records) => Judge(records).Reasons;
+
+    /// <summary>The <see cref="ColumnSizes"/> of some records, before or after the rules. Each is counted once.
+    /// </summary>
+    internal ReadOnlyMemory<double> CountSizes(InputPlan input, Records records, ValueRange sides)
     {
-        var rules = _rowRules.ConvertAll(rule => rule.Keeps.Bind(table));
-        return row =>
-        {
-            for (var k = 0; k < rules.Count; k++)
-            {
-                if (rules[k](row) != 1)
-                    return k;
-            }
-            return -1;
-        };
+        var sizes = _sizes.GetValue(records, _ => []);
+        return sizes.GetOrAdd(SizesKey.Describe(input, sides), _ => ColumnSizes.Count(input, records, sides));
     }
 
-    private Records KeepRows(Records records)
+    private JudgedRows Judge(Records records) => _judged.GetValue(records, all =>
     {
-        var findReason = BindReasons(records.Table);
-        return records.Where(row => findReason(row) < 0);
-    }
-
-    private bool IsSmallHospital(Records records) =>
-        _hospitalRule is not null && new SmallCounts(_leastAtHospital).IsSmall(KeepRows(records).Count);
+        var judged = JudgedRows.Judge(all, _rowRules);
+        if (_hospitalRule is null || !new SmallCounts(_leastAtHospital).IsSmall(judged.Kept.Count))
+            return judged;
+        return judged.LeaveOutAll(_rowRules.IndexOf(_hospitalRule));
+    });
 
     // A value that arithmetic has lost is no missing value.
     private Expression TestPresence(Expression value)
@@ -299,5 +298,18 @@ public sealed class Selection
 
         static double HasValueOrIsMissing(double[] parts) =>
             !double.IsNaN(parts[0]) || Array.FindIndex(parts, startIndex: 1, double.IsNaN) > 0 ? 1 : double.NaN;
+    }
+
+    // All that decides the counts of a column.
+    private sealed record SizesKey(string Column, Transform Transform, ValueRange? Sides, string Levels)
+    {
+        public static SizesKey Describe(InputPlan input, ValueRange sides)
+        {
+            if (input.Kind != ColumnKind.Category)
+                return new SizesKey(input.Column, input.Transform, sides, Levels: "");
+            // The length in front of each word keeps two lists of words apart.
+            var words = input.Words.Zip(input.ListLevelsOfWords(), (word, level) => $"{level} {word.Length} {word}");
+            return new SizesKey(input.Column, Transform.None, Sides: null, string.Concat(words));
+        }
     }
 }

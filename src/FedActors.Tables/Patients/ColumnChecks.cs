@@ -381,7 +381,7 @@ public static partial class ColumnChecks
             var column = records.Table.Find(input.Column)!;
             if (!input.MarksMissing && records.Rows.Count(column.IsMissing) is > 0 and var empty)
                 yield return $"Empty cells in '{input.Column}': {empty:#,0}. They count as '{input.Values[0]}'.";
-            if (records.Rows.Select(input.BindLevels(column)).Count(
+            if (input.ReadLevels(column).Read(records).Count(
                 level => level == InputValues.NoLevel) is > 0 and var unknown)
                 yield return $"Words in '{input.Column}' that the model does not know: {unknown:#,0}. They count as "
                     + (input.MarksMissing ? "missing." : $"'{input.Values[0]}'.");

@@ -11,33 +11,32 @@ public static class InputValues
     /// <summary>The level of a value that its category does not list.</summary>
     public const double NoLevel = -1;
 
-    /// <summary>Gives the place of a row's value among these values; NaN if it is missing, or <see cref="NoLevel"/>.
+    /// <summary>Reads the place of a row's value among these values; NaN if it is missing, or <see cref="NoLevel"/>.
     /// </summary>
-    public static Func<int, double> BindLevels(this Column column, ImmutableArray<string> values)
+    public static ValueReader ReadLevels(this Column column, ImmutableArray<string> values)
     {
         if (column.IsText)
         {
             var ofWords = ListPlaces(values);
             double[] levels = [.. column.Words.Select(word => ofWords.GetValueOrDefault(word, NoLevel))];
-            return row => column.IsMissing(row) ? double.NaN : levels[column.Code(row)];
+            return ValueReader.ReadWords(column, levels);
         }
         var ofNumbers = ListPlaces(values.Select(Column.NumberOf));
-        return row => column.IsMissing(row) ? double.NaN : ofNumbers.GetValueOrDefault(column.Number(row), NoLevel);
+        return ValueReader.Combine(FindLevel, [ValueReader.ReadNumbers(column)]);
+
+        double FindLevel(double[] number) =>
+            double.IsNaN(number[0]) ? double.NaN : ofNumbers.GetValueOrDefault(number[0], NoLevel);
     }
 
-    /// <summary>Gives the place of a row's level among the input's values; NaN if it is missing, or
+    /// <summary>Reads the place of a row's level among the input's values; NaN if it is missing, or
     /// <see cref="NoLevel"/>.</summary>
-    public static Func<int, double> BindLevels(this InputPlan input, Column column)
+    public static ValueReader ReadLevels(this InputPlan input, Column column)
     {
-        var findWord = column.BindLevels(input.Words);
+        var words = column.ReadLevels(input.Words);
         if (input.Joined.IsEmpty)
-            return findWord;
+            return words;
         var levels = input.ListLevelsOfWords();
-        return row =>
-        {
-            var word = findWord(row);
-            return word >= 0 ? levels[(int)word] : word;
-        };
+        return ValueReader.Combine(word => word[0] >= 0 ? levels[(int)word[0]] : word[0], [words]);
     }
 
     /// <summary>The number of a row after the transform; NaN if it is missing, or outside the input's range.</summary>

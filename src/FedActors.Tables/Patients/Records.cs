@@ -18,6 +18,10 @@ public sealed record Records(Table Table, int[] Rows, int[] Patients)
     /// <summary>Whether a patient has several rows.</summary>
     public bool HasSeveralRows => Count < Rows.Length;
 
+    /// <summary>The rows in the fastest order in which <see cref="Patients"/> tells their patients apart. If each row
+    /// is a patient, any order does so.</summary>
+    public int[] RowsToCount => HasSeveralRows ? Rows : InTableOrder.Rows;
+
     /// <summary>One row of each patient.</summary>
     public int[] FirstRows =>
         HasSeveralRows ? [.. Rows.Where((_, i) => i == 0 || Patients[i] != Patients[i - 1])] : Rows;
@@ -61,17 +65,30 @@ public sealed record Records(Table Table, int[] Rows, int[] Patients)
     }
 
     /// <summary>The records whose row of the table is kept.</summary>
-    public Records Where(Func<int, bool> isKept)
+    public Records Where(Func<int, bool> isKept) => Keep(Map(isKept));
+
+    /// <summary>The records that are marked.</summary>
+    /// <param name="isKept">One for each record.</param>
+    public Records Keep(ReadOnlySpan<bool> isKept)
     {
-        var kept = Map(isKept);
-        if (!kept.AsSpan().Contains(false))
+        var count = isKept.Count(true);
+        if (count == Rows.Length)
             return this;
-        var own = Enumerable.Range(0, Rows.Length).Where(i => kept[i]).ToArray();
-        var patients = new int[own.Length];
+        var rows = new int[count];
+        var patients = new int[count];
         var number = -1;
-        for (var i = 0; i < own.Length; i++)
-            patients[i] = i > 0 && Patients[own[i]] == Patients[own[i - 1]] ? number : ++number;
-        return new Records(Table, Array.ConvertAll(own, i => Rows[i]), patients);
+        var lastPatient = -1;
+        for (int i = 0, next = 0; next < count; i++)
+        {
+            if (!isKept[i])
+                continue;
+            if (Patients[i] != lastPatient)
+                number++;
+            lastPatient = Patients[i];
+            rows[next] = Rows[i];
+            patients[next++] = number;
+        }
+        return new Records(Table, rows, patients);
     }
 
     /// <summary>Sorted rows.</summary>
