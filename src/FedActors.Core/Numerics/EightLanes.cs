@@ -17,6 +17,7 @@ public static class EightLanes
 
     /// <summary>Sum of the products of two vectors.</summary>
     /// <param name="right">As long as <paramref name="left"/>.</param>
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     public static double Dot(ReadOnlySpan<double> left, ReadOnlySpan<double> right)
     {
         if (left.Length != right.Length)
@@ -29,13 +30,7 @@ public static class EightLanes
                     Vector512.Create(right.Slice(at, Count)), sum);
         if (at == left.Length)
             return Total(sum);
-        Span<double> rest = stackalloc double[2 * Count];
-        rest.Clear();
-        left[at..].CopyTo(rest);
-        right[at..].CopyTo(rest[Count..]);
-        return Total(
-            Vector512.FusedMultiplyAdd(Vector512.Create<double>(rest[..Count]), Vector512.Create<double>(rest[Count..]),
-                sum));
+        return Total(Vector512.FusedMultiplyAdd(LoadRest(left, at), LoadRest(right, at), sum));
     }
 
     /// <summary>Eight numbers in double precision.</summary>
@@ -68,5 +63,25 @@ public static class EightLanes
         var four = lanes.GetLower() + lanes.GetUpper();
         var two = four.GetLower() + four.GetUpper();
         return two[0] + two[1];
+    }
+
+    // The last terms, and then zeros.
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    private static Vector512<double> LoadRest(ReadOnlySpan<double> terms, int at)
+    {
+        if (!Avx512F.IsSupported || terms.Length < Count)
+            return CopyRest(terms[at..]);
+        // A lane beyond the last one gives 0.
+        var lanes = Vector512<long>.Indices + Vector512.Create((long)(Count - (terms.Length - at)));
+        return Vector512.Shuffle(Vector512.Create(terms[^Count..]), lanes);
+    }
+
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
+    private static Vector512<double> CopyRest(ReadOnlySpan<double> terms)
+    {
+        Span<double> rest = stackalloc double[Count];
+        rest.Clear();
+        terms.CopyTo(rest);
+        return Vector512.Create<double>(rest);
     }
 }

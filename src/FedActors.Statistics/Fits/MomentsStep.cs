@@ -69,12 +69,8 @@ public sealed class MomentsStep(FitMethod method) : IFitStep
             var share = method.Likelihood.ShareNullModel(outcome, offset);
             sums[ObservedAt] += weight * share.Observed;
             sums[ExposureAt] += weight * share.Exposure;
-            for (var k = 0; k <= method.Columns; k++)
-            {
-                var value = k < method.Columns ? rows.Row(row)[k] : outcome;
-                sums[ColumnsAt + 2 * k] += value;
-                sums[ColumnsAt + 2 * k + 1] += value * value;
-            }
+            AddPowers(rows.Row(row)[..method.Columns], sums.AsSpan(ColumnsAt));
+            AddPowers([outcome], sums.AsSpan(ColumnsAt + 2 * method.Columns));
             MarkVarying(rows.Row(0), rows.Row(row), sums.AsSpan(VaryingAt));
             if (KeepsIndicators)
                 CountOthers(rows.Row(row), sums.AsSpan(OthersAt));
@@ -112,6 +108,15 @@ public sealed class MomentsStep(FitMethod method) : IFitStep
                 totals[VaryingAt + k] == 0 && squares[k] - means[k] * means[k] > LeastDifference * squares[k])],
         };
         return new Fit(FitStage.Search) { Moments = moments, Search = Search.Begin(method.Likelihood.Begin(moments)) };
+    }
+
+    private static void AddPowers(ReadOnlySpan<double> values, Span<double> sums)
+    {
+        for (var k = 0; k < values.Length; k++)
+        {
+            sums[2 * k] += values[k];
+            sums[2 * k + 1] += values[k] * values[k];
+        }
     }
 
     private static void MarkVarying(ReadOnlySpan<double> first, ReadOnlySpan<double> values, Span<double> marks)

@@ -82,8 +82,9 @@ internal static class OwnIntercept
         var sums = new double[first.Length];
         for (var row = 0; row < rows.Rows; row++)
         {
+            var values = rows.Row(row);
             for (var k = 0; k < sums.Length; k++)
-                sums[k] += weights[row] * (rows.Row(row)[k] - first[k]);
+                sums[k] += weights[row] * (values[k] - first[k]);
         }
         var total = weights.Sum();
         return [.. first.Zip(sums, (value, sum) => value + sum / total)];

@@ -28,15 +28,22 @@ internal static class Tripwire
     /// event.</summary>
     /// <param name="parameters">As <see cref="PatientTable.Score"/> takes them.</param>
     /// <exception cref="SteeredFitException">The patients contradict the parameters.</exception>
-    public static void Check(PatientTable rows, double[] parameters) => Check(rows, pair =>
+    public static void Check(PatientTable rows, double[] parameters)
     {
-        var gap = rows.Score(pair.Lower, parameters) - rows.Score(pair.Higher, parameters);
-        if (rows.Offsets is not { } offsets)
-            return gap;
-        // No sum has chosen the offsets. So they can excuse a gap, but never cause one.
-        var withoutOffsets = gap - (offsets[pair.Lower] - offsets[pair.Higher]);
-        return Math.Min(gap, withoutOffsets);
-    });
+        // The rows of the pairs lie all over the matrix. Reading all rows in their order is faster.
+        var scores = new double[rows.Rows];
+        for (var row = 0; row < scores.Length; row++)
+            scores[row] = rows.Score(row, parameters);
+        Check(rows, pair =>
+        {
+            var gap = scores[pair.Lower] - scores[pair.Higher];
+            if (rows.Offsets is not { } offsets)
+                return gap;
+            // No sum has chosen the offsets. So they can excuse a gap, but never cause one.
+            var withoutOffsets = gap - (offsets[pair.Lower] - offsets[pair.Higher]);
+            return Math.Min(gap, withoutOffsets);
+        });
+    }
 
     /// <summary>For a model with one linear predictor for each class.</summary>
     /// <param name="score">Gives the linear predictor of a row for the class with a label.</param>

@@ -63,6 +63,7 @@ public static class OuterProducts
         return product;
     }
 
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     private static void AddFour(ReadOnlySpan<double> rows, ReadOnlySpan<double> weights, Span<double> matrix)
     {
         var order = rows.Length / RowsAtOnce;
@@ -70,10 +71,10 @@ public static class OuterProducts
         {
             var into = matrix[..(order - k)];
             matrix = matrix[into.Length..];
-            var column = Vector256.Create(rows[k], rows[order + k], rows[2 * order + k], rows[3 * order + k]);
-            if (!Vector256.EqualsAny(column, Vector256<double>.Zero))
+            var four = new FourRows(rows[k..], order, weights);
+            if (four.HasNoZero)
             {
-                AddFourMultiples(rows[k..], order, Vector256.Create(weights) * column, into);
+                four.AddTo(into);
                 continue;
             }
             for (var row = 0; row < RowsAtOnce; row++)
@@ -84,39 +85,6 @@ public static class OuterProducts
             }
         }
     }
-
-    // Four rows begin a stride apart. Each sum is loaded and stored once, and gets their terms in their order.
-    [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    private static void AddFourMultiples(
-        ReadOnlySpan<double> rows, int stride, Vector256<double> factors, Span<double> into)
-    {
-        var first = rows[..into.Length];
-        var second = rows.Slice(stride, into.Length);
-        var third = rows.Slice(2 * stride, into.Length);
-        var fourth = rows.Slice(3 * stride, into.Length);
-        var k = 0;
-        for (; k + Vector256<double>.Count <= into.Length; k += Vector256<double>.Count)
-        {
-            var sums = Load(into, k);
-            sums = Vector256.FusedMultiplyAdd(Load(first, k), Vector256.Create(factors[0]), sums);
-            sums = Vector256.FusedMultiplyAdd(Load(second, k), Vector256.Create(factors[1]), sums);
-            sums = Vector256.FusedMultiplyAdd(Load(third, k), Vector256.Create(factors[2]), sums);
-            sums = Vector256.FusedMultiplyAdd(Load(fourth, k), Vector256.Create(factors[3]), sums);
-            sums.StoreUnsafe(ref into[k]);
-        }
-        for (; k < into.Length; k++)
-        {
-            var sum = Math.FusedMultiplyAdd(first[k], factors[0], into[k]);
-            sum = Math.FusedMultiplyAdd(second[k], factors[1], sum);
-            sum = Math.FusedMultiplyAdd(third[k], factors[2], sum);
-            into[k] = Math.FusedMultiplyAdd(fourth[k], factors[3], sum);
-        }
-    }
-
-    // The caller has checked that four numbers follow.
-    [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    private static Vector256<double> Load(ReadOnlySpan<double> numbers, int at) =>
-        Vector256.LoadUnsafe(in MemoryMarshal.GetReference(numbers), (nuint)at);
 
     // The same bits as TensorPrimitives.FusedMultiplyAdd, whose checks take longer than these short rows.
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
@@ -131,5 +99,69 @@ public static class OuterProducts
         }
         for (; k < x.Length; k++)
             into[k] = Math.FusedMultiplyAdd(x[k], factor, into[k]);
+    }
+
+    // Four rows from one column on. Each is multiplied by its weight and its first number.
+    private readonly ref struct FourRows
+    {
+        private readonly ReadOnlySpan<double> _rows;
+        private readonly int _stride;
+        private readonly Vector256<double> _first, _second, _third, _fourth;
+
+        [MethodImpl(MethodImplOptions.AggressiveInlining)]
+        public FourRows(ReadOnlySpan<double> rows, int stride, ReadOnlySpan<double> weights)
+        {
+            _rows = rows;
+            _stride = stride;
+            _first = Vector256.Create(weights[0] * rows[0]);
+            _second = Vector256.Create(weights[1] * rows[stride]);
+            _third = Vector256.Create(weights[2] * rows[2 * stride]);
+            _fourth = Vector256.Create(weights[3] * rows[3 * stride]);
+            HasNoZero = rows[0] != 0 && rows[stride] != 0 && rows[2 * stride] != 0 && rows[3 * stride] != 0;
+        }
+
+        public bool HasNoZero { get; }
+
+        // Each sum is loaded and stored once, and gets the terms of the rows in their order.
+        [MethodImpl(MethodImplOptions.AggressiveInlining)]
+        public void AddTo(Span<double> sums)
+        {
+            ArgumentOutOfRangeException.ThrowIfGreaterThan(3 * _stride + sums.Length, _rows.Length);
+            var lastAt = sums.Length - Vector256<double>.Count;
+            if (lastAt < 0)
+            {
+                for (var k = 0; k < sums.Length; k++)
+                    sums[k] = AddOne(k, sums[k]);
+                return;
+            }
+            // The last vector can overlap the one before. Both start from the old sums, so they agree.
+            var last = AddVector(lastAt, Load(sums, lastAt));
+            for (var k = 0; k < lastAt; k += Vector256<double>.Count)
+                AddVector(k, Load(sums, k)).StoreUnsafe(ref sums[k]);
+            last.StoreUnsafe(ref sums[lastAt]);
+        }
+
+        // AddTo has checked that four numbers follow.
+        [MethodImpl(MethodImplOptions.AggressiveInlining)]
+        private static Vector256<double> Load(ReadOnlySpan<double> numbers, int at) =>
+            Vector256.LoadUnsafe(in MemoryMarshal.GetReference(numbers), (nuint)at);
+
+        [MethodImpl(MethodImplOptions.AggressiveInlining)]
+        private Vector256<double> AddVector(int at, Vector256<double> sums)
+        {
+            sums = Vector256.FusedMultiplyAdd(Load(_rows, at), _first, sums);
+            sums = Vector256.FusedMultiplyAdd(Load(_rows, _stride + at), _second, sums);
+            sums = Vector256.FusedMultiplyAdd(Load(_rows, 2 * _stride + at), _third, sums);
+            return Vector256.FusedMultiplyAdd(Load(_rows, 3 * _stride + at), _fourth, sums);
+        }
+
+        [MethodImpl(MethodImplOptions.AggressiveInlining)]
+        private double AddOne(int at, double sum)
+        {
+            sum = Math.FusedMultiplyAdd(_rows[at], _first[0], sum);
+            sum = Math.FusedMultiplyAdd(_rows[_stride + at], _second[0], sum);
+            sum = Math.FusedMultiplyAdd(_rows[2 * _stride + at], _third[0], sum);
+            return Math.FusedMultiplyAdd(_rows[3 * _stride + at], _fourth[0], sum);
+        }
     }
 }

@@ -118,8 +118,11 @@ internal sealed class CohortBuilder(Table table, HospitalId? only, KeyedHoldout 
     // Says for a row whether it is held out.
     private Func<int, bool> ReadHoldout()
     {
+        // This saves a keyed hash of each patient.
+        if (holdout.Share == 0)
+            return _ => false;
         if (_roles.HeldOutColumn is { } column)
-            return row => column.Number(row) == 1 && holdout.Share != 0;
+            return row => column.Number(row) == 1;
         var isHeldOut = _roles.PatientColumn is { } ids ? holdout.HoldsOut(ids.Words) : holdout.HoldsOut(_rowKeys!);
         return row => isHeldOut[_patientOf[row]];
     }

@@ -34,7 +34,11 @@ public readonly record struct OutcomePair(int Higher, int Lower)
     // Each row of the upper half meets one of the lower half. So each row with a rare outcome gets a partner.
     private static IEnumerable<OutcomePair> MatchHalves(PatientTable table, int[] rows)
     {
-        int[] sorted = [.. rows.OrderBy(row => table.Labels[row])];
+        var labels = Array.ConvertAll(rows, row => table.Labels[row]);
+        double[] different = [.. labels.ToHashSet()];
+        Array.Sort(different);
+        var ranks = Array.ConvertAll(labels, label => Array.BinarySearch(different, label));
+        var sorted = Array.ConvertAll(CountingSort.OrderOf(ranks, different.Length), place => rows[place]);
         var half = (sorted.Length + 1) / 2;
         return sorted.Skip(half).Zip(sorted, (higher, lower) => new OutcomePair(higher, lower))
             .Where(pair => table.Labels[pair.Higher] != table.Labels[pair.Lower]);

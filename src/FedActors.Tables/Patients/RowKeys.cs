@@ -28,7 +28,7 @@ internal static class RowKeys
     public static int TellApart(UInt128[] keys, Func<int, int> groupAt)
     {
         using var hash = NewHash();
-        var seen = new Dictionary<(int Group, UInt128 Key), UInt128>();
+        var seen = new Dictionary<(int Group, UInt128 Key), UInt128>(keys.Length);
         var copies = 0;
         for (var row = 0; row < keys.Length; row++)
         {
