@@ -23,7 +23,7 @@ public sealed class CountingTests
 
     // Some patients have more rows than a word has bits.
     private static readonly Gen<Records> Hospitals =
-        Gen.Select(Gen.ULong, Gen.Int[0, 400], Gen.OneOfConst(1, 3, 150), MakeUp);
+        Gen.Select(Gen.ULong, Gen.Int[0, 400], Gen.OneOf(Gen.Const(1), Gen.Const(3), Gen.Const(150)), MakeUp);
 
     [Test]
     public void Groups_and_pairs_of_groups_count_each_patient_once() =>
