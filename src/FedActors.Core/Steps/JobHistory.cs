@@ -131,15 +131,16 @@ public sealed class JobHistory
         new CanonicalWriter("FA/history/v1").Digest(link).Digest(sum.Offer.Hash).Hospitals(sum.ListHospitals()).Seal();
 
     /// <summary>The history after the next round. Null if no honest hospitals can have sent these words.</summary>
-    /// <param name="words">The open sum, after its tag has passed.</param>
-    public JobHistory? Update(SealedSum sum, ReadOnlyMemory<byte> words)
+    /// <param name="words">The open sum, after its tag has passed. The history does not keep these bytes.</param>
+    /// <param name="buffers">Has the memory for the next model; null for new memory.</param>
+    public JobHistory? Update(SealedSum sum, ReadOnlyMemory<byte> words, JobBuffers? buffers = null)
     {
         var round = Plan(sum.Offer.Participants);
         var hospitals = sum.ListHospitals();
         var withoutPadding = words[..Math.Min(words.Length, round.Code.Bytes)];
         if (round.Code.Decode(withoutPadding, hospitals.Length) is not { } decoded)
             return null;
-        var (next, end) = TryUpdate(round, decoded);
+        var (next, end) = TryUpdate(round, decoded with { Buffers = buffers });
         var record = round.Describe(sum.Offer.Id, hospitals, decoded, next);
         if (end is not null)
             record = record with { Iteration = 0 };

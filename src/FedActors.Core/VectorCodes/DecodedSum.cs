@@ -26,4 +26,7 @@ public sealed record DecodedSum(
 
     /// <summary>The tensors that exceeded their range at some party, by their positions in the update.</summary>
     public ImmutableArray<int> TensorsBeyond { get; init; } = [];
+
+    /// <summary>Has the memory for the model that follows from this sum; null for new memory.</summary>
+    public JobBuffers? Buffers { get; init; }
 }

@@ -14,6 +14,8 @@
 //  Error:    of the weighted mean, at most n/(2·Scale·Omega) for each coordinate, plus double rounding. Omega is the
 //            total weight.
 
+using System.Numerics;
+using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
 using FedActors.Core.Privacy;
 using FedActors.Protocol.Identity;
@@ -134,7 +136,8 @@ public sealed record FixedPointCode : UpdateCode
     {
         var range = GetRange(weight);
         var factor = weight * Scale;
-        for (var i = 0; i < values.Length; i++)
+        var done = RingBits == 32 ? WriteVectors(values, range, factor, encoded[(sizeof(int) * at)..]) : 0;
+        for (var i = done; i < values.Length; i++)
         {
             if (!(Math.Abs(values[i]) <= range))
                 throw new ArgumentException("A coordinate is not finite or is beyond the range.", nameof(values));
@@ -238,6 +241,31 @@ public sealed record FixedPointCode : UpdateCode
         return Word(sum, ConstantOneAt) == parties && weight >= parties && weight <= (long)parties * WeightCap
             && shortened >= 0 && shortened <= parties && failed >= 0 && failed <= parties
             && new TrainingWords(this).Fit(ReadWords(sum, TrainingAt, Words), parties, weight);
+    }
+
+    // Writes words of 32 bits, and returns their number. It stops before a value that is beyond the range.
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
+    private static int WriteVectors(ReadOnlySpan<double> values, double range, double factor, Span<byte> encoded)
+    {
+        if (!(range * Math.Abs(factor) <= int.MaxValue))
+            return 0;
+        // The sum with 1.5 * 2^52 is rounded to a whole number, ties to even. Its lowest 32 bits are that word.
+        var rounder = new Vector<double>(3L << 51);
+        var ranges = new Vector<double>(range);
+        var words = MemoryMarshal.Cast<byte, int>(encoded);
+        var i = 0;
+        for (; i <= values.Length - Vector<int>.Count; i += Vector<int>.Count)
+        {
+            var low = new Vector<double>(values[i..]);
+            var high = new Vector<double>(values[(i + Vector<double>.Count)..]);
+            if (!Vector.LessThanOrEqualAll(Vector.Abs(low), ranges)
+                || !Vector.LessThanOrEqualAll(Vector.Abs(high), ranges))
+                break;
+            var lowWords = Vector.AsVectorInt64(low * factor + rounder);
+            var highWords = Vector.AsVectorInt64(high * factor + rounder);
+            Vector.Narrow(lowWords, highWords).CopyTo(words[i..]);
+        }
+        return i;
     }
 
     private long[] ReadWords(ReadOnlySpan<byte> sum, int start, int end)

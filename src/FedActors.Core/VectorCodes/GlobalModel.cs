@@ -6,7 +6,8 @@ namespace FedActors.Core.VectorCodes;
 
 /// <summary>
 /// A model's parameters, followed by the strategy's state. Both are stored in the layout's number type. The SHA-256 of
-/// all bytes identifies the model. The object never changes, so it can be shared.
+/// all bytes identifies the model. The object never changes, so it can be shared. Only a model in
+/// <see cref="JobBuffers"/> is wiped, after its last use.
 /// </summary>
 public sealed class GlobalModel
 {
@@ -82,6 +83,9 @@ public sealed class GlobalModel
 
     /// <summary>All bytes: the parameters, then the state.</summary>
     public ImmutableArray<byte> ToBytes() => ImmutableCollectionsMarshal.AsImmutableArray(_content);
+
+    /// <summary>Whether both models use the same memory.</summary>
+    public bool SharesMemory(GlobalModel other) => ReferenceEquals(_content, other._content);
 
     /// <summary>Reads a model from its bytes.</summary>
     /// <param name="length">Number of parameters. The remaining numbers are the strategy's state.</param>

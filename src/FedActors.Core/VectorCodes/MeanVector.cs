@@ -1,4 +1,5 @@
 using System.Collections;
+using System.Numerics;
 using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
 
@@ -43,8 +44,7 @@ public sealed class MeanVector : IEnumerable<double>
         else if (_type == WordType.Integer32)
         {
             var words = MemoryMarshal.Cast<byte, int>(_words.Span).Slice(at, numbers.Length);
-            for (var i = 0; i < numbers.Length; i++)
-                numbers[i] = words[i] / _unit;
+            Divide(words, numbers, _unit);
         }
         else
         {
@@ -69,4 +69,20 @@ public sealed class MeanVector : IEnumerable<double>
         new(words, bits == 32 ? WordType.Integer32 : WordType.Integer64, unit);
 
     internal static MeanVector FromDoubles(ReadOnlyMemory<byte> words) => new(words, WordType.Binary64, 1);
+
+    // A conversion and a division give the same bits in a vector as for a single number.
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
+    private static void Divide(ReadOnlySpan<int> words, Span<double> numbers, double unit)
+    {
+        var units = new Vector<double>(unit);
+        var i = 0;
+        for (; i <= words.Length - Vector<int>.Count; i += Vector<int>.Count)
+        {
+            Vector.Widen(new Vector<int>(words[i..]), out var low, out var high);
+            (Vector.ConvertToDouble(low) / units).CopyTo(numbers[i..]);
+            (Vector.ConvertToDouble(high) / units).CopyTo(numbers[(i + Vector<double>.Count)..]);
+        }
+        for (; i < words.Length; i++)
+            numbers[i] = words[i] / unit;
+    }
 }

@@ -23,11 +23,18 @@ internal sealed record ProcessStatus(
     }
 
     /// <summary>All processes of this machine that the node can see.</summary>
-    public static List<ProcessStatus> ListAll() =>
+    public static List<ProcessStatus> ListAll() => ReadAll(ListIds());
+
+    /// <summary>The numbers of these processes. This opens no file.</summary>
+    public static List<int> ListIds() =>
     [
         .. Directory.EnumerateDirectories("/proc").Where(folder => char.IsAsciiDigit(folder[^1]))
-            .Select(folder => Read($"{folder}/stat")).OfType<ProcessStatus>(),
+            .Select(folder => ParseNumber(Path.GetFileName(folder))),
     ];
+
+    /// <summary>Those of these processes that still exist.</summary>
+    public static List<ProcessStatus> ReadAll(IEnumerable<int> ids) =>
+        [.. ids.Select(id => Read($"/proc/{id}/stat")).OfType<ProcessStatus>()];
 
     // The second field is the program's name in brackets, which can contain anything. See proc_pid_stat(5).
     private static ProcessStatus Parse(string stat)

@@ -51,19 +51,6 @@ internal static class ProgramLimits
             + "prlimit and another user than root.";
     }
 
-    /// <summary>The processes of a program: its first one, its process group, and all of their descendants.</summary>
-    public static List<ProcessStatus> ListProcesses(int first)
-    {
-        var all = ProcessStatus.ListAll();
-        var children = all.Where(process => !IsInGroup(process)).ToLookup(process => process.Parent);
-        var members = all.FindAll(IsInGroup);
-        for (var i = 0; i < members.Count; i++)
-            members.AddRange(children[members[i].Id]);
-        return members;
-
-        bool IsInGroup(ProcessStatus process) => process.Id == first || process.Group == first;
-    }
-
     /// <summary>FA-4057 if these processes exceed a limit; else null.</summary>
     public static Fault? Check(TrainerProgram program, List<ProcessStatus> processes)
     {

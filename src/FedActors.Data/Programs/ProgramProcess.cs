@@ -215,12 +215,13 @@ internal sealed class ProgramProcess
 
     private async Task WatchAsync(TrainerProgram program)
     {
+        var family = new ProcessFamily(_process.Id);
         while (BrokenLimit is null)
         {
             await Task.Delay(ProgramLimits.Interval);
             if (_process.HasExited)
                 return;
-            var processes = ProgramLimits.ListProcesses(_process.Id);
+            var processes = family.List();
             BrokenLimit = ProgramLimits.Check(program, processes);
             if (BrokenLimit is not null)
                 processes.ForEach(process => _ = Signal(process.Id, Kill));

@@ -8,8 +8,8 @@ using FedActors.Runtime.Storage;
 namespace FedActors.Hospital.Agent;
 
 /// <summary>
-/// One hospital: see <see cref="HospitalMachine"/>. Parent: the site. Children: a StepWorker for each job, one
-/// SessionWorker, and one StudyWorker. Persistence id: <c>hospital-{id}</c>.
+/// One hospital: see <see cref="HospitalMachine"/>. Parent: the site. Children: a StepWorker and a SessionWorker for
+/// each job, and one StudyWorker. Persistence id: <c>hospital-{id}</c>.
 /// </summary>
 public sealed class HospitalAgent : JournalingActor
 {
@@ -35,6 +35,8 @@ public sealed class HospitalAgent : JournalingActor
 
     protected override void OnCommand(object message)
     {
+        if (message is Terminated stopped)
+            _workers.Remove(stopped.ActorRef);
         if (message is Backlog.Receipt receipt)
             _ = ConfirmAsync(receipt, [.. _workers]);
         else

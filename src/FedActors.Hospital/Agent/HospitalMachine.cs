@@ -34,7 +34,7 @@ public sealed class HospitalMachine : StateMachine
     /// <summary>Starts the actor that runs a <see cref="StepExecutor"/>.</summary>
     public sealed record StartTrainer(Peer.Child Child) : Effect.StartChild(Child);
 
-    /// <summary>Starts the actor that runs each <see cref="SessionTask"/>.</summary>
+    /// <summary>Starts the actor that runs each <see cref="SessionTask"/> of one job.</summary>
     public sealed record StartSessions(Peer.Child Child) : Effect.StartChild(Child);
 
     /// <summary>Starts the actor that runs the <see cref="StudyInbox"/>.</summary>
@@ -54,11 +54,11 @@ public sealed class HospitalMachine : StateMachine
     private readonly OrderedDictionary<string, RoundParticipation> _jobs = [];
     private readonly HashSet<(string Job, FaultNumber? Number)> _loggedRefusals = [];
     private readonly Queue<(object Message, Peer Sender)> _held = new();
+    private readonly SessionWorkers _sessions;
     private bool _awaitsWitnesses;
     private Peer _scheduler = Peer.Nobody;
     private StudyBook _book = StudyBook.Empty;
     private DateTime _judgedDay;
-    private Peer.Child? _sessions;
     private Peer.Child? _inbox;
 
     public HospitalMachine(HospitalSite site)
@@ -66,6 +66,7 @@ public sealed class HospitalMachine : StateMachine
         Site = site;
         _awaitsWitnesses = site.Keeper is { HasHeard: false };
         Trainers = new StepExecutors(site.Hospital, site.ProgramsAtOnce, Effects);
+        _sessions = new SessionWorkers(Effects);
     }
 
     /// <summary>The site with the rules and the members for which all open jobs are approved.</summary>
@@ -122,6 +123,7 @@ public sealed class HospitalMachine : StateMachine
                 break;
             case SessionTask.Outcome outcome:
                 _jobs.GetValueOrDefault(outcome.Task.Call.JobName)?.OnSessionDone(outcome);
+                _sessions.OnAnswered(outcome.Task);
                 break;
             case StepExecutors.ReminderDue due:
                 Trainers.Remind(due.Job);
@@ -324,15 +326,7 @@ public sealed class HospitalMachine : StateMachine
         return ledger.Charge(request, limit, Now) is LedgerDecision.Denied;
     }
 
-    internal void Compute(SessionTask task)
-    {
-        if (_sessions is null)
-        {
-            _sessions = new Peer.Child("sessions");
-            Effects.Add(new StartSessions(_sessions));
-        }
-        Effects.Send(_sessions, task);
-    }
+    internal void Compute(SessionTask task) => _sessions.Send(task);
 
     internal void LogUnexpected(string place) => Effects.Error(
         "{Number}: an unexpected error stopped a step at {Hospital}: {Reason}", OwnFaults.Unexpected.Code(), Id, place);

@@ -31,7 +31,7 @@ internal sealed class RoundParticipation(HospitalMachine hospital, Permit permit
     // The hub's JobClosed message can get lost. So a silent job is freed after this time.
     private static readonly TimeSpan LongestSilence = TimeSpan.FromHours(1);
 
-    private readonly JobSession _session = new(hospital.Site.Protect());
+    private readonly JobBuffers _buffers = new();
     private readonly Queue<(object Message, Peer Sender)> _waiting = new();
     private readonly HashSet<string> _logged = [];                              // later rounds do not repeat a line
     private SessionTask? _task;
@@ -69,6 +69,8 @@ internal sealed class RoundParticipation(HospitalMachine hospital, Permit permit
     }
 
     private ReactionBuilder Effects => hospital.Effects;
+
+    private JobSession Session => field ??= new(hospital.Site.Protect(), _buffers);
 
     /// <summary>Takes a message of the hub.</summary>
     public void Receive(IRoundMessage message, Peer sender)
@@ -175,7 +177,7 @@ internal sealed class RoundParticipation(HospitalMachine hospital, Permit permit
     {
         _turn?.Dispose();
         if (_task is null)
-            _session.Dispose();
+            Session.Dispose();
     }
 
     private void Enqueue(object request, Peer sender)
@@ -203,7 +205,7 @@ internal sealed class RoundParticipation(HospitalMachine hospital, Permit permit
                 && late.Serial < _turn.Offer.Serial:
                 break;
             case SessionRequest.Mask mask when _turn is not { Phase: Phase.Answered } || _turn.Offer != mask.Offer:
-                UpdateBuffers.Return(mask.Update ?? []);
+                _buffers.Return(mask.Update);
                 break;
             // Connections repeat messages. The job may have continued since.
             case RoundProtocol.JobClosed closed when _newest is null || _newest.IsBefore(closed.Id) || closed.IsFinal:
@@ -241,7 +243,7 @@ internal sealed class RoundParticipation(HospitalMachine hospital, Permit permit
     }
 
     private SessionTask CreateTask(object request, Peer sender) =>
-        new(_session, request, new SessionCall(hospital.Site, permit, hospital.Witness, sender, hospital.Now));
+        new(Session, request, new SessionCall(hospital.Site, permit, hospital.Witness, sender, hospital.Now));
 
     // The policy has changed while the session was masking the vector.
     private bool IsWithdrawn(Effect effect)
@@ -292,6 +294,7 @@ internal sealed class RoundParticipation(HospitalMachine hospital, Permit permit
         {
             AsksOnly = turn.MustAsk,
             HasVector = turn.HasVector,
+            Buffers = _buffers,
             // The hub's deadline began before the offer arrived. The margin is wide, because a job chooses it.
             LateFrom = _offeredAt + turn.Round.Run.Job.Participation.Deadline / 2,
         };

@@ -38,6 +38,9 @@ public sealed class StepExecutor(HospitalSite site, Action<Effect.Log> log)
 
         /// <summary>If the task is cancelled from this time on, it has missed the round's deadline.</summary>
         public DateTimeOffset LateFrom { get; init; } = DateTimeOffset.MaxValue;
+
+        /// <summary>Has the memory for the update.</summary>
+        public JobBuffers Buffers { get; init; } = new();
     }
 
     /// <summary>Machine → trainer. Free the job's patients and stop. Not answered.</summary>
@@ -263,8 +266,8 @@ public sealed class StepExecutor(HospitalSite site, Action<Effect.Log> log)
             Progress = Watch(id),
         };
 
-        LargeGarbage.Collect(task.Round.State.Weights.Bytes);                   // the last round's model and sum
-        var update = UpdateBuffers.Rent(code.Bytes);
+        var update = task.Buffers.Rent(code.Bytes);
+        var allocated = GC.GetTotalAllocatedBytes();
         try
         {
             var outcome = await task.Round.Step.AnswerAsync(input, update, task.Stop);
@@ -279,9 +282,11 @@ public sealed class StepExecutor(HospitalSite site, Action<Effect.Log> log)
         }
         catch (OperationCanceledException) when (noise is null || task.Stop.IsCancellationRequested)
         {
-            UpdateBuffers.Return(update);
+            task.Buffers.Return(update);
             return new Cancelled(task);
         }
+        // Noise and the built-in trainers work on copies of the model.
+        LargeGarbage.Collect(Math.Min(code.Bytes, GC.GetTotalAllocatedBytes() - allocated));
         return Release(task, update);
     }
 
@@ -290,11 +295,10 @@ public sealed class StepExecutor(HospitalSite site, Action<Effect.Log> log)
     {
         if (TryRecord(() => site.Releases?.Append(DescribeVector(task))) is { } fault)
         {
-            UpdateBuffers.Return(update ?? []);
+            task.Buffers.Return(update);
             return new NotRecorded(task, fault);
         }
 
-        LargeGarbage.Collect(task.Round.Code.Bytes);
         return new Trained(task, update);
     }
 

@@ -1,4 +1,5 @@
 using System.Security.Cryptography;
+using FedActors.Core.VectorCodes;
 using FedActors.Protocol.Identity;
 using FedActors.Runtime.Transport;
 
@@ -25,6 +26,9 @@ public sealed class Download(Digest name, int length)
     /// <summary>Hears of each piece; null if nobody watches.</summary>
     public TransferProgress? Progress { get; init; }
 
+    /// <inheritdoc cref="Sessions.ExpectedFile.Buffers"/>
+    public JobBuffers? Buffers { get; init; }
+
     /// <summary>The number of bytes that are here. The download continues with the next one.</summary>
     public int Received { get; private set; }
 
@@ -38,7 +42,7 @@ public sealed class Download(Digest name, int length)
     public async Task ReadAsync(Stream rest, Action progressed, CancellationToken stop)
     {
         // The array is not zeroed first, because this would write all of the memory twice.
-        var bytes = _bytes ??= GC.AllocateUninitializedArray<byte>(length);
+        var bytes = _bytes ??= Buffers?.Rent(length) ?? GC.AllocateUninitializedArray<byte>(length);
         using var hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
         // Another thread hashes the pieces that are here while the next ones arrive.
         var hashing = Task.CompletedTask;

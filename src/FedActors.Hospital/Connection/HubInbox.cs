@@ -1,5 +1,6 @@
 using Akka.Actor;
 using Akka.Event;
+using FedActors.Core.VectorCodes;
 using FedActors.Hospital.Agent;
 using FedActors.Hospital.Faults;
 using FedActors.Hospital.Sessions;
@@ -27,7 +28,8 @@ internal sealed class HubInbox : ReceiveActor
 
     private sealed record Uploaded(Transfer Transfer) : INoSerializationVerificationNeeded;
 
-    private const int PieceBytes = 1 << 18;
+    /// <summary>The attempt of an upload has ended before the upload had its name.</summary>
+    private sealed record Withdrawn : INoSerializationVerificationNeeded;
 
     private readonly ILoggingAdapter _log = Context.GetLogger();
     private readonly HubConnection.ConnectionSettings _settings;
@@ -46,6 +48,7 @@ internal sealed class HubInbox : ReceiveActor
         Receive<Answer>(answer => Send(answer.Letter));
         Receive<Fetched>(OnFetched);
         Receive<Uploaded>(done => End(_uploads, done.Transfer));
+        Receive<Withdrawn>(_ => { });
     }
 
     protected override void PostStop()
@@ -100,14 +103,21 @@ internal sealed class HubInbox : ReceiveActor
 
         if (message.GetPayload().File is null)
         {
-            Task.Run(() => new Answer(answer with { Message = message.With(message.GetPayload().Name()) })).PipeTo(
-                Self);
+            Task.Run(() => new Answer(answer with { Message = Name(message) })).PipeTo(
+                Self, failure: _ => new Withdrawn());
             return;
         }
 
         _uploads.GetValueOrDefault(message.Id.Job)?.Stop.Cancel();
         _uploads[message.Id.Job] = new Transfer(answer.Conversation, message);
         Context.Parent.Tell(answer with { Message = message.With(message.GetPayload().WithoutBytes()) });
+    }
+
+    private static ICarriesPayload Name(ICarriesPayload message)
+    {
+        if (message is not RoundProtocol.Upload upload)
+            return message.With(message.GetPayload().Name());
+        return upload.Vector.Words.Loan?.Read(upload.NamePieces) ?? upload.NamePieces();
     }
 
     // The hub's last request counts, because the hub knows which bytes it has.
@@ -123,7 +133,9 @@ internal sealed class HubInbox : ReceiveActor
 
     private async Task UploadAsync(Transfer transfer)
     {
-        var bytes = transfer.Message.GetPayload().Bytes.AsMemory();
+        var payload = transfer.Message.GetPayload();
+        var bytes = payload.Bytes.AsMemory();
+        var copy = new byte[PieceHashes.PieceBytes];
         var progress = LogProgress($"Uploading a file of {transfer.Message.Id}");
         try
         {
@@ -136,9 +148,16 @@ internal sealed class HubInbox : ReceiveActor
 
         ByteString ReadPiece(long offset)
         {
-            var length = (int)Math.Min(PieceBytes, bytes.Length - offset);
-            progress.Report(offset + length, bytes.Length);
-            return ByteString.Own(bytes.Slice((int)offset, length));
+            var piece = bytes.Slice((int)offset, (int)Math.Min(copy.Length, bytes.Length - offset));
+            progress.Report(offset + piece.Length, bytes.Length);
+            return payload.Loan?.Read(() => Copy(piece)) ?? ByteString.Own(piece);
+        }
+
+        // The connection keeps a piece for as long as the hub makes it wait. The loan may end meanwhile.
+        ByteString Copy(ReadOnlyMemory<byte> piece)
+        {
+            piece.CopyTo(copy);
+            return ByteString.Own(copy.AsMemory(0, piece.Length));
         }
     }
 
@@ -157,7 +176,7 @@ internal sealed class HubInbox : ReceiveActor
             return;
         _downloads[job] = transfer;
         var progress = LogProgress($"Downloading a file of {transfer.Message.Id}");
-        var file = new Download(transfer.File, transfer.Length) { Progress = progress };
+        var file = new Download(transfer.File, transfer.Length) { Progress = progress, Buffers = transfer.Buffers };
         Task.Run(() => DownloadAsync(file, transfer.Stop.Token)).PipeTo(Self,
             success: bytes => new Fetched(transfer, bytes, Failure: null),
             failure: e => new Fetched(transfer, Bytes: null, e));
@@ -219,6 +238,9 @@ internal sealed class HubInbox : ReceiveActor
         /// <summary>For a download: as <see cref="ExpectedFile.Length"/>.</summary>
         public int Length { get; init; }
 
+        /// <summary>For a download: as <see cref="ExpectedFile.Buffers"/>.</summary>
+        public JobBuffers? Buffers { get; init; }
+
         public CancellationTokenSource Stop { get; } = new();
     }
 
@@ -233,7 +255,8 @@ internal sealed class HubInbox : ReceiveActor
         protected override void TellInternal(object message, IActorRef sender)
         {
             if (message is ExpectedFile file)
-                inbox.Tell(new Transfer(conversation, file.Message) { Length = file.Length }, sender);
+                inbox.Tell(
+                    new Transfer(conversation, file.Message) { Length = file.Length, Buffers = file.Buffers }, sender);
             else
                 inbox.Tell(new Answer(new InboxMessage(conversation, (IWireMessage)message)), sender);
         }

@@ -18,13 +18,14 @@ public sealed class JobFolder(string folder, bool isFlushed = true) : IJobStore
     /// <summary>The name of the folder within a node's data folder.</summary>
     public const string Name = "jobs";
 
-    private readonly Lock _gate = new();
+    // One call at a time uses a file. So a job that writes a large model delays no other job.
+    private readonly HashSet<string> _inUse = [];
 
     /// <summary>The files that a backup holds. Keys would open recorded sums, and a state is useless without them.
     /// </summary>
     public static ImmutableArray<KeptFile> BackedUp { get; } = [KeptFile.Model, KeptFile.Result];
 
-    public ImmutableArray<string> ListJobs() => Use(ImmutableArray<string> () =>
+    public ImmutableArray<string> ListJobs() => Use(folder, ImmutableArray<string> () =>
     {
         if (!Directory.Exists(folder))
             return [];
@@ -32,7 +33,7 @@ public sealed class JobFolder(string folder, bool isFlushed = true) : IJobStore
         return [.. names.Select(path => Path.GetFileNameWithoutExtension(path)).Distinct().Order()];
     });
 
-    public IReadOnlyList<byte[]>? Read(string job, KeptFile file) => Use(() =>
+    public IReadOnlyList<byte[]>? Read(string job, KeptFile file) => Use(NameFile(job, file), () =>
     {
         var path = NameFile(job, file);
         if (!File.Exists(path))
@@ -41,23 +42,13 @@ public sealed class JobFolder(string folder, bool isFlushed = true) : IJobStore
         return ReadParts(reader);
     });
 
-    public void Write(string job, KeptFile file, ImmutableArray<ReadOnlyMemory<byte>> parts) => Use(() =>
+    public void Write(string job, KeptFile file, ImmutableArray<ReadOnlyMemory<byte>> parts)
     {
         var path = NameFile(job, file);
-        PrivateFile.MakeFolder(folder);
-        File.Delete($"{path}.tmp");
-        using (var stream = PrivateFile.Create($"{path}.tmp"))
-        {
-            WriteParts(stream, parts);
-            stream.Flush(isFlushed);
-        }
-        File.Move($"{path}.tmp", path, overwrite: true);
-        if (isFlushed)
-            FolderFlush.Of(path);
-        return true;
-    });
+        Use(path, () => Replace(path, parts));
+    }
 
-    public void Delete(string job, KeptFile file) => Use(() =>
+    public void Delete(string job, KeptFile file) => Use(NameFile(job, file), () =>
     {
         if (!Directory.Exists(folder))
             return false;
@@ -93,18 +84,45 @@ public sealed class JobFolder(string folder, bool isFlushed = true) : IJobStore
         return stream.Position == stream.Length ? parts : null;
     }
 
-    private T Use<T>(Func<T> use)
+    private bool Replace(string path, ImmutableArray<ReadOnlyMemory<byte>> parts)
     {
+        PrivateFile.MakeFolder(folder);
+        File.Delete($"{path}.tmp");
+        using (var stream = PrivateFile.Create($"{path}.tmp"))
+        {
+            WriteParts(stream, parts);
+            stream.Flush(isFlushed);
+        }
+        File.Move($"{path}.tmp", path, overwrite: true);
+        if (isFlushed)
+            FolderFlush.Of(path);
+        return true;
+    }
+
+    private T Use<T>(string path, Func<T> use)
+    {
+        lock (_inUse)
+        {
+            while (!_inUse.Add(path))
+                Monitor.Wait(_inUse);
+        }
         try
         {
-            lock (_gate)
-                return use();
+            return use();
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
             throw new FaultException(new Fault(HospitalFaults.JobFilesUnusable,
                 $"The files of a job cannot be used: {e.Message.TrimEnd('.')}.", folder,
                 "Free some disk space, and check that this user may use the node's data folder."));
+        }
+        finally
+        {
+            lock (_inUse)
+            {
+                _inUse.Remove(path);
+                Monitor.PulseAll(_inUse);
+            }
         }
     }
 }

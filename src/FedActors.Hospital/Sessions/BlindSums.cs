@@ -3,7 +3,6 @@ using System.Security.Cryptography;
 using FedActors.Core.Privacy;
 using FedActors.Core.Results;
 using FedActors.Core.Steps;
-using FedActors.Core.VectorCodes;
 using FedActors.Hospital.Releases;
 using FedActors.Protocol.Exchanges;
 using FedActors.Protocol.Faults;
@@ -143,7 +142,7 @@ public sealed class BlindSums : ISumProtection
             return vector;
         var padded = new byte[shape.Bytes];
         vector.CopyTo(padded, 0);
-        UpdateBuffers.Return(vector);
+        CryptographicOperations.ZeroMemory(vector);
         return padded;
     }
 

@@ -1,10 +1,10 @@
 using System.Collections.Immutable;
 using FedActors.Core.Steps;
+using FedActors.Core.VectorCodes;
 using FedActors.Hospital.Releases;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Keys;
-using FedActors.Protocol.Machines;
 using FedActors.Protocol.Messages;
 using FedActors.Protocol.SecureSum;
 
@@ -12,12 +12,13 @@ namespace FedActors.Hospital.Sessions;
 
 /// <summary>Brings a hospital's <see cref="JobHistory"/> up to the round that the hub asks about: from the job's start
 /// or from the hospital's own stored state, through each sum. It accepts a state from nobody.</summary>
-internal sealed class JobReplay(ISumProtection protection)
+internal sealed class JobReplay(ISumProtection protection, JobBuffers buffers)
 {
     // A hub that sends false sums again and again must not fill the release record.
     private const int MostRejections = 10;
 
     private readonly List<SignedLedgerHead> _heads = [];                        // not in the journal yet
+    private GlobalModel _formerModel = GlobalModel.None;
     private long _nominalPatients;
     private LastRelease? _last;
     private bool? _hasLastResult;
@@ -139,6 +140,26 @@ internal sealed class JobReplay(ISumProtection protection)
         _unstoredBytes = 0;
     }
 
+    /// <summary>Lets a later model use the memory of the model before the last sum. Call this only when the trainer has
+    /// answered the newest round. Until then, it may still read that model for a round that has ended.</summary>
+    public void ReturnFormerModel()
+    {
+        var state = History!.State;
+        if (!_formerModel.SharesMemory(state.Weights) && !_formerModel.SharesMemory(state.Kept))
+            buffers.ReturnIfRented(_formerModel.ToBytes().AsMemory());
+        _formerModel = GlobalModel.None;
+    }
+
+    /// <summary>The bytes of the newest model; 0 if there is none.</summary>
+    public int MeasureModel() => History?.State.Weights.Bytes ?? 0;
+
+    /// <summary>Leaves all models to the garbage collector. The session has ended.</summary>
+    public void Forget()
+    {
+        _formerModel = GlobalModel.None;
+        History = null;
+    }
+
     private static void RequireNotAhead(RoundId id, int own)
     {
         if (own > id.Round)
@@ -180,15 +201,16 @@ internal sealed class JobReplay(ISumProtection protection)
         {
             next = call.Site.Folds is { } shared
                 ? shared.Update(before, sum, () => before.Update(sum, words))
-                : before.Update(sum, words);
+                : before.Update(sum, words, buffers);
+            buffers.ReturnIfRented(words);
         }
 
         History = next ?? throw Reject(id, isWellFormed ? sum.ListHospitals() : [], call);
+        _formerModel = before.State.Weights;
         if (call.Job.Outline.HasNoise)
             NoteHeads(sum);
         if (sum.Vector.Words.IsLarge && call.Site.Folds is null)
             _unstoredBytes += sum.Vector.Words.Length;
-        LargeGarbage.Collect(sum.Vector.Words.Length);
     }
 
     // Only the newest heads matter.

@@ -15,14 +15,16 @@ namespace FedActors.Hospital.Sessions;
 /// answers. It computes for long and waits for the disk, so only the <see cref="SessionWorker"/> calls it. It sees no
 /// patient. Not thread-safe.
 /// </summary>
-public sealed class JobSession(ISumProtection protection) : IDisposable
+/// <param name="buffers">The job's large arrays. The session shares them with the trainer and the connection.</param>
+public sealed class JobSession(ISumProtection protection, JobBuffers buffers) : IDisposable
 {
-    private readonly JobReplay _replay = new(protection);
+    private readonly JobReplay _replay = new(protection, buffers);
     private readonly ReaderMail _mail = new();
     private readonly HashSet<FaultNumber?> _logged = [];
     private Question? _waiting;                                                 // for sums, or for the job's start
     private KeptVector? _kept;
     private Sent? _sent;
+    private LentWords? _lent;
 
     /// <summary>Answers a request into the call's effects. It never throws.</summary>
     public void Handle(object request, SessionCall call)
@@ -57,6 +59,9 @@ public sealed class JobSession(ISumProtection protection) : IDisposable
         _mail.Dispose();
         ForgetVector();
         _sent = null;
+        _lent = null;
+        _replay.Forget();
+        buffers.Clear();
     }
 
     // The question that an objection answers; null if nobody waits.
@@ -101,6 +106,7 @@ public sealed class JobSession(ISumProtection protection) : IDisposable
                 call.Reply(new RoundProtocol.ModelSent(wanted.Id, call.Hospital, model));
                 break;
             case ResultProtocol.ReleaseWanted wanted:
+                buffers.Clear();
                 call.Reply(ResultSigner.Release(wanted, call));
                 break;
             case RoundProtocol.AttemptClosed closed:
@@ -149,7 +155,7 @@ public sealed class JobSession(ISumProtection protection) : IDisposable
         if (sums.GetPayload() is { IsInMemory: false } file && _replay.MeasureSum(sums.Rounds[0]) is { } length
             && length == file.Length)
         {
-            call.Effects.Send(call.Sender, new ExpectedFile(sums, length));
+            call.Effects.Send(call.Sender, new ExpectedFile(sums, length) { Buffers = buffers });
             return;
         }
 
@@ -177,7 +183,7 @@ public sealed class JobSession(ISumProtection protection) : IDisposable
         var key = protection.RequireGeneration(question.Generation, call);
         _waiting = null;
         RequireRoomInRecord(call);
-        // The last upload can be as large as the sum that comes now.
+        // The sum that comes now uses the memory of the last upload.
         if (_sent?.Answer.Id.IsBefore(message.Id) == true)
             EndAttempt(_sent.Answer.Id);
         if (_replay.Reach(message, call) is { } request)
@@ -246,7 +252,13 @@ public sealed class JobSession(ISumProtection protection) : IDisposable
     {
         var history = _replay.History!;
         if (!ReferenceEquals(history.State, mask.Round.State))
+        {
+            buffers.Return(mask.Update);
             return;
+        }
+
+        _replay.ReturnFormerModel();
+        ForgetAnswer();
         var shape = history.Describe(mask.Round);
         _replay.NoteRelease();
         var vector = mask.Update ?? _kept!.Vector;
@@ -261,19 +273,35 @@ public sealed class JobSession(ISumProtection protection) : IDisposable
             // After a crash, a program could compute another vector. Its rounds are long, so the write costs little.
             if (history.Run.Limits.RunsProgram)
                 _kept = _kept!.Store(call);
-            vector = [.. vector];
+            vector = CopyPadded(vector, shape.Bytes);
         }
 
-        _sent = null;
         var answer = Send(protection.Mask(mask.Offer, shape, vector, call), call);
         if (protection.RepeatsAnswers)
             _sent = new Sent(mask.Offer.Hash, answer);
     }
 
+    private byte[] CopyPadded(byte[] vector, int length)
+    {
+        var copy = buffers.Rent(length);
+        vector.CopyTo(copy, 0);
+        copy.AsSpan(vector.Length).Clear();
+        return copy;
+    }
+
+    private RoundProtocol.Upload Lend(RoundProtocol.Upload upload)
+    {
+        var words = upload.Vector.Words;
+        if (!words.IsLarge || !protection.RepeatsAnswers)
+            return upload;
+        _lent ??= new LentWords(words.Bytes, new Loan());
+        return upload with { Vector = upload.Vector with { Words = words.Lend(_lent.Loan) } };
+    }
+
     private IRoundAnswer Send(IRoundAnswer answer, SessionCall call)
     {
         if (answer is RoundProtocol.Upload upload)
-            answer = upload with { Iteration = _replay.History!.NextStep!.Iteration, Stored = _replay.Stored };
+            answer = Lend(upload) with { Iteration = _replay.History!.NextStep!.Iteration, Stored = _replay.Stored };
         call.Reply(answer);
         if (answer is RoundProtocol.Upload && _replay.IsStorageDue)
             call.Tell(new SessionNews.StorageDue());
@@ -307,15 +335,22 @@ public sealed class JobSession(ISumProtection protection) : IDisposable
     {
         if (_waiting?.Message.Id == id)
             _waiting = null;
-        if (_sent?.Answer.Id != id)
-            return;
+        if (_sent?.Answer.Id == id)
+            ForgetAnswer();
+    }
+
+    private void ForgetAnswer()
+    {
         _sent = null;
         protection.EndAttempt();
+        if (_lent?.Loan.TryEnd() == true)
+            buffers.ReturnIfRented(_lent.Words.AsMemory());
+        _lent = null;
     }
 
     private void ForgetVector()
     {
-        UpdateBuffers.Return(_kept?.Vector ?? []);
+        buffers.Return(_kept?.Vector);
         _kept = null;
     }
 
@@ -325,6 +360,7 @@ public sealed class JobSession(ISumProtection protection) : IDisposable
     // The hub can end a session in many ways. None of them may cost the vector.
     private void Close(SessionCall call)
     {
+        var modelBytes = _replay.MeasureModel();
         try
         {
             _kept?.Store(call);
@@ -332,6 +368,7 @@ public sealed class JobSession(ISumProtection protection) : IDisposable
         finally
         {
             Dispose();
+            LargeGarbage.Collect(modelBytes);
         }
     }
 
@@ -372,4 +409,7 @@ public sealed class JobSession(ISumProtection protection) : IDisposable
 
     /// <summary>The first answer of the newest attempt. A repeated offer gets the same bytes.</summary>
     private sealed record Sent(Digest Offer, IRoundAnswer Answer);
+
+    /// <summary>The words of the newest upload, which the connection may still read.</summary>
+    private sealed record LentWords(ByteString Words, Loan Loan);
 }

@@ -90,6 +90,7 @@ internal static class ResultSigner
         var model = Payload.Empty;
         if (wanted.WithModel && EarlierResult.Find(call.JobName, call) is { Result.WeightsSha256: not null } own)
         {
+            LargeGarbage.Collect(kept.ModelRoom);
             var weights = own.ReadWeights(call).ToBytes();
             model = Payload.Of(ResultPart.Model.Encrypt(key, weights.AsSpan(), call.Random, kept.ModelRoom));
         }

@@ -6,7 +6,7 @@ using FedActors.Protocol.SecureSum;
 
 namespace FedActors.Hospital.Sessions;
 
-/// <summary>One request to a <see cref="JobSession"/>. The hospital's <see cref="SessionWorker"/> runs such tasks one
+/// <summary>One request to a <see cref="JobSession"/>. The job's <see cref="SessionWorker"/> runs such tasks one
 /// after the other, so that the <see cref="HospitalMachine"/> can answer meanwhile. No task sees a patient.</summary>
 /// <param name="Request">A message of the hub, or a <see cref="SessionRequest"/>.</param>
 public sealed record SessionTask(JobSession Session, object Request, SessionCall Call)

@@ -2,7 +2,8 @@ using Akka.Actor;
 
 namespace FedActors.Hospital.Sessions;
 
-/// <summary>Runs each <see cref="SessionTask"/> of a hospital. Parent: HospitalAgent. Children: none.</summary>
+/// <summary>Runs each <see cref="SessionTask"/> of one job, on a thread of its own. Parent: HospitalAgent. Children:
+/// none.</summary>
 public sealed class SessionWorker : ReceiveActor
 {
     public SessionWorker() => Receive<SessionTask>(task => Sender.Tell(task.Run()));

@@ -6,9 +6,9 @@ using static FedActors.Hub.Adding.AggregationProtocol;
 
 namespace FedActors.Hub.Adding;
 
-/// <summary>Adds the vectors of one attempt, and recovers from dropouts with secret shares. It keeps one sum in memory,
-/// and reads large vectors from their files. Every vector and every sum that it sees is sealed. Messages:
-/// <see cref="AggregationProtocol"/>.</summary>
+/// <summary>Adds the vectors of one attempt, and recovers from dropouts with secret shares. It keeps one sum in memory.
+/// Large vectors of a guarded attempt come from their files. Those of a direct attempt were added as they arrived.
+/// Every vector and every sum that it sees is sealed. Messages: <see cref="AggregationProtocol"/>.</summary>
 public sealed class AggregatorMachine : StateMachine
 {
     private readonly Dictionary<int, VectorSum> _sums = [];

@@ -4,7 +4,6 @@ using System.Runtime.InteropServices;
 using Akka.Actor;
 using Akka.Event;
 using FedActors.Protocol.Identity;
-using FedActors.Protocol.Machines;
 using FedActors.Runtime.Storage;
 using static FedActors.Hub.Adding.BlobProtocol;
 

@@ -1,5 +1,4 @@
 using Akka.Actor;
-using FedActors.Protocol.Machines;
 using FedActors.Runtime.Actors;
 
 namespace FedActors.Hub.Adding;
@@ -9,18 +8,7 @@ namespace FedActors.Hub.Adding;
 public sealed class SecureAggregator()
     : MachineActor(new AggregatorMachine(), TimeProvider.System, new MachineHost(Context))
 {
-    private bool _hasBegun;
-
     /// <summary>The actor has its own dispatcher, because large sums take much processor time.</summary>
     public static Props Props() =>
         Akka.Actor.Props.Create<SecureAggregator>().WithDispatcher("fedactors.aggregation-dispatcher");
-
-    // The last sum is garbage of the size of this one, which the collector would notice late.
-    protected override void OnReceive(object message)
-    {
-        if (message is AggregationProtocol.AddVector first && !_hasBegun)
-            LargeGarbage.Collect(first.Vector.Words.Length);
-        _hasBegun = true;
-        base.OnReceive(message);
-    }
 }

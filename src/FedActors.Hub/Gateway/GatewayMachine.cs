@@ -5,6 +5,7 @@ using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Machines;
 using FedActors.Protocol.Messages;
+using FedActors.Protocol.SecureSum;
 using FedActors.Runtime.Transport;
 
 namespace FedActors.Hub.Gateway;
@@ -71,7 +72,11 @@ public sealed class GatewayMachine(HubIdentity identity, Func<string> leader) : 
     /// <summary>Gives the message to its asker when its file has arrived. The host answers at once with
     /// <see cref="FileAwaited"/>.</summary>
     public sealed record AwaitFile(HospitalId Hospital, long Conversation, ICarriesPayload Message, Peer Asker)
-        : Effect;
+        : Effect
+    {
+        /// <summary>Whether the asker has offered the message's attempt as a direct one.</summary>
+        public bool IsDirect { get; init; }
+    }
 
     /// <summary>Removes all hospitals' nodes from the hub's cluster, except those of these senders.</summary>
     public sealed record KeepOnlyNodes(ImmutableArray<Peer> Readers) : Effect;
@@ -280,18 +285,21 @@ public sealed class GatewayMachine(HubIdentity identity, Func<string> leader) : 
         else if (message is not IFromHospital from || from.Hospital != hospital)
             LogRefusal(hospital, $"{hospital} may not send {message.GetType().Name}.");
         else if (_askers.TryGetValue(whole.Conversation, out var asker) && asker.Asked.Contains(hospital))
-            Deliver(hospital, whole.Conversation, message, asker.Actor);
+            Deliver(hospital, whole.Conversation, message, asker);
     }
 
     // A message with a large payload waits for its file.
-    private void Deliver(HospitalId hospital, long conversation, IWireMessage message, Peer asker)
+    private void Deliver(HospitalId hospital, long conversation, IWireMessage message, Asker asker)
     {
         if (message is not ICarriesPayload carrier)
-            Effects.Send(asker, message);
+            Effects.Send(asker.Actor, message);
         else if (carrier.GetPayload() is { IsInMemory: true, IsLarge: false } small)
-            Effects.Send(asker, carrier.With(Payload.Of(small.Bytes)));
+            Effects.Send(asker.Actor, carrier.With(Payload.Of(small.Bytes)));
         else
-            Effects.Add(new AwaitFile(hospital, conversation, carrier, asker));
+            Effects.Add(new AwaitFile(hospital, conversation, carrier, asker.Actor)
+            {
+                IsDirect = carrier.Id == asker.DirectAttempt,
+            });
     }
 
     private void OnFileAwaited(FileAwaited awaited)
@@ -377,6 +385,8 @@ public sealed class GatewayMachine(HubIdentity identity, Func<string> leader) : 
         if (!identity.Roster.Contains(hospital))
             return;
         _askers[conversation].Asked.Add(hospital);
+        if (message is RoundProtocol.Offered { Offer: { IsGuarded: false } direct })
+            _askers[conversation].DirectAttempt = direct.Id;
         if (message is ICarriesPayload carrier && carrier.GetPayload().IsLarge)
             message = OfferAsFile(hospital, carrier);
         else if (message is RoundProtocol.JobClosed closed)
@@ -494,7 +504,11 @@ public sealed class GatewayMachine(HubIdentity identity, Func<string> leader) : 
     }
 
     /// <param name="Asked">The hospitals that may answer.</param>
-    private sealed record Asker(Peer Actor, HashSet<HospitalId> Asked);
+    private sealed record Asker(Peer Actor, HashSet<HospitalId> Asked)
+    {
+        /// <summary>The direct attempt that the actor has offered; null if there is none.</summary>
+        public RoundId? DirectAttempt { get; set; }
+    }
 
     private sealed record Poll(Peer Reader, SessionProtocol.MailWanted Question, DateTimeOffset Until);
 

@@ -1,8 +1,6 @@
 using System.Collections.Concurrent;
-using System.Security.Cryptography;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Messages;
-using FedActors.Runtime.Storage;
 
 namespace FedActors.Hub.Gateway;
 
@@ -11,11 +9,9 @@ namespace FedActors.Hub.Gateway;
 /// hospital can read the last file that the hub has sent it, and the result that it shall sign. It can upload the file
 /// of its last message. The <see cref="HospitalGateway"/> says which these are. Thread-safe.
 /// </summary>
-/// <param name="folder">Holds uploads until they are added.</param>
+/// <param name="folder">Holds each incoming file that is not added as it arrives.</param>
 public sealed class HospitalFiles(string folder)
 {
-    private const int PieceBytes = 1 << 16;
-
     private readonly ConcurrentDictionary<string, JobFiles> _jobs = new();
     private volatile bool _isOpen;
 
@@ -71,34 +67,54 @@ public sealed class HospitalFiles(string folder)
         return payload.File!.Value;
     }
 
-    /// <summary>The bytes of a file; null if this hospital may not read it.</summary>
-    public ByteString? Find(HospitalId hospital, Digest name) => FindOffered(hospital, name)?.File.Payload.Bytes;
+    /// <summary>The bytes of a file; null if this hospital may not read it. They stay unchanged until
+    /// <see cref="NoteSent"/> names their end.</summary>
+    public ByteString? Find(HospitalId hospital, Digest name)
+    {
+        var payload = FindOffered(hospital, name)?.File.Payload;
+        if (payload?.Sum?.TryBeginDownload() == false)
+            return null;
+        return payload?.Bytes;
+    }
 
     /// <summary>Notes that a hospital got a file up to this byte.</summary>
     public void NoteSent(HospitalId hospital, Digest name, long end)
     {
-        if (FindOffered(hospital, name) is not var (job, file) || end <= file.Sent)
+        if (FindOffered(hospital, name) is not var (job, file))
+            return;
+        if (end == file.Payload.Length)
+            file.Payload.Sum?.EndDownload();
+        if (end <= file.Sent)
             return;
         job.Move(end - file.Sent);
         file.Sent = end;
     }
 
-    /// <summary>Waits for the file that a hospital's message names. A repeated message continues its upload.</summary>
+    /// <summary>Waits for the file that a hospital's message names. A repeated message continues its upload. Only the
+    /// gateway's thread calls this.</summary>
     /// <param name="deliver">Gets the message with its payload, on any thread.</param>
+    /// <param name="direct">For a message of a direct attempt: the number of the attempt's conversation. Such an upload
+    /// is added as it arrives. Any other file waits on the disk until it is whole.</param>
     /// <returns>False if the job allows no such file.</returns>
-    public bool Expect(HospitalId hospital, ICarriesPayload message, Action<ICarriesPayload> deliver)
+    public bool Expect(
+        HospitalId hospital, ICarriesPayload message, Action<ICarriesPayload> deliver, long? direct = null)
     {
         var payload = message.GetPayload();
         if (!_jobs.TryGetValue(message.Id.Job, out var job) || !payload.IsLarge || payload.Length > job.MostBytes
-            || payload.File is not { } name)
+            || payload.File is null || !HasPieces(message, areNeeded: direct is not null))
             return false;
         // The hospital has what it was sent, and the next sum needs the memory.
         job.Offered.TryRemove(hospital, out _);
+        RunningSum? sum = null;
+        if (direct is { } conversation && message is RoundProtocol.Upload upload)
+            sum = job.Sums.Find(conversation, upload, job.IsOffered);
+        else
+            job.Sums.DropEarlier();
         var known = job.Uploads.GetValueOrDefault(hospital);
-        if (known?.TryRedirect(name, message, deliver) == true)
+        if (known?.TryRedirect(message, sum, deliver) == true)
             return true;
         known?.End();
-        job.Uploads[hospital] = new ExpectedFile(name, message, deliver, job, folder);
+        job.Uploads[hospital] = new IncomingFile(hospital, message, sum, deliver, job.Move, folder);
         return true;
     }
 
@@ -115,6 +131,13 @@ public sealed class HospitalFiles(string folder)
         var file = _jobs.Values.Select(job => job.Uploads.GetValueOrDefault(hospital))
             .FirstOrDefault(file => file?.Name == name);
         return file is null ? -1 : await file.TakeAsync(from, body, stop);
+    }
+
+    private static bool HasPieces(ICarriesPayload message, bool areNeeded)
+    {
+        if (message is not RoundProtocol.Upload upload || upload.Pieces.Length == 0 && !areNeeded)
+            return true;
+        return upload.Vector.IsWellFormed && upload.Pieces.Length == PieceHashes.Measure(upload.Vector.Words.Length);
     }
 
     private JobFiles OpenJob(string job) => _jobs.GetOrAdd(job, _ => new JobFiles());
@@ -140,145 +163,22 @@ public sealed class HospitalFiles(string folder)
         /// waits for its signature.</summary>
         public ConcurrentDictionary<HospitalId, OfferedFile> Results { get; } = new();
 
-        public ConcurrentDictionary<HospitalId, ExpectedFile> Uploads { get; } = new();
+        public ConcurrentDictionary<HospitalId, IncomingFile> Uploads { get; } = new();
+
+        public DirectSums Sums { get; } = new();
 
         public long MostBytes { get; set; }
 
         public long BytesMoved => Interlocked.Read(ref _bytesMoved);
 
         public void Move(long bytes) => Interlocked.Add(ref _bytesMoved, bytes);
+
+        public bool IsOffered(RunningSum sum) => Offered.Values.Any(file => file.Payload.Sum == sum);
     }
 
     private sealed record OfferedFile(Payload Payload)
     {
         /// <summary>The farthest byte that the hospital got.</summary>
         public long Sent { get; set; }
-    }
-
-    /// <summary>An upload, and how much of it has arrived.</summary>
-    private sealed class ExpectedFile(
-        Digest name, ICarriesPayload message, Action<ICarriesPayload> deliver, JobFiles job, string folder)
-    {
-        private readonly Lock _lock = new();
-        private readonly long _length = message.GetPayload().Length;
-        private readonly IncrementalHash _hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
-        private (ICarriesPayload Message, Action<ICarriesPayload> Deliver) _receiver = (message, deliver);
-        private Stream? _spool;
-        private CancellationTokenSource? _transfer;
-        private long _received;
-        private bool _isOver;
-
-        public Digest Name => name;
-
-        /// <summary>False if this is another file, or if it was delivered.</summary>
-        public bool TryRedirect(Digest file, ICarriesPayload again, Action<ICarriesPayload> to)
-        {
-            lock (_lock)
-            {
-                if (_isOver || file != name || again.GetPayload().Length != _length)
-                    return false;
-                _receiver = (again, to);
-                return true;
-            }
-        }
-
-        /// <summary>Runs a transfer. It replaces an older one, whose connection may have failed unnoticed.</summary>
-        public async Task<long?> TakeAsync(long offset, Stream body, CancellationToken stop)
-        {
-            using var transfer = CancellationTokenSource.CreateLinkedTokenSource(stop);
-            if (Begin(offset, transfer) is { } other)
-                return other;
-            try
-            {
-                var buffer = new byte[PieceBytes];
-                while (offset < _length)
-                {
-                    var piece = buffer.AsMemory(0, (int)Math.Min(PieceBytes, _length - offset));
-                    await body.ReadExactlyAsync(piece, transfer.Token);
-                    if (!TryWrite(piece.Span, transfer))
-                        return -1;
-                    offset += piece.Length;
-                }
-                return TryDeliver() ? null : -1;
-            }
-            finally
-            {
-                lock (_lock)
-                    _transfer = _transfer == transfer ? null : _transfer;
-            }
-        }
-
-        public void End()
-        {
-            lock (_lock)
-            {
-                _isOver = true;
-                _transfer?.Cancel();
-                _spool?.Dispose();
-                _hash.Dispose();
-            }
-        }
-
-        private long? Begin(long offset, CancellationTokenSource transfer)
-        {
-            lock (_lock)
-            {
-                if (_isOver)
-                    return -1;
-                if (offset != _received)
-                    return _received;
-                _transfer?.Cancel();
-                _transfer = transfer;
-                return null;
-            }
-        }
-
-        private bool TryWrite(ReadOnlySpan<byte> piece, CancellationTokenSource transfer)
-        {
-            lock (_lock)
-            {
-                if (_isOver || _transfer != transfer)
-                    return false;
-                _spool ??= NamelessFile.Create(folder);
-                _spool.Position = _received;
-                _spool.Write(piece);
-                _hash.AppendData(piece);
-                _received += piece.Length;
-                job.Move(piece.Length);
-                return true;
-            }
-        }
-
-        // Only a vector stays in its file. Many of them arrive at once, and each is read once.
-        private bool TryDeliver()
-        {
-            lock (_lock)
-            {
-                if (_isOver)
-                    return false;
-                _isOver = true;
-                if (new Digest(_hash.GetHashAndReset()) != name)
-                    return false;
-                var (whole, to) = _receiver;
-                to(whole.With(whole is RoundProtocol.Upload ? TakeSpool() : ReadSpool()));
-                return true;
-            }
-        }
-
-        private Payload TakeSpool()
-        {
-            var payload = Payload.Spooled(_spool!, name);
-            _spool = null;
-            return payload;
-        }
-
-        private Payload ReadSpool()
-        {
-            using var spool = _spool!;
-            var bytes = new byte[_length];
-            spool.Position = 0;
-            spool.ReadExactly(bytes);
-            return new Payload(_length, ByteString.Own(bytes), name);
-        }
     }
 }

@@ -225,7 +225,8 @@ public sealed class SupervisorMachine(HubContext hub) : StateMachine
     private void Take(Upload upload)
     {
         var (vector, part) = (upload.Vector, upload.Contribution);
-        var isWhole = vector.IsWellFormed && (vector.Words.IsInMemory || vector.Words.Spool is not null)
+        var hasArrived = vector.Words is { IsInMemory: true } or { Spool: not null } or { Sum: not null };
+        var isWhole = vector.IsWellFormed && hasArrived
             && part.Nonce.Length == Contribution.NonceSize && upload.Iteration >= 0 && upload.Iteration <= Id.Round
             && part.Note is null or { Scope.Length: <= SignedLedgerHead.LongestScope }
             && (part.Note is null || part.Note.Hospital == part.Hospital);
@@ -238,7 +239,7 @@ public sealed class SupervisorMachine(HubContext hub) : StateMachine
         _roll.Take(upload.Hospital);
         var shape = new UploadShape(upload.View, vector.WordBits, vector.Words.Length, upload.Iteration);
         var group = _uploads.Add(
-            shape, upload.Hospital, upload with { Vector = vector with { Words = Payload.Empty } });
+            shape, upload.Hospital, upload with { Vector = vector with { Words = Payload.Empty }, Pieces = default });
         Aggregator.Ask(new AggregationProtocol.AddVector(Id, group, vector));
     }
 

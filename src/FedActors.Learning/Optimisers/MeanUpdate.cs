@@ -13,9 +13,15 @@ public sealed class MeanUpdate : IAggregationStrategy
     /// <inheritdoc />
     public double[] Next(ReadOnlySpan<double> parameters, Span<double> state, AggregatedUpdate sum)
     {
-        NextModel.CheckLengths(parameters, state, sum, stateLength: 0);
-        var next = new double[parameters.Length];
-        TensorPrimitives.Add(parameters, sum.Mean.Span, next);
+        var next = parameters.ToArray();
+        Move(next, state, sum);
         return NextModel.Finite(next);
+    }
+
+    /// <inheritdoc />
+    public void Move(Span<double> parameters, Span<double> state, AggregatedUpdate sum)
+    {
+        NextModel.CheckLengths(parameters, state, sum, stateLength: 0);
+        TensorPrimitives.Add(parameters, sum.Mean.Span, parameters);
     }
 }

@@ -64,7 +64,8 @@ public sealed class NextGlobalModel(IAggregationStrategy strategy, ModelLayout l
             throw new ArgumentException(
                 $"An update of {sum.Mean.Length} numbers does not fit a model of {model.Length} with a state of "
                     + $"{model.StateLength}.", nameof(sum));
-        var content = model.ToBytes().ToArray();
+        var content = sum.Buffers?.Rent(model.Bytes) ?? GC.AllocateUninitializedArray<byte>(model.Bytes);
+        model.ToBytes().CopyTo(content);
         var statistics = sum.Statistics.AsSpan();
         foreach (var tensor in layout.Tensors)
         {
@@ -102,11 +103,11 @@ public sealed class NextGlobalModel(IAggregationStrategy strategy, ModelLayout l
                 Element.Read(content[LocateState(vector, start + at, length)], state.Slice(vector * length, length));
 
             var update = new AggregatedUpdate(mean, sum.TotalWeight, sum.Parties) { Offset = tensor.Offset + at };
-            var next = strategy.Next(weights, state, update);
-            if (!ModelBound.Holds(next, state))
+            strategy.Move(weights, state, update);
+            if (!ModelBound.Holds(weights, state))
                 throw NextModel.NotFinite();
 
-            Element.Write(next, stored);
+            Element.Write(weights, stored);
             for (var vector = 0; vector < _firstState.Length; vector++)
                 Element.Write(state.Slice(vector * length, length), content[LocateState(vector, start + at, length)]);
         }

@@ -28,7 +28,7 @@ public sealed record Unmasking(
 
     /// <summary>Removes the masks from the words, and returns the tag without them.</summary>
     /// <exception cref="FaultException">FA-5015: a secret cannot be recovered. The words are unchanged.</exception>
-    public UInt128 Apply(UInt128 tag, Span<byte> words, int wordBits)
+    public UInt128 Apply(UInt128 tag, Memory<byte> words, int wordBits)
     {
         var together = Masks.Name([.. Dealers.Select(dealer => dealer.Hospital)]);
         var first = Responses[..Quorum];

@@ -3,24 +3,44 @@ using FedActors.Protocol.SecureSum;
 
 namespace FedActors.Protocol.Exchanges;
 
-/// <summary>A running sum of sealed vectors. Addition is exact, so their order does not matter. Not thread-safe.
-/// </summary>
+/// <summary>A sum of sealed vectors. Addition is exact, so their order does not matter. If the words of the vectors are
+/// in a <see cref="RunningSum"/> already, only their tags are added here. Not thread-safe.</summary>
 public sealed class VectorSum(int wordBits, int bytes)
 {
-    private readonly byte[] _words = new byte[bytes];
+    private byte[]? _words;
+    private RunningSum? _running;
     private UInt128 _tag;
+    private int _count;
+
+    private byte[] Words => _words ??= CreateZeros();
 
     /// <param name="vector">With this sum's word size and length.</param>
+    /// <exception cref="InvalidOperationException">Only some vectors are in the running sum.</exception>
     /// <inheritdoc cref="Payload.AddTo" path="/exception"/>
     public void Add(SealedVector vector)
     {
-        vector.Words.AddTo(_words, wordBits);
+        var running = vector.Words.IsInMemory ? null : vector.Words.Sum;
+        if (_count > 0 && running != _running)
+            throw new InvalidOperationException("The vectors of one sum must arrive in the same way.");
+        _running = running;
+        if (running is null)
+            vector.Words.AddTo(Words, wordBits);
         _tag = unchecked(_tag + vector.ReadTag());
+        _count++;
     }
 
     /// <inheritdoc cref="Unmasking.Apply" path="/exception"/>
-    public void Remove(Unmasking masks) => _tag = masks.Apply(_tag, _words, wordBits);
+    public void Remove(Unmasking masks) => _tag = masks.Apply(_tag, Words, wordBits);
 
     /// <summary>The sum. It shares this object's memory, so change nothing afterwards.</summary>
-    public SealedVector ToVector() => SealedVector.Of(wordBits, _tag, _words);
+    /// <inheritdoc cref="RunningSum.Finish" path="/exception"/>
+    public SealedVector ToVector() => _running is null
+        ? SealedVector.Of(wordBits, _tag, Words)
+        : SealedVector.Of(wordBits, _tag, []) with { Words = _running.Finish(_count) };
+
+    private byte[] CreateZeros()
+    {
+        LargeGarbage.Collect(bytes);
+        return new byte[bytes];
+    }
 }

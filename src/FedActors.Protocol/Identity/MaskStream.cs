@@ -2,6 +2,7 @@ using System.Buffers.Binary;
 using System.Numerics;
 using System.Numerics.Tensors;
 using System.Runtime.InteropServices;
+using System.Security.Cryptography;
 
 namespace FedActors.Protocol.Identity;
 
@@ -12,6 +13,7 @@ namespace FedActors.Protocol.Identity;
 //            stream is read as little-endian w-bit words. `openssl enc -aes-256-ctr` with that IV gives the same bits.
 //  Size:     any number of words. Use each key for one vector only: a mask that is used twice hides nothing.
 //  Speed:    all keys mask 8 KiB of the vector before the next 8 KiB, so the vector is read from memory once.
+//            Counter mode can begin at any block, so each core masks its own tiles.
 //  Proof:    MaskStream.md
 
 /// <summary>Adds and removes masks.</summary>
@@ -21,8 +23,7 @@ public static class MaskStream
     public const int KeySize = AesCounterMode.KeySize;
 
     private const int TagSize = 16;
-    private const int TileSize = 8 * 1024;
-    private const int KeysAtOnce = 128;
+    private const int StripSize = 8 * 1024;
 
     /// <summary>(tag, vector) ± stream(key) for every key. The first 16 bytes of a stream cover the tag, mod 2^128. The
     /// rest covers the words, mod 2^<paramref name="wordBits"/>.</summary>
@@ -36,16 +37,23 @@ public static class MaskStream
         UInt128 tag, Span<byte> vector, int wordBits, ReadOnlySpan<byte> keys, ReadOnlySpan<bool> subtract)
     {
         CheckWords(vector, wordBits);
-        if (keys.Length != subtract.Length * KeySize)
-            throw new ArgumentException($"{subtract.Length} keys need {KeySize} bytes each.", nameof(keys));
-        for (var first = 0; first < subtract.Length; first += KeysAtOnce)
+        using var schedules = Expand(keys, subtract.Length);
+        return unchecked(tag + ApplyFrom(0, vector, wordBits, schedules, subtract));
+    }
+
+    /// <summary>The same bits as <see cref="Apply"/>, on all cores.</summary>
+    /// <inheritdoc cref="Apply"/>
+    public static UInt128 ApplyInParallel(
+        UInt128 tag, Memory<byte> vector, int wordBits, ReadOnlySpan<byte> keys, ReadOnlyMemory<bool> subtract)
+    {
+        CheckWords(vector.Span, wordBits);
+        using var schedules = Expand(keys, subtract.Length);
+        Tiles.Run(vector.Length, (start, length) =>
         {
-            var count = Math.Min(KeysAtOnce, subtract.Length - first);
-            using var schedules = new SecretBuffer(count * AesCounterMode.ScheduleSize);
-            for (var i = 0; i < count; i++)
-                AesCounterMode.Expand(keys.Slice((first + i) * KeySize, KeySize), GetSchedule(schedules, i));
-            tag = Apply(tag, vector, wordBits, schedules, subtract.Slice(first, count));
-        }
+            var ofTag = ApplyFrom(start, vector.Span.Slice(start, length), wordBits, schedules, subtract.Span);
+            if (start == 0)
+                tag = unchecked(tag + ofTag);
+        });
         return tag;
     }
 
@@ -72,24 +80,38 @@ public static class MaskStream
         }
     }
 
-    private static UInt128 Apply(
-        UInt128 tag, Span<byte> vector, int wordBits, SecretBuffer schedules, ReadOnlySpan<bool> subtract)
+    private static SecretBuffer Expand(ReadOnlySpan<byte> keys, int count)
     {
-        using var stream = new SecretBuffer(RoundUp(TagSize + Math.Min(TileSize - TagSize, vector.Length)));
+        if (keys.Length != count * KeySize)
+            throw new ArgumentException($"{count} keys need {KeySize} bytes each.", nameof(keys));
+        var schedules = new SecretBuffer(count * AesCounterMode.ScheduleSize);
+        for (var i = 0; i < count; i++)
+            AesCounterMode.Expand(keys.Slice(i * KeySize, KeySize), GetSchedule(schedules, i));
+        return schedules;
+    }
+
+    // Masks a part of a vector, whose start is a multiple of StripSize. Returns the mask of the tag if the start is 0.
+    private static UInt128 ApplyFrom(
+        int start, Span<byte> part, int wordBits, SecretBuffer schedules, ReadOnlySpan<bool> subtract)
+    {
+        Span<byte> stream = stackalloc byte[RoundUp(TagSize + Math.Min(StripSize - TagSize, part.Length))];
+        UInt128 tag = 0;
         var skipped = TagSize;
-        for (var block = 0; !vector.IsEmpty; block += TileSize / AesCounterMode.BlockSize)
+        var block = start / AesCounterMode.BlockSize;
+        for (; !part.IsEmpty; block += StripSize / AesCounterMode.BlockSize)
         {
-            var tile = vector[..Math.Min(TileSize - skipped, vector.Length)];
+            var strip = part[..Math.Min(StripSize - skipped, part.Length)];
             for (var i = 0; i < subtract.Length; i++)
             {
-                AesCounterMode.Fill(GetSchedule(schedules, i), block, stream.Span);
+                AesCounterMode.Fill(GetSchedule(schedules, i), block, stream);
                 if (block == 0)
-                    tag = Add(tag, BinaryPrimitives.ReadUInt128LittleEndian(stream.Span), subtract[i]);
-                Add(tile, stream.Span.Slice(skipped, tile.Length), wordBits, subtract[i]);
+                    tag = Add(tag, BinaryPrimitives.ReadUInt128LittleEndian(stream), subtract[i]);
+                Add(strip, stream.Slice(skipped, strip.Length), wordBits, subtract[i]);
             }
-            vector = vector[tile.Length..];
+            part = part[strip.Length..];
             skipped = 0;
         }
+        CryptographicOperations.ZeroMemory(stream);
         return tag;
     }
 

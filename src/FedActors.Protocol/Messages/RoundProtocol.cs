@@ -88,7 +88,19 @@ public static class RoundProtocol
         /// <summary>The hospital's disk holds its state after this round. It needs no older sum again.</summary>
         public int Stored { get; init; }
 
+        /// <summary>If the words travel as a file: its <see cref="PieceHashes"/>. The transport sets them.</summary>
+        public ByteString Pieces { get; init; }
+
         public Payload GetPayload() => Vector.Words;
+
+        /// <summary>The same upload with its <see cref="Pieces"/>, and with their hash as the name of its file. This
+        /// reads all words.</summary>
+        public Upload NamePieces()
+        {
+            var pieces = PieceHashes.Compute(Vector.Words.Bytes.AsMemory());
+            var words = Vector.Words with { File = Digest.Of(pieces.Span) };
+            return this with { Pieces = pieces, Vector = Vector with { Words = words } };
+        }
 
         public ICarriesPayload With(Payload payload) => this with { Vector = Vector with { Words = payload } };
     }

@@ -11,6 +11,7 @@ using System.Numerics;
 using System.Numerics.Tensors;
 using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
+using System.Security.Cryptography;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Keys;
 
@@ -22,9 +23,23 @@ public static class LinearTag
     private const int WordsAtOnce = 1024;
 
     /// <param name="words">Little-endian words of 32 or 64 bits.</param>
-    public static UInt128 Compute(SecretKey key, ReadOnlySpan<byte> words, int wordBits) => wordBits == 32
-        ? Compute(key, MemoryMarshal.Cast<byte, int>(words))
-        : Compute(key, MemoryMarshal.Cast<byte, long>(words));
+    public static UInt128 Compute(SecretKey key, ReadOnlySpan<byte> words, int wordBits) =>
+        ComputeFrom(0, key, words, wordBits);
+
+    /// <summary>The same tag as <see cref="Compute"/>, on all cores.</summary>
+    /// <inheritdoc cref="Compute" path="/param"/>
+    public static UInt128 ComputeInParallel(SecretKey key, ReadOnlyMemory<byte> words, int wordBits)
+    {
+        var gate = new Lock();
+        UInt128 tag = 0;
+        Tiles.Run(words.Length, (start, length) =>
+        {
+            var part = ComputeFrom(start, key, words.Span.Slice(start, length), wordBits);
+            lock (gate)
+                tag = unchecked(tag + part);
+        });
+        return tag;
+    }
 
     /// <summary>Limits each signed word to ±⌊(2^(w−1) − 1) / hospitals⌋. A code leaves so much room that this changes
     /// no true value.</summary>
@@ -39,18 +54,26 @@ public static class LinearTag
     private static void Clamp<T>(Span<T> words, T largest) where T : INumber<T> =>
         TensorPrimitives.Clamp(words, -largest, largest, words);
 
-    private static UInt128 Compute<T>(SecretKey key, ReadOnlySpan<T> words) where T : IBinaryInteger<T>
+    // The words begin at this byte of their vector.
+    private static UInt128 ComputeFrom(int start, SecretKey key, ReadOnlySpan<byte> words, int wordBits) =>
+        wordBits == 32
+            ? AddProducts(start / sizeof(int), key, MemoryMarshal.Cast<byte, int>(words))
+            : AddProducts(start / sizeof(long), key, MemoryMarshal.Cast<byte, long>(words));
+
+    private static UInt128 AddProducts<T>(int offset, SecretKey key, ReadOnlySpan<T> words) where T : IBinaryInteger<T>
     {
-        using var schedule = new SecretBuffer(AesCounterMode.ScheduleSize);
-        using var stream = new SecretBuffer(MaskStream.RoundUp(Math.Min(WordsAtOnce, words.Length) * sizeof(ulong)));
-        AesCounterMode.Expand(key.Span, schedule.Span);
+        Span<byte> schedule = stackalloc byte[AesCounterMode.ScheduleSize];
+        Span<byte> stream = stackalloc byte[MaskStream.RoundUp(Math.Min(WordsAtOnce, words.Length) * sizeof(ulong))];
+        AesCounterMode.Expand(key.Span, schedule);
         UInt128 tag = 0;
         for (var first = 0; first < words.Length; first += WordsAtOnce)
         {
-            AesCounterMode.Fill(schedule.Span, first / (AesCounterMode.BlockSize / sizeof(ulong)), stream.Span);
+            AesCounterMode.Fill(schedule, (offset + first) / (AesCounterMode.BlockSize / sizeof(ulong)), stream);
             var part = words.Slice(first, Math.Min(WordsAtOnce, words.Length - first));
-            tag = unchecked(tag + Multiply(MemoryMarshal.Cast<byte, ulong>(stream.Span), part));
+            tag = unchecked(tag + Multiply(MemoryMarshal.Cast<byte, ulong>(stream), part));
         }
+        CryptographicOperations.ZeroMemory(schedule);
+        CryptographicOperations.ZeroMemory(stream);
         return tag;
     }
 

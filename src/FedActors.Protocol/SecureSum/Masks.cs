@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using System.Runtime.InteropServices;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Keys;
 
@@ -32,13 +31,13 @@ public sealed class Masks : IDisposable
     public static Digest Name(ImmutableArray<HospitalId> together) =>
         new CanonicalWriter("FA/together/v1").Hospitals(together).Seal();
 
-    /// <summary>Changes the words in place, and returns the changed tag.</summary>
-    public UInt128 Apply(UInt128 tag, Span<byte> words, int wordBits)
+    /// <summary>Changes the words in place on all cores, and returns the changed tag.</summary>
+    public UInt128 Apply(UInt128 tag, Memory<byte> words, int wordBits)
     {
         using var keys = new SecretBuffer(_keys.Count * SecretKey.Size);
         foreach (var (index, key) in _keys.Index())
             key.Span.CopyTo(keys[(index * SecretKey.Size)..]);
-        return MaskStream.Apply(tag, words, wordBits, keys.Span, CollectionsMarshal.AsSpan(_isSubtracted));
+        return MaskStream.ApplyInParallel(tag, words, wordBits, keys.Span, _isSubtracted.ToArray());
     }
 
     /// <summary>Erases the secrets.</summary>

@@ -61,10 +61,10 @@ public sealed class Seal
         return null;
     }
 
-    internal UInt128 ComputeTag(ReadOnlySpan<byte> words)
+    internal UInt128 ComputeTag(ReadOnlyMemory<byte> words)
     {
         using var key = _jobKey.Derive(new CanonicalWriter("FA/tag/v1").Digest(View));
-        return LinearTag.Compute(key, words, Shape.WordBits);
+        return LinearTag.ComputeInParallel(key, words, Shape.WordBits);
     }
 
     internal SecretKey DerivePad(Contribution of)

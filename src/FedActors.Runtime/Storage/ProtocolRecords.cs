@@ -31,7 +31,7 @@ public static class ProtocolRecords
         Message<Ready>("ready/1", "Id", "Hospital"),
         Message<Queued>("queued/1", "Id", "Hospital"),
         Message<Declined>("declined/1", "Id", "Hospital", "Reason", "Detail", "Number", "Subject", "Ledger"),
-        Message<Upload>("upload/1", "Id", "View", "Contribution", "Vector", "Iteration", "Stored"),
+        Message<Upload>("upload/1", "Id", "View", "Contribution", "Vector", "Iteration", "Stored", "Pieces"),
         Message<Deal>("deal/1", "Id", "Dealer", "View", "Envelopes"),
         Message<Inbox>("inbox/1", "Id", "Dealers", "Envelopes"),
         Message<Survivors>("survivors/1", "Id", "Hospitals"),

@@ -19,6 +19,37 @@ public sealed class FixedPointCodeTests
     });
 
     [Test]
+    public void Many_values_at_once_get_the_bits_of_single_values_also_at_a_tie() =>
+        Gen.Select(Codes, Gen.ULong).Sample((c, seed) =>
+        {
+            var code = new FixedPointCode(c.Bits, c.Parties, c.Cap, c.Range, values: 67);
+            var random = new SplitMix64(seed);
+            var values = new double[code.Values];
+            var factor = c.Cap * code.Scale;
+            for (var i = 0; i < values.Length; i++)
+                values[i] = (2 * random.NextUniform() - 1) * c.Range;
+            values[0] = Math.Min(c.Range, 0.5 / factor);
+            values[1] = Math.Max(-c.Range, -2.5 / factor);
+            values[2] = -c.Range;
+            var encoded = new byte[code.Bytes];
+
+            code.Encode(values, c.Cap, encoded);
+
+            var words = values.Select(value => (long)Math.Round(value * factor, MidpointRounding.ToEven));
+            return code.Decode(encoded, parties: 1)!.Mean.SequenceEqual(words.Select(word => word / factor));
+        });
+
+    [Test]
+    public void One_bad_value_among_many_is_refused([Values(double.NaN, 1.5)] double bad, [Values(3, 29)] int at)
+    {
+        var code = new FixedPointCode(ringBits: 32, parties: 3, weightCap: 1, range: 1, values: 64);
+        var values = new double[code.Values];
+        values[at] = bad;
+
+        Assert.That(() => code.Encode(values, 1, new byte[code.Bytes]), Throws.ArgumentException);
+    }
+
+    [Test]
     public void The_decoded_mean_is_within_the_stated_error_of_the_true_one() =>
         Gen.Select(Codes, Gen.Int[1, 12], Gen.ULong).Sample((c, length, seed) =>
         {

@@ -99,6 +99,22 @@ public sealed class GatewayMachineTests : IDisposable
     }
 
     [Test]
+    public void Only_the_upload_of_a_direct_attempt_is_added_as_it_arrives([Values] bool isGuarded)
+    {
+        var offer = new Offer(new RoundId("job", 1, 1), default, default, Serial: 1, isGuarded, [Berlin], [Berlin]);
+        Handle(new Say(Berlin, new RoundProtocol.Offered(offer, OfferStage.Usual)), Asker);
+        var vector = MadeUpHub.Fill(1, 2 * Payload.MostSmall);
+        var upload = new RoundProtocol.Upload(offer.Id, default, MadeUpHub.Contribute(Berlin), vector).NamePieces();
+        var named = upload.With(upload.Vector.Words.WithoutBytes());
+
+        var effects = Handle(new Posted(Berlin, [.. WireSerializer.Seal(_berlin, 1, named)]));
+
+        var awaited = effects.OfType<AwaitFile>().Single();
+        Assert.That(awaited.IsDirect, Is.EqualTo(!isGuarded));
+        Assert.That(((RoundProtocol.Upload)awaited.Message).Pieces, Is.EqualTo(upload.Pieces));
+    }
+
+    [Test]
     public void A_piece_that_causes_an_exception_does_not_lose_the_answers_before_it()
     {
         Handle(new Say(Berlin, Closing(1)), Asker);

@@ -100,6 +100,21 @@ public class MaskStreamTests
         }, iter: 60);
 
     [Test]
+    public void All_cores_give_the_bits_of_one([Values(32, 64)] int bits)
+    {
+        var random = new TestRandom(4);
+        var alone = random.Next(2 * Tiles.Bytes + 8);
+        var together = (byte[])alone.Clone();
+        var keys = random.Next(3 * MaskStream.KeySize);
+        bool[] subtract = [false, true, false];
+
+        var tag = MaskStream.ApplyInParallel(tag: 9, together, bits, keys, subtract);
+
+        Assert.That(tag, Is.EqualTo(MaskStream.Apply(tag: 9, alone, bits, keys, subtract)));
+        Assert.That(together.AsSpan().SequenceEqual(alone));
+    }
+
+    [Test]
     public void A_mask_that_is_taken_off_again_leaves_nothing()
     {
         var random = new TestRandom(3);

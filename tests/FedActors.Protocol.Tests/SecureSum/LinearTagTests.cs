@@ -1,3 +1,4 @@
+using FedActors.Protocol.Identity;
 using FedActors.Protocol.Keys;
 using FedActors.Protocol.SecureSum;
 
@@ -25,6 +26,16 @@ public sealed class LinearTagTests
             Is.EqualTo("190ae09af373e354c2301bb23879f173"));
         Assert.That(Compute([.. many.SelectMany(BitConverter.GetBytes)], 64),
             Is.EqualTo("c9a2aecff8ff3315108b5b90d9e885d6"));
+    }
+
+    [Test]
+    public void All_cores_give_the_tag_of_one([Values(32, 64)] int bits)
+    {
+        var random = new TestRandom(5);
+        using var key = SecretKey.Copy(random.Next(SecretKey.Size));
+        var words = random.Next(2 * Tiles.Bytes + 8);
+
+        Assert.That(LinearTag.ComputeInParallel(key, words, bits), Is.EqualTo(LinearTag.Compute(key, words, bits)));
     }
 
     private static string Compute(byte[] words, int wordBits)

@@ -173,7 +173,7 @@ internal sealed class HospitalNode : Node, IUpdateCache
                 actor.Adopt(start.Child, new Trainer(this, start.Child.Name, actor));
                 break;
             case HospitalMachine.StartSessions start:
-                actor.Adopt(start.Child, new Sessions(this, actor));
+                actor.Adopt(start.Child, new Sessions(this, start.Child.Name, actor));
                 break;
             case HospitalMachine.StartInbox start:
                 actor.Adopt(start.Child, new Inbox(this, actor));
@@ -289,7 +289,8 @@ internal sealed class HospitalNode : Node, IUpdateCache
         });
     }
 
-    private sealed class Sessions(HospitalNode hospital, SimulatedActor agent) : Mailbox(hospital, "sessions", agent)
+    private sealed class Sessions(HospitalNode hospital, string name, SimulatedActor agent)
+        : Mailbox(hospital, name, agent)
     {
         protected override void Receive(object message, Mailbox? sender) => Later(Time.UpTo(0.03), () =>
         {

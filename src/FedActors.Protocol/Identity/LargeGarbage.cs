@@ -1,7 +1,8 @@
-namespace FedActors.Protocol.Machines;
+namespace FedActors.Protocol.Identity;
 
 /// <summary>The collector notices large garbage late, and a node's machine may have little more memory than its model
-/// needs.</summary>
+/// needs. A collection is expensive, because the next large array must get new pages. So a round that only reuses its
+/// job's buffers causes none.</summary>
 public static class LargeGarbage
 {
     /// <summary>Shorter arrays are left to the collector.</summary>
@@ -12,5 +13,12 @@ public static class LargeGarbage
     {
         if (length > LeastBytes)
             GC.Collect(2, GCCollectionMode.Aggressive, blocking: true, compacting: true);
+    }
+
+    /// <summary>A new array with arbitrary content. If it is large, the garbage makes room for it first.</summary>
+    public static byte[] Allocate(int length)
+    {
+        Collect(length);
+        return GC.AllocateUninitializedArray<byte>(length);
     }
 }

@@ -1,0 +1,43 @@
+using FedActors.Hospital.Sessions;
+using FedActors.Protocol.Machines;
+
+namespace FedActors.Hospital.Agent;
+
+/// <summary>Gives each job of a hospital its own <see cref="SessionWorker"/>, so that a large job delays no other one.
+/// A worker stays until it has answered all its tasks. So a job's next session begins after the last one has closed.
+/// </summary>
+internal sealed class SessionWorkers(ReactionBuilder effects)
+{
+    private readonly Dictionary<string, Worker> _workers = [];
+    private long _started;
+
+    public void Send(SessionTask task)
+    {
+        var job = task.Call.JobName;
+        if (!_workers.TryGetValue(job, out var worker))
+        {
+            worker = _workers[job] = new Worker(new Peer.Child($"sessions-{++_started}"));
+            effects.Add(new HospitalMachine.StartSessions(worker.Child));
+        }
+        worker.Last = task;
+        effects.Send(worker.Child, task);
+    }
+
+    /// <summary>Stops the job's worker if it has closed a session, and has no further task.</summary>
+    public void OnAnswered(SessionTask task)
+    {
+        var job = task.Call.JobName;
+        if (task.Request is not SessionRequest.CloseSession || !_workers.TryGetValue(job, out var worker)
+            || !ReferenceEquals(worker.Last, task))
+            return;
+        _workers.Remove(job);
+        effects.Stop(worker.Child);
+    }
+
+    private sealed class Worker(Peer.Child child)
+    {
+        public Peer.Child Child => child;
+
+        public SessionTask? Last { get; set; }
+    }
+}

@@ -1,0 +1,179 @@
+using System.Security.Cryptography;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.Messages;
+using FedActors.Runtime.Storage;
+
+namespace FedActors.Hub.Gateway;
+
+/// <summary>
+/// A file that a hospital sends, and how much of it has arrived. An upload names the hash of each piece, and only a
+/// piece with that hash is used. Any other file is checked at its end. Thread-safe.
+/// </summary>
+/// <param name="sum">Gets the pieces. If it is null, they go to a spool in the folder.</param>
+/// <param name="moved">Hears the length of each new piece.</param>
+internal sealed class IncomingFile(
+    HospitalId hospital, ICarriesPayload message, RunningSum? sum, Action<ICarriesPayload> deliver, Action<long> moved,
+    string folder)
+{
+    private const long Refused = -1;
+
+    private readonly Lock _lock = new();
+    private readonly long _length = message.GetPayload().Length;
+    private readonly ByteString _pieces = ReadPieces(message);
+    private Receiver _receiver = new(message, deliver);
+    private IncrementalHash? _hash;                                             // if the pieces have no hashes
+    private FileStream? _spool;
+    private CancellationTokenSource? _transfer;
+    private long _received;
+    private long? _damagedAt;
+    private bool _isOver;
+
+    public Digest Name { get; } = message.GetPayload().File!.Value;
+
+    /// <summary>Takes a repeated message. False if it names another file or sum, or if the spool is gone.</summary>
+    public bool TryRedirect(ICarriesPayload again, RunningSum? into, Action<ICarriesPayload> to)
+    {
+        lock (_lock)
+        {
+            var payload = again.GetPayload();
+            var isSame = payload.File == Name && payload.Length == _length && ReadPieces(again) == _pieces;
+            if (_isOver || !isSame || into != sum)
+                return false;
+            _receiver = new Receiver(again, to);
+            return true;
+        }
+    }
+
+    /// <summary>Runs a transfer. It replaces an older one, whose connection may have failed unnoticed.</summary>
+    /// <inheritdoc cref="HospitalFiles.TakeAsync" path="/returns"/>
+    public async Task<long?> TakeAsync(long offset, Stream body, CancellationToken stop)
+    {
+        using var transfer = CancellationTokenSource.CreateLinkedTokenSource(stop);
+        if (Begin(offset, transfer) is { } other)
+            return other;
+        try
+        {
+            var buffer = new byte[PieceHashes.PieceBytes];
+            while (offset < _length)
+            {
+                var piece = buffer.AsMemory(0, (int)Math.Min(buffer.Length, _length - offset));
+                await body.ReadExactlyAsync(piece, transfer.Token);
+                if (_pieces.Length > 0 && !PieceHashes.Match(_pieces, offset, piece.Span))
+                    return AskAgain(offset);
+                if (!TryWrite(piece.Span, transfer))
+                    return Refused;
+                offset += piece.Length;
+            }
+            return TryDeliver() ? null : Refused;
+        }
+        finally
+        {
+            lock (_lock)
+                _transfer = _transfer == transfer ? null : _transfer;
+        }
+    }
+
+    public void End()
+    {
+        lock (_lock)
+        {
+            _isOver = true;
+            _transfer?.Cancel();
+            _spool?.Dispose();
+            _hash?.Dispose();
+        }
+    }
+
+    private static ByteString ReadPieces(ICarriesPayload of) => (of as RoundProtocol.Upload)?.Pieces ?? default;
+
+    private long? Begin(long offset, CancellationTokenSource transfer)
+    {
+        lock (_lock)
+        {
+            if (_isOver)
+                return Refused;
+            if (offset != _received)
+                return _received;
+            _transfer?.Cancel();
+            _transfer = transfer;
+            return null;
+        }
+    }
+
+    // If the same piece is damaged again, the fault is at the hospital. It would send the piece forever.
+    private long AskAgain(long offset)
+    {
+        lock (_lock)
+        {
+            if (_damagedAt == offset)
+                return Refused;
+            _damagedAt = offset;
+            return _received;
+        }
+    }
+
+    private bool TryWrite(ReadOnlySpan<byte> piece, CancellationTokenSource transfer)
+    {
+        lock (_lock)
+        {
+            if (_isOver || _transfer != transfer)
+                return false;
+            if (sum is null)
+                WriteSpool(piece);
+            else if (!sum.TryAdd(hospital, (int)_received, piece))
+                return false;
+            _received += piece.Length;
+            moved(piece.Length);
+            return true;
+        }
+    }
+
+    private void WriteSpool(ReadOnlySpan<byte> piece)
+    {
+        _spool ??= NamelessFile.Create(folder);
+        _spool.Position = _received;
+        _spool.Write(piece);
+        if (_pieces.Length > 0)
+            return;
+        _hash ??= IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
+        _hash.AppendData(piece);
+    }
+
+    // An upload in a sum stays known, so that a repeated message is delivered without its bytes.
+    private bool TryDeliver()
+    {
+        lock (_lock)
+        {
+            if (_isOver)
+                return false;
+            _isOver = sum is null;
+            if (_hash is not null && new Digest(_hash.GetHashAndReset()) != Name)
+                return false;
+            _receiver.Deliver(_receiver.Message.With(TakePayload()));
+            return true;
+        }
+    }
+
+    // Only a vector stays in its file. Many of them arrive at once, and each is read once.
+    private Payload TakePayload()
+    {
+        if (sum is not null)
+            return Payload.InSum(sum, bytes: default, Name);
+        if (_receiver.Message is not RoundProtocol.Upload)
+            return ReadSpool();
+        var payload = Payload.Spooled(_spool!, Name);
+        _spool = null;
+        return payload;
+    }
+
+    private Payload ReadSpool()
+    {
+        using var spool = _spool!;
+        var bytes = LargeGarbage.Allocate((int)_length);
+        spool.Position = 0;
+        spool.ReadExactly(bytes);
+        return new Payload(_length, ByteString.Own(bytes), Name);
+    }
+
+    private sealed record Receiver(ICarriesPayload Message, Action<ICarriesPayload> Deliver);
+}

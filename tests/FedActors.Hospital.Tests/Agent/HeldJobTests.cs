@@ -1,0 +1,51 @@
+using System.Collections.Immutable;
+using Akka.Actor;
+using FedActors.Hospital.Agent;
+using FedActors.Hospital.Approvals;
+using FedActors.Hospital.Sessions;
+using FedActors.Protocol.Messages;
+
+namespace FedActors.Hospital.Tests.Agent;
+
+public sealed class HeldJobTests : ActorTest
+{
+    [Test]
+    public void A_job_whose_session_is_busy_delays_no_other_job()
+    {
+        using var hub = new PlayedHub(Plans.Small());
+        var book = hub.Approve(0, MadeUpSite.Lenient);
+        var other = hub.Study.Allow(Plans.Small(name: "other")).Job;
+        var name = other.Job.Terms.FullName;
+        book.Add(new StudyEvent.JobReceived(default, name, other));
+        book.Add(new StudyEvent.JobDecided(default, name, "officer", IsApproved: true, ""));
+        var store = new HeldStore(hub.Next.Job);
+        var agent = Sys.ActorOf(HospitalAgent.Props(hub[0].Site with { Store = store }));
+        var wanted = hub.WantHello();
+
+        agent.Tell(wanted, TestActor);
+        agent.Tell(wanted with { Id = wanted.Id with { Job = name }, Job = other.Hash }, TestActor);
+
+        Assert.That(ExpectMsg<KeyProtocol.HelloSent>().Id.Job, Is.EqualTo(name));
+        store.Released.SetResult();
+        Assert.That(ExpectMsg<KeyProtocol.HelloSent>().Id, Is.EqualTo(wanted.Id));
+    }
+
+    /// <summary>Has no files. One job waits for each of its reads.</summary>
+    private sealed class HeldStore(string held) : IJobStore
+    {
+        public TaskCompletionSource Released { get; } = new();
+
+        public ImmutableArray<string> ListJobs() => [];
+
+        public IReadOnlyList<byte[]>? Read(string job, KeptFile file)
+        {
+            if (job == held)
+                Released.Task.Wait();
+            return null;
+        }
+
+        public void Write(string job, KeptFile file, ImmutableArray<ReadOnlyMemory<byte>> parts) { }
+
+        public void Delete(string job, KeptFile file) { }
+    }
+}
