@@ -21,7 +21,7 @@ public readonly struct ByteString : IEquatable<ByteString>
     public ReadOnlyMemory<byte> AsMemory() => _bytes;
 
     /// <summary>Uses <paramref name="owned"/> without a copy. Do not change the array afterwards.</summary>
-    public static ByteString Own(byte[] owned) => new(owned);
+    public static ByteString Own(byte[] owned) => new(owned.AsMemory());
 
     /// <summary>Uses a part of an array without a copy. Do not change the array afterwards.</summary>
     public static ByteString Own(ReadOnlyMemory<byte> owned) => new(owned);
