@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using Akka.Actor;
 using FedActors.Hospital.Agent;
 using FedActors.Hospital.Approvals;
 using FedActors.Hospital.Sessions;
