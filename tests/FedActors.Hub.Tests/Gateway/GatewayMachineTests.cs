@@ -115,6 +115,19 @@ public sealed class GatewayMachineTests : IDisposable
         Assert.That(pieces.Select(piece => piece.Bytes.Span.Overlaps(first.Span)),
             Is.EqualTo((bool[])[true, false, true, false, true, false]));
         Assert.That(pieces.Select(piece => piece.Bytes).Distinct().Count(), Is.EqualTo(4));
+    public void Only_the_upload_of_a_direct_attempt_is_added_as_it_arrives([Values] bool isGuarded)
+    {
+        var offer = new Offer(new RoundId("job", 1, 1), default, default, Serial: 1, isGuarded, [Berlin], [Berlin]);
+        Handle(new Say(Berlin, new RoundProtocol.Offered(offer, OfferStage.Usual)), Asker);
+        var vector = MadeUpHub.Fill(1, 2 * Payload.MostSmall);
+        var upload = new RoundProtocol.Upload(offer.Id, default, MadeUpHub.Contribute(Berlin), vector).NamePieces();
+        var named = upload.With(upload.Vector.Words.WithoutBytes());
+
+        var effects = Handle(new Posted(Berlin, [.. WireSerializer.Seal(_berlin, 1, named)]));
+
+        var awaited = effects.OfType<AwaitFile>().Single();
+        Assert.That(awaited.IsDirect, Is.EqualTo(!isGuarded));
+        Assert.That(((RoundProtocol.Upload)awaited.Message).Pieces, Is.EqualTo(upload.Pieces));
     }
 
     [Test]
