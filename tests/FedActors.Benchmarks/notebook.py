@@ -4,6 +4,7 @@ import glob
 import json
 import os
 import sys
+import warnings
 
 import fedactors as fa
 
@@ -20,6 +21,7 @@ def measure_programs():
     return ended + sum(int(count) for counts in ticks for count in counts) / os.sysconf("SC_CLK_TCK")
 
 
+warnings.simplefilter("ignore", fa.JobWarning)  # so much noise hides the coefficients
 for line in sys.stdin:
     call = json.loads(line)
     noise = {"privacy": {"mode": "patient-distributed", "epsilon": 0.1, "delta": 1e-7}} if call["HasNoise"] else {}

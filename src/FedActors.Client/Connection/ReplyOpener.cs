@@ -1,8 +1,8 @@
-using System.Collections.Concurrent;
 using FedActors.Client.Sealed;
 using FedActors.Core.Results;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Messages;
+using FedActors.Protocol.Numerics;
 using FedActors.Runtime.Api;
 using FedActors.Runtime.Commands;
 
@@ -12,14 +12,17 @@ namespace FedActors.Client.Connection;
 /// reasons that follow from sums. Thread-safe.</summary>
 internal sealed class ReplyOpener(HubEndpoint hub)
 {
-    private readonly ConcurrentDictionary<string, (SealedJob Job, SemaphoreSlim Turn)> _jobs = new();
+    // A console stays open for days, and each job may hold a result.
+    private const int MostJobs = 256;
+
+    private readonly LimitedCache<string, (SealedJob Job, SemaphoreSlim Turn)> _jobs = new(MostJobs);
 
     /// <summary>The reply as a researcher sees it.</summary>
     public async Task<CheckedReply> CompleteAsync(CheckedReply reply, CancellationToken cancel)
     {
         if (NameJob(reply) is not { } name)
             return reply;
-        var (job, turn) = _jobs.GetOrAdd(name, _ => (new SealedJob(hub, name), new SemaphoreSlim(1)));
+        var (job, turn) = _jobs.GetOrAdd(name, () => (new SealedJob(hub, name), new SemaphoreSlim(1)));
         await turn.WaitAsync(cancel);
         try
         {
@@ -38,7 +41,7 @@ internal sealed class ReplyOpener(HubEndpoint hub)
 
     /// <summary>The result that an earlier reply has needed; null if none has.</summary>
     public OpenResult? FindResult(string job) =>
-        _jobs.TryGetValue(job, out var known) && known.Job.Result is { Outcome.IsFinal: true } result ? result : null;
+        _jobs.TryGet(job, out var known) && known.Job.Result is { Outcome.IsFinal: true } result ? result : null;
 
     // The last refresh came after a later round. So this one gets no letter.
     private static bool IsPast(CommittedRound round, SealedJob job) => round.Round < job.Committed - JobNews.MostRounds;

@@ -135,7 +135,7 @@ internal sealed class HubInbox : ReceiveActor
     {
         var payload = transfer.Message.GetPayload();
         var bytes = payload.Bytes.AsMemory();
-        var copy = new byte[PieceHashes.PieceBytes];
+        var copy = new byte[PieceChecksums.PieceBytes];
         var progress = LogProgress($"Uploading a file of {transfer.Message.Id}");
         try
         {

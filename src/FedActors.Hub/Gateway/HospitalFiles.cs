@@ -137,7 +137,7 @@ public sealed class HospitalFiles(string folder)
     {
         if (message is not RoundProtocol.Upload upload || upload.Pieces.Length == 0 && !areNeeded)
             return true;
-        return upload.Vector.IsWellFormed && upload.Pieces.Length == PieceHashes.Measure(upload.Vector.Words.Length);
+        return upload.Vector.IsWellFormed && upload.Pieces.Length == PieceChecksums.Measure(upload.Vector.Words.Length);
     }
 
     private JobFiles OpenJob(string job) => _jobs.GetOrAdd(job, _ => new JobFiles());

@@ -6,8 +6,8 @@ using FedActors.Runtime.Storage;
 namespace FedActors.Hub.Gateway;
 
 /// <summary>
-/// A file that a hospital sends, and how much of it has arrived. An upload names the hash of each piece, and only a
-/// piece with that hash is used. Any other file is checked at its end. Thread-safe.
+/// A file that a hospital sends, and how much of it has arrived. An upload names a checksum of each piece, and only
+/// a piece that fits is used. Any other file is checked at its end. Thread-safe.
 /// </summary>
 /// <param name="sum">Gets the pieces. If it is null, they go to a spool in the folder.</param>
 /// <param name="moved">Hears the length of each new piece.</param>
@@ -21,7 +21,7 @@ internal sealed class IncomingFile(
     private readonly long _length = message.GetPayload().Length;
     private readonly ByteString _pieces = ReadPieces(message);
     private Receiver _receiver = new(message, deliver);
-    private IncrementalHash? _hash;                                             // if the pieces have no hashes
+    private IncrementalHash? _hash;                                             // if there are no checksums
     private FileStream? _spool;
     private CancellationTokenSource? _transfer;
     private long _received;
@@ -53,12 +53,12 @@ internal sealed class IncomingFile(
             return other;
         try
         {
-            var buffer = new byte[PieceHashes.PieceBytes];
+            var buffer = new byte[PieceChecksums.PieceBytes];
             while (offset < _length)
             {
                 var piece = buffer.AsMemory(0, (int)Math.Min(buffer.Length, _length - offset));
                 await body.ReadExactlyAsync(piece, transfer.Token);
-                if (_pieces.Length > 0 && !PieceHashes.Match(_pieces, offset, piece.Span))
+                if (_pieces.Length > 0 && !PieceChecksums.Match(_pieces, offset, piece.Span))
                     return AskAgain(offset);
                 if (!TryWrite(piece.Span, transfer))
                     return Refused;

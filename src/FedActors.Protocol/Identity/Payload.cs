@@ -8,7 +8,7 @@ namespace FedActors.Protocol.Identity;
 /// <param name="Bytes">Empty if the payload is only named, lies in a <see cref="Spool"/>, or is a part of a
 /// <see cref="Sum"/>.</param>
 /// <param name="File">The SHA-256 of a large payload, once somebody has computed it. For an upload, it is the SHA-256
-/// of its <see cref="PieceHashes"/>.</param>
+/// of its <see cref="PieceChecksums"/>.</param>
 public sealed record Payload(long Length, ByteString Bytes, Digest? File = null)
 {
     /// <summary>More bytes than this are large. Akka drops frames over 128,000 bytes.</summary>

@@ -21,7 +21,7 @@ public sealed class RunningSum(int wordBits, int length, byte[]? spare = null)
     /// <summary>The bytes of the sum, and of each upload.</summary>
     public int Length => length;
 
-    /// <summary>Adds a hospital's next piece. Check its hash first, because nothing can remove it again.</summary>
+    /// <summary>Adds a hospital's next piece. Check it first, because nothing can remove it again.</summary>
     /// <returns>False if the sum is closed, or if this is not the hospital's next piece. Nothing is added.</returns>
     public bool TryAdd(HospitalId hospital, int offset, ReadOnlySpan<byte> piece)
     {

@@ -88,7 +88,7 @@ public static class RoundProtocol
         /// <summary>The hospital's disk holds its state after this round. It needs no older sum again.</summary>
         public int Stored { get; init; }
 
-        /// <summary>If the words travel as a file: its <see cref="PieceHashes"/>. The transport sets them.</summary>
+        /// <summary>If the words travel as a file: its <see cref="PieceChecksums"/>. The transport sets them.</summary>
         public ByteString Pieces { get; init; }
 
         public Payload GetPayload() => Vector.Words;
@@ -97,7 +97,7 @@ public static class RoundProtocol
         /// reads all words.</summary>
         public Upload NamePieces()
         {
-            var pieces = PieceHashes.Compute(Vector.Words.Bytes.AsMemory());
+            var pieces = PieceChecksums.Compute(Vector.Words.Bytes.AsMemory());
             var words = Vector.Words with { File = Digest.Of(pieces.Span) };
             return this with { Pieces = pieces, Vector = Vector with { Words = words } };
         }

@@ -10,7 +10,7 @@ namespace FedActors.Runtime.Transport;
 public static class ProtocolVersion
 {
     /// <summary>Raise this number if a message, a hash or a sum changes its shape or its meaning.</summary>
-    public const int Current = 10;
+    public const int Current = 11;
 
     // The version of a peer that names none.
     private const int Unnamed = 1;

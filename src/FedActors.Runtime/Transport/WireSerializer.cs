@@ -5,7 +5,6 @@ using System.Runtime.Serialization;
 using Akka.Actor;
 using Akka.Serialization;
 using FedActors.Protocol.Identity;
-using FedActors.Protocol.Messages;
 using FedActors.Runtime.Storage;
 using Google.Protobuf;
 

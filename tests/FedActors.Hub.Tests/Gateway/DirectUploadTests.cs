@@ -16,7 +16,7 @@ namespace FedActors.Hub.Tests.Gateway;
 /// </summary>
 public sealed class DirectUploadTests : ActorTest
 {
-    private const int Piece = PieceHashes.PieceBytes;
+    private const int Piece = PieceChecksums.PieceBytes;
     private const int Bytes = 3 * Piece + 12;
 
     private static readonly HospitalId Berlin = new("berlin"), Paris = new("paris"), Rome = new("rome");

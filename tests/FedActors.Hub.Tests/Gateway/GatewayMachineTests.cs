@@ -115,6 +115,9 @@ public sealed class GatewayMachineTests : IDisposable
         Assert.That(pieces.Select(piece => piece.Bytes.Span.Overlaps(first.Span)),
             Is.EqualTo((bool[])[true, false, true, false, true, false]));
         Assert.That(pieces.Select(piece => piece.Bytes).Distinct().Count(), Is.EqualTo(4));
+    }
+
+    [Test]
     public void Only_the_upload_of_a_direct_attempt_is_added_as_it_arrives([Values] bool isGuarded)
     {
         var offer = new Offer(new RoundId("job", 1, 1), default, default, Serial: 1, isGuarded, [Berlin], [Berlin]);

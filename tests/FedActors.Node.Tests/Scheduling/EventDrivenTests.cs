@@ -3,7 +3,6 @@ using FedActors.Hospital.Officer;
 using FedActors.Hospital.Setup;
 using FedActors.Hub.Scheduling;
 using FedActors.Node.Hosting;
-using FedActors.Protocol.Studies;
 
 namespace FedActors.Node.Tests.Scheduling;
 
