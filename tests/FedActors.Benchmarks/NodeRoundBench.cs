@@ -49,6 +49,7 @@ internal sealed record NodeRoundBench(int Hospitals, int Parameters, int Rounds)
     private const int MostInputs = 100;
     private const int PatientsEach = 4;
     private const int MostFirstRounds = 20;
+    private const int LeastFloorRounds = 1000;
 
     /// <summary>The rounds before the measured ones. The runtime optimises the code of a round meanwhile.</summary>
     public int WarmUp { get; init; }
@@ -69,7 +70,10 @@ internal sealed record NodeRoundBench(int Hospitals, int Parameters, int Rounds)
         var options = new SimulationOptions(WriteJob(folder), null, null, [], Fresh: true);
         var study = RehearsedStudy.Load(options, long.MaxValue, cancel);
         var weights = HasProgram ? Parameters : study.Setup.Model!.Facts.Layout.Length;
-        var floor = new LeanRound(FreePorts.Reserve(), folder, Hospitals, weights, WarmUp, Rounds);
+        // A few small rounds of the floor end before the runtime has compiled them.
+        var least = weights <= MostInputs + 1 && Hospitals <= 20 ? LeastFloorRounds : 0;
+        var floor = new LeanRound(
+            FreePorts.Reserve(), folder, Hospitals, weights, Math.Max(WarmUp, least), Math.Max(Rounds, least));
         var floorSeconds = await floor.MeasureAsync(cancel);
         var cost = await RehearseAsync(study, Path.Combine(folder, "out"), cancel);
         return cost with { Parameters = weights, FloorCpuSecondsPerRound = floorSeconds };

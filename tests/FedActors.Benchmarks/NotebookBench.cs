@@ -37,11 +37,10 @@ public sealed record NotebookCost(int Calls, CallCost First, CallCost Warm, Dict
 /// <param name="hasNoise">Whether each second job has noise.</param>
 internal sealed class NotebookBench(int calls, bool hasNoise)
 {
-    private const string Study = "speed";
     private const int Parts = 3;
 
-    // A hub takes only so many requests of one person in an hour.
-    private const int CallsOfPerson = 200;
+    // Each person has her own study. A hub takes only so many requests of one person in an hour.
+    private const int CallsOfPerson = 100;
 
     private static readonly ProgressLog Silent = new(_ => { }, TimeProvider.System);
 
@@ -69,7 +68,8 @@ internal sealed class NotebookBench(int calls, bool hasNoise)
             new Rehearsal(study, Path.Combine(folder, "out"), port: 0, Silent) { StartNode = StartNode };
         _federation = rehearsal.Federation;
         await rehearsal.RunAsync(cancel);
-        await OpenStudyAsync(folder, cancel);
+        foreach (var person in People)
+            await OpenStudyAsync(person, folder, cancel);
 
         using var notebook = _notebook = StartNotebook(folder);
         var first = await MeasureAsync(1, cancel);
@@ -91,23 +91,23 @@ internal sealed class NotebookBench(int calls, bool hasNoise)
         return NodeProcess.Start(launch with { Variables = HeapVariables }, folder, logged);
     }
 
-    private async Task OpenStudyAsync(string folder, CancellationToken cancel)
+    private async Task OpenStudyAsync(string person, string folder, CancellationToken cancel)
     {
         var file = Path.Combine(folder, "study.conf");
         await File.WriteAllTextAsync(file, $$"""
             study {
-              name = {{Study}}, purpose = "Measure a call.", ends = "{{DateTime.UtcNow.AddDays(7):yyyy-MM-dd}}"
-              people = [{{string.Join(", ", People)}}], hospitals = [{{string.Join(", ", Hospitals)}}]
+              name = {{person}}, purpose = "Measure a call.", ends = "{{DateTime.UtcNow.AddDays(7):yyyy-MM-dd}}"
+              people = [{{person}}], hospitals = [{{string.Join(", ", Hospitals)}}]
               dataset = stroke, columns = [age, sex, arm, died]
-              explore { analyses = [regression], jobs = {{calls}} }
-              privacy { epsilon = 8, delta = 1e-5 }
+              explore { analyses = [regression], jobs = {{CallsOfPerson}} }
+              privacy { epsilon = 2, delta = 1e-5 }
             }
             """, cancel);
-        using var hub = await HubEndpoint.ConnectAsync(_federation.IdentityOf(People.First()), Silent, cancel);
+        using var hub = await HubEndpoint.ConnectAsync(_federation.IdentityOf(person), Silent, cancel);
         // The hub answers when the hospitals have the study.
         await OperatorClient.AskAsync<StudyDetails>(hub, new Researcher(hub, Silent).SignStudy(file), cancel);
         foreach (var node in Hospitals.Select(hospital => HospitalNode.Read(_federation.PathOf(hospital, "node.conf"))))
-            new DataOfficer(node, "officer", TimeProvider.System).Approve(Study);
+            new DataOfficer(node, "officer", TimeProvider.System).Approve(person);
     }
 
     private static Process StartNotebook(string folder)
@@ -137,8 +137,9 @@ internal sealed class NotebookBench(int calls, bool hasNoise)
     {
         for (var end = _called + count; _called < end; _called++)
         {
-            var identity = _federation.IdentityOf(People.ElementAt(_called / CallsOfPerson));
-            var call = new Call(Study, identity, $"fit-{_called}", hasNoise && _called % 2 == 1);
+            var person = People.ElementAt(_called / CallsOfPerson);
+            var isNoisy = hasNoise && _called % 2 == 1;
+            var call = new Call(Study: person, _federation.IdentityOf(person), $"fit-{_called}", isNoisy);
             await _notebook.StandardInput.WriteLineAsync(JsonSerializer.Serialize(call));
             var answer = await _notebook.StandardOutput.ReadLineAsync(cancel)
                 ?? throw new InvalidOperationException("The notebook has failed.");

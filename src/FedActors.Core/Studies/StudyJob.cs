@@ -27,7 +27,7 @@ public sealed record StudyJob
         CanHoldRows = run.Limits.CanHoldRows;
     }
 
-    public AnalysisRun Run => OpenRun();
+    public AnalysisRun Run => OpenRun!();
 
     /// <summary>The most that the job's noise lets it reveal; default for a job without noise.</summary>
     public PrivacyBudget Cost { get; }
@@ -62,7 +62,8 @@ public sealed record StudyJob
     /// <summary>The most that the job can ask.</summary>
     public Disclosure Limits => Run.Limits;
 
-    internal Func<AnalysisRun> OpenRun { get; init; }
+    /// <summary>Null only within the cache of a <see cref="StudyReader"/>.</summary>
+    internal Func<AnalysisRun>? OpenRun { get; init; }
 
     /// <summary>A job of a study with these hospitals.</summary>
     /// <param name="hospitals">Sorted.</param>

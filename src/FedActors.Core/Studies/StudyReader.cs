@@ -103,7 +103,10 @@ public sealed class StudyReader(AnalysisFactory analyses)
     public StudyJob ReadJob(SignedStudy study, CompiledJob job, string where)
     {
         var all = job.Terms.WriteTo(new CanonicalWriter("FA/read-job/v1").Digest(job.Hash)).Seal();
-        return _jobs.GetOrAdd((study.Hash, all), () => Read(study.Plan, job, all, where));
+        Func<AnalysisRun> open = () => _runs.GetOrAdd(all, () => Open(job, where));
+        // The cache holds no job's text. The caller has it anyway.
+        var facts = _jobs.GetOrAdd((study.Hash, all), () => Read(study.Plan, job, open, where) with { OpenRun = null });
+        return facts with { OpenRun = open };
     }
 
     /// <summary>Checks a study, and returns its planned jobs.</summary>
@@ -147,7 +150,7 @@ public sealed class StudyReader(AnalysisFactory analyses)
         return new PlannedJobs(known.ToImmutable(), unknown.ToImmutable());
     }
 
-    private StudyJob Read(StudyPlan study, CompiledJob compiled, Digest key, string where)
+    private StudyJob Read(StudyPlan study, CompiledJob compiled, Func<AnalysisRun> open, string where)
     {
         if (compiled.Terms.Study != study.Name || compiled.Start != JobStart.None)
             throw new FaultException(Exceed("The job was not made for this study.", where, "name"));
@@ -155,8 +158,7 @@ public sealed class StudyReader(AnalysisFactory analyses)
         if (study.CheckName(compiled) is { } reserved)
             throw new FaultException(reserved with { Where = $"{where}: {reserved.Where}" });
 
-        Func<AnalysisRun> open = () => _runs.GetOrAdd(key, () => Open(compiled, where));
-        var job = StudyJob.Of(open(), study.Hospitals) with { OpenRun = open };
+        var job = StudyJob.Of(open(), study.Hospitals);
         if (job.Job.Settings.Hospitals is { } hospitals && !hospitals.SequenceEqual(study.NameHospitals()))
             throw new FaultException(Exceed("The job was made for other hospitals than its study has.", where, "name"));
         if ((FindExcess(study, job, where) ?? CheckHospitalColumn(study, job, where)) is { } excess)

@@ -76,7 +76,7 @@ internal sealed class OperatorRoutes(IEndpointRouteBuilder routes, OperatorHub h
         await replies.MoveNextAsync();
         if (command.IsStream)
             return TypedResults.ServerSentEvents(FollowAsync(replies));
-        return TypedResults.Ok(replies.Current);
+        return TypedResults.Json(replies.Current.ToEnvelope(), ReplyJson.Options);
     }
 
     // The last event is "end" or "fault". So a client can tell a finished stream from a broken one.

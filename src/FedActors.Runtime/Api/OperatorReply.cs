@@ -9,8 +9,14 @@ namespace FedActors.Runtime.Api;
 [JsonConverter(typeof(Converter))]
 public sealed record OperatorReply(HubReply Document, string Text)
 {
+    /// <summary>A value with the same JSON under <see cref="ReplyJson.Options"/>. A serializer can send it in pieces,
+    /// and needs no buffer for the whole reply.</summary>
+    public object ToEnvelope() => new Envelope<object>(NameKind(Document.GetType()), Document, Text);
+
+    private static string NameKind(Type type) => JsonNamingPolicy.KebabCaseLower.ConvertName(type.Name);
+
     // The key "kind" names the document's record. So a client never guesses the record from its keys.
-    private sealed record Envelope(string Kind, JsonElement Document, string Text);
+    private sealed record Envelope<T>(string Kind, T Document, string Text);
 
     private sealed class Converter : JsonConverter<OperatorReply>
     {
@@ -19,7 +25,7 @@ public sealed record OperatorReply(HubReply Document, string Text)
 
         public override OperatorReply Read(ref Utf8JsonReader reader, Type typeToConvert, JsonSerializerOptions options)
         {
-            var envelope = JsonSerializer.Deserialize<Envelope>(ref reader, ReplyJson.Options)!;
+            var envelope = JsonSerializer.Deserialize<Envelope<JsonElement>>(ref reader, ReplyJson.Options)!;
             if (!Kinds.TryGetValue(envelope.Kind, out var kind))
                 throw new JsonException("The kind of the reply is unknown.");
             if (envelope.Document.Deserialize(kind, ReplyJson.Options) is not HubReply document)
@@ -27,13 +33,7 @@ public sealed record OperatorReply(HubReply Document, string Text)
             return new OperatorReply(document, envelope.Text);
         }
 
-        public override void Write(Utf8JsonWriter writer, OperatorReply value, JsonSerializerOptions options)
-        {
-            var document = value.Document;
-            var envelope = new Envelope(NameKind(document.GetType()), document.ToJson(), value.Text);
-            JsonSerializer.Serialize(writer, envelope, ReplyJson.Options);
-        }
-
-        private static string NameKind(Type type) => JsonNamingPolicy.KebabCaseLower.ConvertName(type.Name);
+        public override void Write(Utf8JsonWriter writer, OperatorReply value, JsonSerializerOptions options) =>
+            JsonSerializer.Serialize(writer, value.ToEnvelope(), ReplyJson.Options);
     }
 }
