@@ -150,7 +150,7 @@ public sealed class StudyReader(AnalysisFactory analyses)
         return new PlannedJobs(known.ToImmutable(), unknown.ToImmutable());
     }
 
-    private StudyJob Read(StudyPlan study, CompiledJob compiled, Func<AnalysisRun> open, string where)
+    private static StudyJob Read(StudyPlan study, CompiledJob compiled, Func<AnalysisRun> open, string where)
     {
         if (compiled.Terms.Study != study.Name || compiled.Start != JobStart.None)
             throw new FaultException(Exceed("The job was not made for this study.", where, "name"));
