@@ -43,7 +43,8 @@ public sealed class LocalHub(IActorRef gateway, HospitalFiles files, HospitalId 
 
     public Task FetchAsync(Download file, CancellationToken stop) => CountAsync(async () =>
     {
-        if (files.Find(hospital, file.Name) is not { } bytes)
+        using var open = files.Find(hospital, file.Name);
+        if (open?.Bytes is not { } bytes)
             throw new HubException(
                 new Fault(HospitalFaults.FileNotOffered, "The hub does not offer this file.", "", ""), true);
         await file.ReadAsync(new MemoryStream(bytes.Span[file.Received..].ToArray()), () => { }, stop);

@@ -67,24 +67,18 @@ public sealed class HospitalFiles(string folder)
         return payload.File!.Value;
     }
 
-    /// <summary>The bytes of a file; null if this hospital may not read it. They stay unchanged until
-    /// <see cref="NoteSent"/> names their end.</summary>
-    public ByteString? Find(HospitalId hospital, Digest name)
+    /// <summary>Opens a file; null if this hospital may not read it.</summary>
+    public OutgoingFile? Find(HospitalId hospital, Digest name)
     {
-        var payload = FindOffered(hospital, name)?.File.Payload;
-        if (payload?.Sum?.TryBeginDownload() == false)
+        if (FindOffered(hospital, name)?.File.Payload is not { } payload || payload.Sum?.TryBeginDownload() == false)
             return null;
-        return payload?.Bytes;
+        return new OutgoingFile(payload);
     }
 
     /// <summary>Notes that a hospital got a file up to this byte.</summary>
     public void NoteSent(HospitalId hospital, Digest name, long end)
     {
-        if (FindOffered(hospital, name) is not var (job, file))
-            return;
-        if (end == file.Payload.Length)
-            file.Payload.Sum?.EndDownload();
-        if (end <= file.Sent)
+        if (FindOffered(hospital, name) is not var (job, file) || end <= file.Sent)
             return;
         job.Move(end - file.Sent);
         file.Sent = end;

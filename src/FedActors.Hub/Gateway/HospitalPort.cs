@@ -419,7 +419,8 @@ public sealed class HospitalPort : IAsyncDisposable
 
     private async Task<int> SendFileAsync(HttpContext context, Peer member, Digest name)
     {
-        if (_files.Find(member.Hospital, name) is not { } file)
+        using var open = _files.Find(member.Hospital, name);
+        if (open?.Bytes is not { } file)
             return StatusCodes.Status404NotFound;
         var from = context.Request.GetTypedHeaders().Range?.Ranges.FirstOrDefault()?.From ?? 0;
         if (from > file.Length)

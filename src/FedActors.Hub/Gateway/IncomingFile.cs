@@ -24,7 +24,7 @@ internal sealed class IncomingFile(
     private IncrementalHash? _hash;                                             // if there are no checksums
     private FileStream? _spool;
     private CancellationTokenSource? _transfer;
-    private long _received;
+    private long _received = sum?.Resume(hospital, message.GetPayload().File!.Value) ?? 0;
     private long? _damagedAt;
     private bool _isOver;
 

@@ -57,6 +57,9 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
     /// <summary>Whether the job is active, and its first attempt has not ended.</summary>
     public bool IsBeginning => IsActive && !_hasAttempted;
 
+    /// <summary>When the job last became active.</summary>
+    public DateTimeOffset BegunAt { get; private set; }
+
     /// <summary>The job's coordinator. It is started when it is first needed.</summary>
     public Peer Coordinator => _coordinator ??= scheduler.StartCoordinatorFor(this);
 
@@ -155,6 +158,7 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
     {
         _phase = Phase.Asking;
         _hasAttempted = false;
+        BegunAt = Now;
         Effects.Info("Job {Job} begins with {Attached} hospitals attached",
             name, Hospitals.ListAttached().Count());
         if (HasNoise && !Job.WantsNewestModel)

@@ -286,8 +286,9 @@ public sealed class SchedulerMachine(HubContext hub) : StateMachine
     {
         var running = _launchers.Values.Count(launcher => launcher.IsActive);
         // Jobs with noise begin one after the other. So all hospitals give their last budget to the same job. The next
-        // one follows the first attempt of the last one. If that attempt is slow, the regular look does not wait for it.
-        var hasNoisyBegun = isEarly && _launchers.Values.Any(launcher => launcher.HasNoise && launcher.IsBeginning);
+        // one follows the first attempt of the last one. If that attempt is slow, a head start is enough.
+        var hasNoisyBegun = _launchers.Values.Any(launcher =>
+            launcher.HasNoise && launcher.IsBeginning && (isEarly || Now - launcher.BegunAt < LookInterval));
         foreach (var launcher in _launchers.Values.Where(launcher => !launcher.IsActive).ToArray())
         {
             // A job that has just failed has also ended the jobs that start from it.

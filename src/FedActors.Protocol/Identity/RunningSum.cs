@@ -11,6 +11,7 @@ public sealed class RunningSum(int wordBits, int length, byte[]? spare = null)
 {
     private readonly Lock _lock = new();
     private readonly Dictionary<HospitalId, int> _added = [];
+    private readonly Dictionary<HospitalId, Digest> _files = [];                // whose bytes were added
     private byte[]? _words = spare;
     private int _filled;                                                        // the later bytes are arbitrary
     private int _downloads;
@@ -20,6 +21,18 @@ public sealed class RunningSum(int wordBits, int length, byte[]? spare = null)
 
     /// <summary>The bytes of the sum, and of each upload.</summary>
     public int Length => length;
+
+    /// <summary>The byte at which a hospital's transfer of this file begins. The sum may have its first pieces from an
+    /// earlier transfer. After a piece of one file, it takes no other file of that hospital.</summary>
+    public int Resume(HospitalId hospital, Digest file)
+    {
+        lock (_lock)
+        {
+            if (!_added.TryGetValue(hospital, out var added))
+                _files[hospital] = file;
+            return _files.GetValueOrDefault(hospital) == file ? added : 0;
+        }
+    }
 
     /// <summary>Adds a hospital's next piece. Check it first, because nothing can remove it again.</summary>
     /// <returns>False if the sum is closed, or if this is not the hospital's next piece. Nothing is added.</returns>
@@ -69,12 +82,14 @@ public sealed class RunningSum(int wordBits, int length, byte[]? spare = null)
     {
         lock (_lock)
         {
+            if (_stage == Stage.Recycled)
+                return false;
             _downloads++;
-            return _stage != Stage.Recycled;
+            return true;
         }
     }
 
-    /// <summary>A download has read its last byte.</summary>
+    /// <summary>A download has ended, or has failed.</summary>
     public void EndDownload()
     {
         lock (_lock)

@@ -90,6 +90,22 @@ public sealed class DirectUploadTests : ActorTest
     }
 
     [Test]
+    public async Task An_upload_continues_after_another_file_of_its_hospital_has_interrupted_it()
+    {
+        var (whole, cut) = (Create(Berlin), Create(Paris));
+        await UploadAsync(whole);
+        Expect(cut);
+        Assert.That(() => SendAsync(cut, from: 0, cut.Vector.Words.TakeBytes()[..Piece]),
+            Throws.InstanceOf<EndOfStreamException>());
+        _files.Expect(Paris, new ModelSent(cut.Id, Paris, whole.Vector.Words.WithoutBytes()), _ => { });
+        Expect(cut);
+
+        Assert.That(await SendAsync(cut, from: 0), Is.EqualTo(Piece));
+        Assert.That(await SendAsync(cut, from: Piece), Is.Null);
+        AssertSumOf(whole, cut);
+    }
+
+    [Test]
     public async Task A_late_upload_does_not_reach_the_next_attempt()
     {
         var late = Create(Rome);
@@ -106,7 +122,7 @@ public sealed class DirectUploadTests : ActorTest
     }
 
     [Test]
-    public void An_upload_without_the_hashes_of_its_pieces_is_refused() =>
+    public void An_upload_without_the_checksums_of_its_pieces_is_refused() =>
         Assert.That(Expect(Create(Berlin) with { Pieces = default }), Is.False);
 
     [Test]
@@ -147,8 +163,8 @@ public sealed class DirectUploadTests : ActorTest
             last = sum;
             store.Tell(BlobProtocol.Put.Of(sum, BlobProtocol.OwnedBlobs.Sums("job")), TestActor);
             await ExpectMsgAsync<BlobProtocol.Stored>(TimeSpan.FromMinutes(2));
-            _files.Find(Berlin, _files.Offer(Berlin, new StartSent(uploads[0].Id, sum)));
-            _files.NoteSent(Berlin, sum.File!.Value, Model);
+            // This download breaks off, and must not keep the sum's memory.
+            _files.Find(Berlin, _files.Offer(Berlin, new StartSent(uploads[0].Id, sum)))!.Dispose();
             allocated += GC.GetTotalAllocatedBytes(precise: true);
             written += CountWritten();
         }
