@@ -54,9 +54,14 @@ class Server:
     def interrupt(self) -> Answer:
         """Ends the call and the program. The answer says what goes on at the hub."""
         self._process.terminate()
-        answer = self._receive()
-        self.stays = False
-        return answer
+        deadline = threading.Timer(_SECONDS_TO_END, self._process.kill)  # for a program that hangs
+        deadline.daemon = True
+        deadline.start()
+        try:
+            return self._receive()
+        finally:
+            deadline.cancel()
+            self.stays = False
 
     def stop(self) -> None:
         """Ends the program, and waits for that."""
