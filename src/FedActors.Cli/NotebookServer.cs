@@ -26,7 +26,7 @@ internal sealed class NotebookServer(Terminal terminal, Simulate simulate, Noteb
 
     private static readonly TimeSpan BetweenParentChecks = TimeSpan.FromSeconds(1);
 
-    private readonly HubConnection _connection = new();
+    private readonly PersonConnection _connection = new();
     private bool _hasUnfinishedTraining;
 
     /// <summary>Serves calls until the input ends, the parent ends, or the program cannot stay.</summary>

@@ -5,7 +5,7 @@ namespace FedActors.Cli;
 /// <summary>The terminal of one call that <see cref="NotebookServer"/> runs.</summary>
 internal sealed record NotebookTerminal : Terminal
 {
-    public NotebookTerminal(Terminal streams, Stream request, HubConnection connection) : base(streams)
+    public NotebookTerminal(Terminal streams, Stream request, PersonConnection connection) : base(streams)
     {
         Request = request;
         Connection = connection;
@@ -15,5 +15,5 @@ internal sealed record NotebookTerminal : Terminal
     public Stream Request { get; }
 
     /// <summary>The only thing that a call gets from earlier calls.</summary>
-    public HubConnection Connection { get; }
+    public PersonConnection Connection { get; }
 }

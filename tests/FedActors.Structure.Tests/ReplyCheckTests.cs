@@ -10,9 +10,9 @@ public sealed class ReplyCheckTests
     [TestCase("OperatorReply", "HubExchange.cs OperatorClient.cs ReplyCheck.cs")]
     [TestCase("ReplyCheck", "OperatorClient.cs ReplyCheck.cs")]
     [TestCase("SealedExport", "OpenResult.cs OperatorClient.cs")]
-    [TestCase("CreateClient", "HubConnection.cs HubEndpoint.cs HubExchange.cs")]
-    [TestCase("HubTls", "HubConnection.cs")]
-    [TestCase("HttpClient", "HubConnection.cs HubEndpoint.cs")]
+    [TestCase("CreateClient", "HubEndpoint.cs HubExchange.cs PersonConnection.cs")]
+    [TestCase("HubTls", "PersonConnection.cs")]
+    [TestCase("HttpClient", "HubEndpoint.cs PersonConnection.cs")]
     public void Only_the_enforcement_point_speaks_with_the_hub(string name, string files) =>
         Assert.That(FindUsers(name), Is.EquivalentTo(files.Split(' ')));
 

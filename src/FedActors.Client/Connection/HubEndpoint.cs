@@ -24,12 +24,12 @@ public sealed class HubEndpoint : IDisposable
 
     private readonly TimeProvider _clock;
     private readonly ProxyPlan _proxy;
-    private readonly HubConnection _connection;
+    private readonly PersonConnection _connection;
     private readonly bool _ownsConnection;
 
-    private HubEndpoint(Uri address, MemberIdentity? person, TimeProvider clock, ProxyPlan proxy, HubConnection? kept)
+    private HubEndpoint(Uri address, MemberIdentity? person, TimeProvider clock, ProxyPlan proxy, PersonConnection? kept)
     {
-        _connection = kept ?? new HubConnection();
+        _connection = kept ?? new PersonConnection();
         _ownsConnection = kept is null;
         Address = address;
         Person = person;
@@ -86,7 +86,7 @@ public sealed class HubEndpoint : IDisposable
     /// <param name="kept">The connection of earlier endpoints, which are all disposed. It stays open for later ones.
     /// Null: the endpoint has its own connection.</param>
     public static async Task<HubEndpoint> ConnectAsync(
-        string identityFolder, ProxyPlan proxy, HubConnection? kept, ProgressLog progress, CancellationToken cancel)
+        string identityFolder, ProxyPlan proxy, PersonConnection? kept, ProgressLog progress, CancellationToken cancel)
     {
         var clock = progress.Clock;
         var folder = new IdentityFolder(identityFolder);
@@ -142,7 +142,7 @@ public sealed class HubEndpoint : IDisposable
         Person?.Dispose();
     }
 
-    /// <inheritdoc cref="HubConnection.Retire"/>
+    /// <inheritdoc cref="PersonConnection.Retire"/>
     internal void RetireConnection() => _connection.Retire();
 
     /// <summary>Fetches the office's members file from the hub, if the hub has a newer one.</summary>

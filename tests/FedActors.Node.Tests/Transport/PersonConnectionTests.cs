@@ -12,10 +12,10 @@ namespace FedActors.Node.Tests.Transport;
 /// <summary>The connection that a notebook's program keeps from one command to the next.</summary>
 [FixtureLifeCycle(LifeCycle.InstancePerTestCase)]
 [Category("Slow")]
-public sealed class HubConnectionTests : IAsyncDisposable
+public sealed class PersonConnectionTests : IAsyncDisposable
 {
     private readonly SmallFederation _federation = new();
-    private readonly HubConnection _kept = new();
+    private readonly PersonConnection _kept = new();
 
     private Office Office => _federation.Office;
 

@@ -11,7 +11,7 @@ namespace FedActors.Client.Connection;
 /// </summary>
 /// <remarks>TLS checks both certificates only when a connection begins. So a connection serves only the certificate
 /// and the members file with which it began.</remarks>
-public sealed class HubConnection : IDisposable
+public sealed class PersonConnection : IDisposable
 {
     private readonly Lock _gate = new();
     private readonly List<Link> _retired = [];
