@@ -27,7 +27,8 @@ public sealed class HubEndpoint : IDisposable
     private readonly PersonConnection _connection;
     private readonly bool _ownsConnection;
 
-    private HubEndpoint(Uri address, MemberIdentity? person, TimeProvider clock, ProxyPlan proxy, PersonConnection? kept)
+    private HubEndpoint(
+        Uri address, MemberIdentity? person, TimeProvider clock, ProxyPlan proxy, PersonConnection? kept)
     {
         _connection = kept ?? new PersonConnection();
         _ownsConnection = kept is null;
