@@ -1,4 +1,4 @@
-// dotnet cake --target=Performance writes docs/performance.md from one run. It takes about 40 minutes. Use a Linux
+// dotnet cake --target=Performance writes docs/performance.md from one run. It takes about 45 minutes. Use a Linux
 // machine that does nothing else, with Debian's python3-numpy and python3-pandas. With --keep, the target measures only
 // what artifacts/performance lacks.
 using System.Text.Json.Nodes;
