@@ -14,7 +14,7 @@ namespace FedActors.Simulation.Tests.FaultSimulator;
 public sealed class FaultSimulatorTests
 {
     private const int FixedSeeds = 150;
-    private const int RestlessSeeds = 30;
+    private const int RestlessSeeds = 150;
     private const int OldDiskSeeds = 8;
 
     // A change of the machines changes each seed's run. In about one run of seven, only a peer reveals the copy.
