@@ -50,6 +50,7 @@ internal sealed record NodeRoundBench(int Hospitals, int Parameters, int Rounds)
     private const int PatientsEach = 4;
     private const int MostFirstRounds = 20;
     private const int LeastFloorRounds = 1000;
+    private const int FloorRoundsForEach = 5;
 
     /// <summary>The rounds before the measured ones. The runtime optimises the code of a round meanwhile.</summary>
     public int WarmUp { get; init; }
@@ -72,8 +73,9 @@ internal sealed record NodeRoundBench(int Hospitals, int Parameters, int Rounds)
         var weights = HasProgram ? Parameters : study.Setup.Model!.Facts.Layout.Length;
         // A few small rounds of the floor end before the runtime has compiled them.
         var least = weights <= MostInputs + 1 && Hospitals <= 20 ? LeastFloorRounds : 0;
-        var floor = new LeanRound(
-            FreePorts.Reserve(), folder, Hospitals, weights, Math.Max(WarmUp, least), Math.Max(Rounds, least));
+        // The speed of a shared machine changes from second to second. So the floor too must run for some seconds.
+        var rounds = least > 0 ? Math.Max(FloorRoundsForEach * Rounds, least) : Rounds;
+        var floor = new LeanRound(FreePorts.Reserve(), folder, Hospitals, weights, Math.Max(WarmUp, least), rounds);
         var floorSeconds = await floor.MeasureAsync(cancel);
         var cost = await RehearseAsync(study, Path.Combine(folder, "out"), cancel);
         return cost with { Parameters = weights, FloorCpuSecondsPerRound = floorSeconds };

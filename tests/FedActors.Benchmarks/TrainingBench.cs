@@ -1,5 +1,5 @@
 using System.Collections.Immutable;
-using System.Numerics.Tensors;
+using FedActors.Benchmarks.Floors;
 using FedActors.Core.Noise;
 using FedActors.Core.Settings;
 using FedActors.Learning.Algorithms;
@@ -26,8 +26,8 @@ public sealed record TrainingBenchResult(
     /// <summary>The first pass of the process, which also compiles the code.</summary>
     public double FirstEpochMs { get; init; }
 
-    /// <summary>Two bare multiplications for each row and weight: one for the prediction, and one for the gradient.
-    /// </summary>
+    /// <summary>Two <see cref="BareProducts"/> for each row and weight: one for the prediction, and one for the
+    /// gradient.</summary>
     public double FloorMs { get; init; }
 
     public double Ratio => EpochMs / FloorMs;
@@ -41,7 +41,6 @@ public static class TrainingBench
 {
     private const double Rate = 0.05;
     private const double Noise = 1;
-    private const int FloorBlock = 2048;
 
     /// <param name="private">Whether to measure the pass with clipping and noise too.</param>
     public static TrainingBenchResult Run(ModelKind kind, bool @private)
@@ -82,13 +81,7 @@ public static class TrainingBench
             FloorMs = times[0],
         };
 
-        // The numbers stay in the first-level cache, as they do in a blocked product of matrices.
-        void Floor()
-        {
-            var block = new double[FloorBlock];
-            for (var left = 2L * rows * start.Length; left > 0; left -= block.Length)
-                update[0] += TensorPrimitives.SumOfSquares<double>(block);
-        }
+        void Floor() => update[0] = BareProducts.Run(2L * rows * start.Length);
 
         void Plain() => LocalTraining.Run(
             steps with { BatchSize = batch }, plan.Patients, model, start, patients, batchSeed: 1, update, scratch);

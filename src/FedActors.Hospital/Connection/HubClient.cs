@@ -52,6 +52,7 @@ public sealed class HubClient : IHubClient
         {
             AllowAutoRedirect = false,
             UseCookies = false,
+            ActivityHeadersPropagator = null,
             AutomaticDecompression = DecompressionMethods.None,
             ConnectTimeout = Timeout,
             Expect100ContinueTimeout = Timeout,

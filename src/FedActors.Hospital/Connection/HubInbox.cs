@@ -177,15 +177,19 @@ internal sealed class HubInbox : ReceiveActor
         _downloads[job] = transfer;
         var progress = LogProgress($"Downloading a file of {transfer.Message.Id}");
         var file = new Download(transfer.File, transfer.Length) { Progress = progress, Buffers = transfer.Buffers };
-        Task.Run(() => DownloadAsync(file, transfer.Stop.Token)).PipeTo(Self,
+        var isSum = transfer.Message is RoundProtocol.Sums;
+        Task.Run(() => DownloadAsync(file, isSum, transfer.Stop.Token)).PipeTo(Self,
             success: bytes => new Fetched(transfer, bytes, Failure: null),
             failure: e => new Fetched(transfer, Bytes: null, e));
     }
 
-    private async Task<byte[]> DownloadAsync(Download file, CancellationToken stop)
+    // The tag of a sum finds every changed byte. Its SHA-256 would add nothing, and cost a tenth of a large round.
+    private async Task<byte[]> DownloadAsync(Download file, bool isSum, CancellationToken stop)
     {
         await _settings.Hub.FetchAsync(file, stop);
-        return file.Bytes ?? throw new InvalidDataException("The file arrived damaged.");
+        if (file.Bytes is { } bytes && (isSum || Digest.Of(bytes) == file.Name))
+            return bytes;
+        throw new InvalidDataException("The file arrived damaged.");
     }
 
     // Without its file, the message is lost. The hub's deadline then ends the attempt.

@@ -32,6 +32,7 @@ public sealed class RecordKeeper(
     private RecordWitness _others = RecordWitness.Empty.Remember(remembered);
     private RecordWitness _atHub = RecordWitness.Empty;
     private RecordHead? _signed;
+    private RecordHead? _announced;
     private RecordHead? _lastGap;
     private bool _isUnsaved;
     private volatile bool _hasHeard;
@@ -67,7 +68,11 @@ public sealed class RecordKeeper(
         _hasHeard |= shown?.Complete == _run;
         if (own is not null && _atHub.Of(site.Hospital).Exists(head => head.Book == own.Book))
             OnWitnessed(own.Book.Entries);
-        var heads = _others.ListAll().Where(_atHub.Lacks).Prepend(own).OfType<RecordHead>();
+        // A job adds releases in each round. If each answer named them, the hub would show the new head to the other
+        // hospitals, and these would answer with theirs, without end. So new releases wait for an announcement.
+        if (shown is null || own?.Book != _announced?.Book)
+            _announced = own;
+        var heads = _others.ListAll().Where(_atHub.Lacks).Prepend(_announced).OfType<RecordHead>();
         var waiting = _hasHeard ? default : _run;
         return new Exchanged(new HeadsRemembered(site.Hospital, waiting, [.. heads.Take(RecordWitness.MostHeads)]));
     }

@@ -154,7 +154,11 @@ public sealed class RecordCodec
     private sealed record Field(
         int Number, PropertyInfo Property, ValueCodec Codec, Type Item, bool IsList, bool IsOptional)
     {
-        private static readonly MethodInfo FreezeMethod = typeof(Field).GetMethod(nameof(Freeze))!;
+        private static readonly MethodInfo FreezerMethod = typeof(Field).GetMethod(nameof(CreateFreezer))!;
+
+        /// <summary>Turns the items of a list into its array.</summary>
+        public Func<object?, object> ToArray =>
+            field ??= (Func<object?, object>)FreezerMethod.MakeGenericMethod(Item).Invoke(null, [])!;
 
         public void Write(CodedOutputStream output, object value)
         {
@@ -162,8 +166,7 @@ public sealed class RecordCodec
             Codec.Write(output, value);
         }
 
-        public object ToArray(object? items) => FreezeMethod.MakeGenericMethod(Item).Invoke(null, [items])!;
-
-        public static ImmutableArray<T> Freeze<T>(List<object>? items) => items is null ? [] : [.. items.Cast<T>()];
+        public static Func<object?, object> CreateFreezer<T>() =>
+            items => items is List<object> list ? list.Cast<T>().ToImmutableArray() : ImmutableArray<T>.Empty;
     }
 }

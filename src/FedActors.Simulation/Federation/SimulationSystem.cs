@@ -17,7 +17,7 @@ internal static class SimulationSystem
     /// <summary>The name of the scheduler's actor.</summary>
     public const string Scheduler = "scheduler";
 
-    // A simulation has no heartbeats, so it needs no dedicated threads. These would spin while they wait for work.
+    // A simulation has no heartbeats, so it needs no dedicated threads. It may have a thousand hospitals.
     private const string Dispatchers = """
         fedactors.training-dispatcher { type = Dispatcher, executor = thread-pool-executor, throughput = 1 }
         fedactors.masking-dispatcher { type = Dispatcher, executor = thread-pool-executor, throughput = 1 }

@@ -16,20 +16,20 @@ public sealed class DownloadTests
         Assert.That(() => ReadAsync(Bytes[..cut]), Throws.TypeOf<EndOfStreamException>());
 
         Assert.That(_file.Received, Is.EqualTo(cut));
+        Assert.That(_file.Bytes, Is.Null);
         await ReadAsync(Bytes[cut..]);
 
         Assert.That(_file.Bytes.AsSpan().SequenceEqual(Bytes));
     }
 
     [Test]
-    public async Task Of_a_longer_file_only_the_expected_length_is_read_and_nothing_is_delivered()
+    public async Task Of_a_longer_file_only_the_expected_length_is_read()
     {
         using var flood = new MemoryStream(new byte[5 * Bytes.Length]);
 
         await _file.ReadAsync(flood, () => { }, default);
 
         Assert.That(flood.Position, Is.EqualTo(Bytes.Length));
-        Assert.That(_file.Bytes, Is.Null);
     }
 
     [Test]

@@ -52,6 +52,20 @@ public sealed class HubInboxTests() : VirtualTimeTest("akka.loglevel = ERROR")
     }
 
     [Test]
+    public void Start_weights_with_another_hash_than_their_name_are_not_delivered()
+    {
+        var agent = CreateTestProbe();
+        var other = Announced with { Start = Announced.Start with { File = Digest.Of([1]) } };
+        Open(agent).Tell(new InboxMessage(1, other));
+        var message = agent.ExpectMsg<StartSent>();
+
+        EventFilter.Error(contains: "arrived damaged")
+            .ExpectOne(() => agent.LastSender.Tell(new ExpectedFile(message, Bytes.Length)));
+
+        Assert.That(agent.HasMessages, Is.False);
+    }
+
+    [Test]
     public void A_download_that_does_not_end_delays_no_later_message()
     {
         _files.Hangs = true;

@@ -56,6 +56,20 @@ public sealed class RecordKeeperTests
     }
 
     [Test]
+    public void An_answer_to_the_hub_has_a_new_decision_but_new_releases_wait_for_an_announcement()
+    {
+        var keeper = Start();
+        var question = new HeadsShown(default, []);
+        var first = keeper.Exchange(question).Answer.Heads[0];
+
+        Release();
+        Assert.That(keeper.Exchange(question).Answer.Heads[0], Is.SameAs(first));
+        Assert.That(keeper.Exchange(shown: null).Answer.Heads[0].Releases.Entries, Is.EqualTo(1));
+        Withdraw();
+        Assert.That(keeper.Exchange(question).Answer.Heads[0].Decisions, Is.EqualTo(first.Decisions + 1));
+    }
+
+    [Test]
     public void A_book_that_has_grown_as_long_again_still_lacks_the_withdrawal([Values(0, 1, 5)] int newEntries)
     {
         Withdraw();

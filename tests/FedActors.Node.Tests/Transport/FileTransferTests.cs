@@ -42,7 +42,7 @@ public sealed class FileTransferTests : ActorTest
 
         await ClientOf("berlin").FetchAsync(file, CancellationToken.None);
 
-        Assert.That(file.Bytes, Is.Not.Null);
+        Assert.That(Digest.Of(file.Bytes), Is.EqualTo(file.Name));
         AssertBytesSent(link, file.Received);
     }
 
