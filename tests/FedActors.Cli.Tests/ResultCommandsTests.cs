@@ -49,6 +49,7 @@ public sealed class ResultCommandsTests
             Does.Contain($"fedactors result verify {_folder} --fingerprint {_office.Federation.Fingerprint}"));
         Assert.That(output, Does.Contain($"asked by {LocalFederation.Researcher}").And.Contain("Does heparin cause")
             .And.Contain("berlin, milan: computed this result")
+            .And.Contain(", revision 1").And.Contain("berlin, milan: FedActors 3.0.7")
             .And.Contain("Not signed  paris")
             .And.Contain("Not covered mine.csv").And.Contain("Nobody can check a hospital's own data"));
         Assert.That($"{document["computed"]!.ToJsonString()} {document["missing"]!.ToJsonString()}",
@@ -250,7 +251,8 @@ public sealed class ResultCommandsTests
     private static ResultAnswer Sign(Office office, ResultClaim claim, HospitalId hospital, ResultVerdict verdict)
     {
         using var identity = office.Open($"{hospital}");
-        return new ResultAnswer(hospital, verdict, "", Link: default, Signature: default).Sign(claim, identity.SiteKey);
+        var answer = new ResultAnswer(hospital, verdict, "", Link: default, Signature: default) { Version = "3.0.7" };
+        return answer.Sign(claim, identity.SiteKey);
     }
 
     private static TrainingJob PlanModel()

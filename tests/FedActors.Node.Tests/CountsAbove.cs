@@ -16,11 +16,13 @@ public sealed record CountsAboveSettings
 
 /// <summary>An analysis that only this assembly knows: how many patients have a low x, and how many a high one.
 /// </summary>
-public sealed class CountsAbove : AnalysisKind<CountsAboveSettings>
+public sealed class CountsAbove(int revision = 1) : AnalysisKind<CountsAboveSettings>
 {
     public override string Name => "counts-above";
 
     public override string Summary => "Counts the patients below and above a threshold.";
+
+    public override int Revision => revision;
 
     protected override bool AllowsNoise => true;
 

@@ -25,12 +25,13 @@ public sealed class NewAnalysisTests : IAsyncDisposable
     private const int Patients = 500;
 
     private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(2);
-    private static readonly AnalysisCatalog Extended = AnalysisCatalog.BuiltIn.With(new CountsAbove());
+    private static readonly AnalysisCatalog Extended = AnalysisCatalog.BuiltIn.With(new CountsAbove(revision: 2));
 
     private readonly SmallFederation _federation = new();
     private readonly List<NodeHost> _nodes = [];
     private readonly Dictionary<string, DataOfficer> _officers = [];
     private SignedStudy _study = null!;
+    private NodePlan _paris = null!;
 
     private NodeHost Hub => _nodes[0];
 
@@ -54,6 +55,7 @@ public sealed class NewAnalysisTests : IAsyncDisposable
         Assert.That(job.Stage, Is.EqualTo(JobStage.Done), job.Reason);
         Assert.That(page, Does.Contain("Runs the analysis counts-above. Threshold: 8."));
         var result = (await new OpenStudy(_federation.Office, "trial").FetchResultAsync("new"))!;
+        Assert.That(result.Revision, Is.EqualTo(2));
         // A fifth of the patients has x >= 8. The noise of a total has a deviation of about 4.
         Assert.That(result.FindTable("counts")!.Rows.Select(row => row.Values[0]),
             Is.EqualTo((double[])[1200, 300]).Within(50));
@@ -83,6 +85,52 @@ public sealed class NewAnalysisTests : IAsyncDisposable
         Assert.That(served.Stage, Is.EqualTo(JobStage.Done), served.Reason);
     }
 
+    [Test]
+    public async Task A_hospital_with_another_revision_declines_before_round_1_and_says_who_must_update()
+    {
+        await StartAsync(atParis: AnalysisCatalog.BuiltIn.With(new CountsAbove(revision: 1)));
+        await ProposeAsync();
+        Assert.That(_officers["paris"].Review("trial").ListWarnings(), Has.One.Contain("needs revision 2"));
+        ApproveEverywhere();
+
+        var declined = await RunAsync("new");
+
+        Assert.That(declined.Fault?.Number, Is.EqualTo(StudyFaults.OtherRevision), declined.Reason);
+        Assert.That(declined.Reason, Does.Match("paris: The job needs revision 2 .* The hospital must update"));
+        Assert.That(SmallFederation.Hospitals.SelectMany(one => _federation.LedgerOf(one).Grants), Is.Empty);
+        Assert.That((await RunAsync("table")).Stage, Is.EqualTo(JobStage.Done));
+
+        await UpdateParisAsync(Extended);
+        Assert.That((await RunAsync("new")).Stage, Is.EqualTo(JobStage.Done));
+    }
+
+    // The study must still count the budget of the job that it can no longer run.
+    [Test]
+    public async Task An_updated_hospital_declines_a_job_of_the_former_revision_and_still_reads_its_study()
+    {
+        await StartAsync(atParis: Extended);
+        await ProposeAsync();
+        ApproveEverywhere();
+        await RunAsync("new");
+
+        await UpdateParisAsync(AnalysisCatalog.BuiltIn.With(new CountsAbove(revision: 3)));
+        await File.WriteAllTextAsync(In("again.conf"), CountsAbove.WriteJob("again"));
+
+        Assert.That((await RunAsync("again")).Reason, Does.Contain("FedActors").And.Contain("researcher must update"));
+        Assert.That((await RunAsync("table")).Stage, Is.EqualTo(JobStage.Done));
+        Assert.That($"{ApprovalPage.Write(_officers["paris"].Review("trial"))}", Does.Contain("counts-above"));
+    }
+
+    private async Task UpdateParisAsync(AnalysisCatalog analyses)
+    {
+        await _nodes[^1].DisposeAsync();
+        var plan = _paris with { Analyses = analyses };
+        var attached = LogLine.Of(Hub.System, "paris is attached");
+        _nodes[^1] = await SmallFederation.StartNode(plan);
+        _officers["paris"] = new DataOfficer(plan.AsHospital(), "officer", TimeProvider.System);
+        await attached;
+    }
+
     private async Task StartAsync(AnalysisCatalog atParis)
     {
         _nodes.Add(
@@ -95,6 +143,8 @@ public sealed class NewAnalysisTests : IAsyncDisposable
             var rows = Enumerable.Range(0, Patients).Select(nr => $"{nr},{nr % 10},{(nr % 3 == 0 ? "a" : "b")}");
             await File.WriteAllLinesAsync(_federation.Office.PathOf(hospital, "p.csv"), rows.Prepend("nr,x,y"));
             var plan = NodeFile.Read(file) with { Analyses = hospital == "paris" ? atParis : Extended };
+            if (hospital == "paris")
+                _paris = plan;
             var attached = LogLine.Of(Hub.System, $"{hospital} is attached");
             _nodes.Add(await SmallFederation.StartNode(plan));
             _officers[hospital] = new DataOfficer(plan.AsHospital(), "officer", TimeProvider.System);

@@ -35,12 +35,10 @@ public sealed class NodeLifetimeTests
     }
 
     [Test]
-    public async Task A_hospital_starts_without_the_downloads_of_version_2_and_with_a_quota_on_its_log()
+    public async Task A_hospital_starts_with_a_quota_on_its_log()
     {
         await using var federation = new SmallFederation();
         var plan = NodeFile.Read(federation.WriteHospital("berlin"));
-        var downloads = Directory.CreateDirectory(Path.Combine(plan.Data, "downloads"));
-        await File.WriteAllTextAsync(Path.Combine(downloads.CreateSubdirectory("job").FullName, "failed.part"), "x");
         var lines = 0;
         var end = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         await using var node = await NodeHost.StartAsync(
@@ -52,7 +50,6 @@ public sealed class NodeLifetimeTests
 
         await end.Task.WaitAsync(Timeout);
         Assert.That(lines, Is.InRange(50, 53));
-        Assert.That(downloads.FullName, Does.Not.Exist);
 
         void Count(string line)
         {

@@ -66,9 +66,12 @@ public sealed record VerifiedResult(SignatureFile Signatures, MembersList Member
         Members = new { Members.Version, Members.Issued },
         Study = new { Study.Plan.Name, Study.Plan.Purpose, Study.Plan.Ethics, Study.Author, Hash = $"{Study.Hash}" },
         Files.Result.Job,
+        Files.Result.Analysis,
+        Files.Result.Revision,
         AskedBy = Evidence.Claim.Job.Author,
         Computed = Name(Signed),
         Snapshots = Signed.Select(one => new { Hospital = $"{one.Hospital}", one.Snapshot.Number, one.Snapshot.Taken }),
+        Versions = Signed.Select(one => new { Hospital = $"{one.Hospital}", one.Version }),
         Missing,
         ResultSha256 = $"{Evidence.Claim.Result}",
         Files = new { Files.Matching, Files.Absent, NotCovered = Files.Others },
@@ -88,10 +91,13 @@ public sealed record VerifiedResult(SignatureFile Signatures, MembersList Member
         yield return $"Ethics      {(Study.Plan.Ethics.Length > 0 ? Study.Plan.Ethics : "The study names no vote.")}";
         yield return $"Purpose     {Study.Plan.Purpose}";
         yield return $"Job         {Files.Result.Job}, asked by {Evidence.Claim.Job.Author}";
+        yield return $"Analysis    {Files.Result.Analysis}, revision {Files.Result.Revision}";
         foreach (var group in Signed.GroupBy(answer => answer.Verdict).OrderBy(group => group.Key))
             yield return $"Signed      {string.Join(", ", Name(group))}: {ResultAnswer.Describe(group.Key)}";
         foreach (var group in Signed.GroupBy(answer => answer.Snapshot))
             yield return $"Data        {string.Join(", ", Name(group))}: {group.Key}";
+        foreach (var group in Signed.GroupBy(answer => answer.Version))
+            yield return $"Software    {string.Join(", ", Name(group))}: FedActors {group.Key}";
         if (!Missing.IsEmpty)
             yield return $"Not signed  {string.Join(", ", Missing)}";
         yield return $"Unchanged   {string.Join(", ", Files.Matching)}";

@@ -22,6 +22,9 @@ public sealed record JobResult(string Job, string Analysis, ImmutableArray<strin
     [JsonPropertyOrder(-1)]
     public string Schema { get; init; } = "fedactors.result/1";
 
+    /// <summary>The revision of the analysis that has computed this result.</summary>
+    public int Revision { get; init; } = 1;
+
     /// <summary>Whether a fit has reached its optimum; null if nothing has checked this.</summary>
     public bool? Converged { get; init; }
 

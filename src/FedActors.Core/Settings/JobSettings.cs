@@ -15,6 +15,10 @@ public sealed record JobSettings
     [Setting("What the job computes. Each analysis has keys of its own. See docs/analyses.md.")]
     public string Analysis { get; init; } = DefaultAnalysis;
 
+    /// <summary>The revision of the analysis in the program that has read the job's file. No job file has this key.
+    /// Null for a job that code has built. It runs with any revision, if all its hospitals have the same.</summary>
+    public int? Revision { get; init; }
+
     [Setting("The hospitals' dataset that the job reads: a name in node.hospital.datasets. A simulation needs none.",
         Example = "stroke")]
     public string Dataset { get; init; } = "";

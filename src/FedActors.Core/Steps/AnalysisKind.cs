@@ -16,6 +16,11 @@ public abstract class AnalysisKind
     /// <summary>One sentence for <c>reference.conf</c>.</summary>
     public abstract string Summary { get; }
 
+    /// <summary>From 1. Raise it if the same job and patients would give other sums, other states or another
+    /// <c>result.json</c>. Hospitals compute a job together only if they have the same revision of its analysis. See
+    /// docs/formats.md.</summary>
+    public virtual int Revision => 1;
+
     /// <summary>Whether the analysis learns weights from some patients, and evaluates them on the others.</summary>
     public virtual bool TrainsWeights => false;
 
@@ -37,8 +42,9 @@ public abstract class AnalysisKind
     /// <param name="before">The analysis's settings, as far as they are declared before that section.</param>
     public abstract object ChooseDefaults(object? named, object before, JobSettings job);
 
-    /// <summary>The job with the defaults that depend on other settings. The reader of a job file asks this once,
-    /// before the job is signed. Two files that mean the same must give the same job.</summary>
+    /// <summary>The job with this <see cref="Revision"/>, and with the defaults that depend on other settings. The
+    /// reader of a job file asks this once, before the job is signed. Two files that mean the same must give the same
+    /// job.</summary>
     /// <param name="isGiven">Whether the file gives a key below <c>job</c>.</param>
     public abstract JobContext AddDefaults(JobContext job, Func<string, bool> isGiven);
 
@@ -73,8 +79,11 @@ public abstract class AnalysisKind<TSettings> : AnalysisKind where TSettings : n
     public sealed override object ChooseDefaults(object? named, object before, JobSettings job) =>
         ChooseDefaults(named, (TSettings)before, job);
 
-    public sealed override JobContext AddDefaults(JobContext job, Func<string, bool> isGiven) =>
-        AddDefaults(ReadSettings(job), job, isGiven);
+    public sealed override JobContext AddDefaults(JobContext job, Func<string, bool> isGiven)
+    {
+        var named = job with { Settings = job.Settings with { Revision = Revision } };
+        return AddDefaults(ReadSettings(job), named, isGiven);
+    }
 
     public sealed override IEnumerable<IdleSetting> ListIdleSettings(JobContext job) =>
         ListIdleSettings(ReadSettings(job), job);

@@ -79,6 +79,21 @@ public sealed class AnalysisRun
     public ImmutableArray<Fault> FindFaults(ImmutableArray<HospitalId> hospitals, string file) =>
         [.. ListFaults(hospitals).Take(MostFaults).Select(fault => fault with { Where = $"{file}: {fault.Where}" })];
 
+    /// <summary>FA-8133 if the job names another revision of its analysis than this program computes; else null. Such a
+    /// job stays readable, because a study must still count what it has cost.</summary>
+    public Fault? CheckRevision()
+    {
+        if (Job.Settings.Revision is not { } named || named == Limits.Revision)
+            return null;
+        var fix = named > Limits.Revision
+            ? "The hospital must update FedActors. Then submit the job again."
+            : "The researcher must update FedActors, and so must each other hospital. Then submit the job under a new "
+                + "name. A planned job also needs 'fedactors study amend'.";
+        return new Fault(StudyFaults.OtherRevision,
+            $"The job needs revision {named} of the analysis {Job.Settings.Analysis}, but FedActors "
+                + $"{SoftwareVersion.Text} at this hospital has revision {Limits.Revision}.", "job", fix);
+    }
+
     /// <inheritdoc cref="IAnalysis.MeasureNeed"/>
     public PatientNeed? MeasureNeed(int hospitals, IReadOnlyList<IJobData> data) =>
         _analysis.MeasureNeed(hospitals, data);

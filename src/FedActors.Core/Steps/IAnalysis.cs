@@ -67,6 +67,9 @@ public sealed record Disclosure(int MostRounds)
     /// <summary>What the approval page and the report say first about a job that <see cref="CanHoldRows"/>.</summary>
     public const string RowsWarning = "This model can contain your patients' rows.";
 
+    /// <summary>The <see cref="AnalysisKind.Revision"/> that this program computes.</summary>
+    public int Revision { get; init; } = 1;
+
     /// <summary>All columns that the job reaches: inputs, target, filter and files. A hospital gives the job no other
     /// column. The job of a program can have a pattern of its dictionary here, such as <c>f*</c>.</summary>
     public ImmutableArray<string> Columns { get; init; } = [];

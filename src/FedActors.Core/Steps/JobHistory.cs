@@ -114,7 +114,7 @@ public sealed class JobHistory
     /// <inheritdoc cref="RoundTask.Code" path="/exception"/>
     public SumShape Describe(RoundTask round)
     {
-        var plan = new CanonicalWriter("FA/plan/v1").Digest(Link).Digest(State.Hash);
+        var plan = new CanonicalWriter("FA/plan/v1").Digest(Link).Digest(State.Hash).Int32(Run.Limits.Revision);
         round.Code.WriteTo(plan.Text(round.Step.Name).Int32(round.Step.Iteration));
         round.Step.Noise?.WriteTo(plan, round.Participants.Length);
         return new SumShape(round.Code.RingBits, round.PaddedWords, round.Thresholds, plan.Seal());

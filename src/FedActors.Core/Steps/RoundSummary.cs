@@ -30,8 +30,11 @@ public sealed class RoundSummary(AnalysisRun run, Quorum quorum, IReadOnlyList<R
         rounds.SelectMany(round => round.Included).CountBy(hospital => $"{hospital}").ToDictionary();
 
     /// <summary>The result before an analysis adds its findings.</summary>
-    public JobResult Begin() =>
-        new(Job.ShortName, Job.Settings.Analysis, ListHospitals(rounds)) { MinimumCount = Job.MinimumCount };
+    public JobResult Begin() => new(Job.ShortName, Job.Settings.Analysis, ListHospitals(rounds))
+    {
+        Revision = run.Limits.Revision,
+        MinimumCount = Job.MinimumCount,
+    };
 
     /// <summary>Adds the hospitals of each step, the protection of the sums, and warnings of absent hospitals.
     /// </summary>

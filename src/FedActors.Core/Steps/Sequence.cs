@@ -17,6 +17,7 @@ public sealed class Sequence : IAnalysis
         _parts = [.. parts.SelectMany(part => part is Sequence inner ? inner._parts : [part])];
         Limits = new Disclosure(_parts.Sum(part => part.Limits.MostRounds))
         {
+            Revision = _parts.Select(part => part.Limits.Revision).DefaultIfEmpty(1).Max(),
             Columns = [.. _parts.SelectMany(part => part.Limits.Columns).Distinct()],
             Variables = [.. _parts.SelectMany(part => part.Limits.Variables).Distinct()],
             Sums = [.. _parts.SelectMany(part => part.Limits.Sums).Distinct()],

@@ -170,8 +170,8 @@ public sealed class StudyJudge(StudyReader reader, StudyBook book, SiteFacts sit
             return unusable;
         try
         {
-            return JudgeOutline(job) ?? JudgeNoise(job, study) ?? JudgeStanding(job, study) ?? JudgeSource(job)
-                ?? new RequestVerdict(job.Hash, Verdict.Approved);
+            return JudgeRevision(job) ?? JudgeOutline(job) ?? JudgeNoise(job, study) ?? JudgeStanding(job, study)
+                ?? JudgeSource(job) ?? new RequestVerdict(job.Hash, Verdict.Approved);
         }
         // A newer version may refuse a job that an older one has accepted.
         catch (FaultException e)
@@ -183,6 +183,9 @@ public sealed class StudyJudge(StudyReader reader, StudyBook book, SiteFacts sit
     private RequestVerdict? JudgePolicyFile(JobEntry job) => site.PolicyFault is null
         ? null
         : Wait(job, HospitalFaults.PolicyUnusable, "This hospital's policy file has a fault, so it releases nothing.");
+
+    private RequestVerdict? JudgeRevision(JobEntry job) =>
+        Read(job).Run.CheckRevision() is { } other ? Refuse(job, other.Number, $"{other.What} {other.Fix}") : null;
 
     // The hub schedules by the outline, and shows it to operators.
     private RequestVerdict? JudgeOutline(JobEntry job) => job.Signed.Outline == Read(job).Run.Outline

@@ -261,6 +261,7 @@ public sealed record StudyReview(
                 + "Any figure that is its own then describes single patients.");
         warnings.AddRange(Incidents.Select(incident => incident.Summarise()));
         warnings.AddRange(Unknown.Select(DescribeUnknown));
+        warnings.AddRange(DescribeOtherRevisions());
         warnings.AddRange(Obstacles.Select(fault => $"The study cannot be approved now. {Quote(fault)}"));
         if (Verdict != Verdict.Ended)
             warnings.AddRange(DescribeNewKeys());
@@ -293,6 +294,16 @@ public sealed record StudyReview(
     private static string DescribeUnknown(UnknownJob job) =>
         $"The node will decline the planned job {job.Name}, because it cannot read it. {job.Why.Code}: {job.Why.What} "
         + "An approval covers only the other jobs. If a later version can read the job, it counts as not planned.";
+
+    private IEnumerable<string> DescribeOtherRevisions()
+    {
+        foreach (var job in Reader.ReadPlanned(Asked).Known)
+        {
+            var hasBegun = Study.Jobs.Exists(run => run.Begun is not null && run.Signed.Job.Hash == job.Hash);
+            if (!hasBegun && job.Run.CheckRevision() is { } other)
+                yield return $"The node will decline the planned job {job.ShortName}. {other.What} {other.Fix}";
+        }
+    }
 
     private string Quote(Fault fault) => $"{(IsInBrowser ? BrowserAdvice.Adapt(fault) : fault)}";
 

@@ -187,6 +187,7 @@ internal static class ResultSigner
         var link = call.UseDisk(
             () => call.Site.Releases?.Append(ReleaseEntry.DescribeSignature(call.Permit, statement)));
         var answer = new ResultAnswer(call.Hospital, verdict, detail, link.GetValueOrDefault(), Signature: default);
-        return (answer with { Snapshot = call.Permit.SnapshotName }).Sign(claim, call.Site.Security.Key);
+        answer = answer with { Snapshot = call.Permit.SnapshotName, Version = SoftwareVersion.Text };
+        return answer.Sign(claim, call.Site.Security.Key);
     }
 }

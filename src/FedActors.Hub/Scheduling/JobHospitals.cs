@@ -67,8 +67,9 @@ internal sealed class JobHospitals(SchedulerMachine scheduler, string name)
             : "The job needs them.";
         var number = consent.Refusing.Select(one => consent.Answers[one].Number)
             .FirstOrDefault(one => one?.IsRefusal() == true);
+        var fix = number == StudyFaults.OtherRevision ? "See docs/operator.md, 'Update a node'." : Consent.WithoutThem;
         return new Fault(number ?? StudyFaults.ApprovalRefused,
-            $"Hospitals do not take part. {string.Join(' ', reasons)} {rule}", "", Consent.WithoutThem);
+            $"Hospitals do not take part. {string.Join(' ', reasons)} {rule}", "", fix);
     }
 
     /// <summary>A sentence for the submitter; null if no hospital has refused and none is pending.</summary>

@@ -268,6 +268,9 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
             case JobProtocol.JobStarted started:
                 scheduler.Witness(started.Ledgers);
                 _progress = JobProgress.Replay(started.Committed, Now);
+                if (!started.Committed.IsEmpty)
+                    Effects.Info("Job {Job} goes on after round {Round}, with FedActors {Version} at the hub",
+                        name, started.Committed.Length, SoftwareVersion.Text);
                 _delay = null;
                 Hospitals.Required = null;
                 break;

@@ -19,6 +19,8 @@ public sealed class TrainKind : AnalysisKind<TrainSettings>
 
     public override string Summary => "Trains a model that predicts a target, and tests it on held-out patients.";
 
+    public override int Revision => 1;
+
     public override bool TrainsWeights => true;
 
     protected override bool AllowsNoise => true;

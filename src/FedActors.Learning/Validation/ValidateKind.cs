@@ -15,6 +15,8 @@ public sealed class ValidateKind : AnalysisKind<ValidateSettings>
 
     public override string Summary => "Tests a score or a finished model on all selected patients.";
 
+    public override int Revision => 1;
+
     protected override bool AllowsNoise => true;
 
     protected override JobContext AddDefaults(ValidateSettings settings, JobContext job, Func<string, bool> isGiven)

@@ -110,7 +110,6 @@ internal sealed class HospitalRole : IRole
     public Task StartAsync(ActorSystem system)
     {
         _log = system.Log;
-        DeleteDownloads();
         if (_hospital.Cluster is { } cluster)
             system.ActorOf(JoinDeadline.Props(cluster.StableAfter), "join");
         _log.Info("{Patients}", _patients.Remember(_plan.Data));
@@ -178,6 +177,7 @@ internal sealed class HospitalRole : IRole
             Releases = OpenReleases(),
             KeepResult = KeepResult,
         };
+        ReportUnfinishedJobs(site, store);
         Keeper = CreateKeeper(site);
         site = site with { Keeper = Keeper };
         // The agent stops if its journal is full or unavailable. It is then restarted, and recovers from the journal.
@@ -215,18 +215,20 @@ internal sealed class HospitalRole : IRole
         return system.ActorOf(HubConnection.Props(settings, agent), "connection");
     }
 
-    // Version 2 saved failed downloads. Now no download touches the disk.
-    private void DeleteDownloads()
+    // The node may have been updated since these jobs began. A job keeps its keys until its last result.
+    private void ReportUnfinishedJobs(HospitalSite site, JobFolder store)
     {
-        var folder = new DirectoryInfo(Path.Combine(_plan.Data, "downloads"));
-        try
+        var book = Book.Read();
+        var judge = new StudyJudge(site.Studies!.Reader, book, site.GatherFacts());
+        var jobs = book.Studies.SelectMany(study => study.Jobs);
+        foreach (var job in jobs.Where(job => File.Exists(store.NameFile(job.Name, KeptFile.Keys))))
         {
-            if (folder.Exists)
-                folder.Delete(recursive: true);
-        }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
-        {
-            _log.Warning("The folder {Folder} is not needed, but cannot be deleted: {Reason}", folder, e.Message);
+            if (judge.Judge(job.Hash) is { Verdict: not Verdict.Approved } answer)
+                _log.Warning("Job {Job} is unfinished, and this hospital does not go on with it: {Reason}",
+                    job.Name, answer);
+            else
+                _log.Info("Job {Job} is unfinished, and can go on with FedActors {Version} at this hospital",
+                    job.Name, SoftwareVersion.Text);
         }
     }
 

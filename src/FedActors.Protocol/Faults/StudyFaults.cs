@@ -58,6 +58,14 @@ public static class StudyFaults
     /// </remedy>
     public static readonly FaultNumber AccessAbovePolicy = new(8132, ExitCode.Refused);
 
+    /// <summary>A job names the revision of its analysis that the researcher's program had. A hospital has another
+    /// revision, so its sums would not fit those of the others. It declines this job, and serves all jobs of other
+    /// analyses. A job that was running when the hospital was updated loses that hospital.</summary>
+    /// <remedy>Whoever has the lower revision must update FedActors. If that was the hospital, submit the job again. If
+    /// it was the researcher, submit the job under a new name. A planned job keeps the revision with which it was
+    /// proposed, so run <c>fedactors study amend</c> first.</remedy>
+    public static readonly FaultNumber OtherRevision = new(8133, ExitCode.Refused);
+
     /// <summary><c>signatures.json</c> is damaged, or it holds a study, a job or a signature that is forged or belongs
     /// to another result. Or a reply of the hub has failed its check: a study, a job, a hospital's answer, a dictionary
     /// or a result lacks its signature, or the reply is about something else than you have asked for.</summary>

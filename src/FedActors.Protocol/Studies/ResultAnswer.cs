@@ -27,6 +27,9 @@ public sealed record ResultAnswer(
     /// <summary>The hospital's data in this result.</summary>
     public SnapshotName Snapshot { get; init; } = SnapshotName.None;
 
+    /// <summary>The hospital's version of FedActors, as it says itself; empty if it signs nothing.</summary>
+    public string Version { get; init; } = "";
+
     public static ResultAnswer WithoutSignature(HospitalId hospital, string reason) =>
         new(hospital, ResultVerdict.Unsigned, reason, Link: default, Signature: default);
 
@@ -53,6 +56,6 @@ public sealed record ResultAnswer(
     public bool IsGenuine(SignedStudy study, Digest claim, Roster roster) =>
         study.Plan.Hospitals.Contains(Hospital) && roster.KeyOf(Hospital)?.Verifies(Hash(claim), Signature) == true;
 
-    private Digest Hash(Digest claim) => Snapshot.WriteTo(new CanonicalWriter("FA/result-answer/v2"))
-        .Digest(claim).Hospital(Hospital).Int32((int)Verdict).Text(Detail).Digest(Link).Seal();
+    private Digest Hash(Digest claim) => Snapshot.WriteTo(new CanonicalWriter("FA/result-answer/v3"))
+        .Digest(claim).Hospital(Hospital).Int32((int)Verdict).Text(Detail).Digest(Link).Text(Version).Seal();
 }

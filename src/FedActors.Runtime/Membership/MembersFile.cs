@@ -1,6 +1,8 @@
 using System.Collections.Frozen;
+using System.Runtime.InteropServices;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
+using System.Text.Json;
 using System.Text.Json.Serialization;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
@@ -13,12 +15,17 @@ namespace FedActors.Runtime.Membership;
 /// The public file that says who belongs to a federation. The office's root signs it. The file holds the root's
 /// certificate, so the root's fingerprint is enough to check it. The hub only relays the file.
 /// </summary>
+/// <remarks>The signature covers the list as JSON. So a later version can add a field to it, which this version checks
+/// and then ignores.</remarks>
 public sealed class MembersFile
 {
     /// <summary>The file's name at the office and in an identity folder.</summary>
     public const string UsualName = "members.json";
 
-    private const string Schema = "fedactors.members/3";
+    private const string Schema = "fedactors.members/4";
+
+    private static readonly JsonSerializerOptions WithLaterFields =
+        new(MembershipJson.Options) { UnmappedMemberHandling = JsonUnmappedMemberHandling.Skip };
 
     private readonly FrozenDictionary<string, Member> _members;
 
@@ -62,11 +69,13 @@ public sealed class MembersFile
             if (Certificates.ComputeFingerprint(root) != fingerprint)
                 throw Forged("The members file belongs to another federation: the fingerprint differs.", where);
             var signature = new Signature(Convert.FromHexString(signed.Signature));
-            if (HasGaps(signed.List) || !Certificates.KeyOf(root).Verifies(Statement(signed.List, root), signature))
+            if (!Certificates.KeyOf(root).Verifies(Statement(signed.List, root), signature))
                 throw Forged("The office's signature does not match the members file.", where);
-            if (signed.List.ListRevokedKeys().Overlaps(signed.List.Members.Select(member => member.Key)))
+            if (signed.List.Deserialize<MembersList>(WithLaterFields) is not { } list || HasGaps(list))
+                throw new JsonException("The list holds null.");
+            if (list.ListRevokedKeys().Overlaps(list.Members.Select(member => member.Key)))
                 throw Forged("The members file admits a key that it also revokes.", where);
-            return new MembersFile(bytes, root, signed.List);
+            return new MembersFile(bytes, root, list);
         }
         catch (Exception e) when (MembershipJson.IsMalformed(e))
         {
@@ -90,10 +99,16 @@ public sealed class MembersFile
     }
 
     /// <summary>Makes the bytes of a members file.</summary>
-    public static byte[] Sign(MembersList list, X509Certificate2 root, ECDsa rootKey)
+    public static byte[] Sign(MembersList list, X509Certificate2 root, ECDsa rootKey) =>
+        Sign(JsonSerializer.SerializeToElement(list, MembershipJson.Options), root, rootKey);
+
+    /// <summary>The same for a list that is JSON already.</summary>
+    public static byte[] Sign(JsonElement list, X509Certificate2 root, ECDsa rootKey)
     {
-        var signature = Convert.ToHexStringLower(rootKey.SignHash(Statement(list, root).ToBytes()));
-        return MembershipJson.Write(new SignedList(Schema, list, Convert.ToBase64String(root.RawData), signature));
+        // A reader sees the texts as the file escapes them.
+        var written = JsonElement.Parse(MembershipJson.Write(list));
+        var signature = Convert.ToHexStringLower(rootKey.SignHash(Statement(written, root).ToBytes()));
+        return MembershipJson.Write(new SignedList(Schema, written, Convert.ToBase64String(root.RawData), signature));
     }
 
     /// <summary>The member with this name and this key; null if there is none.</summary>
@@ -155,8 +170,15 @@ public sealed class MembersFile
     }
 
     // The fingerprint covers only the root's key. So the hub could otherwise swap the rest of the root's certificate.
-    private static Digest Statement(MembersList list, X509Certificate2 root) =>
-        new CanonicalWriter("FA/members-file/v1").Digest(list.Statement()).Bytes(root.RawData).Seal();
+    private static Digest Statement(JsonElement list, X509Certificate2 root)
+    {
+        var writer = new CanonicalWriter("FA/members-file/v2").Bytes(root.RawData);
+        // Only the tokens count, so a program for e-mail may change the ends of lines.
+        var tokens = new Utf8JsonReader(JsonMarshal.GetRawUtf8Value(list));
+        while (tokens.Read())
+            writer.Int32((int)tokens.TokenType).Bytes(tokens.ValueSpan);
+        return writer.Seal();
+    }
 
     // JSON may hold null in place of an array's element.
     private static bool HasGaps(MembersList list) => list.Hubs.Contains(null!) || list.Members.Contains(null!)
@@ -192,5 +214,5 @@ public sealed class MembersFile
     [JsonUnmappedMemberHandling(JsonUnmappedMemberHandling.Skip)]
     private sealed record Header(string Schema);
 
-    private sealed record SignedList(string Schema, MembersList List, string Root, string Signature);
+    private sealed record SignedList(string Schema, JsonElement List, string Root, string Signature);
 }

@@ -35,11 +35,9 @@ public sealed record MembersList(
     /// <summary>The keys in <see cref="Revoked"/>.</summary>
     public HashSet<string> ListRevokedKeys() => [.. Revoked.Select(revocation => revocation.Key)];
 
-    /// <summary>The id by which later files name this one.</summary>
-    public string ComputeId() => $"{Statement()}"[..IdDigits];
-
-    /// <summary>The hash of every field.</summary>
-    public Digest Statement()
+    /// <summary>The id by which later files name this one. All versions must compute the same id, so never add a field
+    /// here.</summary>
+    public string ComputeId()
     {
         using var writer = new CanonicalWriter("FA/members/v4");
         writer.Text(Federation).Int32(Version).Int64(Issued.UtcTicks).Int64(Expires.UtcTicks);
@@ -60,7 +58,7 @@ public sealed record MembersList(
         WriteTexts(writer, UsedInvitations);
         WriteTexts(writer, CancelledInvitations);
         WriteTexts(writer, Predecessors);
-        return writer.Hash();
+        return $"{writer.Hash()}"[..IdDigits];
     }
 
     private static void WriteTexts(CanonicalWriter writer, ImmutableArray<string> texts)

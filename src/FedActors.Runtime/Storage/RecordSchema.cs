@@ -6,8 +6,9 @@ namespace FedActors.Runtime.Storage;
 
 /// <summary>
 /// The records of the wire or of the journal, one line each. A line names the record's properties in the order of their
-/// Protobuf field numbers: 1, 2, ... A change of a line needs a new <see cref="JournalFormat.Version"/> if a journal
-/// stores the record, and a new <see cref="Transport.ProtocolVersion.Current"/> if nodes send it.
+/// Protobuf field numbers: 1, 2, ... A line can gain a nullable property or a list at its end: older nodes skip it. Any
+/// other change needs a new <see cref="JournalFormat.Version"/> if a journal stores the record, and a new
+/// <see cref="Transport.ProtocolVersion.Current"/> if nodes send it.
 /// </summary>
 public sealed class RecordSchema
 {

@@ -9,8 +9,9 @@ namespace FedActors.Runtime.Transport;
 /// </summary>
 public static class ProtocolVersion
 {
-    /// <summary>Raise this number if a message, a hash or a sum changes its shape or its meaning.</summary>
-    public const int Current = 11;
+    /// <summary>Raise this number if an older node would misread a message, or compute another hash. A new optional
+    /// field needs no new number, and a changed analysis has its own revision.</summary>
+    public const int Current = 12;
 
     // The version of a peer that names none.
     private const int Unnamed = 1;

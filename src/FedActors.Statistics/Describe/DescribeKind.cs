@@ -17,6 +17,8 @@ public sealed class DescribeKind : AnalysisKind<DescribeSettings>
 
     public override string Summary => "Describes the patients: their flow, and Table 1.";
 
+    public override int Revision => 1;
+
     protected override bool AllowsNoise => true;
 
     /// <summary>The columns that a job describes, with their declarations.</summary>

@@ -22,6 +22,9 @@ public sealed class RegressionKind : AnalysisKind<RegressionSettings>
 
     public override string Name => Key;
     public override string Summary => "Fits a formula exactly, as R does with pooled data, or with noise.";
+
+    public override int Revision => 1;
+
     protected override bool AllowsNoise => true;
 
     // The search for the families costs time at a program's start, so only a regression pays for it.

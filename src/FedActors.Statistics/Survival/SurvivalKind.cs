@@ -14,6 +14,8 @@ public sealed class SurvivalKind : AnalysisKind<SurvivalSettings>
 
     public override string Summary => "Compares the survival of groups: curves, and the log-rank test.";
 
+    public override int Revision => 1;
+
     protected override bool AllowsNoise => true;
 
     protected override IAnalysis Create(SurvivalSettings settings, JobContext job)

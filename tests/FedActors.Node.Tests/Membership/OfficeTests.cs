@@ -1,5 +1,7 @@
 using System.Security.Cryptography;
 using System.Text;
+using System.Text.Json;
+using System.Text.Json.Nodes;
 using FedActors.Node.Configuration;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
@@ -50,6 +52,7 @@ public sealed class OfficeTests : IDisposable
     [TestCase("address")]
     [TestCase("predecessor")]
     [TestCase("root")]
+    [TestCase("new field")]
     public void A_members_file_that_the_hub_has_changed_is_refused(string part)
     {
         var text = Encoding.UTF8.GetString(Authority.Issue(Lifetime));
@@ -63,10 +66,28 @@ public sealed class OfficeTests : IDisposable
             "expiry" => text.Replace($"\"expires\": \"{list.Expires.Year}", "\"expires\": \"2999"),
             "predecessor" => text.Replace(list.Predecessors[0], list.Predecessors[1]),
             "root" => SwapRoot(text),
+            "new field" => text.Replace("\"federation\":", "\"later\": 1, \"federation\":"),
             _ => text.Replace("127.0.0.1", "10.0.0.1"),
         };
 
         AssertRefusedAtBerlin(Encoding.UTF8.GetBytes(changed), RuntimeFaults.MembersFileForged);
+    }
+
+    [Test]
+    public void A_members_file_can_gain_fields_and_other_ends_of_lines()
+    {
+        var usual = MembersFile.Open(Authority.Issue(Lifetime), Authority.Fingerprint, "");
+        var list = JsonNode.Parse(usual.Bytes)!["list"]!;
+        list["motto"] = "Größer <denken> 🏥";
+        list["members"]![0]!["country"] = new JsonArray("DE", 49);
+        using var rootKey = PrivateFile.Read(_office.PathOf("office", CertificateAuthority.RootKeyName));
+        var text = Encoding.UTF8.GetString(MembersFile.Sign(list.Deserialize<JsonElement>(), usual.Root, rootKey));
+
+        var mailed = Encoding.UTF8.GetBytes(text.ReplaceLineEndings("\r\n"));
+        var changed = Encoding.UTF8.GetBytes(text.Replace("\"DE\"", "\"FR\""));
+
+        Assert.That(MembersFile.Open(mailed, Authority.Fingerprint, "").Id, Is.EqualTo(usual.Id));
+        AssertRefusedAtBerlin(changed, RuntimeFaults.MembersFileForged);
     }
 
     [Test]

@@ -37,7 +37,7 @@ public sealed class ResultEvidenceTests : IDisposable
     [TestCase("\"purpose\"", "\"purpose\": \"Another.\", \"purpose\"")]
     [TestCase("\"purpose\"", "\"approvedBy\": \"All.\", \"purpose\"")]
     [TestCase("\"result\": \"", "\"result\": \"x")]
-    [TestCase("signatures/5", "signatures/4")]
+    [TestCase("signatures/6", "signatures/5")]
     public void A_damaged_file_is_refused(string part, string replacement)
     {
         var text = Encoding.UTF8.GetString(new SignatureFile(Sign(ResultVerdict.Computed)).ToBytes());
@@ -73,6 +73,7 @@ public sealed class ResultEvidenceTests : IDisposable
             [answer with { Verdict = ResultVerdict.Computed }],
             [answer with { Hospital = Hospitals[1] }],
             [answer with { Link = Digest.Of([3]) }],
+            [answer with { Version = "9.9.9" }],
             [answer.Sign(_claim, _study.HubKey)],
             [answer, answer],
         ];

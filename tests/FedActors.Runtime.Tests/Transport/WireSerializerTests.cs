@@ -41,7 +41,7 @@ public sealed class WireSerializerTests : ActorTest
                 message),
         iter: 50, print: message => Convert.ToHexStringLower(WireSerializer.Write(message)));
 
-    /// <summary>If you change the file, raise <see cref="ProtocolVersion.Current"/>.</summary>
+    /// <summary>Raise <see cref="ProtocolVersion.Current"/> for any change but a new optional field.</summary>
     [Test]
     public void Manifests_and_field_numbers_are_those_of_the_golden_file()
     {
@@ -189,19 +189,24 @@ public sealed class WireSerializerTests : ActorTest
         Assert.That(WireSerializer.Read("hello/1", WireSerializer.Write(hello)), Is.EqualTo(hello));
     }
 
-    /// <summary>So a node can read the protocol version in any hello, and name it in its refusal.</summary>
-    [Test]
-    public void A_field_with_an_unknown_number_is_skipped()
+    // So a node can also read the protocol version in any hello, and name it in its refusal.
+    [TestCaseSource(nameof(Messages))]
+    public void A_message_can_gain_a_field(Type type)
     {
-        using var stream = new MemoryStream();
-        using (var output = new CodedOutputStream(stream, leaveOpen: true))
+        using var later = new MemoryStream();
+        using (var output = new CodedOutputStream(later, leaveOpen: true))
         {
-            output.WriteTag(1, WireFormat.WireType.Varint);
-            output.WriteInt64(7);
             output.WriteTag(900, WireFormat.WireType.LengthDelimited);
             output.WriteString("later");
         }
-        Assert.That(WireSerializer.Read("pulse/1", stream.ToArray()), Is.EqualTo(new SessionProtocol.Pulse(7)));
+
+        Samples.Of(type).Sample(IsReadAsBefore, iter: 3);
+
+        bool IsReadAsBefore(object message)
+        {
+            byte[] bytes = [.. WireSerializer.Write(message), .. later.ToArray()];
+            return Samples.Same(WireSerializer.Read(WireSerializer.ManifestOf(message), bytes), message);
+        }
     }
 
     [Test]

@@ -16,7 +16,7 @@ using FedActors.Tables.Patients;
 
 namespace FedActors.Simulation.Tests.SmallGroups;
 
-/// <summary>A job without noise on a <see cref="PlantedTable"/>.</summary>
+/// <summary>A job on a <see cref="PlantedTable"/>. Those of <see cref="All"/> have no noise.</summary>
 /// <param name="Outcome">The column whose classes the job needs; null if it needs none.</param>
 internal sealed partial record ExactJob(string Analysis, string? Outcome, string Keys)
 {
@@ -95,13 +95,15 @@ internal sealed partial record ExactJob(string Analysis, string? Outcome, string
 
     /// <summary>Runs the job with plain sums, and gives its <c>result.json</c>.</summary>
     /// <exception cref="FaultException">A sum has ended the job.</exception>
-    public async Task<byte[]> RunAsync(PlantedTable table, int minimum)
+    /// <param name="watch">Gets each round, its sum, and the state after it.</param>
+    public async Task<byte[]> RunAsync(
+        PlantedTable table, int minimum, Action<RoundTask, DecodedSum, State>? watch = null)
     {
         var file = JobFile.Of($"job {{ name = attacked, dataset = ward, minimum-count = {minimum}, {this}\n"
             + $"{PlantedTable.Dictionary} }}", "job.conf", []);
         var job = file.Read();
         var run = file.Check(job, table.ListValues("hospital"));
-        var holdout = new KeyedHoldout([0]) { Share = 0 };
+        var holdout = new KeyedHoldout([0]) { Share = run.Limits.HeldOut };
         var cohort = Cohort.Of(table.ToTable(new DataDictionary(job.Dictionary)), only: null, holdout, where: "");
         var columns = HospitalColumn.Add(cohort.Table, run, cohort.Hospitals);
         cohort = cohort.Select(records => records, columns).Select(RowFilter.Parse(run.Job).Apply, columns);
@@ -113,11 +115,13 @@ internal sealed partial record ExactJob(string Analysis, string? Outcome, string
 
         var state = run.Start(GlobalModel.None);
         var rounds = new List<RoundRecord>();
+        var noise = job.HasNoise ? new NoiseSource(new SeededSource(1), table.Rows / names.Length) : null;
         while (run.NextStep(state) is not null)
         {
             var round = run.PlanRound(state, names);
-            var sum = await AddAsync(round, hospitals);
+            var sum = await AddAsync(round, hospitals, noise);
             state = run.Update(round, sum);
+            watch?.Invoke(round, sum, state);
             rounds.Add(round.Describe(new RoundId("attacked", rounds.Count + 1, 1), names, sum, state));
         }
         return run.Finish(state, rounds, names).ToBytes();
@@ -135,14 +139,15 @@ internal sealed partial record ExactJob(string Analysis, string? Outcome, string
     private static string? FindOutcome(string formula) =>
         Word().Matches(formula.Split('~')[0]).Select(word => word.Value).FirstOrDefault(Factors.Contains);
 
-    private static async Task<DecodedSum> AddAsync(RoundTask round, Dictionary<HospitalId, IJobData> hospitals)
+    private static async Task<DecodedSum> AddAsync(
+        RoundTask round, Dictionary<HospitalId, IJobData> hospitals, NoiseSource? noise)
     {
         var sum = new ModularSum(round.Code.RingBits, round.Code.Bytes);
         var vector = new byte[round.Code.Bytes];
         foreach (var (name, patients) in hospitals)
         {
             var readiness = await round.Step.PrepareAsync(patients);
-            var input = new StepInput(name, patients, round.Code, readiness.Patients);
+            var input = new StepInput(name, patients, round.Code, readiness.Patients) { Noise = noise };
             if ((await round.Step.AnswerAsync(input, vector, default)).Cause is { } cause)
                 throw new InvalidOperationException($"A hospital cannot answer: {cause}");
             sum.Add(vector);

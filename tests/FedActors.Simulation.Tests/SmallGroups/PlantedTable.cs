@@ -55,6 +55,9 @@ internal sealed class PlantedTable
 
     public static int Count(BigInteger patients) => (int)BigInteger.PopCount(patients);
 
+    /// <summary>All values, row by row.</summary>
+    public string Write() => string.Join('\n', _rows.Select(row => string.Join(',', row.Values)));
+
     public IEnumerable<string> ListValues(string column) => _rows.Select(row => row[column]).Distinct().Order();
 
     /// <summary>The patients with one of these values.</summary>
