@@ -31,6 +31,8 @@ public class SeededFaultsTests
 
     private const string LyingHub = "No_lie_of_the_hub_changes_what_any_command_signs_sends_or_saves";
 
+    private const string Revisions = "A_revision_always_gives_the_same_sums_states_and_results";
+
     private static readonly string[] FuzzTests =
     [
         "One_patient_changes_only_her_own_clipped_vector", "One_patient_changes_only_her_own_gradient_of_a_script",
@@ -73,7 +75,8 @@ public class SeededFaultsTests
     public void The_unbroken_code_is_green()
     {
         // These tests take long, and their own project runs them on the unbroken code.
-        var red = Faults.Select(fault => fault.Red).Except([Simulator, Restless, OldDisk, .. FuzzTests]).ToArray();
+        string[] slow = [Simulator, Restless, OldDisk, Revisions, .. FuzzTests];
+        var red = Faults.Select(fault => fault.Red).Except(slow).ToArray();
         Assert.That(red, Has.Length.GreaterThanOrEqualTo(10));
         var results = RunAgainst(fault: 0, red);
         Assert.That(results.Sum(result => result.PassCount), Is.GreaterThanOrEqualTo(red.Length));
@@ -104,7 +107,7 @@ public class SeededFaultsTests
 
     // Without a seed, the simulator searches until it finds the fault.
     private static IEnumerable<Fault> ListSimulatedFaults() =>
-        Faults.Where(fault => fault is { Red: Simulator, Seed: "" } or { Red: LyingHub or OldDisk });
+        Faults.Where(fault => fault is { Red: Simulator, Seed: "" } or { Red: LyingHub or OldDisk or Revisions });
 
     private static byte[] Compile(Source source)
     {
