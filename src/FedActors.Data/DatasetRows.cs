@@ -69,7 +69,7 @@ public sealed record DatasetRows(Table Table, PatientSource Source, DataDictiona
         if (!whole.HasPatientIds)
             notes.AddRange(HospitalChecks.RepeatedIds(whole.Table));
         if (whole.Table.Columns.Except(table.Columns).Select(column => column.Name).ToList() is [_, ..] hidden)
-            notes.Add($"No job can reach these columns, because they are not declared: {HospitalChecks.Some(hidden)}.");
+            notes.Add($"No job can reach these columns, because they are not declared: {ShortList.Of(hidden)}.");
         return notes;
     }
 

@@ -116,9 +116,6 @@ public sealed class ResultFolder(string path)
             Write(OutdatedMark, Encoding.UTF8.GetBytes($"{warning}\n"));
     }
 
-    /// <summary>The warning of <see cref="MarkOutdated"/>; null if the folder has none.</summary>
-    public string? ReadOutdated() => File.Exists(Locate(OutdatedMark)) ? Read(OutdatedMark, text => text.Trim()) : null;
-
     /// <summary>Writes a study's page, manuscript and supplement beside the folders of its jobs.</summary>
     /// <exception cref="FaultException">FA-3001: a file could not be written.</exception>
     public void WriteStudy(StudyPaper paper)

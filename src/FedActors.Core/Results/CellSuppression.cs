@@ -91,10 +91,5 @@ public static class CellSuppression
         return figure.Cells!.Subject ?? (isEstimate ? $"'{figure.Name.Name}'" : null);
     }
 
-    private static string List(IEnumerable<string> names)
-    {
-        var all = names.Distinct().ToList();
-        var first = string.Join(", ", all.Take(MostNamed));
-        return all.Count > MostNamed ? $"{first} and {all.Count - MostNamed} more" : first;
-    }
+    private static string List(IEnumerable<string> names) => ShortList.Of(names.Distinct(), MostNamed);
 }

@@ -11,8 +11,6 @@ namespace FedActors.Core.Steps;
 /// <param name="quorum">For an exact job, with all its hospitals.</param>
 public sealed class RoundSummary(AnalysisRun run, Quorum quorum, IReadOnlyList<RoundRecord> rounds)
 {
-    private const int MostNamed = 10;
-
     private JobContext Job => run.Job;
 
     /// <summary>The most hospitals that a round has invited. Only rounds of training count, if the job has any.
@@ -70,11 +68,7 @@ public sealed class RoundSummary(AnalysisRun run, Quorum quorum, IReadOnlyList<R
             + "not approved it.");
     }
 
-    private static string NameSome(HashSet<string> hospitals)
-    {
-        var names = string.Join(", ", hospitals.Order(StringComparer.Ordinal).Take(MostNamed));
-        return hospitals.Count > MostNamed ? $"{names} and {hospitals.Count - MostNamed:#,0} more" : names;
-    }
+    private static string NameSome(HashSet<string> hospitals) => ShortList.Of(hospitals.Order(StringComparer.Ordinal));
 
     private static ImmutableArray<string> ListHospitals(IEnumerable<RoundRecord> rounds) =>
         [.. rounds.SelectMany(round => round.Included).Distinct().Order().Select(hospital => $"{hospital}")];

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using FedActors.Protocol.Faults;
 
 namespace FedActors.Core.Studies;
 
@@ -30,11 +31,5 @@ public sealed record AccessNeed(AccessFeature Feature, ImmutableArray<string> Jo
     };
 
     /// <summary>The feature and its first jobs, as a part of a sentence.</summary>
-    public override string ToString()
-    {
-        if (Jobs.IsEmpty)
-            return Name;
-        var more = Jobs.Length > MostNamed ? $" and {Jobs.Length - MostNamed} more" : "";
-        return $"{Name} (job {string.Join(", ", Jobs.Take(MostNamed))}{more})";
-    }
+    public override string ToString() => Jobs.IsEmpty ? Name : $"{Name} (job {ShortList.Of(Jobs, MostNamed)})";
 }

@@ -42,7 +42,7 @@ public sealed record TargetDraft(TargetPlan Plan, string? Condition)
         return new(new TargetPlan { Column = entry.Name, Kind = outcome }, condition);
 
         string List(Func<DeclaredColumn, bool> isWanted) =>
-            HospitalChecks.Some([.. draft.Entries.Where(isWanted).Select(one => one.Name).DefaultIfEmpty("none")], 30);
+            ShortList.Of([.. draft.Entries.Where(isWanted).Select(one => one.Name).DefaultIfEmpty("none")], 30);
 
         DeclaredColumn Require(string name, string option) => draft.Find(name)
             ?? throw new FaultException(new Fault(DataFaults.UnknownColumn,
@@ -55,7 +55,7 @@ public sealed record TargetDraft(TargetPlan Plan, string? Condition)
     private static string? WriteCondition(Column column, int rows, DeclaredColumn entry, string? value, bool hasTime)
     {
         var values = DictionaryDraft.ProposeCategory(column, rows).Values;
-        var choices = $"Give --target {entry.Name}=VALUE. The values are: {HospitalChecks.Some(values)}.";
+        var choices = $"Give --target {entry.Name}=VALUE. The values are: {ShortList.Of(values)}.";
         if (values.Length < 2)
             throw Ask($"'{entry.Name}' has the same value for all patients.", ColumnChecks.TickAdvice(entry.Name));
         if (value is null)

@@ -136,7 +136,7 @@ public sealed class DictionaryCheck(Table table, PatientSource source)
         int[] codes = [.. Enumerable.Range(0, table.Rows).Select(FindRow)];
         var asText = $" To keep their spelling: read_csv('FILE', types = {{{Sql.Text(column.Name)}: 'VARCHAR'}}).";
         var fault = Report(column, row => codes[row] == Undeclared,
-            $"has other values than {HospitalChecks.Some(declared.Values)}",
+            $"has other values than {ShortList.Of(declared.Values)}",
             $"Translate them in the query, or agree on further values.{(column.IsText ? "" : asText)}",
             _ => declared.Values);
         return new Checked(new Column(column.Name, codes, declared.Values) { Declared = declared.Type }, fault);
@@ -201,7 +201,7 @@ public sealed class DictionaryCheck(Table table, PatientSource source)
         {
             var counts = rows.CountBy(row => hospitals.Text(row) ?? "no hospital")
                 .Select(one => $"{one.Value:#,0} at {one.Key}");
-            what += $" Records with such a value: {HospitalChecks.Some([.. counts])}.";
+            what += $" Records with such a value: {ShortList.Of([.. counts])}.";
         }
         return new Fault(AnalysisFaults.DictionaryBroken, what, source.Where,
             $"{remedy} If a value means unknown, make it NULL, or declare it in the dictionary: missing = [CODE].");

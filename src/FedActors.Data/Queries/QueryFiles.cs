@@ -184,7 +184,7 @@ internal static partial class QueryFiles
         {
             if (reading is not { Reader: "read_csv" or "read_json", Own: { } own })
                 continue;
-            var files = HospitalChecks.Some([.. reading.Paths.Select(path => Path.GetFileName(path))]);
+            var files = ShortList.Of([.. reading.Paths.Select(path => Path.GetFileName(path))]);
             dates.Check(reading.Reader, reading.Arguments + own, OptionsIn(own), files);
         }
     }

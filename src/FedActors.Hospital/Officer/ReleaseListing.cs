@@ -183,11 +183,7 @@ public sealed class ReleaseListing(string? study, string? job)
     private static string WriteTime(DateTimeOffset time) =>
         time.UtcDateTime.ToString("yyyy-MM-dd HH:mm 'UTC'", CultureInfo.InvariantCulture);
 
-    private static string NameSome(SortedSet<string> names)
-    {
-        var shown = string.Join(", ", names.Take(MostNamed));
-        return names.Count > MostNamed ? $"{shown} and {names.Count - MostNamed:#,0} more" : shown;
-    }
+    private static string NameSome(SortedSet<string> names) => ShortList.Of(names, MostNamed);
 
     /// <summary>All entries of one job.</summary>
     public sealed class JobTotal(LinkedLine<ReleaseEntry> first)

@@ -99,6 +99,5 @@ public static class JobEnd
     }
 
     private static string Names(ImmutableArray<Dropout> dropped) =>
-        string.Join(", ", dropped.Take(Named).Select(drop => drop.Hospital))
-        + (dropped.Length > Named ? $" and {dropped.Length - Named} more" : "");
+        ShortList.Of(dropped.Select(drop => $"{drop.Hospital}"), Named);
 }

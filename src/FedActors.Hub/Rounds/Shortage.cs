@@ -12,7 +12,6 @@ namespace FedActors.Hub.Rounds;
 public static class Shortage
 {
     private const int ReasonsTold = 5;
-    private const int HospitalsTold = 10;
 
     /// <summary>Whether a sum of these participants may hold only these hospitals.</summary>
     public static bool AreEnough(IReadOnlyCollection<HospitalId> present, Quorum quorum, int participants)
@@ -61,9 +60,5 @@ public static class Shortage
         return (HubFaults.DirectAttemptLost, "A direct attempt needs every invited hospital. The next one is guarded.");
     }
 
-    private static string NameSome(HospitalId[] hospitals)
-    {
-        var names = string.Join(", ", hospitals.Take(HospitalsTold));
-        return hospitals.Length > HospitalsTold ? $"{names} and {hospitals.Length - HospitalsTold} more" : names;
-    }
+    private static string NameSome(HospitalId[] hospitals) => ShortList.Of(hospitals.Select(one => $"{one}"));
 }

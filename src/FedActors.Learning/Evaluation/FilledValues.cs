@@ -1,6 +1,7 @@
 using FedActors.Core.Results;
 using FedActors.Learning.Models;
 using FedActors.Learning.Trainers;
+using FedActors.Protocol.Faults;
 using FedActors.Statistics.Evaluation;
 using FedActors.Tables.Inputs;
 using FedActors.Tables.Patients;
@@ -69,5 +70,5 @@ internal sealed class FilledValues
     }
 
     private static string Name(List<InputPlan> inputs) =>
-        HospitalChecks.Some([.. inputs.Select(input => $"'{input.Column}'")], PatientTableQuestion.MostInputs);
+        ShortList.Of([.. inputs.Select(input => $"'{input.Column}'")], PatientTableQuestion.MostInputs);
 }

@@ -3,6 +3,7 @@ using FedActors.Core.Results;
 using FedActors.Core.Steps;
 using FedActors.Learning.Evaluation;
 using FedActors.Learning.Trainers;
+using FedActors.Protocol.Faults;
 using FedActors.Statistics.Evaluation;
 using FedActors.Tables.Groups;
 using FedActors.Tables.Inputs;
@@ -63,7 +64,7 @@ internal sealed class CountMissing(TrainingJob job) : IAnalysis
             return result;
         var counts = state.Find<NoisyCounts>()!;
         var named = shares.Columns.Select(column => $"'{column.Column}'").ToList();
-        var columns = named.Count == 0 ? "" : $", above all in {HospitalChecks.Some(named)}";
+        var columns = named.Count == 0 ? "" : $", above all in {ShortList.Of(named)}";
         return result.Warn(EvaluationFaults.ValuesFilledIn,
             $"About {100 * counts.WithMissing / counts.Patients:0} % of the patients lack a value{columns}. The noisy "
             + "mean of a column stands for its missing values.");

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using FedActors.Learning.Trainers;
+using FedActors.Protocol.Faults;
 using FedActors.Tables.Patients;
 using FedActors.Tables.Questions;
 
@@ -35,7 +36,7 @@ internal sealed class FindingNotes
     {
         var sorted = same.OrderBy(one => one.Hospital, StringComparer.Ordinal)
             .ThenBy(one => one.Details, StringComparer.Ordinal).DistinctBy(one => one.Hospital).ToList();
-        var hospitals = HospitalChecks.Some(sorted.ConvertAll(one => one.Hospital));
+        var hospitals = ShortList.Of(sorted.ConvertAll(one => one.Hospital));
         var first = sorted[0];
         var place = sorted.Exists(one => one.Details != first.Details) ? $"At {first.Hospital}: " : "";
         return $"{hospitals}: {first.Text} {place}{first.Details}";

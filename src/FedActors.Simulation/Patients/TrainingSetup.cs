@@ -58,7 +58,7 @@ internal sealed class TrainingSetup(OpenedJob opened, SimulationOptions options,
     {
         var counts = reason.GroupBy(one => one.Hospital).Select(at =>
             $"{at.Sum(one => one.Patients):#,0} at {(at.Key.Length > 0 ? at.Key : "no hospital")}");
-        return $"{reason.Key} ({HospitalChecks.Some([.. counts], MostNamed)})";
+        return $"{reason.Key} ({ShortList.Of([.. counts], MostNamed)})";
     }
 
     private FederatedData PrepareData(ShortForm form)
@@ -145,7 +145,7 @@ internal sealed class TrainingSetup(OpenedJob opened, SimulationOptions options,
         let why = ColumnChecks.NearCopy(own.Table.Find(input.Column)!, form.Target, own.Table, own.Rows)
         where why is not null
         group (Name: $"{hospital.Hospital}", Why: why) by input.Column into same
-        let hospitals = HospitalChecks.Some([.. same.Select(one => one.Name)])
+        let hospitals = ShortList.Of([.. same.Select(one => one.Name)])
         select $"{hospitals}: '{same.Key}' {same.First().Why}. If so, leave the column out.";
 
     private List<string> CheckAlone(AnalysisRun run)

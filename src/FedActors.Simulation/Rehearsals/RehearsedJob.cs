@@ -96,7 +96,7 @@ public sealed class RehearsedJob
         var renamed = sites.Where(site => $"{site.Key}" != site.Value)
             .Select(site => $"'{site.Key}' is {site.Value}").ToList();
         if (renamed.Count > 0)
-            _notes.Add($"Nodes need plain names: {HospitalChecks.Some(renamed)}. A hospital's random choices follow "
+            _notes.Add($"Nodes need plain names: {ShortList.Of(renamed)}. A hospital's random choices follow "
                 + "from its name, so the model can differ from the simulation's.");
         if (cohort.OfNoHospital.Count > 0)
             _notes.Add($"Patients of no hospital that trains: {cohort.OfNoHospital.Count:#,0}. No node gets them.");

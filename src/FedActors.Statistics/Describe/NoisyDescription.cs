@@ -122,7 +122,7 @@ internal sealed class NoisyDescription
             .WithUnits(_columns.Select(one => KeyValuePair.Create(one.Value.Column!.Name, one.Value.Column.Unit)));
         if (table.Hidden.Count > 0)
             result = result.Warn(NoiseFaults.HiddenByNoise,
-                $"The noise hides figures of {HospitalChecks.Some(table.Hidden)}. "
+                $"The noise hides figures of {ShortList.Of(table.Hidden)}. "
                 + "Describe fewer columns, declare narrower ranges, include more patients, or raise privacy.epsilon.");
         return NoisyEstimate.AddShares(result, table.Shown);
     }

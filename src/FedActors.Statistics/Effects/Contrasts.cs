@@ -82,7 +82,7 @@ internal sealed class Contrasts
                 ("*", [var left, var right]) when ReadNumber(right) is { } times => Expand(left, factor * times),
                 ("/", [var left, var right]) when ReadNumber(right) is { } divisor => Expand(left, factor / divisor),
                 _ => throw source.Refuse(syntax, $"'{name}' is no coefficient.",
-                    $"{Form} The coefficients are {FitReport.Quote([.. names])}."),
+                    $"{Form} The coefficients are {ShortList.Quote([.. names])}."),
             };
         }
     }

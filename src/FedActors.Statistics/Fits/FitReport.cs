@@ -1,4 +1,5 @@
 using FedActors.Core.Results;
+using FedActors.Protocol.Faults;
 using FedActors.Protocol.Numerics;
 using FedActors.Tables.Faults;
 
@@ -24,7 +25,6 @@ public delegate string? Proposal(string key, string value);
 /// <param name="names">One for each coefficient.</param>
 public sealed class FitReport(Estimates estimates, string[] names, FitRemedies remedies)
 {
-    private const int MostNamed = 12;
 
     /// <summary>Whether a later part replaces the intervals, and says how it has computed them.</summary>
     public bool IsPooled { get; init; }
@@ -35,13 +35,6 @@ public sealed class FitReport(Estimates estimates, string[] names, FitRemedies r
 
     private FitMethod Method => estimates.Method;
     private FitStatus Status => estimates.Search.Status;
-
-    /// <summary>The first names, in quotes.</summary>
-    public static string Quote(string[] names)
-    {
-        var first = $"'{string.Join("', '", names.Take(MostNamed))}'";
-        return names.Length > MostNamed ? $"{first} and {names.Length - MostNamed} more" : first;
-    }
 
     /// <param name="cellsOf">Gets the place of a coefficient.</param>
     public JobResult AddTo(JobResult result, Func<int, Cells> cellsOf)
@@ -142,5 +135,5 @@ public sealed class FitReport(Estimates estimates, string[] names, FitRemedies r
             + consequence;
     }
 
-    private string Name(Func<int, bool> isMeant) => Quote([.. names.Where((_, column) => isMeant(column))]);
+    private string Name(Func<int, bool> isMeant) => ShortList.Quote(names.Where((_, column) => isMeant(column)));
 }

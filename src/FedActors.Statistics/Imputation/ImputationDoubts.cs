@@ -1,5 +1,5 @@
 using FedActors.Core.Results;
-using FedActors.Statistics.Fits;
+using FedActors.Protocol.Faults;
 using FedActors.Tables.Faults;
 using FedActors.Tables.Formulas;
 using FedActors.Tables.Groups;
@@ -68,7 +68,7 @@ internal sealed class ImputationDoubts(ImputationPlan plan, CohortCounts counts,
             .Where(term => term.Variables.Length > 1 || IsCurved(term.Variables[0]));
         if (curved.Select(term => term.Name).ToArray() is [_, ..] terms)
             yield return $"The imputation knows no interactions and no curves. So it weakens those of "
-                + $"{FitReport.Quote(terms)}. Compare the result with that of the complete cases.";
+                + $"{ShortList.Quote(terms)}. Compare the result with that of the complete cases.";
 
         bool IsCurved(Variable variable)
         {
@@ -99,7 +99,7 @@ internal sealed class ImputationDoubts(ImputationPlan plan, CohortCounts counts,
     private IEnumerable<string> DescribeChains(double largestShare)
     {
         if (aliased.Length > 0)
-            yield return $"Among the patients who have {FitReport.Quote([.. aliased.Select(plan.Name)])}, a predictor "
+            yield return $"Among the patients who have {ShortList.Quote([.. aliased.Select(plan.Name)])}, a predictor "
                 + "never varies or repeats others. If that is not so for those with a missing value, nothing in the "
                 + "data says what it is.";
         var donors = Incomplete.Where(plan.IsMatched).Select(k => counts.Used - _missing[k]);

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using FedActors.Core.Numerics;
+using FedActors.Protocol.Faults;
 using FedActors.Statistics.Fits;
 using FedActors.Statistics.Numerics;
 using FedActors.Tables.Formulas;
@@ -108,7 +109,7 @@ internal sealed class RarePatterns
         var strays = ListStrays(Overlap, minimum).Where(one => !before.Patterns.Any(one.IsSame)).ToList();
         if (strays.Count > 0 && before.Recounts < LastPairs)
             return before.Add(strays, "A few patients differ from all others in which of these they lack: "
-                + $"{FitReport.Quote([.. strays.SelectMany(one => one.Values).Distinct()])}. They are left out.");
+                + $"{ShortList.Quote([.. strays.SelectMany(one => one.Values).Distinct()])}. They are left out.");
         // The column with the fewest missing values is the cheapest to give up.
         var suspects = incomplete.Intersect(isolating).ToList() is [_, ..] named ? named : incomplete;
         int[] cheapest = [suspects.MinBy(k => Overlap(k, k))];

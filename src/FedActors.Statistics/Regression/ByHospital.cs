@@ -93,7 +93,7 @@ internal sealed class ByHospital : IAnalysis
             return result;
         var small = result.MinimumCount > 1 ? $"a cell of fewer than {result.MinimumCount} patients, " : "";
         return result.Warn(AnalysisFaults.EstimateMissing,
-            $"These centres lack an own estimate: {FitReport.Quote(names)}. Such a centre has {small}too few patients "
+            $"These centres lack an own estimate: {ShortList.Quote(names)}. Such a centre has {small}too few patients "
             + "for the model, or no finite estimate. The heterogeneity leaves it out. The main model includes all "
             + "hospitals.");
     }

@@ -6,11 +6,11 @@ using FedActors.Core.Results;
 using FedActors.Core.Settings;
 using FedActors.Core.Steps;
 using FedActors.Core.VectorCodes;
+using FedActors.Protocol.Faults;
 using FedActors.Protocol.Numerics;
 using FedActors.Statistics.Fits;
 using FedActors.Statistics.FormulaFits;
 using FedActors.Statistics.Numerics;
-using FedActors.Tables.Patients;
 using FedActors.Tables.Questions;
 
 namespace FedActors.Statistics.Regression;
@@ -62,7 +62,7 @@ public sealed class CheckIntercepts(JobContext job, Func<State, CheckedFit> fitI
             return result;
         return result.Warn(RegressionFaults.HospitalConfounds,
             "The hospital may be a confounder. An own intercept for each "
-            + $"hospital would move {HospitalChecks.Some(moved, MostNamed)} standard errors. To compare patients only "
+            + $"hospital would move {ShortList.Of(moved, MostNamed)} standard errors. To compare patients only "
             + $"within their hospital, {advise()}.");
     }
 

@@ -1,4 +1,5 @@
 using FedActors.Core.Results;
+using FedActors.Protocol.Faults;
 using FedActors.Protocol.Numerics;
 using FedActors.Statistics.Fits;
 using FedActors.Statistics.FormulaFits;
@@ -76,7 +77,7 @@ public sealed class FormulaReport(FormulaModel model, FinishedFit finished, FitR
         string[] names = [.. constant.Where(column => column.Term is { HasHospital: false }).Select(Name).Distinct()];
         if (names.Length == 0)
             return result;
-        var finding = $"Each hospital has only one value of {FitReport.Quote(names)}.";
+        var finding = $"Each hospital has only one value of {ShortList.Quote(names)}.";
         // The checks of the columns say the same, but know less than the fit.
         var others = result.Warnings.RemoveAll(warning => warning.Text.StartsWith(finding, StringComparison.Ordinal));
         return (result with { Warnings = others }).Warn(CheckFaults.ExposureOfHospitals, $"{finding} So the units of "

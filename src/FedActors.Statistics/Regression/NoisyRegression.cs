@@ -244,9 +244,9 @@ internal sealed class NoisyRegression
         string[] numbers = [.. coefficients.UnresolvedNumbers.Select(k => _design.Columns[k].Name)];
         if (numbers.Length > 0)
             return $"The noise hides all coefficients, because the fit could not adjust for "
-                + $"{FitReport.Quote(numbers)}. Such a number fills only a small part of its range, or resembles "
+                + $"{ShortList.Quote(numbers)}. Such a number fills only a small part of its range, or resembles "
                 + $"another term. Declare a narrower range, or cap it with pmin() and pmax(). {More}";
-        return $"The noise hides {FitReport.Quote([.. hidden.Select(one => one.Name)])}. Such a term is rare, has few "
+        return $"The noise hides {ShortList.Quote([.. hidden.Select(one => one.Name)])}. Such a term is rare, has few "
             + $"events, or resembles another term. Join or remove rare values. {More}";
     }
 

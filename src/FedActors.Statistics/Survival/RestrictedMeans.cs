@@ -1,4 +1,5 @@
 using FedActors.Core.Results;
+using FedActors.Protocol.Faults;
 using FedActors.Protocol.Numerics;
 using FedActors.Statistics.Fits;
 using FedActors.Tables.Faults;
@@ -46,7 +47,7 @@ internal sealed class RestrictedMeans(SurvivalJob survival, double end)
         if (early.Count == 0)
             return result;
         return result.Warn(AnalysisFaults.AssumptionDoubtful, $"Too few patients were observed until "
-            + $"{NumberText.Of(end)} in {FitReport.Quote([.. early.Select(survival.NameGroup)])}. Such a curve keeps "
+            + $"{NumberText.Of(end)} in {ShortList.Quote([.. early.Select(survival.NameGroup)])}. Such a curve keeps "
             + "its last value, so its restricted mean can be too high. Lower rmean.");
     }
 }

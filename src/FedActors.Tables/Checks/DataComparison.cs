@@ -1,6 +1,7 @@
 using System.Runtime.CompilerServices;
 using FedActors.Core.Results;
 using FedActors.Core.Steps;
+using FedActors.Protocol.Faults;
 using FedActors.Tables.Groups;
 using FedActors.Tables.Inputs;
 using FedActors.Tables.Patients;
@@ -124,8 +125,7 @@ internal sealed class DataComparison
         : result.Warn(CheckFaults.ExposureOfHospitals, $"Each hospital has only one value of {Quote(columns)}. So the "
             + "units of a comparison by such a column are the hospitals, and not their patients.");
 
-    private static string Quote(IEnumerable<string> columns) =>
-        HospitalChecks.Some([.. columns.Select(column => $"'{column}'")], MostNamed);
+    private static string Quote(IEnumerable<string> columns) => ShortList.Quote(columns, MostNamed);
 
     private IEnumerable<Place> ListPlaces() => Difference.OfOutcome.Select(kind => new Place(Column: null, kind))
         .Concat(_columns.SelectMany(column => Difference.OfColumns.Select(kind => new Place(column.Name, kind))));

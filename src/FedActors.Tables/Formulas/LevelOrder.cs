@@ -1,3 +1,4 @@
+using FedActors.Protocol.Faults;
 using FedActors.Tables.Patients;
 
 namespace FedActors.Tables.Formulas;
@@ -46,6 +47,6 @@ public static class LevelOrder
     internal static string DescribeGuess(Expression category)
     {
         var sorter = HasRanks(category) ? "their codes have" : "the alphabet has";
-        return $"Only {sorter} ordered the values of '{category.Name}': {HospitalChecks.Some(category.Levels)}.";
+        return $"Only {sorter} ordered the values of '{category.Name}': {ShortList.Of(category.Levels)}.";
     }
 }

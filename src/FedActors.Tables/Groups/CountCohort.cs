@@ -118,8 +118,6 @@ public sealed class CountCohort : IAnalysis
 
     private static string Shorten(string text) => text.Length > 80 ? $"{text[..77]}..." : text;
 
-    private static string Quote(IEnumerable<string> columns) => HospitalChecks.Some([.. columns.Select(c => $"'{c}'")]);
-
     private static string ListReasons(CohortCounts counts)
     {
         var reasons = counts.Losses.Where(loss => loss.Patients > 0).Select(loss => loss.Rule.Reason).ToList();
@@ -162,14 +160,14 @@ public sealed class CountCohort : IAnalysis
             .ToHashSet(StringComparer.OrdinalIgnoreCase);
         var causes = new List<string>();
         if (counts.HospitalsExcluded > 0)
-            causes.Add($"The filter on {Quote(_filtered)} selects no patient at some hospitals.");
+            causes.Add($"The filter on {ShortList.Quote(_filtered)} selects no patient at some hospitals.");
         foreach (var rule in counts.Losses.Where(loss => loss.Hospitals > 0).Select(loss => loss.Rule))
         {
             var lacking = rule.Keeps.Columns.RemoveAll(column => !empty.Contains(column));
-            var read = rule.Keeps.Columns.IsEmpty ? "" : $" (it reads {Quote(rule.Keeps.Columns)})";
+            var read = rule.Keeps.Columns.IsEmpty ? "" : $" (it reads {ShortList.Quote(rule.Keeps.Columns)})";
             causes.Add(lacking.IsEmpty
                 ? $"Some hospitals lose their patients to this rule: {Shorten(rule.Reason)}{read}."
-                : $"Some hospitals have no value in {Quote(lacking)}.");
+                : $"Some hospitals have no value in {ShortList.Quote(lacking)}.");
         }
         return causes.Count > 0
             ? string.Join(' ', causes.Distinct())

@@ -4,9 +4,9 @@
 //      A level that is only left out would follow from the others and their total.
 
 using System.Collections.Immutable;
+using FedActors.Protocol.Faults;
 using FedActors.Protocol.Studies;
 using FedActors.Tables.Formulas;
-using FedActors.Tables.Patients;
 
 namespace FedActors.Tables.Groups;
 
@@ -51,7 +51,7 @@ public sealed class LevelJoin(Expression category, IReadOnlyList<double[]> cells
     public static string Explain(ImmutableArray<JoinedLevel> levels) => string.Join(' ',
         from level in levels
         where level.Places.Length > 1
-        let members = HospitalChecks.Some([.. level.Members.Select(member => $"'{member}'")], most: 20)
+        let members = ShortList.Of([.. level.Members.Select(member => $"'{member}'")], most: 20)
         select $"The values {members} count as one, '{level.Name}'.");
 
     /// <summary>The levels of a category, with one of them moved to the front.</summary>

@@ -293,7 +293,7 @@ public static partial class ColumnChecks
         string[] rows = [.. Enumerable.Range(0, column is null ? 0 : table.Rows).Where(row => column!.IsMissing(row))
             .Select(row => files?.Text(row) ?? $"row {row + 1}")];
         return rows.Length == 0 ? null : $"Records without a value in the target '{column!.Name}': {rows.Length:#,0} "
-            + $"({HospitalChecks.Some(rows)}). They are left out.";
+            + $"({ShortList.Of(rows)}). They are left out.";
     }
 
     /// <summary>Which columns of numbers have values that are not numbers, one sentence each.</summary>

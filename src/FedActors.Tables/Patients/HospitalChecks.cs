@@ -5,6 +5,7 @@
 //  Words:      a hospital writes numbers where others write words, or has none of the words of the others.
 
 using System.Text.RegularExpressions;
+using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Numerics;
 
@@ -111,18 +112,14 @@ public static partial class HospitalChecks
         int HospitalsWith(int code) => codes.Count(one => one.Codes.Contains(code));
 
         static string Names(List<(string Hospital, HashSet<int> Codes)> some) =>
-            Some([.. some.Select(one => one.Hospital)], 3);
+            ShortList.Of([.. some.Select(one => one.Hospital)], 3);
     }
-
-    /// <summary>The first entries of a list, and how many more there are.</summary>
-    public static string Some(IReadOnlyList<string> all, int most = 10) =>
-        string.Join(", ", all.Take(most)) + (all.Count > most ? $" and {all.Count - most:#,0} more" : "");
 
     /// <summary>One note for all hospitals without a training patient.</summary>
     /// <param name="fate">What has become of their patients, such as "held out".</param>
     public static string ExplainIdle(IReadOnlyList<HospitalId> hospitals, string fate)
     {
-        var names = Some([.. hospitals.Select(hospital => $"{hospital}")]);
+        var names = ShortList.Of([.. hospitals.Select(hospital => $"{hospital}")]);
         var consequence = hospitals.Count == 1 ? $"{names} does not train" : "these hospitals do not train";
         return $"All patients of {names} are {fate}, so {consequence}.";
     }

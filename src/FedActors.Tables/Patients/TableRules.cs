@@ -19,7 +19,7 @@ public static class TableRules
         var fix = "Add the column to the query.";
         if (others.Count > 0)
         {
-            what += $" Also missing: {HospitalChecks.Some([.. others.Select(one => $"'{one}'")])}.";
+            what += $" Also missing: {ShortList.Of([.. others.Select(one => $"'{one}'")])}.";
             fix = "Add the columns to the query.";
         }
         var unused = table.Columns.Select(column => column.Name).Except(names, StringComparer.OrdinalIgnoreCase);
