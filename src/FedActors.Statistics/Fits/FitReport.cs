@@ -25,7 +25,6 @@ public delegate string? Proposal(string key, string value);
 /// <param name="names">One for each coefficient.</param>
 public sealed class FitReport(Estimates estimates, string[] names, FitRemedies remedies)
 {
-
     /// <summary>Whether a later part replaces the intervals, and says how it has computed them.</summary>
     public bool IsPooled { get; init; }
 

@@ -6,7 +6,6 @@ using FedActors.Protocol.Faults;
 using FedActors.Protocol.Studies;
 using FedActors.Tables.Faults;
 using FedActors.Tables.Formulas;
-using FedActors.Tables.Patients;
 using FedActors.Tables.Questions;
 
 namespace FedActors.Tables.Groups;
