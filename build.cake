@@ -161,6 +161,21 @@ Task("Reference").IsDependentOn("Build").Does(() => DotNetTest(solution, new Dot
     EnvironmentVariables = { ["FEDACTORS_WRITE_REFERENCE"] = "true" },
 }));
 
+// Walks through the demo in a browser, and replaces the README's pictures of the consoles. Look at them afterwards.
+Task("Pictures").Does(() =>
+{
+    const string taken = $"{artifacts}/screenshots/readme";
+    CleanDirectory(taken);
+    DotNetTest(endToEndTests, new DotNetTestSettings
+    {
+        Configuration = configuration,
+        NoBuild = HasArgument("no-build"),
+        Filter = "DemoTests",
+    });
+    foreach (var picture in new[] { "hospital-console.png", "federation-console.png" })
+        CopyFileToDirectory($"{taken}/{picture}", "docs/pictures");
+});
+
 // Samples without their own data run only if --data=DIR names a folder with ist/, heart-disease/ and tcga-brca/.
 // The samples with images need an encoder or PyTorch first. Their READMEs give the commands.
 Task("Samples").IsDependentOn("Build").Does(() =>

@@ -1,9 +1,11 @@
 using System.CommandLine;
+using System.Text.Json.Nodes;
 using FedActors.Client.Consoles;
 using FedActors.Core.Studies;
 using FedActors.Hospital.Officer;
 using FedActors.Hospital.Setup;
 using FedActors.Protocol.Faults;
+using FedActors.Runtime.Hocon;
 using FedActors.Simulation.Patients;
 using FedActors.Simulation.Rehearsals;
 using static FedActors.CommandLine.CommandOptions;
@@ -46,9 +48,7 @@ internal static class DemoCommand
         var options = new SimulationOptions(
             Unpack(Path.Combine(path, RehearsalFolder.Sample)), null, path, [], Fresh: true);
         var job = RehearsedJob.Load(options, RehearsalMemory.MeasureFreeBytes(), cancel);
-        const string Purpose = "Can five hospitals together learn to recognise malignant breast tumours?";
-        var study = new RehearsedStudy("biopsies", Purpose, [job]) { MaximumAccess = AccessLevel.Private };
-        await using var rehearsal = new Rehearsal(study, path, port: 0, terminal.ToProgress());
+        await using var rehearsal = new Rehearsal(PlanStudy(job), path, port: 0, terminal.ToProgress());
         await rehearsal.LeaveApprovalAsync(Visited, cancel);
         var line = new HubLine(await rehearsal.ConnectAsync(cancel), rehearsal.ConnectAsync);
         await using var console = await OpenConsole.StartAsync(line, port: 0, terminal.Clock);
@@ -62,6 +62,31 @@ internal static class DemoCommand
         }, cancel);
         await rehearsal.SuperviseAsync(serving);
     }
+
+    // The study asks for no more than its one job needs, as a careful researcher's would.
+    private static RehearsedStudy PlanStudy(RehearsedJob job) =>
+        new("biopsies", "Can five hospitals together tell malignant breast tumours from benign ones?", [job])
+        {
+            MaximumAccess = AccessLevel.Private,
+            LifetimeEpsilon = 4,
+            Keys = new JsonObject
+            {
+                ["ethics"] = "Demo Ethics Committee, vote 17",
+                ["legal"] = new JsonObject
+                {
+                    ["controller"] = "Demo University Hospital",
+                    ["basis"] = "GDPR Articles 6(1)(e) and 9(2)(j)",
+                    ["permit"] = "Demo Data Access Board, permit 42",
+                    ["contact"] = "biopsies@example.org",
+                },
+                ["columns"] = HoconWriter.List(job.Job.Dictionary.Select(column => column.Name)),
+                ["privacy"] = new JsonObject
+                {
+                    ["epsilon"] = job.Job.Privacy.Epsilon,
+                    ["delta"] = job.Job.Privacy.Delta,
+                },
+            },
+        };
 
     private static string Explain(Uri hospital, Uri federation) => $"""
 

@@ -167,7 +167,8 @@ internal sealed class NotebookCommands(Terminal terminal, Simulate simulate)
         {
             console.WriteLine();
             console.WriteLine("The simulation's own test. It has no noise, and hides no small count.");
-            ComparisonText.PrintTable(console, summary, CaseWords.Choose(DataStory.None, result.Result.ModelFacts));
+            var words = CaseWords.Choose(DataStory.None, result.Result.ModelFacts, result.Result.Label);
+            ComparisonText.PrintTable(console, summary, words);
         }
         var lines = $"{text}".TrimEnd().Split('\n').Select(line => line.TrimEnd());
         return result.ToDocument(string.Join('\n', lines));

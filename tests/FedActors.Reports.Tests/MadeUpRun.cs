@@ -22,7 +22,7 @@ public static class MadeUpRun
 
     public static ImmutableArray<string> Hospitals { get; } = ["amsterdam", "berlin", "madrid", "milan", "paris"];
 
-    public static CaseWords Words { get; } = new("tumour", "tumours", "biopsies");
+    public static CaseWords Words { get; } = new("malignant", "malignant cases", "biopsies");
 
     public static RunSummary Summary { get; } = new(
         "breast-tumour", 1, "fedavg", 5, 60, 31, 3.125,
@@ -91,7 +91,8 @@ public static class MadeUpRun
     /// <summary>The content of a simulation's report.</summary>
     public static ReportView Show(RunSummary summary)
     {
-        var story = new DataStory("Breast tumours: five hospitals", "tumour", "tumours", "biopsies", "CC BY 4.0", "");
+        var story = new DataStory(
+            "Breast tumours: five hospitals", Words.Positive, Words.Plural, Words.Case, "CC BY 4.0", "");
         var counts = Hospitals.Zip([16, 2, 38, 28, 6], (name, cases) => new HospitalCounts(name, 40, cases));
         var simulation = new ComparisonView(summary, Rounds, [.. counts], "fedactors simulate job.conf --seed 1");
         return new ReportView(Result, story)
@@ -136,7 +137,7 @@ public static class MadeUpRun
             1240, 2480, 41.5, WeightsSha256, 0, evaluated ? 0.12 + 0.5 * Math.Exp(-round / 9.0) : double.NaN);
     }
 
-    /// <summary>Metrics for 122 tumours and 247 harmless biopsies.</summary>
+    /// <summary>Metrics for 122 malignant and 247 benign biopsies.</summary>
     private static Metrics MetricsOf(double auroc, int missed, int falseAlarms) => new()
     {
         Auroc = auroc,

@@ -44,7 +44,7 @@ public sealed class PatientsPageTests
 
     [Test]
     public void The_first_sentence_says_who_the_patients_are() => Assert.That(PageText.Read(Page),
-        Does.Contain("200 biopsies of 5 hospitals: 90 tumours (45.0 %) and 110 others."));
+        Does.Contain("200 biopsies of 5 hospitals: 90 malignant cases (45.0 %) and 110 others."));
 
     [Test]
     public void Each_column_has_a_line_and_small_counts_are_dashes() =>
@@ -119,7 +119,7 @@ public sealed class PatientsPageTests
 
     private static string Render(PatientStatistics statistics, JobResult? result = null, DataStory? story = null)
     {
-        story ??= new DataStory("Breast tumours", "tumour", "tumours", "biopsies", "CC BY 4.0", "");
+        story ??= new DataStory("Breast tumours", "malignant", "malignant cases", "biopsies", "CC BY 4.0", "");
         var published = CellSuppression.Apply(PublishedStatistics.Add(statistics, [], result ?? Empty));
         return Pages.Render(new ReportView(published, story));
     }

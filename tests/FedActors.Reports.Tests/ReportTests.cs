@@ -50,7 +50,8 @@ public sealed class ReportTests
     {
         var rows = Table(Page, "Model");
         Assert.That(rows[0], Is.EqualTo((string[])
-            ["Model", "Trained onbiopsies (tumours)", "Accuracy", "Tumours missedof 122", "False alarmsof 247", "AUROC"]));
+            ["Model", "Trained onbiopsies (malignant cases)", "Accuracy", "Malignant cases missedof 122",
+                "False alarmsof 247", "AUROC"]));
         Assert.That(rows.Skip(1), Is.EqualTo((string[][])
         [
             ["Federated model", "200 (90)", "96.2 %", "8", "6", "0.9920.985 to 0.996"],
@@ -86,7 +87,8 @@ public sealed class ReportTests
     [Test]
     public void The_first_sentence_is_the_answer() => Assert.That(
         PageText.Read(PageText.Parse(Page).Descendants("p").First()),
-        Is.EqualTo("The federated model finds 114 of 122 tumours. It gives 6 false alarms among 247 other biopsies."));
+        Is.EqualTo("The federated model finds 114 of 122 malignant cases. "
+            + "It gives 6 false alarms among 247 other biopsies."));
 
     [Test]
     public void Patients_who_were_left_out_are_on_the_page_with_the_reason()
@@ -186,10 +188,14 @@ public sealed class ReportTests
     }
 
     [Test]
-    public void The_page_is_readable_with_neutral_words_for_the_outcome()
+    public void Without_words_of_the_job_the_label_of_the_target_names_the_outcome()
     {
-        var text = PageText.Read(Pages.Render(MadeUpRun.Show(MadeUpRun.Summary) with { Story = DataStory.None }));
-        Assert.That(text, Does.Contain("369 held-out patients (122 cases, 247 others)").And.Contain("Cases missed"));
+        var view = MadeUpRun.Show(MadeUpRun.Summary) with { Story = DataStory.None };
+        Assert.That(PageText.Read(Pages.Render(view)),
+            Does.Contain("369 held-out patients (122 cases with “malignant”, 247 others)"));
+
+        var labelled = view with { Result = view.Result.AddLabel("malignant", "Carcinoma") };
+        Assert.That(PageText.Read(Pages.Render(labelled)), Does.Contain("Cases with “Carcinoma” missed"));
     }
 
     [Test]
@@ -245,7 +251,7 @@ public sealed class ReportTests
             Pooled = none with { MaxWeightDifference = double.NaN },
             Alone = AloneSummary.Of([none with { Hospital = "amsterdam", TrainedOn = 40 }]),
         };
-        AssertNoComparison(summary, "The federated model misses 8 of 122 tumours and gives 6 false alarms.");
+        AssertNoComparison(summary, "The federated model misses 8 of 122 malignant cases and gives 6 false alarms.");
         AssertNoComparison(
             summary with
             {

@@ -22,7 +22,7 @@ public static class TrainingTables
             var about = result.Privacy.Epsilon is null ? "" : "about ";
             metrics = metrics with { Rows = [[name, $"{about}{ResultText.Count(patients)}"], .. metrics.Rows] };
         }
-        return [metrics, .. EvaluationTables.List(result, CaseWords.Choose(DataStory.None, model))];
+        return [metrics, .. EvaluationTables.List(result, CaseWords.Choose(DataStory.None, model, result.Label))];
     }
 
     /// <summary>Each model of a simulation, with its metrics on the same patients.</summary>

@@ -44,7 +44,7 @@ public static class Headline
         var count = $"{shown.Patients:#,0}";
         var records = shown.Records == shown.Patients ? "" : $" with {ResultText.Count(shown.Records)} records";
         var hospitals = ResultText.Plural(result.CountHospitals(), "hospital");
-        var cases = CaseWords.Choose(story, model: null).Case;
+        var cases = CaseWords.Choose(story, model: null, result.Label).Case;
         return $"{count} {cases}{records} of {hospitals}{DescribeGroups(result, shown, story)}.";
     }
 

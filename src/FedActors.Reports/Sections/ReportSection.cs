@@ -24,7 +24,7 @@ public abstract class ReportSection : ComponentBase
     /// <summary>Null unless a simulation has trained a model.</summary>
     protected RunSummary? Summary => View.Comparison?.Summary;
 
-    protected CaseWords Words => field ??= CaseWords.Choose(View.Story, View.Model);
+    protected CaseWords Words => field ??= CaseWords.Choose(View.Story, View.Model, Result.Label);
 
     /// <summary>Only for the sections that need a <see cref="ReportView.Model"/>.</summary>
     protected ModelFacts Model => View.Model!;

@@ -26,6 +26,9 @@ public sealed class HospitalSetup(RehearsedJob job, RehearsedHospital hospital, 
     /// <inheritdoc cref="RehearsedStudy.MaximumAccess"/>
     public AccessLevel MaximumAccess { get; init; } = AccessLevel.Trusted;
 
+    /// <inheritdoc cref="RehearsedStudy.LifetimeEpsilon"/>
+    public double LifetimeEpsilon { get; init; } = SimulatedPrivacy.EpsilonLifetime;
+
     /// <summary>Writes the hospital's files, and returns the path of its node file.</summary>
     /// <exception cref="FaultException">FA-8003: a file of the job has the name of one of the node's files.</exception>
     public string Write(TimeProvider clock)
@@ -72,8 +75,8 @@ public sealed class HospitalSetup(RehearsedJob job, RehearsedHospital hospital, 
               maximum-access = {{EnumText.Of(MaximumAccess)}}
               patients-per-coefficient = 1
               modes = [patient-local, patient-distributed, hospital]
-              epsilon-lifetime = {{SimulatedPrivacy.EpsilonLifetime}}
-              epsilon-per-job = {{SimulatedPrivacy.EpsilonPerJob}}
+              epsilon-lifetime = {{LifetimeEpsilon}}
+              epsilon-per-job = {{Math.Min(LifetimeEpsilon, SimulatedPrivacy.EpsilonPerJob)}}
               delta-lifetime = {{delta}}
               delta-per-job = {{Math.Min(delta, SimulatedPrivacy.DeltaPerJob)}}
               minimum-noise-multiplier = {{PrivacyRange.LeastNoiseMultiplier}}

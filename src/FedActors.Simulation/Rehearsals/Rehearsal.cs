@@ -237,9 +237,12 @@ public sealed class Rehearsal : IAsyncDisposable
         var hub = Start(Hub, _federation.WriteNodeFile(Hub, $"hub.management.port = {_managementPort}"));
         var files = _study.Setup.Hospitals.ToDictionary(
             hospital => hospital.Site,
-            hospital =>
-                new HospitalSetup(_study.Setup, hospital, _federation) { Proxy = Proxy, MaximumAccess = level }
-                    .Write(_progress.Clock));
+            hospital => new HospitalSetup(_study.Setup, hospital, _federation)
+            {
+                Proxy = Proxy,
+                MaximumAccess = level,
+                LifetimeEpsilon = _study.LifetimeEpsilon,
+            }.Write(_progress.Clock));
         // Ask no endpoint before our hub owns it. With --port, the hub of another federation could answer there.
         await WaitForAsync(() => Task.FromResult<string[]>(hub.IsListening ? [] : [Hub]), cancel);
         // A few nodes start at a time. Otherwise they would keep the hub from answering.

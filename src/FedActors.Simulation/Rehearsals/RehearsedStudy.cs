@@ -23,7 +23,7 @@ public sealed record RehearsedStudy(string Name, string Purpose, ImmutableArray<
     private const int ExploringJobs = 100;
 
     /// <summary>The keys that the rehearsal keeps of a study file, or else gives its own study.</summary>
-    private JsonObject Keys { get; init; } = new()
+    public JsonObject Keys { get; init; } = new()
     {
         ["columns"] = HoconWriter.List(["*", StudyPlan.HospitalColumn]),
         ["explore"] = new JsonObject
@@ -38,9 +38,11 @@ public sealed record RehearsedStudy(string Name, string Purpose, ImmutableArray<
         },
     };
 
-    /// <summary>The highest level that the hospitals' policies allow. Below trusted, the study does not explore.
-    /// </summary>
+    /// <summary>The highest level that the hospitals' policies allow.</summary>
     public AccessLevel MaximumAccess { get; init; } = AccessLevel.Trusted;
+
+    /// <summary>The epsilon that the hospitals' policies allow for all studies together.</summary>
+    public double LifetimeEpsilon { get; init; } = SimulatedPrivacy.EpsilonLifetime;
 
     /// <summary>Null unless the user gave a study file.</summary>
     public StudyPlan? Plan { get; private init; }
@@ -85,8 +87,6 @@ public sealed record RehearsedStudy(string Name, string Purpose, ImmutableArray<
     public string Write(DateTimeOffset now)
     {
         var study = Keys.DeepClone().AsObject();
-        if (MaximumAccess < AccessLevel.Trusted)
-            study.Remove("explore");
         study["name"] = Name;
         study["minimum-count"] = Setup.Job.MinimumCount;
         study["purpose"] = Purpose;

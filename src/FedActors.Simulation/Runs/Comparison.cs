@@ -15,6 +15,7 @@ using FedActors.Simulation.Federation;
 using FedActors.Simulation.Images;
 using FedActors.Simulation.Patients;
 using FedActors.Statistics.Evaluation;
+using FedActors.Tables.Formulas;
 using FedActors.Tables.Inputs;
 using FedActors.Tables.Patients;
 
@@ -158,7 +159,7 @@ internal sealed class Comparison : IDisposable
 
     public ComparedRun Describe(RunSummary summary, FinishedJob finished)
     {
-        var words = CaseWords.Choose(_job.Opened.Source.Story, Model.Facts);
+        var words = CaseWords.Choose(_job.Opened.Source.Story, Model.Facts, new Labels(_job.Opened.Job.Columns).Name);
         return new ComparedRun(summary, [.. _rounds.Lines], words, WasFinished(finished), _rounds.CommittedBefore)
         {
             Warning = Model.FindWarning(RoundRecord.ListIterations(finished.Rounds)),

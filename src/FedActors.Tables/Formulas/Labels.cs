@@ -23,6 +23,9 @@ public sealed class Labels(DataDictionary dictionary)
     /// <summary>Such as "Age", or "Age >= 75".</summary>
     public string Name(Expression value) => ExpressionText.Label(ExpressionText.Unwrap(value.Name), Name);
 
+    /// <summary>A column's label, or else its name.</summary>
+    public string Name(string column) => dictionary.Find(column) is { Label: not "" and var label } ? label : column;
+
     /// <summary>Such as "Age (years)".</summary>
     public string NameWithUnit(Expression value) =>
         FindUnit(value) is { Length: > 0 } unit ? $"{Name(value)} ({unit})" : Name(value);
@@ -124,8 +127,6 @@ public sealed class Labels(DataDictionary dictionary)
             return NameWithUnit(value);
         return $"{Name(name)}, per {divisor} {divided.Unit}".TrimEnd();
     }
-
-    private string Name(string column) => dictionary.Find(column) is { Label: not "" and var label } ? label : column;
 
     private bool IsBoolean(string name) => dictionary.Find(name.Trim('`'))?.Type == ColumnType.Boolean;
 }

@@ -43,8 +43,8 @@ internal static class ReferenceTexts
         #   # node.hospital.trainers.
         #   trainer { command = [python3, train.py] }
         #   # Texts for the report: its title, what label 1 means, what a row is, where the data come from.
-        #   title = "Five hospitals learn to recognise breast tumours"
-        #   words { positive = tumour, plural = tumours, case = biopsies }
+        #   title = "Five hospitals learn to recognise malignant breast tumours"
+        #   words { positive = malignant, plural = "malignant cases", case = biopsies }
         #   attribution = "..."
         #   files-from = "..."
         # }

@@ -47,6 +47,10 @@ public sealed class DemoTests
         await officer.FollowAsync("Inbox");
         await officer.FollowAsync("Read and approve");
         await browser.InspectAsync(officer, "demo-approval");
+        await Chromium.TakePictureAsync(officer, "hospital-console");
+        Assert.That(await officer.InnerTextAsync("main"),
+            Does.Contain("stay within epsilon 2 ").And.Contain("None beyond those of this level")
+                .And.Not.Contain("not stated").And.Not.Contain("epsilon 10").And.Not.Contain("l2"));
 
         await officer.EmulateMediaAsync(new() { Media = Media.Print });
         Assert.That(
@@ -62,6 +66,8 @@ public sealed class DemoTests
     {
         await researcher.SeeAsync("Read the report");
         await browser.InspectAsync(researcher, "demo-job");
+        await Chromium.TakePictureAsync(researcher, "federation-console");
+        var stage = await researcher.InnerTextAsync("#stage");
 
         var download = await researcher.RunAndWaitForDownloadAsync(() => researcher.GetByText("Download").ClickAsync());
         var result = Path.Combine(folder, "result");
@@ -83,7 +89,9 @@ public sealed class DemoTests
         var (exit, verified, error) = Fedactors.RunHere("result", "verify", result, "--fingerprint", fingerprint);
         Assert.That(exit, Is.Zero, error);
         Assert.That(verified, Does.Contain("amsterdam"));
-        return JobResult.Parse(await File.ReadAllBytesAsync(Path.Combine(result, "result.json")));
+        var signed = JobResult.Parse(await File.ReadAllBytesAsync(Path.Combine(result, "result.json")));
+        Assert.That(stage, Does.Contain(signed.Metrics is null ? "FA-4082" : "Value (95 % CI)"));
+        return signed;
     }
 
     private static async Task SeeOwnHospitalAsync(Chromium browser, IPage officer, JobResult result)
