@@ -78,8 +78,11 @@ name_family <- function(family) {
   if (!inherits(family, "family")) return(family)
   usual <- c(gaussian = "identity", binomial = "logit", poisson = "log")
   if (!identical(unname(usual[family$family]), family$link)) {
+    ratios <- if (family$family == "binomial" && family$link == "log") {
+      ' For risk ratios, write family = poisson, errors = "hc0". That is the modified Poisson regression.'
+    }
     refuse("FedActors cannot fit the family ", family$family, " with the link ", family$link, ". It fits gaussian, ",
-           "binomial and poisson with their usual links. Name any other family as a text: see ?fa_glm.")
+           "binomial and poisson with their usual links. Name any other family as a text: see ?fa_glm.", ratios)
   }
   family$family
 }

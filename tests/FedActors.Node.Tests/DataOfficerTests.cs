@@ -1,6 +1,7 @@
 using FedActors.Client.JobFiles;
 using FedActors.Data.Faults;
 using FedActors.Hospital.Approvals;
+using FedActors.Hospital.Consoles;
 using FedActors.Hospital.Faults;
 using FedActors.Hospital.Officer;
 using FedActors.Hospital.Records;
@@ -11,6 +12,10 @@ using FedActors.Protocol.Identity;
 using FedActors.Protocol.SecureSum;
 using FedActors.Protocol.Studies;
 using FedActors.Reports.Studies;
+using Microsoft.AspNetCore.Components;
+using Microsoft.AspNetCore.Components.Web;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Extensions.Time.Testing;
 
 namespace FedActors.Node.Tests;
@@ -147,6 +152,30 @@ public sealed class DataOfficerTests : IDisposable
 
         Assert.That(Officer.Renew("trial").Study.CountJobsLeft(), Is.EqualTo(allowed));
         Assert.That(Officer.Approve("trial").Study.CountJobsLeft(), Is.EqualTo(3));
+    }
+
+    [Test]
+    public async Task The_inbox_says_that_exploring_waits_after_a_renewal()
+    {
+        Receive("trial", plan => plan with { Version = 2, Reason = "More.", Explore = new(["describe"], 3) });
+        Officer.Approve("trial");
+        WritePatients(125);
+
+        Officer.Renew("trial");
+        Assert.That(await ReadInboxAsync(), Does.Contain("Exploring in study trial").And.Not.Contain("Nothing waits"));
+
+        Officer.Approve("trial");
+        Assert.That(await ReadInboxAsync(), Does.Contain("Nothing waits").And.Not.Contain("Exploring"));
+
+        async Task<string> ReadInboxAsync()
+        {
+            var inbox = new InboxPage.Model(Officer.ListStudies(), [], _ => false, _ => false, OldCopy: null);
+            var view = ParameterView.FromDictionary(new Dictionary<string, object?> { ["View"] = inbox });
+            await using var services = new ServiceCollection().BuildServiceProvider();
+            await using var renderer = new HtmlRenderer(services, NullLoggerFactory.Instance);
+            return await renderer.Dispatcher.InvokeAsync(
+                async () => (await renderer.RenderComponentAsync<InboxPage>(view)).ToHtmlString());
+        }
     }
 
     [TestCase(100, 1)]

@@ -43,3 +43,9 @@ test_that("the argument offset gets its formula", {
   expect_error(fa_glm(fell ~ sex, poisson, simulate(plain), offset = log(bmi)), "fell ~ sex + offset(log(bmi))",
                fixed = TRUE)
 })
+
+test_that("the log link of a yes or no names the regression that gives risk ratios", {
+  expect_error(fa_glm(fell ~ bmi, binomial("log"), simulate(plain)), 'family = poisson, errors = "hc0"', fixed = TRUE)
+  fit <- fa_glm(fell ~ bmi, family = poisson, errors = "hc0", study = simulate(plain))
+  expect_equal(coef(fit), coef(glm(fell ~ bmi, poisson, plain)), tolerance = 1e-6)
+})

@@ -19,6 +19,7 @@ internal static class HubExchange
 {
     private const int PieceBytes = 1 << 18;
     private const string NotAnEndpoint = "the program at this address is not a management endpoint";
+    private const string ClosedEarly = "the connection was closed before the answer was complete";
 
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(15);
 
@@ -50,7 +51,7 @@ internal static class HubExchange
         {
             var line = await ReachAsync(
                     node, () => WhileAliveAsync(lines.ReadLineAsync(cancel).AsTask(), node, wait, cancel))
-                ?? throw Unreachable(node, "the connection was closed too early");
+                ?? throw Unreachable(node, ClosedEarly);
             if (line == "event: end")
                 yield break;
             hasFailed |= line == "event: fault";
@@ -195,11 +196,6 @@ internal static class HubExchange
         {
             return await work();
         }
-        // This exception's message has the proxy's address with its password.
-        catch (HttpRequestException e) when (e.HttpRequestError == HttpRequestError.ProxyTunnelError)
-        {
-            throw Unreachable(node, "the proxy does not connect to it");
-        }
         // The client cancels a connection that nobody answers. That is no interruption by the user.
         catch (OperationCanceledException e) when (e.InnerException is TimeoutException)
         {
@@ -207,10 +203,20 @@ internal static class HubExchange
         }
         catch (Exception e) when (e is HttpRequestException or IOException)
         {
-            // The message may quote what the hub has sent.
-            throw Unreachable(node, PeerText.Safe(e.GetBaseException().Message.TrimEnd('.')));
+            throw Unreachable(node, Explain(e));
         }
     }
+
+    // The exception's own message is for programmers. It may also quote the hub, or the proxy's password.
+    private static string Explain(Exception failure) => (failure as HttpRequestException)?.HttpRequestError switch
+    {
+        HttpRequestError.ProxyTunnelError => "the proxy does not connect to it",
+        HttpRequestError.NameResolutionError => "this machine finds no address for it, or for its proxy",
+        HttpRequestError.ConnectionError => "nobody accepts a connection at this address",
+        HttpRequestError.SecureConnectionError => "the TLS handshake has failed, or its certificate is not valid",
+        HttpRequestError.InvalidResponse => NotAnEndpoint,
+        _ => ClosedEarly,
+    };
 
     /// <summary>The fault for an answer that no hub gives.</summary>
     public static FaultException DescribeStranger(HubEndpoint node) => Unreachable(node, NotAnEndpoint);

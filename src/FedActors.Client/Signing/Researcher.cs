@@ -23,9 +23,6 @@ public sealed class Researcher(HubEndpoint hub, ProgressLog progress)
 {
     private static readonly TimeSpan Pause = TimeSpan.FromSeconds(1);
 
-    // A brief log shows a round only after this time.
-    private static readonly TimeSpan Silence = TimeSpan.FromSeconds(10);
-
     // A hub may restart while a job runs.
     private static readonly TimeSpan LongestOutage = TimeSpan.FromMinutes(5);
 
@@ -219,8 +216,7 @@ public sealed class Researcher(HubEndpoint hub, ProgressLog progress)
     // Returns the job's status at its end.
     private async Task<JobStatus> FollowAsync(string job, CancellationToken cancel)
     {
-        var shown = new HashSet<string>();
-        var saidAt = progress.Clock.GetTimestamp();
+        var news = new JobNews(progress);
         long? awaySince = null;
         while (true)
         {
@@ -231,14 +227,7 @@ public sealed class Researcher(HubEndpoint hub, ProgressLog progress)
                     awaySince = null;
                     if (reply.Document is JobStatus end)
                         return end;
-                    if (reply.Document is OpenRound || !shown.Add(reply.Text))
-                        continue;
-                    var isRoutine = reply.Document is CommittedRound && progress.Clock.GetElapsedTime(saidAt) < Silence;
-                    if (isRoutine && progress.IsBrief)
-                        continue;
-                    foreach (var line in reply.Text.Split('\n'))
-                        progress.Say(HubsWord.LineLead + line);
-                    saidAt = progress.Clock.GetTimestamp();
+                    news.Tell(reply.Document, reply.Text);
                 }
             }
             catch (FaultException e) when (e.ExitCode is ExitCode.CannotConnect or ExitCode.NotReady)

@@ -124,9 +124,11 @@ internal static class RoundCommands
                 yield break;
             }
             var open = await hub.RoundAsync(job, cancel);
-            var now = RoundReport.Now(await hub.ViewAsync(cancel), job, open, hub.Storage());
+            var view = await hub.ViewAsync(cancel);
+            var now = RoundReport.Now(view, job, open, hub.Storage());
+            var isNews = now.Text != told && (open is not null || !RoundReport.RunsFreely(view, job, hub.Storage()));
             var isInOrder = committed >= records.Committed.Length || hub.Clock.GetUtcNow() - heldSince > LongestHold;
-            if (isInOrder && now.Text != told)
+            if (isInOrder && isNews)
             {
                 told = now.Text;
                 yield return now;

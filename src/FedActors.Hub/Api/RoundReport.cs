@@ -192,8 +192,7 @@ public static class RoundReport
     public static string Waiting(SchedulerProtocol.View view, SchedulerProtocol.JobView job, Fault? storage)
     {
         var name = job.Job.Name;
-        // The caller may have asked for the job before it began, and for the view afterwards.
-        job = view.Jobs.FirstOrDefault(one => one.Job.Name == name && one.Stage == JobStage.Running) ?? job;
+        job = Refresh(view, job);
         if (job.Stage == JobStage.Paused)
             return $"Job {name} is paused. To resume it, run 'job resume {name}'. Reason: {job.Job.Reason}";
         if (storage is not null)
@@ -201,11 +200,20 @@ public static class RoundReport
         if (job is { Stage: JobStage.Running, HidesRounds: true })
             return $"Job {name} runs, or waits for its release. {ReviewScreen.Notice}";
         if (job.Stage == JobStage.Running)
-            return $"Job {name} is between two rounds, or its result is being signed.";
+            return $"Job {name} is running.";
         var lack = LackOfHospitals(view, job);
         return lack ?? (job.Job.Reason.Length > 0 ? $"Job {name} waits: {job.Job.Reason}"
             : $"Job {name} begins soon. If its inputs need statistics, the hospitals count their patients first.");
     }
+
+    /// <summary>Whether nothing holds the job up. It still has no open round while it prepares the next one, and while
+    /// the hospitals sign its result.</summary>
+    public static bool RunsFreely(SchedulerProtocol.View view, SchedulerProtocol.JobView job, Fault? storage) =>
+        storage is null && Refresh(view, job) is { Stage: JobStage.Running, HidesRounds: false };
+
+    // The caller may have asked for the job before it began, and for the view afterwards.
+    private static SchedulerProtocol.JobView Refresh(SchedulerProtocol.View view, SchedulerProtocol.JobView job) =>
+        view.Jobs.FirstOrDefault(one => one.Job.Name == job.Job.Name && one.Stage == JobStage.Running) ?? job;
 
     // Null if the hospitals that the job needs are attached.
     private static string? LackOfHospitals(SchedulerProtocol.View view, SchedulerProtocol.JobView job)

@@ -64,8 +64,9 @@ public static class Dossier
         new("Snapshot", $"On the hospital's node. It is deleted after {words.Plan.Ends:yyyy-MM-dd}, and at a "
             + "withdrawal or a retraction. No backup of the node holds it. FedActors does not encrypt the disk."),
         new("Totals", "On the hospitals' nodes, until the job has ended."),
-        new("Results", "At the hospitals and with the researchers. The hub keeps an encrypted copy. FedActors deletes "
-            + $"none of these. Period of retention: {Blank}"),
+        new("Results", "At the hospitals and with the researchers. The hub keeps an encrypted copy. When the study "
+            + "ends, each hospital deletes its key of a result and its file of a model's weights. It keeps the "
+            + $"readable result. FedActors deletes no other copy. Period of retention: {Blank}"),
         new("Records", "Each hospital keeps its decisions, a record of each sum that has left, and its privacy ledger. "
             + "They hold no value of a patient, and FedActors never deletes them."),
     ];

@@ -80,8 +80,8 @@ internal sealed class CheckedColumn
             yield return new LevelShares(own.Used, _all.Used).Compare(data.Chance);
             yield break;
         }
-        if (values.Profile is { } profile)
-            yield return profile.Compare(NumberProfile.Read(others), data.Chance);
+        foreach (var finding in values.Profile?.Compare(NumberProfile.Read(others), data.Chance) ?? [])
+            yield return finding;
         yield return LevelShares.CompareDefaults(own.Used, _all.Used, data.Chance);
         // This test needs no sum, so it also runs for a column with a small group.
         yield return FindOutliers(values, data.Sample.Read(_expression));

@@ -106,12 +106,12 @@ internal sealed class EventTimes
         var eventsFollowLength = own.MeanTime < others.MeanTime == own.EventShare < others.EventShare;
         return (column, kind) =>
         {
+            if (kind == Difference.Heap && ListTimeColumns().Contains(column))
+                return EndsAtOneTime(patients);
             if (!hasSameHazard || kind == Difference.Empty || kind == Difference.Outliers)
                 return false;
             if (!ListTimeColumns().Contains(column))
                 return hasOtherLength && eventsFollowLength && ListEventColumns().Contains(column);
-            if (kind == Difference.Heap)
-                return EndsAtOneTime(patients);
             // A hospital without a heap notices that of a fixed end of follow-up at another one.
             return hasOtherLength || kind == Difference.Shares;
         };

@@ -65,24 +65,25 @@ internal sealed record NumberProfile(PowerSums Values, PowerSums Logarithms, Pro
 
     public double[] ToNumbers() => [.. Values.ToNumbers(), .. Logarithms.ToNumbers(), Mode.Count, Mode.Total, Excess];
 
-    /// <summary>How this hospital's numbers differ from the others'; null if they do not.</summary>
-    public DataFinding? Compare(NumberProfile others, SignificanceLevel chance)
+    /// <summary>How this hospital's numbers differ from the others', the most telling way first. A heap
+    /// may have a harmless cause, so it must not hide another unit.</summary>
+    public IEnumerable<DataFinding> Compare(NumberProfile others, SignificanceLevel chance)
     {
         var isConstant = Mode.Total == 0;
         if (isConstant && chance.IsAbsent(new Proportion(0, Values.Patients), others.Mode.Rest))
-            return new DataFinding(Difference.Constant, $"All patients here have the value {Write(MostFrequent)}.");
+            yield return new DataFinding(
+                Difference.Constant, $"All patients here have the value {Write(MostFrequent)}.");
         if (HasHeap(others, chance))
-            return new DataFinding(
+            yield return new DataFinding(
                 Difference.Heap, $"{Mode} of the patients here have the value {Write(MostFrequent)}.");
         if (LiesFar(others, chance))
-            return new DataFinding(Difference.Far,
+            yield return new DataFinding(Difference.Far,
                 $"The mean is {NumberText.Of(NumberText.Round(Values.Mean, DataFinding.Digits))} here, and "
                 + $"{NumberText.Of(NumberText.Round(others.Values.Mean, DataFinding.Digits))} at the other hospitals.");
         // If most hospitals have the heap, only those without it notice.
         if (!isConstant && chance.BoundBelow(others.Heap) > Peak * Math.Max(LeastHeap, chance.BoundAbove(Mode)))
-            return new DataFinding(
+            yield return new DataFinding(
                 Difference.Shares, "Other hospitals have a heap at one value, and this one has none.");
-        return null;
     }
 
     private static string Write(double value) => NumberText.Of(value);

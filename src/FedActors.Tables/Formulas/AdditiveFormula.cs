@@ -10,7 +10,7 @@ namespace FedActors.Tables.Formulas;
 public sealed record AdditiveFormula(ImmutableArray<InputSettings> Inputs, TargetSettings Target)
 {
     private const string Example = "Write the outcome, ~ and terms that are joined by +: died ~ arm + log(crp). "
-        + "For a product, add a variable: variables.load.is = \"age * dose\".";
+        + "For a product, write I(age * dose).";
 
     /// <param name="key">The formula's key below <c>job</c>, for faults.</param>
     /// <exception cref="FaultException">FA-1070, with the place in the text.</exception>
@@ -55,6 +55,6 @@ public sealed record AdditiveFormula(ImmutableArray<InputSettings> Inputs, Targe
     {
         if (term.Token.Kind != TokenKind.Name || term.Label.Length > 0)
             throw source.Refuse(term, $"This formula cannot have the term '{term}'.");
-        return term.IsCall ? $"{term}" : term.Token.Text;
+        return term.IsCall ? term.Write(token => token.IsSymbol("*") ? Token.Times : null) : term.Token.Text;
     }
 }

@@ -21,8 +21,8 @@ public static class LevelOrder
             return;
         var levels = string.Join(", ", outcome.Levels.Select(Syntax.QuoteText));
         throw formula.Refuse($"An ordinal outcome needs the order of its values. {DescribeGuess(outcome)}",
-            $"Sort the values from the lowest to the highest in: factor({outcome.Name}, levels = c({levels})). "
-            + Declare);
+            "Sort the values from the lowest to the highest in: "
+            + $"factor({ExpressionText.Unwrap(outcome.Name)}, levels = c({levels})). {Declare}");
     }
 
     /// <summary>Whether a person has ordered the levels, or they are ascending numbers.</summary>

@@ -65,6 +65,8 @@ public static class OtherSpellings
         Refuse("pmin(crp, 100, na.rm = TRUE)", "ifelse(is.na(crp), 100, pmin(crp, 100))", Proposals.SkipMissing),
         Refuse("log(crp, base = 3)", "I(log(crp)/log(3))", Proposals.DivideLogarithms),
         Refuse("scale(age)", "age", Proposals.DropScale),
+        Refuse("as.numeric(age >= 80)", "I(age >= 80)", Proposals.DropConversion),
+        Refuse("as.numeric(sex)", "ifelse(sex == 'F', 1, 2)", Proposals.DropConversion),
         Refuse("C(sex, Sum)", "factor(sex)", Proposals.DropContrasts),
         Refuse("Q('age')", "age", Proposals.QuoteName),
     ];

@@ -8,6 +8,7 @@ namespace FedActors.Tables.Formulas;
 internal static partial class Proposals
 {
     private const int HighestPower = 10;
+    private const int MostNumberedValues = 12;
 
     private const string OnlyRandomEffect = "The only random effect is the hospital's intercept.";
 
@@ -153,12 +154,31 @@ internal static partial class Proposals
                 "You can choose your own, as in I((age - 60)/10).")
             : null;
 
+    public static Proposal? DropConversion(FormulaPart part)
+    {
+        const string Reason = "A formula has no as.numeric(). A number, or a yes or no, needs none.";
+        const string ForCategory = "A category needs ifelse(), which gives each value its number.";
+        if (!part.Syntax.Calls("as.numeric") || part.Syntax.Arguments is not [var input])
+            return null;
+        // In R, this is the usual way to get the numbers of a factor's labels.
+        if (input.Calls("as.character") && input.Arguments is [var labelled])
+            return new Proposal(WriteTerm(labelled), Reason, "Declare the column with type = number.");
+        var declared = input.IsName ? part.Dictionary.Find(input.Token.Text) : null;
+        if (declared is not { Type: ColumnType.Category, Values: { Length: > 1 and <= MostNumberedValues } values })
+            return new Proposal(WriteTerm(input), Reason, ForCategory);
+        var text = $"{values.Length}";
+        for (var number = values.Length - 1; number > 0; number--)
+            text = $"ifelse({input.WithoutLabel} == {Syntax.QuoteText(values[number - 1])}, {number}, {text})";
+        return new Proposal(text, $"A formula has no as.numeric(). {ForCategory}",
+            "The following text numbers the values in the dictionary's order, so check these numbers.");
+    }
+
     public static Proposal? DropContrasts(FormulaPart part)
     {
         if (part.Syntax is not { Token.Text: "C", Arguments: [var input, ..] })
             return null;
         var levels = part.Syntax.FindArgument("levels") is { } list ? $", levels = {list}" : "";
-        return new Proposal($"factor({input.WithoutLabel}{levels})",
+        return new Proposal($"factor({ExpressionText.Unwrap($"{input.WithoutLabel}")}{levels})",
             "A category always has treatment contrasts, and its first level is the reference.");
     }
 

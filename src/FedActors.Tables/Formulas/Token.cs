@@ -9,6 +9,9 @@ public enum TokenKind { Name, Number, Text, Symbol, End }
 /// <param name="At">The place of its first character, from 0.</param>
 public sealed partial record Token(TokenKind Kind, string Text, int At)
 {
+    /// <summary>The sign of a product within a variable's name. There, a star would make a pattern.</summary>
+    internal const string Times = "×";
+
     /// <summary>All tokens of a text, and then one of the kind End. An unknown character becomes a symbol.</summary>
     public static List<Token> Split(string text)
     {
@@ -17,8 +20,13 @@ public sealed partial record Token(TokenKind Kind, string Text, int At)
         {
             var kind = Enum.GetValues<TokenKind>().First(one => match.Groups[$"{one}"].Success);
             var word = match.Groups[$"{kind}"].Value;
-            // R reads Python's sign of a power too.
-            tokens.Add(new Token(kind, match.Value == "**" ? "^" : word, match.Index));
+            var meaning = match.Value switch
+            {
+                "**" => "^",                                                    // R reads Python's sign of a power too
+                Times => "*",
+                _ => word,
+            };
+            tokens.Add(new Token(kind, meaning, match.Index));
         }
         tokens.Add(new Token(TokenKind.End, "", text.Length));
         return tokens;

@@ -47,7 +47,19 @@ public sealed class RoundReportTests
     public void A_job_that_has_just_begun_is_not_said_to_wait() => Assert.That(
         RoundReport.Waiting(View([Job("first", JobStage.Running)], attached: true), Job("first", JobStage.Waiting),
             null),
-        Is.EqualTo("Job first is between two rounds, or its result is being signed."));
+        Is.EqualTo("Job first is running."));
+
+    [Test]
+    public void A_job_between_two_rounds_is_no_news_unless_something_holds_it_up()
+    {
+        var running = Job("first", JobStage.Running);
+        var waiting = Job("second", JobStage.Waiting);
+        var view = View([running, waiting], attached: true);
+
+        Assert.That(RoundReport.RunsFreely(view, running, storage: null));
+        Assert.That(RoundReport.RunsFreely(view, running, Full), Is.False);
+        Assert.That(RoundReport.RunsFreely(view, waiting, storage: null), Is.False);
+    }
 
     [Test]
     public void Progress_shows_the_round_its_elapsed_time_and_the_time_per_round()

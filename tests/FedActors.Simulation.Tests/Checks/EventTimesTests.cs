@@ -124,6 +124,24 @@ public sealed class EventTimesTests
         Assert.That(ListFindings(await clinics.RunAsync(Curve)), Has.None.Contain("swap"));
     }
 
+    [TestCase(3)]
+    [TestCase(0.3)]
+    public async Task A_fixed_end_of_follow_up_is_no_heap_although_the_hazard_differs(double hazard)
+    {
+        var clinics = Follow(shape: 1, (clinic, chance) => clinic == 0 ? 730 : 600 + 800 * chance, hazard);
+
+        Assert.That(ListFindings(await clinics.RunAsync(Curve)), Has.None.Contain("heap"));
+    }
+
+    [Test]
+    public async Task A_fixed_end_of_follow_up_does_not_hide_another_unit_of_time()
+    {
+        var clinics = Follow(shape: 1, (clinic, chance) => clinic == 0 ? 1095 : 900 + 500 * chance);
+        clinics.Spoil("days", 1, (value, _) => Math.Ceiling(value / 30));
+
+        Assert.That(ListFindings(await clinics.RunAsync(Curve)), Has.One.Contain("'days' lies far"));
+    }
+
     // Weibull times with a median of about 1,100 days. The end of follow-up follows from the clinic and a chance.
     private static MadeUpClinics Follow(double shape, Func<int, double, double> findEnd, double hazardOfFirst = 1)
     {

@@ -23,7 +23,7 @@ public sealed class DraftedMeaningTests
     [TestCase("same", "variables.same.is = pain")]
     public void An_ordinal_outcome_refuses_the_order_of_the_alphabet(string outcome, string keys = "") =>
         Assert.That(Refuse($"{Regression} = ordinal, formula = \"{outcome} ~ age\"\n{keys}"),
-            Does.Contain("Only the alphabet").And.Contain("levels = c("));
+            Does.Contain("Only the alphabet").And.Contain("levels = c(").And.Not.Contain("factor(factor("));
 
     [TestCase($"factor(pain, levels = c({Ranks}))")]
     [TestCase("pain", "data.draft.pain.values = [none, mild, moderate, severe]")]

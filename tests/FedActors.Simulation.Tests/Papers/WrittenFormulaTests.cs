@@ -58,6 +58,18 @@ public sealed class WrittenFormulaTests
         Assert.That((await Paper.RunAsync($"{Keys}, target = died", Query)).WeightsSha256, Is.Not.Null);
     }
 
+    [Test]
+    public async Task A_product_in_a_training_formula_equals_its_variable()
+    {
+        const string Keys = "model.kind = logistic-regression, evaluation.held-out = 0";
+
+        var written = await Paper.RunAsync($"{Keys}, formula = \"died ~ sex + I(age * dose)\"", Query);
+
+        var named = await Paper.RunAsync(
+            $"{Keys}, formula = \"died ~ sex + load\", variables.load.is = \"age * dose\"", Query);
+        Assert.That(written.WeightsSha256, Is.Not.Null.And.EqualTo(named.WeightsSha256));
+    }
+
     private static string WriteJob(string formula) =>
         $"analysis = regression, family = binomial, formula = \"{formula.Replace('"', '\'')}\"";
 

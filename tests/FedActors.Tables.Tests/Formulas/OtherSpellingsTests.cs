@@ -78,6 +78,7 @@ public sealed class OtherSpellingsTests
     [TestCase("Surv(days, died) ~ . - year - crp - dose",
         "Surv(days, died) ~ (age + crp + dose + sex + stage + year) - year - crp - dose")]
     [TestCase("(1 | patient)", "died ~ 1")]
+    [TestCase("C(factor(year), Sum)", "died ~ factor(year)")]
     [TestCase("rcs(age, 3)", "died ~ ns(age, knots = c(60), Boundary.knots = c(20, 100))")]
     [TestCase("bs(age, knots = [50, 70])", "died ~ ns(age, knots = c(50, 70), Boundary.knots = c(20, 100))")]
     [TestCase("s(log(crp))", "died ~ log(crp) + I(log(crp)^2) + I(log(crp)^3)")]
@@ -92,6 +93,8 @@ public sealed class OtherSpellingsTests
     [TestCase("pmax(crp, dose, age, na.rm = TRUE)", new[] { 20.0, 120, 95 })]
     [TestCase("pmax(2 * dose, 0, na.rm = TRUE)", new[] { 0.0, 0, 4 })]
     [TestCase("pmin(crp, dose, na.rm = FALSE)", new[] { -1, Missing, Missing })]
+    [TestCase("as.numeric(stage)", new[] { 2, 3, Missing })]
+    [TestCase("as.numeric(as.character(crp))", new[] { 3, 120, Missing })]
     [TestCase("I(stage >= 'III')", new[] { 0, 1, Missing })]
     public void A_printed_term_treats_missing_values_as_R_does(string written, double[] values) =>
         Assert.That(Parse(ReadPrinted(written)).Variables.Single().Value.Evaluate(Patients), Is.EqualTo(values));
