@@ -90,7 +90,7 @@ public sealed class DemoTests
         Assert.That(exit, Is.Zero, error);
         Assert.That(verified, Does.Contain("amsterdam"));
         var signed = JobResult.Parse(await File.ReadAllBytesAsync(Path.Combine(result, "result.json")));
-        Assert.That(stage, Does.Contain(signed.Metrics is null ? "FA-4082" : "Value (95 % CI)"));
+        Assert.That(stage, Does.Contain(signed.Metrics is null ? "FA-4082" : "Mean predicted risk"));
         return signed;
     }
 
