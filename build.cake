@@ -157,7 +157,7 @@ Task("Reference").IsDependentOn("Build").Does(() => DotNetTest(solution, new Dot
     Configuration = configuration,
     NoBuild = true,
     Filter = "Reference_conf_follows_from_the_settings|Commands_md_follows_from_the_commands|Errors_md_follows_from_the_faults"
-        + "|The_table_of_combinations",
+        + "|The_table_of_combinations|Openapi_json_follows_from_the_commands",
     EnvironmentVariables = { ["FEDACTORS_WRITE_REFERENCE"] = "true" },
 }));
 

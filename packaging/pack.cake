@@ -33,6 +33,7 @@ Task("Archives").IsDependentOn("PartsList").DoesForEach(systems, system =>
     Run("python3", "packaging/notices.py", $"{folder}/bin", $"{work}/bom.json", folder);
     CopyFile($"{folder}/fedactors.cdx.json", $"{packages}/{name}.cdx.json");
     CopyFiles(["README.md", "LICENSE", "CHANGELOG.md", "SECURITY.md"], folder);
+    CopyDirectory("packaging/prometheus", $"{folder}/packaging/prometheus");
     foreach (var part in new[] { "docs", "hocon", "samples/breast-tumour", "samples/notebook" })
         CopyDirectory(part, $"{folder}/{part}");
     if (system.StartsWith("win"))

@@ -28,7 +28,7 @@ from operator import length_hint
 from typing import Any, Callable, Iterable, Iterator, Mapping, Optional, TypeVar
 
 from . import flower, safetensors, torch
-from ._command import JobError
+from ._command import JobError, unlock
 from ._patients import Patient
 from ._program import Program, Stopped
 from ._results import JobWarning, Report, Result
@@ -41,7 +41,7 @@ from ._version import VERSION as __version__
 __all__ = [
     # For researchers.
     "JobError", "JobWarning", "Report", "Result", "Simulation", "Study", "amend", "datasets", "dictionary",
-    "dossier", "mock", "propose", "simulation", "study", "write_study",
+    "dossier", "mock", "propose", "simulation", "study", "unlock", "write_study",
     # For training scripts.
     "Patient", "Stopped", "Task", "flower", "init", "is_running", "progress", "receive", "safetensors", "send",
     "steps", "torch", "train_privately",

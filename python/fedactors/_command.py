@@ -11,7 +11,7 @@ from typing import Any, Mapping, Optional, Sequence, Union
 
 import numpy as np
 
-from . import _server
+from . import _passphrases, _server
 
 PathLike = Union[str, "os.PathLike[str]"]
 
@@ -37,11 +37,34 @@ def call(*arguments: str, request: Optional[Mapping[str, Any]] = None, identity:
     text = b"" if request is None else json.dumps(request, default=_simplify, allow_nan=False).encode()
     options = [] if identity is None else ["--identity", locate(identity)]
     command = [*arguments, *options, "--json"]
+    folder = _passphrases.find_folder(None if identity is None else locate(identity))
+    try:
+        return _run(command, text, folder)
+    except JobError as error:
+        typed = _passphrases.ask(folder) if error.code == _passphrases.REFUSED else None
+        if typed is None:
+            raise
+    # A command opens the key before it acts. So it is safe to send again.
+    _passphrases.known[folder] = typed
+    return _run(command, text, folder)
+
+
+def unlock(passphrase: str, identity: Optional[PathLike] = None) -> None:
+    """Gives the passphrase of your key, for example from a password manager. Otherwise the first call asks for it.
+
+    :param identity: Your folder from ``fedactors join``. Default: the variable ``FEDACTORS_IDENTITY``.
+    """
+    if not isinstance(passphrase, str):
+        raise TypeError("Give the passphrase as a text.")
+    _passphrases.known[_passphrases.find_folder(None if identity is None else locate(identity))] = passphrase
+
+
+def _run(command: Sequence[str], text: bytes, folder: str) -> Any:
     program = _find_program()
     kept = _server.take(program)
-    answer = None if kept is None else _ask(kept, command, text, is_kept=True)
+    answer = None if kept is None else _ask(kept, command, text, folder, is_kept=True)
     if answer is None:
-        answer = _ask(_server.Server(program), command, text, is_kept=False)
+        answer = _ask(_server.Server(program), command, text, folder, is_kept=False)
     assert answer is not None
     if answer.exit_code != 0:
         raise JobError(answer.exit_code, _read_faults(answer.output))
@@ -61,9 +84,11 @@ def _find_program() -> str:
 
 
 # Returns None if a kept program has died before this call began. Only such a call is safe to send again.
-def _ask(server: _server.Server, command: Sequence[str], text: bytes, is_kept: bool) -> Optional[_server.Answer]:
+def _ask(
+    server: _server.Server, command: Sequence[str], text: bytes, folder: str, is_kept: bool,
+) -> Optional[_server.Answer]:
     try:
-        answer = server.ask(command, text)
+        answer = server.ask(command, text, _passphrases.known.get(folder))
         return None if is_kept and not server.has_begun else answer
     except BaseException:
         print(JobError(1, _read_faults(server.interrupt().output)), file=sys.stderr, flush=True)

@@ -41,11 +41,11 @@ class Server:
         self._input: Any = self._process.stdin
         self._output = io.BufferedReader(self._process.stdout)  # type: ignore[arg-type]
 
-    def ask(self, arguments: Sequence[str], request: bytes) -> Answer:
+    def ask(self, arguments: Sequence[str], request: bytes, passphrase: Optional[str] = None) -> Answer:
         """Sends a call, shows its progress, and waits for its end."""
         self.has_begun = False
         self.stays = False
-        header = {"arguments": arguments, "folder": _find_folder(), "length": len(request)}
+        header = {"arguments": arguments, "folder": _find_folder(), "length": len(request), "passphrase": passphrase}
         with suppress(OSError):  # the program's output says why it has ended early
             self._send(json.dumps(header).encode() + b"\n")
             self._send(request)

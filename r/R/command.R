@@ -5,16 +5,28 @@ call_program <- function(arguments, request = NULL, identity = NULL) {
   text <- if (is.null(request)) "" else write_json(request)
   options <- if (!is.null(identity)) c("--identity", locate(identity))
   command <- c(arguments, options, "--json")
-  program <- find_program()
-  kept <- take_server(program)
-  answer <- if (!is.null(kept)) ask_program(kept, command, text, is_kept = TRUE)
-  if (is.null(answer)) answer <- ask_program(start_server(program), command, text, is_kept = FALSE)
+  folder <- find_identity(identity)
+  answer <- run_program(command, text, folder)
+  is_locked <- answer$exitCode != 0 && make_error(answer$output, answer$exitCode)$code == "FA-7205"
+  typed <- if (is_locked) ask_passphrase(folder)
+  if (!is.null(typed)) {
+    # A command opens the key before it acts. So it is safe to send again.
+    passphrases[[folder]] <- typed
+    answer <- run_program(command, text, folder)
+  }
   if (answer$exitCode != 0) stop(make_error(answer$output, answer$exitCode))
   jsonlite::parse_json(answer$output)
 }
 
+run_program <- function(command, text, folder) {
+  program <- find_program()
+  kept <- take_server(program)
+  answer <- if (!is.null(kept)) ask_program(kept, command, text, folder, is_kept = TRUE)
+  answer %||% ask_program(start_server(program), command, text, folder, is_kept = FALSE)
+}
+
 # Returns NULL if a kept program has died before this call began. Only such a call is safe to send again.
-ask_program <- function(server, command, text, is_kept) {
+ask_program <- function(server, command, text, folder, is_kept) {
   force(server)
   answer <- NULL
   on.exit({
@@ -22,7 +34,7 @@ ask_program <- function(server, command, text, is_kept) {
     release_server(server)
     if (!is.null(stopped)) message(conditionMessage(make_error(stopped$output, 1)))
   })
-  answer <- ask_server(server, command, charToRaw(text))
+  answer <- ask_server(server, command, charToRaw(text), passphrases[[folder]])
   if (is_kept && !server$has_begun) NULL else answer
 }
 

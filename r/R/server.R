@@ -31,11 +31,12 @@ release_server <- function(server) {
 read_settings <- function(program) list(normalizePath(program), file.mtime(program), Sys.getenv(), Sys.umask())
 
 # Sends a call, shows its progress, and waits for its end. server$has_begun says whether the call may have acted.
-ask_server <- function(server, arguments, request) {
+ask_server <- function(server, arguments, request, passphrase = NULL) {
   server$has_begun <- FALSE
   server$answer <- NULL
   server$pieces <- character()
-  header <- write_json(list(arguments = as.list(unname(arguments)), folder = getwd(), length = length(request)))
+  header <- write_json(list(
+    arguments = as.list(unname(arguments)), folder = getwd(), length = length(request), passphrase = passphrase))
   send(server$process, c(charToRaw(header), charToRaw("\n"), request))
   receive(server)
 }

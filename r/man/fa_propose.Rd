@@ -9,6 +9,7 @@
 \alias{fa_datasets}
 \alias{fa_dictionary}
 \alias{fa_mock}
+\alias{fa_unlock}
 \title{Prepare, Propose and Report a Study}
 \description{The steps of a study in a federation. \code{vignette("study", "fedactors")} uses them in order.}
 \usage{
@@ -22,9 +23,11 @@ fa_dossier(plan, file = "dossier.docx", dictionary = NULL, identity = NULL)
 fa_approvals(study)
 fa_report(study)
 fa_verify(x, fingerprint)
+fa_unlock(passphrase, identity = NULL)
 }
 \arguments{
   \item{identity}{Your folder from \command{fedactors join}. Default: the variable \env{FEDACTORS_IDENTITY}.}
+  \item{passphrase}{Of your key. Without \code{fa_unlock}, the first call asks for it, at a terminal or in RStudio.}
   \item{dataset}{The name of a dataset.}
   \item{dictionary}{A list as from \code{fa_dictionary}, or a file. If \code{fa_write_study} and \code{fa_dossier}
     get one, they need no hub, and the plan must name its \code{people}.}

@@ -40,6 +40,7 @@ internal sealed class AllCommands
             PrivacyCommands.Create(terminal, json),
             OfficeCommands.Create(terminal, json),
             JoinCommand.Create(terminal, json),
+            KeyCommands.Create(terminal, json),
             MembersCommands.Create(terminal, json),
             PolicyCommands.Create(terminal, json),
             ReleaseCommands.Create(terminal, json),

@@ -29,6 +29,7 @@ internal static class CommandOverview
             new("findings", "see findings in the hospital's data")),
         new("Operator of a hospital's node or a hub",
             new("join", "make a key, and ask for admission"),
+            new("key", "give a person's key a passphrase"),
             new("config", "check a configuration file"),
             new("doctor", "check whether a node is ready"),
             new("backup", "save a node in one encrypted file"),

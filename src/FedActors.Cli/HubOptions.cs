@@ -1,5 +1,6 @@
 using System.CommandLine;
 using FedActors.Client.Connection;
+using FedActors.Runtime.Membership;
 using static FedActors.Client.Connection.HubEndpoint;
 using static FedActors.CommandLine.CommandOptions;
 
@@ -17,6 +18,9 @@ internal sealed class HubOptions
         "On the hub's machine, without an identity: the hub's management endpoint. Default: the environment variable "
             + $"{NodeVariable}, or {UsualNode}.");
 
+    // A console connects again after a failure, and must not ask for the passphrase again.
+    private KeyFiles? _keys;
+
     /// <summary>Adds both options to a command.</summary>
     public HubOptions(Command command)
     {
@@ -28,13 +32,20 @@ internal sealed class HubOptions
     /// <exception cref="Protocol.Faults.FaultException">The person is not admitted, or the hub is away.</exception>
     public async Task<HubEndpoint> ConnectAsync(ParseResult parsed, Terminal terminal, CancellationToken cancel)
     {
-        var kept = (terminal as NotebookTerminal)?.Connection;
         if (parsed.GetValue(_identity) is { } folder)
-            return await HubEndpoint.ConnectAsync(folder, terminal.ToProxy(), kept, terminal.ToProgress(), cancel);
+            return await ConnectAsync(folder, terminal, cancel);
         if (parsed.GetValue(_node) is { } node)
             return HubEndpoint.AtLoopback(node);
         if (terminal.Variable(IdentityVariable) is { Length: > 0 } usual)
-            return await HubEndpoint.ConnectAsync(usual, terminal.ToProxy(), kept, terminal.ToProgress(), cancel);
+            return await ConnectAsync(usual, terminal, cancel);
         return HubEndpoint.AtLoopback(terminal.Variable(NodeVariable) is { Length: > 0 } named ? named : UsualNode);
+    }
+
+    private Task<HubEndpoint> ConnectAsync(string folder, Terminal terminal, CancellationToken cancel)
+    {
+        var notebook = terminal as NotebookTerminal;
+        _keys ??= notebook?.Keys ?? Passphrase.CreateKeyFiles(terminal);
+        return HubEndpoint.ConnectAsync(new IdentityFolder(folder) { Keys = _keys },
+            terminal.ToProxy(), notebook?.Connection, terminal.ToProgress(), cancel);
     }
 }

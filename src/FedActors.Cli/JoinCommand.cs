@@ -30,11 +30,13 @@ internal static class JoinCommand
         access.AcceptOnlyFromAmong([.. Enum.GetValues<AccessLevel>().Select(level => EnumText.Of(level))]);
         var wait = Switch("--wait",
             "Waits for the admission. Otherwise the node, or a person's next command, completes it.");
+        var passphrase = Switch("--passphrase",
+            $"Asks for a passphrase that encrypts a person's keys. Scripts also set {Passphrase.Variable}.");
         var command = new CommandWithExample("join",
             "Makes this member's key, and asks the office for admission. A hub or hospital also gets its node file, "
                 + "and a hospital its policy and ledger. The command can be repeated.",
             "fedactors join berlin.invite --dir /var/lib/fedactors")
-        { file, site, identity, proxy, access, wait };
+        { file, site, identity, proxy, access, wait, passphrase };
         command.SetAction(async (parsed, cancel) =>
         {
             var invitation = InvitationFile.Read(parsed.GetValue(file)!);
@@ -42,9 +44,12 @@ internal static class JoinCommand
             var files = new SiteFiles(parsed.GetValue(site)!) { MaximumAccess = parsed.GetValue(access)! };
             if (parsed.GetResult(access) is { Implicit: false })
                 RequireLevel(files, invitation);
-            var folder = new IdentityFolder(
-                parsed.GetValue(identity) ?? ChooseFolder(invitation, parsed.GetValue(site)!, terminal));
-            var enrolment = new Enrolment(invitation, folder, proxyPlan, terminal.ToProgress());
+            var path = parsed.GetValue(identity) ?? ChooseFolder(invitation, parsed.GetValue(site)!, terminal);
+            var folder = new IdentityFolder(path) { Keys = Passphrase.CreateKeyFiles(terminal) };
+            var enrolment = new Enrolment(invitation, folder, proxyPlan, terminal.ToProgress())
+            {
+                ChoosePassphrase = parsed.GetValue(passphrase) ? () => Passphrase.Choose(terminal) : null,
+            };
             enrolment.WriteFiles(files, () =>
                 PrivacyLedgerFile.CreateWithKey(
                     files.Ledger, PolicyFile.Read(files.Policy), terminal.Clock.GetUtcNow()));

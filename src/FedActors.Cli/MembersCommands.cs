@@ -19,6 +19,17 @@ internal static class MembersCommands
             Import(terminal, json),
         };
 
+    /// <summary>The option <c>--identity</c> of a command that needs no hub.</summary>
+    public static Option<string?> CreateFolderOption() => Optional<string?>("--identity", "DIR",
+        $"The identity folder. Default: {HubEndpoint.IdentityVariable}, or '{IdentityFolder.UsualName}'.");
+
+    /// <param name="option">The value of <see cref="CreateFolderOption"/>.</param>
+    public static string ChooseFolder(string? option, Terminal terminal)
+    {
+        var named = option ?? terminal.Variable(HubEndpoint.IdentityVariable);
+        return string.IsNullOrEmpty(named) ? IdentityFolder.UsualName : named;
+    }
+
     private static CommandWithExample Pull(Terminal terminal, Option<bool> json)
     {
         var file = new Argument<string>("FILE")
@@ -46,18 +57,14 @@ internal static class MembersCommands
     private static CommandWithExample Import(Terminal terminal, Option<bool> json)
     {
         var file = new Argument<string>("FILE") { Description = "The members file from the office." };
-        var identity = Optional<string?>("--identity", "DIR",
-            $"The identity folder. Default: {HubEndpoint.IdentityVariable}, or '{IdentityFolder.UsualName}'.");
+        var identity = CreateFolderOption();
         var command = new CommandWithExample("import",
             "Gives a members file to one node or person, without the hub. A running node needs no restart.",
             "fedactors members import members.json --identity /var/lib/fedactors/identity")
         { file, identity };
         command.SetAction(parsed =>
         {
-            var usual = terminal.Variable(HubEndpoint.IdentityVariable) is { Length: > 0 } named
-                ? named
-                : IdentityFolder.UsualName;
-            var folder = new IdentityFolder(parsed.GetValue(identity) ?? usual);
+            var folder = new IdentityFolder(ChooseFolder(parsed.GetValue(identity), terminal));
             var members = MembersCourier.Import(parsed.GetValue(file)!, folder, terminal.ToProgress());
             var name = folder.ReadOwner().Name;
             terminal.Answer(parsed.GetValue(json), new { Name = name, members.Version },

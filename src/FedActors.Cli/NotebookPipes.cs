@@ -13,7 +13,7 @@ namespace FedActors.Cli;
 ///      │ ◀─────────── { kind: answer, exitCode, output, stays } ─── │
 /// </code>
 /// A line of the program begins with the record separator of RFC 7464. So a package can read the program's own
-/// standard error from the same pipe.
+/// standard error from the same pipe. The first line also has <c>passphrase</c>, if the person has given one.
 /// </summary>
 internal sealed class NotebookPipes(Stream input, Stream output)
 {
@@ -36,7 +36,7 @@ internal sealed class NotebookPipes(Stream input, Stream output)
         var request = new byte[header.Length];
         if (input.ReadAtLeast(request, request.Length, throwOnEndOfStream: false) < request.Length)
             return null;
-        return new Call(header.Arguments, header.Folder, request);
+        return new Call(header.Arguments, header.Folder, request, header.Passphrase);
     }
 
     public void SayBegun() => Write(new { Kind = "begun" });
@@ -59,9 +59,10 @@ internal sealed class NotebookPipes(Stream input, Stream output)
     }
 
     /// <param name="Folder">The notebook's working folder; null if that is deleted.</param>
-    public sealed record Call(string[] Arguments, string? Folder, byte[] Request);
+    /// <param name="Passphrase">Of the person's key; null if the package has none.</param>
+    public sealed record Call(string[] Arguments, string? Folder, byte[] Request, string? Passphrase);
 
-    private sealed record Header(string[]? Arguments, string? Folder, int Length);
+    private sealed record Header(string[]? Arguments, string? Folder, int Length, string? Passphrase);
 
     private sealed class ProgressWriter(NotebookPipes pipes) : TextWriter
     {

@@ -3,6 +3,7 @@ using System.Text.Json;
 using FedActors.Client.Connection;
 using FedActors.Client.JobFiles;
 using FedActors.Protocol.Faults;
+using FedActors.Runtime.Membership;
 using FedActors.Runtime.Storage;
 using FedActors.Simulation.Patients;
 using FedActors.Simulation.Runs;
@@ -12,7 +13,7 @@ namespace FedActors.Cli;
 /// <summary>
 /// <c>fedactors notebook serve</c>: runs the commands of one notebook, one after another. <see cref="NotebookPipes"/>
 /// has the messages. Each call gets new commands and streams, and reads its identity and its files again. Calls share
-/// only compiled code and the connection to the hub.
+/// only compiled code, decrypted keys and the connection to the hub.
 /// </summary>
 /// <remarks>The program stays only if a call has left nothing behind. An interruption, an unexpected error or a failed
 /// training can leave threads that still work on patients. A large call leaves memory. The program then ends, and
@@ -27,6 +28,8 @@ internal sealed class NotebookServer(Terminal terminal, Simulate simulate, Noteb
     private static readonly TimeSpan BetweenParentChecks = TimeSpan.FromSeconds(1);
 
     private readonly PersonConnection _connection = new();
+    private KeyFiles? _keys;
+    private string? _passphrase;
     private bool _hasUnfinishedTraining;
 
     /// <summary>Serves calls until the input ends, the parent ends, or the program cannot stay.</summary>
@@ -88,11 +91,14 @@ internal sealed class NotebookServer(Terminal terminal, Simulate simulate, Noteb
         {
             if (call.Folder is not null)
                 Environment.CurrentDirectory = call.Folder;
-            var commands = new AllCommands(new NotebookTerminal(streams, request, _connection), SimulateAsync);
+            _passphrase = call.Passphrase;
+            _keys ??= new KeyFiles(() => _passphrase ?? Passphrase.Read(terminal));
+            var commands = new AllCommands(new NotebookTerminal(streams, request, _connection, _keys), SimulateAsync);
             return await commands.RunAsync(call.Arguments, cancel);
         }
         finally
         {
+            _passphrase = null;
             Array.Clear(call.Request);
             // The notebook may now move or delete each file and folder of this call.
             SqliteDatabase.CloseIdleConnections();

@@ -6,7 +6,8 @@ using FedActors.Simulation.Runs;
 using var interrupted = new CancellationTokenSource();
 using var interrupt = PosixSignalRegistration.Create(PosixSignal.SIGINT, Stop);
 using var terminate = PosixSignalRegistration.Create(PosixSignal.SIGTERM, Stop);
-return await new AllCommands(Terminal.OfProcess(), SimulationRun.RunAsync).RunAsync(args, interrupted.Token);
+var terminal = Passphrase.HideFromChildren(Terminal.OfProcess());
+return await new AllCommands(terminal, SimulationRun.RunAsync).RunAsync(args, interrupted.Token);
 
 // The first signal cancels the command, which then says what it kept. A second signal ends the process at once. After
 // five seconds the process ends anyway: a long computation may ignore the cancellation.

@@ -5,7 +5,9 @@ using Akka.Actor;
 using FedActors.Hospital.Connection;
 using FedActors.Hub.Scheduling;
 using FedActors.Node.Configuration;
+using FedActors.Node.Faults;
 using FedActors.Node.Roles;
+using FedActors.Node.Tests.Management;
 using FedActors.Protocol.Faults;
 using FedActors.Runtime.Faults;
 using FedActors.Runtime.Storage;
@@ -23,7 +25,7 @@ public sealed partial class NodeHealthTests : IAsyncDisposable
     private static readonly string[] Hospitals = ["bonn", "oslo", "riga"];
 
     // If you add a metric, make sure that neither its value nor its labels come from patient data.
-    private static readonly string[] Reviewed =
+    internal static readonly string[] Reviewed =
     [
         "fedactors_build_info", "fedactors_certificate_expiry_timestamp_seconds", "fedactors_disk_free_bytes",
             "fedactors_hospital_connected",
@@ -112,6 +114,61 @@ public sealed partial class NodeHealthTests : IAsyncDisposable
         Assert.That((await Get(at, "readyz")).Text,
             Does.StartWith("FA-7101: The last contact with the hub was 5 min ago."));
         Assert.That(await Get(at, "livez"), Is.EqualTo((HttpStatusCode.OK, "ok\n")), "a restart would not help");
+    }
+
+    [Test]
+    public async Task The_monitoring_address_of_a_hub_answers_other_machines_and_has_no_command()
+    {
+        var port = FreePorts.Reserve();
+        await _federation.StartHub(Management(out var management), $"monitoring = \"0.0.0.0:{port}\"");
+        // The management endpoint refuses this name, and does not listen on this address.
+        _http.DefaultRequestHeaders.Host = "hub.example.org";
+        var at = $"http://127.0.0.2:{port}/";
+
+        Assert.That(await Get(at, "livez"), Is.EqualTo((HttpStatusCode.OK, "ok\n")));
+        Assert.That(await Get(at, "readyz"), Is.EqualTo((HttpStatusCode.OK, "ok\n")));
+        var metrics = (await Get(at, "metrics")).Text;
+        Assert.That(metrics, Does.Contain("fedactors_rounds_total{result=\"failed\"}"));
+        Assert.That(Metric().Matches(metrics).Select(match => match.Groups[1].Value), Is.SubsetOf(Reviewed));
+
+        _http.DefaultRequestHeaders.Host = null;
+        Assert.That((await Get(Locate(management), "fed/job/list")).Status, Is.EqualTo(HttpStatusCode.OK));
+        foreach (var route in OpenApiDocument.ListOperations("commands").Append("GET /").Append("GET /leads"))
+        {
+            var words = route.Split(" /");
+            using var request = new HttpRequestMessage(new HttpMethod(words[0]), Locate(port) + words[1]);
+            using var answer = await _http.SendAsync(request);
+            Assert.That(answer.StatusCode, Is.EqualTo(HttpStatusCode.NotFound), route);
+        }
+    }
+
+    [Test]
+    public async Task The_monitoring_address_of_a_hospital_gives_only_the_numbers_of_its_faults()
+    {
+        var port = FreePorts.Reserve();
+        var monitoring = $"monitoring = \"127.0.0.1:{port}\"";
+        _federation.WritePolicy("bonn", hasLedger: false);
+        await _federation.StartAsync(_federation.WriteHospital("bonn", monitoring, SmallFederation.PrivacySection));
+
+        Assert.That(await Get(Locate(port), "readyz"),
+            Is.EqualTo((HttpStatusCode.ServiceUnavailable, "FA-7101\nFA-6026\n")));
+        Assert.That((await Get(Locate(port), "metrics")).Text, Does.Contain("fedactors_ready "));
+        Assert.That((await Get(Locate(port), "studies")).Status, Is.EqualTo(HttpStatusCode.NotFound));
+        var taken = Assert.ThrowsAsync<FaultException>(
+            () => _federation.StartAsync(_federation.WriteHospital("oslo", monitoring)));
+        Assert.That(taken!.Faults[0].Number, Is.EqualTo(NodeFaults.PortInUse));
+    }
+
+    [TestCase("7076")]
+    [TestCase("0.0.0.0")]
+    [TestCase("hub.example.org:7076")]
+    public void A_monitoring_address_needs_an_IP_address_and_a_port(string address)
+    {
+        var file = _federation.WriteHub("", $"monitoring = \"{address}\"");
+
+        var fault = Assert.Throws<FaultException>(() => NodeFile.Read(file))!.Faults.Single();
+
+        Assert.That(fault.Number, Is.EqualTo(RuntimeFaults.AddressMalformed));
     }
 
     [Test]

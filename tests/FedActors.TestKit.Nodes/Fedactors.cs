@@ -47,7 +47,18 @@ public static class Fedactors
     /// <inheritdoc cref="RunHere(string[])"/>
     /// <param name="intercept">As <see cref="Terminal.Intercept"/>.</param>
     public static (int ExitCode, string Output, string Error) RunHere(
-        TimeProvider clock, Func<HttpMessageHandler, HttpMessageHandler>? intercept, string[] arguments)
+        TimeProvider clock, Func<HttpMessageHandler, HttpMessageHandler>? intercept, string[] arguments) =>
+        RunHere(clock, intercept, Environment.GetEnvironmentVariable, arguments);
+
+    /// <inheritdoc cref="RunHere(string[])"/>
+    /// <param name="variables">The command's only environment variables.</param>
+    public static (int ExitCode, string Output, string Error) RunHere(
+        IReadOnlyDictionary<string, string> variables, string[] arguments) =>
+        RunHere(TimeProvider.System, intercept: null, name => variables.GetValueOrDefault(name), arguments);
+
+    private static (int ExitCode, string Output, string Error) RunHere(
+        TimeProvider clock, Func<HttpMessageHandler, HttpMessageHandler>? intercept, Func<string, string?> variable,
+        string[] arguments)
     {
         // Child processes use the same working directory.
         Environment.CurrentDirectory = Root;
@@ -55,7 +66,7 @@ public static class Fedactors
         var terminal = new Terminal(
             Terminal.ConsoleOn(output, plain: true, colours: false),
             Terminal.ConsoleOn(TextWriter.Synchronized(error), plain: true, colours: false), IsLive: false,
-            Environment.GetEnvironmentVariable, clock);
+            variable, clock);
         terminal = terminal with { Intercept = intercept };
         var exit = new AllCommands(terminal, SimulationRun.RunAsync, HostedNode.Start).RunAsync(arguments);
         return (exit.WaitAsync(Timeout).GetAwaiter().GetResult(), output.ToString(), error.ToString());

@@ -81,19 +81,18 @@ public sealed class HubEndpoint : IDisposable
     /// <inheritdoc cref="ConnectAsync(string, ProgressLog, CancellationToken)"/>
     public static Task<HubEndpoint> ConnectAsync(
         string identityFolder, ProxyPlan proxy, ProgressLog progress, CancellationToken cancel) =>
-        ConnectAsync(identityFolder, proxy, kept: null, progress, cancel);
+        ConnectAsync(new IdentityFolder(identityFolder), proxy, kept: null, progress, cancel);
 
     /// <inheritdoc cref="ConnectAsync(string, ProgressLog, CancellationToken)"/>
     /// <param name="kept">The connection of earlier endpoints, which are all disposed. It stays open for later ones.
     /// Null: the endpoint has its own connection.</param>
     public static async Task<HubEndpoint> ConnectAsync(
-        string identityFolder, ProxyPlan proxy, PersonConnection? kept, ProgressLog progress, CancellationToken cancel)
+        IdentityFolder folder, ProxyPlan proxy, PersonConnection? kept, ProgressLog progress, CancellationToken cancel)
     {
         var clock = progress.Clock;
-        var folder = new IdentityFolder(identityFolder);
         if (folder.IsWaiting)
             await MembershipClient.JoinAsync(folder, [], proxy, clock, cancel);
-        var person = MemberIdentity.Open(identityFolder);
+        var person = MemberIdentity.Open(folder);
         var endpoint = new HubEndpoint(new Uri($"https://{person.HubAddress}/"), person, clock, proxy, kept)
         {
             Memory = new StudyMemory(folder.StudiesFolder, progress.Note),
@@ -103,7 +102,7 @@ public sealed class HubEndpoint : IDisposable
             if (person.Roster.FindPerson(person.Name) is null)
                 throw new FaultException(new Fault(RuntimeFaults.RoleRefused,
                     $"'{person.Name}' has the role {Names.Of(person.Role)}, but only people can run commands.",
-                    identityFolder, "Use the identity folder of a researcher, an operator or an auditor."));
+                    folder.Location, "Use the identity folder of a researcher, an operator or an auditor."));
             if (person.CheckCertificate(clock.GetUtcNow()) is { } invalid)
                 throw new FaultException(invalid);
             await endpoint.RefreshMembersAsync(cancel);

@@ -28,7 +28,7 @@ internal sealed class SealedJob(HubEndpoint hub, string name)
             Letters = new LetterBox(_signed = news.Job.Hash);
 
         // A letter's signature covers the job's hash, and that covers its name.
-        using var reader = person.Folder.ReadReaderKey();
+        using var reader = person.ReadReaderKey();
         Letters.Open(news.Letters, reader, person.Roster);
 
         if (!news.HasResult || news.Committed != Committed)

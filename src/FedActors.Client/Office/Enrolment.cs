@@ -29,6 +29,9 @@ public sealed class Enrolment(InvitationFile invitation, IdentityFolder folder, 
     /// <summary>The code that the member reads to the office by telephone.</summary>
     public string Code => folder.ReadRequest().ComputeCode(Fingerprint);
 
+    /// <summary>Gives the passphrase of a person's new key. Null: the key gets none.</summary>
+    public Func<string>? ChoosePassphrase { get; init; }
+
     /// <summary>Whether this invitation is for a node, and not for a person.</summary>
     public static bool IsNode(InvitationFile invitation) => invitation.Role is Role.Hub or Role.Hospital;
 
@@ -37,7 +40,7 @@ public sealed class Enrolment(InvitationFile invitation, IdentityFolder folder, 
     /// <exception cref="FaultException">The invitation has expired, or a file cannot be written.</exception>
     public void WriteFiles(SiteFiles files, Action createLedger) => OutputFile.Write(folder.Location, () =>
     {
-        folder.Join(invitation, progress.Clock.GetUtcNow());
+        folder.Join(invitation, progress.Clock.GetUtcNow(), ChoosePassphrase);
         if (IsNode(invitation))
             files.Write(invitation, folder, proxy.Address, createLedger);
     });

@@ -41,7 +41,7 @@ public sealed class OpenResult
     /// FA-8211: too few members have signed it.</exception>
     internal static OpenResult Open(SealedExport export, MemberIdentity person)
     {
-        using var reader = person.Folder.ReadReaderKey();
+        using var reader = person.ReadReaderKey();
         if (export.Result.Open(person.SiteKey.Public.Hash, reader) is not var (key, bytes)
             || JobOutcome.Parse(bytes) is not { } outcome)
             throw HubsWord.Refuse("Your key does not open the result that the hub has sent.");

@@ -486,12 +486,4 @@ public sealed class HospitalPort : IAsyncDisposable
     {
         public HospitalId Hospital { get; } = new(Name);
     }
-
-    // Signals belong to the node's host. The port must stay open until the hub has handed over its work.
-    private sealed class WithoutSignals : IHostLifetime
-    {
-        public Task WaitForStartAsync(CancellationToken cancellationToken) => Task.CompletedTask;
-
-        public Task StopAsync(CancellationToken cancellationToken) => Task.CompletedTask;
-    }
 }

@@ -1,8 +1,10 @@
+using System.Net;
 using System.Text.Json.Nodes;
 using FedActors.Hospital.Faults;
 using FedActors.Hospital.Setup;
 using FedActors.Node.Faults;
 using FedActors.Protocol.Faults;
+using FedActors.Runtime.Faults;
 using FedActors.Runtime.Hocon;
 using FedActors.Runtime.Logs;
 using FedActors.Runtime.Transport;
@@ -42,6 +44,7 @@ public static class NodeFile
         {
             Log = Names.Read<LogFormat>(node, "log"),
             Webhook = SafeAddress.Read(node, "webhook", node.Text("webhook", "")),
+            Monitoring = ReadMonitoring(node),
         };
         logsAs?.Invoke(plan.Log);
         if (plan is { Hub.Cluster.Nodes.Length: > 1, Storage.Provider: StorageProvider.Sqlite }
@@ -59,6 +62,18 @@ public static class NodeFile
         node.Done();
         faults.RemoveAll(fault => excused.Any(section => fault.Where.Contains(section, StringComparison.Ordinal)));
         return faults.Count == 0 ? plan : throw new FaultException(faults);
+    }
+
+    private static IPEndPoint? ReadMonitoring(HoconReader node)
+    {
+        var text = node.Text("monitoring", "");
+        if (text.Length == 0)
+            return null;
+        if (IPEndPoint.TryParse(text, out var address) && address.Port > 0)
+            return address;
+        node.Report(RuntimeFaults.AddressMalformed, $"'{text}' is not an IP address with a port.", "monitoring",
+            "Write an address of this machine in quotes, such as \"10.0.0.5:7076\". \"0.0.0.0:7076\" is all of them.");
+        return null;
     }
 
     private static HubPlan ReadHub(HoconReader reader)

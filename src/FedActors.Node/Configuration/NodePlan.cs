@@ -1,3 +1,4 @@
+using System.Net;
 using FedActors.Hospital.Setup;
 using FedActors.Hub.Adding;
 using FedActors.Learning;
@@ -27,6 +28,9 @@ public sealed record NodePlan(
 
     /// <summary>Gets a message when a person is needed; null if nobody is told. The address may be a secret.</summary>
     public Uri? Webhook { get; init; }
+
+    /// <summary>Where other machines get probes and metrics; null if they get none.</summary>
+    public IPEndPoint? Monitoring { get; init; }
 
     /// <summary>The analyses that the node knows. No file sets them: they belong to the program.</summary>
     public AnalysisCatalog Analyses { get; init; } = AnalysisCatalog.BuiltIn;

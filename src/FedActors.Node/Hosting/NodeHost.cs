@@ -158,6 +158,10 @@ public sealed class NodeHost : IAsyncDisposable
         if (_plan.Webhook is not null)
             services.AddHostedService<Webhook>();
         services.AddHostedService<ExpiryReminder>().AddHostedService<MembershipChores>();
+        if (_plan.Monitoring is null)
+            return;
+        ProbeRoutes.AddServices(services);
+        services.AddHostedService<MonitoringEndpoint>();
     }
 
     private void AddRole<TRole, TCheck>(IServiceCollection services)

@@ -70,6 +70,8 @@ public sealed class Doctor(TimeProvider clock, TrainerFactory trainers)
             CheckServer(server);
         else if (plan.Hub?.Cluster is not { } cluster || cluster.Roles.Contains(ClusterRole.Coordinating))
             Check("journal", () => ExamineJournal(plan, isRunning));
+        if (plan.Monitoring is { } monitoring)
+            CheckPort("monitoring port", $"{monitoring.Address}", monitoring.Port, isRunning, "node.monitoring");
         if (plan.Hub is { } hub)
             CheckHub(plan, hub, identity, isRunning);
         if (plan.Hospital is { } hospital)

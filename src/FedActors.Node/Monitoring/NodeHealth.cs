@@ -18,7 +18,7 @@ public sealed class NodeHealth(HealthCheckService checks)
         return faults;
     }
 
-    internal static ImmutableArray<Fault> ListFaults(HealthReport report)
+    private static ImmutableArray<Fault> ListFaults(HealthReport report)
     {
         var faults = new List<Fault>();
         foreach (var (name, check) in report.Entries)

@@ -245,10 +245,11 @@ public static class RuntimeFaults
     /// CODE</c>. If the wrong key is already admitted, revoke it and invite the member again.</remedy>
     public static readonly FaultNumber InvitationUsedTwice = new(7204, ExitCode.Refused);
 
-    /// <summary>The office's key is encrypted, and the passphrase is missing or wrong. Or a new passphrase is empty, or
-    /// was repeated wrongly.</summary>
-    /// <remedy>Type it at a terminal. A script sets <c>FEDACTORS_PASSPHRASE</c>, or names a file in
-    /// <c>FEDACTORS_PASSPHRASE_FILE</c>. Nobody can recover a lost passphrase.</remedy>
+    /// <summary>The key of a person or of the office is encrypted, and the passphrase is missing or wrong. Or a new
+    /// passphrase is empty, was repeated wrongly, or is meant for a node's key. Nothing was changed.</summary>
+    /// <remedy>Type it at a terminal or in a notebook. A script sets <c>FEDACTORS_PASSPHRASE</c>, or names a file in
+    /// <c>FEDACTORS_PASSPHRASE_FILE</c>. Nobody can recover a lost passphrase. A person then moves her identity folder
+    /// away, and joins with a new invitation.</remedy>
     public static readonly FaultNumber PassphraseWrong = new(7205, ExitCode.BadInput);
 
     /// <summary>A member has accepted a newer members file, but cannot write it into its identity folder. The file
@@ -267,7 +268,8 @@ public static class RuntimeFaults
 
     /// <summary>The node file makes the management endpoint available to other machines. The endpoint has no login, so
     /// any caller could control the hub. The node does not start.</summary>
-    /// <remedy>Write <c>127.0.0.1</c>. To connect from another machine, use <c>ssh -L</c>.</remedy>
+    /// <remedy>Write <c>127.0.0.1</c>. To connect from another machine, use <c>ssh -L</c>. For probes and metrics,
+    /// set <c>node.monitoring</c>.</remedy>
     public static readonly FaultNumber EndpointNotProtected = new(7091, ExitCode.BadInput);
 
     /// <summary>The node file lists exactly two nodes that may lead the hub, or lists none although <c>self</c> has an

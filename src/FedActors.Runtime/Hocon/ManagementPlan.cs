@@ -17,7 +17,8 @@ public sealed record ManagementPlan(IPAddress Listen, int? Port)
             reader.Report(RuntimeFaults.EndpointNotProtected,
                 $"The management endpoint cannot listen on '{listen}', because the "
                     + "endpoint has no login.", "listen",
-                "Write 127.0.0.1. From another machine, connect through 'ssh -L 7072:127.0.0.1:7072 HUB'.");
+                "Write 127.0.0.1. From another machine, connect through 'ssh -L 7072:127.0.0.1:7072 HUB'. "
+                    + "For probes and metrics, set node.monitoring.");
         // A hospital has no other port that auto could refer to.
         int? port = reader.Text("port") switch
         {

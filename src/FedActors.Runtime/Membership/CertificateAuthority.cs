@@ -69,7 +69,7 @@ public sealed class CertificateAuthority
         PrivateFile.MakeFolder(folder);
         var now = clock.GetUtcNow();
         using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
-        RootKeyFile.Write(Path.Combine(folder, RootKeyName), key, passphrase);
+        KeyFiles.Write(Path.Combine(folder, RootKeyName), key, passphrase);
         var list = new MembersList(federation, Version: 0, now, now, hubs, HubsSince: now, [], [], [], [], []);
         var root = Certificates.NewRoot($"{federation} office", key, now, RootLifetime);
         var office = new CertificateAuthority(folder, root, new OfficeState(list, []), clock);
@@ -85,9 +85,19 @@ public sealed class CertificateAuthority
         var stored = MembershipJson.Read<Stored>(Path.Combine(folder, StateName), new Fault(
             RuntimeFaults.IdentityUnreadable, "There is no federation in this folder.",
             folder, "Create a federation with 'fedactors office init', or name its folder with --office."));
-        using var key = RootKeyFile.Read(Path.Combine(folder, RootKeyName), askPassphrase);
+        using var key = new KeyFiles(askPassphrase).Read(Path.Combine(folder, RootKeyName));
         using var root = Certificates.Parse(stored.Root);
         return new CertificateAuthority(folder, root.CopyWithPrivateKey(key), stored.State, clock);
+    }
+
+    /// <summary>Adds, changes or removes the passphrase of the root's key.</summary>
+    /// <param name="choose">Returns the new passphrase, or null for none. It is called once the key is open.</param>
+    /// <exception cref="FaultException">FA-7205: the present passphrase is wrong.</exception>
+    public static void SetPassphrase(string folder, KeyFiles keys, Func<string?> choose)
+    {
+        var path = Path.Combine(folder, RootKeyName);
+        using var key = keys.Read(path);
+        KeyFiles.Write(path, key, choose());
     }
 
     /// <summary>

@@ -24,6 +24,9 @@ public sealed class IdentityFolder(string path)
     /// <summary>The folder.</summary>
     public string Location => path;
 
+    /// <summary>Opens the member's key. A person's program sets it, because her key may have a passphrase.</summary>
+    public KeyFiles Keys { get; init; } = KeyFiles.Unattended;
+
     /// <summary>The member's private key.</summary>
     public string KeyFile => Path.Combine(path, "member.key");
 
@@ -66,9 +69,10 @@ public sealed class IdentityFolder(string path)
     public JoinRequest ReadRequest() => JoinRequest.ReadAll(RequestFile)[0];
 
     /// <summary>Pins the invitation's root, makes a key unless the folder has one, and writes the request.</summary>
+    /// <param name="choosePassphrase">Is called if the key has no passphrase yet. Null: the key stays as it is.</param>
     /// <exception cref="FaultException">FA-7024: the folder belongs to another member. FA-7203: the invitation has
-    /// expired.</exception>
-    public JoinRequest Join(InvitationFile invitation, DateTimeOffset now)
+    /// expired. FA-7205: a passphrase is missing or wrong.</exception>
+    public JoinRequest Join(InvitationFile invitation, DateTimeOffset now, Func<string>? choosePassphrase = null)
     {
         using var root = Certificates.Parse(invitation.Root);
         using var certificate = Certificates.Parse(invitation.Certificate);
@@ -80,14 +84,16 @@ public sealed class IdentityFolder(string path)
         if (File.Exists(OwnerPath) && ReadOwner() != owner)
             throw new FaultException(new Fault(RuntimeFaults.FolderTaken,
                 "This folder belongs to another member, or to another federation.", path, "Choose another folder."));
+        if (choosePassphrase is not null)
+            RequirePerson(owner);
+        var hasKey = File.Exists(KeyFile);
+        var hasPassphrase = hasKey && KeyFiles.HasPassphrase(KeyFile);
+        var passphrase = hasPassphrase ? null : choosePassphrase?.Invoke();
         PrivateFile.MakeFolder(path);
-        if (!File.Exists(KeyFile))
-        {
-            using var created = ECDsa.Create(ECCurve.NamedCurves.nistP256);
-            PrivateFile.Write(KeyFile, created);
-        }
-        using var key = PrivateFile.Read(KeyFile);
-        var reader = invitation.Role == Role.Researcher ? SignReaderKey() : null;
+        using var key = hasKey ? ReadKey() : ECDsa.Create(ECCurve.NamedCurves.nistP256);
+        if (!hasKey || passphrase is not null)
+            StoreKeys(key, passphrase);
+        var reader = invitation.Role == Role.Researcher ? SignReaderKey(key) : null;
         var request = JoinRequest.Create(invitation, key, reader);
         PrivateFile.WriteAllBytes(OwnerPath, MembershipJson.Write(owner), isFlushed: true);
         PrivateFile.WriteAllBytes(RequestFile, MembershipJson.Write(new[] { request }), isFlushed: false);
@@ -95,26 +101,31 @@ public sealed class IdentityFolder(string path)
         return request;
     }
 
-    /// <summary>The key that opens a researcher's results.</summary>
-    /// <exception cref="FaultException">FA-7012: the file is missing or damaged.</exception>
-    public HybridKey ReadReaderKey()
+    /// <summary>Adds, changes or removes the passphrase of a person's keys.</summary>
+    /// <param name="choose">Returns the new passphrase, or null for none. It is called once the key is open.</param>
+    /// <exception cref="FaultException">FA-7205: the present passphrase is wrong, or this is a node.</exception>
+    public void SetPassphrase(Func<string?> choose)
     {
-        byte[] seed = [];
+        RequirePerson(ReadOwner());
+        using var key = ReadKey();
+        StoreKeys(key, choose());
+    }
+
+    internal ECDsa ReadKey() => Keys.Read(KeyFile);
+
+    internal HybridKey ReadReaderKey(ECDsa key)
+    {
         try
         {
-            seed = File.ReadAllBytes(ReaderFile);
-            return new HybridKey(seed);
+            return ReaderKeyFile.Read(ReaderFile, key);
         }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException or ArgumentException)
+        catch (Exception e)
+            when (e is IOException or UnauthorizedAccessException or ArgumentException or CryptographicException)
         {
             throw new FaultException(new Fault(RuntimeFaults.IdentityUnreadable,
                 "The key that opens your results is missing or damaged.", ReaderFile,
                 "Restore the file. Or move the identity folder away, and join with a new invitation. You get your "
                     + "results again once the data officers have approved your new key."));
-        }
-        finally
-        {
-            CryptographicOperations.ZeroMemory(seed);
         }
     }
 
@@ -161,15 +172,37 @@ public sealed class IdentityFolder(string path)
         File.Move(own, MembersPath, overwrite: true);
     }
 
-    private ReaderKey SignReaderKey()
+    private void RequirePerson(IdentityOwner owner)
+    {
+        if (owner.Role is Role.Hub or Role.Hospital)
+            throw new FaultException(new Fault(RuntimeFaults.PassphraseWrong,
+                "A node's key cannot have a passphrase, because the node must start by itself.", path,
+                "Leave the key as it is, and encrypt the node's disk."));
+    }
+
+    // The reader key comes first. After a crash between the two files, both keys still open.
+    private void StoreKeys(ECDsa key, string? passphrase)
+    {
+        if (passphrase is not null && File.Exists(ReaderFile))
+        {
+            using var reader = ReadReaderKey(key);
+            ReaderKeyFile.WriteEncrypted(ReaderFile, reader, key);
+        }
+        KeyFiles.Write(KeyFile, key, passphrase);
+    }
+
+    private ReaderKey SignReaderKey(ECDsa key)
     {
         if (!File.Exists(ReaderFile))
         {
             using var created = HybridKey.Draw(SecureRandomSource.Instance);
-            PrivateFile.WriteAllBytes(ReaderFile, created.Seed, isFlushed: true);
+            if (KeyFiles.HasPassphrase(KeyFile))
+                ReaderKeyFile.WriteEncrypted(ReaderFile, created, key);
+            else
+                ReaderKeyFile.Write(ReaderFile, created);
         }
-        using var reader = ReadReaderKey();
-        using var signer = SiteKey.Own(PrivateFile.Read(KeyFile));
+        using var reader = ReadReaderKey(key);
+        using var signer = SiteKey.Own(ECDsa.Create(key.ExportParameters(includePrivateParameters: true)));
         return ReaderKey.Sign(reader.Public, signer);
     }
 

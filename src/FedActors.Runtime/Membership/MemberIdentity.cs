@@ -29,7 +29,7 @@ public sealed class MemberIdentity : IDisposable
         Name = member.Name;
         Role = member.Role;
         TlsKey = key;
-        SiteKey = SiteKey.Own(PrivateFile.Read(folder.KeyFile));
+        SiteKey = SiteKey.Own(folder.ReadKey());
         _members = members;
         _certificate = Certificates.Parse(member.Certificate);
     }
@@ -66,18 +66,20 @@ public sealed class MemberIdentity : IDisposable
 
     /// <summary>Reads an identity folder. It does not check dates.</summary>
     /// <exception cref="FaultException">The folder is unusable, or its members file does not name its key.</exception>
-    public static MemberIdentity Open(string path)
+    public static MemberIdentity Open(string path) => Open(new IdentityFolder(path));
+
+    /// <inheritdoc cref="Open(string)"/>
+    public static MemberIdentity Open(IdentityFolder folder)
     {
-        var folder = new IdentityFolder(path);
         var owner = folder.ReadOwner();
         var members = folder.ReadMembers();
-        var key = PrivateFile.Read(folder.KeyFile);
+        var key = folder.ReadKey();
         var publicKey = SitePublicKey.Of(key);
         if (members?.Find(owner.Name, publicKey) is { } member)
             return new MemberIdentity(folder, member, members, key);
         key.Dispose();
         if (members?.Revokes(publicKey) == true)
-            throw new FaultException(ExplainRevocation(owner.Name, path));
+            throw new FaultException(ExplainRevocation(owner.Name, folder.Location));
         if (members is null || folder.IsWaiting)
             throw new FaultException(ExplainWaiting(folder));
         throw new FaultException(new Fault(RuntimeFaults.KeyOfAnother,
@@ -90,6 +92,10 @@ public sealed class MemberIdentity : IDisposable
         $"'{folder.ReadOwner().Name}' is not admitted yet.", folder.Location,
         "Wait until the office has admitted the request, and the hub has the new members file. The hub itself gets "
             + "its first file with 'fedactors members import'.");
+
+    /// <summary>The key that opens a researcher's results.</summary>
+    /// <exception cref="FaultException">FA-7012: the file is missing or damaged.</exception>
+    public HybridKey ReadReaderKey() => Folder.ReadReaderKey(TlsKey);
 
     /// <summary>The reasons why a node cannot start with this identity. An expired file is none, because the node must
     /// run to get the next one.</summary>

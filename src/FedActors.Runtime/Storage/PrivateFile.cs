@@ -14,6 +14,9 @@ public static class PrivateFile
     private const UnixFileMode OwnerOnly = UnixFileMode.UserRead | UnixFileMode.UserWrite;
     private const UnixFileMode OwnerOnlyFolder = OwnerOnly | UnixFileMode.UserExecute;
 
+    private const string RestoreKey =
+        "Restore the key that 'fedactors join' made on this machine. Nobody else has the key.";
+
     /// <summary>Creates a new file for reading and writing.</summary>
     /// <exception cref="IOException">The file exists, or cannot be written.</exception>
     public static FileStream Create(string path)
@@ -107,39 +110,45 @@ public static class PrivateFile
             new(new Fault(RuntimeFaults.PasswordUnreadable, what, path, fix));
     }
 
-    /// <exception cref="IOException">The file exists, or cannot be written.</exception>
-    public static void Write(string path, ECDsa key)
-    {
-        using var writer = new StreamWriter(Create(path));
-        writer.Write(key.ExportPkcs8PrivateKeyPem());
-        writer.WriteLine();
-    }
-
+    /// <summary>Reads a key without a passphrase.</summary>
     /// <exception cref="FaultException">FA-7018: the key cannot be read. FA-7019: others can read it too.</exception>
     public static ECDsa Read(string path)
+    {
+        var text = ReadKeyText(path);
+        var key = ECDsa.Create();
+        try
+        {
+            key.ImportFromPem(text);
+            return key;
+        }
+        catch (Exception e) when (e is CryptographicException or ArgumentException)
+        {
+            key.Dispose();
+            throw new FaultException(new Fault(
+                RuntimeFaults.KeyUnreadable, "The file does not hold a P-256 private key.", path, RestoreKey));
+        }
+    }
+
+    /// <summary>Reads the text of a key's file.</summary>
+    /// <exception cref="FaultException">FA-7018: the file cannot be read. FA-7019: others can read it too.</exception>
+    public static string ReadKeyText(string path)
     {
         if (IsOpenToOthers(path))
             throw new FaultException(new Fault(RuntimeFaults.KeyReadableByOthers,
                 "Other users of this machine can read the private key.",
                 path, $"Run 'chmod 600 {path}'. If others may have read the key, ask the federation's office to "
                     + "revoke it."));
-        var key = ECDsa.Create();
         try
         {
-            key.ImportFromPem(File.ReadAllText(path));
-            return key;
+            return File.ReadAllText(path);
         }
-        catch (Exception e)
-            when (e is IOException or UnauthorizedAccessException or CryptographicException or ArgumentException)
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            key.Dispose();
-            var what = e is IOException or UnauthorizedAccessException
-                ? "The private key cannot be read."
-                : "The file does not hold a P-256 private key.";
             var fix = e is UnauthorizedAccessException
                 ? $"Make the user that runs the node the owner of the file: chown {Environment.UserName} {path}"
-                : "Restore the key that 'fedactors join' made on this machine. Nobody else has the key.";
-            throw new FaultException(new Fault(RuntimeFaults.KeyUnreadable, what, path, fix));
+                : RestoreKey;
+            throw new FaultException(
+                new Fault(RuntimeFaults.KeyUnreadable, "The private key cannot be read.", path, fix));
         }
     }
 

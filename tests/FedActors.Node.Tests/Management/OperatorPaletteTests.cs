@@ -405,7 +405,7 @@ public sealed class OperatorPaletteTests : IAsyncDisposable
         return only!;
     }
 
-    private IAsyncEnumerable<OperatorReply> Run(OperatorHub hub, string words, string? word = null,
+    private async IAsyncEnumerable<OperatorReply> Run(OperatorHub hub, string words, string? word = null,
         params (string Name, string Value)[] options)
     {
         var command = OperatorPalette.All.Single(one => $"{one.Group} {one.Name}" == words);
@@ -416,9 +416,16 @@ public sealed class OperatorPaletteTests : IAsyncDisposable
             values[argument.Name] = word;
         }
         var request = command.Parse(argument => values.GetValueOrDefault(argument.Name));
-        return command.Roles.Contains(Role.Researcher)
+        var replies = command.Roles.Contains(Role.Researcher)
             ? RunAsResearcher(request)
             : HubCommands.RunAsync(hub, request, _timeout.Token);
+        await foreach (var reply in replies)
+        {
+            // The client has decrypted an export.
+            if (request is not OperatorRequest.ExportJob)
+                Assert.That(OpenApiDocument.ListReplies(request), Does.Contain(reply.Document.GetType()));
+            yield return reply;
+        }
     }
 
     // Only the researcher's client can decrypt what the hospitals have written to her.

@@ -6,6 +6,7 @@ using FedActors.Runtime.Api;
 using FedActors.Runtime.Commands;
 using FedActors.Runtime.Faults;
 using FedActors.Runtime.Hocon;
+using FedActors.Runtime.Membership;
 
 namespace FedActors.Node.Tests.Transport;
 
@@ -84,7 +85,8 @@ public sealed class PersonConnectionTests : IAsyncDisposable
 
     private async Task AskAsync(string identity, OperatorRequest request)
     {
-        using var hub = await HubEndpoint.ConnectAsync(identity, ProxyPlan.OfSystem, _kept, OpenStudy.Silent, default);
+        using var hub = await HubEndpoint.ConnectAsync(
+            new IdentityFolder(identity), ProxyPlan.OfSystem, _kept, OpenStudy.Silent, default);
         await OperatorClient.AskAsync<HubReply>(hub, request, default);
     }
 

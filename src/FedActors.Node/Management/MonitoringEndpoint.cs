@@ -1,0 +1,59 @@
+using FedActors.Node.Configuration;
+using FedActors.Node.Faults;
+using FedActors.Node.Roles;
+using FedActors.Protocol.Faults;
+using FedActors.Runtime.Transport;
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Hosting;
+using Microsoft.AspNetCore.Server.Kestrel.Core;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
+
+namespace FedActors.Node.Management;
+
+/// <summary>
+/// Offers the <see cref="ProbeRoutes"/> to other machines, without a login. It is a web server of its own, so no
+/// request can reach a command. <c>/readyz</c> gives only the numbers of faults, because their texts name files,
+/// studies and jobs.
+/// </summary>
+internal sealed class MonitoringEndpoint(NodePlan plan, ProbeRoutes probes, ILogger<MonitoringEndpoint> log)
+    : IHostedService, IAsyncDisposable
+{
+    // Each request runs the health checks. A flood must not take the node's sockets or its database.
+    private const int MostConnections = 64;
+
+    private WebApplication? _web;
+
+    public async Task StartAsync(CancellationToken cancellationToken)
+    {
+        var address = plan.Monitoring!;
+        var builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
+        builder.WebHost.UseKestrelCore().ConfigureKestrel(kestrel =>
+        {
+            kestrel.AddServerHeader = false;
+            kestrel.Limits.MaxRequestBodySize = 0;
+            kestrel.Limits.MaxConcurrentConnections = MostConnections;
+            kestrel.Listen(address, options => options.Protocols = HttpProtocols.Http1);
+        });
+        builder.Services.AddRoutingCore().AddSingleton<IHostLifetime, WithoutSignals>();
+        _web = builder.Build();
+        probes.AddTo(_web, fault => fault.Code);
+        try
+        {
+            await _web.StartAsync(cancellationToken);
+        }
+        catch (Exception e) when (PortTrouble.FindCause(e) is { } cause)
+        {
+            throw new FaultException(new Fault(NodeFaults.PortInUse,
+                $"The monitoring endpoint cannot listen: {cause.Message.TrimEnd('.')}.", $"{address}",
+                "Stop the program that uses the port, or set another address in node.monitoring."));
+        }
+        log.LogInformation("The monitoring endpoint listens on {Address}", address);
+    }
+
+    public Task StopAsync(CancellationToken cancellationToken) =>
+        _web?.StopAsync(cancellationToken) ?? Task.CompletedTask;
+
+    public ValueTask DisposeAsync() => _web?.DisposeAsync() ?? ValueTask.CompletedTask;
+}

@@ -1,0 +1,66 @@
+using System.Text.RegularExpressions;
+using FedActors.Node.Roles;
+using FedActors.Simulation.Rehearsals;
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Hosting;
+using Microsoft.AspNetCore.Routing;
+using Microsoft.Extensions.DependencyInjection;
+
+namespace FedActors.Node.Tests.Management;
+
+/// <summary><c>docs/openapi.json</c> agrees with the code.</summary>
+public sealed partial class OpenApiTests
+{
+    [Test]
+    public void Openapi_json_follows_from_the_commands()
+    {
+        var path = Path.Combine(Fedactors.Root, "docs", "openapi.json");
+        var generated = OpenApiDocument.Generate();
+        if (Environment.GetEnvironmentVariable("FEDACTORS_WRITE_REFERENCE") == "true")
+            File.WriteAllText(path, generated);
+
+        Assert.That(File.ReadAllText(path).ReplaceLineEndings("\n"), Is.EqualTo(generated),
+            "Run: dotnet cake --target=Reference");
+    }
+
+    [Test]
+    [Category("Slow")]
+    public async Task The_description_has_exactly_the_routes_of_a_running_hub()
+    {
+        await using var federation = new SmallFederation();
+        var hub = await federation.StartHub($"management.port = {FreePorts.Reserve()}");
+        var people = hub.Services.GetRequiredService<IPeopleRoutes>();
+        var builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
+        builder.WebHost.UseKestrelCore();
+        people.AddServices(builder.Services);
+        await using var publicPort = builder.Build();
+        people.AddTo(publicPort, hub.Operators!);
+
+        var routes = ListRoutes(hub.Services).Union(ListRoutes(publicPort.Services));
+
+        var described = OpenApiDocument.ListOperations("commands").Concat(OpenApiDocument.ListOperations("probes"));
+        Assert.That(routes, Is.EquivalentTo(described));
+    }
+
+    /// <summary>These routes are the arms of a switch. So the test reads the source.</summary>
+    [Test]
+    public void The_description_has_exactly_the_routes_for_members()
+    {
+        var source = File.ReadAllText(Path.Combine(Fedactors.Root, "src/FedActors.Hub/Gateway/HospitalPort.cs"));
+
+        var routes = Arm().Matches(source).Select(arm => $"{arm.Groups["method"]} /v1/{arm.Groups["path"]}");
+
+        var described = OpenApiDocument.ListOperations("members").Select(route => route.Split("/{")[0]);
+        Assert.That(routes, Is.EquivalentTo(described));
+    }
+
+    // A route without a method takes GET. HEAD is no operation of its own.
+    private static IEnumerable<string> ListRoutes(IServiceProvider services) =>
+        from route in services.GetRequiredService<EndpointDataSource>().Endpoints.OfType<RouteEndpoint>()
+        from method in route.Metadata.GetMetadata<HttpMethodMetadata>()?.HttpMethods ?? ["GET"]
+        where method != "HEAD"
+        select $"{method} {route.RoutePattern.RawText}";
+
+    [GeneratedRegex("""\("(?<method>[A-Z]+)", \["", "v1", "(?<path>\w+)""")]
+    private static partial Regex Arm();
+}
