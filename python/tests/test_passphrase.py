@@ -20,6 +20,7 @@ from fedactors import _passphrases, _server
 
 ROOT = Path(__file__).parents[2]
 PROGRAM = str(ROOT / "src/FedActors.Cli/bin/Release/net10.0/fedactors")
+LOAD_R = f"for (file in dir('{ROOT}/r/R', full.names = TRUE)) source(file)"
 TIMEOUT = 120  # seconds; this finds a hang
 PASSPHRASE = "correct hörse battery"
 REFUSED = "FA-7205"
@@ -59,7 +60,8 @@ class PassphraseTests(unittest.TestCase):
         closed = cls.enterClassContext(socket.socket())
         closed.bind(("127.0.0.1", 0))
         cls.enterClassContext(mock.patch.dict(
-            os.environ, FEDACTORS_PROGRAM=PROGRAM, FEDACTORS_IDENTITY=str(folder / "ada"), TERM="dumb", LC_ALL="C.UTF-8"))
+            os.environ, FEDACTORS_PROGRAM=PROGRAM, FEDACTORS_IDENTITY=str(folder / "ada"),
+            TERM="dumb", LC_ALL="C.UTF-8"))
 
         def run(*arguments: str) -> None:
             subprocess.run([PROGRAM, *arguments], cwd=folder, check=True, stdout=subprocess.DEVNULL)
@@ -119,13 +121,13 @@ class PassphraseTests(unittest.TestCase):
 
     def test_r_asks_until_the_key_opens_and_remembers_for_a_new_program(self) -> None:
         session = self.open_terminal("/usr/bin/R", "--quiet", "--vanilla")
-        session.answer("> ", f"for (file in dir('{ROOT}/r/R', full.names = TRUE)) source(file); options(prompt = '%> ')")
+        session.answer("> ", f"{LOAD_R}; options(prompt = '%> ')")
         session.wait_for("\n")
 
         self.check_session(session, "%> ", "fa_datasets()", "Sys.setenv(ANOTHER = 1)")
 
     def test_an_r_script_gives_the_passphrase_itself_or_through_a_dialog(self) -> None:
-        script = f"""for (file in dir('{ROOT}/r/R', full.names = TRUE)) source(file)
+        script = f"""{LOAD_R}
             call <- function() cat(tryCatch(fa_datasets(), fedactors_error = function(e) e$code), '')
             call(); fa_unlock('{PASSPHRASE}'); call()
             Sys.setenv(ANOTHER = 1); fa_unlock('wrong'); options(askpass = function(prompt) '{PASSPHRASE}'); call()"""

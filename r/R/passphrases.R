@@ -4,7 +4,7 @@
 passphrases <- new.env()
 
 fa_unlock <- function(passphrase, identity = NULL) {
-  if (!is.character(passphrase) || length(passphrase) != 1 || is.na(passphrase)) refuse("Give the passphrase as one text.")
+  if (!is.character(passphrase) || length(passphrase) != 1 || is.na(passphrase)) refuse("A passphrase is one text.")
   passphrases[[find_identity(identity)]] <- passphrase
   invisible()
 }

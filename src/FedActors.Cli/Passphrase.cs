@@ -66,6 +66,8 @@ internal static class Passphrase
     {
         if (Console.IsInputRedirected)
             return null;
+        // This turns the terminal's echo off. Otherwise it would show a passphrase that is pasted at once.
+        _ = Console.KeyAvailable;
         terminal.ProgressText.Write(prompt);
         var typed = "";
         while (Console.ReadKey(intercept: true) is { Key: not ConsoleKey.Enter } key)
