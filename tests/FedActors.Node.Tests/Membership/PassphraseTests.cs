@@ -1,6 +1,5 @@
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
-using FedActors.Protocol.Keys;
 using FedActors.Runtime.Faults;
 using FedActors.Runtime.Membership;
 
