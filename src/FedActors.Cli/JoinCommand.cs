@@ -31,7 +31,7 @@ internal static class JoinCommand
         var wait = Switch("--wait",
             "Waits for the admission. Otherwise the node, or a person's next command, completes it.");
         var passphrase = Switch("--passphrase",
-            $"Asks for a passphrase that encrypts a person's keys. Scripts also set {Passphrase.Variable}.");
+            $"Asks for a passphrase that encrypts a person's keys. Scripts set {Passphrase.Variable} instead.");
         var command = new CommandWithExample("join",
             "Makes this member's key, and asks the office for admission. A hub or hospital also gets its node file, "
                 + "and a hospital its policy and ledger. The command can be repeated.",
@@ -46,9 +46,12 @@ internal static class JoinCommand
                 RequireLevel(files, invitation);
             var path = parsed.GetValue(identity) ?? ChooseFolder(invitation, parsed.GetValue(site)!, terminal);
             var folder = new IdentityFolder(path) { Keys = Passphrase.CreateKeyFiles(terminal) };
+            // At a node, the variable is meant for backups.
+            var isPerson = invitation.Role is not (Role.Hub or Role.Hospital);
+            var wantsPassphrase = parsed.GetValue(passphrase) || isPerson && Passphrase.IsInEnvironment(terminal);
             var enrolment = new Enrolment(invitation, folder, proxyPlan, terminal.ToProgress())
             {
-                ChoosePassphrase = parsed.GetValue(passphrase) ? () => Passphrase.Choose(terminal) : null,
+                ChoosePassphrase = wantsPassphrase ? () => Passphrase.Choose(terminal) : null,
             };
             enrolment.WriteFiles(files, () =>
                 PrivacyLedgerFile.CreateWithKey(

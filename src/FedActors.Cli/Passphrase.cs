@@ -30,6 +30,8 @@ internal static class Passphrase
 
     public static KeyFiles CreateKeyFiles(Terminal terminal) => new(() => Read(terminal));
 
+    public static bool IsInEnvironment(Terminal terminal) => ReadVariables(terminal, Variable) is not null;
+
     /// <summary>The passphrase of an existing key. Null if there is neither a variable nor a keyboard.</summary>
     public static string? Read(Terminal terminal) => ReadVariables(terminal, Variable) ?? Ask(terminal, "Passphrase: ");
 

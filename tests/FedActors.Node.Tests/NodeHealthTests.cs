@@ -1,4 +1,5 @@
 using System.Net;
+using System.Net.Sockets;
 using System.Runtime.Versioning;
 using System.Text.RegularExpressions;
 using Akka.Actor;
@@ -139,6 +140,27 @@ public sealed partial class NodeHealthTests : IAsyncDisposable
             using var request = new HttpRequestMessage(new HttpMethod(words[0]), Locate(port) + words[1]);
             using var answer = await _http.SendAsync(request);
             Assert.That(answer.StatusCode, Is.EqualTo(HttpStatusCode.NotFound), route);
+        }
+    }
+
+    [Test]
+    public async Task Silent_connections_to_the_monitoring_address_lock_out_no_probe()
+    {
+        var port = FreePorts.Reserve();
+        await _federation.StartHub("", $"monitoring = \"127.0.0.1:{port}\"");
+        var silent = Enumerable.Range(0, 100).Select(_ => new TcpClient("127.0.0.1", port)).ToList();
+        try
+        {
+            // The node may take the connections in any order, so wait until it has dropped most of them.
+            var open = silent.ConvertAll(one => one.GetStream().ReadAsync(new byte[1]).AsTask());
+            while (open.Count > 16)
+                open.Remove(await Task.WhenAny(open).WaitAsync(TimeSpan.FromMinutes(1)));
+
+            Assert.That(await Get(Locate(port), "livez"), Is.EqualTo((HttpStatusCode.OK, "ok\n")));
+        }
+        finally
+        {
+            silent.ForEach(one => one.Dispose());
         }
     }
 

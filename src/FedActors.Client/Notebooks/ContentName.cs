@@ -54,7 +54,7 @@ public static class ContentName
     // Hospitals accept only their own declarations, so two jobs that run cannot differ in them.
     private static Digest HashWithoutDictionary(CompiledJob compiled)
     {
-        var job = Normalise(JobContext.Read(compiled));
+        var job = Normalise(JobContext.Read(compiled)).WithoutRevision();
         return (job with { Settings = job.Settings with { Dictionary = [] } }).Compile().Rename(None).Hash;
     }
 }

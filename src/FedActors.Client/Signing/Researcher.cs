@@ -57,7 +57,9 @@ public sealed class Researcher(HubEndpoint hub, ProgressLog progress)
     internal async Task<OperatorRequest.ProposeStudy> SignAmendmentAsync(
         StudyPlan plan, string file, string reason, CancellationToken cancel)
     {
-        var newest = (await FetchStudyAsync(plan.Name, cancel)).Signed;
+        var study = await FetchStudyAsync(plan.Name, cancel);
+        var newest = study.Signed;
+        plan = plan with { Jobs = PlannedRuns.KeepRevisions(plan.Jobs, study) };
         var unchanged = newest with { Plan = plan with { Version = newest.Plan.Version, Reason = newest.Plan.Reason } };
         if (unchanged.Hash != newest.Hash)
             return Sign(plan with { Version = newest.Plan.Version + 1, Reason = reason });

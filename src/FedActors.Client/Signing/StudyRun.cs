@@ -4,6 +4,7 @@ using FedActors.Client.JobFiles;
 using FedActors.Client.Results;
 using FedActors.Client.Sealed;
 using FedActors.Core.Results;
+using FedActors.Core.Settings;
 using FedActors.Core.Studies;
 using FedActors.Learning;
 using FedActors.Protocol.Faults;
@@ -98,12 +99,12 @@ public sealed class StudyRun(HubEndpoint hub, ProgressLog progress)
         PlannedOutcome.Report(study.Plan, jobs, outcomes, history, folder, progress);
     }
 
-    // A column that a dictionary gains changes the hash of each job, but none of their questions.
+    // A new revision, or a column that a dictionary gains, changes the hash of a job, but not its question.
     private static Digest Identify(CompiledJob job, StudyPlan study)
     {
         try
         {
-            return UsedColumns.Keep(job, study).Hash;
+            return JobContext.Read(UsedColumns.Keep(job, study)).WithoutRevision().Compile().Hash;
         }
         catch (FaultException)
         {

@@ -83,6 +83,10 @@ public sealed record JobContext(JobTerms Terms, JobSettings Settings)
         return CompiledJob.Seal(Terms, SettingsJson.Write(settings)) with { Start = Start };
     }
 
+    /// <summary>The same job with a revision that no hospital has. Compare such jobs to see if they ask the same.
+    /// </summary>
+    public JobContext WithoutRevision() => this with { Settings = Settings with { Revision = 0 } };
+
     /// <summary>The same job with other noise. Of a signed job, an analysis may change only the clip.
     /// </summary>
     public JobContext With(PrivacyPlan privacy) => this with { Settings = Settings with { Privacy = privacy } };

@@ -16,8 +16,8 @@ public sealed record JobSettings
     public string Analysis { get; init; } = DefaultAnalysis;
 
     /// <summary>The revision of the analysis in the program that has read the job's file. No job file has this key.
-    /// Null for a job that code has built. It runs with any revision, if all its hospitals have the same.</summary>
-    public int? Revision { get; init; }
+    /// </summary>
+    public int Revision { get; init; } = 1;
 
     [Setting("The hospitals' dataset that the job reads: a name in node.hospital.datasets. A simulation needs none.",
         Example = "stroke")]

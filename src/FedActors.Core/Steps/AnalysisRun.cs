@@ -83,12 +83,13 @@ public sealed class AnalysisRun
     /// job stays readable, because a study must still count what it has cost.</summary>
     public Fault? CheckRevision()
     {
-        if (Job.Settings.Revision is not { } named || named == Limits.Revision)
+        var named = Job.Settings.Revision;
+        if (named == Limits.Revision)
             return null;
         var fix = named > Limits.Revision
             ? "The hospital must update FedActors. Then submit the job again."
-            : "The researcher must update FedActors, and so must each other hospital. Then submit the job under a new "
-                + "name. A planned job also needs 'fedactors study amend'.";
+            : "The researcher must update FedActors, and so must each other hospital. A job that has begun, or is not "
+                + "planned, then needs a new name. A planned job needs 'fedactors study amend'.";
         return new Fault(StudyFaults.OtherRevision,
             $"The job needs revision {named} of the analysis {Job.Settings.Analysis}, but FedActors "
                 + $"{SoftwareVersion.Text} at this hospital has revision {Limits.Revision}.", "job", fix);

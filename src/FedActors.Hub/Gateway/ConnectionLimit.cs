@@ -6,7 +6,7 @@ namespace FedActors.Hub.Gateway;
 /// </summary>
 /// <param name="each">The most connections of one peer.</param>
 /// <param name="inAll">The most connections of all peers together.</param>
-internal sealed class ConnectionLimit<TPeer>(int each, int inAll) where TPeer : notnull
+public sealed class ConnectionLimit<TPeer>(int each, int inAll) where TPeer : notnull
 {
     private readonly Lock _lock = new();
     private readonly Dictionary<TPeer, LinkedList<Place>> _open = [];

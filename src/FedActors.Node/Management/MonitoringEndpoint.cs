@@ -1,10 +1,14 @@
+using System.Net;
+using FedActors.Hub.Gateway;
 using FedActors.Node.Configuration;
 using FedActors.Node.Faults;
 using FedActors.Node.Roles;
 using FedActors.Protocol.Faults;
 using FedActors.Runtime.Transport;
 using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Hosting;
+using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
@@ -20,8 +24,11 @@ namespace FedActors.Node.Management;
 internal sealed class MonitoringEndpoint(NodePlan plan, ProbeRoutes probes, ILogger<MonitoringEndpoint> log)
     : IHostedService, IAsyncDisposable
 {
-    // Each request runs the health checks. A flood must not take the node's sockets or its database.
-    private const int MostConnections = 64;
+    // A flood must not take the node's sockets. Nor may it lock out a probe, which would restart the node.
+    private readonly ConnectionLimit<IPAddress> _connections = new(each: 16, inAll: 256);
+
+    // Each other request runs the health checks. A flood must not take the node's threads or its database.
+    private readonly SemaphoreSlim _checking = new(1);
 
     private WebApplication? _web;
 
@@ -33,11 +40,15 @@ internal sealed class MonitoringEndpoint(NodePlan plan, ProbeRoutes probes, ILog
         {
             kestrel.AddServerHeader = false;
             kestrel.Limits.MaxRequestBodySize = 0;
-            kestrel.Limits.MaxConcurrentConnections = MostConnections;
-            kestrel.Listen(address, options => options.Protocols = HttpProtocols.Http1);
+            kestrel.Listen(address, options =>
+            {
+                options.Protocols = HttpProtocols.Http1;
+                options.Use(LimitAsync);
+            });
         });
         builder.Services.AddRoutingCore().AddSingleton<IHostLifetime, WithoutSignals>();
         _web = builder.Build();
+        _web.Use(TakeTurnsAsync);
         probes.AddTo(_web, fault => fault.Code);
         try
         {
@@ -55,5 +66,35 @@ internal sealed class MonitoringEndpoint(NodePlan plan, ProbeRoutes probes, ILog
     public Task StopAsync(CancellationToken cancellationToken) =>
         _web?.StopAsync(cancellationToken) ?? Task.CompletedTask;
 
-    public ValueTask DisposeAsync() => _web?.DisposeAsync() ?? ValueTask.CompletedTask;
+    public async ValueTask DisposeAsync()
+    {
+        if (_web is not null)
+            await _web.DisposeAsync();
+        _checking.Dispose();
+    }
+
+    private async Task LimitAsync(ConnectionContext connection, Func<Task> next)
+    {
+        using var place = _connections.Enter(((IPEndPoint)connection.RemoteEndPoint!).Address, connection.Abort);
+        await next();
+    }
+
+    private async Task TakeTurnsAsync(HttpContext context, RequestDelegate next)
+    {
+        if (context.Request.Path == "/livez")
+        {
+            await next(context);
+            return;
+        }
+
+        await _checking.WaitAsync(context.RequestAborted);
+        try
+        {
+            await next(context);
+        }
+        finally
+        {
+            _checking.Release();
+        }
+    }
 }

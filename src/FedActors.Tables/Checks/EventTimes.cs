@@ -130,7 +130,10 @@ internal sealed class EventTimes
     {
         var heap = patients.GroupBy(patient => patient.Time).MaxBy(same => same.Count())!;
         var events = heap.Count(patient => patient.Ending > 0);
-        return heap.Key == patients.Max(patient => patient.Time) && 20 * events < heap.Count();
+        // A code for a missing time, such as 9999, lies far beyond the other times.
+        var before = patients.Select(patient => patient.Time).Where(time => time < heap.Key).DefaultIfEmpty(heap.Key);
+        var isLast = heap.Key == patients.Max(patient => patient.Time) && heap.Key <= 2 * before.Max();
+        return isLast && 20 * events < heap.Count();
     }
 
     private List<int> ListCauses(FollowUp others) =>

@@ -2,6 +2,7 @@ using FedActors.Client.Connection;
 using FedActors.Client.JobFiles;
 using FedActors.Client.Sealed;
 using FedActors.Client.Signing;
+using FedActors.Core.Settings;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Messages;
@@ -82,6 +83,21 @@ public sealed class CheckedStudyTests
         var study = Check(amended, [Answer(amended, Hospitals[0], hasBegun: true)], jobs);
 
         Assert.That(study.Jobs.Select(job => job.Terms.Name), Is.EqualTo(["job"]));
+    }
+
+    [TestCase(true, 1)]
+    [TestCase(false, 2)]
+    public void An_amendment_gives_a_new_revision_only_to_a_job_that_has_not_begun(bool hasBegun, int expected)
+    {
+        var old = CompiledJob.Seal(Planned.Terms, SettingsJson.Write(new JobSettings { Revision = 1 }));
+        var updated = CompiledJob.Seal(Planned.Terms, SettingsJson.Write(new JobSettings { Revision = 2 }));
+        var other = CompiledJob.Seal(Planned.Terms, SettingsJson.Write(new JobSettings { Revision = 2, Patients = 9 }));
+        var second = Sign(_first.Plan with { Version = 2, Reason = "More.", Jobs = [old] }, "ada");
+        var study = Check(second, [Answer(second, Hospitals[0], hasBegun)], hasBegun ? [Submit(Planned, "ada")] : []);
+
+        var jobs = PlannedRuns.KeepRevisions([updated, other], study);
+
+        Assert.That(jobs.Select(job => JobContext.Read(job).Settings.Revision), Is.EqualTo([expected, 2]));
     }
 
     [Test]

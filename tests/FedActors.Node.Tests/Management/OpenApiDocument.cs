@@ -184,5 +184,5 @@ internal static class OpenApiDocument
     private static JsonObject Content(string mediaType, JsonNode schema) =>
         new() { [mediaType] = new JsonObject { ["schema"] = schema } };
 
-    private static JsonNode Refer(string component) => new JsonObject { ["$ref"] = $"#/components/{component}" };
+    private static JsonObject Refer(string component) => new() { ["$ref"] = $"#/components/{component}" };
 }

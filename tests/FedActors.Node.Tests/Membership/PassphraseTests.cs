@@ -70,9 +70,9 @@ public sealed class PassphraseTests : IAsyncDisposable
     {
         var folder = new IdentityFolder(Office.PathOf("ada"));
         var invitation = Office.Federation.Invite("ada", Role.Researcher, Office.Folder, TimeSpan.FromDays(1));
-        string[] join = ["join", invitation, "--identity", folder.Location, "--passphrase"];
+        string[] join = ["join", invitation, "--identity", folder.Location];
 
-        Assert.That(Run([], join).Error, Does.Contain("FA-7205"));
+        Assert.That(Run([], [.. join, "--passphrase"]).Error, Does.Contain("FA-7205"));
         Assert.That(folder.KeyFile, Does.Not.Exist);
         Assert.That(Run(new() { [Present] = "one" }, join).ExitCode, Is.Zero);
         var first = folder.ReadRequest();

@@ -134,6 +134,15 @@ public sealed class EventTimesTests
     }
 
     [Test]
+    public async Task A_code_for_the_time_of_censored_patients_is_a_heap()
+    {
+        var clinics = Follow(shape: 1, (clinic, chance) => clinic == 0 ? 730 : 600 + 800 * chance);
+        clinics.Spoil("days", 1, (value, _) => value == 730 ? 1999 : value);
+
+        Assert.That(ListFindings(await clinics.RunAsync(Curve)), Has.Some.Contain("heap"));
+    }
+
+    [Test]
     public async Task A_fixed_end_of_follow_up_does_not_hide_another_unit_of_time()
     {
         var clinics = Follow(shape: 1, (clinic, chance) => clinic == 0 ? 1095 : 900 + 500 * chance);
