@@ -72,6 +72,11 @@ def write_parts_list(parts, sbom, file):
         entry["dependsOn"] = [name for name in entry.get("dependsOn", []) if name in shipped]
         if entry["ref"] == root:
             entry["dependsOn"] += [part.purl for part in parts if part.purl not in known]
+        entry["dependsOn"].sort()
+    sbom["dependencies"].sort(key=lambda entry: entry["ref"])
+    # These two would differ in each run.
+    sbom.pop("serialNumber", None)
+    sbom["metadata"].pop("timestamp", None)
     file.write_text(json.dumps(sbom, indent=2) + "\n", encoding="utf-8")
 
 

@@ -1,19 +1,10 @@
 // dotnet cake --target=Pack [--systems=linux-x64,win-x64] [--signing-key=FILE] makes everything in artifacts/packages.
-// docs/install.md says what it needs. It runs no test.
+// docs/install.md says what it needs. It runs no test. Two runs on one commit give the same bytes.
 
 var version = XmlPeek("Directory.Build.props", "//Version");
 var systems = Argument("systems", "linux-x64,linux-arm64,win-x64").Split(',');
 var packages = MakeAbsolute(Directory("artifacts/packages")).FullPath;
 var work = MakeAbsolute(Directory("artifacts/pack")).FullPath;
-
-// A build for one system needs other packages than the lock files name. So it has its own folders and lock files. The
-// locked restore of the solution comes first, and checks the hash of each library.
-string[] apart =
-[
-    "-c", "Release", "--artifacts-path", $"{work}/build", "-p:RestoreLockedMode=false", "-p:CompileAhead=false",
-    "-p:NuGetLockFilePath=obj/pack.lock.json", "-p:RunAnalyzers=false", "-p:EnforceCodeStyleInBuild=false",
-    "-p:PublishDocumentationFile=false", "-p:PublishReferencesDocumentationFiles=false", "-v", "quiet",
-];
 
 Task("PartsList").Does(() =>
 {
@@ -28,8 +19,8 @@ Task("Archives").IsDependentOn("PartsList").DoesForEach(systems, system =>
     var name = $"fedactors-{version}-{system}";
     var folder = $"{work}/{name}";
     CleanDirectory(folder);
-    Run("dotnet", ["publish", "src/FedActors.Cli", .. apart, "--runtime", system, "--self-contained",
-        "-p:PublishReadyToRun=true", "--output", $"{folder}/bin"]);
+    Compile("publish", "src/FedActors.Cli", "--runtime", system, "--self-contained", "-p:PublishReadyToRun=true",
+        "--output", $"{folder}/bin");
     Run("python3", "packaging/notices.py", $"{folder}/bin", $"{work}/bom.json", folder);
     CopyFile($"{folder}/fedactors.cdx.json", $"{packages}/{name}.cdx.json");
     CopyFiles(["README.md", "LICENSE", "CHANGELOG.md", "SECURITY.md"], folder);
@@ -52,8 +43,7 @@ Task("Encoder").IsDependentOn("PartsList").DoesForEach(systems, system =>
     var folder = $"{work}/{name}";
     CleanDirectory(folder);
     Run("dotnet", "restore", "src/FedActors.Images", "--locked-mode");
-    Run("dotnet", ["publish", "src/FedActors.Images", .. apart, "--runtime", system, "--self-contained",
-        "--output", $"{folder}/bin"]);
+    Compile("publish", "src/FedActors.Images", "--runtime", system, "--self-contained", "--output", $"{folder}/bin");
     Run("python3", "packaging/notices.py", $"{folder}/bin", $"{work}/bom.json", folder);
     CopyFiles(["LICENSE", "docs/images.md"], folder);
     Archive(name, system);
@@ -62,36 +52,91 @@ Task("Encoder").IsDependentOn("PartsList").DoesForEach(systems, system =>
 Task("Tool").IsDependentOn("Archives").Does(() =>
 {
     var notices = $"{work}/fedactors-{version}-{systems[0]}/THIRD-PARTY-NOTICES.txt";
-    Run("dotnet", ["pack", "src/FedActors.Cli", .. apart, "-p:AsTool=true", $"-p:Notices={notices}", "--output", packages]);
+    Compile("pack", "src/FedActors.Cli", "-p:AsTool=true", $"-p:Notices={notices}", "--output", packages);
 });
 
 Task("Pack").IsDependentOn("Tool").IsDependentOn("Encoder").Does(() =>
 {
     Run("python3", "python/build_wheel.py", packages);
     Run("env", "--chdir", packages, "R", "CMD", "build", MakeAbsolute(Directory("r")).FullPath);
-    var files = GetFiles($"{packages}/*").OrderBy(file => file.FullPath);
+    foreach (var file in GetFiles($"{packages}/*.nupkg") + GetFiles($"{packages}/fedactors_*.tar.gz"))
+        Run("python3", "packaging/archive.py", file.FullPath);
+    var files = GetFiles($"{packages}/*").OrderBy(file => file.FullPath, StringComparer.Ordinal);
     var lines = files.Select(file => $"{CalculateFileHash(file).ToHex()}  {file.GetFilename()}").ToList();
     System.IO.File.WriteAllLines($"{packages}/SHA256SUMS", lines);
     if (HasArgument("signing-key"))
         Run("minisign", "-S", "-s", Argument<string>("signing-key"), "-m", $"{packages}/SHA256SUMS", "-t", $"FedActors {version}");
 });
 
-void Archive(string name, string system)
+// Packs two clones of the last commit, and compares all files. The clones differ in their path, and the runs in their
+// time, time zone and umask. The packages of the first run stay in artifacts/packages.
+Task("PackTwice").Does(() =>
 {
-    if (system.StartsWith("win"))
+    var clones = MakeAbsolute(Directory("artifacts/twice")).FullPath;
+    Run("rm", "-rf", clones, packages);
+    PackClone($"{clones}/first", "UTC", "022");
+    Run("cp", "-r", $"{clones}/first/artifacts/packages", packages);
+    PackClone($"{clones}/the/second", "Asia/Tokyo", "077");
+    Run("diff", "--recursive", "--brief", "--report-identical-files", packages, $"{clones}/the/second/artifacts/packages");
+    Run("rm", "-rf", clones);
+});
+
+// Runs one job with the files in artifacts/packages, on machines that are namespaces. It needs root.
+Task("Released").Does(() => Run("packaging/trial/released", packages));
+
+// Updates a federation one node at a time, from the packages in --from=DIR to those in artifacts/packages. Without
+// --from, it updates from artifacts/packages to a made-up next version, whose survival analysis has another revision.
+Task("Update").Does(() =>
+{
+    if (HasArgument("from"))
     {
-        System.IO.Compression.ZipFile.CreateFromDirectory(
-            $"{work}/{name}", $"{packages}/{name}.zip", System.IO.Compression.CompressionLevel.Optimal, includeBaseDirectory: true);
+        Run("packaging/trial/update", MakeAbsolute(Directory(Argument<string>("from"))).FullPath, packages);
         return;
     }
-    Run("chmod", "-R", "u=rwX,go=rX", $"{work}/{name}");
-    Run("tar", "--create", "--gzip", "--owner=0", "--group=0", "--file", $"{packages}/{name}.tar.gz", "-C", work, name);
+    Run("packaging/trial/make-next", packages, $"{work}/next");
+    Run("packaging/trial/update", packages, $"{work}/next", "--survival-is-revised");
+});
+
+void PackClone(string folder, string timeZone, string umask)
+{
+    var commands = $"umask {umask} && git clone --quiet . \"$0\" && cd \"$0\" && git checkout --quiet {DescribeCommit("%H")}"
+        + $" && TZ={timeZone} dotnet cake --target=Pack --systems={string.Join(',', systems)}";
+    Run("sh", "-c", commands, folder);
+}
+
+void Archive(string name, string system)
+{
+    var ending = system.StartsWith("win") ? "zip" : "tar.gz";
+    Run("python3", "packaging/archive.py", $"{work}/{name}", $"{packages}/{name}.{ending}");
+}
+
+string DescribeCommit(string format)
+{
+    if (StartProcess("git", new ProcessSettings { Arguments = $"log -1 --format={format}", RedirectStandardOutput = true },
+        out var lines) != 0)
+        throw new CakeException("The packages name their commit, so make them in a clone of the repository.");
+    return lines.Single();
 }
 
 void Run(string program, params string[] arguments)
 {
-    using var process = System.Diagnostics.Process.Start(program, arguments);
+    var epoch = EnvironmentVariable("SOURCE_DATE_EPOCH") ?? DescribeCommit("%ct");
+    string[] variables = [$"SOURCE_DATE_EPOCH={epoch}", "LC_ALL=C.UTF-8", $"ToolSystems={string.Join(';', systems)}"];
+    using var process = System.Diagnostics.Process.Start("env", [.. variables, program, .. arguments]);
     process.WaitForExit();
     if (process.ExitCode != 0)
         throw new CakeException($"{program} has failed with exit code {process.ExitCode}.");
 }
+
+// A build for one system needs other packages than the lock files name. So it has its own folders and lock files. The
+// locked restore of the solution comes first, and checks the hash of each library.
+// The programs name their commit, but neither the clone's folder nor its origin.
+void Compile(string verb, string project, params string[] options) => Run("dotnet",
+[
+    verb, project, "-c", "Release", "--artifacts-path", $"{work}/build", "-p:RestoreLockedMode=false",
+    "-p:CompileAhead=false", "-p:NuGetLockFilePath=obj/pack.lock.json", "-p:RunAnalyzers=false",
+    "-p:EnforceCodeStyleInBuild=false", "-p:PublishDocumentationFile=false",
+    "-p:PublishReferencesDocumentationFiles=false", "-p:ContinuousIntegrationBuild=false",
+    $"-p:PathMap={MakeAbsolute(Directory(".")).FullPath}=/_", $"-p:SourceRevisionId={DescribeCommit("%H")}",
+    "-p:EnableSourceControlManagerQueries=false", "-p:EnableSourceLink=false", "-v", "quiet", .. options,
+]);
