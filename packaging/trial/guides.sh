@@ -212,6 +212,7 @@ study {
   hospitals = [$(printf '%s\n' "${hospitals[@]}")]
   dataset = stroke
   columns = [age, sex, arm, days, died]
+  privacy { epsilon = 1, delta = 1e-6 }
   jobs = [$(printf '%s.conf\n' "$@")]
 }
 END
