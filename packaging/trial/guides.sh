@@ -55,8 +55,7 @@ at_node() {
   local machine=$1
   shift
   if [ "$machine" = milan ]; then
-    run_container --rm -v "$(root_of milan)/srv/trial:/srv/trial" --env FEDACTORS_PASSPHRASE="a made-up passphrase" \
-      "$image" fedactors "$@"
+    run_container --rm -v "$(root_of milan)/srv/trial:/srv/trial" "$image" fedactors "$@"
   else
     on "$machine" sudo --preserve-env=FEDACTORS_PASSPHRASE -u fedactors env --chdir=/var/lib/fedactors fedactors "$@"
   fi
@@ -67,7 +66,7 @@ as_officer() {
   local machine=$1
   shift
   if [ "$machine" = milan ]; then
-    podman exec fedactors fedactors "$@" --config node.conf
+    podman exec --env FEDACTORS_PASSPHRASE="$passphrase" fedactors fedactors "$@" --config node.conf
   else
     at_node "$machine" "$@" --config node.conf
   fi

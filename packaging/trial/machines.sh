@@ -1,5 +1,6 @@
 # Made-up machines on one computer. Each has its own network namespace, and its own throw-away copy of the root folder.
 # All can reach the hub's machine, but not each other. The office has no network.
+passphrase="a made-up passphrase"
 
 # Starts the calling script again in new namespaces. When it ends, its mounts, networks and processes end with it.
 isolate() {
@@ -63,7 +64,7 @@ enter() {
   shift
   exec nsenter --net="/run/netns/$machine" chroot "$(root_of "$machine")" env --ignore-environment --chdir=/srv/trial \
     PATH=/srv/trial/fedactors/bin:/usr/sbin:/usr/bin HOME=/srv/trial LANG=C.UTF-8 \
-    FEDACTORS_PASSPHRASE="a made-up passphrase" "$@"
+    FEDACTORS_PASSPHRASE="$passphrase" "$@"
 }
 
 on() { (enter "$@"); }
