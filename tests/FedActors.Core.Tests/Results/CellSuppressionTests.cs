@@ -105,7 +105,8 @@ public sealed class CellSuppressionTests
     public void A_new_key_of_the_result_must_be_placed_before_or_behind_the_suppression()
     {
         string[] figures = ["Patients", "Terms", "Effects", "Tests", "Covariance", "Tables", "Curves", "Description"];
-        string[] ofJob = ["Steps", "Warnings", "Privacy", "SecureAggregation", "MinimumCount", "Model", "Parameters"];
+        string[] ofJob =
+            ["Revision", "Steps", "Warnings", "Privacy", "SecureAggregation", "MinimumCount", "Model", "Parameters"];
 
         var keys = typeof(JobResult).GetProperties().Where(key => !IsText(key.PropertyType)).Select(key => key.Name);
 
