@@ -87,35 +87,14 @@ Task("Faults").IsDependentOn("Build").Does(() => DotNetTest("tests/FedActors.Sim
 }));
 
 // Attacks differential privacy with new hostile jobs for --minutes=N. With --seed=N, it begins at that seed.
-Task("Neighbours").IsDependentOn("Build").Does(() => DotNetTest("tests/FedActors.Simulation.Tests", new DotNetTestSettings
-{
-    Configuration = configuration,
-    NoBuild = true,
-    Filter = "Name=New_seeds_find_no_patient_who_changes_more",
-    Loggers = { "console;verbosity=detailed" },
-    ArgumentCustomization = ShowOutput,
-    EnvironmentVariables =
-    {
-        ["FEDACTORS_FUZZ_MINUTES"] = Argument("minutes", "1"),
-        ["FEDACTORS_FUZZ_SEED"] = Argument("seed", ""),
-    },
-}));
+Task("Neighbours").IsDependentOn("Build").Does(() => Fuzz("New_seeds_find_no_patient_who_changes_more", minutes: "1"));
+
+// Attacks the results of exact jobs with new small groups for --minutes=N. With --seed=N, it begins at that seed.
+Task("SmallCounts").IsDependentOn("Build").Does(() => Fuzz("New_seeds_find_no_small_count", minutes: "1"));
 
 // Tells each lie of the hub to each command, with new seeds for at least --minutes=N. --command=WORDS chooses commands.
-Task("LyingHub").IsDependentOn("Build").Does(() => DotNetTest("tests/FedActors.Simulation.Tests", new DotNetTestSettings
-{
-    Configuration = configuration,
-    NoBuild = true,
-    Filter = "Name=No_lie_of_the_hub_changes_what_any_command_signs_sends_or_saves",
-    Loggers = { "console;verbosity=detailed" },
-    ArgumentCustomization = ShowOutput,
-    EnvironmentVariables =
-    {
-        ["FEDACTORS_FUZZ_MINUTES"] = Argument("minutes", "0"),
-        ["FEDACTORS_FUZZ_SEED"] = Argument("seed", ""),
-        ["FEDACTORS_FUZZ_COMMAND"] = Argument("command", ""),
-    },
-}));
+Task("LyingHub").IsDependentOn("Build").Does(() =>
+    Fuzz("No_lie_of_the_hub_changes_what_any_command_signs_sends_or_saves", minutes: "0"));
 
 // Deals the stroke trial and the biopsies to hospitals 200 times, and counts the findings of the checks.
 Task("FalseAlarms").IsDependentOn("Build").Does(() => DotNetTest("tests/FedActors.Simulation.Tests", new DotNetTestSettings
@@ -211,6 +190,21 @@ RunTarget(target);
 
 // A test that passes is silent by default, but these targets exist for their figures.
 ProcessArgumentBuilder ShowOutput(ProcessArgumentBuilder arguments) => arguments.Append("-- NUnit.ConsoleOut=1");
+
+void Fuzz(string test, string minutes) => DotNetTest("tests/FedActors.Simulation.Tests", new DotNetTestSettings
+{
+    Configuration = configuration,
+    NoBuild = true,
+    Filter = $"Name={test}",
+    Loggers = { "console;verbosity=detailed" },
+    ArgumentCustomization = ShowOutput,
+    EnvironmentVariables =
+    {
+        ["FEDACTORS_FUZZ_MINUTES"] = Argument("minutes", minutes),
+        ["FEDACTORS_FUZZ_SEED"] = Argument("seed", ""),
+        ["FEDACTORS_FUZZ_COMMAND"] = Argument("command", ""),
+    },
+});
 
 // Returns the exit code. The first step does not reach the tests of images, so all of them run here.
 int TestExtended(string part)

@@ -19,8 +19,8 @@ public sealed class LyingHubTests
     {
         var story = await TrueStory.ReadAsync();
 
-        // The console's pages are scenes of their own, and an import asks no hub.
-        var commands = Fedactors.ListCommandsWith("--identity").Except(["console", "members import"]);
+        // The console's pages are scenes of their own, and the other two ask no hub.
+        var commands = Fedactors.ListCommandsWith("--identity").Except(["console", "members import", "key passphrase"]);
         var exchanges = story.SelectMany(scene => scene.Exchanges).ToList();
         var kinds = exchanges.SelectMany(Message.ReadAll).Select(message => message.Kind).Distinct();
         var untold = commands.Where(words => !story.Any(scene => $"{scene.Command} ".StartsWith($"{words} ")));

@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using FedActors.Learning;
 using FedActors.Simulation.Tests.Neighbours;
 using FedActors.Statistics.Regression;
@@ -27,13 +28,20 @@ public sealed class SmallCountFuzzTests
     }
 
     [Test]
-    [Category("ManyRuns")]
+    [Explicit("dotnet cake --target=SmallCounts")]
+    [Category("Measurement")]
     public async Task New_seeds_find_no_small_count()
     {
+        var minutes = double.Parse(Environment.GetEnvironmentVariable("FEDACTORS_FUZZ_MINUTES") ?? "1");
         var isGiven = int.TryParse(Environment.GetEnvironmentVariable("FEDACTORS_FUZZ_SEED"), out var given);
         var first = isGiven ? given : Random.Shared.Next(int.MaxValue / 2);
+        var adversary = new SmallCountAdversary();
+        var next = first;
 
-        await AttackAsync(new SmallCountAdversary(), Enumerable.Range(first, 10 * SmallCountAdversary.SeedsForAll));
+        for (var watch = Stopwatch.StartNew(); watch.Elapsed.TotalMinutes < minutes; next++)
+            await AttackAsync(adversary, [next]);
+
+        await TestContext.Out.WriteLineAsync($"{next - first} seeds from {first} on found nothing.");
     }
 
     [Test]
