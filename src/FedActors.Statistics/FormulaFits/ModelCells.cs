@@ -193,9 +193,14 @@ public sealed class ModelCells
 
     private Cells Select(Variable[] variables, IEnumerable<int>? classes, Func<Variable, IEnumerable<int>?> levelsOf)
     {
-        IEnumerable<int>?[] levels = [.. variables.Select(levelsOf), classes];
+        IEnumerable<int>?[] levels =
+            [.. variables.Select(one => AvoidOverlap(one, levelsOf(one))), AvoidOverlap(Outcome, classes)];
         return Tabulate(variables).Select(Centre is null ? levels : [[Centre.Place], .. levels]);
     }
+
+    // The total of classes that overlap counts patients twice, so a small group would look large. Each class counts.
+    private IEnumerable<int>? AvoidOverlap(Variable variable, IEnumerable<int>? levels) =>
+        levels?.Contains(CrossTable.Any) == true && !MakesGroups(variable) ? null : levels;
 
     private Cells Compare(DesignColumn column, Variable[] term, IEnumerable<int>? classes)
     {

@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using FedActors.Core.Results;
 using FedActors.Learning;
 using FedActors.Simulation.Tests.Neighbours;
 using FedActors.Statistics.Regression;
@@ -25,6 +26,19 @@ public sealed class SmallCountFuzzTests
         Assert.That(adversary.Used, Is.EquivalentTo(Enum.GetValues<Inversion>()), "The adversary has gone blind.");
         Assert.That(adversary.Ended, Is.Positive);
         Assert.That(adversary.Hidden, Is.GreaterThan(SmallCountAdversary.SeedsForAll / 4));
+    }
+
+    // The fixed seeds planted only one or two patients here. Three or four were counted twice, and passed for enough.
+    [Test]
+    public async Task A_rare_value_of_three_stays_hidden_in_a_linear_model([Range(1, 4)] int few)
+    {
+        var table = new PlantedTable(new Random(1));
+        table.Thin(few, "ecog", "2", "0");
+        var job = new ExactJob("regression", null, "family = gaussian, formula = \"score ~ ecog\"");
+
+        var result = JobResult.Parse(await job.RunAsync(table, minimum: 5));
+
+        Assert.That(result.Hidden, Does.Contain("covariance"));
     }
 
     [Test]
