@@ -56,7 +56,11 @@ internal sealed class Subgroups
             selection.Count(new Grouping(Key, subgroup.Variable));
             selection.Count(new Grouping(Key, subgroup.Variable, arms) { Role = GroupRole.Subgroup });
             foreach (var table in ListRelated(subgroup).Append([subgroup.WithMissing, arms]))
+            {
                 selection.Count(new Grouping(Key, [.. table, _model.Form.CellOutcome]) { Role = GroupRole.Cells });
+                // The classes of a numeric outcome overlap. So their total is not the number of patients.
+                selection.Count(new Grouping(Key, table) { Role = GroupRole.Cells });
+            }
         }
         new SubgroupRule(_all, _model, arms, patientsPerCoefficient).AddTo(selection);
     }
@@ -105,23 +109,23 @@ internal sealed class Subgroups
         var size = MeasureStep(arms);
         var overall = main.CreateDesign(state).Columns.Index()
             .Single(one => one.Item.Term?.Variables.Contains(_treatment.Variable) == true);
-        List<Line> lines =
-            [new(SubgroupRow.All, "", cells.Tabulate(_treatment.Arms), [], counts.Read(_treatment.Arms))];
+        var all = new Line(SubgroupRow.All, "", cells.Tabulate(_treatment.Arms), [], counts.Tabulate(_treatment.Arms));
+        List<Line> lines = [all];
         result = AddEffect(_treatment.AddNames(result), main.Estimate(state), overall.Index, lines[0]);
         foreach (var (k, subgroup) in _all.Index())
         {
             var (variable, model) = (subgroup.Variable, subgroup.Model);
             var table = cells.Tabulate(subgroup.WithMissing, _treatment.Arms);
-            var sizes = counts.Read(variable, _treatment.Arms).Chunk(_treatment.Arms.Value.Levels.Length).ToList();
-            var related = ListRelated(subgroup).Select(variables => cells.Tabulate(variables)[Any, Any, Any, Any]);
+            var sizes = counts.Tabulate(subgroup.WithMissing, _treatment.Arms);
+            var related = ListRelated(subgroup).Select(variables =>
+                Cells.Join(cells.Tabulate(variables)[Any, Any, Any, Any], counts.Tabulate(variables)[Any, Any, Any]));
             var own = model.CreateDesign(counts).Columns.Index().Where(one => one.Item.Term == model.Formula.Terms[^1])
                 .Select(one => (Place: one.Index, Level: one.Item.Factors[0].Index))
-                .Where(one => sizes[one.Level].Sum() > 0).ToList();
+                .Where(one => sizes.Count(one.Level, Any) > 0).ToList();
             foreach (var (place, level) in own)
             {
                 var name = $"{variable.Name}: {variable.Value.Levels[level]}";
-                lines.Add(
-                    new Line(name, variable.Name, table, [level], sizes[level]) { Related = Cells.Join(related) });
+                lines.Add(new Line(name, variable.Name, table, [level], sizes) { Related = Cells.Join(related) });
                 result = AddEffect(result, fits[k], place, lines[^1]).AddLabel(name, subgroup.NameLevel(level));
             }
             var title = $"interaction: {variable.Name}";
@@ -168,10 +172,13 @@ internal sealed class Subgroups
         {
             var arm = levels.IndexOf(column[(column.IndexOf(':') + 1)..]);
             var isEvents = column.StartsWith("events", StringComparison.Ordinal);
-            return lines[row].Select([arm], [isEvents ? ColumnSizes.Yes : Any]);
+            var line = lines[row];
+            var cells = line.Select([arm], [isEvents ? ColumnSizes.Yes : Any]);
+            return isEvents ? cells : Cells.Join(cells, line.Patients[[.. line.Level, arm]]);
         });
 
-        NamedValue CountPatients(Line line, int arm) => new($"patients:{levels[arm]}", line.Patients[arm]);
+        NamedValue CountPatients(Line line, int arm) =>
+            new($"patients:{levels[arm]}", line.Patients.Count([.. line.Level, arm]));
 
         NamedValue CountEvents(Line line, int arm) => new($"events:{levels[arm]}",
             _model.Form.Event is null ? double.NaN : line.Table.Count([.. line.Level, arm, ColumnSizes.Yes]));
@@ -190,8 +197,8 @@ internal sealed class Subgroups
     /// <summary>One row of the forest plot.</summary>
     /// <param name="Table">Its last dimensions are the arm and the outcome.</param>
     /// <param name="Level">The place of the row in the other dimensions.</param>
-    /// <param name="Patients">Of each arm.</param>
-    private sealed record Line(string Name, string Subgroup, CrossTable Table, int[] Level, double[] Patients)
+    /// <param name="Patients">The same table without the outcome.</param>
+    private sealed record Line(string Name, string Subgroup, CrossTable Table, int[] Level, CrossTable Patients)
     {
         /// <summary>The totals of the tables that cross its subgroup with other cuts of the same column.</summary>
         public Cells Related { get; init; } = Cells.None;

@@ -42,6 +42,20 @@ public sealed class SmallCountFuzzTests
     }
 
     [Test]
+    public async Task A_linear_model_prints_no_small_arm_of_a_subgroup([Range(1, 4)] int few)
+    {
+        var table = new PlantedTable(new Random(1));
+        table.Thin(few, "sex", "M", "F", "arm=B");
+        var job = new ExactJob(
+            "regression", null, "family = gaussian, formula = \"score ~ arm\", effects = arm, subgroups = [sex]");
+
+        var result = JobResult.Parse(await job.RunAsync(table, minimum: 5));
+
+        var counts = result.FindTable("subgroups")!.Rows.SelectMany(row => row.Values);
+        Assert.That(counts, Does.Not.Contain(few));
+    }
+
+    [Test]
     [Explicit("dotnet cake --target=SmallCounts")]
     [Category("Measurement")]
     public async Task New_seeds_find_no_small_count()
