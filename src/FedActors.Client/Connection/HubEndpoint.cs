@@ -30,7 +30,7 @@ public sealed class HubEndpoint : IDisposable
     private HubEndpoint(
         Uri address, MemberIdentity? person, TimeProvider clock, ProxyPlan proxy, PersonConnection? kept)
     {
-        _connection = kept ?? new PersonConnection();
+        _connection = kept ?? new PersonConnection { CanGrow = true };
         _ownsConnection = kept is null;
         Address = address;
         Person = person;

@@ -17,6 +17,10 @@ public sealed class PersonConnection : IDisposable
     private readonly List<Link> _retired = [];
     private Link? _link;
 
+    /// <summary>Whether it opens further connections for requests beyond the hub's limit, as a console needs. .NET then
+    /// sometimes opens a second one without need. Otherwise, such requests wait.</summary>
+    internal bool CanGrow { get; init; }
+
     /// <summary>Whether a server has shown a certificate. If none has, a new connection would not reach one either.
     /// </summary>
     internal bool HasMetServer
@@ -75,7 +79,12 @@ public sealed class PersonConnection : IDisposable
         {
             if (_link?.Trust != trust)
                 Retire();
-            return _link ??= new Link(trust, person, clock, proxy);
+            if (_link is null)
+            {
+                _link = new Link(trust, person, clock, proxy);
+                _link.Handler.EnableMultipleHttp2Connections = CanGrow;
+            }
+            return _link;
         }
     }
 
@@ -100,7 +109,7 @@ public sealed class PersonConnection : IDisposable
 
         public Trust Trust { get; }
 
-        public HttpMessageHandler Handler { get; }
+        public SocketsHttpHandler Handler { get; }
 
         public bool HasMetServer => _hasMetServer;
     }

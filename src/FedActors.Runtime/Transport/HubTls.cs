@@ -29,17 +29,15 @@ public static class HubTls
     }
 
     /// <summary>Holds connections that several clients can share.</summary>
-    public static HttpMessageHandler CreateHandler(
+    public static SocketsHttpHandler CreateHandler(
         Func<X509Certificate2> own, X509Certificate2 root, Func<X509Certificate2, bool> isHub, ProxyPlan proxy) =>
-        new SocketsHttpHandler
+        new()
         {
             AllowAutoRedirect = false,
             UseCookies = false,
             ConnectTimeout = ConnectTimeout,
             ConnectCallback = ConnectAsync,
             PooledConnectionLifetime = ConnectionLifetime,
-            // The hub limits the requests on one connection. A console can have more.
-            EnableMultipleHttp2Connections = true,
             Proxy = new HubProxy(proxy),
             SslOptions = new SslClientAuthenticationOptions
             {

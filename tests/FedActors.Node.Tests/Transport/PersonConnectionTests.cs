@@ -47,6 +47,21 @@ public sealed class PersonConnectionTests : IAsyncDisposable
         Assert.That(ListPorts, Has.Count.EqualTo(1).And.Not.EqualTo(second).After(30_000, 20));
     }
 
+    // A pool that may grow opened a second connection in about one of twenty tries.
+    [Test]
+    public async Task A_second_request_opens_no_second_connection()
+    {
+        await _federation.StartHub("");
+
+        for (var left = 40; left > 0; left--)
+        {
+            _kept.Dispose();
+            var before = ListPorts();
+            await AskAsync(Office.Researcher, new OperatorRequest.ListHospitals());
+            Assert.That(ListPorts().Except(before).Count(), Is.AtMost(1));
+        }
+    }
+
     [Test]
     public async Task A_command_reaches_a_restarted_hub()
     {
