@@ -33,7 +33,7 @@ public sealed class Coordinator : JournalingActor
         if (effect is CoordinatorMachine.StartSupervisor start)
         {
             var hub = _hub with { Context = _hub.Context with { Identity = _hub.Context.Identity.AtThisMoment() } };
-            Host.Start(start.Child, RoundSupervisor.Props(start.Offer, hub));
+            Host.Start(start.Child, RoundSupervisor.Props(start.Offer, start.IsMeasured, hub));
         }
         else
             base.CarryOut(effect);

@@ -20,7 +20,8 @@ namespace FedActors.Hub.Jobs;
 public sealed class CoordinatorMachine : StateMachine
 {
     /// <summary>Starts the supervisor of one attempt.</summary>
-    public sealed record StartSupervisor(Peer.Child Child, Offer Offer) : Effect.StartChild(Child);
+    /// <param name="IsMeasured">Whether the node's metrics show its phases.</param>
+    public sealed record StartSupervisor(Peer.Child Child, Offer Offer, bool IsMeasured) : Effect.StartChild(Child);
 
     // A file holds a vector or a model. A vector can have 64 bits for each weight, and an optimiser has its state.
     private const long FileBytesForTables = 256 << 20;
@@ -253,6 +254,7 @@ public sealed class CoordinatorMachine : StateMachine
         // Only a refusal that lasts is still true for a hospital that has said Hello.
         _refusals = _refusals.RemoveRange(generation.Members.Where(member =>
             _refusals.GetValueOrDefault(member) is { LacksApproval: true }));
+        job.HasReviewer = job.HasReviewer == true || opening.HasReviewer;
         Record(new FederationEvent.GenerationBegun(Now, generation));
         UseGeneration(job);
     }
@@ -293,7 +295,7 @@ public sealed class CoordinatorMachine : StateMachine
             Reported = Reported,
         };
         _supervisor = new Peer.Child($"round-{offer.Id.Round}-{offer.Id.Attempt}-{++_supervisors}");
-        Effects.Add(new StartSupervisor(_supervisor, offer));
+        Effects.Add(new StartSupervisor(_supervisor, offer, IsMeasured: job.HasReviewer == false));
         Effects.Send(_supervisor, new SupervisionProtocol.BeginRound(offered, job.Signed, ListAbsent(job, offer))
         {
             Previous = previous?.Record.Included ?? [],
@@ -389,7 +391,11 @@ public sealed class CoordinatorMachine : StateMachine
         if (!_refusals.IsEmpty)
             _refusals = _refusals.RemoveRange(committed.Record.Included);
         RememberRefusals(ended.Dropped);
-        Effects.Send(_submitter, new JobProtocol.RoundReported(committed.Record) { Ledgers = heads });
+        Effects.Send(_submitter, new JobProtocol.RoundReported(committed.Record)
+        {
+            Ledgers = heads,
+            HasReviewer = job.HasReviewer,
+        });
         OpenNext(job);
     }
 

@@ -35,6 +35,9 @@ internal sealed class GenerationOpening(RoundId id, RunningJob job, HubContext h
     /// <summary>Null unless the key generation has begun.</summary>
     public GenerationName? Generation { get; private set; }
 
+    /// <summary>Whether the officer of a member sees the result before any researcher does.</summary>
+    public bool HasReviewer => _hellos.Values.Any(hello => hello.Reviews);
+
     /// <summary>The hospitals that are no members, with the reasons.</summary>
     public ImmutableArray<Dropout> Outside => [.. _outside.Values];
 

@@ -93,6 +93,11 @@ public static class JobProtocol
     {
         /// <summary>Heads of privacy ledgers that hospitals showed in the round.</summary>
         public ImmutableArray<SignedLedgerHead> Ledgers { get; init; } = [];
+
+        /// <summary>Whether a hospital in the rounds has said that its officer reviews the result. Null after a
+        /// restart, until the hospitals have new keys. Researchers may reach the node's metrics, so these show a round
+        /// only if this is false.</summary>
+        public bool? HasReviewer { get; init; }
     }
 
     /// <summary>Coordinator → submitter. An attempt ended without a sum.</summary>

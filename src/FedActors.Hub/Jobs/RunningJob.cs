@@ -38,6 +38,9 @@ internal sealed class RunningJob(JobProtocol.StartJob start, HubContext hub, Dat
     /// <summary>Whether the next attempt needs a new key generation. So does the first one of each start.</summary>
     public bool WantsKeys { get; set; } = true;
 
+    /// <inheritdoc cref="JobProtocol.RoundReported.HasReviewer"/>
+    public bool? HasReviewer { get; set; }
+
     /// <summary>Whether the rounds are over, and the hub collects the result.</summary>
     public bool IsConcluding { get; set; } = start.WantsNewestModel;
 

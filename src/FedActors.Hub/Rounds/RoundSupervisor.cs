@@ -15,14 +15,15 @@ public sealed class RoundSupervisor : JournalingActor
     private readonly SupervisorMachine _machine;
     private readonly PhaseMeter _meter;
 
-    public RoundSupervisor(Offer offer, HubServices hub) : this(new SupervisorMachine(hub.Context), hub) =>
+    public RoundSupervisor(Offer offer, bool isMeasured, HubServices hub)
+        : this(new SupervisorMachine(hub.Context), isMeasured, hub) =>
         PersistenceId = SupervisorMachine.NameJournal(offer);
 
-    private RoundSupervisor(SupervisorMachine machine, HubServices hub)
+    private RoundSupervisor(SupervisorMachine machine, bool isMeasured, HubServices hub)
         : base(machine, hub.Clock, new HubMachineHost(Context, hub))
     {
         _machine = machine;
-        _meter = new PhaseMeter(hub.Clock);
+        _meter = new PhaseMeter(hub.Clock, isMeasured);
         JournalPluginId = hub.Journal;
     }
 
@@ -30,9 +31,10 @@ public sealed class RoundSupervisor : JournalingActor
 
     /// <summary>A direct attempt writes nothing. So it runs without a journal, and does not wait for its recovery.
     /// </summary>
-    public static Props Props(Offer offer, HubServices hub) => offer.IsGuarded
-        ? Akka.Actor.Props.Create<RoundSupervisor>(offer, hub)
-        : Akka.Actor.Props.Create<Direct>(new SupervisorMachine(hub.Context), hub);
+    /// <param name="isMeasured">Whether the node's metrics show its phases.</param>
+    public static Props Props(Offer offer, bool isMeasured, HubServices hub) => offer.IsGuarded
+        ? Akka.Actor.Props.Create<RoundSupervisor>(offer, isMeasured, hub)
+        : Akka.Actor.Props.Create<Direct>(new SupervisorMachine(hub.Context), isMeasured, hub);
 
     protected override SupervisorStrategy SupervisorStrategy() => Host.StopAndTell();
 
@@ -53,11 +55,11 @@ public sealed class RoundSupervisor : JournalingActor
         private readonly SupervisorMachine _machine;
         private readonly PhaseMeter _meter;
 
-        public Direct(SupervisorMachine machine, HubServices hub)
+        public Direct(SupervisorMachine machine, bool isMeasured, HubServices hub)
             : base(machine, hub.Clock, new HubMachineHost(Context, hub))
         {
             _machine = machine;
-            _meter = new PhaseMeter(hub.Clock);
+            _meter = new PhaseMeter(hub.Clock, isMeasured);
         }
 
         protected override void OnReceive(object message)
@@ -73,14 +75,14 @@ public sealed class RoundSupervisor : JournalingActor
         }
     }
 
-    private sealed class PhaseMeter(TimeProvider clock)
+    private sealed class PhaseMeter(TimeProvider clock, bool isMeasured)
     {
         private RoundPhase _phase;
         private DateTimeOffset _began;
 
         public void Enter(RoundPhase phase)
         {
-            if (phase == _phase)
+            if (phase == _phase || !isMeasured)
                 return;
             var now = clock.GetUtcNow();
             NodeMetrics.Enter(phase, _phase, now - _began);

@@ -4,7 +4,6 @@ using FedActors.Hub.Jobs;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Machines;
-using FedActors.Protocol.Messages;
 using FedActors.Protocol.SecureSum;
 using FedActors.Protocol.Studies;
 
@@ -276,7 +275,7 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
                 break;
             case JobProtocol.RoundReported reported:
                 scheduler.Witness(reported.Ledgers);
-                OnCommitted(reported.Record);
+                OnCommitted(reported);
                 break;
             case JobProtocol.AttemptReported attempt:
                 scheduler.Witness(attempt.Ledgers);
@@ -309,11 +308,16 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
             scheduler.LookEarly();
     }
 
-    private void OnCommitted(CommittedSum record)
+    private void OnCommitted(JobProtocol.RoundReported reported)
     {
+        var record = reported.Record;
         _pause = scheduler.Hub.FirstPause;
         _progress = _progress?.After(record, Now);
-        Effects.Add(new SchedulerMachine.CountAttempt(record));
+        // The hospital's answer about the study says so too, but it can get lost.
+        if (reported.HasReviewer == true && !Job.IsReviewed)
+            scheduler.Record(scheduler.State.DecideReview(Terms.Study, Now));
+        if (reported.HasReviewer == false)
+            Effects.Add(new SchedulerMachine.CountAttempt(record));
         Effects.Info("Round {Round} is committed with {Hospitals} hospitals, in job {Job}",
             record.Id.Round, record.Included.Length, name);
     }

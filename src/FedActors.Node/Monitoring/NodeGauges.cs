@@ -19,6 +19,10 @@ internal sealed class NodeGauges(
     NodePlan plan, MemberIdentity identity, NodeHealth health, IMeterFactory meters, INeeds needs,
     TimeProvider clock, HubCheck? hub = null, HospitalRole? hospital = null) : IHostedService
 {
+    // Finer steps would follow the rounds of a job, or the size of a hospital's snapshot.
+    private const long DiskStepBytes = 100 << 20;
+    private const long ContactStepSeconds = 60;
+
     private readonly Meter _meter = meters.Create(NodeMetrics.Name);
     private volatile IReadOnlyList<Need>? _needs;
 
@@ -29,8 +33,9 @@ internal sealed class NodeGauges(
             Label("site", identity.Name)), null, "The version of this node.");
         _meter.CreateObservableGauge("fedactors.ready", () => health.WasReady ? 1 : 0, null,
             "1 if the node can do its work. /readyz gives the reasons if it cannot.");
-        _meter.CreateObservableGauge("fedactors.disk.free", () => new DriveInfo(plan.Data).AvailableFreeSpace, "By",
-            "Free disk space for the data folder.");
+        _meter.CreateObservableGauge("fedactors.disk.free",
+            () => RoundDown(new DriveInfo(plan.Data).AvailableFreeSpace, DiskStepBytes), "By",
+            "Free disk space for the data folder, rounded down to 100 MiB.");
         _meter.CreateObservableGauge("fedactors.certificate.expiry.timestamp",
             () => new DateTimeOffset(identity.Certificate.NotAfter).ToUnixTimeSeconds(), "s",
             "When the certificate of this node expires.");
@@ -77,7 +82,8 @@ internal sealed class NodeGauges(
     private void MeasureHospital(HospitalRole role)
     {
         _meter.CreateObservableGauge("fedactors.hub.contact.timestamp",
-            () => (role.HeardAt - DateTimeOffset.UnixEpoch)?.TotalSeconds ?? 0, "s", "When the hub was last heard.");
+            () => RoundDown(role.HeardAt?.ToUnixTimeSeconds() ?? 0, ContactStepSeconds), "s",
+            "The minute in which the hub was last heard.");
         if (role.Privacy is not { Policy.Scope: var scope, Ledger: { } ledger })
             return;
         _meter.CreateObservableGauge("fedactors.privacy.epsilon.spent", () => new Measurement<double>(
@@ -87,6 +93,8 @@ internal sealed class NodeGauges(
             () => new Measurement<double>(role.Privacy.Policy.Lifetime.Epsilon, Label("scope", scope)), null,
             "The policy's limit for all jobs.");
     }
+
+    private static long RoundDown(long value, long step) => value - value % step;
 
     private static double RoundUp(double epsilon) =>
         epsilon > 0 ? double.Parse(NumberText.Above(epsilon, 4), CultureInfo.InvariantCulture) : 0;

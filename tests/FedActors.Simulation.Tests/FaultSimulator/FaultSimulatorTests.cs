@@ -36,13 +36,13 @@ public sealed class FaultSimulatorTests
     }
 
     [Test]
-    public void Amendments_and_reviews_break_no_invariant([Range(1, 3)] int seed) => RunAmended(seed);
+    public void Amendments_and_reviews_break_no_invariant([Range(1, 3)] int seed) => RunAmended((ulong)seed);
 
     [Test, Category("Slow")]
     public void Amendments_and_reviews_break_no_invariant_with_more_seeds()
     {
         for (var seed = 4; seed <= 25; seed++)
-            RunAmended(seed);
+            RunAmended((ulong)seed);
     }
 
     [Test, Category("Slow")]
@@ -329,6 +329,7 @@ public sealed class FaultSimulatorTests
             Run((ulong)only, trace: TestContext.Out.WriteLine);
             RunWithRevocation((ulong)only, TestContext.Out.WriteLine);
             RunWithOldDisk((ulong)only, TestContext.Out.WriteLine);
+            RunAmended((ulong)only, TestContext.Out.WriteLine);
             Run((ulong)only, Scenario.Restless(), TestContext.Out.WriteLine);
             return;
         }
@@ -345,6 +346,8 @@ public sealed class FaultSimulatorTests
                 moves += RunWithOldDisk(seed).Time.Moves;
                 if (seed % 4 == 0)
                     moves += RunWithRevocation(seed).Time.Moves;
+                if (seed % 4 is 1 or 2)
+                    moves += RunAmended(seed).Time.Moves;
             }
             catch (AssertionException e)
             {
@@ -355,18 +358,18 @@ public sealed class FaultSimulatorTests
         Assert.That(failures.Count, Is.Zero, string.Join('\n', failures));
     }
 
-    private static void RunAmended(int seed)
+    private static FaultSimulator RunAmended(ulong seed, Action<string>? trace = null)
     {
-        var drawn = Scenario.Draw(new Timeline((ulong)seed));
+        var drawn = Scenario.Draw(new Timeline(seed));
         var scenario = drawn with
         {
             Amends = true,
             Unplanned = [.. drawn.Unplanned.Union(["first"])],
-            Reviewers = drawn.Hospitals[^(1 + seed % 2)..],
+            Reviewers = drawn.Hospitals[^(1 + (int)(seed % 2))..],
             LongestDecision = 12,
         };
 
-        Run((ulong)seed, scenario);
+        return Run(seed, scenario, trace);
     }
 
     private static FaultSimulator RunWithRevocation(ulong seed, Action<string>? trace = null)

@@ -6,6 +6,7 @@ using FedActors.Hub.Rounds;
 using FedActors.Hub.Scheduling;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Machines;
+using FedActors.Protocol.SecureSum;
 
 namespace FedActors.Simulation.Tests.FaultSimulator;
 
@@ -101,6 +102,8 @@ internal sealed class HubNode(FaultSimulator world, string name) : Node(world)
                 StartChild(actor, start, () => new CoordinatorMachine(_context, journal), journal);
                 break;
             case CoordinatorMachine.StartSupervisor start:
+                if (start.IsMeasured)
+                    CheckMetrics(start.Offer.Id, start.Offer.Invited);
                 var attempt = start.Offer.IsGuarded ? SupervisorMachine.NameJournal(start.Offer) : null;
                 StartChild(actor, start, () => new SupervisorMachine(_context), attempt);
                 break;
@@ -110,10 +113,17 @@ internal sealed class HubNode(FaultSimulator world, string name) : Node(world)
             case SchedulerMachine.SetSuspended suspended:
                 Lead!.Suspend(suspended.Hospitals);
                 break;
+            case SchedulerMachine.CountAttempt { Committed: { } counted }:
+                CheckMetrics(counted.Id, counted.Included);
+                break;
             case not (SchedulerMachine.CountAttempt or AllowFiles):
                 throw new InvalidOperationException($"The simulated hub cannot carry out {effect}.");
         }
     }
+
+    private void CheckMetrics(RoundId round, ImmutableArray<HospitalId> hospitals) => Invariants.Require(
+        !hospitals.Intersect(World.Scenario.Reviewers).Any(),
+        $"The metrics of {this} show a round of {round.Job}, although an officer reviews its result.");
 
     protected override SimulatedActor CreateRoot() => new(
         this, "scheduler", parent: null,

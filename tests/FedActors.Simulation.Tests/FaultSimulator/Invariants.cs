@@ -38,7 +38,7 @@ namespace FedActors.Simulation.Tests.FaultSimulator;
 /// <item>Invariant 10: a hospital answers only a job that a named person signed, within a study that it
 /// approved. A job of an amendment waits for the approval of that version, and no old version returns.</item>
 /// <item>No hospital lets a researcher read a result or its progress before each reviewing officer with patients in it
-/// has accepted it.</item>
+/// has accepted it. The hub's metrics count no round of such a hospital.</item>
 /// <item>The release record has one entry for each update and each signature, before they leave.</item>
 /// <item>The leading hub sends nothing to a hospital that its journal has suspended.</item>
 /// <item>A node that has resigned neither claims, writes nor answers. No command runs after its operator has given up.
