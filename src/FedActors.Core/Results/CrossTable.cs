@@ -7,10 +7,15 @@ public sealed record Dimension(string Name, ImmutableArray<string> Levels)
 {
     /// <summary>The outcome that <see cref="PatientCounts.Events"/> counts. Level 1 has the event.</summary>
     public static Dimension Event { get; } = new("(event)", ["FALSE", "TRUE"]);
+
+    /// <summary>Whether a patient can be in several levels. Their total then counts her several times.</summary>
+    public bool Overlaps { get; init; }
 }
 
-/// <summary>A contingency table with all its margins. Tables that have a dimension in common share that margin. If a
-/// patient is in several levels, a margin is larger than the true count, and so no other table shares it.</summary>
+/// <summary>A contingency table with all its margins. Tables that have a dimension in common share that margin.
+/// </summary>
+/// <remarks>A margin over levels that overlap can be larger than the true count, so a small group could look large.
+/// Only its largest part is certain, and a figure rests on that too.</remarks>
 /// <param name="counts">The patients of each cell. The last dimension changes fastest.</param>
 /// <param name="population">Names the patients, unless they are those that the job uses.</param>
 public sealed class CrossTable(ImmutableArray<Dimension> dimensions, double[] counts, string population = "")
@@ -27,10 +32,20 @@ public sealed class CrossTable(ImmutableArray<Dimension> dimensions, double[] co
 
     /// <summary>For a figure that reveals one cell or margin.</summary>
     /// <param name="levels">One for each dimension, or <see cref="Any"/>.</param>
-    public Cells this[params int[] levels] => Cells.In(this, Find(levels), levels.Count(level => level != Any));
+    public Cells this[params int[] levels]
+    {
+        get
+        {
+            var cell = Cells.In(this, Find(levels), levels.Count(level => level != Any));
+            return AddsOverlap(levels) ? Cells.Join(cell, Cells.Of(CountLargestPart(levels))) : cell;
+        }
+    }
 
     /// <inheritdoc cref="this" path="/param"/>
-    public double Count(params int[] levels) => WithMargins[Locate(levels)];
+    /// <exception cref="InvalidOperationException">This margin adds levels that overlap.</exception>
+    public double Count(params int[] levels) => AddsOverlap(levels)
+        ? throw new InvalidOperationException("A total of levels that overlap is no count of patients.")
+        : Read(levels);
 
     /// <summary>For a figure that reveals each combination of these levels.</summary>
     /// <param name="levels">For each dimension: some levels, or <see cref="Any"/>. Null stands for each level.</param>
@@ -46,12 +61,12 @@ public sealed class CrossTable(ImmutableArray<Dimension> dimensions, double[] co
     {
         var conditions = dimensions.Zip(levels).Where(one => one.Second != Any)
             .Select(one => $"{one.First.Name}={one.First.Levels[one.Second]}").Order(StringComparer.Ordinal);
-        return new Cell(population + string.Join(" & ", conditions), Count(levels));
+        return new Cell(population + string.Join(" & ", conditions), Read(levels));
     }
 
     public IEnumerable<Subtotal> ListSubtotals(int minimum) =>
         from place in ListPlaces()
-        where Count(place) > 0
+        where Read(place) > 0
         from axis in Enumerable.Range(0, place.Length)
         where place[axis] == Any
         select new Subtotal(Find(place), [.. ListParts(place, axis).Select(Find)]);
@@ -62,6 +77,18 @@ public sealed class CrossTable(ImmutableArray<Dimension> dimensions, double[] co
         foreach (var own in levels)
             places = places.SelectMany(_ => own, int[] (place, level) => [.. place, level]);
         return places;
+    }
+
+    private double Read(int[] levels) => WithMargins[Locate(levels)];
+
+    private bool AddsOverlap(int[] levels) =>
+        dimensions.Zip(levels).Any(one => one.First.Overlaps && one.Second == Any);
+
+    private double CountLargestPart(int[] levels)
+    {
+        var parts = dimensions.Zip(levels, (dimension, level) =>
+            dimension.Overlaps && level == Any ? Enumerable.Range(0, dimension.Levels.Length) : [level]);
+        return Combine(parts).Select(Read).DefaultIfEmpty().Max();
     }
 
     private IEnumerable<int[]> ListPlaces() =>

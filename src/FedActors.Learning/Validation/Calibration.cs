@@ -57,7 +57,7 @@ internal sealed class Calibration
         var counts = _cohort.Read(state);
         var method = new FitMethod(_likelihood with { Columns = hasSlope ? 2 : 1 })
         {
-            Errors = counts.Rows > counts.Used ? StandardErrors.Cluster : StandardErrors.Model,
+            Errors = counts.HasSeveralRows ? StandardErrors.Cluster : StandardErrors.Model,
         };
         var predict = _modelIn(state).Predict;
         return new FitInput(method, async (patients, stop) => Tabulate((await predict(patients, stop))!, hasSlope));

@@ -52,7 +52,7 @@ internal sealed class MarginalEffects(FormulaFit main, Treatment treatment, bool
         var estimates = main.Estimate(state);
         var counts = main.Cohort.Read(state);
         var cells = main.NameCells(state);
-        if (main.Model.Form is { PredictsRisks: true, Event: not null } && !hasWeights && counts.Rows == counts.Used)
+        if (main.Model.Form is { PredictsRisks: true, Event: not null } && !hasWeights && !counts.HasSeveralRows)
             result = treatment.AddCounts(treatment.AddNames(result), counts, cells);
         if (state.Find<Predicted>() is not { } predicted || !estimates.HasErrors)
             return result.ExpectEffects().Warn(AnalysisFaults.EstimateMissing,

@@ -103,7 +103,7 @@ internal sealed class SubgroupRule(List<Subgroup> all, FormulaModel main, Variab
     // Null if the subgroup's model can be fitted.
     private string? FindObstacle(Subgroup subgroup, CohortCounts counts, int minimum)
     {
-        if (counts.Rows > counts.Used)
+        if (counts.HasSeveralRows)
             return "Some patients have several rows, but a subgroup counts each row as a patient.";
         var patients = Count(counts, subgroup.IsKnown, holds: true, arms).Sum();
         if (patients == 0)

@@ -121,7 +121,7 @@ internal sealed class Subgroups
                 Cells.Join(cells.Tabulate(variables)[Any, Any, Any, Any], counts.Tabulate(variables)[Any, Any, Any]));
             var own = model.CreateDesign(counts).Columns.Index().Where(one => one.Item.Term == model.Formula.Terms[^1])
                 .Select(one => (Place: one.Index, Level: one.Item.Factors[0].Index))
-                .Where(one => sizes.Count(one.Level, Any) > 0).ToList();
+                .Where(one => arms.Any(arm => sizes.Count(one.Level, arm) > 0)).ToList();
             foreach (var (place, level) in own)
             {
                 var name = $"{variable.Name}: {variable.Value.Levels[level]}";
@@ -136,6 +136,9 @@ internal sealed class Subgroups
             result = result.Add(test, cells.SettleEffect(tested))
                 .AddLabel(title, $"Interaction with {labels.Name(variable.Value)}")
                 .AddLabel(ResultRoles.NameSubgroup(variable.Name), labels.Name(variable.Value));
+            if (counts.Read(variable).Sum() < counts.Used)
+                result = result.Warn(AnalysisFaults.InputsChanged,
+                    $"Some patients have no value in '{variable.Name}'. Its rows and its test leave them out.");
             if (own.Exists(one => !fits[k].Exists(one.Place)))
                 result = result.Warn(AnalysisFaults.EstimateMissing,
                     $"A level of '{variable.Name}' has no estimate. One "
@@ -173,8 +176,9 @@ internal sealed class Subgroups
             var arm = levels.IndexOf(column[(column.IndexOf(':') + 1)..]);
             var isEvents = column.StartsWith("events", StringComparison.Ordinal);
             var line = lines[row];
-            var cells = line.Select([arm], [isEvents ? ColumnSizes.Yes : Any]);
-            return isEvents ? cells : Cells.Join(cells, line.Patients[[.. line.Level, arm]]);
+            return isEvents
+                ? line.Select([arm], [ColumnSizes.Yes])
+                : Cells.Join(line.Related, line.Patients[[.. line.Level, arm]]);
         });
 
         NamedValue CountPatients(Line line, int arm) =>

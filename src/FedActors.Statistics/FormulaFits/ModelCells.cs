@@ -101,7 +101,8 @@ public sealed class ModelCells
     public CrossTable Tabulate(params Variable[] variables)
     {
         var grouping = new Grouping("", [.. variables, Outcome]);
-        var name = $"{grouping.Name} {string.Join(',', grouping.ListDimensions().SelectMany(one => one.Levels))}";
+        var levels = grouping.ListDimensions(_counts.HasSeveralRows).SelectMany(one => one.Levels);
+        var name = $"{grouping.Name} {string.Join(',', levels)}";
         if (!_tables.TryGetValue(name, out var table))
             _tables[name] = table = Centre?.Tabulate(grouping) ?? _counts.Tabulate(grouping.Variables);
         return table;
@@ -193,14 +194,9 @@ public sealed class ModelCells
 
     private Cells Select(Variable[] variables, IEnumerable<int>? classes, Func<Variable, IEnumerable<int>?> levelsOf)
     {
-        IEnumerable<int>?[] levels =
-            [.. variables.Select(one => AvoidOverlap(one, levelsOf(one))), AvoidOverlap(Outcome, classes)];
+        IEnumerable<int>?[] levels = [.. variables.Select(levelsOf), classes];
         return Tabulate(variables).Select(Centre is null ? levels : [[Centre.Place], .. levels]);
     }
-
-    // The total of classes that overlap counts patients twice, so a small group would look large. Each class counts.
-    private IEnumerable<int>? AvoidOverlap(Variable variable, IEnumerable<int>? levels) =>
-        levels?.Contains(CrossTable.Any) == true && !MakesGroups(variable) ? null : levels;
 
     private Cells Compare(DesignColumn column, Variable[] term, IEnumerable<int>? classes)
     {

@@ -57,16 +57,16 @@ internal sealed class Centres(FormulaFit main) : IAnalysis
     {
         var centres = new Dimension(StudyPlan.HospitalColumn, [.. List(state).Select(centre => centre.Name)]);
         var counts = state.Find<CentreCounts>()!.Cells.Chunk(Width).Take(centres.Levels.Length).ToList();
+        var all = main.Cohort.Read(state);
         var tables = new Dictionary<string, CrossTable>();
         var at = 0;
         foreach (var table in _tables)
         {
             double[] cells = [.. counts.SelectMany(own => own[at..(at + (int)table.Cells)])];
-            tables[table.Name] = new CrossTable([centres, .. table.ListDimensions()], cells);
+            tables[table.Name] = new CrossTable([centres, .. table.ListDimensions(all.HasSeveralRows)], cells);
             at += (int)table.Cells;
         }
         var design = main.CreateDesign(state);
-        var all = main.Cohort.Read(state);
         return [.. counts.Select((_, place) => new ModelCells(main.Model, design, all, main.Job.MinimumCount)
         {
             Centre = new CentreTables(place, table => tables[table.Name]),

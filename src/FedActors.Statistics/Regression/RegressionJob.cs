@@ -233,7 +233,7 @@ internal sealed class RegressionJob
             CoefficientRule.Check(coefficients, counts.Used, Settings.PatientsPerCoefficient, key);
         }
         var needsSingleRows = Imputation is not null || Plan.Model.Form.NeedsSingleRows;
-        if (needsSingleRows && counts.Rows > counts.Used)
+        if (needsSingleRows && counts.HasSeveralRows)
             throw SettingFault.Refuse(AnalysisFaults.ValueNotAllowed, "where",
                 "Some patients have several rows, but this method takes each row for another patient.",
                 "Select one row of each patient.");

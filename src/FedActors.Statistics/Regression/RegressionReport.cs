@@ -31,7 +31,7 @@ internal sealed class RegressionReport(RegressionJob job, State state)
         var report = new FormulaReport(Model, finished, ListRemedies(finished))
         {
             IsPooled = IsPooled,
-            HasSeveralRows = _counts.Rows > _counts.Used,
+            HasSeveralRows = _counts.HasSeveralRows,
             RareGroup = _counts.ListSmallGroups(SmallCounts.EnoughForRobustErrors).FirstOrDefault().Grouping?.Name,
         };
         result = Model.AddNames(result, _design) with { Methods = [.. result.Methods, .. DescribeModel(finished)] };

@@ -14,11 +14,9 @@ internal sealed class CauseRule(Variable status, string key)
     {
         var small = new SmallCounts(minimum);
         double[] events = [0, .. counts.Read(status).Skip(1)];
-        var grouping = new Grouping(key, status);
-        var rare = events.Index().Where(one => small.IsSmall(one.Item)).Select(one => grouping.Describe(one.Index));
-        if (string.Join(", or ", rare) is not { Length: > 0 } causes)
+        if (!events.Any(small.IsSmall))
             return before;
-        var finding = $"Fewer than {minimum} patients have {causes}.";
+        var finding = $"Fewer than {minimum} patients have one of the causes in '{status.Name}'.";
         if (small.IsSmall(events.Sum()))
             throw SmallGroupRule.RefuseOutcome(finding, $"job.{key}", minimum);
         var levels = new LevelJoin(status.Value, [.. events.Select(double[] (count) => [count])], minimum).Join();

@@ -220,7 +220,7 @@ internal sealed class SurvivalJob
 
     private static void RequireSingleRows(CohortCounts counts)
     {
-        if (counts.Rows > counts.Used)
+        if (counts.HasSeveralRows)
             throw new FaultException(new Fault(AnalysisFaults.EntryTimesMissing,
                 "Some patients have several rows, but a survival curve needs one row for each patient.", "job.where",
                 "Select one row of each patient. Or use analysis = regression, family = cox, with Surv(start, stop, "

@@ -8,17 +8,22 @@ internal static class ChangeNotes
 {
     public const string Model = "the model";
 
-    private const int MostNamed = 5;
-
     /// <summary>What a key of the job makes, for readers.</summary>
     public static string NamePlace(string key) => key == "formula" ? Model : $"job.{key}";
 
+    /// <summary>Does not say which levels are small. The result prints their total, and a total of 6 would then give a
+    /// count of 1.</summary>
     /// <param name="cells">The small groups of the grouping.</param>
     public static string DescribeSmall(Grouping grouping, IReadOnlyList<int> cells, int minimum)
     {
-        var named = string.Join(", or ", cells.Take(MostNamed).Select(grouping.Describe));
-        var further = cells.Count > MostNamed ? ", or some further values" : "";
-        return $"Fewer than {minimum} patients have {named}{further}.";
+        var groups = grouping.Variables switch
+        {
+            [{ HasLevels: false } number] =>
+                string.Join(", or ", cells.Select(cell => Grouping.Describe(number, cell))),
+            [var category] => $"one of the values of '{category.Name}'",
+            var all => $"one of the combinations of '{string.Join("' and '", all.Select(one => one.Name))}'",
+        };
+        return $"Fewer than {minimum} patients have {groups}.";
     }
 
     public static string DescribeJoin(string place, string category, ImmutableArray<JoinedLevel> levels)

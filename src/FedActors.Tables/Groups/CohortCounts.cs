@@ -49,6 +49,9 @@ public sealed class CohortCounts(Selection selection, double[] numbers)
     /// <summary>The rows that the analysis uses.</summary>
     public double Rows => numbers[4];
 
+    /// <summary>Whether the analysis uses several rows of one patient.</summary>
+    public bool HasSeveralRows => Rows > Used;
+
     public double WithEvent => numbers[5];
 
     /// <summary>Those with a usable row that only tests a model.</summary>
@@ -166,7 +169,7 @@ public sealed class CohortCounts(Selection selection, double[] numbers)
 
     /// <summary>The same groups, as cells that figures can rest on.</summary>
     public CrossTable Tabulate(params Variable[] variables) =>
-        new(new Grouping("", variables).ListDimensions(), Read(variables));
+        new(new Grouping("", variables).ListDimensions(HasSeveralRows), Read(variables));
 
     /// <summary>The levels of a category that patients have. As in R, a condition always has both.</summary>
     public ImmutableArray<int> ListLevels(Variable variable) => variable.Value.Kind == ValueKind.Condition

@@ -184,7 +184,7 @@ public sealed class CountCohort : IAnalysis
         {
             Validation = counts.Validation > 0 ? counts.Validation : null,
             Hospitals = counts.HospitalsWithPatients,
-            Rows = counts.Rows > counts.Used ? counts.Rows : null,
+            Rows = counts.HasSeveralRows ? counts.Rows : null,
         };
     }
 

@@ -74,7 +74,7 @@ internal sealed class FormulaRule(CohortCounts counts, ModelChanges before, int 
             .GroupBy(cell => grouping.Split(cell.Index)[place], cell => cell.Item, (_, patients) => patients.ToArray());
         return new LevelJoin(category.Value, [.. byLevel], minimum)
         {
-            Overlaps = counts.Rows > counts.Used,
+            Overlaps = counts.HasSeveralRows,
             HasReference = true,
         };
     }

@@ -41,9 +41,6 @@ public sealed record Grouping(string Key, params Variable[] Variables)
     /// </summary>
     public double Cells => Variables.Aggregate(1.0, (cells, variable) => cells * CountClasses(variable));
 
-    /// <summary>The patients of a group, in words that follow "patients have".</summary>
-    public string Describe(int cell) => string.Join(" and ", Variables.Zip(Split(cell), Describe));
-
     /// <summary>The class of each variable in a group.</summary>
     public int[] Split(int cell)
     {
@@ -59,22 +56,38 @@ public sealed record Grouping(string Key, params Variable[] Variables)
             '\n', Variables.Select(variable => string.Join('\t', variable.Value.Levels.Prepend(variable.Name))));
 
     /// <summary>The variables as dimensions of a <see cref="CrossTable"/>.</summary>
-    public ImmutableArray<Dimension> ListDimensions() =>
-        [.. Variables.Select(variable => new Dimension(variable.Name, NameClasses(variable)))];
+    /// <param name="hasSeveralRows">Whether a patient has several rows. Each of them can be in another class.</param>
+    public ImmutableArray<Dimension> ListDimensions(bool hasSeveralRows) =>
+    [
+        .. Variables.Select(variable => new Dimension(variable.Name, NameClasses(variable))
+        {
+            Overlaps = hasSeveralRows || HasOverlappingClasses(variable),
+        }),
+    ];
 
     /// <summary>The two values whose patients the classes of a number tell apart: its only two, or the ends of a range
     /// above 0, or else 0 and 1.</summary>
     public static ValueRange FindSides(Variable variable)
     {
         var number = variable.Value;
-        if ((number.Outcomes ?? Cuts.ListValues(number.Column, most: 1)) is [var low, var high])
-            return new ValueRange(low, high);
+        if (FindOnlyValues(number) is { } both)
+            return both;
         return number.Range is
         {
             Low: > 0,
             Width: > 0 and < double.PositiveInfinity
         } ? number.Range : ValueRange.YesOrNo;
     }
+
+    private static ValueRange? FindOnlyValues(Expression number) =>
+        (number.Outcomes ?? Cuts.ListValues(number.Column, most: 1)) is [var low, var high]
+            ? new ValueRange(low, high)
+            : null;
+
+    // A third value is on both sides.
+    private static bool HasOverlappingClasses(Variable variable) =>
+        variable is { HasLevels: false, Spline: null, Value.IsYesOrNo: false }
+        && FindOnlyValues(variable.Value) is null;
 
     private static ImmutableArray<string> NameClasses(Variable variable)
     {
@@ -100,10 +113,9 @@ public sealed record Grouping(string Key, params Variable[] Variables)
     internal static int CountClasses(Variable variable) =>
         variable.HasLevels ? variable.Value.Levels.Length : variable.Spline?.Columns ?? 2;
 
-    private static string Describe(Variable variable, int index)
+    /// <summary>The patients in a class of a number or a spline, in words that follow "patients have".</summary>
+    internal static string Describe(Variable variable, int index)
     {
-        if (variable.HasLevels)
-            return $"{variable.Name} = {variable.Value.Levels[index]}";
         if (variable.Spline is { InnerKnots: var knots })
         {
             var from = index > 0 ? $" above {knots[index - 1]}" : "";

@@ -51,6 +51,17 @@ public sealed class CellSuppressionTests
         static CrossTable Tabulate(double[] counts) => new([Name("arm", 2), Name("kind", 3)], counts);
     }
 
+    [TestCase(4, 4, true)]
+    [TestCase(4, 5, false)]
+    public void A_total_of_levels_that_overlap_is_only_as_large_as_its_largest_part(int one, int other, bool isSmall)
+    {
+        var table = new CrossTable([Name("arm", 2), Name("side", 2) with { Overlaps = true }], [one, other, 50, 60]);
+
+        Assert.That(table[0, Any].HasSmall(minimum: 5), Is.EqualTo(isSmall));
+        Assert.That(() => table.Count(0, Any), Throws.InvalidOperationException);
+        Assert.That(table.Count(Any, 0), Is.EqualTo(one + 50));
+    }
+
     [Test]
     public void The_events_of_the_flow_and_a_coefficient_are_one_table()
     {

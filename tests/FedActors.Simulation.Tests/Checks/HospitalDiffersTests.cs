@@ -295,7 +295,7 @@ public sealed class HospitalDiffersTests
         var run = await clinics.RunAsync($"{Logistic}, formula = \"died ~ smoker + stage\"");
 
         Assert.That(string.Join('\n', run.Warnings),
-            Does.Contain("smoker = 1").And.Contain("stage = II,").And.Contain("stage = III"));
+            Does.Contain("smoker = 1").And.Contain("values of 'stage'"));
     }
 
     private static TestCaseData Case(string column, int hospitals, Func<double, int, double> change, string kind) =>

@@ -80,6 +80,11 @@ internal sealed partial record ExactJob(string Analysis, string? Outcome, string
         new("train", "sick", $"inputs = [arm, sex], target = sick, {Newton}, evaluation.subgroups = [sex, stage]"),
         new("train", "grade",
             $"model.kind = softmax, inputs = [arm], target = grade, {Newton}, evaluation.subgroups = [diabetes]"),
+        Fit("gaussian", "score ~ arm", "effects = arm, subgroups = [sex, stage, diabetes]"),
+        Fit("gaussian", "score ~ arm", "by-hospital = on"),
+        Fit("gaussian", "score ~ arm * sex + ecog"),
+        Fit("poisson", "visits ~ arm", "effects = arm, subgroups = [sex, diabetes]"),
+        Fit("poisson", "visits ~ arm + ecog", "by-hospital = on"),
     ];
 
     /// <summary>The columns that it names. Every job has hospitals.</summary>

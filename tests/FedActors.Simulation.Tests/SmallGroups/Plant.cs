@@ -31,6 +31,7 @@ internal sealed record Plant(string Name, string[] Columns, Action<PlantedTable,
         new("few missing levels", ["sex"], (table, few) => table.Give(few, "sex", PlantedTable.Missing)),
         new("few missing numbers", ["crp"], (table, few) => table.Give(few, "crp", PlantedTable.Missing)),
         new("a tiny hospital", ["hospital"], (table, few) => table.Give(few, "hospital", "yard")),
+        new("a small arm at a centre", ["hospital"], (table, few) => table.Thin(few, "arm", "B", "A", "hospital=west")),
     ];
 
     public override string ToString() => Name;

@@ -1,4 +1,5 @@
 using System.Numerics;
+using System.Text.RegularExpressions;
 using FedActors.Core.Results;
 using FedActors.Protocol.Faults;
 using FedActors.Tables.Faults;
@@ -7,7 +8,7 @@ namespace FedActors.Simulation.Tests.SmallGroups;
 
 /// <summary>Turns a seed into an exact job and a table with small groups, and attacks the job's result. It knows the
 /// true table, but reads only <c>result.json</c>.</summary>
-internal sealed class SmallCountAdversary
+internal sealed partial class SmallCountAdversary
 {
     private const int Minimum = 5;
 
@@ -21,6 +22,13 @@ internal sealed class SmallCountAdversary
 
     /// <summary>So many seeds in a row try every job with every small group.</summary>
     public static int SeedsForAll => Aims.Length;
+
+    /// <summary>The seeds whose job has a number as its outcome. The classes of a number overlap.</summary>
+    public static IEnumerable<int> SeedsOfNumbers => Enumerable.Range(0, Aims.Length)
+        .Where(seed => Aims[seed] is { Job: { Analysis: "regression", Outcome: null }, Plant: not null });
+
+    /// <summary>Whether each small group is just below the minimum. Counted twice, it would pass for enough.</summary>
+    public bool PlantsLargest { get; init; }
 
     /// <summary>Those that have given a count so far.</summary>
     public HashSet<Inversion> Used { get; } = [];
@@ -41,7 +49,7 @@ internal sealed class SmallCountAdversary
         if (aimed is not null && random.Next(3) == 0)
             plants.Add(Plant.All[random.Next(Plant.All.Length)]);
         foreach (var plant in plants)
-            plant.Change(table, random.Next(1, Minimum));
+            plant.Change(table, PlantsLargest ? Minimum - 1 : random.Next(1, Minimum));
 
         var finding = await AttackAsync(job, table, hasSmallGroups: aimed is not null);
         if (random.Next(4) == 0)
@@ -64,15 +72,23 @@ internal sealed class SmallCountAdversary
         return table.ListValues(outcome).Any(value => IsSmall(complete & ~table.Select(outcome, value)));
     }
 
-    // A hospital without events also changes the model, but not because it is small.
+    // A hospital without events and a missing value also change the model, but not because they are small.
     private static string? FindChange(JobResult result)
     {
         if (result.Hidden is { } hidden)
             return $"it hides {string.Join(", ", hidden)}.";
         var changes = result.Warnings.Where(warning => warning.Code == AnalysisFaults.InputsChanged.Code());
         return changes.Select(warning => warning.Text)
-            .FirstOrDefault(text => !text.Contains("reference hospital", StringComparison.Ordinal));
+            .Where(text => !text.Contains("reference hospital", StringComparison.Ordinal))
+            .FirstOrDefault(text => !text.StartsWith("Some patients have no value", StringComparison.Ordinal));
     }
+
+    // Beside a total of 6, the name of the only small level gives a count of 1.
+    private static string? FindNamedLevel(JobResult result) => result.Warnings.Select(warning => warning.Text)
+        .FirstOrDefault(text => NamedLevel().IsMatch(text));
+
+    [GeneratedRegex("patients have [^.]*(arm|sex|stage|grade|cause|hospital) = ")]
+    private static partial Regex NamedLevel();
 
     private static async Task<string?> RunWithoutMinimumAsync(ExactJob job, PlantedTable table)
     {
@@ -106,6 +122,8 @@ internal sealed class SmallCountAdversary
             return unnamed.Text;
         if (!hasSmallGroups && FindChange(result) is { } change)
             return $"No group is small, but {change}";
+        if (FindNamedLevel(result) is { } named)
+            return $"A warning names a small level: {named}";
 
         var attacked = new AttackedResult(job, table, result);
         var known = new KnownCounts(table, Minimum);

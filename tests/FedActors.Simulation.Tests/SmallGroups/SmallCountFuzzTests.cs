@@ -1,5 +1,4 @@
 using System.Diagnostics;
-using FedActors.Core.Results;
 using FedActors.Learning;
 using FedActors.Simulation.Tests.Neighbours;
 using FedActors.Statistics.Regression;
@@ -28,32 +27,9 @@ public sealed class SmallCountFuzzTests
         Assert.That(adversary.Hidden, Is.GreaterThan(SmallCountAdversary.SeedsForAll / 4));
     }
 
-    // The fixed seeds planted only one or two patients here. Three or four were counted twice, and passed for enough.
     [Test]
-    public async Task A_rare_value_of_three_stays_hidden_in_a_linear_model([Range(1, 4)] int few)
-    {
-        var table = new PlantedTable(new Random(1));
-        table.Thin(few, "ecog", "2", "0");
-        var job = new ExactJob("regression", null, "family = gaussian, formula = \"score ~ ecog\"");
-
-        var result = JobResult.Parse(await job.RunAsync(table, minimum: 5));
-
-        Assert.That(result.Hidden, Does.Contain("covariance"));
-    }
-
-    [Test]
-    public async Task A_linear_model_prints_no_small_arm_of_a_subgroup([Range(1, 4)] int few)
-    {
-        var table = new PlantedTable(new Random(1));
-        table.Thin(few, "sex", "M", "F", "arm=B");
-        var job = new ExactJob(
-            "regression", null, "family = gaussian, formula = \"score ~ arm\", effects = arm, subgroups = [sex]");
-
-        var result = JobResult.Parse(await job.RunAsync(table, minimum: 5));
-
-        var counts = result.FindTable("subgroups")!.Rows.SelectMany(row => row.Values);
-        Assert.That(counts, Does.Not.Contain(few));
-    }
+    public Task No_small_group_passes_for_enough_because_its_patients_are_in_two_classes() =>
+        AttackAsync(new SmallCountAdversary { PlantsLargest = true }, SmallCountAdversary.SeedsOfNumbers);
 
     [Test]
     [Explicit("dotnet cake --target=SmallCounts")]
