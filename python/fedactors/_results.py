@@ -7,6 +7,7 @@ import html
 import inspect
 import math
 import re
+import sys
 import warnings
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Callable, Literal, Mapping, Optional, Sequence
@@ -309,7 +310,9 @@ class Report:
 
     def verify(self, fingerprint: str) -> dict[str, dict[str, Any]]:
         """As ``Result.verify``, for each result. Nobody signs the page and the Word file, which repeat the results."""
-        return {name: result.verify(fingerprint) for name, result in self.results.items()}
+        verified = {name: result.verify(fingerprint) for name, result in self.results.items()}
+        print("note: The results are verified. Nobody signs the study's page and its Word files.", file=sys.stderr)
+        return verified
 
     def __repr__(self) -> str:
         return f"<Report of {', '.join(self.results)} in {self.page}>"

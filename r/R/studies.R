@@ -51,7 +51,11 @@ fa_dossier <- function(plan, file = "dossier.docx", dictionary = NULL, identity 
 }
 
 fa_verify <- function(x, fingerprint) {
-  if (inherits(x, "fa_report")) return(invisible(lapply(x$results, fa_verify, fingerprint)))
+  if (inherits(x, "fa_report")) {
+    verified <- lapply(x$results, fa_verify, fingerprint)
+    message("Nobody signs the study's page and its Word files.")
+    return(invisible(verified))
+  }
   verified <- call_program(c("result", "verify", x$folder, "--fingerprint", fingerprint))
   message(x$name, " is signed by ", paste(verified$computed, collapse = ", "), ".")
   invisible(verified)

@@ -11,8 +11,6 @@ namespace FedActors.Cli;
 /// <summary><c>fedactors backup</c> and <c>fedactors restore</c>.</summary>
 internal static class BackupCommands
 {
-    private const int ShortestPassphrase = 12;
-
     private const string AboutPassphrase =
         $"The passphrase comes from the keyboard, {Passphrase.Variable} or {Passphrase.FileVariable}.";
 
@@ -107,11 +105,12 @@ internal static class BackupCommands
     private static string ChoosePassphrase(Terminal terminal)
     {
         var passphrase = Passphrase.Choose(terminal, isWanted: !Console.IsInputRedirected);
-        return passphrase?.Length >= ShortestPassphrase
+        return passphrase?.Length >= Passphrase.Shortest
             ? passphrase
-            : throw RefusePassphrase($"A backup needs a passphrase of at least {ShortestPassphrase} characters.");
+            : throw RefusePassphrase($"A backup needs a passphrase of at least {Passphrase.Shortest} characters.");
     }
 
-    private static FaultException RefusePassphrase(string what) => new(new Fault(RuntimeFaults.PassphraseWrong, what, "",
+    private static FaultException RefusePassphrase(string what) => new(new Fault(
+        RuntimeFaults.PassphraseWrong, what, "",
         $"Type it at a terminal, or set {Passphrase.Variable} or {Passphrase.FileVariable}."));
 }

@@ -74,6 +74,8 @@ internal static class ConfigCommands
             output.WriteLine("Not ready.");
         else if (findings.Any(finding => finding.Code == RuntimeFaults.HubUnreachable.Code()))
             output.WriteLine("Ready to start, but the hub did not answer. See the warning above.");
+        else if (findings.All(finding => finding.Check != Node.Monitoring.Doctor.RunningNode))
+            output.WriteLine("Ready to start. The node is not running.");
         else
             output.WriteLine("Ready.");
     }

@@ -47,7 +47,7 @@ internal static class JoinCommand
             var path = parsed.GetValue(identity) ?? ChooseFolder(invitation, parsed.GetValue(site)!, terminal);
             var folder = new IdentityFolder(path) { Keys = Passphrase.CreateKeyFiles(terminal) };
             // At a node, the variable is meant for backups.
-            var isPerson = invitation.Role is not (Role.Hub or Role.Hospital);
+            var isPerson = !Enrolment.IsNode(invitation);
             var wantsPassphrase = parsed.GetValue(passphrase) || isPerson && Passphrase.IsInEnvironment(terminal);
             var enrolment = new Enrolment(invitation, folder, proxyPlan, terminal.ToProgress())
             {

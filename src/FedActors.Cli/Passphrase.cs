@@ -14,6 +14,9 @@ internal static class Passphrase
     public const string FileVariable = Variable + FileEnding;
     public const string NewVariable = "FEDACTORS_NEW_PASSPHRASE";
 
+    /// <summary>In characters. A key with a shorter passphrase gets a warning, and a backup is refused.</summary>
+    public const int Shortest = 12;
+
     private const string FileEnding = "_FILE";
 
     private static readonly string[] AllVariables = [Variable, FileVariable, NewVariable, NewVariable + FileEnding];
@@ -38,7 +41,7 @@ internal static class Passphrase
     /// <summary>The passphrase of a new key; null for none.</summary>
     /// <param name="isWanted">Whether to ask if the environment has no passphrase.</param>
     public static string? Choose(Terminal terminal, bool isWanted) =>
-        isWanted ? Choose(terminal) : ReadVariables(terminal, Variable);
+        isWanted || IsInEnvironment(terminal) ? Choose(terminal) : null;
 
     /// <summary>The passphrase of a new key that must have one.</summary>
     public static string Choose(Terminal terminal) => Choose(terminal, Variable);
@@ -47,6 +50,14 @@ internal static class Passphrase
     public static string ChooseAnother(Terminal terminal) => Choose(terminal, NewVariable);
 
     private static string Choose(Terminal terminal, string variable)
+    {
+        var passphrase = ReadNew(terminal, variable);
+        if (passphrase.Length < Shortest)
+            terminal.Warn([$"A thief of the file can guess a passphrase of fewer than {Shortest} characters."]);
+        return passphrase;
+    }
+
+    private static string ReadNew(Terminal terminal, string variable)
     {
         if (ReadVariables(terminal, variable) is { } known)
             return known;

@@ -45,7 +45,7 @@ public sealed class OperatorCommandsTests
                 }
                 """);
             Assert.That(Done("config", "validate", node), Does.Contain("is a valid node file"));
-            Assert.That(Done("doctor", "--config", node), Does.EndWith("Ready.\n"));
+            Assert.That(Done("doctor", "--config", node), Does.EndWith("The node is not running.\n"));
             var at = $"127.0.0.1:{management}";
             Assert.That(Fedactors.RunHere("job", "list", "--node", at).ExitCode, Is.EqualTo(5),
                 "The hub is not running yet.");

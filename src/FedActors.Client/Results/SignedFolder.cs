@@ -37,7 +37,9 @@ public sealed class SignedFolder(string path)
         if (!File.Exists(Locate(SignatureFile.Name)))
             throw new FaultException(new Fault(StudyFaults.ResultNotSigned,
                 $"The folder has no {SignatureFile.Name}.", path,
-                "Export the job when it is done. A simulation has no signatures."));
+                File.Exists(Locate(ResultFolder.StudyPage))
+                    ? "Verify the folder of each job in it. Nobody signs a study's page and its Word files."
+                    : "Export the job when it is done. A simulation has no signatures."));
         return SignatureFile.Parse(Read(SignatureFile.Name, File.ReadAllBytes));
     }
 

@@ -30,6 +30,9 @@ public sealed record StudyReview(
     /// <summary>The snapshot that an approval would take, or has just taken; else null.</summary>
     public SnapshotCandidate? Candidate { get; init; }
 
+    /// <summary>Those of the candidate, or else of the approved snapshot.</summary>
+    private long? Patients => Candidate?.Snapshot.Patients ?? Study.Approval?.Patients;
+
     /// <summary>Why the dataset gives no snapshot for this study.</summary>
     public ImmutableArray<Fault> Obstacles { get; init; } = [];
 
@@ -256,7 +259,7 @@ public sealed record StudyReview(
         var warnings = new List<string>();
         if (ExplainAccess() is { } beyond)
             warnings.Add(beyond);
-        if (Candidate is { Snapshot.Patients: var few } && few < Asked.Plan.MinimumCount && Level > AccessLevel.Private)
+        if (Patients < Asked.Plan.MinimumCount && Level > AccessLevel.Private)
             warnings.Add("This hospital has fewer patients than the study's minimum-count. "
                 + "Any figure that is its own then describes single patients.");
         warnings.AddRange(Incidents.Select(incident => incident.Summarise()));
@@ -385,8 +388,7 @@ public sealed record StudyReview(
         if (NeedsCount)
             yield return "The policy's nominal-patients are fewer than at the last approval, or are new. The study's "
                 + "jobs with noise wait until you approve it again.";
-        if ((Candidate?.Snapshot.Patients ?? Study.Approval?.Patients) is { } patients
-            && policy.Misjudges(patients) is { } misjudged)
+        if (Patients is { } patients && policy.Misjudges(patients) is { } misjudged)
             yield return Quote(misjudged);
         if (ReadLedger() is not { } ledger)
             yield break;

@@ -69,7 +69,8 @@ public sealed class RecordKeeper(
         if (own is not null && _atHub.Of(site.Hospital).Exists(head => head.Book == own.Book))
             OnWitnessed(own.Book.Entries);
         // A job adds releases in each round. If each answer named them, the hub would show the new head to the other
-        // hospitals, and these would answer with theirs, without end. So new releases wait for an announcement.
+        // hospitals, and these would answer with theirs, without end. So an answer repeats the last own head,
+        // unless the book has changed, or the hospital announces its head unasked.
         if (shown is null || own?.Book != _announced?.Book)
             _announced = own;
         var heads = _others.ListAll().Where(_atHub.Lacks).Prepend(_announced).OfType<RecordHead>();

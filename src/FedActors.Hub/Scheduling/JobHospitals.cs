@@ -61,13 +61,16 @@ internal sealed class JobHospitals(SchedulerMachine scheduler, string name)
         var lost = consent.Refusing.Union(consent.Hospitals.Except(Members)).ToHashSet();
         if (lost.Count == 0 || InviteWithout(hospital => lost.Contains(hospital) ? "" : null) is Invitation.Complete)
             return null;
-        var reasons = lost.Order()
-            .Select(one => $"{one}: {consent.Answers.GetValueOrDefault(one)?.Reason ?? "It is revoked."}");
+        var reasons = lost.Order().GroupBy(one => consent.Answers.GetValueOrDefault(one)?.Reason ?? "It is revoked.",
+            (reason, hospitals) => $"{string.Join(", ", hospitals)}: {reason}");
         var rule = Job.Signed.NeedsAll ? "Every sum without noise must hold all hospitals of the study."
             : "The job needs them.";
         var number = consent.Refusing.Select(one => consent.Answers[one].Number)
             .FirstOrDefault(one => one?.IsRefusal() == true);
-        var fix = number == StudyFaults.OtherRevision ? "See docs/operator.md, 'Update a node'." : Consent.WithoutThem;
+        var fix = lost.Count < consent.Hospitals.Length ? Consent.WithoutThem
+            : "Ask for less in a job of another name, or ask the data officers.";
+        if (number == StudyFaults.OtherRevision)
+            fix = "See docs/operator.md, 'Update a node'.";
         return new Fault(number ?? StudyFaults.ApprovalRefused,
             $"Hospitals do not take part. {string.Join(' ', reasons)} {rule}", "", fix);
     }

@@ -33,6 +33,9 @@ namespace FedActors.Node.Monitoring;
 /// <param name="trainers">Opens a hospital's trainer.</param>
 public sealed class Doctor(TimeProvider clock, TrainerFactory trainers)
 {
+    /// <summary>The name of the check that only a running node gets.</summary>
+    public const string RunningNode = "running node";
+
     public const long LeastFreeBytes = 200L << 20;
     private const long FewFreeBytes = 2L << 30;
 
@@ -63,7 +66,7 @@ public sealed class Doctor(TimeProvider clock, TrainerFactory trainers)
         CheckClock(identity);
         var isRunning = CheckFolder(plan);
         if (isRunning)
-            Check("running node", () => CompareWithStart(plan));
+            Check(RunningNode, () => CompareWithStart(plan));
         if (plan.Hub is not null && plan.Storage.Postgresql is null)
             Add("clock against others", "not compared: a hub without a database server has no other clock to ask");
         if (plan.Storage.Postgresql is { } server)

@@ -61,10 +61,9 @@ public static class StudyFaults
     /// <summary>A job names the revision of its analysis that the researcher's program had. A hospital has another
     /// revision, so its sums would not fit those of the others. It declines this job, and serves all jobs of other
     /// analyses. A job that was running when the hospital was updated loses that hospital.</summary>
-    /// <remedy>Whoever has the lower revision must update FedActors. If that was the hospital, submit the job again. If
-    /// it was the researcher, submit the job again. Give it a new name if it has begun, or if it is not planned. A
-    /// planned job keeps the revision with which it was proposed, so run <c>fedactors study amend</c> first.
-    /// </remedy>
+    /// <remedy>Whoever has the lower revision must update FedActors. Then submit the job again. After an update of
+    /// the researcher's program, a planned job still has its old revision, so run <c>fedactors study amend</c> first.
+    /// Any other job needs a new name then, and so does a job that has begun.</remedy>
     public static readonly FaultNumber OtherRevision = new(8133, ExitCode.Refused);
 
     /// <summary><c>signatures.json</c> is damaged, or it holds a study, a job or a signature that is forged or belongs

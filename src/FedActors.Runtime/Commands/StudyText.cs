@@ -44,7 +44,7 @@ public static class StudyText
         yield return $"Dataset:      {PeerText.Safe($"{plan.Dataset}, with {string.Join(", ", plan.Columns)}")}";
         yield return $"Variables:    {ListNames(plan.Variables)}";
         yield return $"Populations:  {ListNames(plan.Populations)}";
-        yield return $"Planned:      {plan.Jobs.Length} jobs";
+        yield return $"Planned:      {plan.Jobs.Length} {(plan.Jobs.Length == 1 ? "job" : "jobs")}";
         yield return plan.Explore.Jobs == 0
             ? "Explore:      none"
             : $"Explore:      {plan.Explore.Jobs} jobs of {string.Join(", ", plan.Explore.Analyses)}";
@@ -56,7 +56,7 @@ public static class StudyText
                 + $"{version.ProposedAt:yyyy-MM-dd})";
         var answers = study.Hospitals.Select(string[] (own) =>
             [own.Hospital, own.Answer, $"{own.Use?.Snapshot.Name}", $"{own.Use?.JobsLeft}", Explain(own)]);
-        yield return $"\n{TerminalTable.Of(["HOSPITAL", "ANSWER", "DATA", "JOBS LEFT", ""], answers)}";
+        yield return $"\n{TerminalTable.Of(["HOSPITAL", "ANSWER", "DATA", "LEFT TO EXPLORE", ""], answers)}";
         var stages =
             study.Jobs.Select(string[] (job) => [job.Name, job.Stage, job.SubmittedBy, study.DescribeResult(job.Name)]);
         if (!study.Jobs.IsEmpty)

@@ -29,7 +29,7 @@ public sealed class PassphraseTests : IAsyncDisposable
         string[] export = ["job", "export", "small", .. identity];
         var before = Run([], export);
 
-        Assert.That(SetPassphrase(new() { [New] = "one" }).ExitCode, Is.Zero);
+        Assert.That(SetPassphrase(new() { [New] = "one" }).Error, Does.StartWith("warning: A thief"));
 
         Assert.That(Run([], export).Error, Does.Contain("FA-7205"));
         Assert.That(Run([], ["console", .. identity]).Error, Does.Contain("FA-7205"));
