@@ -24,8 +24,8 @@ public sealed class PaperRulesTests
     [TestCase($"{Logistic}, formula = \"sick ~ age\", where = \"!rare\"", "The filter excludes")]
     [TestCase($"{Logistic}, formula = \"sick ~ age\", weights = rare, weights-are = frequency",
         "The job can use")]
-    [TestCase($"{Cox}, formula = \"Surv(days, rare) ~ age\"", "rare = 1")]
-    [TestCase("analysis = survival, formula = \"Surv(days, rare) ~ sex\"", "rare = 1")]
+    [TestCase($"{Cox}, formula = \"Surv(days, rare) ~ age\"", "'rare'")]
+    [TestCase("analysis = survival, formula = \"Surv(days, rare) ~ sex\"", "'rare'")]
     [TestCase("analysis = validate, target = rare, prediction = \"age / 200\"", "rare = 1")]
     public void A_small_group_ends_the_job_and_is_named(string keys, string group)
     {

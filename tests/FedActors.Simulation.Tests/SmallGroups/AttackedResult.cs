@@ -70,14 +70,16 @@ internal sealed class AttackedResult
         return patients;
     }
 
-    /// <summary>The cells of up to three of the job's columns, and the patients who are left out.</summary>
+    /// <summary>The cells of up to three of the job's columns, and the patients who are left out. The adversary
+    /// knows each empty cell of these tables. A Table 1 crosses only two columns, so it tells no reader of three.
+    /// </summary>
     public IEnumerable<NamedSet> ListCells()
     {
         var groups = Job.ListFactors().SelectMany(ListGroups).Append(new NamedSet("used", Used)).ToList();
         var cells =
             from first in Enumerable.Range(0, groups.Count)
             from second in Enumerable.Range(first, groups.Count - first)
-            from third in groups.Skip(second)
+            from third in groups.Skip(second).Take(Job.Analysis == "describe" ? 1 : groups.Count)
             select groups[first].And(groups[second]).And(third);
         return cells.Concat(LeftOut.Select(patients => new NamedSet("those left out", patients)));
     }

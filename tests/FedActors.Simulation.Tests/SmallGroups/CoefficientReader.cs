@@ -25,6 +25,7 @@ internal sealed partial class CoefficientReader(AttackedResult attacked, KnownCo
         var variances = Result.Covariance?.Select((row, k) => row[k]).ToList() ?? [];
         var spelt = Number().Matches($"{Result.Score?.Prediction} {Result.Predictor?.Link}")
             .Select(number => double.Parse(number.Value, CultureInfo.InvariantCulture)).ToList();
+        var fits = new List<Fit>();
         foreach (var table in ListTables(outcome))
         {
             var cells = table.Added.Concat(table.Subtracted).ToList();
@@ -33,14 +34,30 @@ internal sealed partial class CoefficientReader(AttackedResult attacked, KnownCo
             if (!double.IsFinite(size + variance) || size < 1e-6)
                 continue;
             foreach (var term in terms.Where(term => Is(term, size, variance)))
-                known.Add(Inversion.Coefficient, term.Name, cells);
+                fits.Add(new Fit(Inversion.Coefficient, term.Name, variance, cells));
             if (!table.IsRisk && cells.Count > 2 && variances.Exists(one => KnownCounts.Matches(one, variance)))
-                known.Add(Inversion.Covariance, "a variance", cells);
+                fits.Add(new Fit(Inversion.Covariance, "a variance", variance, cells));
             // Without its variance, a coefficient says nothing of two equal cells that cancel.
             var cancels = table.Added.Select(Log).Intersect(table.Subtracted.Select(Log)).Any();
             if (!table.IsRisk && !cancels && cells.Count > 2 && spelt.Exists(one => KnownCounts.Matches(one, size)))
-                known.Add(Inversion.Text, "the text of the predictor", cells);
+                fits.Add(new Fit(Inversion.Text, "the text of the predictor", size, cells));
         }
+        foreach (var alike in fits.GroupBy(fit => (fit.Way, fit.Figure, (float)fit.Value)))
+            Learn([.. alike]);
+    }
+
+    // Other patients can have the same counts by chance. A figure that fits them too tells only the counts.
+    private void Learn(List<Fit> alike)
+    {
+        var (way, figure, _, cells) = alike[0];
+        if (alike.TrueForAll(other => other.Cells.ToHashSet().SetEquals(cells)))
+        {
+            known.Add(way, figure, cells);
+            return;
+        }
+        var counts = alike.Select(fit => fit.Cells.Select(PlantedTable.Count));
+        foreach (var count in counts.Aggregate((shared, own) => shared.Intersect(own)))
+            known.AddNumber(way, figure, count);
     }
 
     private static double Log(BigInteger cell) => Math.Log(PlantedTable.Count(cell));
@@ -131,6 +148,9 @@ internal sealed partial class CoefficientReader(AttackedResult attacked, KnownCo
 
     [GeneratedRegex(@"\d+\.\d{6,}")]
     private static partial Regex Number();
+
+    /// <summary>Cells that give the value of a figure.</summary>
+    private sealed record Fit(Inversion Way, string Figure, double Value, List<BigInteger> Cells);
 
     /// <summary>A sum and difference of the logarithms of cells.</summary>
     private sealed record Comparison(List<BigInteger> Added, List<BigInteger> Subtracted)
