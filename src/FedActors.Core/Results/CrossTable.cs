@@ -8,6 +8,9 @@ public sealed record Dimension(string Name, ImmutableArray<string> Levels)
     /// <summary>The outcome that <see cref="PatientCounts.Events"/> counts. Level 1 has the event.</summary>
     public static Dimension Event { get; } = new("(event)", ["FALSE", "TRUE"]);
 
+    /// <summary>The cell of all used patients with the <see cref="Event"/>.</summary>
+    public static Cell NameEvents(double patients) => new CrossTable([Event], [0, patients]).Find(1);
+
     /// <summary>Whether a patient can be in several levels. Their total then counts her several times.</summary>
     public bool Overlaps { get; init; }
 }

@@ -67,7 +67,8 @@ public sealed class TabulatePatients(TrainingJob job, Func<State, TrainingJob> j
                 $"The table of patients has only the first {PatientTableQuestion.MostInputs} inputs.");
         if (question.Table.Columns.IsEmpty)
             return result;
-        return new TableOne(question.Table.Read(cohort.Table), []) { HasQuartiles = false }.AddRowsTo(result);
+        var statistics = question.Table.Read(cohort.Table) with { Events = result.Patients!.Events };
+        return new TableOne(statistics, []) { HasQuartiles = false }.AddRowsTo(result);
     }
 
     private PatientTableQuestion Ask(State state) =>

@@ -82,6 +82,9 @@ internal sealed class ColumnCells(PatientStatistics statistics, ColumnDescriptio
         foreach (var subtotal in statistics.Pairs.SelectMany(SplitByOther))
             yield return subtotal;
         var levels = Enumerable.Range(0, Levels).ToList();
+        // The model's cells have another name for these patients. A level that has their count by chance hides more.
+        foreach (var level in levels.Where(level => Count(All, level) == statistics.Events))
+            yield return new Subtotal(Dimension.NameEvents(Count(All, level)), [FindLevel(All, level)]);
         var ofLevels = levels.Select(Func<int, Cell> (level) => line => FindLevel(line, level));
         foreach (var find in ofLevels.Concat([FindSize, FindKnown, FindMissing, FindSum]))
             yield return new Subtotal(find(All), [.. Groups.Select(find)]);

@@ -35,6 +35,11 @@ public sealed record PatientStatistics(
     [JsonIgnore]
     public ImmutableArray<PairCounts> Pairs { get; init; } = [];
 
+    /// <summary>The patients with the event of the job's model; null if there is none. The table can show them again,
+    /// as a level of the outcome.</summary>
+    [JsonIgnore]
+    public double? Events { get; init; }
+
     /// <summary>The columns that need a value.</summary>
     public ImmutableArray<string> Needed { get; init; } = [];
 

@@ -72,6 +72,10 @@ internal sealed partial class SmallCountAdversary
         return table.ListValues(outcome).Any(value => IsSmall(complete & ~table.Select(outcome, value)));
     }
 
+    // No model can be fitted then, whatever the minimum.
+    private static bool HasOneOutcome(ExactJob job, PlantedTable table) => job.Outcome is { } outcome
+        && table.ListValues(outcome).Any(value => (job.Select(table) & ~table.Select(outcome, value)).IsZero);
+
     // A hospital without events and a missing value also change the model, but not because they are small.
     private static string? FindChange(JobResult result)
     {
@@ -104,7 +108,8 @@ internal sealed partial class SmallCountAdversary
         }
     }
 
-    private async Task<string?> AttackAsync(ExactJob job, PlantedTable table, bool hasSmallGroups)
+    /// <summary>What is wrong with the result of this job; null if nothing is.</summary>
+    public async Task<string?> AttackAsync(ExactJob job, PlantedTable table, bool hasSmallGroups)
     {
         JobResult result;
         try
@@ -114,7 +119,8 @@ internal sealed partial class SmallCountAdversary
         catch (FaultException e)
         {
             Ended++;
-            var isRight = MayEnd(job, table) && e.Message.Contains("minimum-count", StringComparison.Ordinal);
+            var isRight = MayEnd(job, table) && e.Message.Contains("minimum-count", StringComparison.Ordinal)
+                || HasOneOutcome(job, table);
             return isRight ? null : $"The job has ended: {e.Message.ReplaceLineEndings(" ")}";
         }
         Hidden += result.Hidden is null ? 0 : 1;

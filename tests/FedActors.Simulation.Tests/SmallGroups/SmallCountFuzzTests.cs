@@ -31,6 +31,18 @@ public sealed class SmallCountFuzzTests
     public Task No_small_group_passes_for_enough_because_its_patients_are_in_two_classes() =>
         AttackAsync(new SmallCountAdversary { PlantsLargest = true }, SmallCountAdversary.SeedsOfNumbers);
 
+    // Only arm A has sick patients. Its size minus the share of the sick in Table 1 gave the three who are well.
+    [Test]
+    public async Task The_table_of_a_training_does_not_give_the_events_that_its_flow_hides()
+    {
+        var table = new PlantedTable(new Random(1));
+        table.Thin(0, "sick", "1", "0", "arm=B");
+        table.Thin(3, "sick", "0", "1", "arm=A");
+        var job = ExactJob.All.First(one => one.Analysis == "train");
+
+        Assert.That(await new SmallCountAdversary().AttackAsync(job, table, hasSmallGroups: true), Is.Null);
+    }
+
     [Test]
     [Explicit("dotnet cake --target=SmallCounts")]
     [Category("Measurement")]
@@ -39,13 +51,18 @@ public sealed class SmallCountFuzzTests
         var minutes = double.Parse(Environment.GetEnvironmentVariable("FEDACTORS_FUZZ_MINUTES") ?? "1");
         var isGiven = int.TryParse(Environment.GetEnvironmentVariable("FEDACTORS_FUZZ_SEED"), out var given);
         var first = isGiven ? given : Random.Shared.Next(int.MaxValue / 2);
-        var adversary = new SmallCountAdversary();
+        var watch = Stopwatch.StartNew();
         var next = first;
 
-        for (var watch = Stopwatch.StartNew(); watch.Elapsed.TotalMinutes < minutes; next++)
-            await AttackAsync(adversary, [next]);
+        await AttackAsync(new SmallCountAdversary(), ListSeeds());
 
         await TestContext.Out.WriteLineAsync($"{next - first} seeds from {first} on found nothing.");
+
+        IEnumerable<int> ListSeeds()
+        {
+            while (watch.Elapsed.TotalMinutes < minutes)
+                yield return next++;
+        }
     }
 
     [Test]
@@ -73,8 +90,10 @@ public sealed class SmallCountFuzzTests
         var findings = new List<string>();
         foreach (var seed in seeds.TakeWhile(_ => findings.Count < mostFindings))
         {
-            if (await adversary.AttackAsync(seed) is { } finding)
-                findings.Add(finding);
+            if (await adversary.AttackAsync(seed) is not { } finding)
+                continue;
+            findings.Add(finding);
+            await TestContext.Progress.WriteLineAsync(finding);
         }
         if (findings.Count > 0)
             Assert.Fail(string.Join('\n', findings));
