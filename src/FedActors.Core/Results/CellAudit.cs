@@ -3,6 +3,9 @@
 //      elimination keeps every cell as a sum of free ones. A reader can work out a cell if that sum is empty.
 //  Source:   Cox, JASA 1980;75:377 (complementary suppression); Chin, Ozsoyoglu, IEEE Trans. Softw. Eng. 1982;8:574.
 //  Limits:   it knows equations, and no inequalities. Empty cells count as known, so they never cover a small one.
+//            It protects the small unions of a subtotal's small parts. Of more than six, it protects only their total.
+
+using System.Collections.Immutable;
 
 namespace FedActors.Core.Results;
 
@@ -11,6 +14,9 @@ internal sealed class CellAudit
 {
     // The factors are small whole numbers or their quotients.
     private const double Rounding = 1e-9;
+
+    // So many cells have 57 unions.
+    private const int MostCombined = 6;
 
     private readonly Dictionary<Cell, int> _numbers = [];
     private readonly HashSet<int> _small = [];
@@ -31,9 +37,8 @@ internal sealed class CellAudit
             AddEquation(subtotal);
             // Two hidden cells do not cover each other if even their sum is small.
             var small = subtotal.Parts.RemoveAll(part => !part.IsSmall(minimum));
-            var sum = new Cell(string.Join(" | ", small.Select(part => part.Name)), small.Sum(part => part.Patients));
-            if (small.Length > 1 && sum.IsSmall(minimum))
-                AddEquation(new Subtotal(sum, small));
+            foreach (var union in ListUnions(small).Where(union => union.Whole.IsSmall(minimum)))
+                AddEquation(union);
         }
     }
 
@@ -53,6 +58,22 @@ internal sealed class CellAudit
                 _solved[cell] = before;
         }
         return false;
+    }
+
+    // Each choice of two or more cells. Too many cells give only the union of all.
+    private static IEnumerable<Subtotal> ListUnions(ImmutableArray<Cell> cells)
+    {
+        List<ImmutableArray<Cell>> choices = [cells];
+        if (cells.Length <= MostCombined)
+        {
+            choices = [[]];
+            foreach (var cell in cells)
+                choices.AddRange(choices.ConvertAll(choice => choice.Add(cell)));
+        }
+        return from parts in choices
+               where parts.Length > 1
+               let name = string.Join(" | ", parts.Select(part => part.Name))
+               select new Subtotal(new Cell(name, parts.Sum(part => part.Patients)), parts);
     }
 
     private static void Add(Dictionary<int, double> sum, Dictionary<int, double> other, double factor)

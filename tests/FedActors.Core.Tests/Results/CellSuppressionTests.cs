@@ -51,6 +51,16 @@ public sealed class CellSuppressionTests
         static CrossTable Tabulate(double[] counts) => new([Name("arm", 2), Name("kind", 3)], counts);
     }
 
+    // The first two columns have 1 + 2 patients in their last row. Their totals minus the rest would give these 3.
+    [Test]
+    public void No_small_sum_of_some_small_cells_follows_from_the_rest()
+    {
+        var table = new CrossTable([Name("sex", 3), Name("stage", 3)], [106, 104, 107, 103, 113, 100, 1, 2, 1]);
+        int[][] places = [[Any, 0], [Any, 1], [0, Any], [1, 0], [1, 1], [0, 2]];
+
+        Assert.That(Publish(table, places, Empty), Has.One.NaN);
+    }
+
     [TestCase(4, 4, true)]
     [TestCase(4, 5, false)]
     public void A_total_of_levels_that_overlap_is_only_as_large_as_its_largest_part(int one, int other, bool isSmall)
