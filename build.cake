@@ -92,7 +92,7 @@ Task("Neighbours").IsDependentOn("Build").Does(() => Fuzz("New_seeds_find_no_pat
 // Attacks the results of exact jobs with new small groups for --minutes=N. With --seed=N, it begins at that seed.
 Task("SmallCounts").IsDependentOn("Build").Does(() => Fuzz("New_seeds_find_no_small_count", minutes: "1"));
 
-// Tells each lie of the hub to each command, with new seeds for at least --minutes=N. --command=WORDS chooses commands.
+// Tells each lie of the hub to each command, or a random sample of them for --minutes=N. --command=WORDS chooses commands.
 Task("LyingHub").IsDependentOn("Build").Does(() =>
     Fuzz("No_lie_of_the_hub_changes_what_any_command_signs_sends_or_saves", minutes: "0"));
 

@@ -66,7 +66,12 @@ public sealed class LyingHubTests
         var watch = Stopwatch.StartNew();
         do
         {
-            var lies = new Lies(story, seed).List().Where(lie => lie.Scene.Command.StartsWith(only));
+            var all = new Lies(story, seed).List().Where(lie => lie.Scene.Command.StartsWith(only)).ToArray();
+            // All lies of one seed take longer than most limits. So a limited run tells a random sample of them.
+            if (minutes > 0)
+                new Random(seed).Shuffle(all);
+            await TestContext.Out.WriteLineAsync($"Seed {seed} has {all.Length} lies.");
+            var lies = all.TakeWhile(_ => minutes == 0 || watch.Elapsed.TotalMinutes < minutes);
             await TellAsync(story, lies, seed++, isEachToldOnce: false, mostFindings: only == "" ? 100 : 1);
         }
         while (watch.Elapsed.TotalMinutes < minutes);
@@ -93,7 +98,8 @@ public sealed class LyingHubTests
         }
         if (findings.Count > 0)
             Assert.Fail(string.Join('\n', findings));
-        Assert.That(told.Select(one => one.Way).Distinct(), Is.EquivalentTo(Enum.GetValues<Falsehood>()));
+        if (isEachToldOnce)
+            Assert.That(told.Select(one => one.Way).Distinct(), Is.EquivalentTo(Enum.GetValues<Falsehood>()));
         await TestContext.Out.WriteLineAsync($"Seed {seed}: {fuzzer.Told} lies in {story.Count} scenes fooled nobody.");
     }
 }
