@@ -29,7 +29,9 @@ public sealed class PassphraseTests : IAsyncDisposable
         string[] export = ["job", "export", "small", .. identity];
         var before = Run([], export);
 
-        Assert.That(SetPassphrase(new() { [New] = "one" }).Error, Does.StartWith("warning: A thief"));
+        var encrypted = SetPassphrase(new() { [New] = "one" });
+        Assert.That(encrypted.ExitCode, Is.Zero);
+        Assert.That(encrypted.Error, Does.StartWith("warning: A thief"));
 
         Assert.That(Run([], export).Error, Does.Contain("FA-7205"));
         Assert.That(Run([], ["console", .. identity]).Error, Does.Contain("FA-7205"));

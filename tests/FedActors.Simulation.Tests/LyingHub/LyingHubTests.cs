@@ -98,8 +98,7 @@ public sealed class LyingHubTests
         }
         if (findings.Count > 0)
             Assert.Fail(string.Join('\n', findings));
-        if (isEachToldOnce)
-            Assert.That(told.Select(one => one.Way).Distinct(), Is.EquivalentTo(Enum.GetValues<Falsehood>()));
+        Assert.That(told.Select(one => one.Way).Distinct(), Is.EquivalentTo(Enum.GetValues<Falsehood>()));
         await TestContext.Out.WriteLineAsync($"Seed {seed}: {fuzzer.Told} lies in {story.Count} scenes fooled nobody.");
     }
 }
