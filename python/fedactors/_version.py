@@ -1,1 +1,2 @@
-VERSION = "3.0.0"
+# 4.0.0-preview, as Python spells it (PEP 440).
+VERSION = "4.0.0rc0"

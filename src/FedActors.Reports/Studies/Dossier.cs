@@ -73,7 +73,8 @@ public static class Dossier
 
     private static IEnumerable<Fact> ListSafeguards(StudyWords words) =>
     [
-        new("Warning", "FedActors has had no independent security audit. SECURITY.md says how it was checked."),
+        new("Warning", "This version of FedActors must not see real patients. SECURITY.md lists its known faults. "
+            + "It has had no independent security audit."),
         new("Approval", "The node answers only after its data officer has approved the study. The officer can withdraw "
             + $"at any time, and can choose to see each result first. {words.DescribeExploring()}"),
         new("Identity", "Each member has its own key, and all connections use TLS with certificates at both ends. An "
