@@ -8,6 +8,7 @@ using System.Collections.Concurrent;
 var target = Argument("target", "Default");
 var configuration = Argument("configuration", "Release");
 var data = Argument("data", "");
+var isPublic = HasArgument("public");
 const string solution = "FedActors.sln";
 const string imageTests = "tests/FedActors.Images.Tests";
 const string endToEndTests = "tests/FedActors.EndToEnd.Tests";
@@ -37,9 +38,17 @@ Task("Build").Does(() => BuildProject(solution, isLint: false));
 Task("Test").IsDependentOn("Build").Does(() =>
     DotNetTest(solution, new DotNetTestSettings { Configuration = configuration, NoBuild = true }));
 
+// Runs the README's two commands in a fresh clone of HEAD, with the oldest SDK that global.json allows. It needs micromamba.
+Task("OldestSdk").Does(() =>
+{
+    if (StartProcess("bash", ".ci/oldest-sdk") != 0)
+        throw new CakeException("The README's commands have failed with the oldest SDK.");
+});
+
 Task("BuildImages").Does(() => BuildProject(imageTests, isLint: false));
 
 // All other tests: see tests/README.md. Each part runs even if an earlier one failed.
+// --public leaves out the tests that read the folder "shared".
 Task("ExtendedTests").IsDependentOn("Build").IsDependentOn("BuildImages").Does(() =>
 {
     var projects = GetDirectories("tests/*.Tests").Select(folder => $"tests/{folder.GetDirectoryName()}").Order();
@@ -49,6 +58,8 @@ Task("ExtendedTests").IsDependentOn("Build").IsDependentOn("BuildImages").Does((
 
     // Tests on nodes often wait. The other projects fill the processors meanwhile.
     Parallel.Invoke(() => TestFrom(endToEndTests), () => TestFrom(nodeTests));
+    if (isPublic)
+        Information($"Left out {projects.Sum(CountPrivateTests)} tests that read the folder 'shared', which is not public.");
     if (!failed.IsEmpty)
         throw new CakeException($"Tests have failed in {string.Join(", ", failed)}.");
 
@@ -211,8 +222,24 @@ int TestExtended(string part)
 {
     if (part == pythonTests)
         return StartProcess("/usr/bin/python3", $"-m unittest discover -s {part}");
-    var selection = part == imageTests ? "--filter TestCategory!=Measurement" : "--settings tests/extended.runsettings";
-    return StartProcess("dotnet", $"test {part} --configuration {configuration} --no-build {selection}");
+    var selection = part == imageTests ? "cat != Measurement" : XmlPeek("tests/extended.runsettings", "//Where");
+    if (isPublic)
+        selection += " and cat != NeedsSharedData";
+    return StartProcess("dotnet", $"test {part} --configuration {configuration} --no-build -- \"NUnit.Where={selection}\"");
+}
+
+int CountPrivateTests(string project)
+{
+    const string filter = "TestCategory=NeedsSharedData&TestCategory!=ManyRuns&TestCategory!=Measurement";
+    var listing = new ProcessSettings
+    {
+        Arguments = $"test {project} --configuration {configuration} --no-build --list-tests --filter {filter}",
+        RedirectStandardOutput = true,
+    };
+    if (StartProcess("dotnet", listing, out var lines) != 0)
+        throw new CakeException($"The tests of {project} cannot be listed.");
+    // Only the names of tests are indented.
+    return lines.Count(line => line.StartsWith("    "));
 }
 
 // The programs are compiled ahead, because the extended tests start them hundreds of times.

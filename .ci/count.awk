@@ -10,6 +10,7 @@ function number_after(label) {
   failed += number_after("Failed:")
   skipped += number_after("Skipped:")
 }
+/^Left out [0-9]+ tests / { skipped += $3 }
 /^Ran [0-9]+ tests? in / { passed += $2 }
 /^FAILED \(/ {
   wrong = number_after("failures=") + number_after("errors=")

@@ -1,8 +1,8 @@
-# This workflow has not run yet. It only prepares a machine for .ci/run, which holds all checks.
+# This workflow has not run yet. Its first job only prepares a machine for .ci/run, which holds all checks.
 #
 # The tests with the category Needs.SharedData read the folder "shared" beside the repository. That folder is not
 # public. The secret SHARED_URL may name a .tar.gz of its content. Without the secret, as in a pull request from a
-# fork, those tests fail, and so does the workflow.
+# fork, the workflow leaves those tests out, and says how many.
 name: CI
 
 on:
@@ -46,7 +46,7 @@ jobs:
 
       - uses: actions/setup-dotnet@v4
         with:
-          global-json-file: global.json
+          dotnet-version: 10.0.x
 
       - uses: mamba-org/setup-micromamba@v2
         with:
@@ -58,11 +58,37 @@ jobs:
         env:
           SHARED_URL: ${{ secrets.SHARED_URL }}
         run: |
-          if [[ -z $SHARED_URL ]]; then
-            echo "::warning::The secret SHARED_URL is missing. The tests that read the folder 'shared' will fail."
-            exit 0
+          if [[ -n $SHARED_URL ]]; then
+            mkdir ../shared
+            curl --fail --silent --show-error --location "$SHARED_URL" | tar -xz -C ../shared
           fi
-          mkdir ../shared
-          curl --fail --silent --show-error --location "$SHARED_URL" | tar -xz -C ../shared
 
-      - run: .ci/run
+      - name: Run all checks
+        run: |
+          if [[ -d ../shared ]]; then
+            .ci/run
+          else
+            .ci/run --public
+            grep -a '^Left out' artifacts/costs/log >> "$GITHUB_STEP_SUMMARY"
+          fi
+
+  quick-tests:
+    strategy:
+      fail-fast: false
+      matrix:
+        system: [windows-2025, macos-15]
+    runs-on: ${{ matrix.system }}
+    timeout-minutes: 45
+    # FedActors has never run on these systems. Remove this line when both have passed once.
+    continue-on-error: true
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          persist-credentials: false
+
+      - uses: actions/setup-dotnet@v4
+        with:
+          dotnet-version: 10.0.x
+
+      - run: dotnet run -c Release --project src/FedActors.Cli -- simulate samples/breast-tumour/job.conf
+      - run: dotnet test -c Release
