@@ -14,8 +14,8 @@ public sealed class HostedNode : LocalNode
 {
     private readonly TaskCompletionSource _stop = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-    private HostedNode(NodeLaunch launch, string folder, Action<LocalNode, string> logged)
-        : base(launch.Name, folder, logged) => Ended = Task.Run(() => RunAsync(launch.NodeFile));
+    private HostedNode(NodeLaunch launch, string folder, Action<LocalNode, string> logged, Func<NodePlan> read)
+        : base(launch.Name, folder, logged) => Ended = Task.Run(() => RunAsync(read));
 
     public override int Id => Environment.ProcessId;
 
@@ -23,7 +23,11 @@ public sealed class HostedNode : LocalNode
 
     /// <summary>A <see cref="NodeStarter"/>.</summary>
     public static LocalNode Start(NodeLaunch launch, string folder, Action<LocalNode, string> logged) =>
-        new HostedNode(launch, folder, logged);
+        new HostedNode(launch, folder, logged, () => NodeFile.Read(launch.NodeFile));
+
+    /// <summary>A <see cref="NodeStarter"/> whose nodes behave as on macOS.</summary>
+    public static LocalNode StartWithoutTls13(NodeLaunch launch, string folder, Action<LocalNode, string> logged) =>
+        new HostedNode(launch, folder, logged, () => NodeFile.Read(launch.NodeFile) with { HasTls13Server = false });
 
     public override Task StopAsync(TimeSpan timeout)
     {
@@ -34,12 +38,12 @@ public sealed class HostedNode : LocalNode
 
     public override void Dispose() => StopAsync(TimeSpan.Zero).Wait();
 
-    private async Task<int> RunAsync(string file)
+    private async Task<int> RunAsync(Func<NodePlan> read)
     {
         try
         {
             await using var node = await NodeHost.StartAsync(
-                NodeFile.Read(file), TimeProvider.System, HospitalTrainers.Load, new LogListener(Record));
+                read(), TimeProvider.System, HospitalTrainers.Load, new LogListener(Record));
             return await Task.WhenAny(_stop.Task, node.System.WhenTerminated) == _stop.Task ? 0 : 1;
         }
         catch (FaultException refused)

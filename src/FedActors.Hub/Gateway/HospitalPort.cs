@@ -73,12 +73,14 @@ public sealed class HospitalPort : IAsyncDisposable
     private readonly HospitalFiles _files;
     private readonly ILoggingAdapter _log;
     private readonly OwnCertificate _own;
+    private readonly SslProtocols _tls;
     private long _refusalLogged;
 
     private HospitalPort(
         IPEndPoint listen, MemberIdentity identity, IActorRef gateway, HospitalFiles files, TimeProvider clock,
-        ILoggingAdapter log, PortServices? services)
+        ILoggingAdapter log, PortServices? services, SslProtocols tls)
     {
+        _tls = tls;
         _identity = identity;
         _own = new OwnCertificate(identity);
         _gateway = gateway;
@@ -132,14 +134,15 @@ public sealed class HospitalPort : IAsyncDisposable
     /// machine.</exception>
     public static async Task<HospitalPort> OpenAsync(
         string host, int port, MemberIdentity identity, IActorRef gateway, HospitalFiles files, TimeProvider clock,
-        ILoggingAdapter log, PortServices? services = null)
+        ILoggingAdapter log, PortServices? services = null, SslProtocols tls = SslProtocols.Tls13)
     {
         var address = IPAddress.TryParse(host, out var known) ? known : (await Dns.GetHostAddressesAsync(host))[0];
         // Debian gives a machine's own name a loopback address, which no hospital can reach.
         if (known is null && IPAddress.IsLoopback(address)
             && !host.Contains("localhost", StringComparison.OrdinalIgnoreCase))
             address = IPAddress.Any;
-        var hospitals = new HospitalPort(new IPEndPoint(address, port), identity, gateway, files, clock, log, services);
+        var hospitals = new HospitalPort(
+            new IPEndPoint(address, port), identity, gateway, files, clock, log, services, tls);
         try
         {
             await hospitals._web.StartAsync();
@@ -151,6 +154,8 @@ public sealed class HospitalPort : IAsyncDisposable
         }
         hospitals.Port = new Uri(hospitals._web.Urls.Single()).Port;
         log.Info("The hub listens for hospitals on {Address}", new IPEndPoint(address, hospitals.Port));
+        if (tls != SslProtocols.Tls13)
+            log.Info("The hub uses TLS 1.2 on loopback, because this system has no TLS 1.3 server");
         return hospitals;
     }
 
@@ -170,7 +175,7 @@ public sealed class HospitalPort : IAsyncDisposable
             HandshakeTimeout = Timeout,
             OnConnection = context => new(new SslServerAuthenticationOptions
             {
-                EnabledSslProtocols = SslProtocols.Tls13,
+                EnabledSslProtocols = _tls,
                 AllowTlsResume = false,
                 ClientCertificateRequired = true,
                 ServerCertificateContext = _own.Newest,

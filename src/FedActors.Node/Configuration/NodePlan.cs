@@ -35,6 +35,9 @@ public sealed record NodePlan(
     /// <summary>The analyses that the node knows. No file sets them: they belong to the program.</summary>
     public AnalysisCatalog Analyses { get; init; } = AnalysisCatalog.BuiltIn;
 
+    /// <summary>Whether the system can accept TLS 1.3. No file sets this.</summary>
+    public bool HasTls13Server { get; init; } = TlsVersion.SystemHasTls13Server();
+
     /// <summary>The same node for the code of a hospital.</summary>
     /// <exception cref="FaultException">The node is a hub.</exception>
     public HospitalNode AsHospital() =>

@@ -36,6 +36,11 @@ public static class NodeFaults
     /// hub's log then gives the reason.</remedy>
     public static readonly FaultNumber NodeEnded = new(7103, ExitCode.Failed);
 
+    /// <summary>A hub that other machines can reach needs TLS 1.3. .NET has no such server on macOS or Windows 10.
+    /// </summary>
+    /// <remedy>Run the hub on Linux. A demo or a rehearsal stays on loopback, and needs no TLS 1.3.</remedy>
+    public static readonly FaultNumber Tls13Missing = new(7104, ExitCode.BadInput);
+
     /// <summary><c>doctor</c> found that the node file has changed since the node started. The node reads only
     /// <c>datasets</c>, <c>opted-out</c>, its policy and its members file again.</summary>
     /// <remedy>Restart the node.</remedy>

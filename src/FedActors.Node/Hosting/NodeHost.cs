@@ -26,12 +26,18 @@ public sealed class NodeHost : IAsyncDisposable
 {
     private const string AkkaSettings = """
         akka.loglevel = INFO
+        # On a busy machine, Akka's defaults of 5 to 20 seconds would end a start that is merely slow.
+        akka.logger-startup-timeout = 30m
+        akka.actor.creation-timeout = 30m
+        akka.remote.startup-timeout = 30m
         # The default of 10 ms costs an idle node five percent of a core. No timer of a node needs to be more precise.
         akka.scheduler.tick-duration = 100ms
         """;
 
     // A client that watches a job never ends its request. This limit does not apply to Akka's hand-over.
     private static readonly TimeSpan TimeForLastRequests = TimeSpan.FromSeconds(1);
+
+    private static readonly TimeSpan StartReportInterval = TimeSpan.FromSeconds(10);
 
     private readonly NodePlan _plan;
     private readonly IHost _host;
@@ -188,6 +194,9 @@ public sealed class NodeHost : IAsyncDisposable
 
     private async Task StartHostAsync()
     {
+        var log = Services.GetRequiredService<ILogger<NodeHost>>();
+        await using var report = TimeProvider.System.CreateTimer(
+            _ => log.LogInformation("The node is still starting"), null, StartReportInterval, StartReportInterval);
         try
         {
             await _host.StartAsync();
@@ -203,7 +212,6 @@ public sealed class NodeHost : IAsyncDisposable
         }
         Operators = Services.GetService<HubRole>()?.Operators;
         if (Services.GetService<ManagementEndpoint>() is { } endpoint)
-            Services.GetRequiredService<ILogger<NodeHost>>().LogInformation(
-                "The management endpoint listens on port {Port} of this machine", endpoint.Address.Port);
+            log.LogInformation("The management endpoint listens on port {Port} of this machine", endpoint.Address.Port);
     }
 }

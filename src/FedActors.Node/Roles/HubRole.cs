@@ -154,10 +154,13 @@ internal sealed class HubRole : IRole
     private async Task OpenPortAsync(ActorSystem system, IActorRef gateway, HospitalFiles files, HostPort address)
     {
         var services = new PortServices(Operators.Requests!, _people.AddServices, app => _people.AddTo(app, Operators));
+        var listen = _hub.ListenBeside(address);
+        var published = _identity.Members.List.Hubs.Select(hub => hub.Host);
+        var tls = TlsVersion.Choose(_plan.HasTls13Server, [listen, address.Host, .. published]);
         try
         {
             _port = await HospitalPort.OpenAsync(
-                _hub.ListenBeside(address), address.Port, _identity, gateway, files, _clock, system.Log, services);
+                listen, address.Port, _identity, gateway, files, _clock, system.Log, services, tls);
         }
         catch (Exception e) when (PortTrouble.FindCause(e) is { } cause)
         {

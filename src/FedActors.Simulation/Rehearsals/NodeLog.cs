@@ -20,6 +20,9 @@ public static partial class NodeLog
         return (prefix.Groups["level"].Value, line[prefix.Length..]);
     }
 
+    /// <summary>Whether a node says in this line that its start goes on.</summary>
+    public static bool IsStarting(string line) => line.EndsWith("The node is still starting", StringComparison.Ordinal);
+
     /// <summary>Whether SIGTERM or SIGKILL has ended a node, and not a fault of its own.</summary>
     public static bool WasEndedFromOutside(int exitCode) => exitCode is 0 or Signalled + 9 or Signalled + 15;
 

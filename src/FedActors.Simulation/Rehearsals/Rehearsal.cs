@@ -23,9 +23,9 @@ public sealed class Rehearsal : IAsyncDisposable
 {
     private const string Hub = LocalFederation.Hub;
     private const int MostRestarts = 3;
+    private const int ReportsOfSlowStart = 3;
 
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(200);
-    private static readonly TimeSpan StartTimeout = TimeSpan.FromMinutes(2);
 
     // The program ends five seconds after Ctrl+C. The nodes must be gone by then.
     private static readonly TimeSpan StopTimeout = TimeSpan.FromSeconds(3);
@@ -37,6 +37,7 @@ public sealed class Rehearsal : IAsyncDisposable
     private readonly int _managementPort;
     private readonly TaskCompletionSource<Fault> _failure = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly NodeWarnings _warnings;
+    private readonly StartDeadline _deadline;
     private readonly SortedDictionary<string, string> _dropouts = new(StringComparer.Ordinal);
     private readonly HashSet<string> _shownRounds = [];
     private readonly Dictionary<(string Job, int Round), double> _roundSeconds = [];
@@ -52,6 +53,7 @@ public sealed class Rehearsal : IAsyncDisposable
         _folder = folder;
         _progress = progress;
         _warnings = new NodeWarnings(Say);
+        _deadline = new StartDeadline(progress.Clock);
         if (port == 0)
             port = FreePorts.Reserve();
         _managementPort = port + 1;
@@ -308,7 +310,7 @@ public sealed class Rehearsal : IAsyncDisposable
             {
                 return await commands();
             }
-            catch (FaultException e) when (IsHubAway(e) && pauses * PollInterval < StartTimeout)
+            catch (FaultException e) when (IsHubAway(e) && pauses * PollInterval < StartDeadline.MaxSilence)
             {
                 await Task.Delay(PollInterval, _progress.Clock, cancel);
             }
@@ -322,12 +324,13 @@ public sealed class Rehearsal : IAsyncDisposable
 
     private async Task WaitForAsync(Func<Task<string[]>> listMissing, CancellationToken cancel)
     {
-        var began = _progress.Clock.GetTimestamp();
+        _deadline.Renew();
         while (await listMissing() is [var missing, ..])
         {
-            if (_progress.Clock.GetElapsedTime(began) > StartTimeout)
+            if (_deadline.HasPassed)
                 throw new FaultException(new Fault(SimulationFaults.RehearsalNodeFailed,
-                    $"Node {missing} was not ready after {StartTimeout.TotalSeconds} s.",
+                    $"Node {missing} is not ready, and has shown no progress for "
+                        + $"{StartDeadline.MaxSilence.TotalMinutes} minutes.",
                     _federation.Nodes[missing].LogFile, "Read the node's log. Check whether the machine is busy."));
             await Task.Delay(PollInterval, _progress.Clock, cancel);
         }
@@ -388,6 +391,9 @@ public sealed class Rehearsal : IAsyncDisposable
     // A hospital hides a failed training from the hub, because the failure may depend on a patient. Only its log tells.
     private void OnLogged(LocalNode node, string line)
     {
+        _deadline.Observe(line);
+        if (NodeLog.IsStarting(line) && node.Lines.Count(NodeLog.IsStarting) == ReportsOfSlowStart)
+            Say($"  Node {node.Name} is still starting. The machine may be busy.");
         var (level, message) = NodeLog.Split(line);
         if (level == "error" && node.Name != Hub)
             _failure.TrySetResult(NodeLog.ExplainError(node.Name, node.Lines, node.LogFile));
