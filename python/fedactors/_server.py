@@ -6,6 +6,7 @@ import atexit
 import io
 import json
 import os
+import shutil
 import subprocess
 import sys
 import threading
@@ -37,7 +38,7 @@ class Server:
         # The input has no buffer, because a forked worker would send its copy of the buffer too.
         self._process = subprocess.Popen(
             [program, "notebook", "serve"], bufsize=0, stdin=subprocess.PIPE, stdout=subprocess.PIPE,
-            stderr=subprocess.STDOUT, start_new_session=True)
+            stderr=subprocess.STDOUT, start_new_session=True, env=_make_environment())
         self._input: Any = self._process.stdin
         self._output = io.BufferedReader(self._process.stdout)  # type: ignore[arg-type]
 
@@ -136,6 +137,17 @@ def _exchange(server: Optional[Server]) -> Optional[Server]:
 
 
 # A program inherits these once, at its start.
+def _make_environment() -> dict[str, str]:
+    # A program that was built from source looks for .NET only in DOTNET_ROOT and the system's default folder.
+    environment = dict(os.environ)
+    dotnet = shutil.which("dotnet")
+    if dotnet is not None:
+        root = os.path.dirname(os.path.realpath(dotnet))
+        if os.path.isdir(os.path.join(root, "host", "fxr")):
+            environment.setdefault("DOTNET_ROOT", root)
+    return environment
+
+
 def _read_settings(program: str) -> Any:
     with _lock:
         mask = os.umask(0o077)

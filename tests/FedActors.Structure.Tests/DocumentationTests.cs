@@ -21,6 +21,14 @@ public sealed partial class DocumentationTests
         Assert.That(broken.ToList(), Is.Empty);
     }
 
+    [Test]
+    public void The_readme_has_at_most_800_words()
+    {
+        var readme = File.ReadAllText(Path.Combine(Root(), "README.md"));
+
+        Assert.That(readme.Split([' ', '\n'], StringSplitOptions.RemoveEmptyEntries), Has.Length.AtMost(800));
+    }
+
     private static IEnumerable<string> FindPages(string folder)
     {
         // A Python environment holds the pages of other projects.

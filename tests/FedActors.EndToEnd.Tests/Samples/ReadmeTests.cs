@@ -40,4 +40,37 @@ public sealed class ReadmeTests
             return string.Join('\n', lines);
         }
     }
+
+    [Test]
+    [Category(Needs.Programs)]
+    public void The_python_example_of_the_front_page_runs_as_written_and_gives_the_coefficients_of_R()
+    {
+        Needs.RequireProgram(Needs.Python, "python3-venv");
+        var blocks = File.ReadAllText(Path.Combine(Checkout.Root, "README.md")).Split("```");
+        var install = blocks.Single(block => block.StartsWith("sh\npip install", StringComparison.Ordinal));
+        var example = blocks.Single(block => block.StartsWith("python\n", StringComparison.Ordinal));
+        var folder = Directory.CreateTempSubdirectory("fedactors-e2e-").FullName;
+        try
+        {
+            File.WriteAllText(Path.Combine(folder, "example.py"), example["python".Length..]);
+            // The environment sees the system's pandas, so pip needs no network.
+            using var shell = new Fedactors.RunningProcess("bash", ["-ec", $"""
+                ln -s "$PWD/python" "$PWD/samples" "$PWD/src" '{folder}'
+                cd '{folder}'
+                {Needs.Python} -m venv --system-site-packages venv
+                . venv/bin/activate
+                {install["sh".Length..]}
+                python example.py
+                """], ("PIP_NO_INDEX", "1"), ("FEDACTORS_PROGRAM", ""), ("PYTHONPATH", ""));
+
+            var (exit, output, error) = shell.Wait();
+
+            Assert.That(exit, Is.Zero, error);
+            Assert.That(output, Does.Match(@"mean_radius +1\.057").And.Match(@"mean_texture +0\.218"));
+        }
+        finally
+        {
+            Directory.Delete(folder, recursive: true);
+        }
+    }
 }

@@ -75,7 +75,7 @@ public sealed class DpAutoAccuracyTests
         Assert.That(high - low, Is.LessThan(0.25));
     }
 
-    // The README quotes these figures.
+    // The sample's README quotes these figures.
     [Test]
     [Category("Slow")]
     public async Task Twenty_runs_of_the_main_job_give_the_range_of_the_readme()
@@ -84,9 +84,9 @@ public sealed class DpAutoAccuracyTests
 
         var aurocs = runs.ConvertAll(run => run.Metrics.Auroc!.Value);
         var accuracies = runs.ConvertAll(run => 100 * run.Metrics.Accuracy!.Value);
-        var row = FormattableString.Invariant(
-            $"| {aurocs.Min():0.000} to {aurocs.Max():0.000} | {accuracies.Min():0.0} to {accuracies.Max():0.0} % |");
-        Assert.That(File.ReadAllText(Path.Combine(Checkout.Root, "README.md")), Does.Contain(row));
+        var readme = File.ReadAllText(Path.Combine(Checkout.Root, "samples", "breast-tumour", "README.md"));
+        Assert.That(readme, Does.Contain($"AUROCs from {aurocs.Min():0.000} to {aurocs.Max():0.000}"));
+        Assert.That(readme, Does.Contain($"accuracies from {accuracies.Min():0.0} to {accuracies.Max():0.0} %"));
         Assert.That(runs.SelectMany(run => run.Codes), Is.Empty);
     }
 
