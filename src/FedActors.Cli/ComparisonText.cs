@@ -13,8 +13,6 @@ namespace FedActors.Cli;
 /// </summary>
 internal static class ComparisonText
 {
-    private const int LongestList = 60;
-
     public static void Print(IAnsiConsole console, ComparedRun outcome)
     {
         var summary = outcome.Summary;
@@ -68,14 +66,13 @@ internal static class ComparisonText
         var table = new Table().Border(TableBorder.Simple).AddColumn("");
         foreach (var (name, _, _) in columns)
             table.AddColumn(new TableColumn(Markup.Escape(ResultText.Capital(name))).RightAligned());
-        var alone = summary.Alone.ByHospital;
         if (summary.IsCompared)
         {
-            foreach (var one in summary.Alone.Shown(LongestList))
-                AddRow(table, $"{one.Hospital} alone ({one.TrainedOn:#,0} {words.Case})", one);
-            AddRow(
-                table, alone.Length > LongestList ? $"Mean of all {alone.Length:#,0}" : "Mean of the above",
-                summary.Alone.Mean);
+            foreach (var row in summary.Alone.ListRows(meanOfFew: "Mean of the above"))
+            {
+                var trainedOn = row.IsMean ? "" : $" ({row.Metrics.TrainedOn:#,0} {words.Case})";
+                AddRow(table, row.Label + trainedOn, row.Metrics);
+            }
             table.AddEmptyRow();
             if (summary.HasEnsemble)
                 AddRow(table, "Mean of the hospitals' predictions", summary.Ensemble);

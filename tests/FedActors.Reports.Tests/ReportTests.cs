@@ -5,6 +5,7 @@ using System.Xml.Linq;
 using FedActors.Core.Results;
 using FedActors.Learning.Training;
 using FedActors.Reports.Comparisons;
+using FedActors.Reports.Papers;
 using FedActors.Statistics.Evaluation;
 using FedActors.Statistics.Fits;
 using FedActors.Statistics.Numerics;
@@ -265,16 +266,51 @@ public sealed class ReportTests
     }
 
     [Test]
-    public void Of_a_thousand_hospitals_the_table_shows_the_best_and_the_worst()
+    public void Of_a_thousand_hospitals_the_table_shows_the_worst_the_mean_and_the_best()
     {
         ImmutableArray<ComparedMetrics> alone = [.. Enumerable.Range(1, 1000).Select(i =>
             MadeUpRun.Summary.Alone.ByHospital[0] with { Hospital = $"site-{i}", Auroc = 0.5 + i / 2500.0 })];
         var page = Render(MadeUpRun.Summary with { Alone = AloneSummary.Of(alone) });
         Assert.That(Table(page, "Model").Skip(4).Select(row => row[0]), Is.EqualTo((string[])
-        [
-            "site-1000 alone", "site-999 alone", "site-998 alone", "site-3 alone", "site-2 alone", "site-1 alone",
-            "Mean of all 1,000",
-        ]));
+            ["Worst: site-1 alone", "Mean of 1,000 hospitals alone", "Best: site-1000 alone"]));
+    }
+
+    [Test]
+    public void The_worst_hospital_has_the_largest_error_and_the_mean_counts_only_hospitals_with_a_model()
+    {
+        var made = Enumerable.Range(1, 11).Select(i => new ComparedMetrics { Hospital = $"h{i}", Rmse = i, N = 369 });
+        var failed = ComparedMetrics.Of(null, 369, "FA-4060") with { Hospital = "h12" };
+
+        var rows = AloneSummary.Of([.. made, failed]).ListRows("Mean");
+
+        Assert.That(rows.Select(row => row.Label),
+            Is.EqualTo((string[])["Worst: h11 alone", "Mean of 11 of 12 hospitals alone", "Best: h1 alone"]));
+    }
+
+    [TestCase(0.712, 0.804, "0.712 to 0.804", "71.2 % to 80.4 %")]
+    [TestCase(0.958, 0.9996, "0.958 or more", "95.8 % or more")]
+    [TestCase(0.958, 1, "0.958 or more", "95.8 % or more")]
+    [TestCase(1, 1, "0.999 or more", "99.9 % or more")]
+    [TestCase(double.NaN, double.NaN, "uncertain", "uncertain")]
+    public void A_test_with_differential_privacy_leads_with_its_interval(
+        double low, double high, string auroc, string accuracy)
+    {
+        Interval? interval = double.IsNaN(low) ? null : new Interval(low, high);
+
+        AssertLead(new EvaluatedMetrics { N = 369, Auroc = 1, AurocInterval = interval }, auroc);
+        AssertLead(new EvaluatedMetrics { N = 369, Accuracy = 1, AccuracyInterval = interval }, accuracy);
+
+        static void AssertLead(EvaluatedMetrics metrics, string range)
+        {
+            var result = MadeUpRun.Result.WithMetrics(metrics, MetricCells.None) with
+            {
+                Privacy = new("patient-local") { Epsilon = 3, Delta = 1e-5 },
+            };
+            var head = PageText.Read(PageText.Parse(Render(result)).Descendants("header").Single());
+            var firstFigure = TrainingTables.ListTests(result).First().Rows[1][1];
+            foreach (var lead in new[] { head, Headline.Write(result), firstFigure })
+                Assert.That(lead, Does.Contain(range).And.Not.Contain("100.0").And.Not.Contain("1.000"));
+        }
     }
 
     [Test]

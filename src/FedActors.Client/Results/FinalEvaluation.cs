@@ -1,5 +1,6 @@
 using FedActors.Core.Results;
 using FedActors.Protocol.Numerics;
+using FedActors.Reports.Wording;
 using FedActors.Statistics.Evaluation;
 
 namespace FedActors.Client.Results;
@@ -14,20 +15,16 @@ public static class FinalEvaluation
             return null;
         var known = metrics.ListLeading().Where(metric => double.IsFinite(metrics.Of(metric)));
         var figures = string.Join(", ", known.Select(metric => Describe(metrics, metric)));
-        var hasNoise = result.Privacy.Epsilon is not null;
-        if (hasNoise && DescribeInterval(metrics) is { } interval)
-            figures += $" (with noise, 95 % interval {interval})";
-        var count = hasNoise ? $"about {patients}" : $"{patients}";
+        var count = $"{patients}";
+        if (NoisyMetric.FindMain(result) is { } noisy)
+        {
+            figures = $"{noisy}";
+            count = $"about {patients}";
+        }
         if (result.Model is null)
             return $"{figures} on {count} patients";
         return $"{figures} of the final model on {count} {(isHeldOut ? "held-out" : "training")} patients";
     }
-
-    // A test with noise has one metric with an interval.
-    private static string? DescribeInterval(EvaluatedMetrics metrics) =>
-        (metrics.AurocInterval ?? metrics.AccuracyInterval ?? metrics.RmseInterval) is var (low, high)
-            ? $"{NumberText.Of(low, 3)} to {NumberText.Of(high, 3)}"
-            : null;
 
     private static string Describe(Metrics metrics, Metric metric)
     {

@@ -80,6 +80,9 @@ public static class LocalFit
             TensorPrimitives.MultiplyAdd(patients.Row(row), patients.Row(row), squares, squares);
         }
         double[] scales = [.. centres.Zip(squares, (mean, sum) => ChooseScale(sum / patients.Rows - mean * mean))];
+        // A constant input must become exactly 0. The fit would refuse the rounding error of its mean as too small.
+        foreach (var feature in Enumerable.Range(0, features).Where(IsConstant))
+            centres[feature] = patients.Row(0)[feature];
 
         var parameters =
             Minimise(model, patients.Rescale(centres, scales, weights: null, offsets: null), features / 4.0);
@@ -91,6 +94,9 @@ public static class LocalFit
             parameters[outputs * features + output] -= TensorPrimitives.Dot<double>(own, centres);
         }
         return parameters;
+
+        bool IsConstant(int feature) =>
+            Enumerable.Range(0, patients.Rows).All(row => patients.Row(row)[feature] == patients.Row(0)[feature]);
 
         static double ChooseScale(double variance) => variance > 1e-12 ? Math.Sqrt(variance) : 1;
     }

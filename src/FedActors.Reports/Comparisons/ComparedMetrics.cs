@@ -72,6 +72,16 @@ public sealed record ComparedMetrics : EvaluatedMetrics
 /// <summary>The models that hospitals train alone, and the mean of those that could be made.</summary>
 public sealed record AloneSummary(ComparedMetrics Mean, ImmutableArray<ComparedMetrics> ByHospital)
 {
+    private const int LongestList = 10;
+
+    /// <summary>Whether a table shows only the worst hospital, the mean and the best hospital.</summary>
+    [JsonIgnore]
+    public bool HasMany => ByHospital.Length > LongestList;
+
+    /// <summary>The number of hospitals that have no model, and so are not in the mean.</summary>
+    [JsonIgnore]
+    public int LeftOut => ByHospital.Count(one => one.Failed is not null);
+
     /// <param name="byHospital">At least one, all evaluated on the same cases.</param>
     public static AloneSummary Of(ImmutableArray<ComparedMetrics> byHospital)
     {
@@ -82,15 +92,33 @@ public sealed record AloneSummary(ComparedMetrics Mean, ImmutableArray<ComparedM
             byHospital);
     }
 
-    /// <summary>All hospitals. If there are many, only the three best and the three worst.</summary>
-    /// <param name="longest">The longest list that is shown whole.</param>
-    public IEnumerable<ComparedMetrics> Shown(int longest)
+    /// <summary>Each hospital and the mean. Of many hospitals: the worst, the mean and the best.</summary>
+    /// <param name="meanOfFew">The label of the mean, if it follows all hospitals and leaves none out.</param>
+    public ImmutableArray<AloneRow> ListRows(string meanOfFew)
     {
-        if (ByHospital.Length <= longest)
-            return ByHospital;
-        var ranked = ByHospital.Where(one => one.Failed is null).OrderByDescending(one => one.Main).ToArray();
-        return ranked.Take(3).Concat(ranked.Skip(Math.Max(3, ranked.Length - 3)));
+        var mean = new AloneRow(NameMean(meanOfFew), Mean);
+        if (!HasMany)
+            return [.. ByHospital.Select(one => new AloneRow($"{one.Hospital} alone", one)), mean];
+        var ranked = ByHospital.Where(one => one.Main is not (null or double.NaN)).OrderBy(Rate).ToList();
+        if (ranked is not [var worst, .., var best])
+            return [mean];
+        return [new($"Worst: {worst.Hospital} alone", worst), mean, new($"Best: {best.Hospital} alone", best)];
     }
+
+    private static double? Rate(ComparedMetrics model) => model.List()[0].IsHigherBetter ? model.Main : -model.Main;
+
+    private string NameMean(string meanOfFew)
+    {
+        if (LeftOut > 0)
+            return $"Mean of {ByHospital.Length - LeftOut:#,0} of {ByHospital.Length:#,0} hospitals alone";
+        return HasMany ? $"Mean of {ByHospital.Length:#,0} hospitals alone" : meanOfFew;
+    }
+}
+
+/// <summary>A row of the comparison: one hospital alone, or the mean of the hospitals.</summary>
+public sealed record AloneRow(string Label, ComparedMetrics Metrics)
+{
+    public bool IsMean => Metrics.Hospital is null;
 }
 
 /// <param name="Round">The round whose model the hospitals evaluated; 0 is the model before training.</param>

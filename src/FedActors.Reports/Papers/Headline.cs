@@ -17,6 +17,8 @@ public static class Headline
     /// <summary>Null if the result has no such figure.</summary>
     public static string? Write(JobResult result)
     {
+        if (result.Formula is null && NoisyMetric.FindMain(result) is { } noisy)
+            return $"{noisy}.";
         if (result.Formula is null)
             return result.Metrics is { } metrics ? SummariseMetrics(metrics) : null;
         var figure = new ResultEffects(result).Summarise() ?? SummariseTerms(result) ?? SummariseCurves(result);

@@ -176,6 +176,11 @@ public static class PaperTables
             return null;
         var rows = metrics.ListLeading()
             .Select(string[] (metric) => [MetricInfo.Of(metric).Name, WriteMetric(metrics, metric)]).ToList();
+        if (NoisyMetric.FindMain(result) is { } noisy)
+        {
+            rows[0][0] += ", estimate with noise";
+            rows.Insert(0, [$"{noisy.Name} ({noisy.Note})", noisy.Range]);
+        }
         if (metrics.AurocWithinHospitals is { } within && result.CountHospitals() > 1)
             rows.Add(["AUROC within hospitals", ResultText.Score(within)]);
         if (metrics.Brier is { } brier)

@@ -13,7 +13,7 @@ namespace FedActors.Reports.Sections;
 public abstract class ReportSection : ComponentBase
 {
     /// <summary>Nobody reads a longer list.</summary>
-    protected const int LongestList = 30;
+    protected const int LongestList = 20;
 
     [Parameter]
     [EditorRequired]
