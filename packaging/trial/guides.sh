@@ -218,13 +218,13 @@ END
   as_researcher fedactors study propose study.conf
 }
 
-# data-officer.md, steps 3 and 4
+# data-officer.md, steps 3 and 4: approve_study NAME [VERSION]
 approve_study() {
   local machine
   say "Approve $1"
   for machine in "${hospitals[@]}"; do
     wait_until "$machine shows the study" as_officer "$machine" study show "$1"
-    as_officer "$machine" study approve "$1" --officer "Grace Hopper"
+    as_officer "$machine" study approve "$1" --study-version "${2:-1}" --officer "Grace Hopper"
   done
 }
 

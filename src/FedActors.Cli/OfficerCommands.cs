@@ -32,22 +32,18 @@ internal sealed class OfficerCommands(Terminal terminal, Option<bool> json)
     {
         var job = Optional<string?>("--job", "NAME", "Approve only this job, which waits for you.");
         var version = Optional<int?>("--study-version", "N",
-            "The version that you have read. Default: the one of the last 'study show'. No other one is approved.");
+            "The version that you have read. No other one is approved. Required from a study's second version on.");
         var keys = Optional<string?>(
             "--new-keys", "CODE", "Accept the new keys of the study's members. 'study show' gives the code.");
-        var removed = new Option<string?>("--unplanned-jobs") { Hidden = true };
         var command = new CommandWithExample("approve",
             "At a hospital: approves a study or its amendment, and takes the snapshot of the patients. After a "
                 + "renewal, it allows exploring again. Read 'study show' first.",
             "fedactors study approve heparin --config node.conf")
         {
-            _study, _config, _officer, job, version, keys, _accept, removed,
+            _study, _config, _officer, job, version, keys, _accept,
         };
         command.SetAction(parsed =>
         {
-            if (parsed.GetValue(removed) is not null)
-                throw new FaultException(new Fault(InputFaults.Usage, "--unplanned-jobs is removed.", "command line",
-                    "The researchers ask for such jobs with the section explore of their study."));
             if (parsed.GetValue(job) is { } name)
             {
                 DecideJob(parsed, name, isApproved: true, reason: "");
@@ -178,7 +174,7 @@ internal sealed class OfficerCommands(Terminal terminal, Option<bool> json)
     {
         if (job is null)
         {
-            var page = ApprovalPage.Write(Open(config, officer: "").Show(study));
+            var page = ApprovalPage.Write(Open(config, officer: "").Review(study));
             terminal.Answer(isJson, page, $"{page}");
             return;
         }

@@ -100,7 +100,7 @@ internal sealed class NotebookBench(int calls, bool hasNoise)
               people = [{{person}}], hospitals = [{{string.Join(", ", Hospitals)}}]
               dataset = stroke, columns = [age, sex, arm, died]
               explore { analyses = [regression], jobs = {{CallsOfPerson}} }
-              privacy { epsilon = 2, delta = 1e-5 }
+              privacy { epsilon = 2, delta = 1e-5, unplanned-jobs = {{CallsOfPerson}} }
             }
             """, cancel);
         using var hub = await HubEndpoint.ConnectAsync(_federation.IdentityOf(person), Silent, cancel);

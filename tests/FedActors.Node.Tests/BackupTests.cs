@@ -21,7 +21,7 @@ public sealed class BackupTests : StudyFixture
     {
         var olga = Office.Enrol(Role.Operator, "olga");
         await StartWithLedgersAsync();
-        Propose("unused", "analysis = describe");
+        Propose("unused", "analysis = describe", study: "privacy.unplanned-jobs = 1");
         ApproveEverywhere();
         TakeBackup("paris");
         Federation.WriteJob("noisy", Noise);

@@ -147,24 +147,24 @@ public sealed class DataOfficerTests : IDisposable
     public void Exploring_stops_when_the_snapshot_changes_until_the_next_approval(int patients, int allowed)
     {
         Receive("trial", plan => plan with { Version = 2, Reason = "More.", Explore = new(["describe"], 3) });
-        Officer.Approve("trial");
+        ApproveVersion("trial", 2);
         WritePatients(patients);
 
         Assert.That(Officer.Renew("trial").Study.CountJobsLeft(), Is.EqualTo(allowed));
-        Assert.That(Officer.Approve("trial").Study.CountJobsLeft(), Is.EqualTo(3));
+        Assert.That(ApproveVersion("trial", 2).Study.CountJobsLeft(), Is.EqualTo(3));
     }
 
     [Test]
     public async Task The_inbox_says_that_exploring_waits_after_a_renewal()
     {
         Receive("trial", plan => plan with { Version = 2, Reason = "More.", Explore = new(["describe"], 3) });
-        Officer.Approve("trial");
+        ApproveVersion("trial", 2);
         WritePatients(125);
 
         Officer.Renew("trial");
         Assert.That(await ReadInboxAsync(), Does.Contain("Exploring in study trial").And.Not.Contain("Nothing waits"));
 
-        Officer.Approve("trial");
+        ApproveVersion("trial", 2);
         Assert.That(await ReadInboxAsync(), Does.Contain("Nothing waits").And.Not.Contain("Exploring"));
 
         async Task<string> ReadInboxAsync()
@@ -190,7 +190,7 @@ public sealed class DataOfficerTests : IDisposable
         var page = $"{ApprovalPage.Write(Officer.Review("second"))}";
 
         Assert.That(page, Does.Contain("We forgot y.").And.Contain("New columns").And.Not.Contain("Legal basis"));
-        Assert.That(Officer.Approve("second").Study.Snapshot.Number, Is.EqualTo(number));
+        Assert.That(ApproveVersion("second", 2).Study.Snapshot.Number, Is.EqualTo(number));
     }
 
     [Test]
@@ -198,31 +198,56 @@ public sealed class DataOfficerTests : IDisposable
     {
         Receive("trial", plan => plan with { Version = 2, Reason = "More." });
 
-        var refusal = FindRefusal(() => new DataOfficer(Node, "Dr. Ode", _clock) { SeenVersion = 1 }.Approve("trial"));
+        var refusal = FindRefusal(() => ApproveVersion("trial", 1));
 
         Assert.That(refusal, Is.EqualTo(HospitalFaults.DecisionImpossible));
     }
 
     [Test]
-    public void An_amendment_cannot_slip_in_between_showing_a_study_and_approving_it()
+    public void From_the_second_version_on_an_approval_must_name_the_version([Values] bool isFirstApproved)
     {
-        Officer.Show("trial");
-        Receive("trial", plan => plan with { Version = 2, Reason = "More." });
+        if (isFirstApproved)
+            Officer.Approve("trial");
+        Receive("trial", plan => plan with { Version = 2, Reason = "More.", UnplannedJobs = 3 });
 
-        Assert.That(FindRefusal(() => Officer.Approve("trial")), Is.EqualTo(HospitalFaults.DecisionImpossible));
+        var fault = Assert.Throws<FaultException>(() => Officer.Approve("trial"))!.Faults[0];
 
-        Officer.Show("trial");
-        Assert.That(Officer.Approve("trial").Plan.Version, Is.EqualTo(2));
+        Assert.That(fault.Number, Is.EqualTo(HospitalFaults.DecisionImpossible));
+        Assert.That(fault.Fix, Does.Contain("--study-version"));
+        Assert.That(Officer.Glance("trial").NeedsDecision);
+        Assert.That(ApproveVersion("trial", 2).Study.Approval!.Version, Is.EqualTo(2));
     }
 
     [Test]
-    public void An_amendment_cannot_slip_in_after_the_page_of_a_study_that_could_not_be_approved()
+    public void The_page_names_duration_and_failure_and_marks_unplanned_jobs_as_a_special_risk()
     {
-        Officer.Refuse("trial", "The vote is missing.");
-        Officer.Show("trial");
-        Receive("trial", plan => plan with { Version = 2, Reason = "More." });
+        var first = Passage.Clean($"{ApprovalPage.Write(Officer.Approve("trial"))}");
+        Receive("trial", plan => plan with { Version = 2, Reason = "More.", UnplannedJobs = 3 });
 
-        Assert.That(FindRefusal(() => Officer.Approve("trial")), Is.EqualTo(HospitalFaults.DecisionImpossible));
+        var second = Passage.Clean($"{ApprovalPage.Write(Officer.Review("trial"))}");
+
+        Assert.That(first, Does.Contain(AccessWords.SideChannels).And.Not.Contain("UNPLANNED JOBS"));
+        Assert.That(second, Does.Contain(AccessWords.SideChannels).And.Contain("Access level: private")
+            .And.Contain("UNPLANNED JOBS NEW. Up to 3 jobs").And.Contain("Unplanned jobs Now \"3\". Before: \"0\"."));
+    }
+
+    [TestCase(0.5, 1)]
+    [TestCase(2, 0)]
+    public void An_unplanned_job_with_differential_privacy_waits_in_the_inbox_if_the_budget_can_pay(
+        double epsilon, int waiting)
+    {
+        Receive("small", plan => plan with { Budget = new PrivacyBudget(1, 1e-5) });
+        var study = Officer.Approve("small").Study.Signed;
+        var keys = FormattableString.Invariant($"privacy {{ mode = patient-local, epsilon = {epsilon} }}");
+        var job = JobFile.Of(SmallFederation.JobText("extra", keys), "job.conf", []).Compile().Within("small");
+        var signed = PaperStudy.Wrap(job, study, study.Author) with { Signature = Unchecked };
+        Add(new StudyEvent.JobReceived(Now, "small.extra", signed));
+
+        var review = Officer.Glance("small");
+
+        Assert.That(review.Waiting.Count(), Is.EqualTo(waiting));
+        Assert.That(Passage.Clean($"{ApprovalPage.Describe(review, review.Read("extra"))[^1]}"),
+            Does.Contain(AccessWords.SideChannels));
     }
 
     [Test]
@@ -547,6 +572,9 @@ public sealed class DataOfficerTests : IDisposable
             return e.Faults[0].Number;
         }
     }
+
+    private StudyReview ApproveVersion(string name, int version) =>
+        new DataOfficer(Node, "Dr. Ode", _clock) { SeenVersion = version }.Approve(name);
 
     // The node checks the signature before it writes this event.
     private void Receive(string name, Func<StudyPlan, StudyPlan>? change = null)

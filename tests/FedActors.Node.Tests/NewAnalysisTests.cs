@@ -160,7 +160,7 @@ public sealed class NewAnalysisTests : IAsyncDisposable
             study {
               name = trial, purpose = "A test.", ends = 2999-12-31, people = [researcher-1]
               hospitals = [berlin, madrid, paris], dataset = ward, columns = [x, y], jobs = [new.conf, table.conf]
-              privacy { epsilon = 2, delta = 1e-6 }
+              privacy { epsilon = 2, delta = 1e-6, unplanned-jobs = 1 }
             }
             """);
         using var author = _federation.Office.Open(LocalFederation.Researcher);

@@ -65,7 +65,8 @@ public sealed class StudyOnNodesTests : StudyFixture
 
         Amend("populations.all.where = \"x >= 0\"");
         Assert.That(ListAnswers, Is.EqualTo("pending pending pending").After(60_000, 50));
-        ApproveEverywhere();
+        Assert.That(Run(null, $"study approve trial --config {NodeOf("paris")}"), Is.EqualTo("4 FA-8114"));
+        ApproveEverywhere(version: 2);
         Research($"job run {job} --study trial --out {In("older")}");
 
         Amend("explore.jobs = 3");
@@ -84,6 +85,29 @@ public sealed class StudyOnNodesTests : StudyFixture
             File.AppendAllText(In("study.conf"), $"\nstudy.{keys}");
             Research($"study amend {In("study.conf")} --reason Because.");
         }
+    }
+
+    [Test]
+    public async Task The_advice_for_an_unplanned_job_with_differential_privacy_lets_it_run()
+    {
+        foreach (var hospital in StudyHospitals)
+            Federation.WritePolicy(hospital);
+        await StartAsync(SmallFederation.PrivacySection);
+        Propose("table", "analysis = describe");
+        ApproveEverywhere();
+        var job = Federation.WriteJob("extra", "privacy { mode = patient-local, epsilon = 1, delta = 1e-6 }");
+
+        Research($"job submit {job} --study trial");
+        Assert.That(() => $"{Research("job show extra")["reason"]}",
+            Does.Contain("privacy.unplanned-jobs above 0").After(60_000, 50));
+
+        await File.AppendAllTextAsync(In("study.conf"), "\nstudy.privacy.unplanned-jobs = 1");
+        Research($"study amend {In("study.conf")} --reason More.");
+        Assert.That(ListAnswers, Is.EqualTo("pending pending pending").After(60_000, 50));
+        ApproveEverywhere(version: 2);
+
+        Research($"job run {job} --study trial --out {In("extra")}");
+        Assert.That($"{Ask($"study show trial --config {NodeOf("paris")}")}", Does.Contain("1 used."));
     }
 
     [Test]

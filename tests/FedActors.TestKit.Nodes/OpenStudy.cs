@@ -238,6 +238,7 @@ public sealed class OpenStudy(
             Jobs: [], new PrivacyBudget(1000, 0.1))
         {
             Explore = PaperStudy.Everything,
+            UnplannedJobs = StudyRules.MostJobs,
             MinimumCount = MinimumCount,
         };
         return SignedStudy.Sign(person.Roster.Federation, plan, person.Name, person.SiteKey);

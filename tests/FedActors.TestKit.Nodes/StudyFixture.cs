@@ -46,10 +46,10 @@ public abstract class StudyFixture
         Assert.That(ListAnswers, Is.EqualTo(pending).After(60_000, 50));
     }
 
-    protected void ApproveEverywhere()
+    protected void ApproveEverywhere(int version = 1)
     {
         foreach (var hospital in StudyHospitals)
-            Decide(hospital, "approve trial");
+            Decide(hospital, $"approve trial --study-version {version}");
     }
 
     protected string ListAnswers() =>

@@ -49,7 +49,7 @@ public static class StudyFile
             [.. ReadList(study, "people").Order(StringComparer.Ordinal)],
             ReadHospitals(study),
             study.Filled("dataset", "The dataset is empty.", "'fedactors datasets list' shows them."),
-            ReadList(study, "columns"), Jobs: [], ReadBudget(study))
+            ReadList(study, "columns"), Jobs: [])
         {
             Title = study.Text("title", ""),
             Legal = ReadLegal(study.Section("legal")),
@@ -58,6 +58,8 @@ public static class StudyFile
             Explore = study.Has("explore") ? ReadExploration(study.Section("explore")) : new([], Jobs: 0),
             MinimumCount = ReadMinimumCount(study),
         };
+        if (study.Has("privacy"))
+            plan = ReadPrivacy(study.Section("privacy"), plan);
         ListJobFiles(study);
         study.Done();
         return faults.Count == 0 ? plan : throw new FaultException(faults);
@@ -147,14 +149,13 @@ public static class StudyFile
         return exploration;
     }
 
-    private static PrivacyBudget? ReadBudget(HoconReader study)
+    private static StudyPlan ReadPrivacy(HoconReader privacy, StudyPlan plan)
     {
-        if (!study.Has("privacy"))
-            return null;
-        var privacy = study.Section("privacy");
         var budget = new PrivacyBudget(
             privacy.Number("epsilon", 1e-6, PrivacyRange.LargestEpsilon), privacy.Number("delta", 1e-300, 0.5));
+        if (privacy.Has("unplanned-jobs"))
+            plan = plan with { UnplannedJobs = (int)privacy.Integer("unplanned-jobs", 0, StudyRules.MostJobs) };
         privacy.Done();
-        return budget;
+        return plan with { Budget = budget };
     }
 }

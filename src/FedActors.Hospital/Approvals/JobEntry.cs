@@ -16,6 +16,9 @@ public sealed record JobEntry(string Name, SignedJob Signed, DateTimeOffset Rece
     /// <summary>Null if the job has not read a patient yet.</summary>
     public StudyEvent.JobBegun? Begun { get; init; }
 
+    /// <summary>Whether the job has begun as one of its study's exploring jobs.</summary>
+    public bool HasExplored => Begun is { IsAllowance: true } && !Signed.Outline.HasNoise;
+
     /// <summary>The newest version of the study when the job began. The order of the book decides, and no clock.
     /// </summary>
     public int VersionAtBegin { get; init; }

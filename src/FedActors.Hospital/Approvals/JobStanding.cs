@@ -25,8 +25,8 @@ public sealed class JobStanding(StudyReader reader, StudyEntry study, JobEntry e
     /// she has accepted questions that she has not seen.</summary>
     public bool NeedsSeenModel => !_job.HasNoise && study.Plan.Explore.Jobs == 0;
 
-    /// <summary>Whether the job takes one of the study's exploring jobs when it begins.</summary>
-    public bool UsesAllowance => entry.Decision is null && !_job.HasNoise && !IsPlanned;
+    /// <summary>Whether the job takes one of the study's exploring or unplanned jobs when it begins.</summary>
+    public bool UsesAllowance => entry.Decision is null && !IsPlanned;
 
     /// <summary>How often the hospitals have renewed their snapshots, as far as this hospital has proof.</summary>
     public long Renewals
@@ -55,7 +55,7 @@ public sealed class JobStanding(StudyReader reader, StudyEntry study, JobEntry e
 
     /// <summary>
     /// The first job among the sources of this job's model that the officer has not seen; null if there is none. A job
-    /// with noise runs unseen, and its author can shape its model. An exact job would then answer her unseen question.
+    /// with noise may run unseen, and its author can shape its model. An exact job would then answer her question.
     /// </summary>
     public string? FindUnseenSource()
     {
@@ -99,11 +99,12 @@ public sealed class JobStanding(StudyReader reader, StudyEntry study, JobEntry e
     private string? FindObjection(SignedStudy version)
     {
         var plan = version.Plan;
-        var lacksColumn = _job.Limits.ReadsHospital && !plan.ListsHospital();
-        if (_job.HasNoise && !lacksColumn || IsPlannedIn(version))
+        if (IsPlannedIn(version))
             return null;
-        if (lacksColumn)
+        if (_job.Limits.ReadsHospital && !plan.ListsHospital())
             return "The job reads the column hospital, and is no planned run. So it needs a decision or an amendment.";
+        if (_job.HasNoise)
+            return CheckUnplannedJobs(plan);
         if (ExplainWhyNotExploring(plan) is { } reason)
             return $"The job has no noise and is not planned, so it needs a decision or an amendment.{reason}";
         if (study.Approval!.StopsExploring && version == study.Signed)
@@ -111,6 +112,16 @@ public sealed class JobStanding(StudyReader reader, StudyEntry study, JobEntry e
         return study.CountExplored() < plan.Explore.Jobs
             ? null
             : $"The job needs a decision or an amendment. The study has used the {plan.Explore.Jobs} jobs of explore.";
+    }
+
+    // The budget does not bound a search by the duration or the failure of jobs, because a job can cost almost nothing.
+    private string? CheckUnplannedJobs(StudyPlan plan)
+    {
+        var used = study.CountUnplanned();
+        if (used < plan.UnplannedJobs)
+            return null;
+        return "The job is no planned run. It needs the data officer's approval, or an amendment that raises "
+            + $"privacy.unplanned-jobs above {used}.";
     }
 
     // Empty if the study does not explore at all. Null if the job can be an exploring one.

@@ -107,7 +107,7 @@ public sealed record StudyEntry(SignedStudy Signed, DateTimeOffset ReceivedAt, H
         reader.ReadJob(FindVersion(job.Signed.Study)!, job.Signed.Job, job.Name) with
         {
             NeedsAll = job.Signed.NeedsAll,
-            HasExplored = job.Begun is { IsAllowance: true },
+            HasExplored = job.HasExplored,
         };
 
     /// <summary>The jobs that count towards the access level of a version: its planned jobs, and the jobs without noise
@@ -127,7 +127,11 @@ public sealed record StudyEntry(SignedStudy Signed, DateTimeOffset ReceivedAt, H
         Jobs.Where(job => job.Begun is not null && job.Signed.Outline.HasNoise).Select(job => Read(job, reader));
 
     /// <summary>The exploring jobs that have begun, in all versions.</summary>
-    public int CountExplored() => Jobs.Count(job => job.Begun is { IsAllowance: true });
+    public int CountExplored() => Jobs.Count(job => job.HasExplored);
+
+    /// <summary>How many of its <see cref="StudyPlan.UnplannedJobs"/> the study has used, in all versions. A job counts
+    /// before it reads a patient, so a failure or an abort gives nothing back.</summary>
+    public int CountUnplanned() => Jobs.Count(job => job.Begun is { IsAllowance: true } && job.Signed.Outline.HasNoise);
 
     /// <summary>The exploring jobs that could still begin without a decision.</summary>
     public int CountJobsLeft() => Approval is { StopsExploring: false } && !IsRestored

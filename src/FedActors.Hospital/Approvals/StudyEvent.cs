@@ -94,7 +94,8 @@ public abstract record StudyEvent(DateTimeOffset At)
         /// <summary>Whether it is a run of a planned job.</summary>
         public bool IsPlanned { get; init; }
 
-        /// <summary>Whether it is one of the study's <see cref="Exploration.Jobs"/>.</summary>
+        /// <summary>Whether it is one of the study's <see cref="Exploration.Jobs"/> or, with differential privacy, of
+        /// its <see cref="StudyPlan.UnplannedJobs"/>.</summary>
         public bool IsAllowance { get; init; }
 
         /// <inheritdoc cref="JobStanding.Renewals"/>

@@ -151,8 +151,10 @@ public static class HospitalFaults
     public static readonly FaultNumber ScopeChanged = new(8113, ExitCode.Refused);
 
     /// <summary>The command needs an approved study, or a colleague has just decided about this study. Or the
-    /// incident or the finding that it names does not exist. Nothing was changed.</summary>
-    /// <remedy>Run <c>fedactors study show NAME --config NODE.conf</c>, and decide again.</remedy>
+    /// incident or the finding that it names does not exist. Or an approval does not name the version that waits.
+    /// Nothing was changed.</summary>
+    /// <remedy>Run <c>fedactors study show NAME --config NODE.conf</c>, and decide again. From a study's second version
+    /// on, <c>study approve</c> needs <c>--study-version</c>.</remedy>
     public static readonly FaultNumber DecisionImpossible = new(8114, ExitCode.BadInput);
 
     /// <summary>A hospital cannot write or read its [release record](results.md#the-release-record), for example

@@ -19,6 +19,8 @@ public sealed record ApprovalPage(string Study, int Version, string Verdict, Imm
     public const string WarningsHeading = "Warnings";
     public const string CommandsHeading = "How to decide, and how to stop";
 
+    private const string RisksHeading = "Remaining risks";
+
     public static ApprovalPage Write(StudyReview review)
     {
         var words = CreateWords(review, review.Asked);
@@ -28,6 +30,7 @@ public sealed record ApprovalPage(string Study, int Version, string Verdict, Imm
             new(WarningsHeading, review.ListWarnings()),
             DescribeChanges(review, words),
             .. review.Amendment is null ? DescribeStudy(review, words) : [],
+            new(RisksHeading, ListRemainingRisks(review, words)),
             new("Decisions so far", ListDecisions(review.Study).Select(one => DescribeDecision(one, review.Study))),
             new(CommandsHeading, DescribeCommands(review)),
         ];
@@ -64,6 +67,7 @@ public sealed record ApprovalPage(string Study, int Version, string Verdict, Imm
             new(WarningsHeading, refusal is null ? [] : [refusal]),
             .. namesakes.Select(planned => DescribeQuestion(planning, CreateWords(review, review.Asked), planned)),
             DescribeQuestion(namesakes.Count == 0 ? "What the job asks" : "What the earlier job asks", words, job),
+            new(RisksHeading, job.HasNoise ? [AccessWords.SideChannels] : []),
         ];
         return [.. sections.Where(section => !section.IsEmpty())];
     }
@@ -77,6 +81,9 @@ public sealed record ApprovalPage(string Study, int Version, string Verdict, Imm
                 study.Approval is { StopsExploring: true }
                     ? "Exploring has stopped, because you have renewed the snapshot."
                     : $"{study.CountJobsLeft()} remain."));
+        var unplanned = study.CountUnplanned();
+        if (unplanned > 0 || study.WasApproved && review.Plan.UnplannedJobs > 0)
+            yield return new("Unplanned jobs", $"{unplanned} used. The study allows {review.Plan.UnplannedJobs}.");
         if (review.Asked.Plan.Budget is not { } budget)
             yield break;
         var spent = StudyReader.MeasureEpsilon([.. study.ListNoisyJobs(review.Reader)], budget.Delta);
@@ -133,10 +140,17 @@ public sealed record ApprovalPage(string Study, int Version, string Verdict, Imm
         yield return words.DescribeData();
         yield return words.DescribePlannedJobs();
         var asked = review.Study.Jobs.Where(job => review.IsWaiting(job) || job.Decision is not null);
-        yield return new Passage("Other jobs", [words.DescribeExploring()],
+        yield return new Passage("Other jobs", words.DescribeOtherJobs(),
             [.. ListAllowances(review), .. asked.Select(job => DescribeAsked(review, words, job))]);
         yield return words.Access.DescribeReaders();
-        yield return new Passage("Remaining risks", words.Access.ListRemainingRisks().Concat(DescribePolicy(review)));
+    }
+
+    // An amendment can plan a crafted job too.
+    private static IEnumerable<string> ListRemainingRisks(StudyReview review, StudyWords words)
+    {
+        if (review.Amendment is null)
+            return words.Access.ListRemainingRisks().Concat(DescribePolicy(review));
+        return words.Plan.Budget is null ? [] : [AccessWords.SideChannels];
     }
 
     // Without an approval in force, the officer has last seen the version of the last decision.

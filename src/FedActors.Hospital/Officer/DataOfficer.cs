@@ -37,7 +37,6 @@ public sealed class DataOfficer
     private readonly TimeProvider _clock;
     private readonly StudyBookFile _book;
     private readonly SnapshotStore _snapshots;
-    private readonly ShownVersions _shown;
 
     /// <param name="officer">The name that the decisions carry.</param>
     public DataOfficer(HospitalNode node, string officer, TimeProvider clock)
@@ -47,7 +46,6 @@ public sealed class DataOfficer
         _clock = clock;
         _book = new StudyBookFile(node.Data);
         _snapshots = new SnapshotStore(HospitalPatients.LocateSnapshots(node));
-        _shown = new ShownVersions(node.Data);
     }
 
     /// <summary>The <see cref="StudyReview.Stamp"/> of the page that the officer has read; null if there was no page.
@@ -58,8 +56,8 @@ public sealed class DataOfficer
     /// approval needs it if a member has a new key.</summary>
     public string? SeenKeys { get; init; }
 
-    /// <summary>The version that the officer has read; null for the one of the last <see cref="Show"/>. An approval
-    /// is refused if another one waits.</summary>
+    /// <summary>The version that the officer has read. An approval is refused if another one waits. Without
+    /// <see cref="Seen"/>, an approval needs it from a study's second version on.</summary>
     public int? SeenVersion { get; init; }
 
     /// <summary>Whether the officer uses the console. Its advice then names no option of a command.</summary>
@@ -110,46 +108,24 @@ public sealed class DataOfficer
         }
     }
 
-    /// <summary>As <see cref="Review"/>, for a page that has no stamp. The next approval must be of this version.
-    /// </summary>
-    public StudyReview Show(string name)
-    {
-        var review = Review(name);
-        var isSettled = review.Verdict == Verdict.Approved && review.Amendment is null && !review.MayApprove;
-        if (!isSettled && !_shown.Keep(name, review.Asked.Plan.Version))
-            Log("The node's folder cannot be written. To approve what you read, use the command on this page.");
-        return review;
-    }
-
     /// <summary>Approves a study or its amendment, for the keys that its members have now. It also allows exploring
     /// again. An approved study keeps its snapshot, unless the amendment adds a column.</summary>
     /// <param name="acceptsDifference">Whether the snapshot may differ from an earlier one by only a few
     /// patients.</param>
     /// <returns>The study as it is now. It has a candidate if a snapshot was taken.</returns>
     /// <exception cref="FaultException">FA-8108: the study has ended. FA-8112: the snapshot differs too little.
+    /// FA-8114: the officer has not named the version that waits.
     /// FA-8121: the officer has not seen a new key. FA-8132: the policy does not allow the study's access level.
     /// FA-6090: the policy declares far too few patients. FA-20nn: the dataset gives no snapshot.</exception>
     public StudyReview Approve(string name, bool acceptsDifference = false)
     {
         var review = Glance(name);
-        var version = review.Asked.Plan.Version;
-        if (FindSeenVersion(name) is { } seen && seen != version)
-            throw new FaultException(new Fault(HospitalFaults.DecisionImpossible,
-                $"Nothing was changed. You have read version {seen}, but version {version} is to be decided.", name,
-                "Run 'study show', and decide again."));
-        var approved = ApproveAsked(review, acceptsDifference);
-        _shown.Forget(name);
-        return approved;
-    }
-
-    // The stamp of a console's page covers the version.
-    private int? FindSeenVersion(string name) => Seen is null ? SeenVersion ?? _shown.Find(name) : SeenVersion;
-
-    private StudyReview ApproveAsked(StudyReview review, bool acceptsDifference)
-    {
         var plan = review.Asked.Plan;
         if (review.Verdict != Verdict.Ended)
+        {
+            RequireVersion(plan);
             RequireAccess(review.Study, review.Asked);
+        }
         var keys = AcceptKeys(review);
         if (NeedsSnapshot(review))
             return TakeSnapshot(review, plan, keys, acceptsDifference, isRenewal: false);
@@ -564,6 +540,19 @@ public sealed class DataOfficer
                 $"Nothing was changed. {string.Join(' ', review.DescribeNewKeys())}", review.Plan.Name,
                 $"To accept these keys, repeat the command with --new-keys {review.NewKeysCode}."));
         return [.. keys.UnionBy(review.Study.Keys, key => key.Name)];
+    }
+
+    // An amendment must not slip in between reading and approving. The stamp of a console's page covers the version.
+    private void RequireVersion(StudyPlan asked)
+    {
+        if (Seen is not null || asked.Version == (SeenVersion ?? 1))
+            return;
+        var why = SeenVersion is { } seen
+            ? $"You have read version {seen}, but version {asked.Version} is to be decided."
+            : "The study has been amended, so an approval must name the version that you have read.";
+        throw new FaultException(new Fault(HospitalFaults.DecisionImpossible, $"Nothing was changed. {why}", asked.Name,
+            $"Read 'fedactors study show {asked.Name} --config {_node.File}'. Then repeat this command with "
+                + "--study-version N, where N is the version in that page's first line."));
     }
 
     // A page can stay open for an hour. Its button must not undo a colleague's withdrawal, or accept an unread warning.

@@ -190,7 +190,10 @@ public sealed record StudyReview(
             return null;
         if (Study.NeedsNewApproval(job))
             return $"The node {Book.Restore!.Describe()}.";
-        return standing.FindObjection() ?? ExplainHeir(job);
+        if (standing.FindObjection() is not { } objection)
+            return ExplainHeir(job);
+        // No approval lets a job exceed the budget.
+        return standing.FitsBudget() ? objection : null;
     }
 
     /// <summary>What the policy's level does to the study, in sentences; null if it allows the study.</summary>

@@ -4,8 +4,8 @@ using FedActors.Protocol.Identity;
 namespace FedActors.Hospital.Sessions;
 
 /// <summary>
-/// Finds the jobs behind a model, in all studies of a hospital. A job with noise runs unseen, and its author can shape
-/// its model. A job without noise that used this model would answer her unseen question exactly.
+/// Finds the jobs behind a model, in all studies of a hospital. A job with noise may run unseen, and its author can
+/// shape its model. A job without noise that used this model would answer her unseen question exactly.
 /// </summary>
 internal sealed class ModelSources(SessionCall call)
 {

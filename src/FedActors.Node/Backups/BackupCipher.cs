@@ -21,7 +21,7 @@ internal static class BackupCipher
     // OWASP's advice for PBKDF2 with SHA-256 (2023).
     private const int Iterations = 600_000;
 
-    private static ReadOnlySpan<byte> Preamble => "FedActors backup 2\n"u8;
+    private static ReadOnlySpan<byte> Preamble => "FedActors backup 3\n"u8;
 
     /// <exception cref="IOException">A stream fails.</exception>
     public static void Encrypt(Stream plain, Stream encrypted, string passphrase)
@@ -48,7 +48,7 @@ internal static class BackupCipher
         var header = new byte[Preamble.Length + SaltBytes];
         encrypted.ReadAtLeast(header, header.Length, throwOnEndOfStream: false);
         if (!header.AsSpan().StartsWith(Preamble))
-            throw Refuse("This is no backup of FedActors 2, or its beginning is damaged.", where);
+            throw Refuse("This is no backup of FedActors 4, or its beginning is damaged.", where);
         using var cipher = CreateCipher(passphrase, header[Preamble.Length..]);
         var piece = new byte[PieceBytes + TagBytes];
         for (long number = 0, length = piece.Length; length == piece.Length; number++)

@@ -11,7 +11,7 @@ public sealed record SignatureFile(ResultEvidence Evidence)
 {
     public const string Name = "signatures.json";
 
-    private const string CurrentSchema = "fedactors.signatures/6";
+    private const string CurrentSchema = "fedactors.signatures/7";
 
     internal static readonly JsonSerializerOptions Json = new()
     {

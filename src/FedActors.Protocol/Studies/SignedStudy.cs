@@ -28,9 +28,9 @@ public sealed record SignedStudy(Digest Federation, StudyPlan Plan, string Autho
 
     private Digest ComputeHash()
     {
-        var writer = new CanonicalWriter("FA/study/v3").Digest(Federation).Text(Author);
+        var writer = new CanonicalWriter("FA/study/v4").Digest(Federation).Text(Author);
         writer.Text(Plan.Name).Text(Plan.Purpose).Text(Plan.Ethics).Int32(Plan.Ends.DayNumber);
-        writer.Hospitals(Plan.Hospitals).Text(Plan.Dataset).Int32(Plan.MinimumCount);
+        writer.Hospitals(Plan.Hospitals).Text(Plan.Dataset).Int32(Plan.MinimumCount).Int32(Plan.UnplannedJobs);
         writer.Int32(Plan.Version).Text(Plan.Reason).Flag(Plan.IsRetracted).Text(Plan.Title).Int32(Plan.Explore.Jobs);
         writer.Text(Plan.Legal.Controller).Text(Plan.Legal.Basis).Text(Plan.Legal.Permit).Text(Plan.Legal.Contact);
         foreach (var list in (ImmutableArray<Definition>[])[Plan.Variables, Plan.Populations])

@@ -47,6 +47,10 @@ public sealed record StudyPlan(
 
     public Exploration Explore { get; init; } = new([], Jobs: 0);
 
+    /// <summary>How many jobs with differential privacy may run although no officer has seen them, in all versions of
+    /// the study together. Epsilon covers neither the duration nor the failure of such a job.</summary>
+    public int UnplannedJobs { get; init; }
+
     /// <summary>Results without noise hide counts above 0 and below this number. Each job of the study has it.
     /// </summary>
     public int MinimumCount { get; init; } = UsualMinimumCount;

@@ -37,7 +37,7 @@ public static class StudyRules
             if (string.IsNullOrWhiteSpace(text) || text.Length > PeerText.Longest)
                 yield return OutOfRange(key, $"Write 1 to {PeerText.Longest} characters.");
         }
-        foreach (var fault in CheckWords(plan).Concat(CheckDefinitions(plan)))
+        foreach (var fault in CheckWords(plan).Concat(CheckDefinitions(plan)).Concat(CheckUnseenJobs(plan)))
             yield return fault;
         if (!plan.People.All(HospitalId.IsPlain) || !plan.People.Contains(study.Author))
             yield return OutOfRange(
@@ -51,9 +51,6 @@ public static class StudyRules
             yield return OutOfRange("columns", $"A name has at most {LongestColumn} characters.");
         if (plan.MinimumCount is < 1 or > LargestMinimumCount)
             yield return OutOfRange("minimum-count", $"Write a whole number from 1 to {LargestMinimumCount:#,0}.");
-        if (plan.Explore is { Jobs: < 0 or > MostJobs } or { Jobs: > 0, Analyses.IsEmpty: true }
-            || !plan.Explore.Analyses.All(HospitalId.IsPlain))
-            yield return OutOfRange("explore", $"Name analyses, and up to {MostJobs} jobs.");
         if (plan.Jobs.Length > MostPlanned)
             yield return OutOfRange("jobs", $"Plan at most {MostPlanned} jobs.");
         if (plan.Length > LongestStudy)
@@ -66,6 +63,15 @@ public static class StudyRules
 
     public static Fault OutOfRange(string key, string fix) =>
         new(InputFaults.ValueOutOfRange, $"The study has no valid {key}.", $"study.{key}", fix);
+
+    private static IEnumerable<Fault> CheckUnseenJobs(StudyPlan plan)
+    {
+        if (plan.Explore is { Jobs: < 0 or > MostJobs } or { Jobs: > 0, Analyses.IsEmpty: true }
+            || !plan.Explore.Analyses.All(HospitalId.IsPlain))
+            yield return OutOfRange("explore", $"Name analyses, and up to {MostJobs} jobs.");
+        if (plan is { UnplannedJobs: < 0 or > MostJobs } or { UnplannedJobs: > 0, Budget: null })
+            yield return OutOfRange("privacy.unplanned-jobs", $"Give the study a budget, and up to {MostJobs} jobs.");
+    }
 
     private static IEnumerable<Fault> CheckWords(StudyPlan plan)
     {

@@ -19,6 +19,12 @@ public sealed class AccessWords(StudyPlan plan, ImmutableArray<StudyJob> jobs, l
     /// <summary>The first words of the heading of <see cref="Describe"/>.</summary>
     public const string Heading = "Access level";
 
+    /// <summary>The risk that remains in each job with differential privacy.</summary>
+    public const string SideChannels = "Differential privacy covers neither the duration nor the failure of a job. "
+        + "The researchers and the hub see both. A crafted job is slow, or fails, only if one patient has a certain "
+        + "value. A few such jobs reveal that value exactly, and cost almost no epsilon. So check whether a job's "
+        + "filter or variables single out few patients.";
+
     // Each exact figure is an equation about the patients. A review has read rows from results of this size.
     private const int ManyFigures = 1000;
 
@@ -28,8 +34,7 @@ public sealed class AccessWords(StudyPlan plan, ImmutableArray<StudyJob> jobs, l
 
     private bool HasExactSums => Access.Level > AccessLevel.Private;
 
-    // A job with noise needs no decision either.
-    private bool ExploresHospitals => plan.ListsHospital() && (plan.Explore.Jobs > 0 || plan.Budget is not null);
+    private bool ExploresHospitals => plan.ListsHospital() && (plan.Explore.Jobs > 0 || plan.UnplannedJobs > 0);
 
     private bool MayShowHospitals => ExploresHospitals || jobs.Any(job => job.Limits.ShowsHospitals);
 
@@ -74,9 +79,11 @@ public sealed class AccessWords(StudyPlan plan, ImmutableArray<StudyJob> jobs, l
             yield return "Without noise, a crafted job or a hospital that steers a sum can reveal a patient. So can "
                 + "the difference between two results: between two populations, or through missing values. Rates and "
                 + "curves can imply hidden counts. No minimum count prevents this.";
-        if (plan.Budget is not null)
-            yield return "An epsilon up to 1 is strong protection, up to 4 moderate, up to 8 weak, and above 8 hardly "
-                + "any. Spent budget never comes back. Epsilon does not cover jobs without noise, in any study.";
+        if (plan.Budget is null)
+            yield break;
+        yield return "An epsilon up to 1 is strong protection, up to 4 moderate, up to 8 weak, and above 8 hardly "
+            + "any. Spent budget never comes back. Epsilon does not cover jobs without noise, in any study.";
+        yield return SideChannels;
     }
 
     /// <summary>What protects the patients in this study.</summary>
@@ -128,6 +135,11 @@ public sealed class AccessWords(StudyPlan plan, ImmutableArray<StudyJob> jobs, l
 
     private IEnumerable<Fact> ListRisksOfJobs()
     {
+        if (plan.UnplannedJobs > 0)
+            yield return new Fact("UNPLANNED JOBS",
+                $"Up to {ResultText.Plural(plan.UnplannedJobs, "job")} with differential privacy may run that no "
+                    + "officer sees first. The duration or the failure of a crafted job can reveal a patient's value. "
+                    + "Epsilon does not cover that.");
         if (MayShowHospitals)
             yield return NameRisk("BY HOSPITAL", Name(job => job.Limits.ShowsHospitals), DescribeOwnFigures());
         if (Name(job => !job.HasNoise && job.Limits.MostCells > ManyFigures) is [_, ..] large)
@@ -157,8 +169,8 @@ public sealed class AccessWords(StudyPlan plan, ImmutableArray<StudyJob> jobs, l
                 + "says. Its sums are then that hospital's own.";
         if (plan.ListsHospital() && plan.Explore.Jobs > 0)
             text += " Any exploring job may do so.";
-        if (plan.ListsHospital() && plan.Budget is not null)
-            text += " Any job with noise may do so.";
+        if (plan.ListsHospital() && plan.UnplannedJobs > 0)
+            text += " Any unplanned job with differential privacy may do so.";
         return text;
     }
 

@@ -22,7 +22,7 @@ public static class Dossier
         new("The study", [], words.Summarise($"Each hospital's patients in its dataset {words.Plan.Dataset}.")),
         words.DescribeData(),
         words.DescribePlannedJobs(),
-        new("Other jobs", [words.DescribeExploring()]),
+        new("Other jobs", words.DescribeOtherJobs()),
         new("The parties", [], ListParties(words)),
         new("The flows of data", [], ListFlows(words)),
         words.Access.DescribeReaders(),
@@ -76,7 +76,7 @@ public static class Dossier
         new("Warning", "This version of FedActors must not see real patients. SECURITY.md lists its known faults. "
             + "It has had no independent security audit."),
         new("Approval", "The node answers only after its data officer has approved the study. The officer can withdraw "
-            + $"at any time, and can choose to see each result first. {words.DescribeExploring()}"),
+            + $"at any time, and can choose to see each result first. {string.Join(' ', words.DescribeOtherJobs())}"),
         new("Identity", "Each member has its own key, and all connections use TLS with certificates at both ends. An "
             + "approval holds only for the keys that the officer has seen."),
         new("Code", words.Planned.Any(job => job.Limits.RunsProgram)

@@ -79,6 +79,7 @@ public sealed class StudyChanges(StudyWords before, StudyWords after)
         .. Compare("Minimum count", $"{Old.MinimumCount}", $"{New.MinimumCount}"),
         .. Compare("Exploring without noise", Describe(Old.Explore), Describe(New.Explore)),
         .. Compare("Privacy budget", $"{Old.Budget}", $"{New.Budget}"),
+        .. Compare("Unplanned jobs", $"{Old.UnplannedJobs}", $"{New.UnplannedJobs}"),
     ];
 
     private IEnumerable<Fact> ListRemoved() =>

@@ -107,12 +107,16 @@ public sealed class StudyWords(
         return [.. work.Concat(parts).Select(part => $"{part}."), .. variables];
     }
 
-    public string DescribeExploring() => plan.Explore.Jobs == 0
-        ? "Any other job without noise waits for a decision, and counts towards the access level."
-        : $"Up to {plan.Explore.Jobs} further jobs may explore without noise: "
-            + $"{string.Join(", ", plan.Explore.Analyses)}. "
-            + "Such a job may ask anything about the columns above. Training by gradient steps still waits for a "
-            + "decision. So does a job whose sums may lack a hospital.";
+    /// <summary>Says which jobs may run although they are not planned.</summary>
+    public IEnumerable<string> DescribeOtherJobs()
+    {
+        if (plan.UnplannedJobs > 0)
+            yield return $"Up to {ResultText.Plural(plan.UnplannedJobs, "unplanned job")} with differential privacy "
+                + "may run unseen, within the budget. Any further one waits for a decision.";
+        else if (plan.Budget is not null)
+            yield return "Any unplanned job with differential privacy waits for a decision.";
+        yield return DescribeExploring();
+    }
 
     /// <summary>The kinds of sum that the planned jobs send, in a sentence.</summary>
     public static string DescribeSums(IEnumerable<StudyJob> jobs) =>
@@ -130,13 +134,20 @@ public sealed class StudyWords(
         return new Fact(NameDefinition(variable), $"Derived as {labels.Write(variable.Is)}.{unit}{step}");
     }
 
+    private string DescribeExploring() => plan.Explore.Jobs == 0
+        ? "Any other job without noise waits for a decision, and counts towards the access level."
+        : $"Up to {plan.Explore.Jobs} further jobs may explore without noise: "
+            + $"{string.Join(", ", plan.Explore.Analyses)}. "
+            + "Such a job may ask anything about the columns above. Training by gradient steps still waits for a "
+            + "decision. So does a job whose sums may lack a hospital.";
+
     private string DescribeJobs()
     {
         List<string> kinds = [ResultText.Plural(plan.Jobs.Length, "planned job")];
         if (plan.Explore.Jobs > 0)
             kinds.Add($"up to {ResultText.Plural(plan.Explore.Jobs, "exploring job")}");
-        if (plan.Budget is not null)
-            kinds.Add("any job with noise within the budget");
+        if (plan.UnplannedJobs > 0)
+            kinds.Add($"up to {ResultText.Plural(plan.UnplannedJobs, "unplanned job")} with differential privacy");
         return string.Join(" and ", kinds);
     }
 }

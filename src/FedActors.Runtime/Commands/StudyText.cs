@@ -50,6 +50,8 @@ public static class StudyText
             : $"Explore:      {plan.Explore.Jobs} jobs of {string.Join(", ", plan.Explore.Analyses)}";
         yield return $"Small counts: below {plan.MinimumCount}";
         yield return $"Budget:       {plan.Budget?.ToString() ?? "none, so no job has noise"}";
+        if (plan.Budget is not null)
+            yield return $"Unplanned:    {plan.UnplannedJobs} with differential privacy may run without a decision";
         yield return $"Ends:         {plan.Ends:yyyy-MM-dd}";
         foreach (var version in study.Versions.Skip(1))
             yield return $"Version {version.Number}:    {PeerText.Safe(version.Reason)} ({version.Author}, "

@@ -96,7 +96,7 @@ public static class ProtocolRecords
         Part<StudyPlan>(
             "Name", "Purpose", "Ethics", "Ends", "People", "Hospitals", "Dataset", "Columns", "Jobs", "Budget",
             "Version", "Reason", "IsRetracted", "Title", "Legal", "Variables", "Populations", "Explore",
-            "MinimumCount"),
+            "MinimumCount", "UnplannedJobs"),
         Part<LegalFacts>("Controller", "Basis", "Permit", "Contact"),
         Part<Definition>("Name", "Is", "Label", "Unit", "Step"),
         Part<Exploration>("Analyses", "Jobs"),

@@ -35,6 +35,7 @@ public sealed record RehearsedStudy(string Name, string Purpose, ImmutableArray<
         {
             ["epsilon"] = SimulatedPrivacy.EpsilonLifetime,
             ["delta"] = SimulatedPrivacy.DeltaLifetime,
+            ["unplanned-jobs"] = ExploringJobs,
         },
     };
 

@@ -97,6 +97,18 @@ public sealed class StudyWordsTests
         }
     }
 
+    [Test]
+    public void The_dossier_of_a_study_with_differential_privacy_names_duration_and_failure_as_risks()
+    {
+        var plan = MadeUpStudy.Plan([]);
+        var access = new AccessWords(plan, [], StudyPlan.UsualMinimumCount, colluders: 1);
+        var words = new StudyWords(plan, [], new DataDictionary(), AnalysisCatalog.BuiltIn, access);
+
+        var risks = Dossier.Write(words).Single(section => section.Heading == "Remaining risks");
+
+        Assert.That(Passage.Clean($"{risks}"), Does.Contain("neither the duration nor the failure"));
+    }
+
     // The page names the minimum count once, for the whole study.
     private static string Describe(StudyJob job) => $"{CreateWords(job).Describe(job).Text} {job.Job.MinimumCount}";
 

@@ -152,7 +152,11 @@ public sealed class NotebookTests
         var config = Path.Combine(_folder, "federation", "nodes", hospital, "node.conf");
         var studies = Ask("study", "list", "--config", config)["studies"]!.AsArray();
         foreach (var study in studies.Where(study => $"{study!["verdict"]}" == "pending"))
-            Ask("study", "approve", $"{study!["study"]}", "--config", config);
+        {
+            var name = $"{study!["study"]}";
+            var page = Ask("study", "show", name, "--config", config);
+            Ask("study", "approve", name, "--config", config, "--study-version", $"{page["version"]}");
+        }
     }
 
     private List<string> ListJobs(string study) =>

@@ -26,7 +26,7 @@ public sealed class VersionOneTests
         var refused = Assert.Throws<FaultException>(
             () => restore.Run(Locate("hospital.backup"), "frozen formats of 1.0"))!;
 
-        Assert.That(refused.Faults.Single().What, Does.Contain("no backup of FedActors 2"));
+        Assert.That(refused.Faults.Single().What, Does.Contain("no backup of FedActors 4"));
         folder.Delete(recursive: true);
     }
 

@@ -334,9 +334,9 @@ internal sealed class Invariants(FaultSimulator world)
         var decided = book.OfType<StudyEvent.JobDecided>().Select(entry => entry.Job);
         var unasked = book.OfType<StudyEvent.JobBegun>().Select(entry => entry.Job).Except(decided)
             .Where(world.Scenario.IsUnplanned);
-        var withoutNoise = unasked.Distinct()
-            .Where(name => FindTerms(name).Study == plan.Study && !world.Scenario.Open(name).Job.HasNoise);
-        Require(withoutNoise.Count() <= world.Scenario.Allowance,
+        var counts = unasked.Distinct().Where(name => FindTerms(name).Study == plan.Study)
+            .CountBy(name => world.Scenario.Open(name).Job.HasNoise);
+        Require(counts.All(count => count.Value <= world.Scenario.Allowance),
             $"Invariant 10: {hospital} answers more unplanned jobs than its officer has allowed.");
     }
 

@@ -80,7 +80,7 @@ internal sealed record Scenario(
     /// <summary>The names of the jobs that their studies have not planned.</summary>
     public ImmutableArray<string> Unplanned { get; init; } = [];
 
-    /// <summary>How many jobs each study may explore with.</summary>
+    /// <summary>How many jobs each study may run unseen with differential privacy, and how many without.</summary>
     public int Allowance { get; init; }
 
     /// <summary>Whether the unplanned jobs wait for an amendment that plans them. Else each waits for a decision of its
@@ -122,6 +122,7 @@ internal sealed record Scenario(
             ["*"], [.. study.Where(job => !Unplanned.Contains(job.Terms.Name))], new PrivacyBudget(100, 0.1))
         {
             Explore = new([new OlderThanMean().Name], Allowance),
+            UnplannedJobs = Allowance,
         };
 
     /// <summary>The versions after the first.</summary>

@@ -28,6 +28,7 @@ public sealed class ApprovalTests : IDisposable
 {
     private const string Describe = "analysis = describe";
     private const string Logistic = "analysis = regression, family = binomial";
+    private const string Cheap = $"{Describe}, privacy {{ mode = patient-local, epsilon = 0.1, delta = 1e-7 }}";
 
     private static readonly ImmutableArray<HospitalId> Hospitals = [new("berlin"), new("madrid"), new("paris"),
         new("rome")];
@@ -130,6 +131,7 @@ public sealed class ApprovalTests : IDisposable
             _study with { Plan = _study.Plan with { People = ["rita", "sam"] } },
             _study with { Plan = _study.Plan with { Ends = DateOnly.MaxValue } },
             _study with { Plan = _study.Plan with { Budget = new PrivacyBudget(8, 1e-5) } },
+            _study with { Plan = _study.Plan with { UnplannedJobs = 1 } },
             _study with { Plan = _study.Plan with { Jobs = [Write("planned", $"{Describe}, where = \"x > 8\"")] } },
             SignedStudy.Sign(default, _study.Plan, "rita", _keys["hub"]),
             SignedStudy.Sign(default, _study.Plan with { People = ["olga"] }, "olga", _keys["olga"]),
@@ -191,7 +193,7 @@ public sealed class ApprovalTests : IDisposable
     {
         (string Keys, AccessLevel Level)[] kinds =
         [
-            ($"{Describe}, privacy {{ mode = patient-local, epsilon = 0.1, delta = 1e-7 }}", AccessLevel.Private),
+            (Cheap, AccessLevel.Private),
             (Describe, AccessLevel.Planned),
             ("training.algorithm = newton, participation.minimum = 4", AccessLevel.Planned),
             ($"{Describe}, participation.minimum = 3", AccessLevel.Trusted),
@@ -219,14 +221,14 @@ public sealed class ApprovalTests : IDisposable
             Begin(job);
             var needed = planned.Select(one => one.Kind.Level).Append(explores ? AccessLevel.Trusted : level).Max();
             Assert.That(_maximum, Is.GreaterThanOrEqualTo(needed).And.GreaterThanOrEqualTo(level));
-            Assert.That(isSeen || level == AccessLevel.Private || explores && level == AccessLevel.Planned);
+            Assert.That(isSeen || explores && level == AccessLevel.Planned);
         }
     }
 
     [Test]
     public void A_lowered_policy_stops_the_whole_study_and_tells_the_researcher_which_feature_needs_which_level()
     {
-        Approve(exploring: 1);
+        Approve(exploring: 1, unplanned: 1);
         var noisy = Submit("noisy", "privacy { mode = patient-local, epsilon = 1, delta = 1e-6 }");
         Assert.That(Ask(noisy).Verdict, Is.EqualTo(Verdict.Approved));
 
@@ -309,7 +311,7 @@ public sealed class ApprovalTests : IDisposable
         const string Noise = "privacy { mode = patient-local, epsilon = 0.5, delta = 1e-6 }";
         const string Exact = "start-from = second";
         Draft(plan => plan with { Jobs = [Write("exact", Exact)] });
-        Approve();
+        Approve(unplanned: 2);
         Begin(Submit("first", Noise));
         Begin(Submit("second", $"{Noise}, start-from = first"));
         var exact = Submit("exact", Exact);
@@ -338,7 +340,7 @@ public sealed class ApprovalTests : IDisposable
     public void Audit_3_useless_jobs_with_noise_spend_at_most_the_budget_of_their_study()
     {
         const string Noise = "privacy { mode = patient-local, epsilon = 1.7, delta = 1e-6 }";
-        Approve();
+        Approve(unplanned: 2);
         var first = Submit("first", Noise);
         var second = Submit("second", Noise);
 
@@ -398,6 +400,65 @@ public sealed class ApprovalTests : IDisposable
     }
 
     [Test]
+    public void An_unplanned_job_with_differential_privacy_waits_beyond_the_approved_number([Values(0, 2)] int allowed)
+    {
+        _maximum = AccessLevel.Private;
+        Draft(plan => plan with { Jobs = [Write("planned", Cheap)] });
+        Approve(unplanned: allowed);
+        Run(Submit("planned", Cheap));
+        for (var number = 0; number < allowed; number++)
+            Run(Submit($"job-{number}", Cheap));
+
+        var further = Submit("further", Cheap);
+        var repeat = Submit(Write("planned", Cheap).Rename("planned.run2"));
+
+        Assert.That(Ask(further).Number, Is.EqualTo(JobFaults.ApprovalPending));
+        Assert.That(Ask(repeat).Number, Is.EqualTo(JobFaults.ApprovalPending));
+        ApproveJob("further");
+        Run(further);
+        Assert.That(_book.Read().FindStudy("trial")!.CountUnplanned(), Is.EqualTo(allowed));
+    }
+
+    [Test]
+    public void Exploring_jobs_and_unplanned_jobs_with_differential_privacy_count_apart([Values] bool isExactFirst)
+    {
+        Approve(exploring: 1, unplanned: 1);
+        string[] kinds = isExactFirst ? [Describe, Cheap] : [Cheap, Describe];
+
+        Run(Submit("first", kinds[0]));
+
+        Assert.That(Ask(Submit("same", kinds[0])).Verdict, Is.EqualTo(Verdict.Pending));
+        Assert.That(Ask(Submit("other", kinds[1])).Verdict, Is.EqualTo(Verdict.Approved));
+    }
+
+    [Test]
+    public void More_unplanned_jobs_need_an_approval_and_fewer_count_at_once()
+    {
+        Approve(unplanned: 1);
+        Run(Submit("first", Cheap));
+        var second = Submit("second", Cheap);
+
+        Amend(plan => plan with { UnplannedJobs = 2 });
+        Assert.That(Ask(second).Verdict, Is.EqualTo(Verdict.Pending));
+        Approve();
+        Assert.That(Ask(second).Verdict, Is.EqualTo(Verdict.Approved));
+
+        Amend(plan => plan with { UnplannedJobs = 1, Purpose = "This change waits for the officer." });
+        Assert.That(Ask(second).Verdict, Is.EqualTo(Verdict.Pending));
+    }
+
+    [Test]
+    public void Of_two_simultaneous_jobs_only_the_earlier_one_gets_the_last_unplanned_job()
+    {
+        Approve(unplanned: 1);
+        var question = new AnswersWanted(Number: 1, Requests: [Submit("first", Cheap), Submit("second", Cheap)]);
+
+        var answers = ((Answered)new StudyInbox(Site, _ => { }).Receive(question)!).Answers;
+
+        Assert.That(answers.Select(answer => answer.Verdict), Is.EqualTo([Verdict.Approved, Verdict.Pending]));
+    }
+
+    [Test]
     public void An_allowance_of_one_unplanned_job_lets_only_the_first_one_run()
     {
         Approve(exploring: 1);
@@ -454,6 +515,7 @@ public sealed class ApprovalTests : IDisposable
             Variables = [North],
             Populations = [new("south", "!north")],
             Explore = new(["describe", "regression", "survival", "validate", "train"], 9),
+            UnplannedJobs = 9,
         });
         Approve();
         var job = Prepare($"{keys}\n{noise}");
@@ -491,7 +553,7 @@ public sealed class ApprovalTests : IDisposable
         var job =
             Prepare($"{Describe}, by = hospital, privacy {{ mode = patient-local, epsilon = 0.5, delta = 1e-6 }}");
         Draft(plan => plan with { Jobs = [job] });
-        Approve();
+        Approve(unplanned: 1);
         Begin(Submit(job));
 
         Assert.That(Ask(Submit(job.Rename("other.run2"))).Verdict, Is.EqualTo(Verdict.Pending));
@@ -779,7 +841,7 @@ public sealed class ApprovalTests : IDisposable
     public void Only_public_numbers_of_patients_decide_whether_a_job_with_noise_waits(
         [Values(1, 1_000_000)] int patients, [Values(19, 20, 21)] int nominal)
     {
-        Approve();
+        Approve(unplanned: 1);
         _book.Add(_book.Read().FindStudy("trial")!.Approval! with { Patients = patients, NominalPatients = 20 });
         var job = Submit("noisy", "privacy { mode = patient-local, epsilon = 1, delta = 1e-6 }");
 
@@ -797,8 +859,10 @@ public sealed class ApprovalTests : IDisposable
         (new StudyInbox(Site, _ => { }).Receive(relayed) as Answered)?.Answers.Single().Number;
 
     // Other rows are a renewal.
-    private void Approve(int exploring = 0, Digest? snapshot = null)
+    private void Approve(int exploring = 0, Digest? snapshot = null, int unplanned = 0)
     {
+        if (unplanned > 0)
+            Draft(plan => plan with { UnplannedJobs = unplanned });
         if (exploring > 0)
             Draft(plan => plan with { Explore = new(["describe", "regression", "train"], exploring) });
         Assert.That(Relay(new StudyRelayed(_study)), Is.Null);
@@ -849,6 +913,12 @@ public sealed class ApprovalTests : IDisposable
         _book.Add(new StudyEvent.JobDecided(_clock.GetUtcNow(), $"trial.{job}", "officer", IsApproved: true, ""));
 
     private RequestVerdict Ask(Digest job) => Judge.Judge(job);
+
+    private void Run(Digest job)
+    {
+        Assert.That(Ask(job).Verdict, Is.EqualTo(Verdict.Approved));
+        Begin(job);
+    }
 
     private void Begin(Digest job) => _book.Add(Judge.Begin(_book.Read().FindJob(job)!, plan: job));
 }
