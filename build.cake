@@ -82,6 +82,16 @@ Task("ManyRuns").IsDependentOn("Build").Does(() => DotNetTest(solution, new DotN
     Filter = "TestCategory=ManyRuns",
 }));
 
+// Loses the leader of a cluster in four ways, at three moments, with both kinds of hospital. It needs what step 2 needs.
+Task("Failovers").IsDependentOn("Build").Does(() => DotNetTest(endToEndTests, new DotNetTestSettings
+{
+    Configuration = configuration,
+    NoBuild = true,
+    Filter = "A_job_finishes_however_and_whenever_its_leader_is_lost",
+    Loggers = { "console;verbosity=detailed" },
+    ArgumentCustomization = ShowOutput,
+}));
+
 // Runs the fault simulator with new seeds for --minutes=N. With --seed=N, it repeats one run and prints every move.
 Task("Faults").IsDependentOn("Build").Does(() => DotNetTest("tests/FedActors.Simulation.Tests", new DotNetTestSettings
 {

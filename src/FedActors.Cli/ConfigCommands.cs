@@ -19,14 +19,16 @@ internal static class ConfigCommands
     public static Command Doctor(Terminal terminal, Option<bool> json)
     {
         var config = Required("--config", "FILE.conf", "The node's HOCON file.");
+        var set = Optional<string[]>("--set", "KEY=VALUE", "Overrides a key, as it does for fedactors-node.");
         var command = new CommandWithExample(
             "doctor",
             "Checks a node: its file, identity, clock, folder, disk, journal, ports, patients and policy. Exit code 3: "
                 + "the node is not ready.",
-            "fedactors doctor --config /etc/fedactors/node.conf") { config };
+            "fedactors doctor --config /etc/fedactors/node.conf") { config, set };
         command.SetAction(async (parsed, _) =>
         {
-            var findings = await new Doctor(terminal.Clock, HospitalTrainers.Load).ExamineAsync(parsed.GetValue(config)!);
+            var findings = await new Doctor(terminal.Clock, HospitalTrainers.Load)
+                .ExamineAsync(parsed.GetValue(config)!, parsed.GetValue(set) ?? []);
             var isReady = findings.All(finding => finding.Health != Health.Fail);
             var shown = findings.Select(finding =>
                 new { finding.Check, Health = Word(finding.Health), finding.What, finding.Code, finding.Fix });

@@ -38,9 +38,8 @@ internal static class ConsoleCommand
                 terminal.Notes([$"The link works once, within {LoginLinks.Lifetime.TotalMinutes} minutes."]);
                 return;
             }
-            var line = new HubLine(
-                await hub.ConnectAsync(parsed, terminal, cancel), again => hub.ConnectAsync(parsed, terminal, again));
-            await using var console = await OpenConsole.StartAsync(line, parsed.GetValue(port), terminal.Clock);
+            var user = new ConsoleUser(await hub.ConnectAsync(parsed, terminal, cancel));
+            await using var console = await OpenConsole.StartAsync(user, parsed.GetValue(port), terminal.Clock);
             terminal.Notes(["Open the link in your browser. It works once. Enter prints a new one, and Ctrl+C ends."]);
             await ServeAsync(() =>
             {

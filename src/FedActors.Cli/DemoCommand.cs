@@ -22,15 +22,17 @@ internal static class DemoCommand
     {
         var output = WithDefault("--out", "DIR", "The folder for the nodes. An earlier demo there is replaced.",
             Path.Combine("out", "demo"));
+        var cluster = RehearseCommand.CreateClusterOption();
         var command = new CommandWithExample("demo",
             "Starts a federation of five hospitals on this machine, until Ctrl+C. You approve a study in your browser, "
                 + "watch the training, and see what has left your hospital.",
-            "fedactors demo") { output };
+            "fedactors demo") { output, cluster };
         command.SetAction(async (parsed, cancel) =>
         {
             try
             {
-                await RunAsync(parsed.GetValue(output)!, terminal, parsed.GetValue(json), cancel);
+                await RunAsync(
+                    parsed.GetValue(output)!, parsed.GetValue(cluster), terminal, parsed.GetValue(json), cancel);
             }
             // Ctrl+C reaches the nodes too. Their end is then no failure.
             catch (Exception e) when (cancel.IsCancellationRequested
@@ -42,23 +44,28 @@ internal static class DemoCommand
         return command;
     }
 
-    private static async Task RunAsync(string path, Terminal terminal, bool isJson, CancellationToken cancel)
+    private static async Task RunAsync(
+        string path, bool isCluster, Terminal terminal, bool isJson, CancellationToken cancel)
     {
         using var folder = RehearsalFolder.Open(path);
         var options = new SimulationOptions(
             Unpack(Path.Combine(path, RehearsalFolder.Sample)), null, path, [], Fresh: true);
         var job = RehearsedJob.Load(options, RehearsalMemory.MeasureFreeBytes(), cancel);
-        await using var rehearsal = new Rehearsal(PlanStudy(job), path, port: 0, terminal.ToProgress());
+        await using var rehearsal = new Rehearsal(PlanStudy(job), path, port: 0, terminal.ToProgress())
+        {
+            IsCluster = isCluster,
+        };
         await rehearsal.LeaveApprovalAsync(Visited, cancel);
-        var line = new HubLine(await rehearsal.ConnectAsync(cancel), rehearsal.ConnectAsync);
-        await using var console = await OpenConsole.StartAsync(line, port: 0, terminal.Clock);
+        var user = new ConsoleUser(await rehearsal.ConnectAsync(cancel));
+        await using var console = await OpenConsole.StartAsync(user, port: 0, terminal.Clock);
         var node = HospitalNode.Read(rehearsal.LocateNodeFile(Visited));
         var serving = ConsoleCommand.ServeAsync(() =>
         {
             var hospital = OfficerLink.Issue(node, "visitor", terminal.Clock);
             var federation = console.IssueLink();
-            terminal.Answer(
-                isJson, new { Hospital = hospital, Federation = federation }, Explain(hospital, federation));
+            var document = new { Hospital = hospital, Federation = federation, Nodes = rehearsal.ListNodes() };
+            var text = Explain(hospital, federation);
+            terminal.Answer(isJson, document, isCluster ? ExplainCluster(rehearsal, text) : text);
         }, cancel);
         await rehearsal.SuperviseAsync(serving);
     }
@@ -103,6 +110,21 @@ internal static class DemoCommand
         A refusal or an abort ends the job for good. To try again, start the demo again.
         Each link works once. Enter prints new ones. Ctrl+C ends the demo.
         """;
+
+    private static string ExplainCluster(Rehearsal rehearsal, string steps)
+    {
+        var nodes = rehearsal.ListNodes().Select(node => $"  {node.Name}, process {node.Pid}:\n    {node.Command}");
+        return $"""
+
+            The hub has three nodes, and the hospitals are members of their cluster:
+            {string.Join('\n', nodes)}
+            {steps}
+
+            Try a failover. While the job trains, or before you approve it, kill the leader {rehearsal.Leader!.Name}:
+               kill -9 {rehearsal.Leader.Id}
+            It stays dead. Another node leads after about 15 seconds, and finishes the job.
+            """;
+    }
 
     // Returns the path of the job file.
     private static string Unpack(string folder)

@@ -18,9 +18,6 @@ internal sealed class HubOptions
         "On the hub's machine, without an identity: the hub's management endpoint. Default: the environment variable "
             + $"{NodeVariable}, or {UsualNode}.");
 
-    // A console connects again after a failure, and must not ask for the passphrase again.
-    private KeyFiles? _keys;
-
     /// <summary>Adds both options to a command.</summary>
     public HubOptions(Command command)
     {
@@ -41,11 +38,11 @@ internal sealed class HubOptions
         return HubEndpoint.AtLoopback(terminal.Variable(NodeVariable) is { Length: > 0 } named ? named : UsualNode);
     }
 
-    private Task<HubEndpoint> ConnectAsync(string folder, Terminal terminal, CancellationToken cancel)
+    private static Task<HubEndpoint> ConnectAsync(string folder, Terminal terminal, CancellationToken cancel)
     {
         var notebook = terminal as NotebookTerminal;
-        _keys ??= notebook?.Keys ?? Passphrase.CreateKeyFiles(terminal);
-        return HubEndpoint.ConnectAsync(new IdentityFolder(folder) { Keys = _keys },
+        var keys = notebook?.Keys ?? Passphrase.CreateKeyFiles(terminal);
+        return HubEndpoint.ConnectAsync(new IdentityFolder(folder) { Keys = keys },
             terminal.ToProxy(), notebook?.Connection, terminal.ToProgress(), cancel);
     }
 }

@@ -28,13 +28,14 @@ internal static class RehearseCommand
         var proxy = Optional<string?>("--proxy", "URL",
             "The hospitals reach the hub through this HTTP proxy, for example one that adds a network's delay.");
         var keep = Switch("--keep", "Leave the nodes running after the job, until Ctrl+C.");
+        var cluster = CreateClusterOption();
         var command = new CommandWithExample(
             "rehearse",
             "Runs a simulation's job on real nodes on this machine: one process for the hub and for each hospital, "
                 + "with certificates, TLS, policies and databases.",
             "fedactors rehearse samples/breast-tumour/job.conf --set job.training.rounds=20")
         {
-            file, data, output, set, port, proxy, keep,
+            file, data, output, set, port, proxy, keep, cluster,
         };
         command.SetAction(async (parsed, cancel) =>
         {
@@ -51,6 +52,7 @@ internal static class RehearseCommand
                 await using var rehearsal = new Rehearsal(study, path, parsed.GetValue(port), terminal.ToProgress())
                 {
                     Proxy = parsed.GetValue(proxy),
+                    IsCluster = parsed.GetValue(cluster),
                     StartNode = startNode,
                 };
                 var result = await rehearsal.RunAsync(cancel);
@@ -69,6 +71,9 @@ internal static class RehearseCommand
         });
         return command;
     }
+
+    internal static Option<bool> CreateClusterOption() => Switch("--cluster",
+        "Starts three hub nodes, with the hospitals as members of their Akka cluster. PostgreSQL must be installed.");
 
     private static void Print(RehearsalResult result, TextWriter output)
     {

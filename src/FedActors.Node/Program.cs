@@ -12,6 +12,11 @@ var config = new Option<string>("--config")
     HelpName = "FILE",
     Required = true,
 };
+var set = new Option<string[]>("--set")
+{
+    Description = "Overrides a key of the file, such as node.hub.address=hub2.example.org:7071. It may be repeated.",
+    HelpName = "KEY=VALUE",
+};
 var stopWithInput = new Option<bool>("--stop-with-input")
 {
     Description = "Also stop when standard input closes, so that the node ends with the program that started it.",
@@ -22,7 +27,7 @@ var root = new RootCommand(
 
     Example: fedactors-node --config hocon/hospital.conf
     """)
-{ config, stopWithInput };
+{ config, set, stopWithInput };
 root.SetAction(async parsed =>
 {
     var stop = parsed.GetValue(stopWithInput) ? StandardInput.WatchForEnd() : CancellationToken.None;
@@ -31,7 +36,7 @@ root.SetAction(async parsed =>
     var log = LogFormat.Text;
     try
     {
-        var plan = NodeFile.Read(parsed.GetValue(config)!, format => log = format);
+        var plan = NodeFile.Read(parsed.GetValue(config)!, parsed.GetValue(set), format => log = format);
         await NodeHost.RunAsync(plan, TimeProvider.System, HospitalTrainers.Load, stop);
         return (int)ExitCode.Done;
     }

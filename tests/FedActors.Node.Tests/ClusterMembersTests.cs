@@ -69,6 +69,35 @@ public sealed class ClusterMembersTests : IAsyncDisposable
     }
 
     [Test]
+    public async Task An_unlisted_hospital_is_told_what_is_missing_and_joins_when_it_is_listed()
+    {
+        _federation.WriteJob();
+        var hub = await StartHub("hospitals = [berlin]");
+        var paris = await _federation.StartHospital("paris", Member());
+
+        Assert.That(async () => (await paris.Health.CheckAsync(default)).Select(fault => fault.Code),
+            Has.Some.EqualTo("FA-7173").After(2).Minutes.PollEvery(100).MilliSeconds);
+        var findings = await new Doctor(TimeProvider.System, HospitalTrainers.Load)
+            .ExamineAsync(_federation.Office.PathOf("paris", "node.conf"));
+        Assert.That(findings.Single(finding => finding.Check == "access to the hub").Code, Is.EqualTo("FA-7173"));
+
+        await hub.DisposeAsync();
+        await StartHub("hospitals = [berlin, paris]");
+        await ClusterMember.IsUp(paris);
+    }
+
+    [Test]
+    public async Task A_listed_hospital_that_is_admitted_later_joins_without_a_restart_of_the_hub()
+    {
+        _federation.WriteJob();
+        await StartHub("hospitals = [rome]");
+
+        _federation.Office.Local.Enrol("rome");
+
+        await ClusterMember.IsUp(await _federation.StartHospital("rome", Member()));
+    }
+
+    [Test]
     public async Task The_doctor_compares_clocks_for_a_hospital_in_the_hubs_cluster_too()
     {
         _federation.WriteJob();
@@ -176,7 +205,7 @@ public sealed class ClusterMembersTests : IAsyncDisposable
         await _federation.Brake.WhenHeldAsync();
         var training = hub.Scheduler.Ask<SchedulerProtocol.Ended>(new SchedulerProtocol.WhenEnded(), Timeout);
         var madrid = new HospitalId("madrid");
-        var round = "/user/hub/scheduler/scheduler/coordinator-study.small/round-1-1";
+        var round = "/user/hub/scheduler/scheduler/coordinator-study.small-1/round-supervisor-1-1-1";
         await using (var attacker = new Attacker(
             identity, new HostPort("127.0.0.1", int.Parse(_hub.Split(':')[1]))))
         {

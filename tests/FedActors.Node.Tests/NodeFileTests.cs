@@ -295,14 +295,29 @@ public sealed class NodeFileTests
     }
 
     [Test]
-    public void A_hub_whose_cluster_lists_an_unknown_hospital_does_not_start()
+    public void The_last_override_wins_and_an_address_needs_no_quotes()
     {
-        var file = Federation.NodeFile("hub",
-            "hub { cluster { nodes = [\"127.0.0.1:1\"], self = \"127.0.0.1:1\", hospitals = [berlin, rome] } }");
+        string[] overrides =
+        [
+            "node.hub.address=first:1", "node.hub.address=hub2.example.org:7071", "node.hub.patience=9s",
+            "node.hub.cluster.self=hub2.example.org:7074", "node.hub.cluster.hospitals=[rome]",
+        ];
 
-        Assert.That(async () => await SmallFederation.StartNode(NodeFile.Read(file)),
-            Refused(JobFaults.UnknownHospital));
+        var hub = NodeFile.Read(Path.Combine(Checkout.Root, "hocon", "member.conf"), overrides).Hub!;
+
+        Assert.That($"{hub.Address} {hub.Cluster!.Self} {hub.Cluster.Hospitals.Single()} {hub.Timeout.Seconds}",
+            Is.EqualTo("hub2.example.org:7071 hub2.example.org:7074 rome 9"));
+        Assert.That(hub.Cluster.Nodes, Has.Length.EqualTo(3));
     }
+
+    [TestCase("node.log", "node.KEY=VALUE")]
+    [TestCase("akka.loglevel=DEBUG", "node.KEY=VALUE")]
+    [TestCase("node.lgo=json", "lgo")]
+    [TestCase("node.hospital.opted-out=ids.txt", "data officer")]
+    [TestCase("node.hospital={ privacy.ledger = other }", "data officer")]
+    public void An_override_that_would_be_ignored_is_refused(string assignment, string reason) => Assert.That(
+        () => NodeFile.Read(Path.Combine(Checkout.Root, "hocon", "hospital.conf"), [assignment]),
+        Throws.TypeOf<FaultException>().With.Message.Contain(reason));
 
     [Test]
     public void A_hub_that_uses_the_hospitals_port_for_its_cluster_does_not_start()

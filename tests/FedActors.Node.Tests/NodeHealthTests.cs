@@ -134,7 +134,7 @@ public sealed partial class NodeHealthTests : IAsyncDisposable
 
         _http.DefaultRequestHeaders.Host = null;
         Assert.That((await Get(Locate(management), "fed/job/list")).Status, Is.EqualTo(HttpStatusCode.OK));
-        foreach (var route in OpenApiDocument.ListOperations("commands").Append("GET /").Append("GET /leads"))
+        foreach (var route in OpenApiDocument.ListOperations("commands").Append("GET /").Append("GET /v1/status"))
         {
             var words = route.Split(" /");
             using var request = new HttpRequestMessage(new HttpMethod(words[0]), Locate(port) + words[1]);

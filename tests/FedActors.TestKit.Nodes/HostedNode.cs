@@ -2,6 +2,7 @@ using FedActors.Data;
 using FedActors.Node.Configuration;
 using FedActors.Node.Hosting;
 using FedActors.Protocol.Faults;
+using FedActors.Runtime.Faults;
 using FedActors.Simulation.Rehearsals;
 
 namespace FedActors.TestKit;
@@ -23,7 +24,7 @@ public sealed class HostedNode : LocalNode
 
     /// <summary>A <see cref="NodeStarter"/>.</summary>
     public static LocalNode Start(NodeLaunch launch, string folder, Action<LocalNode, string> logged) =>
-        new HostedNode(launch, folder, logged, () => NodeFile.Read(launch.NodeFile));
+        new HostedNode(launch, folder, logged, () => NodeFile.Read(launch.NodeFile, launch.Overrides));
 
     /// <summary>A <see cref="NodeStarter"/> whose nodes behave as on macOS.</summary>
     public static LocalNode StartWithoutTls13(NodeLaunch launch, string folder, Action<LocalNode, string> logged) =>
@@ -44,7 +45,9 @@ public sealed class HostedNode : LocalNode
         {
             await using var node = await NodeHost.StartAsync(
                 read(), TimeProvider.System, HospitalTrainers.Load, new LogListener(Record));
-            return await Task.WhenAny(_stop.Task, node.System.WhenTerminated) == _stop.Task ? 0 : 1;
+            if (await Task.WhenAny(_stop.Task, node.System.WhenTerminated) == _stop.Task)
+                return 0;
+            throw new FaultException(new Fault(RuntimeFaults.NodeEnded, "The node has stopped itself.", "", ""));
         }
         catch (FaultException refused)
         {

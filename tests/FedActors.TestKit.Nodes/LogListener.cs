@@ -14,8 +14,11 @@ public sealed class LogListener(Action<string> hear) : ILoggerProvider, ILogger
 
     public void Log<TState>(
         LogLevel logLevel, EventId eventId, TState state, Exception? exception,
-        Func<TState, Exception?, string> formatter) =>
-        hear(new LogRecord(DateTime.UtcNow, logLevel, Source: "", formatter(state, exception)).ToText());
+        Func<TState, Exception?, string> formatter)
+    {
+        var line = state as LogRecord ?? new(DateTime.UtcNow, logLevel, Source: "", formatter(state, exception));
+        hear(line.ToText());
+    }
 
     public void Dispose()
     {

@@ -17,11 +17,7 @@ public sealed class Postgres : IDisposable
     public const string User = "fedactors";
     public const string Password = "only for tests";
 
-    private static readonly string? Binaries = Directory.Exists("/usr/lib/postgresql")
-        ? Directory.GetDirectories("/usr/lib/postgresql").Select(folder =>
-            Path.Combine(folder, "bin")).Order(StringComparer.Ordinal)
-                .LastOrDefault(folder => File.Exists(Path.Combine(folder, "initdb")))
-        : null;
+    private static readonly string? Binaries = LocalPostgres.FindPrograms();
 
     private readonly string _folder = Directory.CreateTempSubdirectory("fedactors-pg-").FullName;
     private readonly ManualResetEventSlim _isOver = new();

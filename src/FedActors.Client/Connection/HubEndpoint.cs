@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using FedActors.Client.Sealed;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
@@ -20,26 +21,32 @@ public sealed class HubEndpoint : IDisposable
     /// <summary>The environment variable that names the loopback port.</summary>
     public const string NodeVariable = "FEDACTORS_NODE";
 
-    private static readonly TimeSpan LeaderTimeout = TimeSpan.FromSeconds(15);
+    // Twice the longest cluster.stable-after.
+    private static readonly TimeSpan MaxFailover = TimeSpan.FromMinutes(2);
+    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(500);
 
-    private readonly TimeProvider _clock;
+    private readonly ProgressLog _progress;
     private readonly ProxyPlan _proxy;
     private readonly PersonConnection _connection;
     private readonly bool _ownsConnection;
+    private volatile bool _hasLostHub;
 
     private HubEndpoint(
-        Uri address, MemberIdentity? person, TimeProvider clock, ProxyPlan proxy, PersonConnection? kept)
+        Func<ImmutableArray<HostPort>> listNodes, MemberIdentity? person, ProgressLog progress, ProxyPlan proxy,
+        PersonConnection? kept)
     {
         _connection = kept ?? new PersonConnection { CanGrow = true };
         _ownsConnection = kept is null;
-        Address = address;
+        Leader = new LeaderLocator(listNodes, ProbeAsync, progress.Clock);
         Person = person;
-        _clock = clock;
+        _progress = progress;
         _proxy = proxy;
         Opener = person?.Role == Role.Researcher ? new ReplyOpener(this) : null;
     }
 
-    public Uri Address { get; private set; }
+    internal LeaderLocator Leader { get; }
+
+    internal TimeProvider Clock => _progress.Clock;
 
     /// <summary>The person's name, key and roster. Null at the loopback port.</summary>
     public MemberIdentity? Person { get; }
@@ -64,14 +71,16 @@ public sealed class HubEndpoint : IDisposable
     {
         if (Uri.TryCreate($"http://{node}/", UriKind.Absolute, out var uri) && uri.PathAndQuery == "/"
             && uri.UserInfo.Length == 0 && !uri.IsDefaultPort)
-            return new HubEndpoint(uri, null, TimeProvider.System, ProxyPlan.OfSystem, kept: null);
+        {
+            var silent = new ProgressLog(_ => { }, TimeProvider.System);
+            return new HubEndpoint(() => [new(uri.Host, uri.Port)], null, silent, ProxyPlan.OfSystem, kept: null);
+        }
         throw new FaultException(new Fault(InputFaults.Usage, $"'{node}' is not of the form HOST:PORT.",
             $"--node or {NodeVariable}", "Write, for example, 127.0.0.1:7072."));
     }
 
     /// <summary>
-    /// Connects as a person. This completes a pending admission, fetches a newer members file, and finds the node
-    /// that leads the hub.
+    /// Connects as a person. This completes a pending admission, and fetches a newer members file.
     /// </summary>
     /// <exception cref="FaultException">The person is not admitted, or the hub cannot be reached.</exception>
     public static Task<HubEndpoint> ConnectAsync(
@@ -93,7 +102,7 @@ public sealed class HubEndpoint : IDisposable
         if (folder.IsWaiting)
             await MembershipClient.JoinAsync(folder, [], proxy, clock, cancel);
         var person = MemberIdentity.Open(folder);
-        var endpoint = new HubEndpoint(new Uri($"https://{person.HubAddress}/"), person, clock, proxy, kept)
+        var endpoint = new HubEndpoint(() => person.Members.List.Hubs, person, progress, proxy, kept)
         {
             Memory = new StudyMemory(folder.StudiesFolder, progress.Note),
         };
@@ -109,7 +118,6 @@ public sealed class HubEndpoint : IDisposable
             endpoint._connection.CloseRetired();
             foreach (var notice in person.ListNotices(clock.GetUtcNow()))
                 progress.Note($"{notice}");
-            endpoint.Address = await endpoint.FindLeaderAsync(person, cancel);
             return endpoint;
         }
         catch
@@ -130,7 +138,7 @@ public sealed class HubEndpoint : IDisposable
     internal HttpClient CreateClient()
     {
         if (Person is not null)
-            return _connection.CreateClient(Person, _clock, _proxy);
+            return _connection.CreateClient(Person, Clock, _proxy);
         // A loopback address is never behind a proxy.
         return new HttpClient(new SocketsHttpHandler { UseProxy = false }) { Timeout = Timeout.InfiniteTimeSpan };
     }
@@ -149,56 +157,93 @@ public sealed class HubEndpoint : IDisposable
     internal async Task RefreshMembersAsync(CancellationToken cancel)
     {
         var person = RequirePerson();
+        // Any node has the file. But the first one may be frozen, and the leader is known to answer.
+        await FindLeaderAsync(cancel);
         try
         {
             using var usual = new MembershipClient(CreateClient());
-            await usual.RefreshAsync(person, person.Members.List.Hubs, cancel);
+            await usual.RefreshAsync(person, Leader.ListNodes(), cancel);
         }
         catch (FaultException e) when (e.Faults[0].Number == RuntimeFaults.HubUnreachable && _connection.HasMetServer)
         {
             // The hub may have restarted, or have a key that only a newer file names. This request changes nothing,
             // and begins each command. So no command that acts is ever sent twice.
             _connection.Retire();
-            using var fresh = new MembershipClient(person, _proxy, _clock);
-            await fresh.RefreshAsync(person, person.Members.List.Hubs, cancel);
+            using var fresh = new MembershipClient(person, _proxy, Clock);
+            await fresh.RefreshAsync(person, Leader.ListNodes(), cancel);
         }
+        _hasLostHub = false;
     }
 
     /// <summary>Stops a person whose members file has expired, because a hub may be withholding a revocation.</summary>
     /// <exception cref="FaultException">FA-7200: the hub has no newer file either.</exception>
     internal async Task RequireValidMembersAsync(CancellationToken cancel)
     {
-        if (Person?.Members.CheckExpiry(_clock.GetUtcNow()) is null)
+        if (Person is null)
             return;
-        // A console may have run since before the last file.
-        await RefreshMembersAsync(cancel);
-        if (Person.Members.CheckExpiry(_clock.GetUtcNow()) is { } expired)
+        // A console may have run since before the last file, which may also give the hub a new key.
+        if (_hasLostHub || Person.Members.CheckExpiry(Clock.GetUtcNow()) is not null)
+            await RefreshMembersAsync(cancel);
+        if (Person.Members.CheckExpiry(Clock.GetUtcNow()) is { } expired)
             throw new FaultException(expired);
     }
 
-    // Without a leader, a node that answers explains this best.
-    private async Task<Uri> FindLeaderAsync(MemberIdentity person, CancellationToken cancel)
+    /// <summary>The address of a path at one of the hub's nodes.</summary>
+    internal Uri Locate(HostPort node, string path) =>
+        new(new Uri(Person is null ? $"http://{node}/" : $"https://{node}/"), path);
+
+    /// <summary>After a failed request, waits until the hub has a leader again.</summary>
+    /// <param name="isIdempotent">Whether the hub may get the request twice.</param>
+    /// <param name="since">The timestamp of the request's first failure.</param>
+    /// <returns>Whether to send the request again.</returns>
+    internal async Task<bool> AwaitFailoverAsync(Fault failure, bool isIdempotent, long since, CancellationToken cancel)
     {
-        var nodes = person.Members.List.Hubs.Select(hub => new Uri($"https://{hub}/")).ToList();
-        var chosen = nodes[0];
-        if (nodes.Count == 1)
-            return chosen;
-        using var http = CreateClient();
-        http.Timeout = LeaderTimeout;
-        foreach (var node in nodes)
+        var wasRefused = failure.Number == RuntimeFaults.NodeNotLeading;
+        if (!wasRefused && failure.Number != RuntimeFaults.EndpointUnreachable)
+            return false;
+        Leader.Invalidate();
+        var canFailOver = Leader.ListNodes().Length > 1 && (wasRefused || isIdempotent);
+        if (canFailOver)
+            _progress.Say("The hub's leader does not answer. Waiting for a new one.");
+        while (canFailOver && Clock.GetElapsedTime(since) < MaxFailover)
         {
-            try
-            {
-                using var response = await http.GetAsync(new Uri(node, "leads"), cancel);
-                chosen = node;
-                if (response.IsSuccessStatusCode)
-                    break;
-            }
-            catch (Exception e) when (e is HttpRequestException or OperationCanceledException)
-            {
-                cancel.ThrowIfCancellationRequested();
-            }
+            await Task.Delay(Pause, Clock, cancel);
+            var status = await FindLeaderAsync(cancel);
+            if (status?.Term is not null)
+                return true;
+            canFailOver = status is not null;
         }
-        return chosen;
+        _hasLostHub = true;
+        return false;
+    }
+
+    // The status of the leader, or else of another node. Null if no node answers.
+    private async Task<NodeStatus?> FindLeaderAsync(CancellationToken cancel)
+    {
+        try
+        {
+            using var call = await Leader.BeginAsync(cancel);
+            return call.Status;
+        }
+        catch (HttpRequestException)
+        {
+            return null;
+        }
+    }
+
+    private async Task<NodeStatus> ProbeAsync(HostPort node)
+    {
+        using var http = CreateClient();
+        using var timeout = new CancellationTokenSource(LeaderLocator.ProbeTimeout);
+        try
+        {
+            using var response = await http.GetAsync(
+                Locate(node, "v1/status"), HttpCompletionOption.ResponseHeadersRead, timeout.Token);
+            return await NodeStatus.ReadAsync(response, timeout.Token);
+        }
+        catch (Exception e) when (e is OperationCanceledException or ObjectDisposedException)
+        {
+            throw new HttpRequestException(HttpRequestError.ConnectionError, "The node does not answer.", e);
+        }
     }
 }

@@ -13,9 +13,11 @@ using FedActors.Runtime.Transport;
 
 namespace FedActors.Client.Connection;
 
-/// <summary>Speaks HTTP with the hub. Its replies are not checked, so only <see cref="OperatorClient"/> may use it.
+/// <summary>
+/// One HTTP request to the hub's leader. After a failover, the static methods repeat it at the new leader, unless it
+/// could act twice. The replies are not checked, so only <see cref="OperatorClient"/> may use this class.
 /// </summary>
-internal static class HubExchange
+internal sealed class HubExchange(HubEndpoint hub, LeaderCall call)
 {
     private const int PieceBytes = 1 << 18;
     private const string NotAnEndpoint = "the program at this address is not a management endpoint";
@@ -28,30 +30,124 @@ internal static class HubExchange
     /// <summary>Sends a command, and returns the hub's replies one by one.</summary>
     /// <exception cref="FaultException">The node cannot be reached, or it refused the command.</exception>
     public static async IAsyncEnumerable<OperatorReply> AskAsync(
-        OperatorRequest request, HubEndpoint node, [EnumeratorCancellation] CancellationToken cancel)
+        OperatorRequest request, HubEndpoint hub, [EnumeratorCancellation] CancellationToken cancel)
+    {
+        // The hub knows a signed study or job by its hash.
+        var isIdempotent = !OperatorPalette.Find(request).IsChange
+            || request is OperatorRequest.ProposeStudy or OperatorRequest.SubmitJob;
+        var rounds = new HashSet<string>();
+        IAsyncEnumerator<OperatorReply>? replies = null;
+        try
+        {
+            while (await RepeatAsync(hub, isIdempotent, MoveNextAsync, cancel))
+            {
+                // A new leader tells a job's rounds from the beginning.
+                var reply = replies!.Current;
+                if (reply.Document is not (CommittedRound or FailedAttempt) || rounds.Add($"{reply.Document.ToJson()}"))
+                    yield return reply;
+            }
+        }
+        finally
+        {
+            if (replies is not null)
+                await replies.DisposeAsync();
+        }
+
+        async Task<bool> MoveNextAsync()
+        {
+            replies ??= AskOnceAsync().GetAsyncEnumerator(cancel);
+            try
+            {
+                return await replies.MoveNextAsync();
+            }
+            catch (FaultException)
+            {
+                replies = null;
+                throw;
+            }
+        }
+
+        async IAsyncEnumerable<OperatorReply> AskOnceAsync()
+        {
+            using var call = await BeginAsync(hub, cancel);
+            await foreach (var reply in new HubExchange(hub, call).SendAsync(request))
+                yield return reply;
+        }
+    }
+
+    /// <summary>Uploads the weights that a submitted job waits for.</summary>
+    /// <exception cref="FaultException">The node cannot be reached, or it refused the weights.</exception>
+    public static Task SendWeightsAsync(
+        HubEndpoint hub, string job, GlobalModel weights, TransferProgress progress, CancellationToken cancel) =>
+        RepeatAsync(hub, isIdempotent: true, async () =>
+        {
+            using var call = await BeginAsync(hub, cancel);
+            await new HubExchange(hub, call).UploadAsync(job, weights, progress);
+            return true;
+        }, cancel);
+
+    /// <summary>Downloads the encrypted weights of a job's result.</summary>
+    /// <exception cref="FaultException">The node cannot be reached, or the job has no model.</exception>
+    public static Task<ByteString> FetchModelAsync(
+        HubEndpoint hub, string job, TransferProgress progress, CancellationToken cancel) =>
+        RepeatAsync(hub, isIdempotent: true, async () =>
+        {
+            using var call = await BeginAsync(hub, cancel);
+            return await new HubExchange(hub, call).DownloadAsync(job, progress);
+        }, cancel);
+
+    private static async Task<T> RepeatAsync<T>(
+        HubEndpoint hub, bool isIdempotent, Func<Task<T>> request, CancellationToken cancel)
+    {
+        long? failedAt = null;
+        while (true)
+        {
+            try
+            {
+                return await request();
+            }
+            catch (FaultException e)
+            {
+                failedAt ??= hub.Clock.GetTimestamp();
+                if (!await hub.AwaitFailoverAsync(e.Faults[0], isIdempotent, failedAt.Value, cancel))
+                    throw;
+            }
+        }
+    }
+
+    private static async Task<LeaderCall> BeginAsync(HubEndpoint hub, CancellationToken cancel)
+    {
+        try
+        {
+            return await hub.Leader.BeginAsync(cancel);
+        }
+        catch (HttpRequestException e)
+        {
+            throw Unreachable(hub, Explain(e));
+        }
+    }
+
+    private async IAsyncEnumerable<OperatorReply> SendAsync(OperatorRequest request)
     {
         var command = OperatorPalette.Find(request);
         var wait = command.IsChange ? Wait.Change : Wait.Question;
-        using var http = node.CreateClient();
-        using var message = WriteMessage(command, node, request);
+        using var http = hub.CreateClient();
+        using var message = WriteMessage(command, request);
         message.Version = http.DefaultRequestVersion;
-        using var response = await ReachAsync(node, () => WhileAliveAsync(
-            http.SendAsync(message, HttpCompletionOption.ResponseHeadersRead, cancel), node, wait, cancel));
-        await ThrowIfFailedAsync(node, response, cancel);
-        await using var stream = await ReachAsync(node, () => response.Content.ReadAsStreamAsync(cancel));
+        using var response = await ReachAsync(
+            http.SendAsync(message, HttpCompletionOption.ResponseHeadersRead, call.Token), wait);
+        await ThrowIfFailedAsync(response);
+        using var lines = new StreamReader(await ReachAsync(response.Content.ReadAsStreamAsync(call.Token), wait));
         if (response.Content.Headers.ContentType?.MediaType != "text/event-stream")
         {
-            var body = await ReachAsync(node, () => new StreamReader(stream).ReadToEndAsync(cancel));
-            yield return ReadReply(node, body);
+            yield return ReadReply(hub, await ReachAsync(lines.ReadToEndAsync(call.Token), Wait.Transfer));
             yield break;
         }
-        using var lines = new StreamReader(stream);
         var hasFailed = false;
         while (true)
         {
-            var line = await ReachAsync(
-                    node, () => WhileAliveAsync(lines.ReadLineAsync(cancel).AsTask(), node, wait, cancel))
-                ?? throw Unreachable(node, ClosedEarly);
+            var line = await ReachAsync(lines.ReadLineAsync(call.Token).AsTask(), wait)
+                ?? throw Unreachable(hub, ClosedEarly);
             if (line == "event: end")
                 yield break;
             hasFailed |= line == "event: fault";
@@ -59,38 +155,30 @@ internal static class HubExchange
                 continue;
             var data = line["data: ".Length..];
             if (hasFailed)
-                throw ReadFailure(node, data);
-            yield return ReadReply(node, data);
+                throw ReadFailure(hub, data);
+            yield return ReadReply(hub, data);
         }
     }
 
-    /// <summary>Uploads the weights that a submitted job waits for.</summary>
-    /// <exception cref="FaultException">The node cannot be reached, or it refused the weights.</exception>
-    public static async Task SendWeightsAsync(
-        HubEndpoint node, string job, GlobalModel weights, TransferProgress progress, CancellationToken cancel)
+    private async Task UploadAsync(string job, GlobalModel weights, TransferProgress progress)
     {
-        using var http = node.CreateClient();
+        using var http = hub.CreateClient();
         using var content = new Upload(weights.ParameterBytes(), progress);
-        var address = new Uri(node.Address, $"weights/{Uri.EscapeDataString(job)}");
-        using var response = await ReachAsync(node, () => WhileAliveAsync(
-            http.PutAsync(address, content, cancel), node, Wait.Transfer, cancel));
-        await ThrowIfFailedAsync(node, response, cancel);
+        var address = hub.Locate(call.Address, $"weights/{Uri.EscapeDataString(job)}");
+        using var response = await ReachAsync(http.PutAsync(address, content, call.Token), Wait.Transfer);
+        await ThrowIfFailedAsync(response);
     }
 
-    /// <summary>Downloads the encrypted weights of a job's result.</summary>
-    /// <exception cref="FaultException">The node cannot be reached, or the job has no model.</exception>
-    public static async Task<ByteString> FetchModelAsync(
-        HubEndpoint node, string job, TransferProgress progress, CancellationToken cancel)
+    private async Task<ByteString> DownloadAsync(string job, TransferProgress progress)
     {
-        using var http = node.CreateClient();
-        var address = new Uri(node.Address, $"models/{Uri.EscapeDataString(job)}");
-        using var response = await ReachAsync(node, () => WhileAliveAsync(
-            http.GetAsync(address, HttpCompletionOption.ResponseHeadersRead, cancel), node, Wait.Transfer, cancel));
-        await ThrowIfFailedAsync(node, response, cancel);
+        using var http = hub.CreateClient();
+        var address = hub.Locate(call.Address, $"models/{Uri.EscapeDataString(job)}");
+        using var response = await ReachAsync(
+            http.GetAsync(address, HttpCompletionOption.ResponseHeadersRead, call.Token), Wait.Transfer);
+        await ThrowIfFailedAsync(response);
         if (response.Content.Headers.ContentLength is not { } length || length > Array.MaxLength)
-            throw Unreachable(node, NotAnEndpoint);
-        var file = await ReachAsync(node, () => WhileAliveAsync(
-            ReadAsync(response.Content, (int)length, progress, cancel), node, Wait.Transfer, cancel));
+            throw Unreachable(hub, NotAnEndpoint);
+        var file = await ReachAsync(ReadAsync(response.Content, (int)length, progress, call.Token), Wait.Transfer);
         return ByteString.Own(file);
     }
 
@@ -110,8 +198,7 @@ internal static class HubExchange
     }
 
     // A hub explains a failure in JSON. A server error without JSON means that the hub could not even do that.
-    private static async Task ThrowIfFailedAsync(
-        HubEndpoint node, HttpResponseMessage response, CancellationToken cancel)
+    private async Task ThrowIfFailedAsync(HttpResponseMessage response)
     {
         if (response.IsSuccessStatusCode)
             return;
@@ -119,23 +206,23 @@ internal static class HubExchange
         if (!isJson && response.StatusCode >= HttpStatusCode.InternalServerError)
             throw new FaultException(new Fault(RuntimeFaults.EndpointFailed,
                 $"The program at this address failed with the HTTP status {(int)response.StatusCode}, and gave no "
-                    + "reason.", node.Address.Authority, "Read the hub's log. Check that --node names the hub."));
-        throw ReadFailure(node, await ReachAsync(node, () => response.Content.ReadAsStringAsync(cancel)));
+                    + "reason.", $"{call.Address}", "Read the hub's log. Check that --node names the hub."));
+        throw ReadFailure(hub, await ReachAsync(response.Content.ReadAsStringAsync(call.Token), Wait.Question));
     }
 
     // A command can take long, for example the export of a large model. A frozen hub does not even answer /livez.
-    private static async Task<T> WhileAliveAsync<T>(
-        Task<T> answer, HubEndpoint node, Wait wait, CancellationToken cancel)
+    private async Task<T> WhileAliveAsync<T>(Task<T> answer, Wait wait)
     {
+        var cancel = call.Token;
         while (await Task.WhenAny(answer, Task.Delay(Timeout, cancel)) != answer)
         {
-            using var http = node.CreateClient();
+            using var http = hub.CreateClient();
             // On a slow line, the probe would wait behind the weights. HTTP/1.1 gives it another connection.
             if (wait == Wait.Transfer)
                 http.DefaultRequestVersion = HttpVersion.Version11;
             try
             {
-                (await http.GetAsync(new Uri(node.Address, "livez"), cancel).WaitAsync(Timeout, cancel)).Dispose();
+                (await http.GetAsync(hub.Locate(call.Address, "livez"), cancel).WaitAsync(Timeout, cancel)).Dispose();
             }
             catch (TimeoutException) when (answer.IsCompleted)
             {
@@ -143,17 +230,17 @@ internal static class HubExchange
             }
             catch (TimeoutException)
             {
-                node.RetireConnection();
-                throw Unreachable(node, "the hub accepted the connection, but does not answer"
+                hub.RetireConnection();
+                throw Unreachable(hub, "the hub accepted the connection, but does not answer"
                     + (wait == Wait.Change ? ". The hub may still run the command if it wakes up" : ""));
             }
         }
         return await answer;
     }
 
-    private static HttpRequestMessage WriteMessage(OperatorCommand command, HubEndpoint node, OperatorRequest request)
+    private HttpRequestMessage WriteMessage(OperatorCommand command, OperatorRequest request)
     {
-        var address = new Uri(node.Address, command.Path);
+        var address = hub.Locate(call.Address, command.Path);
         var values = JsonSerializer.SerializeToNode(request, command.RequestType, JsonSerializerOptions.Web)!;
         if (command.IsChange)
             return new HttpRequestMessage(HttpMethod.Post, address) { Content = JsonContent.Create(values) };
@@ -163,19 +250,19 @@ internal static class HubExchange
     }
 
     // A person's connection ends at the hub itself. So a reply that cannot be read is a false one.
-    private static OperatorReply ReadReply(HubEndpoint node, string json)
+    private static OperatorReply ReadReply(HubEndpoint hub, string json)
     {
         if (TryRead(() => HubsWord.Parse<OperatorReply>(json)) is { } reply)
             return reply;
-        throw node.Person is null ? DescribeStranger(node) : HubsWord.Refuse(
+        throw hub.Person is null ? DescribeStranger(hub) : HubsWord.Refuse(
             "The hub has sent a reply that cannot be read. It may run another version of FedActors.");
     }
 
-    private static FaultException ReadFailure(HubEndpoint node, string json)
+    private static FaultException ReadFailure(HubEndpoint hub, string json)
     {
-        var isMarked = node.Person is not null;
+        var isMarked = hub.Person is not null;
         return TryRead(() => HubsWord.Quote(HubsWord.Parse<FailureReply>(json), isMarked).ToException())
-            ?? DescribeStranger(node);
+            ?? DescribeStranger(hub);
     }
 
     private static T? TryRead<T>(Func<T> read) where T : class
@@ -190,20 +277,24 @@ internal static class HubExchange
         }
     }
 
-    private static async Task<T> ReachAsync<T>(HubEndpoint node, Func<Task<T>> work)
+    private async Task<T> ReachAsync<T>(Task<T> answer, Wait wait)
     {
         try
         {
-            return await work();
+            return await WhileAliveAsync(answer, wait);
+        }
+        catch (OperationCanceledException) when (call.IsReplaced)
+        {
+            throw Unreachable(hub, "its leader was replaced before it answered");
         }
         // The client cancels a connection that nobody answers. That is no interruption by the user.
         catch (OperationCanceledException e) when (e.InnerException is TimeoutException)
         {
-            throw Unreachable(node, "nobody answers at this address");
+            throw Unreachable(hub, "nobody answers at this address");
         }
         catch (Exception e) when (e is HttpRequestException or IOException)
         {
-            throw Unreachable(node, Explain(e));
+            throw Unreachable(hub, Explain(e));
         }
     }
 
@@ -219,13 +310,13 @@ internal static class HubExchange
     };
 
     /// <summary>The fault for an answer that no hub gives.</summary>
-    public static FaultException DescribeStranger(HubEndpoint node) => Unreachable(node, NotAnEndpoint);
+    public static FaultException DescribeStranger(HubEndpoint hub) => Unreachable(hub, NotAnEndpoint);
 
-    private static FaultException Unreachable(HubEndpoint node, string reason)
+    private static FaultException Unreachable(HubEndpoint hub, string reason)
     {
-        var endpoint = node.Person is null ? "The hub's management endpoint" : "The hub";
+        var endpoint = hub.Person is null ? "The hub's management endpoint" : "The hub";
         return new FaultException(new Fault(RuntimeFaults.EndpointUnreachable,
-            $"{endpoint} cannot be reached: {reason}.", node.Address.Authority, node.Advice));
+            $"{endpoint} cannot be reached: {reason}.", string.Join(", ", hub.Leader.ListNodes()), hub.Advice));
     }
 
     /// <summary>Sends bytes piece by piece, and reports each piece.</summary>

@@ -20,11 +20,11 @@ namespace FedActors.Client.Consoles;
 /// The federation's pages, on a person's own machine. Each page and each form runs the hub's commands with her key.
 /// The hub checks her role. The pages only leave out what it would refuse.
 /// </summary>
-internal sealed class FederationConsole(HubLine hub, TimeProvider clock) : IConsole
+internal sealed class FederationConsole(ConsoleUser user, TimeProvider clock) : IConsole
 {
-    public string Site => hub.Federation;
+    public string Site => user.Federation;
 
-    public IReadOnlyList<MenuItem> Menu { get; } = [.. ListMenu(hub)];
+    public IReadOnlyList<MenuItem> Menu { get; } = [.. ListMenu(user)];
 
     public string Footnote => "Studies, dictionaries, members and results are checked against their signatures on "
         + $"their own pages. {HubsWord.Mark("Everything else")}";
@@ -33,7 +33,7 @@ internal sealed class FederationConsole(HubLine hub, TimeProvider clock) : ICons
     {
         routes.MapGet("/", ShowOverviewAsync);
         routes.MapGet("/datasets", async (Visit visit) =>
-            visit.Show<DatasetsPage>("Datasets", await hub.AskAsync<DatasetListing>(new ListDatasets(), visit.Cancel)));
+            visit.Show<DatasetsPage>("Datasets", await user.AskAsync<DatasetListing>(new ListDatasets(), visit.Cancel)));
         routes.MapGet("/datasets/dictionary", ShowDictionaryAsync);
         routes.MapGet(
             "/studies", async (Visit visit) => visit.Show<StudiesPage>("Studies", await ListStudiesAsync(visit)));
@@ -56,33 +56,33 @@ internal sealed class FederationConsole(HubLine hub, TimeProvider clock) : ICons
         routes.MapGet("/audit", ShowTrailAsync);
     }
 
-    private static IEnumerable<MenuItem> ListMenu(HubLine hub)
+    private static IEnumerable<MenuItem> ListMenu(ConsoleUser user)
     {
         yield return new("Overview", "");
-        if (hub.Allows<ListDatasets>())
+        if (user.Allows<ListDatasets>())
             yield return new("Datasets", "datasets");
         yield return new("Studies", "studies");
         yield return new("Jobs", "jobs");
         yield return new("Members", "members");
-        if (hub.Allows<ListTrail>())
+        if (user.Allows<ListTrail>())
             yield return new("Who did what", "audit");
     }
 
     private async Task<ImmutableArray<StudyStatus>> ListStudiesAsync(Visit visit) =>
-        (await hub.AskAsync<StudyListing>(new ListStudies(), visit.Cancel)).Studies;
+        (await user.AskAsync<StudyListing>(new ListStudies(), visit.Cancel)).Studies;
 
     private async Task<ImmutableArray<JobStatus>> ListJobsAsync(Visit visit) =>
-        (await hub.AskAsync<JobListing>(new ListJobs(), visit.Cancel)).Jobs;
+        (await user.AskAsync<JobListing>(new ListJobs(), visit.Cancel)).Jobs;
 
     private async Task<ImmutableArray<HospitalStatus>> ListHospitalsAsync(Visit visit) =>
-        (await hub.AskAsync<HospitalListing>(new ListHospitals(), visit.Cancel)).Hospitals;
+        (await user.AskAsync<HospitalListing>(new ListHospitals(), visit.Cancel)).Hospitals;
 
     private async Task<IResult> ShowOverviewAsync(Visit visit)
     {
         var studies = ListStudiesAsync(visit);
         var jobs = ListJobsAsync(visit);
         var hospitals = ListHospitalsAsync(visit);
-        var members = hub.AskAsync<MemberListing>(new ListMembers(), visit.Cancel);
+        var members = user.AskAsync<MemberListing>(new ListMembers(), visit.Cancel);
         await Task.WhenAll(studies, jobs, hospitals, members);
         return visit.Show<OverviewPage>(
             "Overview", new OverviewPage.Model(await studies, await jobs, await hospitals, await members));
@@ -91,7 +91,7 @@ internal sealed class FederationConsole(HubLine hub, TimeProvider clock) : ICons
     // A hospital chooses the name of its dataset, so the name may hold any character.
     private async Task<IResult> ShowDictionaryAsync(Visit visit, string name, bool download = false)
     {
-        var dataset = await hub.AskAsync<DatasetDetails>(new ShowDataset(name), visit.Cancel);
+        var dataset = await user.AskAsync<DatasetDetails>(new ShowDataset(name), visit.Cancel);
         return download
             ? TypedResults.File(Encoding.UTF8.GetBytes(dataset.Dictionary), "text/plain", "dictionary.conf")
             : visit.Show<DictionaryPage>($"Dataset {name}", dataset);
@@ -99,23 +99,23 @@ internal sealed class FederationConsole(HubLine hub, TimeProvider clock) : ICons
 
     private async Task<IResult> ShowStudyAsync(Visit visit, string study)
     {
-        var details = await hub.AskAsync<StudyDetails>(new ShowStudy(study), visit.Cancel);
+        var details = await user.AskAsync<StudyDetails>(new ShowStudy(study), visit.Cancel);
         return visit.Show<StudyPage>($"Study {study}", details);
     }
 
     private async Task<IResult> ShowJobAsync(Visit visit, string job, int? until)
     {
-        var grid = await hub.AskAsync<RoundGrid>(new ShowGrid(until, job), visit.Cancel);
+        var grid = await user.AskAsync<RoundGrid>(new ShowGrid(until, job), visit.Cancel);
 
         // Only 'job show' has the reasons that researchers alone can read.
-        var status = hub.Allows<ShowJob>()
-            ? await hub.AskAsync<JobDetails>(new ShowJob(grid.Job), visit.Cancel)
+        var status = user.Allows<ShowJob>()
+            ? await user.AskAsync<JobDetails>(new ShowJob(grid.Job), visit.Cancel)
             : (await ListJobsAsync(visit)).FirstOrDefault(one => one.Name == grid.Job) ?? throw HubsWord.RefuseKind();
         var model = new JobPage.Model(status, grid)
         {
-            MayExport = hub.Allows<ExportJob>(),
-            MayPause = hub.Allows<PauseJob>(),
-            MayAbort = hub.Allows<AbortJob>(),
+            MayExport = user.Allows<ExportJob>(),
+            MayPause = user.Allows<PauseJob>(),
+            MayAbort = user.Allows<AbortJob>(),
         };
         if (status.IsDone && model.MayExport)
             model = model with { Result = await FetchResultAsync(visit, status.Name) };
@@ -125,15 +125,15 @@ internal sealed class FederationConsole(HubLine hub, TimeProvider clock) : ICons
     }
 
     private Task<OpenResult> FetchResultAsync(Visit visit, string job) =>
-        hub.UseAsync(node => OperatorClient.FetchResultAsync(node, job, visit.Cancel), visit.Cancel);
+        OperatorClient.FetchResultAsync(user.Hub, job, visit.Cancel);
 
     private async Task<string> DescribeResultAsync(Visit visit, JobStatus job) =>
-        (await hub.AskAsync<StudyDetails>(new ShowStudy(job.Study), visit.Cancel)).DescribeResult(job.Name);
+        (await user.AskAsync<StudyDetails>(new ShowStudy(job.Study), visit.Cancel)).DescribeResult(job.Name);
 
     private async Task<IResult> ShowReportAsync(Visit visit, string job)
     {
         var opened = await FetchResultAsync(visit, job);
-        var study = await hub.AskAsync<StudyDetails>(
+        var study = await user.AskAsync<StudyDetails>(
             new ShowStudy(opened.Evidence.Claim.Study.Plan.Name), visit.Cancel);
         var result = opened.RequireResult();
         return visit.ShowReport(ResultExport.FindOutdated(opened.Evidence, study) is { } outdated
@@ -148,7 +148,7 @@ internal sealed class FederationConsole(HubLine hub, TimeProvider clock) : ICons
         try
         {
             var quiet = new ProgressLog(_ => { }, clock);
-            await hub.UseAsync(node => ResultExport.ExportAsync(node, job, folder, quiet, visit.Cancel), visit.Cancel);
+            await ResultExport.ExportAsync(user.Hub, job, folder, quiet, visit.Cancel);
             var archive = new FileStream(Path.GetTempFileName(), FileMode.Create, FileAccess.ReadWrite, FileShare.None,
                 bufferSize: 1 << 16, FileOptions.DeleteOnClose);
             await ZipFile.CreateFromDirectoryAsync(folder, archive, visit.Cancel);
@@ -164,14 +164,14 @@ internal sealed class FederationConsole(HubLine hub, TimeProvider clock) : ICons
     private async Task<IResult> ShowMembersAsync(Visit visit)
     {
         var model = new MembersPage.Model(
-            await hub.AskAsync<MemberListing>(new ListMembers(), visit.Cancel), await ListHospitalsAsync(visit));
-        if (hub.Allows<SuspendHospital>())
+            await user.AskAsync<MemberListing>(new ListMembers(), visit.Cancel), await ListHospitalsAsync(visit));
+        if (user.Allows<SuspendHospital>())
         {
             model = model with
             {
                 IsOperator = true,
-                Applicants = (await hub.AskAsync<RequestListing>(new PullRequests(), visit.Cancel)).Requests,
-                Nodes = (await hub.AskAsync<NodeListing>(new ShowCluster(), visit.Cancel)).Nodes,
+                Applicants = (await user.AskAsync<RequestListing>(new PullRequests(), visit.Cancel)).Requests,
+                Nodes = (await user.AskAsync<NodeListing>(new ShowCluster(), visit.Cancel)).Nodes,
             };
         }
         return visit.Show<MembersPage>("Members", model);
@@ -180,13 +180,13 @@ internal sealed class FederationConsole(HubLine hub, TimeProvider clock) : ICons
     private async Task<IResult> ShowTrailAsync(Visit visit, string? since, string? person)
     {
         var request = new ListTrail(since is "" ? null : since, person is "" ? null : person);
-        var trail = await hub.AskAsync<TrailListing>(request, visit.Cancel);
+        var trail = await user.AskAsync<TrailListing>(request, visit.Cancel);
         return visit.Show<TrailPage>("Who did what", new TrailPage.Model(request, trail.Entries));
     }
 
     private async Task<IResult> ChangeAsync(Visit visit, OperatorRequest change, string next)
     {
-        await hub.AskAsync<HubReply>(change, visit.Cancel);
+        await user.AskAsync<HubReply>(change, visit.Cancel);
         return visit.GoTo(next);
     }
 }

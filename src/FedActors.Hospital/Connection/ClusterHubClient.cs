@@ -1,7 +1,10 @@
-using System.Collections.Immutable;
 using Akka.Actor;
+using Akka.Cluster;
+using FedActors.Hospital.Faults;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
+using FedActors.Runtime.Faults;
+using FedActors.Runtime.Hocon;
 using FedActors.Runtime.Transport;
 
 namespace FedActors.Hospital.Connection;
@@ -10,36 +13,51 @@ namespace FedActors.Hospital.Connection;
 /// The connection of a hospital that is a member of the hub's cluster. Messages travel through Akka.Remote, files over
 /// HTTPS.
 /// </summary>
-/// <param name="gateways">The hospital gateways of the nodes that may lead.</param>
-/// <param name="files">Reaches the hub's port for hospitals.</param>
-public sealed class ClusterHubClient(ImmutableArray<IActorRef> gateways, IHubClient files) : IHubClient
+/// <param name="https">Finds the leader, and moves the files.</param>
+/// <param name="join">Joins the cluster. It is called once, when a leader has said that the hospital may.</param>
+public sealed class ClusterHubClient(HubClient https, ActorSystem system, Action join) : IHubClient
 {
-    private int _asked;
+    private static readonly TimeSpan CheckInterval = TimeSpan.FromSeconds(1);
 
-    public async Task<IWireMessage> AskAsync(
-        SessionProtocol.ISessionQuestion question, TimeSpan timeout, CancellationToken stop)
-    {
-        var gateway = gateways[_asked % gateways.Length];
-        try
-        {
-            if (await gateway.Ask<IWireMessage>(question, timeout, stop) is var answer
-                and not SessionProtocol.NotLeading)
-                return answer;
-        }
-        catch (AskTimeoutException)
-        {
-            // The node may be gone.
-        }
-        _asked = (_asked + 1) % gateways.Length;
-        throw new HubException(
-            new Fault(JobFaults.HubNotReady, "This node does not lead the hub, or does not answer.",
-            $"{gateway.Path.Address.Host}:{gateway.Path.Address.Port}", "Wait. The hospital asks the other nodes."));
-    }
+    private bool _hasJoined;
 
-    public Task FetchAsync(Download file, CancellationToken stop) => files.FetchAsync(file, stop);
+    /// <summary>FA-7173: this node of the hub does not let the hospital into the cluster.</summary>
+    public static Fault ExplainUnlisted(HospitalId hospital, HostPort node) => new(HospitalFaults.NotInClusterList,
+        $"The hub's node.hub.cluster.hospitals does not list '{hospital}', so it cannot join the cluster.", $"{node}",
+        $"Ask the hub's operator to add '{hospital}' to that list, and to restart the hub's nodes one after another, "
+            + "the leader last. Or remove attachment and cluster from this hospital's node file, and restart it.");
+
+    public Task<IWireMessage> AskAsync(
+        SessionProtocol.ISessionQuestion question, TimeSpan timeout, CancellationToken stop) =>
+        https.AskAsync(call => AskGatewayAsync(call, question), timeout, stop);
+
+    public Task FetchAsync(Download file, CancellationToken stop) => https.FetchAsync(file, stop);
 
     public Task SendAsync(Digest name, long total, Func<long, ByteString> pieceAt, CancellationToken stop) =>
-        files.SendAsync(name, total, pieceAt, stop);
+        https.SendAsync(name, total, pieceAt, stop);
 
-    public void Dispose() => files.Dispose();
+    public void Dispose() => https.Dispose();
+
+    private async Task<IWireMessage> AskGatewayAsync(LeaderCall call, SessionProtocol.ISessionQuestion question)
+    {
+        if (call.Status.ParseCluster() is not { } node)
+            throw new HubException(ExplainUnlisted(question.Hospital, call.Address));
+        if (!Interlocked.Exchange(ref _hasJoined, true))
+            join();
+
+        var gateway = HubCluster.GatewayOf(node, system);
+        var answer = gateway.Ask<IWireMessage>(question, call.Token);
+        // A dead node ends no question, but Akka's failure detector notices it long before the timeout.
+        while (await Task.WhenAny(answer, Task.Delay(CheckInterval)) != answer)
+        {
+            if (!Cluster.Get(system).FailureDetector.IsAvailable(gateway.Path.Address))
+                call.CancelAfter(TimeSpan.Zero);
+        }
+        if (answer.IsCompletedSuccessfully)
+            return await answer;
+        throw new HubException(new Fault(RuntimeFaults.HubUnreachable,
+            "The hub's leader does not answer in the cluster.", $"{node}",
+            "If this does not end, check that this machine reaches that address, and that the hub's nodes reach "
+                + "this hospital's cluster.self."));
+    }
 }

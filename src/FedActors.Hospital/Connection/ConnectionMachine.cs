@@ -111,6 +111,9 @@ public sealed class ConnectionMachine(
     private DateTimeOffset _nextFetch;
     private DateTimeOffset _marked;
 
+    /// <summary>Why the hospital cannot reach its hub; null if it can, or has not tried yet.</summary>
+    public Fault? Trouble => _logged?.Fault;
+
     private Peer.Child Inbox => new($"inbox-{_inboxNumber}");
 
     protected override void React(object input, Peer sender)

@@ -15,8 +15,7 @@ using FedActors.Runtime.Transport;
 namespace FedActors.Hospital.Connection;
 
 /// <summary>
-/// A hospital's HTTPS requests to its hub, through a proxy if there is one. If the hub has several nodes, the client
-/// finds the one that leads. Thread-safe.
+/// A hospital's HTTPS requests to its hub, through a proxy if there is one. Thread-safe.
 /// </summary>
 public sealed class HubClient : IHubClient
 {
@@ -36,15 +35,17 @@ public sealed class HubClient : IHubClient
     private readonly Admission _admission;
     private readonly HubProxy _proxy;
     private (HttpClient Client, SitePublicKey HubKey) _http;
-    private volatile HostPort _hub;
     private volatile Fault? _stranger;
 
-    /// <param name="hubs">The hub's nodes, in the order in which they are tried.</param>
+    /// <param name="hubs">The hub's nodes.</param>
+    /// <param name="isMember">Whether the hospital is a member of the hub's cluster.</param>
     /// <exception cref="FaultException">FA-7136: the proxy's password cannot be read.</exception>
-    public HubClient(MemberIdentity identity, ImmutableArray<HostPort> hubs, ProxyPlan proxy, TimeProvider clock)
+    public HubClient(
+        MemberIdentity identity, ImmutableArray<HostPort> hubs, ProxyPlan proxy, TimeProvider clock,
+        bool isMember = false)
     {
         _hubs = hubs;
-        _hub = hubs[0];
+        Leader = new LeaderLocator(() => hubs, ProbeAsync, clock) { AlwaysProbes = isMember };
         _proxy = new HubProxy(proxy);
         var own = new OwnCertificate(identity);
         _admission = new Admission(identity, member => member.Role == Role.Hub, clock);
@@ -71,6 +72,8 @@ public sealed class HubClient : IHubClient
         _http = (_open(), identity.Roster.Coordinator);
     }
 
+    public LeaderLocator Leader { get; }
+
     // TLS checks the hub's key only when a connection begins. So all connections end when the hub gets another key.
     private HttpClient Http
     {
@@ -94,102 +97,132 @@ public sealed class HubClient : IHubClient
             _http.Client.Dispose();
     }
 
-    public async Task<IWireMessage> AskAsync(
-        SessionProtocol.ISessionQuestion question, TimeSpan timeout, CancellationToken stop)
-    {
-        var answer = await ExchangeAsync(question, timeout, stop);
-        if (answer is SessionProtocol.NotLeading other
-            && _hubs.FirstOrDefault(hub => $"{hub}" == other.Leader) is { } leader)
-        {
-            _hub = leader;
-            answer = await ExchangeAsync(question, timeout, stop);
-        }
-        return answer is SessionProtocol.NotLeading ? throw NotLeading(_hub) : answer;
-    }
+    public Task<IWireMessage> AskAsync(
+        SessionProtocol.ISessionQuestion question, TimeSpan timeout, CancellationToken stop) =>
+        AskAsync(call => PostAsync(call, question), timeout, stop);
 
-    public Task FetchAsync(Download file, CancellationToken stop) => RepeatAsync(() => file.Received, async () =>
+    public Task FetchAsync(Download file, CancellationToken stop) => RepeatAsync(() => file.Received, async call =>
     {
-        using var timeout = CancellationTokenSource.CreateLinkedTokenSource(stop);
-        timeout.CancelAfter(Timeout);
-        using var request = RequestTo(HttpMethod.Get, $"files/{file.Name}");
+        using var request = RequestTo(call.Address, HttpMethod.Get, $"files/{file.Name}");
         request.Headers.Range = new RangeHeaderValue(file.Received, null);
-        using var response = await SendAsync(request, timeout.Token);
-        await using var body = await response.Content.ReadAsStreamAsync(timeout.Token);
-        await file.ReadAsync(body, () => timeout.CancelAfter(Timeout), timeout.Token);
+        using var response = await SendAsync(call.Address, request, call.Token);
+        await using var body = await response.Content.ReadAsStreamAsync(call.Token);
+        await file.ReadAsync(body, () => call.CancelAfter(Timeout), call.Token);
+        return true;
     }, stop);
 
     public Task SendAsync(Digest name, long total, Func<long, ByteString> pieceAt, CancellationToken stop)
     {
         var next = 0L;
-        return RepeatAsync(() => next, async () =>
+        return RepeatAsync(() => next, async call =>
         {
-            while (true)
-            {
-                using var timeout = CancellationTokenSource.CreateLinkedTokenSource(stop);
-                timeout.CancelAfter(Timeout);
-                using var request = RequestTo(HttpMethod.Put, $"files/{name}?from={next}");
-                request.Content = new Pieces(next, total, pieceAt, timeout);
-                // After an interruption, only the hub knows where to continue. Ask before sending anything.
-                request.Headers.ExpectContinue = total - next > PieceBytes;
-                using var response = await SendAsync(request, timeout.Token);
-                if (response.StatusCode != HttpStatusCode.Conflict)
-                    return;
-                next = response.Headers.TryGetValues(HubHeaders.NextByte, out var due)
-                    && long.TryParse(due.Single(), out var byHub) && byHub >= 0 && byHub <= total
-                        ? byHub
-                        : throw Unreadable("The hub does not say which byte it expects.");
-            }
+            using var request = RequestTo(call.Address, HttpMethod.Put, $"files/{name}?from={next}");
+            request.Content = new Pieces(next, total, pieceAt, call);
+            // After an interruption, only the hub knows where to continue. Ask before sending anything.
+            request.Headers.ExpectContinue = total - next > PieceBytes;
+            using var response = await SendAsync(call.Address, request, call.Token);
+            if (response.StatusCode != HttpStatusCode.Conflict)
+                return true;
+            next = response.Headers.TryGetValues(HubHeaders.NextByte, out var due)
+                && long.TryParse(due.Single(), out var byHub) && byHub >= 0 && byHub <= total
+                    ? byHub
+                    : throw Unreadable(call.Address, "The hub does not say which byte it expects.");
+            return false;
         }, stop);
     }
 
-    // Tries again until the transfer is complete, or until the hub refuses it.
-    private async Task RepeatAsync(Func<long> done, Func<Task> transfer, CancellationToken stop)
+    /// <summary>Asks one node for its status.</summary>
+    /// <exception cref="HubException">The node cannot be reached, or refuses this hospital.</exception>
+    public async Task<NodeStatus> ProbeAsync(HostPort node)
     {
-        for (var (pause, last) = (Pause, -1L); ; pause = Min(2 * pause, LongestPause))
-        {
-            try
-            {
-                await transfer();
-                return;
-            }
-            catch (Exception e) when (!stop.IsCancellationRequested && TroubleOf(e) is { IsFinal: false })
-            {
-                if (done() > last)
-                    (pause, last) = (Pause, done());
-            }
-            await Task.Delay(pause, stop);
-        }
-    }
-
-    private async Task<IWireMessage> ExchangeAsync(
-        SessionProtocol.ISessionQuestion question, TimeSpan timeout, CancellationToken stop, bool isRepeated = false)
-    {
-        using var limit = CancellationTokenSource.CreateLinkedTokenSource(stop);
-        limit.CancelAfter(timeout);
-        var hub = _hub;
+        using var timeout = new CancellationTokenSource(LeaderLocator.ProbeTimeout);
         try
         {
-            using var request = RequestTo(HttpMethod.Post, "messages");
-            request.Headers.Add(HubHeaders.Kind, WireSerializer.ManifestOf(question));
-            request.Content = new ByteArrayContent(WireSerializer.Write(question));
-            using var response = await SendAsync(request, limit.Token);
-            var kind = response.Headers.TryGetValues(HubHeaders.Kind, out var kinds) ? kinds.Single() : "";
-            await response.Content.LoadIntoBufferAsync(LongestAnswer, limit.Token);
-            return WireSerializer.Read(kind, await response.Content.ReadAsByteArrayAsync(limit.Token));
+            using var request = RequestTo(node, HttpMethod.Get, "status");
+            using var response = await SendAsync(node, request, timeout.Token);
+            return await NodeStatus.ReadAsync(response, timeout.Token);
         }
-        catch (Exception e) when (!stop.IsCancellationRequested && TroubleOf(e) is { } trouble)
+        catch (Exception e) when (TroubleOf(node, e) is { } trouble)
         {
-            if (trouble.Fault.Number == RuntimeFaults.ProxyLoginNeeded && _proxy.FallsBack(isRepeated))
-                return await ExchangeAsync(question, timeout, stop, isRepeated: true);
-            TryNextHub(hub);
             throw trouble;
         }
     }
 
-    private HttpRequestMessage RequestTo(HttpMethod method, string path) =>
-        new(method, $"https://{_hub}/v1/{path}") { Version = HttpVersion.Version11 };
+    /// <summary>Asks the leader a question, over any transport.</summary>
+    internal async Task<IWireMessage> AskAsync(
+        Func<LeaderCall, Task<IWireMessage>> exchange, TimeSpan timeout, CancellationToken stop, bool isRepeated = false)
+    {
+        try
+        {
+            return await CallAsync(async call =>
+            {
+                var answer = await exchange(call);
+                return answer is SessionProtocol.NotLeading ? throw NoLeader() : answer;
+            }, timeout, stop);
+        }
+        catch (HubException e) when (e.Fault.Number == RuntimeFaults.ProxyLoginNeeded && _proxy.FallsBack(isRepeated))
+        {
+            return await AskAsync(exchange, timeout, stop, isRepeated: true);
+        }
+    }
 
-    private async Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken stop)
+    // Every message and every file takes this way. So they all go to the same node.
+    private async Task<T> CallAsync<T>(Func<LeaderCall, Task<T>> request, TimeSpan timeout, CancellationToken stop)
+    {
+        using var call = await Leader.BeginAsync(stop);
+        if (!call.HasLeader)
+            throw NoLeader();
+        call.CancelAfter(timeout);
+        try
+        {
+            return await request(call);
+        }
+        catch (Exception e) when (!stop.IsCancellationRequested && TroubleOf(call.Address, e) is { } trouble)
+        {
+            if (call.IsReplaced)
+                throw new HubException(new Fault(JobFaults.HubNotReady, "Another node has replaced this leader.",
+                    $"{call.Address}", "Do nothing. The hospital calls the new leader."));
+            Leader.Invalidate();
+            throw trouble;
+        }
+    }
+
+    // Tries again until the transfer returns true, or until the hub refuses it.
+    private async Task RepeatAsync(Func<long> done, Func<LeaderCall, Task<bool>> transfer, CancellationToken stop)
+    {
+        var pause = Pause;
+        var last = -1L;
+        while (true)
+        {
+            try
+            {
+                if (await CallAsync(transfer, Timeout, stop))
+                    return;
+            }
+            catch (HubException e) when (!e.IsFinal)
+            {
+                pause = done() > last ? Pause : Min(2 * pause, LongestPause);
+                last = Math.Max(last, done());
+                await Task.Delay(pause, stop);
+            }
+        }
+    }
+
+    private async Task<IWireMessage> PostAsync(LeaderCall call, SessionProtocol.ISessionQuestion question)
+    {
+        using var request = RequestTo(call.Address, HttpMethod.Post, "messages");
+        request.Headers.Add(HubHeaders.Kind, WireSerializer.ManifestOf(question));
+        request.Content = new ByteArrayContent(WireSerializer.Write(question));
+        using var response = await SendAsync(call.Address, request, call.Token);
+        var kind = response.Headers.TryGetValues(HubHeaders.Kind, out var kinds) ? kinds.Single() : "";
+        await response.Content.LoadIntoBufferAsync(LongestAnswer, call.Token);
+        return WireSerializer.Read(kind, await response.Content.ReadAsByteArrayAsync(call.Token));
+    }
+
+    private static HttpRequestMessage RequestTo(HostPort hub, HttpMethod method, string path) =>
+        new(method, $"https://{hub}/v1/{path}") { Version = HttpVersion.Version11 };
+
+    private async Task<HttpResponseMessage> SendAsync(HostPort hub, HttpRequestMessage request, CancellationToken stop)
     {
         var response = await Http.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, stop);
         if (response.IsSuccessStatusCode || response.StatusCode == HttpStatusCode.Conflict)
@@ -198,32 +231,24 @@ public sealed class HubClient : IHubClient
         throw response.StatusCode switch
         {
             HttpStatusCode.Forbidden => new HubException(new Fault(HospitalFaults.HospitalNotAdmitted,
-                "The hub does not accept this hospital's certificate any more.", $"{_hub}",
+                "The hub does not accept this hospital's certificate any more.", $"{hub}",
                 "Ask the federation's office whether it has revoked this hospital."), isFinal: true),
-            HttpStatusCode.MisdirectedRequest => NotLeading(_hub),
+            HttpStatusCode.MisdirectedRequest => NoLeader(),
             HttpStatusCode.NotFound or HttpStatusCode.RequestedRangeNotSatisfiable =>
                 new HubException(new Fault(HospitalFaults.FileNotOffered,
-                "The hub does not offer or expect this file.", $"{_hub}",
+                "The hub does not offer or expect this file.", $"{hub}",
                 "Ignore this error if it happens once. The round may be over."), isFinal: true),
             HttpStatusCode.InternalServerError => new HubException(new Fault(RuntimeFaults.EndpointFailed,
-                "An unexpected error occurred at the hub (HTTP status 500).", $"{_hub}",
+                "An unexpected error occurred at the hub (HTTP status 500).", $"{hub}",
                 "The hospital tries again. If this does not end, ask the hub's operator to read the hub's log.")),
-            var status => Unreadable($"The answer has the status {(int)status}."),
+            var status => Unreadable(hub, $"The answer has the status {(int)status}."),
         };
     }
 
-    private HubException NotLeading(HostPort node)
-    {
-        TryNextHub(node);
-        return new HubException(new Fault(JobFaults.HubNotReady, "This node does not lead the hub.", $"{node}",
-            "Wait. The hospital asks the hub's other nodes. If this does not end, ask the hub's operator."));
-    }
-
-    private void TryNextHub(HostPort failed)
-    {
-        if (_hub == failed)
-            _hub = _hubs[(_hubs.IndexOf(failed) + 1) % _hubs.Length];
-    }
+    private HubException NoLeader() => new(new Fault(JobFaults.HubNotReady,
+        "No node that answers leads the hub.", string.Join(", ", _hubs),
+        "A new leader needs a moment. If this does not end, check that this machine reaches each of the hub's "
+            + "nodes, and ask the hub's operator."));
 
     private bool IsHub(X509Certificate2? shown)
     {
@@ -241,11 +266,11 @@ public sealed class HubClient : IHubClient
             is var fault && fault?.Number != RuntimeFaults.CertificateUntrusted)
             return new Fault(HospitalFaults.HubNotGenuine,
                 $"The hub's certificate does not fit the members file. {fault?.What ?? "The file has another key."}",
-                $"{_hub}", fault?.Number == RuntimeFaults.CertificateNotYetValid
+                "", fault?.Number == RuntimeFaults.CertificateNotYetValid
                     ? fault.Fix
                     : "The hospital fetches a newer file by itself. A hub with a new key must restart.");
         return new Fault(HospitalFaults.HubNotGenuine,
-            $"Another server answers in place of the hub: its certificate is from '{shown?.Issuer}'.", $"{_hub}",
+            $"Another server answers in place of the hub: its certificate is from '{shown?.Issuer}'.", "",
             "If a proxy or firewall decrypts TLS, ask its administrator to exempt this address. "
                 + "The connection needs certificates on both sides, so it cannot pass such a device.");
     }
@@ -255,15 +280,14 @@ public sealed class HubClient : IHubClient
 
     private Uri? AddressOfProxyTo(HostPort hub) => _proxy.GetProxy(new Uri($"https://{hub}"));
 
-    private HubException Unreadable(string what) => new(new Fault(RuntimeFaults.HubUnreachable,
-        $"The hub's answer cannot be used: {what}", $"{_hub}",
+    private static HubException Unreadable(HostPort hub, string what) => new(new Fault(RuntimeFaults.HubUnreachable,
+        $"The hub's answer cannot be used: {what}", $"{hub}",
         "Check that hub and hospital run the same version of FedActors."));
 
     /// <summary>Explains a failed request. Null if the exception has another cause.</summary>
-    private HubException? TroubleOf(Exception failure)
+    private HubException? TroubleOf(HostPort hub, Exception failure)
     {
-        var hub = _hub;
-        var firewall = $"the firewall allows outgoing connections to {_hub}";
+        var firewall = $"the firewall allows outgoing connections to {hub}";
         const string IfMoved = "If the hub has moved, import the newest members file, and restart this node.";
         return failure switch
         {
@@ -288,7 +312,7 @@ public sealed class HubClient : IHubClient
                         isFinal: status == 403),
                 },
             HttpRequestException { HttpRequestError: HttpRequestError.SecureConnectionError }
-                when _stranger is { } stranger => new HubException(stranger, cause: failure),
+                when _stranger is { } stranger => new HubException(stranger with { Where = $"{hub}" }, cause: failure),
             HttpRequestException
             {
                 HttpRequestError: HttpRequestError.ConnectionError or HttpRequestError.NameResolutionError,
@@ -327,19 +351,18 @@ public sealed class HubClient : IHubClient
     private static TimeSpan Min(TimeSpan one, TimeSpan other) => one < other ? one : other;
 
     /// <summary>The rest of a file, read piece by piece while it is sent.</summary>
-    private sealed class Pieces(long from, long total, Func<long, ByteString> pieceAt, CancellationTokenSource timeout)
-        : HttpContent
+    private sealed class Pieces(long from, long total, Func<long, ByteString> pieceAt, LeaderCall call) : HttpContent
     {
         protected override async Task SerializeToStreamAsync(Stream stream, TransportContext? context)
         {
             for (var next = from; next < total;)
             {
-                timeout.CancelAfter(Timeout);
+                call.CancelAfter(Timeout);
                 var piece = pieceAt(next);
-                await stream.WriteAsync(piece.AsMemory(), timeout.Token);
+                await stream.WriteAsync(piece.AsMemory(), call.Token);
                 next += piece.Length;
             }
-            timeout.CancelAfter(Timeout);
+            call.CancelAfter(Timeout);
         }
 
         protected override bool TryComputeLength(out long length)

@@ -37,6 +37,9 @@ public sealed class HubConnection(HubConnection.ConnectionSettings settings, IAc
 
         /// <summary>Receives the hub's time whenever the hub answers, also if the clocks differ.</summary>
         public Action<DateTimeOffset> HearTime { get; init; } = _ => { };
+
+        /// <summary>Receives <see cref="ConnectionMachine.Trouble"/> after each input.</summary>
+        public Action<Fault?> ReportTrouble { get; init; } = _ => { };
     }
 
     /// <summary>The name of that file in a hospital's data folder.</summary>
@@ -66,6 +69,7 @@ public sealed class HubConnection(HubConnection.ConnectionSettings settings, IAc
         if (message is MembersWatch.Changed)
             message = new ConnectionMachine.MembersChanged();
         base.OnReceive(message);
+        settings.ReportTrouble(((ConnectionMachine)Machine).Trouble);
     }
 
     protected override void CarryOut(Effect effect)

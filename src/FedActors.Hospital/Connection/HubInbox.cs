@@ -51,6 +51,12 @@ internal sealed class HubInbox : ReceiveActor
         Receive<Withdrawn>(_ => { });
     }
 
+    /// <summary>A failpoint: tests set it to lose an answer. No file or message can set it.</summary>
+    internal static Func<IWireMessage, bool>? LosesAnswer { get; set; }
+
+    /// <summary>A failpoint: tests set it to hold an upload before the piece at an offset.</summary>
+    internal static Action<ICarriesPayload, long>? BeforePiece { get; set; }
+
     protected override void PostStop()
     {
         foreach (var transfer in _downloads.Values.Concat(_uploads.Values))
@@ -95,6 +101,8 @@ internal sealed class HubInbox : ReceiveActor
     // The hub asks for the file when it has the message.
     private void Send(InboxMessage answer)
     {
+        if (LosesAnswer?.Invoke(answer.Message) == true)
+            return;
         if (answer.Message is not ICarriesPayload message || !message.GetPayload().IsLarge)
         {
             Context.Parent.Tell(answer);
@@ -148,6 +156,7 @@ internal sealed class HubInbox : ReceiveActor
 
         ByteString ReadPiece(long offset)
         {
+            BeforePiece?.Invoke(transfer.Message, offset);
             var piece = bytes.Slice((int)offset, (int)Math.Min(copy.Length, bytes.Length - offset));
             progress.Report(offset + piece.Length, bytes.Length);
             return payload.Loan?.Read(() => Copy(piece)) ?? ByteString.Own(piece);

@@ -103,7 +103,7 @@ public sealed class HospitalConsole(IRunningHospital hospital, TimeProvider cloc
 
     private HospitalNode ReadNode()
     {
-        var now = HospitalNode.Read(Started.File).Settings;
+        var now = Started.ReadAgain().Settings;
         return Started with { Settings = Started.Settings with { Datasets = now.Datasets, OptedOut = now.OptedOut } };
     }
 

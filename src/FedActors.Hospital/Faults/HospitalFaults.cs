@@ -130,6 +130,12 @@ public static class HospitalFaults
     /// <remedy>Ask the federation's office for the reason.</remedy>
     public static readonly FaultNumber HospitalNotAdmitted = new(7172, ExitCode.CannotConnect);
 
+    /// <summary>The hospital has <c>attachment = member</c>, but the hub does not list it in
+    /// <c>node.hub.cluster.hospitals</c>. The hospital's node waits, and joins as soon as it is listed.</summary>
+    /// <remedy>Add the hospital to that list. Restart the hub's nodes one after another, the leader last. Or let the
+    /// hospital connect from outside: remove <c>attachment</c> and <c>cluster</c> from its node file.</remedy>
+    public static readonly FaultNumber NotInClusterList = new(7173, ExitCode.CannotConnect);
+
     /// <summary>The folder <c>studies</c> in the node's data folder holds the studies and the officer's decisions, in
     /// <c>book.jsonl</c> and <c>book.head</c>. A file or a line is missing, damaged or cannot be written. A missing
     /// line could be a withdrawal, so the hospital releases nothing.</summary>

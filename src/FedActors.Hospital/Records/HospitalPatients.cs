@@ -39,7 +39,7 @@ public sealed class HospitalPatients
         var programs =
             new HospitalPrograms(plan.Settings.Trainers, Path.Combine(plan.Data, "trainers"), log ?? (_ => { }))
             {
-                ReadAgain = () => HospitalNode.Read(plan.File).Settings.Trainers,
+                ReadAgain = () => plan.ReadAgain().Settings.Trainers,
                 ProgramsAtOnce = plan.Settings.ProgramsAtOnce,
                 ConfirmTime = now => ClockWatch.Read(plan.Data).FindConfirmedTime(now),
             };

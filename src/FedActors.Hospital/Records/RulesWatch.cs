@@ -90,7 +90,7 @@ public sealed class RulesWatch(HospitalNode started, IStoredBook book, TimeProvi
     {
         try
         {
-            return HospitalNode.Read(started.File).Settings.OptedOut;
+            return started.ReadAgain().Settings.OptedOut;
         }
         catch (FaultException)
         {

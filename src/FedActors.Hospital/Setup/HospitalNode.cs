@@ -15,19 +15,28 @@ public sealed record HospitalNode(string File, string Data, string Identity, Hos
     /// <summary>The analyses that the hospital knows.</summary>
     public AnalysisCatalog Analyses { get; init; } = AnalysisCatalog.BuiltIn;
 
+    /// <summary>The values of the node's <c>--set</c>, each as KEY=VALUE.</summary>
+    public IReadOnlyList<string> Overrides { get; init; } = [];
+
     /// <summary>Reads only the hospital's part of a node file. The node checks the rest when it starts.</summary>
     /// <exception cref="FaultException">This part has faults, or the file is a hub's.</exception>
-    public static HospitalNode Read(string path)
+    public static HospitalNode Read(string path, params IReadOnlyList<string> overrides)
     {
         var faults = new List<Fault>();
-        var node = HoconReader.Of(NodeText.Parse(path).WithFallback(Reference.Config), "node", path, faults);
+        var node = HoconReader.Of(NodeText.Parse(path, overrides).WithFallback(Reference.Config), "node", path, faults);
         if (node.Text("role") == "hub")
             throw RefuseHub(path);
         var data = NodeText.ReadFolder(node, "data");
         var identity = NodeText.ReadFolder(node, "identity");
         var settings = HospitalSection.Read(node.Section("hospital"));
-        return faults.Count == 0 ? new HospitalNode(path, data, identity, settings) : throw new FaultException(faults);
+        if (faults.Count > 0)
+            throw new FaultException(faults);
+        return new HospitalNode(path, data, identity, settings) { Overrides = overrides };
     }
+
+    /// <summary>The node file as it is now.</summary>
+    /// <inheritdoc cref="Read" path="/exception"/>
+    public HospitalNode ReadAgain() => Read(File, Overrides);
 
     /// <summary>The policy as it is now; null if the hospital has none.</summary>
     /// <exception cref="FaultException">The policy file has faults.</exception>

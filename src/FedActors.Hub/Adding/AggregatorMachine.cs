@@ -62,5 +62,6 @@ public sealed class AggregatorMachine : StateMachine
         if (vector.Words.IsLarge)
             vector = vector with { Words = vector.Words.Name() };
         Effects.Send(Peer.Parent, new Added(id, vector));
+        Effects.Info("The masked updates of {RoundId} are added. Their sum stays sealed", id);
     }
 }

@@ -79,9 +79,9 @@ internal static class NodeCommands
             new NodeListing.Node(node.Address, node.Roles, node.Status, node.IsLeader, node.Version));
         var rows = nodes.Select(node => (string[])
             [node.Address, string.Join(", ", node.Roles), node.Status, node.Version, node.IsLeader ? "leads" : ""]);
-        var text = nodes.IsEmpty
-            ? "This node has not joined the hub's other nodes yet. Its log shows why."
-            : TerminalTable.Of(["NODE", "ROLES", "STATUS", "VERSION", ""], rows);
+        var text = TerminalTable.Of(["NODE", "ROLES", "STATUS", "VERSION", ""], rows);
+        if (!nodes.Any(node => node.IsLeader))
+            text += "\nThis node sees no leader. A majority of the seed nodes must run, and reach each other.";
         return Task.FromResult(new OperatorReply(new NodeListing([.. documents]), text));
     }
 

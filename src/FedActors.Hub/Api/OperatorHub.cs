@@ -271,7 +271,8 @@ public sealed record OperatorHub(IActorRef Scheduler, Func<ImmutableArray<HubNod
     private Fault NotLeading() => Nodes().FirstOrDefault(node => node.IsLeader) is { } leader
         ? new Fault(RuntimeFaults.NodeNotLeading,
             $"This node does not lead the hub. The leader is {leader.Address}.", "",
-            "Run the command on the leader's machine, or connect to it with "
+            "Add --identity, and the command finds the leader by itself. "
+                + "Or run it on the leader's machine, or connect to that with "
                 + $"'ssh -L 7072:127.0.0.1:PORT {leader.Host}'. PORT is the leader's management port.")
         : new Fault(RuntimeFaults.NodeNotLeading, "The hub has no leader at the moment.", "",
             "Try again in a moment. A majority of the hub's nodes must run. 'cluster show' lists them.");

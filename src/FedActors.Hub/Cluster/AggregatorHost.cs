@@ -4,6 +4,7 @@ using FedActors.Hub.Adding;
 using FedActors.Hub.Gateway;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
+using FedActors.Protocol.Machines;
 using FedActors.Protocol.Numerics;
 using FedActors.Runtime.Transport;
 
@@ -135,7 +136,7 @@ public sealed class AggregatorHost : ReceiveActor
             if (_aggregator.IsNobody())
             {
                 _log.Info("Round {RoundId}: its vectors are added here", task.Id);
-                _aggregator = Context.ActorOf(SecureAggregator.Props());
+                _aggregator = Context.ActorOf(SecureAggregator.Props(), MainActors.SecureAggregator);
             }
 
             _aggregator.Tell(task);

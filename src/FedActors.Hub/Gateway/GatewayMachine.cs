@@ -15,8 +15,7 @@ namespace FedActors.Hub.Gateway;
 /// messages that <see cref="IFromHospital"/> marks, signed with its own key and in its own name. The gateway passes
 /// each answer to the actor that asked this hospital. Each such actor has one conversation, and they count from 1.
 /// </summary>
-/// <param name="leader">Where the leading node accepts hospitals, as host:port; empty if it is not known.</param>
-public sealed class GatewayMachine(HubIdentity identity, Func<string> leader) : StateMachine
+public sealed class GatewayMachine(HubIdentity identity) : StateMachine
 {
     /// <summary>
     /// A hub's actor → gateway. Sends the message to a hospital. The hospital's answers go to the sender.
@@ -39,6 +38,9 @@ public sealed class GatewayMachine(HubIdentity identity, Func<string> leader) : 
     /// <summary>Hospitals' port → gateway. A connection of this hospital has ended.</summary>
     /// <param name="Question">The question that can no longer be answered; null if there is none.</param>
     public sealed record Disconnected(HospitalId Hospital, SessionProtocol.ISessionQuestion? Question);
+
+    /// <summary>Hospitals' port → gateway. The answer is a <see cref="NodeStatus"/> with this node's term.</summary>
+    public sealed record StatusWanted;
 
     /// <summary>Host → machine. The hub has a new members file.</summary>
     /// <param name="Left">The hospitals that are no members any more, or have another key.</param>
@@ -141,6 +143,9 @@ public sealed class GatewayMachine(HubIdentity identity, Func<string> leader) : 
             case Disconnected ended:
                 OnDisconnected(ended);
                 break;
+            case StatusWanted:
+                Effects.Send(sender, new NodeStatus(_acceptor?.Term, Cluster: null));
+                break;
             case Look:
                 LookForSilent();
                 break;
@@ -160,7 +165,7 @@ public sealed class GatewayMachine(HubIdentity identity, Func<string> leader) : 
                 End(sender);
                 break;
             case SessionProtocol.ISessionQuestion when !IsOpen:
-                Effects.Send(sender, new SessionProtocol.NotLeading(leader()));
+                Effects.Send(sender, new SessionProtocol.NotLeading());
                 break;
             case SessionProtocol.SessionHello hello:
                 Answer(hello, sender);
@@ -186,7 +191,7 @@ public sealed class GatewayMachine(HubIdentity identity, Func<string> leader) : 
     private void OnClose(Peer sender)
     {
         foreach (var box in _boxes.Values)
-            Reply(box, new SessionProtocol.NotLeading(leader()));
+            Reply(box, new SessionProtocol.NotLeading());
         Forget();
         _hospitals = null;
         _acceptor = null;

@@ -10,13 +10,11 @@ namespace FedActors.Hub.Gateway;
 /// Exchanges messages with the hospitals on other nodes: see <see cref="GatewayMachine"/>. Parent: the hub. Children:
 /// none.
 /// </summary>
-/// <param name="leader">Where the leading node accepts hospitals, as host:port; empty if it is not known.</param>
-public sealed class HospitalGateway(HubIdentity identity, TimeProvider clock, HospitalFiles files, Func<string> leader)
-    : MachineActor(new GatewayMachine(identity, leader), clock, new MachineHost(Context))
+public sealed class HospitalGateway(HubIdentity identity, TimeProvider clock, HospitalFiles files)
+    : MachineActor(new GatewayMachine(identity), clock, new MachineHost(Context))
 {
-    public static Props Props(
-        HubIdentity identity, TimeProvider clock, HospitalFiles files, Func<string>? leader = null) =>
-        Akka.Actor.Props.Create<HospitalGateway>(identity, clock, files, leader ?? (() => ""));
+    public static Props Props(HubIdentity identity, TimeProvider clock, HospitalFiles files) =>
+        Akka.Actor.Props.Create<HospitalGateway>(identity, clock, files);
 
     protected override void OnReceive(object message)
     {

@@ -36,9 +36,10 @@ namespace FedActors.Hub.Gateway;
 ///                 PUT  /v1/files/SHA256?from=N    a payload that the hub has requested, from byte N
 ///   people        all paths outside /v1           commands, see PortServices
 ///   all members   GET  /v1/members?known=ID       the members file, unless it has this id
+///                 GET  /v1/status                 whether this node leads, see NodeStatus
 ///   the invited   POST /v1/join                   a request for the office
 /// </code>
-/// A node that does not lead the hub answers 421, or names the leader in its answer to a question.
+/// A node that does not lead the hub answers 421, or says so in its answer to a question.
 /// Strangers, slow clients and floods cannot disturb the hospitals: each has its own limits.
 /// </summary>
 public sealed class HospitalPort : IAsyncDisposable
@@ -68,6 +69,7 @@ public sealed class HospitalPort : IAsyncDisposable
     private readonly WebApplication _web;
     private readonly MemberIdentity _identity;
     private readonly WaitingRequests? _requests;
+    private readonly ClusterPlan? _cluster;
     private readonly Admission _admission;
     private readonly IActorRef _gateway;
     private readonly HospitalFiles _files;
@@ -87,6 +89,7 @@ public sealed class HospitalPort : IAsyncDisposable
         _files = files;
         _log = log;
         _requests = services?.Requests;
+        _cluster = services?.Cluster;
         _admission = new Admission(identity, _ => true, clock);
         var builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
         builder.WebHost.UseKestrelCore().UseKestrelHttpsConfiguration().ConfigureKestrel(kestrel =>
@@ -300,6 +303,7 @@ public sealed class HospitalPort : IAsyncDisposable
         {
             ("POST", ["", "v1", "join"]) when isInvited => await TakeRequestAsync(context, peer),
             ("GET", ["", "v1", "members"]) when role is not null => await SendOtherMembersAsync(context),
+            ("GET", ["", "v1", "status"]) when role is not null => await SendStatusAsync(context, peer),
             _ when role != Role.Hospital => StatusCodes.Status403Forbidden,
             ("POST", ["", "v1", "messages"]) => await ExchangeAsync(context, peer),
             (_, ["", "v1", "files", _]) when !_files.IsOpen => StatusCodes.Status421MisdirectedRequest,
@@ -349,6 +353,15 @@ public sealed class HospitalPort : IAsyncDisposable
 
     // Null if the peer is no member now. A new members file also counts for connections that are already open.
     private Role? FindRole(Peer peer) => _identity.Members.Find(peer.Name, peer.Key)?.Role;
+
+    private async Task<int> SendStatusAsync(HttpContext context, Peer peer)
+    {
+        var status = await _gateway.Ask<NodeStatus>(new GatewayMachine.StatusWanted(), context.RequestAborted);
+        if (_cluster?.Hospitals.Contains(peer.Hospital) == true)
+            status = status with { Cluster = $"{_cluster.Self}" };
+        await context.Response.WriteAsJsonAsync(status, JsonSerializerOptions.Web, context.RequestAborted);
+        return StatusCodes.Status200OK;
+    }
 
     private async Task<int> SendOtherMembersAsync(HttpContext context)
     {

@@ -1,5 +1,6 @@
 using FedActors.Hub.Api;
 using FedActors.Protocol.Keys;
+using FedActors.Runtime.Transport;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.Extensions.DependencyInjection;
 
@@ -11,4 +12,8 @@ namespace FedActors.Hub.Gateway;
 /// <param name="AnswerPeople">Builds the pipeline for people's commands. Each request has the feature
 /// <see cref="Person"/>: a person who is a member now.</param>
 public sealed record PortServices(
-    WaitingRequests Requests, Action<IServiceCollection> AddServices, Action<IApplicationBuilder> AnswerPeople);
+    WaitingRequests Requests, Action<IServiceCollection> AddServices, Action<IApplicationBuilder> AnswerPeople)
+{
+    /// <summary>The node's cluster; null if it has none.</summary>
+    public ClusterPlan? Cluster { get; init; }
+}

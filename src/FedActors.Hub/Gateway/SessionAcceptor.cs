@@ -20,6 +20,8 @@ internal sealed class SessionAcceptor(SiteKey key, Digest nonce, long term)
     private readonly Dictionary<HospitalId, HashSet<Digest>> _used = [];
     private readonly Dictionary<HospitalId, Digest> _renewed = [];
 
+    public long Term => term;
+
     public SessionProtocol.Challenge Answer(SessionProtocol.SessionHello hello)
     {
         var challenge = new SessionProtocol.Challenge(hello.Hospital, hello.Nonce, NonceFor(hello.Hospital), term);

@@ -294,7 +294,8 @@ public sealed class CoordinatorMachine : StateMachine
             Previous = previous?.Sum.Vector.Words.IsLarge == false ? previous.Sum : null,
             Reported = Reported,
         };
-        _supervisor = new Peer.Child($"round-{offer.Id.Round}-{offer.Id.Attempt}-{++_supervisors}");
+        _supervisor = new Peer.Child(
+            $"{MainActors.RoundSupervisor}-{offer.Id.Round}-{offer.Id.Attempt}-{++_supervisors}");
         Effects.Add(new StartSupervisor(_supervisor, offer, IsMeasured: job.HasReviewer == false));
         Effects.Send(_supervisor, new SupervisionProtocol.BeginRound(offered, job.Signed, ListAbsent(job, offer))
         {
@@ -396,6 +397,8 @@ public sealed class CoordinatorMachine : StateMachine
             Ledgers = heads,
             HasReviewer = job.HasReviewer,
         });
+        Effects.Info("Round {Round} is committed with {Hospitals} hospitals, in job {Job}",
+            committed.Record.Id.Round, committed.Record.Included.Length, _name);
         OpenNext(job);
     }
 

@@ -53,7 +53,7 @@ internal sealed class AttemptAggregator(ReactionBuilder effects)
     // The name of a failed aggregator is not free until that actor has stopped.
     private Peer.Child Start(bool mayBeRemote)
     {
-        _child = new Peer.Child($"aggregator-{++_started}");
+        _child = new Peer.Child($"{MainActors.SecureAggregator}-{++_started}");
         effects.Add(new StartAggregator(_child, mayBeRemote));
         return _child;
     }

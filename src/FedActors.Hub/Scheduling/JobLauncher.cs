@@ -318,8 +318,6 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
             scheduler.Record(scheduler.State.DecideReview(Terms.Study, Now));
         if (reported.HasReviewer == false)
             Effects.Add(new SchedulerMachine.CountAttempt(record));
-        Effects.Info("Round {Round} is committed with {Hospitals} hospitals, in job {Job}",
-            record.Id.Round, record.Included.Length, name);
     }
 
     private void OnAttemptFailed(JobProtocol.AttemptReported attempt)

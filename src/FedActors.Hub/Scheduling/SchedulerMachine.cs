@@ -487,7 +487,7 @@ public sealed class SchedulerMachine(HubContext hub) : StateMachine
 
     internal Peer.Child StartCoordinatorFor(JobLauncher launcher)
     {
-        var child = NameChild(NameJournal(launcher.Name));
+        var child = NameChild($"{MainActors.Coordinator}-{launcher.Name}");
         _byChild[child] = launcher;
         Effects.Add(new StartCoordinator(child, launcher.Name));
         return child;

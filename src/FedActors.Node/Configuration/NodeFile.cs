@@ -16,20 +16,22 @@ namespace FedActors.Node.Configuration;
 /// </summary>
 public static class NodeFile
 {
+    /// <param name="overrides">The values of <c>--set</c>, each as KEY=VALUE.</param>
     /// <param name="logsAs">Receives the format of the log, also if the file has faults.</param>
     /// <exception cref="FaultException">The file has faults. The exception holds all of them.</exception>
-    public static NodePlan Read(string path, Action<LogFormat>? logsAs = null) => Read(path, logsAs, excused: []);
+    public static NodePlan Read(string path, IEnumerable<string>? overrides = null, Action<LogFormat>? logsAs = null) =>
+        Read(path, [.. overrides ?? []], logsAs, excused: []);
 
     /// <summary>Reads where a node keeps its files. Its datasets and training programs may be faulty or missing, as
     /// after the loss of a disk. Do not use them.</summary>
     /// <exception cref="FaultException">The file has other faults.</exception>
     public static NodePlan ReadPlaces(string path) =>
-        Read(path, logsAs: null, excused: ["node.hospital.datasets", "node.hospital.trainers"]);
+        Read(path, overrides: [], logsAs: null, excused: ["node.hospital.datasets", "node.hospital.trainers"]);
 
-    private static NodePlan Read(string path, Action<LogFormat>? logsAs, string[] excused)
+    private static NodePlan Read(string path, string[] overrides, Action<LogFormat>? logsAs, string[] excused)
     {
         var faults = new List<Fault>();
-        var own = NodeText.Parse(path);
+        var own = NodeText.Parse(path, overrides);
         var node = HoconReader.Of(own.WithFallback(Reference.Config), "node", path, faults);
         HoconReader.ReportStrayKeys(own, "node", path, faults);
         var role = Names.Read<NodeRole>(node, "role");
@@ -42,6 +44,7 @@ public static class NodeFile
             role == NodeRole.Hub ? ReadHub(node.Section("hub")) : null,
             role == NodeRole.Hospital ? HospitalSection.Read(node.Section("hospital")) : null)
         {
+            Overrides = overrides,
             Log = Names.Read<LogFormat>(node, "log"),
             Webhook = SafeAddress.Read(node, "webhook", node.Text("webhook", "")),
             Monitoring = ReadMonitoring(node),

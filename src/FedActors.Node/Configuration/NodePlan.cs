@@ -24,6 +24,9 @@ public sealed record NodePlan(
     string File, NodeRole Role, string Data, string Identity, StoragePlan Storage, HubPlan? Hub,
     HospitalPlan? Hospital)
 {
+    /// <inheritdoc cref="HospitalNode.Overrides"/>
+    public IReadOnlyList<string> Overrides { get; init; } = [];
+
     public LogFormat Log { get; init; } = LogFormat.Text;
 
     /// <summary>Gets a message when a person is needed; null if nobody is told. The address may be a secret.</summary>
@@ -41,7 +44,11 @@ public sealed record NodePlan(
     /// <summary>The same node for the code of a hospital.</summary>
     /// <exception cref="FaultException">The node is a hub.</exception>
     public HospitalNode AsHospital() =>
-        new(File, Data, Identity, Hospital ?? throw HospitalNode.RefuseHub(File)) { Analyses = Analyses };
+        new(File, Data, Identity, Hospital ?? throw HospitalNode.RefuseHub(File))
+        {
+            Analyses = Analyses,
+            Overrides = Overrides,
+        };
 
     /// <summary>Opens the node's identity, and checks that the node can run with it.</summary>
     /// <exception cref="FaultException">It cannot.</exception>

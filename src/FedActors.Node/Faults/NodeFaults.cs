@@ -27,15 +27,6 @@ public static class NodeFaults
     /// <c>node.hospital.management.port</c>.</remedy>
     public static readonly FaultNumber PortInUse = new(7023, ExitCode.Failed);
 
-    /// <summary>The node stopped by itself because it could not continue. A hub's node was removed by the other nodes
-    /// or was replaced while it was suspended, or a member lost its hub. A hospital in the cluster also stops a minute
-    /// after each start if the hub refuses it, for example because its certificate is revoked or belongs to another
-    /// federation.</summary>
-    /// <remedy>Start the node again. systemd does this automatically. If the node stops again at once, read the
-    /// warnings above this one. At a hospital, run <c>fedactors doctor --config node.conf</c>, which calls the hub. The
-    /// hub's log then gives the reason.</remedy>
-    public static readonly FaultNumber NodeEnded = new(7103, ExitCode.Failed);
-
     /// <summary>A hub that other machines can reach needs TLS 1.3. .NET has no such server on macOS or Windows 10.
     /// </summary>
     /// <remedy>Run the hub on Linux. A demo or a rehearsal stays on loopback, and needs no TLS 1.3.</remedy>

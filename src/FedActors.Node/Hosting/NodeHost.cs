@@ -4,11 +4,11 @@ using FedActors.Data;
 using FedActors.Hospital.Consoles;
 using FedActors.Hub.Api;
 using FedActors.Node.Configuration;
-using FedActors.Node.Faults;
 using FedActors.Node.Management;
 using FedActors.Node.Monitoring;
 using FedActors.Node.Roles;
 using FedActors.Protocol.Faults;
+using FedActors.Runtime.Faults;
 using FedActors.Runtime.Hocon;
 using FedActors.Runtime.Logs;
 using FedActors.Runtime.Transport;
@@ -102,7 +102,7 @@ public sealed class NodeHost : IAsyncDisposable
         }
         if (node._hasFailed)
             throw new FaultException(new Fault(
-                NodeFaults.NodeEnded, "The node stopped because of an error. Start the node again.", plan.File,
+                RuntimeFaults.NodeEnded, "The node stopped because of an error. Start the node again.", plan.File,
                 "Read the warnings above for the cause. If the hub closed the connection, read the hub's log."));
     }
 

@@ -12,7 +12,7 @@ namespace FedActors.Node.Management;
 
 /// <summary>
 /// The <see cref="OperatorRoutes"/> at the hub's public port, where the port has identified the person. Also offers
-/// <c>/livez</c>, and <c>/leads</c>, which succeeds only at the node that leads the hub.
+/// <c>/livez</c>.
 /// </summary>
 internal sealed class PeopleRoutes(NodePlan plan, ILogger<RequestGuard> log) : IPeopleRoutes
 {
@@ -28,7 +28,6 @@ internal sealed class PeopleRoutes(NodePlan plan, ILogger<RequestGuard> log) : I
     private static void MapRoutes(IEndpointRouteBuilder routes, OperatorHub hub)
     {
         routes.MapGet("/livez", () => "ok\n");
-        routes.MapGet("/leads", async (CancellationToken cancel) => { await hub.CurrentViewAsync(cancel); });
         new OperatorRoutes(routes, hub).AddAll();
     }
 

@@ -49,9 +49,11 @@ public sealed class Doctor(TimeProvider clock, TrainerFactory trainers)
     /// <summary>systemd makes this file when it has synchronised the clock.</summary>
     public string ClockMark { get; init; } = "/run/systemd/timesync/synchronized";
 
-    public async Task<IReadOnlyList<Finding>> ExamineAsync(string file)
+    /// <param name="overrides">The values of the node's <c>--set</c>.</param>
+    public async Task<IReadOnlyList<Finding>> ExamineAsync(string file, params IEnumerable<string> overrides)
     {
-        var plan = Check("node file", () => NodeFile.Read(file), read => $"a valid {Names.Of(read.Role)} file");
+        var plan = Check(
+            "node file", () => NodeFile.Read(file, overrides), read => $"a valid {Names.Of(read.Role)} file");
         if (plan is null)
             return _findings;
         using var identity = Check("identity", () => MemberIdentity.Open(plan.Identity), read =>
@@ -327,8 +329,8 @@ public sealed class Doctor(TimeProvider clock, TrainerFactory trainers)
         // Problems with the identity were already reported above.
         if (identity is null || identity.CheckCertificate(clock.GetUtcNow()) is not null)
             return;
-        foreach (var hub in hospital.Hubs.IsEmpty ? identity.Members.List.Hubs : hospital.Hubs)
-            await CheckHubAsync(hub, hospital.Proxy, identity);
+        foreach (var hub in hospital.ChooseHubs(identity.Members.List.Hubs))
+            await CheckHubAsync(hub, hospital, identity);
     }
 
     private void CheckStudy(HospitalNode plan, StudyEntry study)
@@ -371,13 +373,15 @@ public sealed class Doctor(TimeProvider clock, TrainerFactory trainers)
         }
     }
 
-    private async Task CheckHubAsync(HostPort hub, ProxyPlan proxy, MemberIdentity identity)
+    private async Task CheckHubAsync(HostPort hub, HospitalPlan hospital, MemberIdentity identity)
     {
         try
         {
-            using var client = new HubClient(identity, [hub], proxy, clock);
-            var asked = clock.GetUtcNow();
+            using var client = new HubClient(identity, [hub], hospital.Proxy, clock);
             var me = new HospitalId(identity.Name);
+            if (hospital.Cluster is not null && (await client.ProbeAsync(hub)).Cluster is null)
+                throw new HubException(ClusterHubClient.ExplainUnlisted(me, hub));
+            var asked = clock.GetUtcNow();
             var answer =
                 await client.AskAsync(new SessionProtocol.SessionHello(me, Digest.Of(Guid.NewGuid().ToByteArray())),
                 Timeout, CancellationToken.None);

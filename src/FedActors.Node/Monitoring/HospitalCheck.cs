@@ -29,6 +29,8 @@ internal sealed class HospitalCheck(NodePlan plan, HospitalRole hospital, ActorS
                 "The hub has not shown this node the heads of its records, so the node answers no job.", "",
                 "Ask the hub's operator whether this hospital is suspended, and whether the hub can write its "
                     + "database."));
+        if (hospital.ConnectionTrouble is { } cause)
+            faults.Add(cause with { What = $"This hospital cannot reach the hub's leader. {cause.What}" });
         // The fault's own text is about a hub.
         if (await DatabaseProbe.FindFaultAsync(hospital.Database, system, cancel) is { } trouble)
             faults.Add(new Fault(

@@ -18,6 +18,7 @@ using FedActors.Hospital.Setup;
 using FedActors.Node.Configuration;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
+using FedActors.Protocol.Machines;
 using FedActors.Protocol.Numerics;
 using FedActors.Protocol.Studies;
 using FedActors.Runtime.Actors;
@@ -95,6 +96,9 @@ internal sealed class HospitalRole : IRole
     /// <summary>When the hub was last heard; null if it never was.</summary>
     public DateTimeOffset? HeardAt => File.Exists(HeardMark) ? File.GetLastWriteTimeUtc(HeardMark) : null;
 
+    /// <inheritdoc cref="ConnectionMachine.Trouble"/>
+    public Fault? ConnectionTrouble { get; private set; }
+
     private string HeardMark => Path.Combine(_plan.Data, HubConnection.HeardMark);
 
     private HospitalId Id => new(_identity.Name);
@@ -110,8 +114,6 @@ internal sealed class HospitalRole : IRole
     public Task StartAsync(ActorSystem system)
     {
         _log = system.Log;
-        if (_hospital.Cluster is { } cluster)
-            system.ActorOf(JoinDeadline.Props(cluster.StableAfter), "join");
         _log.Info("{Patients}", _patients.Remember(_plan.Data));
         foreach (var note in _patients.Loaded.Notes)
             _log.Warning("{Note}", note);
@@ -182,8 +184,8 @@ internal sealed class HospitalRole : IRole
         site = site with { Keeper = Keeper };
         // The agent stops if its journal is full or unavailable. It is then restarted, and recovers from the journal.
         var restarts = Backoff.OnStop(
-            HospitalAgent.Props(site), "agent", TimeSpan.FromSeconds(1), TimeSpan.FromMinutes(1), 0.2,
-            maxNrOfRetries: -1);
+            HospitalAgent.Props(site), MainActors.HospitalAgent, TimeSpan.FromSeconds(1), TimeSpan.FromMinutes(1),
+            randomFactor: 0.2, maxNrOfRetries: -1);
         return system.ActorOf(BackoffSupervisor.Props(restarts), "hospital");
     }
 
@@ -200,19 +202,26 @@ internal sealed class HospitalRole : IRole
     private IActorRef Connect(ActorSystem system, IActorRef agent)
     {
         var addresses = _hospital.ChooseHubs(_identity.Members.List.Hubs);
-        _hub = new HubClient(_identity, addresses, _hospital.Proxy, _clock);
+        var cluster = _hospital.Cluster;
+        var https = new HubClient(_identity, addresses, _hospital.Proxy, _clock, isMember: cluster is not null);
+        _hub = cluster is null ? https : new ClusterHubClient(https, system, () => Join(system, cluster));
         _membership = new MembershipClient(_identity, _hospital.Proxy, _clock);
-        if (_hospital.Cluster is { Nodes: var nodes })
-            _hub = new ClusterHubClient([.. nodes.Select(node => HubCluster.GatewayOf(node, system))], _hub);
         var settings = new HubConnection.ConnectionSettings(
             Id, _identity.SiteKey, () => _identity.Roster, _hub, SecureRandomSource.Instance, _clock)
         {
             Mark = HeardMark,
             HearTime = ClockWatch.Compare,
-            FetchMembers = stop => FetchMembersAsync(addresses, stop),
+            FetchMembers = stop => FetchMembersAsync(https.Leader.ListNodes(), stop),
+            ReportTrouble = trouble => ConnectionTrouble = trouble,
             CheckExpiry = () => _identity.Members.CheckExpiry(_clock.GetUtcNow()),
         };
         return system.ActorOf(HubConnection.Props(settings, agent), "connection");
+    }
+
+    private static void Join(ActorSystem system, ClusterPlan cluster)
+    {
+        system.ActorOf(JoinDeadline.Props(cluster.StableAfter), "join");
+        HubCluster.Of(system)!.JoinSeedNodes(cluster.Nodes.Select(HubCluster.AddressOf));
     }
 
     // The node may have been updated since these jobs began. A job keeps its keys until its last result.
@@ -303,7 +312,7 @@ internal sealed class HospitalRole : IRole
     private ImmutableArray<OfferedDataset> ListDatasets()
     {
         var offered = ImmutableArray.CreateBuilder<OfferedDataset>();
-        foreach (var dataset in TryRead(() => NodeFile.Read(_plan.File).Hospital)?.Datasets ?? _hospital.Datasets)
+        foreach (var dataset in TryRead(() => Started.ReadAgain().Settings)?.Datasets ?? _hospital.Datasets)
         {
             if (TryRead(dataset.ReadDictionary) is { } dictionary)
                 offered.Add(new OfferedDataset(dataset.Name, dictionary.Entries));

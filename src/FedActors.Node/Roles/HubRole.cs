@@ -11,7 +11,6 @@ using FedActors.Hub.Gateway;
 using FedActors.Hub.Scheduling;
 using FedActors.Node.Configuration;
 using FedActors.Protocol.Faults;
-using FedActors.Protocol.Keys;
 using FedActors.Runtime.Hocon;
 using FedActors.Runtime.Membership;
 using FedActors.Runtime.Storage;
@@ -40,12 +39,9 @@ internal sealed class HubRole : IRole
         _hub = plan.Hub!;
         _identity = identity;
         _clock = clock;
-        var strangers = FindStrangers(plan, _hub, _identity.Roster).ToList();
-        // A revoked hospital must not prevent the hub's start. If no hospital was revoked, the file is wrong.
-        if (strangers.Count > 0 && _identity.Members.List.Revoked.IsEmpty)
-            throw new FaultException(strangers);
-        foreach (var fault in strangers)
-            log.LogWarning("{Fault}", fault);
+        foreach (var awaited in _hub.Cluster?.Hospitals.Except(_identity.Roster.Hospitals) ?? [])
+            log.LogWarning("node.hub.cluster.hospitals names {Hospital}, which is not admitted. It can join as soon as "
+                + "the office admits it", awaited);
         folder.Claim();
         if (_hub.Cluster is { } cluster && !cluster.Roles.Contains(ClusterRole.Coordinating))
             return;
@@ -92,8 +88,7 @@ internal sealed class HubRole : IRole
         {
             // The journal takes a second to start. Start it now, in parallel with the rest.
             Persistence.Instance.Apply(system).JournalFor("");
-            var props = HospitalGateway.Props(identity, _clock, files, () => FindLeaderAddress(system));
-            gateway = system.ActorOf(props, HubCluster.GatewayName);
+            gateway = system.ActorOf(HospitalGateway.Props(identity, _clock, files), HubCluster.GatewayName);
             leader = StartLeader(system, identity, gateway);
         }
         system.ActorOf(MembersWatch.Props(_identity, gateway), "members");
@@ -146,14 +141,21 @@ internal sealed class HubRole : IRole
 
     private ImmutableArray<HubNode> ListNodes(ActorSystem system)
     {
-        if (_hub.Cluster is not null)
-            return ListNodes(Cluster.Get(system).State);
-        return [new HubNode($"{Address}", [ClusterRole.Coordinating, ClusterRole.Aggregating], "up", IsLeader: true)];
+        if (_hub.Cluster is null)
+            return [new($"{Address}", [ClusterRole.Coordinating, ClusterRole.Aggregating], "up", IsLeader: true)];
+        var members = ListNodes(Cluster.Get(system).State);
+        // Akka forgets a node that it has removed.
+        var missing = _hub.Cluster.Nodes.Select(seed => $"{seed}").Except(members.Select(node => node.Address))
+            .Select(seed => new HubNode(seed, [ClusterRole.Coordinating], "missing", IsLeader: false) { Version = "" });
+        return [.. members, .. missing];
     }
 
     private async Task OpenPortAsync(ActorSystem system, IActorRef gateway, HospitalFiles files, HostPort address)
     {
-        var services = new PortServices(Operators.Requests!, _people.AddServices, app => _people.AddTo(app, Operators));
+        var services = new PortServices(Operators.Requests!, _people.AddServices, app => _people.AddTo(app, Operators))
+        {
+            Cluster = _hub.Cluster,
+        };
         var listen = _hub.ListenBeside(address);
         var published = _identity.Members.List.Hubs.Select(hub => hub.Host);
         var tls = TlsVersion.Choose(_plan.HasTls13Server, [listen, address.Host, .. published]);
@@ -166,13 +168,6 @@ internal sealed class HubRole : IRole
         {
             throw PortTrouble.Explain(cause, address.Port);
         }
-    }
-
-    private string FindLeaderAddress(ActorSystem system)
-    {
-        if (_hub.Cluster is null)
-            return $"{Address}";
-        return HubCluster.HospitalsPortOf(HubCluster.LeaderOf(Cluster.Get(system).State));
     }
 
     private IActorRef StartLeader(ActorSystem system, HubIdentity identity, IActorRef gateway)
@@ -211,15 +206,5 @@ internal sealed class HubRole : IRole
 
         bool IsThere(Akka.Cluster.Member member) => cluster.State.Members.Any(one => one.Status == MemberStatus.Up
             && one.UniqueAddress.Equals(member.UniqueAddress)) && !cluster.State.Unreachable.Contains(member);
-    }
-
-    // Finds hospitals that the hub's node file names, but that are not in the members file.
-    private static IEnumerable<Fault> FindStrangers(NodePlan plan, HubPlan hub, Roster roster)
-    {
-        foreach (var stranger in hub.Cluster?.Hospitals.Where(one => !roster.Contains(one)) ?? [])
-            yield return new Fault(JobFaults.UnknownHospital,
-                $"'{stranger}' is not a hospital of this federation.",
-                $"{plan.File}: node.hub.cluster.hospitals",
-                $"The hospitals are: {string.Join(", ", roster.Hospitals)}.");
     }
 }

@@ -38,7 +38,7 @@ public sealed class JoinDeadline : ReceiveActor, IWithTimers
         });
         Receive<Missed>(_ =>
         {
-            _log.Error("This node did not join the hub's other nodes within {Seconds} s. They cannot be reached, or "
+            _log.Warning("This node did not join the hub's other nodes within {Seconds} s. They cannot be reached, or "
                 + "too few of them are running. The node stops and must be started again", timeout.TotalSeconds);
             Context.System.Terminate();
         });

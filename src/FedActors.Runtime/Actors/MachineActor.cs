@@ -11,6 +11,8 @@ public abstract class MachineActor(StateMachine machine, TimeProvider clock, Mac
 
     protected MachineHost Host => host;
 
+    protected StateMachine Machine => machine;
+
     /// <summary>Carries out one effect. Override this for the machine's own effects.</summary>
     protected virtual void CarryOut(Effect effect) => host.CarryOut(effect, Timers);
 

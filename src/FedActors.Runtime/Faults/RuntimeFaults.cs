@@ -191,7 +191,7 @@ public static class RuntimeFaults
     /// <summary>The node requires TLS, but the database server does not offer it, or its certificate is not trusted or
     /// has another host name.</summary>
     /// <remedy>Set <c>root-certificate</c> to the root of the server's certificate, and <c>host</c> to the name in the
-    /// certificate.</remedy>
+    /// certificate. For a server on the same machine, you can set <c>tls = off</c> instead.</remedy>
     public static readonly FaultNumber DatabaseTlsFailed = new(7135, ExitCode.CannotConnect);
 
     /// <summary>The password file is missing or empty, or other users of this machine can read it.</summary>
@@ -302,6 +302,14 @@ public static class RuntimeFaults
     /// <remedy>Send the command to the node that the message names. <c>fedactors cluster show</c> works at every node.
     /// If it shows no leader, most of the hub's nodes are away or a new leader is taking over.</remedy>
     public static readonly FaultNumber NodeNotLeading = new(7102, ExitCode.NotReady);
+
+    /// <summary>The node stopped by itself because it could not continue. A hub's node was removed by the other nodes
+    /// or was replaced while it was suspended, or a member lost its hub. A node also stops if it cannot join
+    /// the cluster within a minute.</summary>
+    /// <remedy>Start the node again. systemd does this automatically. If the node stops again at once, read the
+    /// warnings above this one. At a hospital, run <c>fedactors doctor --config node.conf</c>, which calls the hub. The
+    /// hub's log then gives the reason.</remedy>
+    public static readonly FaultNumber NodeEnded = new(7103, ExitCode.Failed);
 
     /// <summary>The caller's role may not run this command. The hub's own machine has the role operator. The hub
     /// journals the refusal. The exit code is 2.</summary>

@@ -7,9 +7,45 @@ namespace FedActors.Runtime.Hocon;
 /// <summary>What the readers of a hub's and a hospital's node file share.</summary>
 public static class NodeText
 {
-    /// <summary>The file's own settings, without defaults.</summary>
-    /// <exception cref="FaultException">The file is missing, cannot be read, or is not HOCON.</exception>
-    public static Config Parse(string path)
+    // The data officer's commands read these keys from the file, and would miss an override.
+    private static readonly string[] OfficerKeys = ["datasets", "opted-out", "privacy", "maximum-access", "trainers"];
+
+    /// <summary>The node's own settings, without defaults.</summary>
+    /// <param name="overrides">Each is <c>KEY=VALUE</c>, and wins over the file and over earlier ones.</param>
+    /// <exception cref="FaultException">The file is missing, or it or an override cannot be read.</exception>
+    public static Config Parse(string path, params IEnumerable<string> overrides)
+    {
+        var settings = ParseFile(path);
+        foreach (var assignment in overrides)
+            settings = ParseOverride(assignment).WithFallback(settings);
+        return settings;
+    }
+
+    /// <summary>The absolute path of the folder that a key of the section <c>node</c> names.</summary>
+    public static string ReadFolder(HoconReader node, string key)
+    {
+        var path = node.Filled(key, "The path is empty.",
+            "Write a path. A relative path starts at this file's folder.");
+        return Path.Combine(node.Folder, path);
+    }
+
+    private static Config ParseOverride(string assignment)
+    {
+        if (assignment.Split('=', 2, StringSplitOptions.TrimEntries) is not [var key, var value]
+            || !key.StartsWith("node.", StringComparison.Ordinal))
+            throw new FaultException(new Fault(InputFaults.Usage, "An override must have the form node.KEY=VALUE.",
+                "--set", "Write, for example, --set node.hub.address=hub2.example.org:7071."));
+        // An address or a path needs no quotes of its own.
+        var hocon = value is ['[' or '{' or '"', ..] ? value : HoconWriter.WriteValue(value);
+        var setting = HoconFile.Parse($"{key} = {hocon}", $"--set {key}");
+        if (OfficerKeys.FirstOrDefault(name => setting.HasPath($"node.hospital.{name}")) is { } shared)
+            throw new FaultException(new Fault(InputFaults.Usage,
+                $"The data officer's commands read node.hospital.{shared} from the node file, and would not see "
+                    + "this value.", $"--set {key}", "Write the value into the node file."));
+        return setting;
+    }
+
+    private static Config ParseFile(string path)
     {
         if (!File.Exists(path))
             throw new FaultException(new Fault(RuntimeFaults.NodeFileMissing, $"There is no file '{path}'.", path,
@@ -25,13 +61,5 @@ public static class NodeText
         {
             throw new FaultException(e.Faults[0] with { Number = RuntimeFaults.NodeFileUnreadable });
         }
-    }
-
-    /// <summary>The absolute path of the folder that a key of the section <c>node</c> names.</summary>
-    public static string ReadFolder(HoconReader node, string key)
-    {
-        var path = node.Filled(key, "The path is empty.",
-            "Write a path. A relative path starts at this file's folder.");
-        return Path.Combine(node.Folder, path);
     }
 }

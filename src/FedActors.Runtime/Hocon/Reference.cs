@@ -33,7 +33,8 @@ public static class Reference
                 .FirstOrDefault(found => found is not null);
     }
 
-    private static Config Load(string name)
+    /// <summary>An embedded file of <c>hocon/</c>.</summary>
+    public static Config Load(string name)
     {
         using var stream = typeof(Reference).Assembly.GetManifestResourceStream($"FedActors.{name}")
             ?? throw new InvalidOperationException($"{name} is not embedded in this assembly.");

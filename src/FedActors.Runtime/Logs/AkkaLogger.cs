@@ -4,6 +4,7 @@ using Akka.Actor;
 using Akka.Configuration;
 using Akka.Event;
 using Akka.Hosting.Logging;
+using FedActors.Protocol.Machines;
 using Microsoft.Extensions.Logging;
 using LogLevel = Microsoft.Extensions.Logging.LogLevel;
 
@@ -40,7 +41,10 @@ public sealed partial class AkkaLogger : LoggerFactoryLogger
             return;
         if (!Context.System.Settings.LogFilter.ShouldTryKeepMessage(log, out _))
             return;
-        var line = new LogRecord(log.Timestamp, ReadLevel(log), log.LogSource, $"{log.Message}");
+        var line = new LogRecord(log.Timestamp, ReadLevel(log), log.LogSource, $"{log.Message}")
+        {
+            Component = IsOfNetwork(log) ? LogRecord.AkkaComponent : MainActors.FindInPath(log.LogSource),
+        };
         if (IsOfRemote(log))
         {
             WriteShortened(line, log);
@@ -85,6 +89,11 @@ public sealed partial class AkkaLogger : LoggerFactoryLogger
     private static bool IsOfRemote(LogEvent line) =>
         line.LogSource.StartsWith("remoting", StringComparison.Ordinal)
             || line.LogClass.FullName!.StartsWith("Akka.Remote.", StringComparison.Ordinal);
+
+    private static bool IsOfNetwork(LogEvent line) => IsOfRemote(line)
+        || line.LogSource.Contains("/system/endpointManager", StringComparison.Ordinal)
+        || line.LogSource.StartsWith("Cluster", StringComparison.Ordinal)
+        || line.LogClass.FullName!.StartsWith("Akka.Cluster.", StringComparison.Ordinal);
 
     private int Count(string text)
     {

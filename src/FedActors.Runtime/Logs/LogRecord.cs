@@ -11,18 +11,27 @@ namespace FedActors.Runtime.Logs;
 /// <param name="Source">The actor or class that wrote the line.</param>
 public sealed record LogRecord(DateTime Time, LogLevel Level, string Source, string Message)
 {
+    /// <summary>Marks the lines of Akka.Remote and Akka.Cluster.</summary>
+    public const string AkkaComponent = "Akka";
+
     private static readonly JsonSerializerOptions Json =
         new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
 
     /// <summary>The values in the message, by name.</summary>
     public IEnumerable<KeyValuePair<string, object>> Values { get; init; } = [];
 
+    /// <summary>One of the four main actors, or <see cref="AkkaComponent"/>. Null for all other sources.</summary>
+    public string? Component { get; init; }
+
     /// <summary>Adds an exception to the message, without its stack trace and its inner exceptions.</summary>
     public LogRecord WithCause(Exception? cause) =>
         cause is null ? this : this with { Message = $"{Message} ({cause.GetType().Name}: {cause.Message})" };
 
-    public string ToText() =>
-        string.Create(CultureInfo.InvariantCulture, $"{Time:yyyy-MM-dd HH:mm:ss.fff} {LevelName} {Message}");
+    public string ToText()
+    {
+        var text = Component is null ? Message : $"[{Component}] {Message}";
+        return string.Create(CultureInfo.InvariantCulture, $"{Time:yyyy-MM-dd HH:mm:ss.fff} {LevelName} {text}");
+    }
 
     public string ToJson()
     {
@@ -33,6 +42,8 @@ public sealed record LogRecord(DateTime Time, LogLevel Level, string Source, str
             ["source"] = Source,
             ["message"] = Message,
         };
+        if (Component is not null)
+            line["component"] = Component;
         var values = new JsonObject();
         foreach (var (name, value) in Values)
             values[name] = ToNode(value);

@@ -57,7 +57,8 @@ public sealed class IdentityFolder(string path)
     public IdentityOwner ReadOwner()
     {
         var unreadable = new Fault(RuntimeFaults.IdentityUnreadable, "This is not the identity folder of a member.",
-            path, "Run 'fedactors join FILE.invite' first. Check that this user may read the folder that it makes.");
+            path, "Run 'fedactors join FILE.invite' first. Check that this user may read the folder that it makes. "
+                + "A new federation gets its invitations from 'fedactors office init': see docs/operator.md.");
         var owner = MembershipJson.Read<IdentityOwner>(OwnerPath, unreadable);
         return Digest.TryParse(owner.Fingerprint, out _) ? owner : throw new FaultException(unreadable);
     }

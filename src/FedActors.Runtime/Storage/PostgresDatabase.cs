@@ -86,7 +86,7 @@ public sealed class PostgresDatabase : StateDatabase
             return Refuse(plan, RuntimeFaults.DatabaseTlsFailed,
                 $"The TLS connection to the server failed: {cause.Message.TrimEnd('.')}.", "tls",
                 "Set root-certificate to the root of the server's certificate. Set host to the name "
-                    + "in that certificate.");
+                    + "in that certificate. For a server on this machine, you can set tls = off instead.");
         if (e.Message.Contains("password", StringComparison.Ordinal))
             return RefuseLogin(plan, "the server needs a password, but none is set");
         return Refuse(plan, RuntimeFaults.DatabaseFailed,

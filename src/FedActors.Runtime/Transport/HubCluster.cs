@@ -43,8 +43,10 @@ public static class HubCluster
 
     /// <summary>The hospital gateway of a node, for a hospital that is a member.</summary>
     public static IActorRef GatewayOf(HostPort node, ActorSystem site) =>
-        ((ExtendedActorSystem)site).Provider.ResolveActorRef(
-            $"akka.ssl.tcp://{Name}@{node}/user/{GatewayName}");
+        ((ExtendedActorSystem)site).Provider.ResolveActorRef($"{AddressOf(node)}/user/{GatewayName}");
+
+    /// <summary>Akka's address of the node with this <c>cluster.self</c>.</summary>
+    public static Address AddressOf(HostPort node) => Address.Parse($"akka.ssl.tcp://{Name}@{node}");
 
     /// <summary>The node that leads the hub: the oldest one that is up and may lead. Null if there is none.</summary>
     public static Member? LeaderOf(ClusterEvent.CurrentClusterState cluster) => cluster.Members
@@ -88,7 +90,9 @@ public static class HubCluster
         AkkaConfigurationBuilder akka, ClusterPlan plan, MemberIdentity identity, HostPort? hospitalsAt,
         TimeProvider clock)
     {
-        var seeds = string.Join(", ", plan.Nodes.Select(node => $"\"akka.ssl.tcp://{Name}@{node}\""));
+        // A hospital joins later, when the leader has said that it may.
+        var seedNodes = identity.Role == Role.Hub ? plan.Nodes : [];
+        var seeds = string.Join(", ", seedNodes.Select(node => $"\"{AddressOf(node)}\""));
         var roles = string.Join(", ", plan.Roles
             .Concat(hospitalsAt is null ? [] : [$"{HospitalsAt}{hospitalsAt}"]).Select(role => $"\"{role}\""));
         var config = ConfigurationFactory.ParseString($$"""
@@ -121,8 +125,15 @@ public static class HubCluster
                 # Hospitals and aggregators do not lead and do not count for the majority.
                 role.{{ClusterRole.Coordinating}}.min-nr-of-members = {{plan.Nodes.Length / 2 + 1}}
                 downing-provider-class = "Akka.Cluster.SBR.SplitBrainResolverProvider, Akka.Cluster"
-                split-brain-resolver { active-strategy = keep-majority, keep-majority.role = "{{ClusterRole.Coordinating}}",
-                    stable-after = {{plan.StableAfter.TotalMilliseconds}}ms }
+                # The term in the database fences a former leader. So its successor need not wait until it has stopped.
+                down-removal-margin = 500ms
+                split-brain-resolver {
+                  active-strategy = keep-majority
+                  keep-majority.role = "{{ClusterRole.Coordinating}}"
+                  stable-after = {{plan.StableAfter.TotalMilliseconds}}ms
+                  # Otherwise a hospital that fails a few seconds after the leader would stop the whole cluster.
+                  down-all-when-unstable = off
+                }
               }
             }
             """).WithFallback(Refusing).WithFallback(Lively).WithFallback(ClusterSingleton.DefaultConfig());

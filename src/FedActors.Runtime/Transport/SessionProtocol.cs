@@ -84,8 +84,7 @@ public static class SessionProtocol
     public sealed record Mail(ImmutableArray<Envelope> Messages) : WithMembers;
 
     /// <summary>Hub → hospital. This node does not lead the hub.</summary>
-    /// <param name="Leader">The host:port where the leading node accepts hospitals; empty if it is not known.</param>
-    public sealed record NotLeading(string Leader) : IWireMessage;
+    public sealed record NotLeading : IWireMessage;
 
     /// <summary>Hub → hospital. The hub's nonce. Both nonces together identify the session.</summary>
     /// <param name="HubNonce">Random, new for each start of the hub.</param>

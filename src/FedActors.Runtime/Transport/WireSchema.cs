@@ -21,7 +21,7 @@ public static class WireSchema
         Message<MailWanted>("mail-wanted/1", "Hospital", "Session", "Heard", "Wait", "Signature", "Version"),
         Message<Mail>("mail/1", "Messages", "MembersVersion"),
         Message<Broken>("broken/1", "Session"),
-        Message<NotLeading>("not-leading/1", "Leader"),
+        Message<NotLeading>("not-leading/1"),
         Message<FileWanted>("file-wanted/1", "File"),
         Message<Pulse>("pulse/1", "Heard"),
 

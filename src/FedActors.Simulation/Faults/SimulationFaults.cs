@@ -20,4 +20,10 @@ public static class SimulationFaults
     /// <remedy>Follow the message. To continue an earlier job, rehearse that job with <c>--keep</c>, and submit the
     /// second job to its hub.</remedy>
     public static readonly FaultNumber NotForRehearsal = new(8003, ExitCode.BadInput);
+
+    /// <summary>With <c>--cluster</c>, a demo or rehearsal starts a PostgreSQL server of its own. PostgreSQL is not
+    /// installed, or has not started.</summary>
+    /// <remedy>Run <c>sudo apt install postgresql</c>, or <c>conda install -c conda-forge postgresql</c> without root.
+    /// Otherwise put the folder of <c>initdb</c> on the PATH. On Windows, use WSL.</remedy>
+    public static readonly FaultNumber PostgresUnavailable = new(8004, ExitCode.BadInput);
 }

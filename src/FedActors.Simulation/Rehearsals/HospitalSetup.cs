@@ -29,6 +29,9 @@ public sealed class HospitalSetup(RehearsedJob job, RehearsedHospital hospital, 
     /// <inheritdoc cref="RehearsedStudy.LifetimeEpsilon"/>
     public double LifetimeEpsilon { get; init; } = SimulatedPrivacy.EpsilonLifetime;
 
+    /// <summary>Null if the hospital connects over HTTPS.</summary>
+    public LocalCluster? Cluster { get; init; }
+
     /// <summary>Writes the hospital's files, and returns the path of its node file.</summary>
     /// <exception cref="FaultException">FA-8003: a file of the job has the name of one of the node's files.</exception>
     public string Write(TimeProvider clock)
@@ -38,18 +41,16 @@ public sealed class HospitalSetup(RehearsedJob job, RehearsedHospital hospital, 
         File.WriteAllText(PathOf(DictionaryFile.UsualName), DictionaryFile.Write(job.Job.Dictionary));
         WritePolicy();
         PrivacyLedgerFile.CreateWithKey(PathOf(LedgerName), PolicyFile.Read(PathOf(PolicyName)), clock.GetUtcNow());
-        var settings = new JsonObject
+        var settings = Cluster?.DescribeMember() ?? [];
+        settings["proxy"] = new JsonObject { ["address"] = Proxy ?? "none" };
+        settings["privacy"] = new JsonObject { ["policy"] = PolicyName, ["ledger"] = LedgerName };
+        settings["datasets"] = new JsonObject
         {
-            ["proxy"] = new JsonObject { ["address"] = Proxy ?? "none" },
-            ["privacy"] = new JsonObject { ["policy"] = PolicyName, ["ledger"] = LedgerName },
-            ["datasets"] = new JsonObject
+            [job.Dataset] = new JsonObject
             {
-                [job.Dataset] = new JsonObject
-                {
-                    ["query"] = $"SELECT * FROM '{TableName}'",
-                    ["dictionary"] = DictionaryFile.UsualName,
-                    ["memory"] = source.MemoryMegabytes,
-                },
+                ["query"] = $"SELECT * FROM '{TableName}'",
+                ["dictionary"] = DictionaryFile.UsualName,
+                ["memory"] = source.MemoryMegabytes,
             },
         };
         if (job.Opened.Program is { } program)

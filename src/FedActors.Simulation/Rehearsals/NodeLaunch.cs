@@ -13,4 +13,15 @@ public sealed record NodeLaunch(string Name, string NodeFile)
 
     /// <summary>Environment variables in addition to those of this process.</summary>
     public IReadOnlyDictionary<string, string> Variables { get; init; } = ImmutableDictionary<string, string>.Empty;
+
+    /// <summary>The values of <c>--set</c>, each as KEY=VALUE.</summary>
+    public ImmutableArray<string> Overrides { get; init; } = [];
+
+    /// <summary>The program and all its arguments.</summary>
+    public string[] ListWords() =>
+        [.. Command, "--config", NodeFile, .. Overrides.SelectMany(assignment => new[] { "--set", assignment })];
+
+    /// <summary>The command, as a person types it.</summary>
+    public string WriteCommand() =>
+        string.Join(' ', ListWords().Select(word => word.Contains(' ') ? $"\"{word}\"" : word));
 }

@@ -1,6 +1,8 @@
 using System.Text.RegularExpressions;
 using FedActors.Hospital.Faults;
 using FedActors.Protocol.Faults;
+using FedActors.Runtime.Faults;
+using FedActors.Runtime.Logs;
 using FedActors.Simulation.Faults;
 
 namespace FedActors.Simulation.Rehearsals;
@@ -22,6 +24,17 @@ public static partial class NodeLog
 
     /// <summary>Whether a node says in this line that its start goes on.</summary>
     public static bool IsStarting(string line) => line.EndsWith("The node is still starting", StringComparison.Ordinal);
+
+    /// <summary>Whether a node says in this line that it has become the leader.</summary>
+    public static bool TakesLead(string line) => line.Contains("This node now leads the hub", StringComparison.Ordinal);
+
+    /// <summary>Whether Akka reports on connections or cluster members in this line.</summary>
+    public static bool IsOfAkka(string line) =>
+        TimeAndLevel().Match(line).Groups["component"].Value == LogRecord.AkkaComponent;
+
+    /// <summary>Whether a node has stopped itself, for example because its cluster has removed it.</summary>
+    public static bool AsksForRestart(IEnumerable<string> lines) =>
+        lines.Any(line => line.StartsWith(RuntimeFaults.NodeEnded.Code(), StringComparison.Ordinal));
 
     /// <summary>Whether SIGTERM or SIGKILL has ended a node, and not a fault of its own.</summary>
     public static bool WasEndedFromOutside(int exitCode) => exitCode is 0 or Signalled + 9 or Signalled + 15;
@@ -57,6 +70,6 @@ public static partial class NodeLog
         return string.Join(' ', problems.Distinct().TakeLast(ShownLines));
     }
 
-    [GeneratedRegex(@"^\d{4}-\d\d-\d\d [\d:.]+ (?<level>[a-z]+) ")]
+    [GeneratedRegex(@"^\d{4}-\d\d-\d\d [\d:.]+ (?<level>[a-z]+) (\[(?<component>\w+)\] )?")]
     private static partial Regex TimeAndLevel();
 }

@@ -17,7 +17,7 @@ namespace FedActors.Simulation.Rehearsals;
 /// <summary>
 /// Plays the people of a federation on this machine. It starts the nodes, proposes and approves a study, and then
 /// submits, watches and exports its jobs. An exact job waits for a killed node, so the rehearsal starts that node
-/// again. Any other failure of a node ends the rehearsal.
+/// again. In a cluster, a killed node of the hub stays dead. Any other failure of a node ends the rehearsal.
 /// </summary>
 public sealed class Rehearsal : IAsyncDisposable
 {
@@ -42,6 +42,8 @@ public sealed class Rehearsal : IAsyncDisposable
     private readonly HashSet<string> _shownRounds = [];
     private readonly Dictionary<(string Job, int Round), double> _roundSeconds = [];
     private readonly Lock _starting = new();
+    private readonly List<NodeLaunch> _launches = [];
+    private LocalCluster? _cluster;
     private bool _restartsNodes;
     private bool _showsWarnings = true;
 
@@ -60,10 +62,17 @@ public sealed class Rehearsal : IAsyncDisposable
         _federation = new LocalFederation("rehearsal", Path.Combine(folder, RehearsalFolder.Office),
             Path.Combine(folder, RehearsalFolder.Nodes), port, progress.Clock);
         _federation.Logged += OnLogged;
+        _federation.Logged += ShowLeader;
     }
 
     /// <inheritdoc cref="HospitalSetup.Proxy"/>
     public string? Proxy { get; init; }
+
+    /// <summary>Whether the federation is a <see cref="LocalCluster"/>.</summary>
+    public bool IsCluster { get; init; }
+
+    /// <summary>The node that has last become the leader of the cluster; null if none has.</summary>
+    public LocalNode? Leader { get; private set; }
 
     public NodeStarter StartNode { get; init; } = NodeProcess.Start;
 
@@ -71,8 +80,6 @@ public sealed class Rehearsal : IAsyncDisposable
     public LocalFederation Federation => _federation;
 
     private string Endpoint => $"127.0.0.1:{_managementPort}";
-
-    private HubEndpoint Loopback => HubEndpoint.AtLoopback(Endpoint);
 
     private IEnumerable<string> Sites => _study.Setup.Hospitals.Select(hospital => hospital.Site);
 
@@ -84,8 +91,7 @@ public sealed class Rehearsal : IAsyncDisposable
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancel);
         var work = ConductAsync(stop.Token);
         await Task.WhenAny(work, _failure.Task);
-        lock (_starting)
-            _restartsNodes = false;
+        StopRestarting();
         if (!_failure.Task.IsCompleted)
             return await work;
         await stop.CancelAsync();
@@ -105,12 +111,12 @@ public sealed class Rehearsal : IAsyncDisposable
 
         async Task SubmitAsync()
         {
-            await StartNodesAsync(cancel);
-            using var hub = await ConnectAsync(cancel);
+            using var hub = await StartHubAsync(cancel);
+            await StartHospitalsAsync(hub, cancel);
             var researcher = new Researcher(hub, _progress);
             await ProposeAsync(hub, researcher, cancel);
             await Task.WhenAll(Sites.Except([site]).Select(other => ApproveAsync(other, cancel)));
-            await SubmitJobsAsync(researcher, cancel);
+            await RepeatIfHubIsAwayAsync(() => SubmitJobsAsync(researcher, cancel), cancel);
         }
     }
 
@@ -124,8 +130,14 @@ public sealed class Rehearsal : IAsyncDisposable
     }
 
     /// <summary>Connects to the hub as the rehearsal's researcher.</summary>
-    public Task<HubEndpoint> ConnectAsync(CancellationToken cancel) =>
-        HubEndpoint.ConnectAsync(_federation.IdentityOf(LocalFederation.Researcher), _progress, cancel);
+    public Task<HubEndpoint> ConnectAsync(CancellationToken cancel) => RepeatIfHubIsAwayAsync(
+        () => HubEndpoint.ConnectAsync(_federation.IdentityOf(LocalFederation.Researcher), _progress, cancel), cancel);
+
+    /// <summary>The newest process of each node.</summary>
+    public IEnumerable<RehearsalResult.Process> ListNodes() =>
+        from launch in _launches
+        let node = _federation.Nodes[launch.Name]
+        select new RehearsalResult.Process(node.Name, node.Id, node.LogFile, launch.WriteCommand());
 
     public string LocateNodeFile(string site) => _federation.PathOf(site, "node.conf");
 
@@ -144,34 +156,33 @@ public sealed class Rehearsal : IAsyncDisposable
               fedactors releases list --config {LocateNodeFile(Sites.First())}
               fedactors doctor --config {LocateNodeFile(Sites.First())}
             """);
-        var ends = _federation.Nodes.Values.Select(async node =>
-        {
-            var fault = await ExplainEndAsync(node).WaitAsync(cancel);
-            var launch = new NodeLaunch(node.Name, _federation.PathOf(node.Name, "node.conf"));
-            Say($"{fault.What} Its log is {fault.Where}. To start it again, run:\n"
-                + $"  {string.Join(' ', launch.Command)} --config {launch.NodeFile}");
-        });
+        var ends = _launches.Select(async launch =>
+            OfferRestart(launch, await ExplainEndAsync(_federation.Nodes[launch.Name]).WaitAsync(cancel)));
         await Task.WhenAll(ends).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
     public async ValueTask DisposeAsync()
     {
         _federation.Logged -= OnLogged;
+        _federation.Logged -= ShowLeader;
+        StopRestarting();
         await _federation.StopAsync(StopTimeout);
+        if (_cluster is not null)
+            await _cluster.DisposeAsync();
     }
 
     private async Task<RehearsalResult> ConductAsync(CancellationToken cancel)
     {
         var began = _progress.Clock.GetTimestamp();
-        await StartNodesAsync(cancel);
-        using var hub = await ConnectAsync(cancel);
+        using var hub = await StartHubAsync(cancel);
+        await StartHospitalsAsync(hub, cancel);
         var researcher = new Researcher(hub, _progress);
         await ProposeAsync(hub, researcher, cancel);
         foreach (var site in Sites)
             await ApproveAsync(site, cancel);
 
         lock (_starting)
-            _restartsNodes = IsExact || !_study.Jobs.Any(job => job.Opened.Trains);
+            _restartsNodes = IsCluster || IsExact || !_study.Jobs.Any(job => job.Opened.Trains);
         Say("All hospitals have approved the study. "
             + $"Submitting {string.Join(", ", _study.Jobs.Select(NameForProgress))}.");
         var submitted = _progress.Clock.GetTimestamp();
@@ -181,12 +192,10 @@ public sealed class Rehearsal : IAsyncDisposable
 
         var warnings = results.SelectMany(result => result.Warnings.Select(
             warning => _study.IsFromFile ? $"{result.Job}: {warning}" : $"{warning}"));
-        var nodes = Sites.Prepend(Hub).Select(site => _federation.Nodes[site])
-            .Select(node => new RehearsalResult.Process(node.Name, node.Id, node.LogFile));
         var single = _study.IsFromFile ? null : results[0];
         return new RehearsalResult(single?.Job ?? _study.Name, [.. Sites], single?.WeightsSha256,
             [.. warnings, .. _dropouts.Values], _progress.Clock.GetElapsedTime(began).TotalSeconds, _folder, Endpoint,
-            [.. nodes])
+            [.. ListNodes()])
         {
             Tested = single is null ? null : FinalEvaluation.Describe(single),
             ModelSha256 = single?.ModelSha256,
@@ -230,29 +239,48 @@ public sealed class Rehearsal : IAsyncDisposable
         return outcomes.ConvertAll(outcome => outcome.Result!);
     }
 
-    private async Task StartNodesAsync(CancellationToken cancel)
+    private async Task<HubEndpoint> StartHubAsync(CancellationToken cancel)
     {
-        var level = _study.MaximumAccess;
-        Say($"Starting a hub and {Sites.Count()} hospitals. Their policies allow the level {EnumText.Of(level)}.");
+        if (IsCluster)
+        {
+            _cluster = new LocalCluster(_federation);
+            Say($"PostgreSQL runs in {await _cluster.Database.WaitUntilReadyAsync(cancel)}.");
+            _restartsNodes = true;
+        }
+        Say($"Starting a hub and {Sites.Count()} hospitals. "
+            + $"Their policies allow the level {EnumText.Of(_study.MaximumAccess)}.");
         _federation.Enrol([Hub, .. Sites]);
         _federation.Enrol(Role.Researcher, LocalFederation.Researcher);
-        var hub = Start(Hub, _federation.WriteNodeFile(Hub, $"hub.management.port = {_managementPort}"));
-        var files = _study.Setup.Hospitals.ToDictionary(
-            hospital => hospital.Site,
-            hospital => new HospitalSetup(_study.Setup, hospital, _federation)
-            {
-                Proxy = Proxy,
-                MaximumAccess = level,
-                LifetimeEpsilon = _study.LifetimeEpsilon,
-            }.Write(_progress.Clock));
-        // Ask no endpoint before our hub owns it. With --port, the hub of another federation could answer there.
-        await WaitForAsync(() => Task.FromResult<string[]>(hub.IsListening ? [] : [Hub]), cancel);
+        var hubs = _cluster?.WriteHubs(Sites)
+            ?? [new NodeLaunch(Hub, _federation.WriteNodeFile(Hub, $"hub.management.port = {_managementPort}"))];
+        foreach (var launch in hubs)
+            Launch(launch, cancel);
+        var silent = hubs.Select(hub => hub.Name).Where(name => !_federation.Nodes[name].IsListening);
+        // Ask no port before our hub owns it. With --port, the hub of another federation could answer there.
+        await WaitForAsync(() => Task.FromResult(silent.ToArray()), cancel);
+        if (IsCluster)
+            await WaitForAsync(() => Task.FromResult<string[]>(Leader is null ? [hubs[0].Name] : []), cancel);
+        return await ConnectAsync(cancel);
+    }
+
+    private async Task StartHospitalsAsync(HubEndpoint hub, CancellationToken cancel)
+    {
         // A few nodes start at a time. Otherwise they would keep the hub from answering.
-        foreach (var sites in Sites.Chunk(4 * Environment.ProcessorCount))
+        foreach (var hospitals in _study.Setup.Hospitals.Chunk(4 * Environment.ProcessorCount))
         {
-            foreach (var site in sites)
-                Start(site, files[site]);
-            await WaitForAsync(async () => [.. sites.Except(await ListConnectedAsync(cancel))], cancel);
+            foreach (var hospital in hospitals)
+            {
+                var setup = new HospitalSetup(_study.Setup, hospital, _federation)
+                {
+                    Proxy = Proxy,
+                    MaximumAccess = _study.MaximumAccess,
+                    LifetimeEpsilon = _study.LifetimeEpsilon,
+                    Cluster = _cluster,
+                };
+                Launch(new NodeLaunch(hospital.Site, setup.Write(_progress.Clock)), cancel);
+            }
+            var sites = Array.ConvertAll(hospitals, hospital => hospital.Site);
+            await WaitForAsync(async () => [.. sites.Except(await ListConnectedAsync(hub, cancel))], cancel);
             Say($"Connected: {string.Join(", ", sites)}.");
         }
     }
@@ -263,7 +291,8 @@ public sealed class Rehearsal : IAsyncDisposable
         foreach (var job in _study.Jobs)
             await File.WriteAllTextAsync(LocateJobFile(job), job.Text, cancel);
         await File.WriteAllTextAsync(file, _study.Write(_progress.Clock.GetUtcNow()), cancel);
-        await OperatorClient.AskAsync<StudyDetails>(hub, researcher.SignStudy(file), cancel);
+        var proposal = researcher.SignStudy(file);
+        await RepeatIfHubIsAwayAsync(() => OperatorClient.AskAsync<StudyDetails>(hub, proposal, cancel), cancel);
     }
 
     private async Task ApproveAsync(string site, CancellationToken cancel)
@@ -273,32 +302,50 @@ public sealed class Rehearsal : IAsyncDisposable
         await Task.Run(() => officer.Approve(_study.Name), cancel);
     }
 
-    private LocalNode Start(string site, string nodeFile, int restarts = 0)
+    private void Launch(NodeLaunch launch, CancellationToken cancel)
     {
-        var node = _federation.Start(new NodeLaunch(site, nodeFile), StartNode);
-        _ = WatchNodeAsync(node, nodeFile, restarts);
-        return node;
+        _launches.Add(launch);
+        _ = WatchNodeAsync(_federation.Start(launch, StartNode), launch, restarts: 0, cancel);
     }
 
-    private async Task WatchNodeAsync(LocalNode node, string nodeFile, int restarts)
+    private async Task WatchNodeAsync(LocalNode node, NodeLaunch launch, int restarts, CancellationToken cancel)
     {
-        var exitCode = await node.Ended;
+        var wasKilled = NodeLog.WasEndedFromOutside(await node.Ended);
         if (restarts > 0 && NodeLog.RunsAlready(node.Lines))
         {
             Say($"  Somebody else has started node {node.Name}. The rehearsal will not stop that process.");
             return;
         }
         var fault = await ExplainEndAsync(node);
+        var wasRemoved = IsCluster && NodeLog.AsksForRestart(node.Lines);
         lock (_starting)
         {
-            if (_restartsNodes && restarts < MostRestarts && NodeLog.WasEndedFromOutside(exitCode))
+            var mayGoOn = _restartsNodes && !cancel.IsCancellationRequested && restarts < MostRestarts;
+            if (!mayGoOn || !(wasKilled || wasRemoved))
             {
-                Say($"  {fault.What} The job waits for it, so it is started again.");
-                Start(node.Name, nodeFile, restarts + 1);
-                return;
+                _failure.TrySetResult(fault);
+            }
+            else if (wasKilled && LocalCluster.Hubs.Contains(node.Name))
+            {
+                OfferRestart(launch, fault);
+            }
+            else
+            {
+                Say(wasKilled
+                    ? $"  {fault.What} The job waits for it, so it is started again."
+                    : $"  Node {node.Name} has lost the cluster, and is started again. Two nodes of the hub must run.");
+                _ = WatchNodeAsync(_federation.Start(launch, StartNode), launch, restarts + 1, cancel);
             }
         }
-        _failure.TrySetResult(fault);
+    }
+
+    private void OfferRestart(NodeLaunch launch, Fault end) =>
+        Say($"{end.What} Its log is {end.Where}. To start it again, run:\n  {launch.WriteCommand()}");
+
+    private void StopRestarting()
+    {
+        lock (_starting)
+            _restartsNodes = false;
     }
 
     // If the hub does not return, its supervisor reports the failure, and RunAsync cancels this loop.
@@ -336,12 +383,12 @@ public sealed class Rehearsal : IAsyncDisposable
         }
     }
 
-    private async Task<IEnumerable<string>> ListConnectedAsync(CancellationToken cancel)
+    private static async Task<IEnumerable<string>> ListConnectedAsync(HubEndpoint hub, CancellationToken cancel)
     {
         try
         {
             var request = new OperatorRequest.ListHospitals();
-            var listing = await OperatorClient.AskAsync<HospitalListing>(Loopback, request, cancel);
+            var listing = await OperatorClient.AskAsync<HospitalListing>(hub, request, cancel);
             return listing.Hospitals.Where(hospital => hospital.Attached).Select(hospital => hospital.Name);
         }
         catch (FaultException e) when (IsHubAway(e))
@@ -394,8 +441,11 @@ public sealed class Rehearsal : IAsyncDisposable
         _deadline.Observe(line);
         if (NodeLog.IsStarting(line) && node.Lines.Count(NodeLog.IsStarting) == ReportsOfSlowStart)
             Say($"  Node {node.Name} is still starting. The machine may be busy.");
+        // Each node of a cluster reports a lost peer many times. That is no failure of the rehearsal.
+        if (NodeLog.IsOfAkka(line))
+            return;
         var (level, message) = NodeLog.Split(line);
-        if (level == "error" && node.Name != Hub)
+        if (level == "error" && Sites.Contains(node.Name))
             _failure.TrySetResult(NodeLog.ExplainError(node.Name, node.Lines, node.LogFile));
         // The rehearsal plays the officers itself.
         else if (!_showsWarnings || message.Contains("waits for the data officer", StringComparison.Ordinal))
@@ -404,6 +454,14 @@ public sealed class Rehearsal : IAsyncDisposable
             _warnings.Add(node.Name, message);
         else if (TransferProgress.IsProgress(message))
             Say($"  [{node.Name}] {message}");
+    }
+
+    private void ShowLeader(LocalNode node, string line)
+    {
+        if (!NodeLog.TakesLead(line))
+            return;
+        Leader = node;
+        Say($"Node {node.Name} leads the hub. Its process is {node.Id}.");
     }
 
     private void Say(string text) => _progress.Say(text);

@@ -28,5 +28,6 @@ public sealed record RehearsalResult(
     /// <summary>From one offer to the next, as the hub has measured it.</summary>
     public double MedianRoundSeconds { get; init; }
 
-    public sealed record Process(string Name, int Pid, string Log);
+    /// <param name="Command">Starts this node by hand.</param>
+    public sealed record Process(string Name, int Pid, string Log, string Command);
 }

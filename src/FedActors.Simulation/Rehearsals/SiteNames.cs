@@ -13,7 +13,7 @@ public static partial class SiteNames
     {
         // Some file systems ignore upper and lower case.
         var taken = new HashSet<string>(
-            [LocalFederation.Hub, LocalFederation.Researcher], StringComparer.OrdinalIgnoreCase);
+            [LocalFederation.Hub, LocalFederation.Researcher, .. LocalCluster.Hubs], StringComparer.OrdinalIgnoreCase);
         var names = new Dictionary<HospitalId, string>();
         var renamed = new List<HospitalId>();
         foreach (var hospital in hospitals)

@@ -38,6 +38,21 @@ public sealed class RehearseTests
     }
 
     [Test]
+    [Category(Needs.Programs)]
+    [NonParallelizable]
+    public void A_cluster_from_the_templates_trains_the_simulated_model_and_removes_its_database()
+    {
+        using var job = new MadeUpJob();
+
+        var (exitCode, _, progress) = Fedactors.RunHere("rehearse", job.JobFile, "--cluster", "--out", job.Out);
+
+        Assert.That(exitCode, Is.Zero, progress);
+        AssertSameResult(job, progress);
+        Assert.That(File.ReadAllText(job.PathOf("out", "nodes", "berlin", "log")), Does.Contain("Welcome from"));
+        Assert.That(progress.Split("PostgreSQL runs in ")[1].Split('.')[0], Does.Not.Exist);
+    }
+
+    [Test]
     public void A_table_with_gaps_categories_and_repeated_rows_gives_the_simulated_model()
     {
         using var job = new MadeUpJob("""

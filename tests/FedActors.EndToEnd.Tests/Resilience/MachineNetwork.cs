@@ -10,8 +10,9 @@ namespace FedActors.EndToEnd.Tests.Resilience;
 [SupportedOSPlatform("linux")]
 public sealed class MachineNetwork : IDisposable
 {
-    // Names of interfaces have at most 15 characters.
-    private readonly string _name = $"fa{Environment.ProcessId % 100_000}";
+    private static int _created;
+
+    private readonly string _name;
     private readonly int _machines;
 
     public MachineNetwork(int machines)
@@ -19,10 +20,14 @@ public sealed class MachineNetwork : IDisposable
         Needs.RequireRoot();
         Needs.RequireProgram("/bin/ip", "iproute2");
         _machines = machines;
+        var number = Interlocked.Increment(ref _created);
+        // Names of interfaces have at most 15 characters.
+        _name = $"fa{Environment.ProcessId % 100_000}x{number}";
         // RFC 2544 reserves this address range for network tests.
-        var net = $"198.18.{Environment.ProcessId % 256}";
+        var net = $"198.18.{(Environment.ProcessId + number) % 256}";
+        OwnHost = $"{net}.1";
         Ip($"link add {Bridge} type bridge");
-        Ip($"addr add {net}.1/24 dev {Bridge}");
+        Ip($"addr add {OwnHost}/24 dev {Bridge}");
         Ip($"link set {Bridge} up");
         Hosts = [.. Enumerable.Range(0, machines).Select(machine => $"{net}.{machine + 2}")];
         for (var machine = 0; machine < machines; machine++)
@@ -35,6 +40,9 @@ public sealed class MachineNetwork : IDisposable
             Ip($"-n {Space(machine)} link set lo up");
         }
     }
+
+    /// <summary>The address at which the machines reach the test's own one.</summary>
+    public string OwnHost { get; }
 
     /// <summary>The machines' addresses, in ascending order.</summary>
     public string[] Hosts { get; }

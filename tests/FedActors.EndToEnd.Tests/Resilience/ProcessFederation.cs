@@ -3,6 +3,7 @@ using System.Diagnostics;
 using System.Runtime.Versioning;
 using FedActors.Core.Privacy;
 using FedActors.Core.Results;
+using FedActors.Node.Configuration;
 using FedActors.Simulation.Rehearsals;
 using Microsoft.Data.Sqlite;
 using Npgsql;
@@ -42,6 +43,9 @@ public sealed class ProcessFederation(
     /// <summary>The nodes that are processes; null for all. The others are <see cref="HostedNode"/>s.</summary>
     public string[]? Processes { get; init; }
 
+    /// <summary>The hospitals that are members of the hub's cluster.</summary>
+    public string[] Members { get; init; } = [];
+
     public string[] Hubs { get; } = hubNodes == 1 ? ["hub"]
         : [.. Enumerable.Range(1, hubNodes).Select(number => $"hub{number}")];
 
@@ -70,8 +74,8 @@ public sealed class ProcessFederation(
         }
         else
         {
-            (var files, hubs) = _files.WriteHubNodes(hubNodes, hub, cluster: "", StorageOf("hub"),
-                hosts: network?.Hosts);
+            var allowlist = $"hospitals = [{string.Join(", ", Members)}]";
+            (var files, hubs) = _files.WriteHubNodes(hubNodes, hub, allowlist, StorageOf("hub"), hosts: network?.Hosts);
             for (var i = 0; i < files.Length; i++)
                 _nodes[Hubs[i]] = files[i];
         }
@@ -80,7 +84,7 @@ public sealed class ProcessFederation(
         {
             if (hasLedgers)
                 WritePolicy(site);
-            _nodes[site] = _files.WriteHospital(site, StorageOf(site), keys);
+            _nodes[site] = _files.WriteHospital(site, StorageOf(site), $"{keys}\n{WriteMembership(site)}");
         }
     }
 
@@ -153,6 +157,13 @@ public sealed class ProcessFederation(
 
     /// <summary>The node's log since its last start.</summary>
     public string HeardOf(string node) => string.Join('\n', Running[node].Lines);
+
+    /// <summary>Kills a node, which is never started again.</summary>
+    public void Destroy(string node)
+    {
+        Signal(node, "KILL");
+        _nodes.Remove(node);
+    }
 
     /// <summary>Starts each node again that has ended, as systemd would. Returns their number.</summary>
     public int RestartEnded()
@@ -280,6 +291,17 @@ public sealed class ProcessFederation(
             if (asked.Contains(node.Name) && line.Contains(text, StringComparison.Ordinal))
                 found.TrySetResult(node.Name);
         }
+    }
+
+    private string WriteMembership(string hospital)
+    {
+        if (!Members.Contains(hospital))
+            return "";
+        var seeds = NodeFile.Read(_nodes[Hubs[0]]).Hub!.Cluster!.Nodes.Select(seed => $"\"{seed}\"");
+        return $$"""
+            attachment = member
+            cluster { nodes = [{{string.Join(", ", seeds)}}], self = "{{network!.OwnHost}}:{{FreePorts.Reserve()}}" }
+            """;
     }
 
     private string StorageOf(string site)

@@ -5,7 +5,8 @@ namespace FedActors.EndToEnd.Tests.Soak;
 
 /// <summary>Causes one fault after another, and restarts ended nodes as systemd would.</summary>
 [SupportedOSPlatform("linux")]
-internal sealed class SoakFaults(ProcessFederation federation, MachineNetwork network, Postgres server, int seed)
+internal sealed class SoakFaults(
+    ProcessFederation federation, MachineNetwork network, Postgres server, int seed, TimeSpan duration)
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(5);
 
@@ -16,9 +17,12 @@ internal sealed class SoakFaults(ProcessFederation federation, MachineNetwork ne
     private TimeSpan _lastCalm;
     private int _restarts;
 
-    /// <summary>Whether no cable is pulled, and every node of the hub is up.</summary>
-    public bool IsCalm => _repair is null && federation.Hubs.All(hub =>
+    /// <summary>Whether no cable is pulled, and every remaining node of the hub is up.</summary>
+    public bool IsCalm => _repair is null && federation.Hubs.Intersect(federation.Nodes).All(hub =>
         federation.HeardOf(hub).Contains(ProcessFederation.IsUp, StringComparison.Ordinal));
+
+    /// <summary>Whether a node is lost for good.</summary>
+    public bool HasDestroyed { get; private set; }
 
     public void Tick(TimeSpan now, bool mayStrike)
     {
@@ -30,14 +34,15 @@ internal sealed class SoakFaults(ProcessFederation federation, MachineNetwork ne
                 $"The hub has not recovered within {Timeout}. Seed: {seed}\n{federation.Heard}");
         if (now < _next)
             return;
+        var mustDestroy = !HasDestroyed && IsCalm && now > 0.75 * duration;
         if (_repair is not null)
         {
             _repair();
             _repair = null;
         }
-        else if (mayStrike)
+        else if (mayStrike || mustDestroy)
         {
-            var fault = Strike();
+            var fault = mustDestroy ? DestroyLeader() : Strike();
             _counts[fault] = _counts.GetValueOrDefault(fault) + 1;
             TestContext.Progress.WriteLine($"{now:mm\\:ss} {fault}");
         }
@@ -48,7 +53,7 @@ internal sealed class SoakFaults(ProcessFederation federation, MachineNetwork ne
         _counts.Select(count => $"{count.Key} | {count.Value}").Append($"restarts of nodes | {_restarts}");
 
     // A hub of three nodes bears the loss of one.
-    private string Strike() => _random.Next(IsCalm ? 10 : 3) switch
+    private string Strike() => _random.Next(IsCalm && !HasDestroyed ? 10 : 3) switch
     {
         < 3 => Kill(SoakJobs.Hospitals[_random.Next(1, SoakJobs.Hospitals.Length)], "kill -9 of a hospital"),
         < 5 => Kill(FindLeader(), "kill -9 of the leading node"),
@@ -59,6 +64,13 @@ internal sealed class SoakFaults(ProcessFederation federation, MachineNetwork ne
 
     private string FindLeader() => federation.Hubs.FirstOrDefault(
         hub => federation.HeardOf(hub).Contains("This node now leads the hub", StringComparison.Ordinal), "hub1");
+
+    private string DestroyLeader()
+    {
+        federation.Destroy(FindLeader());
+        HasDestroyed = true;
+        return "leading node lost for good";
+    }
 
     private string Kill(string node, string name)
     {

@@ -7,7 +7,8 @@ namespace FedActors.EndToEnd.Tests.Soak;
 
 /// <summary>
 /// A hub of three nodes on PostgreSQL and five hospitals run mixed jobs, while processes are killed and cables are
-/// pulled. Run it with <c>dotnet cake --target=Soak</c>. It writes its figures to <c>artifacts/soak.md</c>.
+/// pulled. Two hospitals are cluster members. In the last quarter, the leader is lost for good.
+/// Run it with <c>dotnet cake --target=Soak</c>. It writes its figures to <c>artifacts/soak.md</c>.
 /// </summary>
 [Platform(Include = "Linux")]
 [SupportedOSPlatform("linux")]
@@ -27,9 +28,12 @@ public sealed class SoakTests
         await TestContext.Progress.WriteLineAsync($"The seed of the faults is {seed}.");
         using var server = Postgres.Start();
         using var network = new MachineNetwork(3);
-        await using var federation = new ProcessFederation(server, hubNodes: 3, network, SoakJobs.Hospitals);
+        await using var federation = new ProcessFederation(server, hubNodes: 3, network, SoakJobs.Hospitals)
+        {
+            Members = SoakJobs.Hospitals[^2..],
+        };
         var jobs = new SoakJobs(federation);
-        var faults = new SoakFaults(federation, network, server, seed);
+        var faults = new SoakFaults(federation, network, server, seed, duration);
         var usage = new SoakUsage(federation, server);
         jobs.WriteFiles();
         await federation.StartNodesAsync();
@@ -39,7 +43,7 @@ public sealed class SoakTests
         using var end = new CancellationTokenSource(duration);
         var work = Task.WhenAll(Enumerable.Range(0, Researchers).Select(_ => Task.Run(() => jobs.RunAsync(end.Token))));
         using var seconds = new PeriodicTimer(TimeSpan.FromSeconds(1));
-        while (!work.IsCompleted || !faults.IsCalm)
+        while (!work.IsCompleted || !faults.IsCalm || !faults.HasDestroyed)
         {
             faults.Tick(clock.Elapsed, mayStrike: !end.IsCancellationRequested);
             usage.Sample(clock.Elapsed);

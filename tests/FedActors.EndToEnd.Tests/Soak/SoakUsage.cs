@@ -28,10 +28,11 @@ internal sealed class SoakUsage(ProcessFederation federation, Postgres server)
         {
             var files = new DirectoryInfo(federation.Office.PathOf(Spared, "state")).EnumerateFiles(
                 "*", SearchOption.AllDirectories).Sum(file => file.Length);
-            _readings.Add(new Reading(now, federation.Hubs.Max(MeasureMemory), MeasureMemory(Spared),
+            var hubs = federation.Hubs.Intersect(federation.Nodes).ToList();
+            _readings.Add(new Reading(now, hubs.Max(MeasureMemory), MeasureMemory(Spared),
                 MeasureDatabase("hub"), MeasureDatabase(Spared) + files)
             {
-                HubHeap = federation.Hubs.Max(MeasureHeap),
+                HubHeap = hubs.Max(MeasureHeap),
                 HospitalHeap = MeasureHeap(Spared),
             });
         }

@@ -19,7 +19,7 @@ public sealed class GatewayMachineTests : IDisposable
     private static readonly MadeUpStudy Members = new([Berlin]);
     private static readonly Peer Port = new Peer.Child("port"), Asker = new Peer.Child("asker");
 
-    private readonly GatewayMachine _machine = new(new HubIdentity(Members.HubKey, Members.Roster), () => "hub2");
+    private readonly GatewayMachine _machine = new(new HubIdentity(Members.HubKey, Members.Roster));
     private readonly SetClock _clock = new();
     private readonly HospitalPresence _hospitals;
     private readonly object _look;
@@ -68,8 +68,8 @@ public sealed class GatewayMachineTests : IDisposable
         Handle(WantMail(heard: 0));
 
         Assert.That(
-            ListSent(Handle(new CloseGateway())), Is.EqualTo((object[])[new NotLeading("hub2"), new GatewayClosed()]));
-        Assert.That(ListSent(Handle(WantMail(heard: 0))), Is.EqualTo((object[])[new NotLeading("hub2")]));
+            ListSent(Handle(new CloseGateway())), Is.EqualTo((object[])[new NotLeading(), new GatewayClosed()]));
+        Assert.That(ListSent(Handle(WantMail(heard: 0))), Is.EqualTo((object[])[new NotLeading()]));
     }
 
     [Test]

@@ -52,8 +52,8 @@ public sealed class AkkaLoggerTests
 
         Assert.That(output.ToString().TrimEnd().Split('\n').Select(line => line.TrimEnd()[24..]), Is.EqualTo((string[])
         [
-            "warning The hub is away.", "warning The hub is away. (repeated 10 times)",
-            "warning The hub is away. (repeated 100 times)", "info The job rests.", "info The job rests.",
+            "warning [Akka] The hub is away.", "warning [Akka] The hub is away. (repeated 10 times)",
+            "warning [Akka] The hub is away. (repeated 100 times)", "info The job rests.", "info The job rests.",
         ]));
     }
 

@@ -100,7 +100,7 @@ public sealed class OutboxTests
         Resend(_hub);
         for (var i = 0; i < 100; i++)
         {
-            _hub.Add(1, new SessionProtocol.NotLeading(new string('a', 60_000)));
+            _hub.Add(1, CreateMessage(60_000));
             Assert.That(_hub.Batch().Single().Number, Is.EqualTo(1));
         }
 
@@ -111,7 +111,7 @@ public sealed class OutboxTests
     public void Pieces_have_numbers_without_a_gap_although_their_message_was_dropped()
     {
         Resend(_hub);
-        _hub.Add(1, new SessionProtocol.NotLeading(new string('a', 2 * SessionProtocol.PieceBytes)));
+        _hub.Add(1, CreateMessage(2 * SessionProtocol.PieceBytes));
         _hub.Batch();
         for (var i = 1; i <= 7; i++)
             _hub.Add(1, Say(i));
@@ -135,4 +135,7 @@ public sealed class OutboxTests
         return [.. outbox.Batch().Select(piece =>
             ((SessionProtocol.Pulse)WireSerializer.Read(piece.Manifest, piece.Bytes.Span.ToArray())).Heard)];
     }
+
+    private static SessionProtocol.SessionHello CreateMessage(int bytes) =>
+        new(new("berlin"), Nonce: default) { Version = new string('a', bytes) };
 }

@@ -54,20 +54,22 @@ internal sealed class Request(SimulatedConnection connection, ConnectionMachine.
         gateway.Post(ask.Question, new Callback(_hub, "port", answer =>
         {
             var lead = gateway.Lead;
+            var chosen = World.Cluster.Chosen;
             if (answer is SessionProtocol.Mail mail)
                 Show(mail.Messages);
-            Travel(answer, () => Return(answer, lead));
+            Travel(answer, () => Return(answer, lead, chosen));
         }));
     }
 
-    private void Return(object answer, Lead? lead)
+    // A refusal starts a search, which finds the node that the cluster has chosen.
+    private void Return(object answer, Lead? lead, HubNode? chosen)
     {
         if (HasEnded)
             return;
         _reached = null;
-        if (answer is not SessionProtocol.NotLeading other)
+        if (answer is not SessionProtocol.NotLeading)
             End(answer, lead);
-        else if (_isRedirected || other.Leader == $"{_hub}")
+        else if (_isRedirected || chosen == _hub)
             Fail("This node does not lead the hub.", wasCut: false);
         else
         {

@@ -8,7 +8,7 @@ namespace FedActors.Simulation.Tests.FaultSimulator;
 /// <summary>Hosts a <see cref="GatewayMachine"/>. Every file is allowed, and stays until the lead ends.</summary>
 internal sealed class SimulatedGateway(HubNode hub) : SimulatedActor(
     hub, "gateway", parent: null,
-    () => new GatewayMachine(hub.World.Identity, () => $"{hub.World.Cluster.Chosen}"), journal: null)
+    () => new GatewayMachine(hub.World.Identity), journal: null)
 {
     private long _conversations;
 

@@ -4,7 +4,6 @@ using System.Text.RegularExpressions;
 using FedActors.Client.Connection;
 using FedActors.Client.Consoles;
 using FedActors.Protocol.Faults;
-using FedActors.Runtime.Faults;
 using FedActors.Runtime.Hocon;
 using FedActors.Runtime.Storage;
 
@@ -17,7 +16,7 @@ internal sealed partial class Desk(TimeProvider clock, string? folder = null) : 
     private const string Identity = "identity";
 
     private OpenConsole? _console;
-    private HubLine? _line;
+    private ConsoleUser? _user;
     private ConsoleClient? _browser;
     private string _token = "";
 
@@ -61,8 +60,8 @@ internal sealed partial class Desk(TimeProvider clock, string? folder = null) : 
     {
         if (_console is not null)
             return;
-        _line = new HubLine(await ConnectAsync(default), ConnectAsync);
-        _console = await OpenConsole.StartAsync(_line, port: 0, clock);
+        _user = new ConsoleUser(await ConnectAsync(default));
+        _console = await OpenConsole.StartAsync(_user, port: 0, clock);
         _browser = new ConsoleClient(_console.IssueLink());
         await _browser.LogInAsync();
         _token = await _browser.ReadTokenAsync();
@@ -137,17 +136,17 @@ internal sealed partial class Desk(TimeProvider clock, string? folder = null) : 
             new(HasStopped: status != 200, System.Net.WebUtility.HtmlDecode(FormToken().Replace(html, "")));
     }
 
-    // After a lost connection, the console has forgotten all that it had decrypted. Returns why it has no new one.
+    // With a new connection, the console has forgotten all that it had decrypted. Returns why it has no new one.
     private async Task<Fault?> ReconnectAsync()
     {
-        var lost = new FaultException(new Fault(RuntimeFaults.EndpointUnreachable, "Lost.", "", ""));
         try
         {
-            return await _line!.UseAsync<Fault?>(_ => throw lost, default);
+            _user!.Hub = await ConnectAsync(default);
+            return null;
         }
         catch (FaultException e)
         {
-            return e == lost ? null : e.Faults[0];
+            return e.Faults[0];
         }
     }
 

@@ -1,0 +1,29 @@
+using FedActors.Client.Connection;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
+using FedActors.Runtime.Api;
+using FedActors.Runtime.Commands;
+
+namespace FedActors.Client.Consoles;
+
+/// <summary>The person in whose name a console runs commands.</summary>
+public sealed class ConsoleUser(HubEndpoint hub)
+{
+    private readonly Role _role = hub.Person?.Role ?? Caller.Machine.Role;
+
+    /// <summary>Her connection. The console disposes it.</summary>
+    public HubEndpoint Hub { get; set; } = hub;
+
+    public string Name { get; } = hub.Person?.Name ?? Caller.Machine.Name;
+
+    public string Federation { get; } = hub.Person?.Members.List.Federation ?? "hub";
+
+    /// <summary>Whether the person's role may run this command.</summary>
+    public bool Allows<TRequest>() where TRequest : OperatorRequest =>
+        OperatorPalette.All.Single(command => command.RequestType == typeof(TRequest)).Roles.Contains(_role);
+
+    /// <summary>Runs a command, and returns its reply.</summary>
+    /// <exception cref="FaultException">The hub cannot be reached, or it has refused.</exception>
+    public Task<TReply> AskAsync<TReply>(OperatorRequest request, CancellationToken cancel) where TReply : HubReply =>
+        OperatorClient.AskAsync<TReply>(Hub, request, cancel);
+}

@@ -1,0 +1,34 @@
+using System.Text.Json;
+using FedActors.Runtime.Hocon;
+
+namespace FedActors.Runtime.Transport;
+
+/// <summary>
+/// What a hub's node tells a member about itself, as JSON at <c>GET /v1/status</c>. It only decides which node the
+/// member calls, so it needs no signature beyond TLS.
+/// </summary>
+/// <param name="Term">Grows with each change of the leader. Null if this node does not lead.</param>
+/// <param name="Cluster">The node's <c>cluster.self</c>, if the caller is a hospital that may join the cluster. Else
+/// null.</param>
+public sealed record NodeStatus(long? Term, string? Cluster)
+{
+    private const int MaxBytes = 4096;
+
+    /// <summary>The node's address in the cluster; null if the caller may not join.</summary>
+    public HostPort? ParseCluster() => HostPort.TryParse(Cluster ?? "");
+
+    /// <exception cref="HttpRequestException">The response holds no status.</exception>
+    public static async Task<NodeStatus> ReadAsync(HttpResponseMessage response, CancellationToken cancellationToken)
+    {
+        await response.EnsureSuccessStatusCode().Content.LoadIntoBufferAsync(MaxBytes, cancellationToken);
+        var json = await response.Content.ReadAsByteArrayAsync(cancellationToken);
+        try
+        {
+            return JsonSerializer.Deserialize<NodeStatus>(json, JsonSerializerOptions.Web) ?? throw new JsonException();
+        }
+        catch (JsonException)
+        {
+            throw new HttpRequestException(HttpRequestError.InvalidResponse, "The node's status cannot be read.");
+        }
+    }
+}
