@@ -313,6 +313,7 @@ public sealed class NodeFileTests
     [TestCase("node.log", "node.KEY=VALUE")]
     [TestCase("akka.loglevel=DEBUG", "node.KEY=VALUE")]
     [TestCase("node.lgo=json", "lgo")]
+    [TestCase("node.data=elsewhere", "data officer")]
     [TestCase("node.hospital.opted-out=ids.txt", "data officer")]
     [TestCase("node.hospital={ privacy.ledger = other }", "data officer")]
     public void An_override_that_would_be_ignored_is_refused(string assignment, string reason) => Assert.That(

@@ -23,7 +23,7 @@ public sealed class HubEndpoint : IDisposable
 
     // Twice the longest cluster.stable-after.
     private static readonly TimeSpan MaxFailover = TimeSpan.FromMinutes(2);
-    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(500);
+    private static readonly TimeSpan Pause = TimeSpan.FromSeconds(1);
 
     private readonly ProgressLog _progress;
     private readonly ProxyPlan _proxy;
@@ -46,7 +46,7 @@ public sealed class HubEndpoint : IDisposable
 
     internal LeaderLocator Leader { get; }
 
-    internal TimeProvider Clock => _progress.Clock;
+    private TimeProvider Clock => _progress.Clock;
 
     /// <summary>The person's name, key and roster. Null at the loopback port.</summary>
     public MemberIdentity? Person { get; }
@@ -192,28 +192,49 @@ public sealed class HubEndpoint : IDisposable
     internal Uri Locate(HostPort node, string path) =>
         new(new Uri(Person is null ? $"http://{node}/" : $"https://{node}/"), path);
 
-    /// <summary>After a failed request, waits until the hub has a leader again.</summary>
+    /// <summary>Sends a request. If the hub has several nodes and its leader fails, waits for the next one, and sends
+    /// the request again.</summary>
     /// <param name="isIdempotent">Whether the hub may get the request twice.</param>
-    /// <param name="since">The timestamp of the request's first failure.</param>
-    /// <returns>Whether to send the request again.</returns>
-    internal async Task<bool> AwaitFailoverAsync(Fault failure, bool isIdempotent, long since, CancellationToken cancel)
+    internal async Task<T> RetryAsync<T>(bool isIdempotent, Func<Task<T>> request, CancellationToken cancel)
     {
-        var wasRefused = failure.Number == RuntimeFaults.NodeNotLeading;
-        if (!wasRefused && failure.Number != RuntimeFaults.EndpointUnreachable)
-            return false;
-        Leader.Invalidate();
-        var canFailOver = Leader.ListNodes().Length > 1 && (wasRefused || isIdempotent);
-        if (canFailOver)
-            _progress.Say("The hub's leader does not answer. Waiting for a new one.");
-        while (canFailOver && Clock.GetElapsedTime(since) < MaxFailover)
+        long? failedAt = null;
+        while (true)
+        {
+            try
+            {
+                return await request();
+            }
+            catch (FaultException e) when (IsFaultOfLeader(e.Faults[0].Number))
+            {
+                Leader.Invalidate();
+                _hasLostHub |= e.Faults[0].Number == RuntimeFaults.EndpointUnreachable;
+                var isSafe = isIdempotent || e.Faults[0].Number == RuntimeFaults.NodeNotLeading;
+                if (!isSafe || Leader.ListNodes().Length == 1)
+                    throw;
+                if (failedAt is null)
+                    _progress.Say($"{e.Faults[0].What} Waiting for a leader that answers.");
+                failedAt ??= Clock.GetTimestamp();
+                if (!await AwaitLeaderAsync(failedAt.Value, cancel))
+                    throw;
+                _hasLostHub = false;
+            }
+        }
+    }
+
+    private static bool IsFaultOfLeader(FaultNumber number) =>
+        number.IsAnyOf(RuntimeFaults.EndpointUnreachable, RuntimeFaults.NodeNotLeading, JobFaults.HubNotReady);
+
+    // False if no node answers, or if the failover takes too long.
+    private async Task<bool> AwaitLeaderAsync(long failedAt, CancellationToken cancel)
+    {
+        while (Clock.GetElapsedTime(failedAt) < MaxFailover)
         {
             await Task.Delay(Pause, Clock, cancel);
-            var status = await FindLeaderAsync(cancel);
-            if (status?.Term is not null)
+            if (await FindLeaderAsync(cancel) is not { } status)
+                return false;
+            if (status.Term is not null)
                 return true;
-            canFailOver = status is not null;
         }
-        _hasLostHub = true;
         return false;
     }
 

@@ -39,7 +39,7 @@ internal sealed class HubExchange(HubEndpoint hub, LeaderCall call)
         IAsyncEnumerator<OperatorReply>? replies = null;
         try
         {
-            while (await RepeatAsync(hub, isIdempotent, MoveNextAsync, cancel))
+            while (await hub.RetryAsync(isIdempotent, MoveNextAsync, cancel))
             {
                 // A new leader tells a job's rounds from the beginning.
                 var reply = replies!.Current;
@@ -77,43 +77,35 @@ internal sealed class HubExchange(HubEndpoint hub, LeaderCall call)
 
     /// <summary>Uploads the weights that a submitted job waits for.</summary>
     /// <exception cref="FaultException">The node cannot be reached, or it refused the weights.</exception>
-    public static Task SendWeightsAsync(
-        HubEndpoint hub, string job, GlobalModel weights, TransferProgress progress, CancellationToken cancel) =>
-        RepeatAsync(hub, isIdempotent: true, async () =>
+    public static async Task SendWeightsAsync(
+        HubEndpoint hub, string job, GlobalModel weights, TransferProgress progress, CancellationToken cancel)
+    {
+        var attempts = 0;
+        try
         {
-            using var call = await BeginAsync(hub, cancel);
-            await new HubExchange(hub, call).UploadAsync(job, weights, progress);
-            return true;
-        }, cancel);
+            await hub.RetryAsync(isIdempotent: true, async () =>
+            {
+                attempts++;
+                using var call = await BeginAsync(hub, cancel);
+                await new HubExchange(hub, call).UploadAsync(job, weights, progress);
+                return true;
+            }, cancel);
+        }
+        catch (FaultException e) when (attempts > 1 && e.Faults[0].Number == JobFaults.WeightsNotAwaited)
+        {
+            // The former leader has stored them, and only its answer was lost.
+        }
+    }
 
     /// <summary>Downloads the encrypted weights of a job's result.</summary>
     /// <exception cref="FaultException">The node cannot be reached, or the job has no model.</exception>
     public static Task<ByteString> FetchModelAsync(
         HubEndpoint hub, string job, TransferProgress progress, CancellationToken cancel) =>
-        RepeatAsync(hub, isIdempotent: true, async () =>
+        hub.RetryAsync(isIdempotent: true, async () =>
         {
             using var call = await BeginAsync(hub, cancel);
             return await new HubExchange(hub, call).DownloadAsync(job, progress);
         }, cancel);
-
-    private static async Task<T> RepeatAsync<T>(
-        HubEndpoint hub, bool isIdempotent, Func<Task<T>> request, CancellationToken cancel)
-    {
-        long? failedAt = null;
-        while (true)
-        {
-            try
-            {
-                return await request();
-            }
-            catch (FaultException e)
-            {
-                failedAt ??= hub.Clock.GetTimestamp();
-                if (!await hub.AwaitFailoverAsync(e.Faults[0], isIdempotent, failedAt.Value, cancel))
-                    throw;
-            }
-        }
-    }
 
     private static async Task<LeaderCall> BeginAsync(HubEndpoint hub, CancellationToken cancel)
     {

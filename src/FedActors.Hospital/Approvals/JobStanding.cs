@@ -150,7 +150,12 @@ public sealed class JobStanding(StudyReader reader, StudyEntry study, JobEntry e
             return false;
         var runs = study.Jobs.Where(other => other != entry && other.Begun is { IsPlanned: true })
             .Where(other => other.Signed.Job.FirstRun.Hash == first && HasSameHospitals(other)).ToList();
-        return entry.Begun?.IsPlanned ?? runs.TrueForAll(run => run.Begun!.Renewals < Renewals);
+        if (entry.Begun is { } begun)
+            return begun.IsPlanned;
+        // A partner can sign any number of renewals, and each repeat would show the job's duration again.
+        if (_job.HasNoise)
+            return runs.Count == 0;
+        return runs.TrueForAll(run => run.Begun!.Renewals < Renewals);
     }
 
     private bool HasSameHospitals(JobEntry other) =>

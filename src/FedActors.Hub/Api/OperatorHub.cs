@@ -3,7 +3,6 @@ using System.Collections.Immutable;
 using System.Security.Cryptography;
 using Akka.Actor;
 using FedActors.Hub.Adding;
-using FedActors.Hub.Faults;
 using FedActors.Hub.Jobs;
 using FedActors.Hub.Rounds;
 using FedActors.Hub.Scheduling;
@@ -171,7 +170,7 @@ public sealed record OperatorHub(IActorRef Scheduler, Func<ImmutableArray<HubNod
     public Task<T> AskAsync<T>(object question, CancellationToken cancel) => AskAsync<T>(question, Timeout, cancel);
 
     private static FaultException RefuseWeights(string what) => new(new Fault(
-        HubFaults.WeightsNotAwaited, what, "", "Send the job again with 'fedactors job run'."));
+        JobFaults.WeightsNotAwaited, what, "", "Send the job again with 'fedactors job run'."));
 
     private Task<JobProtocol.JobRecords> AskRecordsAsync(SchedulerProtocol.JobView job, CancellationToken cancel) =>
         AskAsync<JobProtocol.JobRecords>(

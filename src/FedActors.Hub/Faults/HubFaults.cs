@@ -66,12 +66,6 @@ public static class HubFaults
     /// the office to revoke your key.</remedy>
     public static readonly FaultNumber QuotaReached = new(8125, ExitCode.Refused);
 
-    /// <summary>The hub takes start weights only for a submitted job that waits for them. They must have the size and
-    /// the SHA-256 that the job names.</summary>
-    /// <remedy>Send the job again with <c>fedactors job run</c>. It submits the job, and then uploads the
-    /// weights.</remedy>
-    public static readonly FaultNumber WeightsNotAwaited = new(8129, ExitCode.BadInput);
-
     /// <summary>A data officer [reviews](data-officer.md#check-results-before-they-leave) the job's result. Until the
     /// release, its researchers see no round, because the number of rounds can reveal a small group.</summary>
     /// <remedy>Wait for the release. <c>job show</c> says where the job stands. If it seems stuck, ask the hub's

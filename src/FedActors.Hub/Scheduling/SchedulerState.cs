@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using FedActors.Hub.Faults;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Machines;
@@ -55,7 +54,7 @@ public sealed record ScheduledJob(
     public JobProgress? Progress { get; init; }
 
     /// <summary>FA-8129 unless the job waits for its start weights; else null.</summary>
-    public Fault? CheckUpload() => AwaitsWeights ? null : new Fault(HubFaults.WeightsNotAwaited,
+    public Fault? CheckUpload() => AwaitsWeights ? null : new Fault(JobFaults.WeightsNotAwaited,
         $"Job '{Name}' does not wait for start weights.", "",
         "Send the job with 'fedactors job run', which uploads the weights after the job.");
 

@@ -89,6 +89,12 @@ public static class JobFaults
     /// <remedy>Follow the message, or try again in a moment.</remedy>
     public static readonly FaultNumber HubNotReady = new(7098, ExitCode.NotReady);
 
+    /// <summary>The hub takes start weights only for a submitted job that waits for them. They must have the size and
+    /// the SHA-256 that the job names.</summary>
+    /// <remedy>Send the job again with <c>fedactors job run</c>. It submits the job, and then uploads the
+    /// weights.</remedy>
+    public static readonly FaultNumber WeightsNotAwaited = new(8129, ExitCode.BadInput);
+
     /// <summary>No study has this name, or you are not one of its people. At a hospital, the study has not arrived
     /// yet.</summary>
     /// <remedy>Run <c>fedactors study list</c>. A study reaches a hospital only while its node runs and reaches the

@@ -7,8 +7,12 @@ namespace FedActors.Runtime.Hocon;
 /// <summary>What the readers of a hub's and a hospital's node file share.</summary>
 public static class NodeText
 {
-    // The data officer's commands read these keys from the file, and would miss an override.
-    private static readonly string[] OfficerKeys = ["datasets", "opted-out", "privacy", "maximum-access", "trainers"];
+    // The data officer's commands read these keys from the file. A withdrawal in another folder would have no effect.
+    private static readonly string[] OfficerKeys =
+    [
+        "node.data", "node.identity", "node.hospital.datasets", "node.hospital.opted-out", "node.hospital.privacy",
+        "node.hospital.maximum-access", "node.hospital.trainers",
+    ];
 
     /// <summary>The node's own settings, without defaults.</summary>
     /// <param name="overrides">Each is <c>KEY=VALUE</c>, and wins over the file and over earlier ones.</param>
@@ -16,8 +20,9 @@ public static class NodeText
     public static Config Parse(string path, params IEnumerable<string> overrides)
     {
         var settings = ParseFile(path);
+        var fixedKeys = settings.HasPath("node.hospital") ? OfficerKeys : [];
         foreach (var assignment in overrides)
-            settings = ParseOverride(assignment).WithFallback(settings);
+            settings = ParseOverride(assignment, fixedKeys).WithFallback(settings);
         return settings;
     }
 
@@ -29,7 +34,7 @@ public static class NodeText
         return Path.Combine(node.Folder, path);
     }
 
-    private static Config ParseOverride(string assignment)
+    private static Config ParseOverride(string assignment, string[] fixedKeys)
     {
         if (assignment.Split('=', 2, StringSplitOptions.TrimEntries) is not [var key, var value]
             || !key.StartsWith("node.", StringComparison.Ordinal))
@@ -38,10 +43,10 @@ public static class NodeText
         // An address or a path needs no quotes of its own.
         var hocon = value is ['[' or '{' or '"', ..] ? value : HoconWriter.WriteValue(value);
         var setting = HoconFile.Parse($"{key} = {hocon}", $"--set {key}");
-        if (OfficerKeys.FirstOrDefault(name => setting.HasPath($"node.hospital.{name}")) is { } shared)
+        if (fixedKeys.FirstOrDefault(setting.HasPath) is { } shared)
             throw new FaultException(new Fault(InputFaults.Usage,
-                $"The data officer's commands read node.hospital.{shared} from the node file, and would not see "
-                    + "this value.", $"--set {key}", "Write the value into the node file."));
+                $"The data officer's commands read {shared} from the node file, and would not see this value.",
+                $"--set {key}", "Write the value into the node file."));
         return setting;
     }
 

@@ -76,8 +76,11 @@ public sealed class LocalPostgres : IAsyncDisposable
         var onPath = (Environment.GetEnvironmentVariable("PATH") ?? "").Split(Path.PathSeparator);
         var versions = VersionFolders.Where(place => Directory.Exists(place.Key))
             .SelectMany(place => Directory.GetDirectories(place.Key, place.Value).OrderDescending());
-        return onPath.Where(Path.IsPathRooted).Concat(versions.Select(version => Path.Combine(version, "bin")))
-            .FirstOrDefault(folder => File.Exists(Path.Combine(folder, "postgres")));
+        var folders = onPath.Where(Path.IsPathRooted).Concat(versions.Select(version => Path.Combine(version, "bin")));
+        if (folders.Select(folder => Path.Combine(folder, "postgres")).FirstOrDefault(File.Exists) is not { } server)
+            return null;
+        // The PATH may have links to only some of the programs.
+        return Path.GetDirectoryName(File.ResolveLinkTarget(server, returnFinalTarget: true)?.FullName ?? server);
     }
 
     /// <summary>Waits until the server answers, and returns its folder.</summary>

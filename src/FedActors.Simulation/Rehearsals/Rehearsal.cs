@@ -333,7 +333,7 @@ public sealed class Rehearsal : IAsyncDisposable
             {
                 Say(wasKilled
                     ? $"  {fault.What} The job waits for it, so it is started again."
-                    : $"  Node {node.Name} has lost the cluster, and is started again. Two nodes of the hub must run.");
+                    : $"  Node {node.Name} has lost the cluster, and is started again. Its log says why.");
                 _ = WatchNodeAsync(_federation.Start(launch, StartNode), launch, restarts + 1, cancel);
             }
         }

@@ -709,6 +709,19 @@ public sealed class ApprovalTests : IDisposable
     }
 
     [Test]
+    public void A_renewal_allows_no_unseen_repeat_of_a_job_with_differential_privacy()
+    {
+        Draft(plan => plan with { Jobs = [Write("planned", Cheap)] });
+        Approve();
+        Run(Submit("planned", Cheap));
+
+        Approve(snapshot: Digest.Of("corrected"u8));
+
+        var repeat = Submit(Write("planned", Cheap).Rename("planned.run2"));
+        Assert.That(Ask(repeat).Number, Is.EqualTo(JobFaults.ApprovalPending));
+    }
+
+    [Test]
     public void A_renewal_that_a_hospital_has_not_signed_allows_no_second_run()
     {
         Approve();
