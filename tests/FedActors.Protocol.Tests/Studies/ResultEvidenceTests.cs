@@ -37,7 +37,7 @@ public sealed class ResultEvidenceTests : IDisposable
     [TestCase("\"purpose\"", "\"purpose\": \"Another.\", \"purpose\"")]
     [TestCase("\"purpose\"", "\"approvedBy\": \"All.\", \"purpose\"")]
     [TestCase("\"result\": \"", "\"result\": \"x")]
-    [TestCase("signatures/6", "signatures/5")]
+    [TestCase("signatures/7", "signatures/6")]
     public void A_damaged_file_is_refused(string part, string replacement)
     {
         var text = Encoding.UTF8.GetString(new SignatureFile(Sign(ResultVerdict.Computed)).ToBytes());
