@@ -61,7 +61,6 @@ internal static class PrivacyPlanCommand
         ["neighbours"] = "add or remove",
         ["noiseMultiplier"] = forecast.NoiseMultiplier,
         ["epsilon"] = forecast.Enforced.Epsilon,
-        ["epsilonShown"] = forecast.Shown,
         ["delta"] = forecast.Enforced.Delta,
         ["samplingRate"] = FindNoise(plan).Privacy.SamplingRate,
         ["rounds"] = FindNoise(plan).Rounds,
@@ -107,7 +106,7 @@ internal static class PrivacyPlanCommand
                 + $"at a sampling rate of {Text(FindNoise(plan).Privacy.SamplingRate)}");
         Line("epsilon",
             $"{ResultText.Bound(forecast.Enforced.Epsilon)} at delta {NumberText.Of(forecast.Enforced.Delta)} is "
-                + $"charged to each hospital; the tightest known bound is {ResultText.Bound(forecast.Shown)}");
+                + "charged to each hospital");
         foreach (var (rounds, epsilon) in forecast.Course)
             Line($"  after {Plural(rounds, "round")}", ResultText.Bound(epsilon));
         if (size is { } known && forecast.SignalToNoise is { } ratio)

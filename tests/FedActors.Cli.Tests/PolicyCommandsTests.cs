@@ -149,7 +149,6 @@ public sealed class PolicyCommandsTests
             _progress.ToString());
         var document = JsonNode.Parse(_output.ToString())!;
         Assert.That((double)document["epsilon"]!, Is.InRange(1.999, 2));
-        Assert.That((double)document["epsilonShown"]!, Is.LessThan((double)document["epsilon"]!));
         Assert.That((double)document["found"]!, Is.InRange(0.01, 0.05));
         Assert.That((long)document["releases"]!, Is.EqualTo(74), "60 rounds, 2 counts, 5 for the mean risk, 7 spare");
         Assert.That(document["signalToNoise"], Is.Null);

@@ -34,7 +34,6 @@ public sealed class PrivacyRunTests
         var privacy = Summary().GetProperty("privacy");
         Assert.That(privacy.GetProperty("mode").GetString(), Is.EqualTo("patient-local"));
         Assert.That(privacy.GetProperty("epsilon").GetDouble(), Is.InRange(5.99, 6));
-        Assert.That(privacy.TryGetProperty("epsilonPld", out _), Is.False);
         Assert.That(privacy.GetProperty("byHospital").EnumerateArray()
             .Select(one => one.GetProperty("epsilon").GetDouble()), Is.All.InRange(5.99, 6));
         Assert.That(privacy.GetProperty("neighbours").GetString(),

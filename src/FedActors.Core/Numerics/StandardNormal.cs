@@ -13,13 +13,7 @@ public static class StandardNormal
 
     /// <summary>P[X &gt; <paramref name="x"/>].</summary>
     public static double UpperTail(double x) =>
-        x > 5 ? Density(x) * MillsRatio(x) : SpecialFunctions.Erfc(x / Constants.Sqrt2) / 2;
-
-    /// <summary>UpperTail(x)/Density(x), finite for x &gt; -37.</summary>
-    public static double MillsRatio(double x) => x > 5 ? 1 / (x + Continued(x)) : UpperTail(x) / Density(x);
-
-    /// <summary>1 - x MillsRatio(x): minus the slope of Mills' ratio, always above 0.</summary>
-    public static double MillsSlope(double x) => x > 5 ? Continued(x) / (x + Continued(x)) : 1 - x * MillsRatio(x);
+        x > 5 ? Density(x) * (1 / (x + Continued(x))) : SpecialFunctions.Erfc(x / Constants.Sqrt2) / 2;
 
     /// <summary>
     /// 1/(x+2/(x+3/(x+...))), the part that Laplace's continued fraction adds to x (Abramowitz and Stegun 26.2.14). For

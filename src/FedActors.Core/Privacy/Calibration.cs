@@ -3,7 +3,7 @@
 //  Source:   epsilon falls with the noise (post-processing). So a bracket is enough, and Chandrupatla's method narrows
 //            it.
 //  Error:    the accountant has checked the answer itself, and it meets the target. Noise that is smaller by a relative
-//            1e-9 (privacy-loss distributions: 1e-6) does not.
+//            1e-9 does not.
 
 using FedActors.Core.Faults;
 using FedActors.Core.Numerics;
@@ -23,7 +23,7 @@ public static class Calibration
     /// </summary>
     /// <exception cref="FaultException">An argument is out of range, or no noise meets the target.</exception>
     public static (double NoiseMultiplier, PrivacySpent Spent) Noise(
-        IPrivacyAccountant accountant, double epsilon, double delta, double rate, long steps)
+        RdpAccountant accountant, double epsilon, double delta, double rate, long steps)
     {
         PrivacyRange.Require([.. PrivacyRange.Epsilon(epsilon), .. PrivacyRange.Delta(delta),
             .. PrivacyRange.SamplingRate(rate), .. PrivacyRange.Steps(steps)]);
@@ -43,9 +43,8 @@ public static class Calibration
         if (enough == least)
             return (least, Spent(least));
 
-        var tolerance = accountant is PldAccountant ? 1e-6 : 1e-9;
         var found = BracketedRoot.NotAbove(
-            noise => Spent(noise).Epsilon - epsilon, Math.Max(least, enough / 2), enough, tolerance);
+            noise => Spent(noise).Epsilon - epsilon, Math.Max(least, enough / 2), enough, 1e-9);
         return (found, Spent(found));
     }
 }

@@ -18,7 +18,7 @@ public static class MembershipBound
     /// <param name="accountant">Contains all releases that the attacker sees.</param>
     /// <param name="falseAlarms">Share of the others that the attacker takes for members, in (0, 1).</param>
     /// <exception cref="ArgumentOutOfRangeException">The share is out of range.</exception>
-    public static double Found(IPrivacyAccountant accountant, double falseAlarms)
+    public static double Found(RdpAccountant accountant, double falseAlarms)
     {
         if (falseAlarms is not (> 0 and < 1))
             throw new ArgumentOutOfRangeException(nameof(falseAlarms), falseAlarms,

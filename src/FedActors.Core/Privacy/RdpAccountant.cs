@@ -16,12 +16,12 @@ namespace FedActors.Core.Privacy;
 
 /// <summary>An accountant's result at one delta.</summary>
 /// <param name="Epsilon">At least 0, rounded up.</param>
-/// <param name="Order">The Renyi order that gave this epsilon. Null for an accountant without orders.</param>
-public readonly record struct PrivacySpent(double Epsilon, double? Order);
+/// <param name="Order">The Renyi order that gave this epsilon.</param>
+public readonly record struct PrivacySpent(double Epsilon, double Order);
 
 /// <summary>Immutable: <see cref="Compose"/> returns a new accountant. If parameters depend on earlier results, use a
 /// privacy filter instead.</summary>
-public sealed class RdpAccountant : IPrivacyAccountant
+public sealed class RdpAccountant
 {
     private readonly double[] _divergence;
     private readonly int _composed;
@@ -75,9 +75,8 @@ public sealed class RdpAccountant : IPrivacyAccountant
         return new RdpAccountant(Orders, divergence, _composed + 1);
     }
 
-    IPrivacyAccountant IPrivacyAccountant.Compose(DpEvent @event) => Compose(@event);
-
-    /// <inheritdoc/>
+    /// <summary>The smallest epsilon that this accountant can prove at <paramref name="delta"/>, rounded up.</summary>
+    /// <exception cref="FaultException">Delta is not in (0, 1).</exception>
     public PrivacySpent Spent(double delta)
     {
         PrivacyRange.Require(PrivacyRange.Delta(delta));
@@ -92,7 +91,8 @@ public sealed class RdpAccountant : IPrivacyAccountant
         return new PrivacySpent(best, bestOrder);
     }
 
-    /// <inheritdoc/>
+    /// <summary>The smallest delta that this accountant can prove at <paramref name="epsilon"/>, rounded up.</summary>
+    /// <exception cref="ArgumentOutOfRangeException">Epsilon is below 0 or is not a number.</exception>
     public double Delta(double epsilon)
     {
         if (!(epsilon >= 0))

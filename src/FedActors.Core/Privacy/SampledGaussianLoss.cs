@@ -4,7 +4,7 @@ namespace FedActors.Core.Privacy;
 
 /// <summary>
 /// ln r(t) = ln(1 - q + q exp((t - 1/(2 sigma))/sigma)): the log likelihood ratio of a Poisson-sampled Gaussian at
-/// x = sigma t, increasing in t, and its inverse.
+/// x = sigma t. It increases in t.
 /// </summary>
 internal readonly struct SampledGaussianLoss(double rate, double noise)
 {
@@ -16,15 +16,5 @@ internal readonly struct SampledGaussianLoss(double rate, double noise)
         return (excess, exponent <= 30
             ? StableMath.Log1p(excess)
             : Math.Log(rate) + exponent + StableMath.Log1p((1 - rate) / rate * Math.Exp(-exponent)));
-    }
-
-    /// <summary>The t at which ln r is <paramref name="logRatio"/>. It is -infinity if ln r is always larger.</summary>
-    public double Inverse(double logRatio)
-    {
-        if (logRatio > 30)
-            return noise * (logRatio - Math.Log(rate) + StableMath.Log1p(-(1 - rate) * Math.Exp(-logRatio)))
-                + 1 / (2 * noise);
-        var ratio = StableMath.Expm1(logRatio) / rate;
-        return ratio <= -1 ? double.NegativeInfinity : noise * StableMath.Log1p(ratio) + 1 / (2 * noise);
     }
 }

@@ -28,7 +28,6 @@ public readonly record struct DropoutForecast(double Share, int Hospitals, doubl
 /// <summary>The cost and the meaning of a job's privacy. It is computed from the job, not measured.</summary>
 /// <param name="NoiseMultiplier">The standard deviation of the whole noise, divided by the clip.</param>
 /// <param name="Enforced">The cost that a ledger is charged.</param>
-/// <param name="Shown">Epsilon by privacy-loss distributions at the same delta, for continuous noise.</param>
 /// <param name="Course">The enforced epsilon after some numbers of rounds, including the first and the last.
 /// Empty for dp-auto, and for other analyses.</param>
 /// <param name="SignalToNoise">An upper bound: the length of one step's sum of gradients, divided by the length of its
@@ -39,7 +38,7 @@ public readonly record struct DropoutForecast(double Share, int Hospitals, doubl
 /// <param name="Found">The largest share of participants that an attacker can identify with false alarms for 1 % of the
 /// others.</param>
 public sealed record PrivacyForecast(
-    double NoiseMultiplier, PrivacyBudget Enforced, double Shown, ImmutableArray<(long Rounds, double Epsilon)> Course,
+    double NoiseMultiplier, PrivacyBudget Enforced, ImmutableArray<(long Rounds, double Epsilon)> Course,
     double? SignalToNoise, ImmutableArray<DropoutForecast> Dropouts, double Found)
 {
     /// <summary>The share of false alarms among non-participants that <see cref="Found"/> assumes.</summary>
@@ -66,23 +65,16 @@ public sealed record PrivacyForecast(
 
     /// <summary>Computes the forecast. Its noise and its rounds are those of most of the job's sums.</summary>
     /// <param name="run">A job with noise.</param>
-    /// <exception cref="FaultException">FA-6006: no noise reaches the epsilon. FA-6029:
-    /// the accountants contradict each other.</exception>
+    /// <exception cref="FaultException">FA-6006: no noise reaches the epsilon.</exception>
     public static PrivacyForecast Of(AnalysisRun run, JobSize? size)
     {
         var noise = run.Limits.MainNoise!;
         var enforced = run.Price();
-        var accountant = ComposeAll(run);
-        var shown = accountant.Spent(noise.Privacy.Delta).Epsilon;
-        if (shown > enforced.Epsilon * (1 + 1e-6) + 1e-4)
-            throw new FaultException(new Fault(TrainingFaults.AccountantDisagreement,
-                FormattableString.Invariant($"The shown epsilon {shown} is above the enforced {enforced.Epsilon}."),
-                "job.privacy", "Report it: the two accountants must not contradict each other."));
-
+        var accountant = RdpAccountant.Integer.Compose(run.Budget!.Terms.Whole);
         var found = MembershipBound.Found(accountant, FalseAlarms);
         // Only a tuned training has equal rounds.
         var course = run.Model is TrainingJob { IsDpAuto: false, OnlyEvaluates: false } ? TraceCourse(noise) : [];
-        var forecast = new PrivacyForecast(noise.Multiplier, enforced, shown, course, null, [], found);
+        var forecast = new PrivacyForecast(noise.Multiplier, enforced, course, null, [], found);
         if (run.Model is TrainingJob { OnlyEvaluates: false } training)
         {
             var counted = size is { } given ? training with { Patients = given.Patients } : training;
@@ -104,8 +96,6 @@ public sealed record PrivacyForecast(
         "An attacker who sees all releases, and wrongly suspects 1 in 100 of those who took no part, finds at most "
         + FormattableString.Invariant($"{Found * 100:0.0} in 100 of the ")
         + (mode == PrivacyMode.Hospital ? "hospitals that did" : "patients who did") + "; blind guessing finds 1.";
-
-    private static PldAccountant ComposeAll(AnalysisRun run) => PldAccountant.Empty.Compose(run.Budget!.Terms.Whole);
 
     // Each point includes the job's other sums. The last one includes the reserve.
     private static ImmutableArray<(long Rounds, double Epsilon)> TraceCourse(StepNoise noise)

@@ -46,11 +46,6 @@ public static class TrainingFaults
     /// doubles the traffic.</remedy>
     public static readonly FaultNumber UpdatesRounded = new(4036, ExitCode.Done);
 
-    /// <summary>Two privacy accountants contradict each other. The tighter bound is above the looser bound. FedActors
-    /// uses neither.</summary>
-    /// <remedy>Report this error with the job's privacy section. It is a fault in FedActors.</remedy>
-    public static readonly FaultNumber AccountantDisagreement = new(6029, ExitCode.Refused);
-
     /// <summary>The job asks for differential privacy, but FedActors cannot limit what one patient adds with this model
     /// or algorithm. The job is refused.</summary>
     /// <remedy>Choose another model or algorithm, or set <c>job.privacy.mode = off</c>. Without a privacy mode, single

@@ -39,12 +39,4 @@ public sealed class StableMathTests
         Assert.That(root * root, Is.GreaterThanOrEqualTo(2));
         Assert.Throws<ArgumentException>(() => BracketedRoot.NotAbove(x => x, 0, 1, 1e-15));
     }
-
-    [Test]
-    public void A_minimum_is_found_over_many_orders_of_magnitude()
-    {
-        foreach (var centre in new[] { 1e-3, 0.7, 55, 9e8 })
-            Assert.That(LogMinimum.Of(x => x / centre + centre / x, 1e-3, 1e9).Argument / centre,
-                Is.InRange(0.98, 1.02));
-    }
 }

@@ -50,21 +50,6 @@ public sealed class CalibrationTests
     }
 
     [Test]
-    [Category(Needs.SharedData)]
-    public void Every_noise_of_the_privacy_loss_reference_is_met_or_bettered()
-    {
-        foreach (var row in ReferenceTable.Of("i_calibrated_sigma_pld"))
-        {
-            var (noise, spent) = Calibration.Noise(
-                PldAccountant.Empty, row["target_eps"], row["delta"], row["q"], row.Steps);
-            Assert.That(noise,
-                Is.InRange(row["sigma_dp_accounting_tol1e-4"] * 0.99, row["sigma_dp_accounting_tol1e-4"] * (1 + 2e-4)),
-                row.Line);
-            Assert.That(spent.Epsilon, Is.LessThanOrEqualTo(row["target_eps"]));
-        }
-    }
-
-    [Test]
     public void What_was_already_spent_counts()
     {
         var spent = RdpAccountant.Standard.Compose(new DpEvent.SampledGaussian(0.02, 1.4, 500));

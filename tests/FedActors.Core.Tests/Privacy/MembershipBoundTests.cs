@@ -8,32 +8,31 @@ public sealed class MembershipBoundTests
     [TestCase(7.26, 0.018)]
     [TestCase(3.90, 0.028)]
     [TestCase(2.75, 0.042)]
-    [Category("Slow")]
-    public void The_bound_matches_the_reference_at_a_false_alarm_rate_of_one_percent(double noise, double found) =>
+    public void The_bound_lies_a_little_above_the_exact_reference(double noise, double found) =>
         Assert.That(
-            MembershipBound.Found(PldAccountant.Empty.Compose(new DpEvent.SampledGaussian(0.05, noise, 1000)), 0.01),
-            Is.EqualTo(found).Within(0.0006));
+            MembershipBound.Found(RdpAccountant.Integer.Compose(new DpEvent.SampledGaussian(0.05, noise, 1000)), 0.01),
+            Is.InRange(found, 1.7 * found));
 
     [TestCase(0.5, 0.01)]
     [TestCase(1, 0.01)]
     [TestCase(2, 0.05)]
     [TestCase(1, 0.5)]
-    public void Without_sampling_it_is_the_power_of_the_likelihood_test_of_two_gaussians(double mu, double alarms)
+    public void Without_sampling_it_bounds_the_power_of_the_likelihood_test_of_two_gaussians(double mu, double alarms)
     {
         var found =
-            MembershipBound.Found(PldAccountant.Empty.Compose(new DpEvent.SampledGaussian(1, 1 / mu, 1)), alarms);
+            MembershipBound.Found(RdpAccountant.Integer.Compose(new DpEvent.SampledGaussian(1, 1 / mu, 1)), alarms);
         var exact = MathNet.Numerics.Distributions.Normal.CDF(
             0, 1, MathNet.Numerics.Distributions.Normal.InvCDF(0, 1, alarms) + mu);
-        Assert.That(found / exact, Is.InRange(1, 1.001));
+        Assert.That(found / exact, Is.InRange(1, 2));
     }
 
     [Test]
     public void Without_a_release_the_bound_equals_blind_guessing() =>
-        Assert.That(MembershipBound.Found(PldAccountant.Empty, 0.01), Is.EqualTo(0.01).Within(1e-15));
+        Assert.That(MembershipBound.Found(RdpAccountant.Integer, 0.01), Is.EqualTo(0.01).Within(1e-15));
 
     [TestCase(0)]
     [TestCase(1)]
     [TestCase(double.NaN)]
     public void An_invalid_false_alarm_rate_is_refused(double alarms) =>
-        Assert.Throws<ArgumentOutOfRangeException>(() => MembershipBound.Found(PldAccountant.Empty, alarms));
+        Assert.Throws<ArgumentOutOfRangeException>(() => MembershipBound.Found(RdpAccountant.Integer, alarms));
 }

@@ -188,8 +188,8 @@ public sealed class RdpAccountantTests
             (logNoise, logDelta) =>
             {
                 var (noise, delta) = (Math.Exp(logNoise), Math.Exp(logDelta));
-                return RdpAccountant.Standard.Compose(new DpEvent.SampledGaussian(1, noise, 1)).Spent(delta).Epsilon
-                    >= AnalyticGaussian.Epsilon(1 / noise, delta) * (1 - 1e-12);
+                var spent = RdpAccountant.Standard.Compose(new DpEvent.SampledGaussian(1, noise, 1)).Spent(delta);
+                return ExactGaussian.ComputeDelta(spent.Epsilon, noise) <= delta;
             },
             iter: 1000);
 
@@ -242,7 +242,7 @@ public sealed class RdpAccountantTests
     public void Arguments_out_of_range_are_refused_with_every_fault_and_the_exit_code_for_bad_input(
         double rate, double noise, long steps)
     {
-        foreach (var accountant in (IPrivacyAccountant[])[RdpAccountant.Standard, PldAccountant.Empty])
+        foreach (var accountant in (RdpAccountant[])[RdpAccountant.Standard, RdpAccountant.Integer])
         {
             var refused = Assert.Throws<FaultException>(() =>
                 accountant.Compose(new DpEvent.SampledGaussian(rate, noise, steps)))!;
@@ -261,7 +261,7 @@ public sealed class RdpAccountantTests
     [TestCase(double.NaN)]
     public void A_delta_out_of_range_is_refused(double delta)
     {
-        foreach (var accountant in (IPrivacyAccountant[])[RdpAccountant.Standard, PldAccountant.Empty])
+        foreach (var accountant in (RdpAccountant[])[RdpAccountant.Standard, RdpAccountant.Integer])
             Assert.That(
                 Assert.Throws<FaultException>(() => accountant.Spent(delta))!.Faults.Single().Number,
                 Is.EqualTo(PrivacyFaults.DeltaOutOfRange));

@@ -5,7 +5,7 @@ namespace FedActors.Core.Tests.Privacy;
 /// <summary>Several jobs in one cell of a reference table: rate:noise:steps, separated by semicolons.</summary>
 internal static class Segments
 {
-    public static IPrivacyAccountant Of(ReferenceTable.Row row, IPrivacyAccountant accountant)
+    public static RdpAccountant Of(ReferenceTable.Row row, RdpAccountant accountant)
     {
         foreach (var segment in row.Cells["segments_q:sigma:steps"].Split(';'))
         {

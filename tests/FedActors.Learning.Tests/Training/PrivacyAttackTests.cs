@@ -57,7 +57,7 @@ public sealed class PrivacyAttackTests
         var noise = Calibration.Noise(RdpAccountant.Integer, Epsilon, Delta, rate: 1, Rounds * Steps).NoiseMultiplier;
         // Without the victim, each candidate is picked with probability 1 / Candidates. That is the false alarm rate.
         var bound = MembershipBound.Found(
-            PldAccountant.Empty.Compose(new DpEvent.SampledGaussian(1, noise, Rounds * Steps)), 1.0 / Candidates);
+            RdpAccountant.Integer.Compose(new DpEvent.SampledGaussian(1, noise, Rounds * Steps)), 1.0 / Candidates);
         var most = bound + 3 * Math.Sqrt(bound * (1 - bound) / Attempts);
 
         Assert.That(Picked(noise), Is.LessThan(most));

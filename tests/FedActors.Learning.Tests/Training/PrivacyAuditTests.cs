@@ -41,21 +41,21 @@ public sealed class PrivacyAuditTests
     public void The_audit_of_a_correct_run_stays_within_the_promised_epsilon(
         [Values(1UL, 2UL, 3UL, 4UL, 5UL)] ulong seed)
     {
-        var noise = AnalyticGaussian.Sigma(1, Delta);
+        var noise = ExactGaussian.FindSigma(1, Delta);
         Assert.That(EpsilonAtLeast(noise, noise, seed), Is.LessThanOrEqualTo(1), $"seed {seed}");
     }
 
     [Test]
     public void One_run_with_half_the_noise_is_caught([Values(1UL, 2UL, 3UL, 4UL, 5UL)] ulong seed)
     {
-        var noise = AnalyticGaussian.Sigma(1, Delta);
+        var noise = ExactGaussian.FindSigma(1, Delta);
         Assert.That(EpsilonAtLeast(noise, noise / 2, seed), Is.GreaterThan(1), $"seed {seed}");
     }
 
     [Test]
     public void A_patient_who_counts_twice_is_caught([Values(1UL, 2UL, 3UL)] ulong seed)
     {
-        var noise = AnalyticGaussian.Sigma(1, Delta);
+        var noise = ExactGaussian.FindSigma(1, Delta);
         Assert.That(EpsilonAtLeast(noise, noise, seed, copies: 2), Is.GreaterThan(1), $"seed {seed}");
     }
 
@@ -64,7 +64,7 @@ public sealed class PrivacyAuditTests
         [Values(1UL, 2UL, 3UL)] ulong seed)
     {
         const int Honest = 4;
-        var noise = AnalyticGaussian.Sigma(1, Delta);
+        var noise = ExactGaussian.FindSigma(1, Delta);
         var grid = new NoisyGrid(Canaries, Clip, noise, Honest, 12, 32_768);
         var (source, isIn) = (new SeededSource(seed), Coins(seed));
         var sum = Release(grid, isIn, source, copies: 1);
@@ -75,8 +75,7 @@ public sealed class PrivacyAuditTests
 
     private static double EpsilonAtLeast(double promised, double drawn, ulong seed, int copies = 1)
     {
-        Assert.That(PldAccountant.Empty.Compose(new DpEvent.SampledGaussian(1, promised, 1)).Spent(Delta).Epsilon,
-            Is.EqualTo(1).Within(1e-6));
+        Assert.That(ExactGaussian.ComputeDelta(1, promised), Is.EqualTo(Delta).Within(1e-4).Percent);
         var grid = new NoisyGrid(Canaries, Clip, drawn, shares: 1, bits: 12, mostUnits: 32_768);
         var isIn = Coins(seed);
         return Judge(Release(grid, isIn, new SeededSource(seed), copies), isIn);

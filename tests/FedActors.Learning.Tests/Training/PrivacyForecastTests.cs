@@ -55,13 +55,12 @@ public sealed class PrivacyForecastTests
     }
 
     [Test]
-    public void Epsilon_grows_to_the_enforced_value_and_the_shown_value_does_not_exceed_it()
+    public void Epsilon_grows_to_the_enforced_value()
     {
         var forecast = PrivacyForecast.Of(Plan.Open(), null);
         Assert.That(forecast.Course.Select(point => point.Rounds), Is.EqualTo(new[] { 1, 5, 10, 20, 22 }));
         Assert.That(forecast.Course.Select(point => point.Epsilon), Is.Ordered);
         Assert.That(forecast.Course[^1].Epsilon, Is.EqualTo(forecast.Enforced.Epsilon));
-        Assert.That(forecast.Shown, Is.LessThanOrEqualTo(forecast.Enforced.Epsilon));
         Assert.That((forecast.SignalToNoise, forecast.Dropouts.IsEmpty), Is.EqualTo(((double?)null, true)));
         Assert.That(forecast.Found, Is.InRange(0.01, 0.1));
         Assert.That(forecast.Meaning(PrivacyMode.PatientLocal),

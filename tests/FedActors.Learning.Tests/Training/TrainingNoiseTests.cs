@@ -149,7 +149,6 @@ public sealed class TrainingNoiseTests
         Assert.That(budget.ComputeEpsilon(budget.Releases), Is.EqualTo(terms.Cost.Epsilon));
         Assert.That(budget.ComputeEpsilon(1), Is.LessThan(terms.Cost.Epsilon));
         Assert.That(budget.ComputeEpsilon(0), Is.Zero);
-        Assert.That(PrivacyForecast.Of(run, size: null).Shown, Is.LessThanOrEqualTo(terms.Cost.Epsilon));
     }
 
     [Test]

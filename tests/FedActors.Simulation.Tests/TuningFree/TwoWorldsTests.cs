@@ -42,7 +42,7 @@ public sealed class TwoWorldsTests
     private static double Error => Math.Sqrt(3.0 / Runs);
 
     // A Gaussian release with this distance has exactly the job's epsilon.
-    private static double Allowed => 1 / AnalyticGaussian.Sigma(Epsilon, Delta);
+    private static double Allowed => 1 / ExactGaussian.FindSigma(Epsilon, Delta);
 
     [OneTimeTearDown]
     public void Delete() => Directory.Delete(_folder, recursive: true);
