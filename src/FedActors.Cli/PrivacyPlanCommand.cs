@@ -17,6 +17,8 @@ namespace FedActors.Cli;
 /// </summary>
 internal static class PrivacyPlanCommand
 {
+    private const string Unit = "all records of one patient of one hospital";
+
     public static Command Create(Terminal terminal, Option<bool> json)
     {
         var job = new Argument<string>("JOB.conf") { Description = "The job's HOCON file." };
@@ -49,15 +51,11 @@ internal static class PrivacyPlanCommand
 
     private static StepNoise FindNoise(AnalysisRun plan) => plan.Limits.MainNoise!;
 
-    private static string UnitOf(AnalysisRun plan) => plan.Job.Privacy.Mode == PrivacyMode.Hospital
-        ? "a whole hospital"
-        : "all records of one patient of one hospital";
-
     private static JsonObject Document(AnalysisRun plan, JobSize? size, PrivacyForecast forecast) => new()
     {
         ["job"] = plan.Job.Name,
         ["mode"] = Names.Of(plan.Job.Privacy.Mode),
-        ["unit"] = UnitOf(plan),
+        ["unit"] = Unit,
         ["neighbours"] = "add or remove",
         ["noiseMultiplier"] = forecast.NoiseMultiplier,
         ["epsilon"] = forecast.Enforced.Epsilon,
@@ -84,7 +82,7 @@ internal static class PrivacyPlanCommand
         })]),
         ["falseAlarms"] = PrivacyForecast.FalseAlarms,
         ["found"] = forecast.Found,
-        ["meaning"] = forecast.Meaning(plan.Job.Privacy.Mode),
+        ["meaning"] = forecast.Meaning,
     };
 
     private static void Print(TextWriter output, AnalysisRun plan, JobSize? size, PrivacyForecast forecast)
@@ -99,7 +97,7 @@ internal static class PrivacyPlanCommand
         if (plan.Limits.MostRounds - FindNoise(plan).Rounds is > 0 and var others)
             Line("other sums", $"at most {others}, within the same epsilon");
         Line("mode", Names.Of(plan.Job.Privacy.Mode));
-        Line("protects", $"{UnitOf(plan)}, added or removed");
+        Line("protects", $"{Unit}, added or removed");
         Line("noise",
             $"{Text(forecast.NoiseMultiplier)} times the clip of "
                 + $"{Text(FindNoise(plan).Privacy.Clip)}, "
@@ -129,9 +127,9 @@ internal static class PrivacyPlanCommand
             output.WriteLine(verdict);
         foreach (var sentence in plan.Limits.Trusted)
             output.WriteLine(sentence);
-        output.WriteLine("The clip is the most that one patient or hospital can add to a sum. Spare rounds pay for "
+        output.WriteLine("The clip is the most that one patient can add to a sum. Spare rounds pay for "
             + "attempts that fail. If the signal to noise is below 1, the noise outweighs the data in each step.");
-        output.WriteLine(forecast.Meaning(plan.Job.Privacy.Mode));
+        output.WriteLine(forecast.Meaning);
         output.WriteLine(
             "Not covered: patients of several hospitals (their epsilons add up), facts about whole groups of patients, "
                 + "the timing of messages, and people inside a hospital.");

@@ -21,7 +21,7 @@ internal static class MadeUpSite
     /// <summary>A policy that allows every job of these tests.</summary>
     public static HospitalPolicy Lenient { get; } = new(
         "ward",
-        [PrivacyMode.PatientLocal, PrivacyMode.PatientDistributed, PrivacyMode.Hospital],
+        [PrivacyMode.PatientLocal, PrivacyMode.PatientDistributed],
         Lifetime: new PrivacyBudget(10, 1e-4), PerJob: new PrivacyBudget(8, 1e-4), new CompositionRule(null, 0),
         NominalPatients: 40, MinimumHospitals: 1, MinimumPatients: 0, PrivacyRange.LeastNoiseMultiplier,
         MaximumSamplingRate: 1, MaximumRounds: 100, MinimumSurvivors: 1, AssumedColluders: 0);

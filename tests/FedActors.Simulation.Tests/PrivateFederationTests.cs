@@ -85,7 +85,6 @@ public sealed class PrivateFederationTests
     [TestCase(PrivacyMode.PatientLocal, false)]
     [TestCase(PrivacyMode.PatientDistributed, true)]
     [TestCase(PrivacyMode.PatientDistributed, false)]
-    [TestCase(PrivacyMode.Hospital, true)]
     public async Task Every_mode_trains_and_every_ledger_is_charged_once_a_round(PrivacyMode mode, bool masks)
     {
         var plan = Plan(mode, rounds: 4);

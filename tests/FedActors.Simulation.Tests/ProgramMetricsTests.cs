@@ -191,16 +191,6 @@ public sealed class ProgramMetricsTests
         Assert.That(Result.Warnings.Select(one => one.Text), Has.Some.Contain("Declare a narrower range"));
     }
 
-    [Test]
-    public async Task With_noise_a_declared_metric_stays_at_the_hospital()
-    {
-        var outcome = await RunAsync(Dice + "privacy { mode = hospital, epsilon = 3 }", "metrics={'dice': y}");
-
-        Assert.That(outcome.Rounds.Select(round => round.ByHospitals), Is.All.Null);
-        Assert.That((Result.Metrics, Result.Steps.Single().Name), Is.EqualTo(((object?)null, "train")));
-        Assert.That(Result.Warnings.Select(one => one.Text), Has.Some.Contain("stay at each hospital"));
-    }
-
     [TestCase("metrics={'dice': 100 * y}", "outside the range")]
     [TestCase("metrics={'dice': y[1:]}", "one value for each patient")]
     [TestCase("predictions=y, outcomes=y", "no target")]

@@ -209,15 +209,14 @@ public sealed class JobFile
         CheckWithoutTable();
     }
 
-    /// <summary>The content of <c>job</c> after the profile and the overrides, without defaults and without the data
+    /// <summary>The content of <c>job</c> after the overrides, without defaults and without the data
     /// section. <see cref="HoconWriter"/> makes a file of it that says the same.</summary>
     /// <exception cref="FaultException">The keys have faults.</exception>
     public JsonObject ListSettings()
     {
         Read();
         var job = HoconReader.Of(_text.Given, "job", Path, []).ToTree();
-        // A second reader would apply the profile again, and undo the overrides.
-        foreach (var key in _reader.ReplacedKeys.Concat(["data", "privacy.profiles"]))
+        foreach (var key in _reader.ReplacedKeys.Append("data"))
         {
             var path = key.Split('.');
             var section = path.Length == 1 ? job : job[path[0]] as JsonObject;

@@ -19,9 +19,6 @@ internal sealed class JobReader(JobText text, AnalysisCatalog catalog, List<Faul
 {
     private const string AnalysisKey = "analysis";
 
-    private static readonly string[] SectionsOfProfiles =
-        ["training", "participation", "secure-aggregation", "privacy", "evaluation"];
-
     private readonly SettingReader _records = new();
 
     /// <summary>The reader of the analysis's keys.</summary>
@@ -152,25 +149,11 @@ internal sealed class JobReader(JobText text, AnalysisCatalog catalog, List<Faul
                 privacy with { MinimumSurvivors = Math.Max(privacy.MinimumSurvivors, participation.CountLeast()) };
         if (!section.IsFaulty("clip") && section.Text("clip", "auto") == "auto")
             privacy = privacy with { Clip = 1, DerivesClip = true };
-        CheckProfiles(section.Section("profiles"));
         var mode = section.IsFaulty("mode") ? PrivacyMode.Off : privacy.Mode;
         foreach (var fault in (privacy with { Mode = mode }).FindFaults().Where(one => !section.IsFaulty(one.Where)))
             section.Report(fault.Number, fault.What, fault.Where, fault.Fix);
         // A command line may have turned off the noise of the file.
         return mode == PrivacyMode.Off ? privacy with { Epsilon = null, NoiseMultiplier = null } : privacy;
-    }
-
-    // A profile's values are only read for the job's own mode. Here only the names of modes and sections are checked.
-    private static void CheckProfiles(HoconReader profiles)
-    {
-        foreach (var mode in Enum.GetValues<PrivacyMode>().Where(mode => mode != PrivacyMode.Off))
-        {
-            var profile = profiles.Section(EnumText.Of(mode));
-            foreach (var section in SectionsOfProfiles)
-                profile.Section(section);
-            profile.Done();
-        }
-        profiles.Done();
     }
 
     // Whether a record of settings has this key, also in one of its sections.

@@ -4,8 +4,7 @@ using FedActors.Runtime.Hocon;
 
 namespace FedActors.Client.JobFiles;
 
-/// <summary>The HOCON of a job in its layers. The command line wins over the profile of the job's privacy mode, and the
-/// profile wins over the file.</summary>
+/// <summary>The HOCON of a job in its layers. The command line wins over the file.</summary>
 internal sealed class JobText
 {
     private readonly Config _own;
@@ -30,8 +29,7 @@ internal sealed class JobText
                 own = Stack(HoconFile.Parse($"{key} = []", path), own);
             _set = Stack(HoconFile.Parse($"{key} = {Quote(value)}", $"--set {key}={value}"), _set);
         }
-        var profile = FindProfile(Stack(_set, own));
-        Written = Stack(profile, own);
+        Written = own;
         Given = Stack(_set, Written);
     }
 
@@ -55,9 +53,15 @@ internal sealed class JobText
 
     /// <summary>The text of a key below <c>job</c>; empty if it holds none. The reader reports that fault later.
     /// </summary>
-    public string Peek(string key) => Peek(Given, $"job.{key}");
+    public string Peek(string key)
+    {
+        var path = $"job.{key}";
+        if (!Given.HasPath(path) || !Given.GetValue(path).IsString())
+            return "";
+        return Given.GetString(path) ?? "";
+    }
 
-    /// <summary>Whether the file or its profile has this key below <c>job</c>.</summary>
+    /// <summary>Whether the file has this key below <c>job</c>.</summary>
     public bool IsWritten(string key) => Written.HasPath($"job.{key}");
 
     /// <summary>Whether the command line sets this key below <c>job</c>.</summary>
@@ -73,27 +77,10 @@ internal sealed class JobText
         return config;
     }
 
-    private static string Peek(Config config, string path)
-    {
-        if (!config.HasPath(path) || !config.GetValue(path).IsString())
-            return "";
-        return config.GetString(path) ?? "";
-    }
-
     // A query on the command line needs no quotes of its own.
     private static string Quote(string value)
     {
         var isHocon = !value.Contains(' ', StringComparison.Ordinal) || value.TrimStart() is ['[' or '{' or '"', ..];
         return isHocon ? value : $"\"\"\"{value}\"\"\"";
-    }
-
-    private static Config FindProfile(Config config)
-    {
-        var mode = Peek(config, "job.privacy.mode");
-        var profile = $"job.privacy.profiles.{mode}";
-        var isName = mode.Length > 0 && mode.All(letter => char.IsAsciiLetterLower(letter) || letter == '-');
-        if (isName && config.HasPath(profile) && config.GetValue(profile).IsObject())
-            return config.GetValue(profile).AtKey("job");
-        return Config.Empty;
     }
 }

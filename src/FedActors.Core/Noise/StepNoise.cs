@@ -65,7 +65,6 @@ public sealed class StepNoise(NoiseBudget budget, int dimension, int weightCap)
 
     /// <summary>The noise of a job's only sum. It has the job's clip and sampling rate.</summary>
     /// <param name="length">The numbers in an answer.</param>
-    /// <exception cref="FaultException">FA-6041: the job's mode does not clip single patients.</exception>
     public static StepNoise ForOnlySum(JobContext job, int length) =>
         new(new NoiseBudget(job.Privacy), Math.Max(1, length), ChooseCapOfSum(job)) { RingBits = 64 };
 
@@ -93,12 +92,8 @@ public sealed class StepNoise(NoiseBudget budget, int dimension, int weightCap)
 
     /// <summary>The code of a step with <see cref="RingBits"/>. Its sums are in units of the clip.</summary>
     /// <exception cref="ArgumentException">The ring has no room.</exception>
-    public FixedPointCode ChooseCode(int hospitals)
-    {
-        var cap = Privacy.Mode == PrivacyMode.Hospital ? 1 : weightCap;
-        return new FixedPointCode(
-            RingBits!.Value, hospitals, cap, range: 1, dimension, mostScaleBits: NoisyGrid.BitsFor(Multiplier));
-    }
+    public FixedPointCode ChooseCode(int hospitals) =>
+        new(RingBits!.Value, hospitals, weightCap, range: 1, dimension, mostScaleBits: NoisyGrid.BitsFor(Multiplier));
 
     /// <summary>Writes the noise into the view of an attempt. So all noise in one sum belongs to one plan.</summary>
     public CanonicalWriter WriteTo(CanonicalWriter writer, int hospitals)
@@ -163,14 +158,8 @@ public sealed class StepNoise(NoiseBudget budget, int dimension, int weightCap)
         }
     }
 
-    private static int ChooseCapOfSum(JobContext job)
-    {
-        if (job.Privacy.Mode == PrivacyMode.Hospital)
-            throw new FaultException(new Fault(PrivacyFaults.ModeNeedsOtherSettings,
-                "The node itself must clip each patient in a sum of counts.", "job.privacy.mode",
-                "Set mode = patient-distributed."));
-        return Math.Max(job.Settings.SecureAggregation.WeightCap, MostNominalPatients);
-    }
+    private static int ChooseCapOfSum(JobContext job) =>
+        Math.Max(job.Settings.SecureAggregation.WeightCap, MostNominalPatients);
 
     private NoisyGrid CreateGrid(int hospitals)
     {
@@ -179,8 +168,7 @@ public sealed class StepNoise(NoiseBudget budget, int dimension, int weightCap)
         if (RingBits is null)
             return new NoisyGrid(dimension, Privacy.Clip, Multiplier, 1, NoisyGrid.BitsFor(Multiplier), mostUnits);
 
-        var units = Privacy.Mode == PrivacyMode.Hospital ? 1 : mostUnits;
         var shares = Privacy.IsDistributed ? Privacy.HonestSharesOf(hospitals) : 1;
-        return new NoisyGrid(dimension, Privacy.Clip, Multiplier, shares, ChooseCode(hospitals).ScaleBits, units);
+        return new NoisyGrid(dimension, Privacy.Clip, Multiplier, shares, ChooseCode(hospitals).ScaleBits, mostUnits);
     }
 }

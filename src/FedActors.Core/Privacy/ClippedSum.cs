@@ -59,15 +59,6 @@ public sealed class ClippedSum
         return sum;
     }
 
-    /// <summary>For the mode <c>hospital</c>: a whole update, clipped to half of <paramref name="clip"/>. One patient
-    /// can at most turn it into its opposite. An update that is not finite counts as zeros.</summary>
-    public static ClippedSum OfHospital(ReadOnlySpan<double> update, double clip)
-    {
-        var values = update.ToArray();
-        NormClipping.Clip(values, clip / 2);
-        return new ClippedSum(values, clip);
-    }
-
     // Other patients can have used up the memory.
     private static bool IsHerOwn(Exception failure) => failure is not (IncidentException or OutOfMemoryException);
 

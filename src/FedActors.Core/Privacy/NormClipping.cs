@@ -42,22 +42,11 @@ public static class NormClipping
         return clip * (1 - (dimension + 8.0) * 2.2204460492503131e-16);
     }
 
-    /// <summary>Clips <paramref name="contribution"/> in place.</summary>
-    /// <returns>False if a coordinate is not finite. In that case all coordinates are set to 0.</returns>
-    /// <exception cref="ArgumentOutOfRangeException">The clip is not a finite number above 0.</exception>
-    public static bool Clip(Span<double> contribution, double clip)
-    {
-        if (FindOrdinaryFactor(contribution, clip) is not { } factor)
-            return ClipExtreme(contribution, clip);
-        TensorPrimitives.Multiply(contribution, factor, contribution);
-        return true;
-    }
-
-    /// <summary>Adds the same bits that <see cref="Clip"/> would give, but saves one pass over a long vector.</summary>
+    /// <summary>Clips a contribution, and adds it to a sum.</summary>
     /// <param name="contribution">Its values are unspecified afterwards.</param>
     /// <param name="sum">As long as <paramref name="contribution"/>.</param>
     /// <returns>False if a coordinate is not finite. In that case nothing is added.</returns>
-    /// <inheritdoc cref="Clip" path="/exception"/>
+    /// <exception cref="ArgumentOutOfRangeException">The clip is not a finite number above 0.</exception>
     public static bool AddClipped(Span<double> contribution, double clip, Span<double> sum)
     {
         var factor = FindOrdinaryFactor(contribution, clip);

@@ -35,7 +35,7 @@ public sealed record JobContext(JobTerms Terms, JobSettings Settings)
 
     public PrivacyPlan Privacy => Settings.Privacy;
 
-    public bool HasNoise => Privacy.Mode != PrivacyMode.Off;
+    public bool HasNoise => Privacy.HasNoise;
 
     /// <summary>The public number of patients at all hospitals together; 0 if nobody has given one.</summary>
     public long Patients => Settings.Patients > 0 ? Settings.Patients : Start.NominalPatients;

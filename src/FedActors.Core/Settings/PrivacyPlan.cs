@@ -24,9 +24,6 @@ public enum PrivacyMode
     /// together with up to <see cref="PrivacyPlan.AssumedColluders"/> hospitals.
     /// </summary>
     PatientDistributed = 2,
-
-    /// <summary>As <see cref="PatientDistributed"/>, but the noise protects a whole hospital.</summary>
-    Hospital = 3,
 }
 
 /// <summary>The privacy guarantee of a job for each patient of a hospital. It covers all records of one patient. The
@@ -34,7 +31,7 @@ public enum PrivacyMode
 public sealed record PrivacyPlan(
     [Setting("Who adds the noise that protects patients. off: nobody. patient-local: each hospital adds all the noise "
         + "itself. patient-distributed: each adds a share, and the secure sum holds all of it (one local step a "
-        + "round). hospital: as patient-distributed, but the noise protects a whole hospital.", Default = "off")]
+        + "round).", Default = "off")]
     PrivacyMode Mode,
     [Setting("Privacy limit of the whole job. FedActors calculates the noise from it.",
         Example = "2", Minimum = double.MinValue)]
@@ -45,9 +42,8 @@ public sealed record PrivacyPlan(
     [Setting("Probability that the privacy guarantee fails: above 0, at most 1 divided by the number of patients.",
         Minimum = double.MinValue)]
     double Delta = 1e-6,
-    [Setting("Largest norm that one patient can add to a step, in model units. In mode hospital, a whole update is "
-        + "shortened to half of it. auto: the algorithm dp-auto finds it. For the others, it is the length of the "
-        + "longest inputs that the dictionary allows, or 1 for a program and for mode hospital.",
+    [Setting("Largest norm that one patient can add to a step, in model units. auto: the algorithm dp-auto finds it. "
+        + "For the others, it is the length of the longest inputs that the dictionary allows, or 1 for a program.",
         Default = "auto", Minimum = double.MinValue, Word = "auto")]
     double Clip = 1,
     [Setting("Probability that a patient takes part in a step, above 0 to 1. Below 1, it needs an "
@@ -75,8 +71,8 @@ public sealed record PrivacyPlan(
     public bool DerivesClip { get; init; }
 
     [Setting("Share of epsilon's budget that the held-out patients spend on the test of the final model. They never "
-        + "train, so the test takes nothing from the training. 0: no test. auto: 1 for a training that gives epsilon "
-        + "and protects patients, else 0.", IsAutomatic = true, Maximum = 1)]
+        + "train, so the test takes nothing from the training. 0: no test. auto: 1 for a training that gives epsilon, "
+        + "else 0.", IsAutomatic = true, Maximum = 1)]
     public double EvaluationShare { get; init; }
 
     [Setting("describe, regression, survival and validate: the most rows that a patient may have. She counts once, "
@@ -95,10 +91,10 @@ public sealed record PrivacyPlan(
     public int HonestSharesOf(int participants) => SurvivorsOf(participants) - AssumedColluders;
 
     /// <summary>Whether the noise is shared among the hospitals of a secure sum.</summary>
-    public bool IsDistributed => Mode is PrivacyMode.PatientDistributed or PrivacyMode.Hospital;
+    public bool IsDistributed => Mode == PrivacyMode.PatientDistributed;
 
-    /// <summary>Whether the node clips what each patient adds.</summary>
-    public bool ClipsPatients => Mode is PrivacyMode.PatientLocal or PrivacyMode.PatientDistributed;
+    /// <summary>Whether the job has differential privacy.</summary>
+    public bool HasNoise => Mode != PrivacyMode.Off;
 
     /// <summary>The faults within the section. Each fault names a key of <c>job.privacy</c>.</summary>
     public IEnumerable<Fault> FindFaults()

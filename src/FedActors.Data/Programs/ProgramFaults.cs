@@ -51,7 +51,7 @@ internal sealed class ProgramFaults(TrainerProgram program, string folder, bool 
 
     public Fault DescribeAttachedScript() => new(DataFaults.ScriptMixesPatients,
         $"{Subject} is started by the hospital. With noise for patients, the node must start a script itself.",
-        program.Where, "Give the trainer a command instead of a folder, or use privacy.mode = hospital.");
+        program.Where, "Give the trainer a command instead of a folder.");
 
     /// <param name="error">The script's first error.</param>
     public Fault DescribeEmptyGradients(string? error) => new(DataFaults.ScriptMixesPatients,

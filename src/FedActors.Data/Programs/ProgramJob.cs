@@ -16,9 +16,6 @@ namespace FedActors.Data.Programs;
 internal sealed record ProgramJob(
     string Name, Digest Hash, string Folder, ModelFacts Model, ImmutableArray<Metric> Metrics, bool HasNoise)
 {
-    /// <summary>Whether the program gives gradients and predictions of single patients.</summary>
-    public bool ClipsPatients { get; init; }
-
     /// <summary>With the job's variables.</summary>
     public ImmutableArray<DeclaredColumn> Dictionary { get; init; } = [];
 
@@ -29,7 +26,6 @@ internal sealed record ProgramJob(
     public static ProgramJob From(ITableModel model) => new(
         model.Job.ShortName, model.Hash, JobFolders.Name(model), model.Facts, model.OwnMetrics, model.Job.HasNoise)
     {
-        ClipsPatients = model.Job.Privacy.ClipsPatients,
         Dictionary = model.Job.Columns.Entries,
     };
 }

@@ -152,7 +152,7 @@ public sealed class ProgramTrainer : IPatientGradients
     /// <inheritdoc />
     public async ValueTask<Predictions> PredictAsync(ReadOnlyMemory<byte> model, CancellationToken stop)
     {
-        if (Job.ClipsPatients)
+        if (Job.HasNoise)
             return await Script.PredictAsync(_patients, model, stop);
         if (HasNobody(Job))
             return new ProgramEvaluation(Job, _patients.HeldOut).Read(null, null);
@@ -175,7 +175,7 @@ public sealed class ProgramTrainer : IPatientGradients
     /// <summary>Tests a model, and asks the program for pictures of held-out patients. Only a simulation calls this.
     /// </summary>
     public async Task<DrawnEvaluation> EvaluateAndDrawAsync(ReadOnlyMemory<byte> model, CancellationToken stop) =>
-        Job.ClipsPatients
+        Job.HasNoise
             ? new DrawnEvaluation(await PredictAsync(model, stop), [])
             : await EvaluateAsync(PlanEvaluation(model) with { WantsPictures = true }, stop);
 
@@ -211,7 +211,7 @@ public sealed class ProgramTrainer : IPatientGradients
     {
         if (Choice.HasAccepted(job.Hash))
             return null;
-        if (job.ClipsPatients && Choice.Program.IsAttached)
+        if (job.HasNoise && Choice.Program.IsAttached)
             return Choice.Faults.DescribeAttachedScript();
         _script = null;
         _hasPassedControl = false;

@@ -51,7 +51,7 @@ internal sealed class TaskRunner : IAsyncDisposable
     public Task<T> RunAsync<T>(
         ProgramTask task, PatientFolder patients, Func<TaskFiles, T> read, CancellationToken stop)
     {
-        if (task.Job.ClipsPatients)
+        if (task.Job.HasNoise)
             throw new InvalidOperationException("With noise for patients, a program gets no table of patients.");
         return WorkAsync(either => TryTwiceAsync(() => TryAsync(task, patients, read, either)), stop);
     }

@@ -108,8 +108,7 @@ public sealed record HospitalPolicy(
                     + "one could be published whole.",
                 "delta-lifetime",
                 $"Give at most a tenth of one over nominal-patients: {NumberText.Of(0.1 / NominalPatients)}.");
-        if (Modes.Any(mode => mode is PrivacyMode.PatientDistributed or PrivacyMode.Hospital)
-            && AssumedColluders >= MinimumSurvivors)
+        if (Modes.Contains(PrivacyMode.PatientDistributed) && AssumedColluders >= MinimumSurvivors)
             yield return Contradiction(
                 "assumed-colluders", "So many colluders could remove all noise.", "minimum-survivors - 1");
         if (Updates?.MaximumAccess == AccessLevel.Private && Modes.IsEmpty)

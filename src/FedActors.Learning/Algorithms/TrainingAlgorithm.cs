@@ -49,10 +49,9 @@ public abstract record TrainingAlgorithm(
     /// <summary>The algorithm of a job that names none.</summary>
     public static TrainingAlgorithm ChooseDefault(ModelKind model, PrivacyPlan privacy)
     {
-        if (privacy.ClipsPatients)
+        if (privacy.HasNoise)
             return model == ModelKind.Mlp ? new DpSgd() : new DpAuto();
-        var hasExactFit = privacy.Mode == PrivacyMode.Off && ModelTraits.Of(model).HasHessian;
-        return hasExactFit ? new Newton() : new FedAvg();
+        return ModelTraits.Of(model).HasHessian ? new Newton() : new FedAvg();
     }
 
     /// <summary>The algorithm with its defaults for this privacy mode.</summary>

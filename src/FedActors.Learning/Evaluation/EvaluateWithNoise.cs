@@ -86,11 +86,11 @@ public sealed class EvaluateWithNoise(TrainingJob job)
 
     private JobResult ExplainMissingEvaluation(State state, JobResult result)
     {
-        var hasRisks = job.Privacy.ClipsPatients && job.Model.Outcome is OutcomeKind.Binary or OutcomeKind.Class;
+        var hasRisks = job.Model.Outcome is OutcomeKind.Binary or OutcomeKind.Class;
         var ofRisks = hasRisks && Budget.MeanRiskParts.Length == 0
             ? " Clipping often makes the risks too low, and nothing has checked or corrected them."
             : "";
-        if (job.Privacy is not { ClipsPatients: true, Epsilon: not null, EvaluationShare: 0 })
+        if (job.Privacy is not { Epsilon: not null, EvaluationShare: 0 })
             return result.Warn(AnalysisFaults.NotEvaluated, $"{NotEvaluated} {FindObstacle(state)}{ofRisks}");
         var text = $"{NotEvaluated} The job has privacy.evaluation-share = 0.{ofRisks}";
         return ofRisks.Length == 0 ? result.Explain(text) : result.Warn(AnalysisFaults.NotEvaluated, text);

@@ -104,14 +104,6 @@ public sealed record ModelLayout(ImmutableArray<ModelTensor> Tensors, OutcomeKin
         return this with { Tensors = [.. marked] };
     }
 
-    /// <summary>Sets the changes of all running statistics to 0.</summary>
-    /// <param name="update">Length <see cref="Length"/>.</param>
-    public void ClearStatistics(Span<double> update)
-    {
-        foreach (var tensor in Tensors.Where(tensor => tensor.IsStatistic))
-            update.Slice(tensor.Offset, tensor.Length).Clear();
-    }
-
     /// <summary>The names of some tensors: the first ten with weights, and the first ten with running statistics.
     /// </summary>
     public ImmutableArray<string> NameTensors(ImmutableArray<int> indexes)

@@ -34,7 +34,7 @@ public sealed class TrainingBudget
         // Two kinds of job release exactly their steps: one that names its noise multiplier, and one that lets the
         // hospitals apply no model at all.
         var mayApply = job.Evaluation.ByHospitals || privacy.EvaluationShare > 0;
-        var paysForMore = mayApply && privacy is { ClipsPatients: true, Epsilon: not null };
+        var paysForMore = mayApply && privacy.Epsilon is not null;
         var correctsRisks = hasRisks && (job.IsDpAuto || paysForMore);
         var needsCount = job.IsDpAuto || testShare > 0 || correctsRisks;
 
@@ -59,8 +59,7 @@ public sealed class TrainingBudget
         {
             Parts = HeldOutCountParts + CountParts + TrainingParts + MeanRiskParts.Sum(),
             DearestSum = MeanRiskParts.Concat([PartsPerRound, ofPreparation, PartsPerEvaluation]).Max(),
-            // Mode hospital releases the whole update at once.
-            SumsPerPart = privacy.Mode == PrivacyMode.Hospital ? 1 : (job.Training as LocalSgd)?.LocalSteps ?? 1,
+            SumsPerPart = (job.Training as LocalSgd)?.LocalSteps ?? 1,
         };
     }
 

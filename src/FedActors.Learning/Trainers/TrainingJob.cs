@@ -92,7 +92,7 @@ public sealed record TrainingJob(
     {
         get
         {
-            if (OnlyEvaluates || Privacy.ClipsPatients)
+            if (OnlyEvaluates || HasNoise)
                 return 0;
             var isUsed = Evaluation.Selects || Model.IsProgram && Evaluation.HeldOut > 0;
             return Evaluation.Validation ?? (isUsed ? EvaluationPlan.UsualValidation : 0);
@@ -171,8 +171,7 @@ public sealed record TrainingJob(
     public int Rounds => Training.Rounds;
 
     /// <inheritdoc/>
-    public bool NeedsNominalPatients =>
-        HasNoise && Job.Settings.Patients == 0 && (Privacy.ClipsPatients || !Model.IsProgram);
+    public bool NeedsNominalPatients => HasNoise && Job.Settings.Patients == 0;
 
     /// <inheritdoc/>
     public string Description => Descriptions.GetValue(this, job => job.Describe().ToJsonString());
@@ -212,8 +211,8 @@ public sealed record TrainingJob(
     /// <summary>Why no sum with noise can test the final model, in a sentence; null if one can.</summary>
     public string? FindObstacleToNoisyEvaluation()
     {
-        if (Privacy is not { ClipsPatients: true, Epsilon: not null })
-            return "A test with noise needs a mode that protects patients, and epsilon instead of noise-multiplier.";
+        if (Privacy.Epsilon is null)
+            return "A test with noise needs epsilon instead of noise-multiplier.";
         if (!Evaluation.ByHospitals || Evaluation.HeldOut == 0)
             return "The job has evaluation.by-hospitals = off, or holds no patient out.";
         if (Model.Outcome is not (OutcomeKind.Binary or OutcomeKind.Class or OutcomeKind.Real))
@@ -253,7 +252,7 @@ public sealed record TrainingJob(
         Method = OnlyEvaluates ? null : Training.Name,
         Work = OnlyEvaluates ? [] : [DescribeWork()],
         Noise = Noise is { } noise ? [noise] : [],
-        Trusted = Model.IsProgram && Privacy.ClipsPatients ? [TrustInScript] : [],
+        Trusted = Model.IsProgram && HasNoise ? [TrustInScript] : [],
         CanHoldRows = TrainsWithoutNoise,
         RunsProgram = Model.IsProgram,
         HeldOut = Evaluation.HeldOut,

@@ -41,13 +41,9 @@ internal sealed class HospitalRound(TrainingStep step, StepInput input)
 
         var random = input.Noise!.Random;
         var training = new PrivateTraining(Job, new NoisySum(step.Noise!, Code.Parties, random), random);
-        return Job.Privacy.Mode switch
-        {
-            PrivacyMode.Hospital => ProtectHospitalAsync(training, encoded, stop),
-            PrivacyMode.PatientDistributed => ShareNoiseAsync(training, encoded, stop),
-            PrivacyMode.PatientLocal => AddWholeNoiseAsync(training, encoded, stop),
-            var mode => throw new InvalidOperationException($"There is no privacy mode {mode}."),
-        };
+        if (Job.Privacy.IsDistributed)
+            return ShareNoiseAsync(training, encoded, stop);
+        return AddWholeNoiseAsync(training, encoded, stop);
     }
 
     private async ValueTask<StepOutcome> MakePlainAsync(Memory<byte> encoded, CancellationToken stop)
@@ -68,21 +64,6 @@ internal sealed class HospitalRound(TrainingStep step, StepInput input)
         };
         new UpdateEncoder(Layout, Code, Model).Encode(Element, update.Bytes.Span, details, encoded.Span);
         return new StepOutcome(details.HasFailed, result.Cause ?? notCounted);
-    }
-
-    private async ValueTask<StepOutcome> ProtectHospitalAsync(
-        PrivateTraining training, Memory<byte> encoded, CancellationToken stop)
-    {
-        using var trained = new UpdateBuffer(Layout, Code, encoded);
-        var result = await TrainAsync(trained.Bytes, stop);
-        var update = new double[Model.Length];
-        Element.Read(trained.Bytes.Span, update);
-        Layout.ClearStatistics(update);
-
-        var released = new long[Model.Length];
-        training.ReleaseUpdate(update, released);
-        Code.EncodeWhole(released, 1, encoded.Span);
-        return new StepOutcome(result.Cause is not null, result.Cause);
     }
 
     private async ValueTask<StepOutcome> ShareNoiseAsync(

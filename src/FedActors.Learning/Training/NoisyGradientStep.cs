@@ -1,7 +1,6 @@
 //  From a noisy sum to an update
 //      Mode patient-distributed: update = -rate * (clip / q * mean + (l2 / N) w). The mean is the noisy sum of the
 //      hospitals' clipped gradients divided by their public number of patients, in units of the clip.
-//      Mode hospital: update = clip * mean over the hospitals in the sum.
 //  Source:   Abadi et al., CCS 2016, Algorithm 1, with a public divisor. The update uses only released numbers.
 
 using System.Numerics.Tensors;
@@ -25,11 +24,6 @@ public sealed class NoisyGradientStep(TrainingJob job, IAggregationStrategy inne
     {
         NextModel.CheckLengths(parameters, state: [], sum, stateLength: 0);
         var update = new double[parameters.Length];
-        if (job.Privacy.Mode == PrivacyMode.Hospital)
-        {
-            TensorPrimitives.Multiply(sum.Mean.Span, job.Privacy.Clip, update);
-            return inner.Next(parameters, state, sum with { Mean = update });
-        }
         TensorPrimitives.Multiply(sum.Mean.Span, job.Privacy.Clip / job.Privacy.SamplingRate, update);
         var decay = job.Steps.L2 / job.Patients;
         foreach (var tensor in job.Model.Layout.Tensors.Where(tensor => tensor.IsRegularized))

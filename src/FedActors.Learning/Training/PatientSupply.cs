@@ -37,7 +37,7 @@ public sealed record PatientSupply(long Patients, int Weights, double NoiseLengt
     /// <param name="hospitals">Those invited to a round.</param>
     public static PatientSupply? Measure(TrainingJob job, int hospitals)
     {
-        if (!job.Privacy.ClipsPatients || !job.IsDecided)
+        if (!job.HasNoise || !job.IsDecided)
             return null;
         var weights = job.Model.Layout.Length;
         return new PatientSupply(job.Patients, weights, Math.Sqrt(weights) * job.Budget!.MeasureLeastNoise(hospitals));

@@ -26,7 +26,7 @@ public static class PlanRules
             return ofModel;
         var ofNoise = job.HasNoise ? CheckNoise(job) : [];
         var ofSelection = job.Evaluation.Selects ? CheckSelection(job) : [];
-        var ofDpAuto = job.IsDpAuto && job.Privacy.ClipsPatients ? CheckDpAuto(job) : [];
+        var ofDpAuto = job.IsDpAuto && job.HasNoise ? CheckDpAuto(job) : [];
         return CheckAlgorithm(job).Concat(ofSelection).Concat(ofNoise).Concat(ofDpAuto);
     }
 
@@ -46,7 +46,7 @@ public static class PlanRules
         if (job.Model.IsProgram && job.Training is FedProx)
             yield return Conflict(Key, "fedprox changes the steps of the training. A program takes its steps itself.",
                 "Use fedavg, fedavgm, fedadam, fedyogi or fedadagrad. Or pull the weights back in the program.");
-        if (job.Training is DpAuto or DpSgd && !job.Privacy.ClipsPatients)
+        if (job.Training is DpAuto or DpSgd && !job.HasNoise)
             yield return Conflict(Key, $"{job.Training.Name} adds noise for patients, which this job does not ask for.",
                 "Set privacy.mode = patient-distributed with an epsilon, or remove training.algorithm.");
     }
@@ -94,10 +94,9 @@ public static class PlanRules
     // Settings for which there is no proof of privacy.
     private static IEnumerable<Fault> CheckNoise(TrainingJob job)
     {
-        var ofMode = job.Privacy.Mode == PrivacyMode.Hospital ? CheckWholeHospitals(job.Privacy) : CheckClipping(job);
-        foreach (var fault in ofMode)
+        foreach (var fault in CheckClipping(job))
             yield return fault;
-        if (job.Privacy is { EvaluationShare: > 0 } and not { ClipsPatients: true, Epsilon: not null })
+        if (job.Privacy is { EvaluationShare: > 0, Epsilon: null })
             yield return NeedOthers(
                 "evaluation-share", job.FindObstacleToNoisyEvaluation()!, "Remove evaluation-share.");
         if (job.IsExactFit)
@@ -118,22 +117,11 @@ public static class PlanRules
             yield return RefuseMode(
                 $"The loss of {model.Kind} is not a sum over patients, so the contribution of one patient cannot be "
                     + "clipped.",
-                "Train a model such as logistic-regression, or set mode = hospital or off.");
+                "Train a model such as logistic-regression, or set mode = off.");
         if (model.Kind == ModelKind.Mlp && model.Layout.Length > MostClippedWeights)
             yield return RefuseMode(
                 $"The mlp has {model.Layout.Length} weights. Noise for patients allows {MostClippedWeights}.",
-                "Train a smaller network, or set mode = hospital or off.");
-    }
-
-    private static IEnumerable<Fault> CheckWholeHospitals(PrivacyPlan privacy)
-    {
-        if (privacy.PatientId is not null)
-            yield return NeedOthers("patient-id",
-                "Mode hospital protects whole hospitals and does not tell patients apart.", "Remove patient-id.");
-        if (privacy.SamplingRate != 1)
-            yield return NeedOthers("sampling-rate",
-                "In mode hospital, all patients train in each round. So a sampling rate would lower the charged "
-                    + "epsilon, but protect nobody.", "Remove sampling-rate.");
+                "Train a smaller network, or set mode = off.");
     }
 
     private static Fault Conflict(string key, string what, string fix) =>

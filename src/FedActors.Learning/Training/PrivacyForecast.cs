@@ -92,10 +92,10 @@ public sealed record PrivacyForecast(
     }
 
     /// <summary>One sentence for an ethics board.</summary>
-    public string Meaning(PrivacyMode mode) =>
+    public string Meaning =>
         "An attacker who sees all releases, and wrongly suspects 1 in 100 of those who took no part, finds at most "
         + FormattableString.Invariant($"{Found * 100:0.0} in 100 of the ")
-        + (mode == PrivacyMode.Hospital ? "hospitals that did" : "patients who did") + "; blind guessing finds 1.";
+        + "patients who did; blind guessing finds 1.";
 
     // Each point includes the job's other sums. The last one includes the reserve.
     private static ImmutableArray<(long Rounds, double Epsilon)> TraceCourse(StepNoise noise)
@@ -128,10 +128,8 @@ public sealed record PrivacyForecast(
     {
         var privacy = noise.Privacy;
         var patients = size.Patients * ((double)left / size.Hospitals);
-        // The noise of mode hospital is for twice the length of an update.
-        var units = privacy.Mode == PrivacyMode.Hospital ? left / 2.0 : patients;
         // Each hospital adds the whole noise, or its share.
         var noises = left / (privacy.IsDistributed ? (double)privacy.HonestSharesOf(size.Hospitals) : 1);
-        return privacy.SamplingRate * units / (noise.Multiplier * Math.Sqrt(size.Parameters * noises));
+        return privacy.SamplingRate * patients / (noise.Multiplier * Math.Sqrt(size.Parameters * noises));
     }
 }

@@ -2,7 +2,6 @@
 //      patient-local:        several steps w -= rate * (noisy gradient + (l2 / N) w). Each sum has the whole noise.
 //      patient-distributed:  one sum with this hospital's share of the noise, as integers.
 //                            Each hospital takes the step from the opened sum.
-//      hospital:             the whole update, clipped to half of the clip, with a share of the noise.
 //      NoisySum makes each sum. It is divided by the public rate times the public number of patients.
 //  Source:   Abadi et al., "Deep learning with differential privacy", CCS 2016, Algorithm 1;
 //            Kairouz, Liu, Steinke, ICML 2021.
@@ -57,15 +56,6 @@ public sealed class PrivateTraining(TrainingJob job, NoisySum sums, IRandomSourc
     public ValueTask ReleaseAsync(
         IPatientGradients trainer, ReadOnlyMemory<double> model, Memory<long> released, CancellationToken stop) =>
         sums.ReleaseAsync(trainer.SplitGradients(model), released, stop);
-
-    /// <summary>
-    /// A whole hospital's update as one contribution: clipped to half of the job's clip, with this hospital's share of
-    /// the noise. One patient can turn an update into its opposite, and this changes the sum by the whole clip.
-    /// </summary>
-    /// <param name="update">An update that is not finite counts as zero.</param>
-    /// <param name="released">As long as <paramref name="update"/>; overwritten.</param>
-    public void ReleaseUpdate(ReadOnlySpan<double> update, Span<long> released) =>
-        Grid.Release(ClippedSum.OfHospital(update, job.Privacy.Clip), mostUnits: 1, random, released);
 
     // Takes one step with the noisy sum. FedProx also pulls the weights back to the start of the round.
     private void Step(

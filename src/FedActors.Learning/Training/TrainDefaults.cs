@@ -15,7 +15,7 @@ internal static class TrainDefaults
     {
         if (settings.Model.Kind == ModelKind.External)
             job = job.AllowLongRounds(isGiven);
-        if (job.Privacy is { ClipsPatients: true, NoiseMultiplier: null } && !isGiven("privacy.evaluation-share"))
+        if (job.Privacy is { HasNoise: true, NoiseMultiplier: null } && !isGiven("privacy.evaluation-share"))
             job = job.With(job.Privacy with { EvaluationShare = 1 });
         if (settings.Training is Newton && !isGiven("evaluation.every"))
             settings = settings with { Evaluation = settings.Evaluation with { Every = 1 } };
@@ -65,7 +65,7 @@ internal static class TrainDefaults
     {
         if (model.Kind != ModelKind.External)
             return IdleSetting.List("FedActors trains this model itself", "set model.kind = external", "data.trainer");
-        if (privacy.ClipsPatients)
+        if (privacy.HasNoise)
             return [];
         return IdleSetting.List("the hospitals' program chooses its own steps",
             "move it into model.settings, which the script reads as task.settings",
@@ -75,7 +75,7 @@ internal static class TrainDefaults
     private static IEnumerable<IdleSetting> ListForValidation(TrainSettings settings, PrivacyPlan privacy)
     {
         const string Key = "evaluation.validation";
-        if (privacy.ClipsPatients)
+        if (privacy.HasNoise)
             yield return new(Key, "a job with noise for patients has no validation patients", "set privacy.mode = off");
         else if (settings.Model.Kind != ModelKind.External && !settings.Evaluation.Selects)
             yield return new(Key, "nothing in this job uses validation patients", "set evaluation.keep = best");

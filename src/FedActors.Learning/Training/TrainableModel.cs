@@ -39,7 +39,7 @@ public sealed class TrainableModel(TrainingJob plan)
     public bool HasWeightCap => !plan.IsExactFit && !plan.IsDpAuto;
 
     /// <summary>False for a script that only gives the gradients of single patients.</summary>
-    public bool CanTrainAlone => !(plan.Model.IsProgram && plan.Privacy.ClipsPatients);
+    public bool CanTrainAlone => !(plan.Model.IsProgram && plan.HasNoise);
 
     /// <summary>Whether patients who do not train can change the weights: they choose the round, or a program may
     /// use them.</summary>

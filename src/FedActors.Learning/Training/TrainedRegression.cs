@@ -233,7 +233,7 @@ public sealed class TrainedRegression : IAnalysis
                 + "all hospitals. Every row has the same weight.";
         else
             yield return $"The model was trained with {_job.Training.Name}.";
-        if (decided.Privacy is { DerivesClip: true, Mode: PrivacyMode.PatientLocal or PrivacyMode.PatientDistributed })
+        if (decided.Privacy is { DerivesClip: true, HasNoise: true })
             yield return "A patient with several rows has the same weight as a patient with one row.";
         foreach (var sentence in formula.Model.Form.Describe(formula.Design))
             yield return sentence;

@@ -76,7 +76,7 @@ internal static class TrainingBinder
         // Skewed values lie at one end of their range. They need shorter steps than values around their mean.
         var squaredLength = Math.Max(model.Features.Length, constants.BoundSquaredLength(scaled));
         job = job with { Model = model, Training = job.Training.Suit(model, squaredLength) };
-        if (!job.Privacy.DerivesClip || job.Privacy.Mode == PrivacyMode.Hospital)
+        if (!job.Privacy.DerivesClip)
             return job;
         return job with { Job = job.Job.With(job.Privacy with { Clip = constants.ChooseClip(scaled) }) };
     }

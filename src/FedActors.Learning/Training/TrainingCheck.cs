@@ -49,19 +49,12 @@ public static class TrainingCheck
     /// <param name="hospitals">Those invited to a round.</param>
     public static IEnumerable<string> ListNoiseWarnings(TrainingJob job, int hospitals)
     {
-        if (job.Noise is not { } noise)
+        if (job.Noise is null)
             yield break;
         var layout = job.Model.Layout;
         if (layout.Tensors.FirstOrDefault(tensor => tensor.IsStatistic) is { } statistic)
             yield return $"With noise, running statistics such as '{PeerText.Safe(statistic.Name)}' do not leave the "
                 + "hospitals. The model keeps their start values. Use GroupNorm, or train with model.eval().";
-
-        var noiseLength = noise.Multiplier * Math.Sqrt(layout.Length);
-        var overUpdates = 2 * noiseLength / hospitals;
-        if (job.Privacy.Mode == PrivacyMode.Hospital && overUpdates > 1)
-            yield return FormattableString.Invariant($"The noise of mode hospital is {overUpdates:0.#} times as long ")
-                + $"as the sum of {hospitals} hospitals' updates can be. The model will hardly learn anything. Protect "
-                + "patients instead, with patient-distributed.";
 
         if (PatientSupply.Measure(job, hospitals) is { Verdict: Sufficiency.TooFew } supply)
             yield return supply.Describe();

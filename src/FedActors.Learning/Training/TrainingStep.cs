@@ -52,14 +52,14 @@ public sealed record TrainingStep : Step
     public override ValueTask<Readiness> PrepareAsync(IJobData data)
     {
         var trainer = ((ITrainingData)data).Trainer;
-        if (!Job.Privacy.ClipsPatients)
+        if (!Job.HasNoise)
             return trainer.PrepareAsync(Job, default);
         if (trainer is IPatientGradients)
             return PatientGradients.PrepareAsync(trainer, Job, Weights);
 
         var misfit = new Fault(TrainingFaults.PrivacyNotTrained,
             "The job protects single patients. This hospital's trainer cannot limit what one patient adds.",
-            "job.privacy.mode", "Set mode = hospital, or choose a trainer that clips patients.");
+            "job.privacy.mode", "Choose a trainer that clips patients, or set mode = off.");
         return new(new Readiness(misfit, 0));
     }
 

@@ -37,7 +37,7 @@ internal sealed class CardWords(ModelCardView card)
 
     public string DescribePrivacy() => Result.Privacy is { Epsilon: { } epsilon } privacy
         ? $"Differential privacy with ε ≤ {ResultText.Bound(epsilon)} and δ ≤ {ResultText.Bound(privacy.Delta ?? 0)}, "
-            + $"for one {(privacy.Mode == "hospital" ? "hospital" : "patient")}. {privacy.Caveat}"
+            + $"for one patient. {privacy.Caveat}"
         : "No differential privacy, and so no ε. The model may reveal information about a training patient.";
 
     /// <summary>Who may have trained the model. A filter can leave a hospital without patients.</summary>

@@ -155,8 +155,8 @@ public sealed record PrivacySummary(
     public const string Off = "off";
 
 
-    /// <summary>Whose data the bound protects: <c>patient</c> or <c>hospital</c>.</summary>
-    public string Unit { get; init; } = "patient";
+    /// <summary>Whose data the bound protects.</summary>
+    public string Unit { get; } = "patient";
 
     /// <summary>How often a hospital may release something in this job, including spare attempts.</summary>
     public long Releases { get; init; }

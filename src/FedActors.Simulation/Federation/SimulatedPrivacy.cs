@@ -82,7 +82,7 @@ public sealed class SimulatedPrivacy : IDisposable
     /// <param name="nominalPatients">At least 1.</param>
     public static HospitalPolicy PolicyOf(HospitalId hospital, long nominalPatients) => new(
         hospital.ToString(),
-        [PrivacyMode.PatientLocal, PrivacyMode.PatientDistributed, PrivacyMode.Hospital],
+        [PrivacyMode.PatientLocal, PrivacyMode.PatientDistributed],
         new PrivacyBudget(EpsilonLifetime, DeltaLifetime), new PrivacyBudget(EpsilonPerJob, DeltaPerJob),
         CompositionRule.For(new PrivacyBudget(EpsilonLifetime, DeltaLifetime)), nominalPatients, MinimumHospitals: 1,
         MinimumPatients: 0,

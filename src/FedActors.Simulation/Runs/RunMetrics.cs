@@ -186,7 +186,6 @@ internal static class RunMetrics
         var multiplier = result.Privacy.NoiseMultiplier ?? noise.Multiplier;
         return new PrivacySummary(Names.Of(mode), cost.Epsilon, cost.Delta, multiplier, [.. spent])
         {
-            Unit = mode == PrivacyMode.Hospital ? "hospital" : "patient",
             Releases = noise.Budget.Releases,
             Shares = noise.ChooseGrid(job.Invited).Shares,
         };

@@ -23,7 +23,7 @@ public sealed class CheckedPlanTests
         ["secure-aggregation.phase-deadline"] = ["100ms", "1d"],
         ["evaluation.by-hospitals"] = ["on", "off"],
         ["evaluation.every"] = ["1", "5", "1000000"],
-        ["privacy.mode"] = ["off", "off", "off", "patient-local", "patient-distributed", "hospital"],
+        ["privacy.mode"] = ["off", "off", "off", "patient-local", "patient-distributed"],
         ["privacy.noise-multiplier"] = ["0.3", "1", "50"],
         ["privacy.clip"] = ["1e-3", "1", "1000"],
         ["privacy.minimum-survivors"] = ["1", "3", "6"],

@@ -36,7 +36,7 @@ public sealed class DefaultTests
     [
         Train, $"{Train}, {Local}", $"{Train}, {Shared}", $"{Train}, model.kind = mlp",
         $"{Train}, {Shared}, model.kind = mlp", $"{Train}, {Shared}, participation.minimum = 5",
-        $"{Train}, privacy.mode = hospital, privacy.noise-multiplier = 1",
+        $"{Train}, training.algorithm = dp-sgd, privacy.mode = patient-local, privacy.noise-multiplier = 1",
         .. ((string[])["fedavg", "fedprox", "fedavgm", "fedadam", "fedyogi", "fedadagrad"])
             .Select(name => $"{Train}, training.algorithm = {name}"),
         Describe, $"{Describe}, {Shared}", Regression, $"{Regression}, {Shared}", Cox, Mixed, Glmm,

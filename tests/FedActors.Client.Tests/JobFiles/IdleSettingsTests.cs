@@ -15,7 +15,6 @@ public sealed class IdleSettingsTests
     [TestCase("model.kind = softmax", "newton")]
     [TestCase("model.kind = linear-regression", "newton")]
     [TestCase("model.kind = mlp", "fedavg")]
-    [TestCase("privacy { mode = hospital, epsilon = 1 }", "fedavg")]
     [TestCase(Noise, "dp-auto")]
     [TestCase($"{Noise}, privacy.sampling-rate = 1.00", "dp-auto")]
     [TestCase($"{Noise}, model.kind = mlp", "dp-sgd")]

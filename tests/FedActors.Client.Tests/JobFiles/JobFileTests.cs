@@ -92,40 +92,9 @@ public sealed class JobFileTests
         Assert.That(train.Inputs.Select(input => input.Column), Is.EqualTo(new[] { "a }, b", "c" }));
     }
 
-    private const string Profiles = """
-        name = small
-        training { algorithm = fedavg, rounds = 7, local-steps = 5 }
-        privacy {
-          delta = 1e-5
-          profiles {
-            patient-distributed {
-              training { rounds = 80, local-steps = 1 }
-              privacy { clip = 3 }
-            }
-          }
-        }
-        """;
-
-    [Test]
-    public void A_privacy_mode_brings_its_profile_and_the_command_line_wins_over_it()
-    {
-        var mode = KeyValuePair.Create("job.privacy.mode", "patient-distributed");
-        var epsilon = KeyValuePair.Create("job.privacy.epsilon", "4");
-        var privacy = Read(Profiles, mode, epsilon).Privacy;
-        Assert.That((privacy.Clip, privacy.Delta), Is.EqualTo((3.0, 1e-5)));
-        var training = (LocalSgd)ReadOwn(Profiles, mode, epsilon).Training;
-        Assert.That((training.Rounds, training.LocalSteps), Is.EqualTo((80, 1)));
-
-        Assert.That(ReadOwn(Profiles, new("job.training.rounds", "9"), mode, epsilon).Training.Rounds, Is.EqualTo(9));
-        var withSteps = (LocalSgd)ReadOwn(Profiles, mode, epsilon, new("job.training.local-steps", "5")).Training;
-        Assert.That(withSteps.LocalSteps, Is.EqualTo(5));
-        Assert.That(ReadOwn(Profiles, new("job.privacy.mode", "patient-local"), epsilon).Training.Rounds,
-            Is.EqualTo(7));
-    }
-
-    [TestCase("privacy.profiles.patient-lokal { }", "FA-1003", "Did you mean 'patient-local'?")]
-    [TestCase("privacy.profiles.patient-local.trainig { }", "FA-1003", "Did you mean 'training'?")]
-    public void A_profile_with_an_unknown_mode_or_section_is_refused(string line, string code, string says) =>
+    [TestCase("privacy.profiles.patient-local { }", "FA-1003", "profiles")]
+    [TestCase("privacy.mode = hospital", "FA-1007", "patient-distributed")]
+    public void A_removed_setting_is_unknown(string line, string code, string says) =>
         Assert.That(FindFaults($"name = small, {line}").Select(fault => fault.ToString()),
             Has.One.Contains(code).And.One.Contains(says));
 

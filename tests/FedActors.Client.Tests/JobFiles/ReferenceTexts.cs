@@ -61,12 +61,6 @@ internal static class ReferenceTexts
     /// <summary>The lines after the generated keys of a record.</summary>
     public static Dictionary<Type, string> FurtherKeys { get; } = new()
     {
-        [typeof(PrivacyPlan)] = """
-            # Values that the job uses only in one privacy mode. A profile is named after its mode and may have the
-            # sections training, participation, secure-aggregation, privacy and evaluation. It replaces the job's own
-            # values. --set replaces both.
-            profiles { }
-            """,
         [typeof(ModelSettings)] = """
             # external only: the file with the weights that training starts from. It lies beside this file. The program
             # writes it if it runs alone.

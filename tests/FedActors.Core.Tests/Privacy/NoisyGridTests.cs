@@ -196,7 +196,7 @@ public sealed class NoisyGridTests
         var size = Math.Pow(10, 6 * random.NextUniform() - 3);
         for (var i = 0; i < dimension; i++)
             values[i] *= size * clip;
-        NormClipping.Clip(values, clip);
+        NormClippingTests.Clip(values, clip);
         return values;
     }
 

@@ -12,7 +12,7 @@ public sealed class NormClippingTests
             (values, clip, exponent) =>
             {
                 var clipped = values.Select(value => value * Math.Pow(10, exponent)).ToArray();
-                return NormClipping.Clip(clipped, clip) && Exact(clipped, clip) <= 0;
+                return Clip(clipped, clip) && Exact(clipped, clip) <= 0;
             });
 
     [Test]
@@ -26,7 +26,7 @@ public sealed class NormClippingTests
         double[] values = [0.3, -0.4, 1e-200, 5e-324];
         var clipped = values.ToArray();
 
-        Assert.That(NormClipping.Clip(clipped, 0.51), Is.True);
+        Assert.That(Clip(clipped, 0.51), Is.True);
         Assert.That(clipped, Is.EqualTo(values));
     }
 
@@ -37,7 +37,7 @@ public sealed class NormClippingTests
     {
         double[] values = [1, bad, 3];
 
-        Assert.That(NormClipping.Clip(values, 1), Is.False);
+        Assert.That(Clip(values, 1), Is.False);
         Assert.That(values, Is.All.Zero);
     }
 
@@ -49,7 +49,7 @@ public sealed class NormClippingTests
     {
         double[] values = [size, -size, size];
 
-        Assert.That(NormClipping.Clip(values, 1), Is.True);
+        Assert.That(Clip(values, 1), Is.True);
         Assert.That(values, Is.All.Matches<double>(double.IsFinite));
         Assert.That(Exact(values, 1), Is.LessThanOrEqualTo(0));
         if (size > 1)
@@ -61,7 +61,7 @@ public sealed class NormClippingTests
     {
         double[] values = [1e300, 1e300];
 
-        Assert.That(NormClipping.Clip(values, 1e-10), Is.True);
+        Assert.That(Clip(values, 1e-10), Is.True);
         Assert.That(Exact(values, 1e-10), Is.LessThanOrEqualTo(0));
     }
 
@@ -70,7 +70,7 @@ public sealed class NormClippingTests
     [TestCase(double.NaN)]
     [TestCase(double.PositiveInfinity)]
     public void An_invalid_clip_is_refused(double clip) =>
-        Assert.Throws<ArgumentOutOfRangeException>(() => NormClipping.Clip([1.0], clip));
+        Assert.Throws<ArgumentOutOfRangeException>(() => Clip([1.0], clip));
 
     [TestCase(double.NaN, 0)]
     [TestCase(double.PositiveInfinity, 0)]
@@ -95,9 +95,17 @@ public sealed class NormClippingTests
     private static bool AddsAsClipped(double[] values, double clip)
     {
         var clipped = values.ToArray();
-        var isFinite = NormClipping.Clip(clipped, clip);
+        var isFinite = Clip(clipped, clip);
         var sum = Array.ConvertAll(values, _ => 0.1);
         return NormClipping.AddClipped(values.ToArray(), clip, sum) == isFinite
             && sum.SequenceEqual(clipped.Select(value => 0.1 + value));
+    }
+
+    /// <summary>Replaces the values by what they add to a sum.</summary>
+    internal static bool Clip(Span<double> values, double clip)
+    {
+        var contribution = values.ToArray();
+        values.Clear();
+        return NormClipping.AddClipped(contribution, clip, values);
     }
 }

@@ -351,7 +351,7 @@ public sealed class ProgramTrainerTests
         var job = Plan with { Model = new ModelPlan(ModelKind.External, []) { Tensors = ["weight 4"] } };
 
         var withNoise = await trainer.PrepareAsync(
-            job with { Job = job.Job.With(new PrivacyPlan(PrivacyMode.Hospital, Epsilon: 4)) }, default);
+            job with { Job = job.Job.With(new PrivacyPlan(PrivacyMode.PatientLocal, Epsilon: 4)) }, default);
 
         Assert.That((withNoise.Fault, withNoise.Patients), Is.EqualTo(((Fault?)null, 1)));
         Assert.That(_log, Has.Some.StartsWith("1 of the 2 files"));

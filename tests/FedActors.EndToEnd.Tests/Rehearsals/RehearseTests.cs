@@ -158,9 +158,9 @@ public sealed class RehearseTests
 
     [Test]
     [Category(Needs.Programs)]
-    public void A_crashing_program_ends_the_rehearsal_although_noise_hides_the_crash_from_the_hub()
+    public void A_crashing_program_ends_the_rehearsal()
     {
-        using var job = WithProgram("crashes", "privacy { mode = hospital, epsilon = 2 }");
+        using var job = WithProgram("crashes");
 
         Assert.That(Rehearse(job, exitCode: 1), Does.Match("FA-8001  Node (berlin|milan|paris) .*ended with code 3"));
         Assert.That(job.PathOf("out", "model.json"), Does.Not.Exist);

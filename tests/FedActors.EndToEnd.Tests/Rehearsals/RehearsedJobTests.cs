@@ -30,11 +30,11 @@ public sealed class RehearsedJobTests
     }
 
     [Test]
-    public void An_override_wins_over_the_privacy_profile_at_the_hub_too()
+    public void An_override_wins_over_the_file_at_the_hub_too()
     {
         using var job = new MadeUpJob("""
-            privacy { mode = patient-local, epsilon = 2, profiles.patient-local.training { rounds = 7, l2 = 3 } }
-            training.algorithm = dp-sgd
+            privacy { mode = patient-local, epsilon = 2 }
+            training { algorithm = dp-sgd, rounds = 7, l2 = 3 }
             """);
 
         var training = ReadAtHub(job.Options with { Overrides = [new("job.training.rounds", "4")] }).Training;

@@ -27,7 +27,6 @@ public sealed class PrivateRoundTests : IDisposable
 
     [TestCase(PrivacyMode.PatientLocal)]
     [TestCase(PrivacyMode.PatientDistributed)]
-    [TestCase(PrivacyMode.Hospital)]
     public void No_bit_of_noise_is_drawn_before_the_charge_stands_in_the_ledger(PrivacyMode mode)
     {
         var plan = Plan(mode);
@@ -39,7 +38,6 @@ public sealed class PrivateRoundTests : IDisposable
 
     [TestCase(PrivacyMode.PatientLocal)]
     [TestCase(PrivacyMode.PatientDistributed)]
-    [TestCase(PrivacyMode.Hospital)]
     public void A_private_update_reveals_no_true_patient_count_loss_or_failure_count(PrivacyMode mode)
     {
         var plan = Plan(mode);
@@ -48,7 +46,7 @@ public sealed class PrivateRoundTests : IDisposable
             var site = Site(Ledger(), SecureRandomSource.Instance, rows);
             var code = CodeOf(plan);
             var sum = code.Decode(((StepExecutor.Trained)Run(plan, site)).Update, parties: 1)!;
-            Assert.That(sum.TotalWeight, Is.EqualTo(mode == PrivacyMode.Hospital ? 1 : Nominal),
+            Assert.That(sum.TotalWeight, Is.EqualTo(Nominal),
                 "the weight is the public number of patients");
             Assert.That((sum.Shortened, sum.Failed), Is.EqualTo((0, 0)), "no count");
             Assert.That(code.Words, Is.EqualTo(plan.Bind().Model.Layout.Length + 4), "no loss");
@@ -57,7 +55,6 @@ public sealed class PrivateRoundTests : IDisposable
 
     [TestCase(PrivacyMode.PatientLocal)]
     [TestCase(PrivacyMode.PatientDistributed)]
-    [TestCase(PrivacyMode.Hospital)]
     public void An_unforeseen_exception_after_the_charge_gives_noise_without_patients_and_no_second_charge(
         PrivacyMode mode)
     {
@@ -68,7 +65,7 @@ public sealed class PrivateRoundTests : IDisposable
 
         Assert.That(answer, Is.InstanceOf<StepExecutor.Trained>());
         var sum = CodeOf(plan).Decode(((StepExecutor.Trained)answer).Update, parties: 1)!;
-        Assert.That(sum.TotalWeight, Is.EqualTo(mode == PrivacyMode.Hospital ? 1 : Nominal));
+        Assert.That(sum.TotalWeight, Is.EqualTo(Nominal));
         Assert.That(sum.Mean, Has.Some.Not.Zero, "noise");
         Assert.That(ledger.Ledger.Grants.Single().Charged, Is.EqualTo(1));
     }

@@ -239,7 +239,6 @@ public class FederatedEvaluationTests
 
     [TestCase(PrivacyMode.PatientLocal)]
     [TestCase(PrivacyMode.PatientDistributed)]
-    [TestCase(PrivacyMode.Hospital)]
     public void Under_differential_privacy_nothing_is_counted(PrivacyMode mode)
     {
         var plan = Plan() with { Job = Plan().Job.With(new PrivacyPlan(mode, Epsilon: 1)) };

@@ -95,7 +95,6 @@ public sealed class HospitalRoundTests
 
     [TestCase(PrivacyMode.PatientLocal, true)]
     [TestCase(PrivacyMode.PatientDistributed, true)]
-    [TestCase(PrivacyMode.Hospital, false)]
     [TestCase(PrivacyMode.Off, false)]
     public async Task Only_a_job_that_protects_patients_needs_a_trainer_that_clips_them(
         PrivacyMode mode, bool isRefused)

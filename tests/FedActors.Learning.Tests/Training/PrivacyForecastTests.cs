@@ -63,7 +63,6 @@ public sealed class PrivacyForecastTests
         Assert.That(forecast.Course[^1].Epsilon, Is.EqualTo(forecast.Enforced.Epsilon));
         Assert.That((forecast.SignalToNoise, forecast.Dropouts.IsEmpty), Is.EqualTo(((double?)null, true)));
         Assert.That(forecast.Found, Is.InRange(0.01, 0.1));
-        Assert.That(forecast.Meaning(PrivacyMode.PatientLocal),
-            Does.Contain("1 in 100").And.Contain("patients who did"));
+        Assert.That(forecast.Meaning, Does.Contain("1 in 100").And.Contain("patients who did"));
     }
 }

@@ -203,20 +203,6 @@ public sealed class PrivateTrainingTests
         Assert.That(update, Is.All.Zero);
     }
 
-    [Test]
-    public void A_whole_hospitals_update_and_its_opposite_differ_by_at_most_the_clip()
-    {
-        var plan = PrivatePlans.Of(2, clip: 0.5).Bind();
-        var grid = new NoisyGrid(3, 0.5, 20, 1, 16, 1);
-        var (noise, released) = (new long[3], new long[3]);
-        grid.Release(new ClippedSum(new double[3], 0), 1, new SeededSource(Seed), noise);
-        Releases.OnGrid(plan, grid, new SeededSource(Seed)).ReleaseUpdate([30, 0, -40], released);
-        Assert.That(released.Zip(noise, (a, b) => (a - b) / 65536.0),
-            Is.EqualTo((double[])[0.3, 0, -0.4]).Within(1e-4));
-        Releases.OnGrid(plan, grid, new SeededSource(Seed)).ReleaseUpdate([1, double.NaN, 1], released);
-        Assert.That(released, Is.EqualTo(noise), "an update with NaN counts as zero");
-    }
-
     private static NoisyGrid Grid(TrainingJob plan, int features) =>
         new(features + 1, plan.Privacy.Clip, plan.Privacy.NoiseMultiplier!.Value, 1, 20,
             plan.SecureAggregation.WeightCap);

@@ -12,7 +12,7 @@ public sealed class TrainingCodeTests
     /// <summary>An aggregator on another node knows the session, and not the job.</summary>
     [Test]
     public void The_ring_of_a_session_fits_the_encoding_of_its_updates(
-        [Values(PrivacyMode.Off, PrivacyMode.PatientDistributed, PrivacyMode.Hospital)] PrivacyMode mode,
+        [Values(PrivacyMode.Off, PrivacyMode.PatientDistributed)] PrivacyMode mode,
         [Values(32, 64)] int ringBits)
     {
         var privacy = new PrivacyPlan(mode, Epsilon: mode == PrivacyMode.Off ? null : 2);
@@ -30,7 +30,7 @@ public sealed class TrainingCodeTests
     /// ledger assumes.
     /// </summary>
     [TestCase(PrivacyMode.PatientDistributed, 9, 0, 9)]
-    [TestCase(PrivacyMode.Hospital, 3, 0.85, 9)]
+    [TestCase(PrivacyMode.PatientDistributed, 3, 0.85, 9)]
     [TestCase(PrivacyMode.PatientLocal, 9, 0, 7)]
     public void A_session_opens_no_sum_of_fewer_hospitals_than_the_shares_of_noise_count_on(
         PrivacyMode mode, int survivors, double share, int least)

@@ -22,9 +22,6 @@ public sealed class TrainingNoiseTests
     private static readonly SmallJob Shared = Local.WithTraining(training => training with { LocalSteps = 1 })
         .WithPrivacy(privacy => privacy with { Mode = PrivacyMode.PatientDistributed });
 
-    private static readonly SmallJob Whole =
-        Local.WithPrivacy(privacy => privacy with { Mode = PrivacyMode.Hospital, SamplingRate = 1 });
-
     [Test]
     public void The_noise_is_the_least_that_keeps_epsilon_over_all_rounds_spare_ones_included()
     {
@@ -40,10 +37,6 @@ public sealed class TrainingNoiseTests
         var job = Local.WithPrivacy(privacy => privacy with { Epsilon = null, NoiseMultiplier = 3 });
         Assert.That(job.Bind().Noise!.Budget.Terms.Release, Is.EqualTo(new DpEvent.SampledGaussian(0.2, 3, 5)));
     }
-
-    [Test]
-    public void A_whole_hospital_releases_one_sum_a_round_however_many_steps_it_takes() =>
-        Assert.That(Whole.Bind().Noise!.SumsPerRound, Is.EqualTo(1));
 
     [Test]
     public void All_rounds_of_a_job_share_one_calibration()
@@ -108,9 +101,6 @@ public sealed class TrainingNoiseTests
             new(Local.WithTraining(t => t.As(Algorithm.Newton)), untrained, "mode"),
             new(survival, untrained, "mode"),
             new(Local.WithModel(m => m with { Kind = ModelKind.Mlp, Hidden = [1 << 13, 1 << 13] }), untrained, "mode"),
-            new(Whole.WithPrivacy(p => p with { PatientId = "patient" }), others, "patient-id"),
-            new(Whole.WithPrivacy(p => p with { SamplingRate = 0.01 }), others, "sampling-rate"),
-            new(Whole.WithPrivacy(p => p with { EvaluationShare = 0.5 }), others, "evaluation-share"),
             new(Local.WithPrivacy(p => p with { Epsilon = null, NoiseMultiplier = 2, EvaluationShare = 0.5 }), others,
                 "evaluation-share"),
             new(Local.WithTraining(t => t with { BatchSize = 32 }), others, "sampling-rate"),
@@ -152,21 +142,12 @@ public sealed class TrainingNoiseTests
     }
 
     [Test]
-    public void Hospital_level_privacy_warns_if_the_noise_prevents_learning()
+    public void Noise_for_patients_says_what_it_trusts_in_a_program()
     {
-        var job = Whole.WithPrivacy(privacy => privacy with { Epsilon = 0.2 }).Bind();
-        Assert.That(TrainingCheck.ListNoiseWarnings(job, 10).Single(), Does.Contain("hardly learn"));
-        Assert.That(TrainingCheck.ListNoiseWarnings(Shared.Bind(), 10), Is.Empty);
-    }
-
-    [TestCase(PrivacyMode.Hospital, 0)]
-    [TestCase(PrivacyMode.PatientDistributed, 1)]
-    public void Noise_for_patients_says_what_it_trusts_in_a_program(PrivacyMode mode, int sentences)
-    {
-        var job = Shared.WithPrivacy(privacy => privacy with { Mode = mode, SamplingRate = 1 })
+        var job = Shared.WithPrivacy(privacy => privacy with { SamplingRate = 1 })
             .ForProgram("chest", "weight 4").WithModel(model => model with { Sha256 = $"{Digest.Of("files"u8)}" });
 
         Assert.That(job.FindFaults(10), Is.Empty);
-        Assert.That(job.Open().Limits.Trusted, Has.Length.EqualTo(sentences));
+        Assert.That(job.Open().Limits.Trusted, Has.Length.EqualTo(1));
     }
 }

@@ -245,15 +245,9 @@ internal sealed class HostileJob
 
     private void AddTraining()
     {
-        SetSometimes("model.kind", "mlp", "mlp", "cox");
+        SetSometimes("model.kind", "mlp");
         var kind = Set("model.kind", "logistic-regression", "softmax", "linear-regression");
-        if (kind == "cox")
-        {
-            Set("privacy.mode", "hospital");
-            Set("target.time", "days", "v");
-            Set("target.event", "died");
-        }
-        else if (!_keys.ContainsKey("formula"))
+        if (!_keys.ContainsKey("formula"))
             Set("target.column", ListTargets(kind));
         if (!_keys.ContainsKey("formula"))
         {

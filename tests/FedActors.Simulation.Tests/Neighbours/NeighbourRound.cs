@@ -39,8 +39,7 @@ internal sealed class NeighbourRound(StepExecutor.Train task, WatchedHospital wi
         Require(with.MostPartsOfRow <= charged && charged <= granted,
             $"With '{Step.Name}', one row has spent {with.MostPartsOfRow} parts. {charged} of {granted} are charged.");
 
-        // The mode hospital clips a whole update, and no single patient.
-        var her = Noise.Privacy.ClipsPatients ? await FindHerLengthAsync() : Noise.Privacy.Clip;
+        var her = await FindHerLengthAsync();
         IsMoved = her > 0;
         if (her is { } length)
             CompareUpdates(Code.Decode(first.Update, parties: 1)!, Code.Decode(second.Update, parties: 1)!, length);
