@@ -1,7 +1,6 @@
 using System.Collections.Immutable;
 using System.Diagnostics;
 using FedActors.Learning.Models;
-using FedActors.Learning.Numerics;
 using FedActors.Learning.Trainers;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Numerics;

@@ -4,7 +4,6 @@ using FedActors.Core.Noise;
 using FedActors.Core.Settings;
 using FedActors.Learning.Algorithms;
 using FedActors.Learning.Models;
-using FedActors.Learning.Numerics;
 using FedActors.Learning.Trainers;
 using FedActors.Learning.Training;
 using FedActors.Protocol.Numerics;

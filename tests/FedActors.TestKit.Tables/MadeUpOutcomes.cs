@@ -1,5 +1,4 @@
 using FedActors.Learning.Models;
-using FedActors.Learning.Numerics;
 using FedActors.Protocol.Numerics;
 using FedActors.Tables.Inputs;
 using FedActors.Tables.Patients;

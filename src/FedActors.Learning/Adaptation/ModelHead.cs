@@ -1,7 +1,6 @@
 using System.Numerics.Tensors;
 using FedActors.Learning.Export;
 using FedActors.Learning.Models;
-using FedActors.Learning.Numerics;
 using FedActors.Protocol.Faults;
 using FedActors.Tables.Inputs;
 using FedActors.Tables.Patients;

@@ -3,7 +3,6 @@ using System.Text.Json;
 using System.Text.Json.Nodes;
 using FedActors.Core.Dictionaries;
 using FedActors.Core.VectorCodes;
-using FedActors.Learning.Numerics;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Settings;
 using FedActors.Tables.Inputs;

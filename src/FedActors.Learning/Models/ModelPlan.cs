@@ -2,7 +2,6 @@ using System.Collections.Immutable;
 using System.Runtime.CompilerServices;
 using FedActors.Core.Dictionaries;
 using FedActors.Core.VectorCodes;
-using FedActors.Learning.Numerics;
 using FedActors.Protocol.Faults;
 using FedActors.Tables.Inputs;
 

@@ -113,38 +113,29 @@ public static class LocalTraining
         parameters.CopyTo(local);
         var batches = new BatchOrder(patients, plan.Batch, batchSeed, scratch.Rows(patients.Rows), onStep);
         var incomingLoss = double.NaN;
-        if (model is MultilayerPerceptron own && plan is not FedProx)
-        {
+        // The output buffer holds gradients until the end. This saves one vector, which matters for large models.
+        var gradient = update;
+        // LocalStep centres the 0/1 inputs of a regression.
+        var isCentred = model is LogisticRegression || model is CoxRegression && plan.Batch is null;
+        var shares = isCentred ? patients.Shares.AsSpan() : [];
+        var speedUp = LocalStep.SpeedUp(
+            plan, parameters, shares, isCentred && model is LogisticRegression ? patients.OutcomeShare : null);
+        if (!batches.IsFull)
             incomingLoss = model.Loss(parameters, PatientBatch.All(patients));
-            own.RunSgd(local, batches, plan.LocalSteps, plan.LearningRate, plan.L2 / totalPatients);
-        }
-        else
+        var parts = model is LinearRegression && plan.LocalSteps > 1
+            ? LocalStep.Parts(plan.LearningRate, patients.LargestCurvature)
+            : 1;
+        if (parts > 1)
+            plan = plan with { LearningRate = plan.LearningRate / parts };
+        for (var step = 0; step < plan.LocalSteps; step++)
         {
-            // The output buffer holds gradients until the end. This saves one vector, which matters for large models.
-            var gradient = update;
-            // LocalStep centres the 0/1 inputs of a regression.
-            var isCentred = model is LogisticRegression || model is CoxRegression && plan.Batch is null;
-            var shares = isCentred ? patients.Shares.AsSpan() : [];
-            var speedUp = LocalStep.SpeedUp(
-                plan, parameters, shares, isCentred && model is LogisticRegression ? patients.OutcomeShare : null);
-            if (!batches.IsFull)
-                incomingLoss = model.Loss(parameters, PatientBatch.All(patients));
-            var parts = model is LinearRegression && plan.LocalSteps > 1
-                ? LocalStep.Parts(plan.LearningRate, patients.LargestCurvature)
-                : 1;
-            if (parts > 1)
-                plan = plan with { LearningRate = plan.LearningRate / parts };
-            for (var step = 0; step < plan.LocalSteps; step++)
+            var batch = batches.Next();
+            for (var part = 0; part < parts; part++)
             {
-                var batch = batches.Next();
-                for (var part = 0; part < parts; part++)
-                {
-                    var loss = model.LossAndGradient(local, batch, gradient);
-                    if (step == 0 && part == 0 && batches.IsFull)
-                        incomingLoss = loss;
-                    LocalStep.Take(
-                        plan, totalPatients, model.Layout, parameters, local, gradient, shares, speedUp);
-                }
+                var loss = model.LossAndGradient(local, batch, gradient);
+                if (step == 0 && part == 0 && batches.IsFull)
+                    incomingLoss = loss;
+                LocalStep.Take(plan, totalPatients, model.Layout, parameters, local, gradient, shares, speedUp);
             }
         }
         TensorPrimitives.Subtract(local, parameters, update);

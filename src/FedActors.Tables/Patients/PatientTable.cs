@@ -13,7 +13,6 @@ public sealed class PatientTable
     private readonly ArraySegment<double> _values;
     private readonly int[]? _unitOfRow;
     private readonly int[]? _unitStarts;
-    private float[]? _singleValues;
     private double? _largestCurvature;
     private Standardised? _standardised;
 
@@ -159,10 +158,6 @@ public sealed class PatientTable
     /// regression diverges if its rate is above 2 divided by this value. Estimated from below, and once.</summary>
     public double LargestCurvature => _largestCurvature ??= LargestCurvatureOf();
 
-    /// <summary><see cref="Values"/> in single precision. Computed once, for models that use single
-    /// precision.</summary>
-    public ReadOnlySpan<float> SingleValues => _singleValues ??= SingleValuesOf();
-
     /// <summary>
     /// Joins the rows of all <paramref name="tables"/>, one table after the other. Patients of different tables stay
     /// different. If the values of the tables follow each other in one array, the result shares this array.
@@ -242,13 +237,6 @@ public sealed class PatientTable
             }
         }
         return Math.Sqrt(EightLanes.Dot(next, next));
-    }
-
-    private float[] SingleValuesOf()
-    {
-        var singles = new float[_values.Count];
-        TensorPrimitives.ConvertTruncating<double, float>(Values, singles);
-        return singles;
     }
 
     private sealed record Standardised(double[] Centres, double[] Scales, PatientTable Table);

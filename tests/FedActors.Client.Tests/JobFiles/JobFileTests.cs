@@ -3,7 +3,6 @@ using FedActors.Client.JobFiles;
 using FedActors.Core.Settings;
 using FedActors.Learning.Algorithms;
 using FedActors.Learning.Models;
-using FedActors.Learning.Numerics;
 using FedActors.Learning.Training;
 using FedActors.Protocol.Faults;
 using FedActors.Tables.Inputs;

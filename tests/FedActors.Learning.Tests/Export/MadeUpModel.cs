@@ -1,7 +1,6 @@
 using FedActors.Core.VectorCodes;
 using FedActors.Learning.Export;
 using FedActors.Learning.Models;
-using FedActors.Learning.Numerics;
 using FedActors.Protocol.Numerics;
 using FedActors.Tables.Inputs;
 using FedActors.Tables.Patients;

@@ -2,7 +2,6 @@ using CsCheck;
 using FedActors.Core.Privacy;
 using FedActors.Learning.Algorithms;
 using FedActors.Learning.Models;
-using FedActors.Learning.Numerics;
 using FedActors.Learning.Trainers;
 using FedActors.Protocol.Numerics;
 using FedActors.Tables.Inputs;

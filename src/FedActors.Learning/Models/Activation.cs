@@ -1,4 +1,4 @@
-namespace FedActors.Learning.Numerics;
+namespace FedActors.Learning.Models;
 
 /// <summary>The function of a hidden neuron. Never change the numbers: plan hashes contain them.</summary>
 public enum Activation
