@@ -27,7 +27,7 @@ from __future__ import annotations
 from operator import length_hint
 from typing import Any, Callable, Iterable, Iterator, Mapping, Optional, TypeVar
 
-from . import flower, safetensors, torch
+from . import safetensors, torch
 from ._command import JobError, unlock
 from ._patients import Patient
 from ._program import Program, Stopped
@@ -43,7 +43,7 @@ __all__ = [
     "JobError", "JobWarning", "Report", "Result", "Simulation", "Study", "amend", "datasets", "dictionary",
     "dossier", "mock", "propose", "simulation", "study", "unlock", "write_study",
     # For training scripts.
-    "Patient", "Stopped", "Task", "flower", "init", "is_running", "progress", "receive", "safetensors", "send",
+    "Patient", "Stopped", "Task", "init", "is_running", "progress", "receive", "safetensors", "send",
     "steps", "torch", "train_privately",
 ]
 

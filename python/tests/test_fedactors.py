@@ -120,54 +120,6 @@ class AloneTests(ScriptTest):
         with contextlib.redirect_stderr(io.StringIO()):
             fa.send(TRAINED, 1, predictions=[-3, 70.5], outcomes=[1, 68])  # kilograms, for example
 
-    def test_a_flower_client_takes_part(self) -> None:
-        seen = []
-
-        class Client:
-            def get_parameters(self, config):
-                return [np.zeros((2, 2), np.float32), np.zeros(2, np.float32)]
-
-            def fit(self, parameters, config):
-                seen.append(("fit", config["server_round"], config["lr"], len(parameters)))
-                return [parameter + 1 for parameter in parameters], 10, {"train_loss": 0.1}
-
-            def evaluate(self, parameters, config):
-                seen.append(("evaluate", config["data"]))
-                return 0.7, 4, {"accuracy": 0.5}
-
-        with contextlib.redirect_stderr(io.StringIO()) as said:
-            fa.flower.run(Client(), {"lr": 0.1}, names=["weight", "bias"])
-        self.assertEqual(seen, [("fit", 1, 0.1, 2)])
-        self.assertIn("10 patients, loss 0.1000", said.getvalue())
-        self.assertEqual(list(safetensors.read("start.safetensors")), ["weight", "bias"])
-
-    def test_a_flower_client_keeps_the_names_of_the_model_that_holds_its_arrays(self) -> None:
-        class Model:
-            def __init__(self, **state):
-                self.state = state
-
-            def state_dict(self):
-                return self.state
-
-        class Client:
-            def __init__(self):
-                self.teacher = Model(other=np.zeros(2, np.float32))
-                self.student = Model(running_var=np.ones(2, np.float32))
-
-            def get_parameters(self, config):
-                return list(self.student.state.values())
-
-            def fit(self, parameters, config):
-                return parameters, 10, {}
-
-            def evaluate(self, parameters, config):
-                return 0.7, 0, {}
-
-        with contextlib.redirect_stderr(io.StringIO()) as said:
-            fa.flower.run(Client())
-        self.assertEqual(list(safetensors.read("start.safetensors")), ["running_var"])
-        self.assertNotIn("loss", said.getvalue(), "nobody sent a training loss")
-
     def test_a_metric_with_several_numbers_for_a_patient_or_a_picture_of_another_format_is_refused(self) -> None:
         fa.init(MODEL)
         fa.receive()
@@ -216,22 +168,6 @@ class NodeTests(ScriptTest):
             fa.send(MODEL, 0, metrics={"dice": 0.5})
         (task.data / "patients.csv").read_text()
         fa.send(MODEL, 0, metrics={"dice": 0.5})
-
-    def test_a_flower_client_only_evaluates_in_a_task_that_tests(self) -> None:
-        node = self.node()
-
-        class Client:
-            def get_parameters(self, config):
-                return [np.zeros(1, np.float32)]
-
-            def evaluate(self, parameters, config):
-                node.say(type="stop", reason="")
-                return 0.7, 4, {"accuracy": 0.5}
-
-        threading.Thread(target=lambda: (node.accept(), node.give("a", {"w": np.zeros(1)}, round=0))).start()
-        fa.flower.run(Client(), names=["w"])
-        metrics = safetensors.read(self.folder / "results" / "a.metrics.safetensors")
-        self.assertEqual(metrics, {"test-loss": 0.7, "accuracy": 0.5})
 
     def test_a_task_goes_to_the_script_and_its_result_to_the_node(self) -> None:
         for kind in (FakeNode, FakeDistantNode):
