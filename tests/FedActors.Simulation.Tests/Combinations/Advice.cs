@@ -14,26 +14,6 @@ public sealed record Advice(string Text, string Job, string Followed, Planted Pl
     public static IEnumerable<Advice> All =>
         [.. ListOfFamilies(), .. ListOfOptions(), .. ListOfNoise(), .. ListOfFormulas(), .. ListOthers()];
 
-    /// <summary>A part of a message, and the test that follows it.</summary>
-    public static Dictionary<string, string> FollowedElsewhere { get; } = new()
-    {
-        ["Write relevel(factor(stage)"] = "A_status_that_names_its_meaning_equals_its_codes",
-        ["In place of the formula, write target"] = "A_training_with_a_dot_gets_its_target",
-        ["For several rows of one patient, set errors"] = "The_formula_that_a_refusal_prints_runs",
-        ["as in I((age - 60)/10)"] = "The_example_of_a_centred_number_runs",
-        ["add the term hospital to job.formula"] = "Each_family_with_each_option_finds_each_planted_fault",
-        ["strata(hospital) in place of"] = "Each_family_with_each_option_finds_each_planted_fault",
-        ["add strata(hospital) to"] = "Each_family_with_each_option_finds_each_planted_fault",
-        ["in place of strata(hospital)"] = "Each_family_with_each_option_finds_each_planted_fault",
-        ["in place of each term with hospital"] = "Each_family_with_each_option_finds_each_planted_fault",
-        ["} to job.formula"] = "Each_family_with_each_option_finds_each_planted_fault",
-        ["Add strata(hospital) to job.propensity.formula"] =
-            "The_balance_covers_the_hospital_and_own_intercepts_restore_it",
-        ["to the list mice.complete"] = "Each_remedy_for_a_term_that_no_draw_suits_works",
-        ["Raise mice.m"] = "The_proposed_numbers_of_imputations_and_cycles_work",
-        ["Set estimand = overlap"] = "A_hospital_with_one_arm_cannot_be_balanced_unless_it_gets_no_weight",
-    };
-
     public override string ToString() => Text;
 
     private static string Fit(string family, string formula, string keys = "") =>
