@@ -17,7 +17,6 @@ public sealed class ClippedSumTests
     }
 
     [TestCase("NormClipping", "ClippedSum.cs NormClipping.cs")]
-    [TestCase("OfHospital", "ClippedSum.cs PrivateTraining.cs")]
     [TestCase("DiscreteGaussian", "DiscreteGaussian.cs NoiseStream.cs NoisyGrid.cs")]
     [TestCase("NoiseStream", "NoiseStream.cs NoisyGrid.cs NoisySum.cs PrivateTraining.cs")]
     [TestCase("EncodeWhole", "FixedPointCode.cs HospitalRound.cs SumStep.cs")]

@@ -1,5 +1,6 @@
 using CsCheck;
 using FedActors.Core.Faults;
+using FedActors.Core.Numerics;
 using FedActors.Core.Privacy;
 using FedActors.Protocol.Faults;
 
@@ -189,7 +190,10 @@ public sealed class RdpAccountantTests
             {
                 var (noise, delta) = (Math.Exp(logNoise), Math.Exp(logDelta));
                 var spent = RdpAccountant.Standard.Compose(new DpEvent.SampledGaussian(1, noise, 1)).Spent(delta);
-                return ExactGaussian.ComputeDelta(spent.Epsilon, noise) <= delta;
+                // The exact delta: Balle and Wang, ICML 2018, Theorem 8.
+                var with = StandardNormal.UpperTail(spent.Epsilon * noise - 0.5 / noise);
+                var without = StandardNormal.UpperTail(spent.Epsilon * noise + 0.5 / noise);
+                return with - Math.Exp(spent.Epsilon) * without <= delta;
             },
             iter: 1000);
 
