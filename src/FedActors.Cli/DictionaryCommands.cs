@@ -1,4 +1,5 @@
 using System.CommandLine;
+using CsvHelper;
 using FedActors.Client.Files;
 using FedActors.Data;
 using FedActors.Data.Drafting;
@@ -54,10 +55,10 @@ internal static class DictionaryCommands
             var count = parsed.GetValue(size.Patients);
             var hospitals = size.NameHospitals(parsed);
             OutputFile.RequireNew(path);
-            using (var csv = OutputFile.Create(path))
+            using (var csv = CsvWriter.Create(OutputFile.Create(path), new CsvWriterOptions { NewLine = "\n" }))
             {
                 foreach (var cells in MockPatients.MakeLines(dictionary, count, hospitals))
-                    csv.WriteLine(OutputFile.WriteRow(cells));
+                    csv.WriteRecord(cells.ToArray());
             }
             terminal.Answer(parsed.GetValue(json), new { File = path, Patients = count },
                 $"{count:#,0} made-up patients are in {path}.");

@@ -1,6 +1,6 @@
-using System.Buffers;
 using System.Globalization;
 using System.Text.RegularExpressions;
+using CsvHelper;
 using FedActors.Core.Results;
 using FedActors.Learning.Training;
 using FedActors.Reports.Papers;
@@ -11,7 +11,6 @@ namespace FedActors.Reports;
 /// <summary>The tables, curves and terms of a result as CSV. A hidden or undefined number is an empty cell.</summary>
 public static partial class CsvTables
 {
-    private static readonly SearchValues<char> Separators = SearchValues.Create(",;\"\t\r\n");
     private static readonly TableSchema<TermRow> Terms = new("terms"), Effects = new("effects");
     private static readonly TableSchema<RatioRow> Ratios = new("terms");
     private static readonly TableSchema<TestRow> Tests = new("tests");
@@ -40,12 +39,21 @@ public static partial class CsvTables
 
     /// <summary>Whether a file begins with the first two columns of this table.</summary>
     public static bool HasHeader(string text, ResultTable table) =>
-        text.StartsWith(string.Join(',', table.Columns.Take(2).Select(Quote)), StringComparison.Ordinal);
+        text.StartsWith(Write([table.Columns.Take(2)]).TrimEnd('\n'), StringComparison.Ordinal);
 
-    public static string Write(ResultTable table)
+    public static string Write(ResultTable table) =>
+        Write([table.Columns, .. table.ConvertCells(label => label, Format)]);
+
+    /// <summary>Rows in which no spreadsheet runs a cell as a formula. Some spreadsheets split a row at semicolons or
+    /// tabs, also within quotes. So this holds for each such part of a cell.</summary>
+    public static string Write(IEnumerable<IEnumerable<string>> rows)
     {
-        var lines = table.ConvertCells(Quote, Format).Prepend([.. table.Columns.Select(Quote)]);
-        return string.Concat(lines.Select(cells => string.Join(',', cells) + "\n"));
+        using var text = new StringWriter();
+        using var csv = CsvWriter.Create(text, new CsvWriterOptions { NewLine = "\n" });
+        foreach (var row in rows)
+            csv.WriteRecord(row.Select(cell => Part().Replace(cell, part => Disarm(part.Value))).ToArray());
+        csv.Flush();
+        return $"{text}";
     }
 
     private static TestRow ToRow(ResultTest test) =>
@@ -68,14 +76,6 @@ public static partial class CsvTables
 
     private static string Format(double value) =>
         double.IsFinite(value) ? value.ToString("R", CultureInfo.InvariantCulture) : "";
-
-    /// <summary>A text as a cell that no spreadsheet runs as a formula. Some spreadsheets split a row at semicolons or
-    /// tabs, also within quotes. So this holds for each such part of the text.</summary>
-    public static string Quote(string text)
-    {
-        text = Part().Replace(text, part => Disarm(part.Value));
-        return text.AsSpan().ContainsAny(Separators) ? $"\"{text.Replace("\"", "\"\"")}\"" : text;
-    }
 
     private static string Disarm(string part)
     {

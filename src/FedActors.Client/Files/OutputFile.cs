@@ -42,11 +42,4 @@ public static class OutputFile
                 "Choose a place that this user may write, and run the command again."));
         }
     }
-
-    /// <summary>One row of a CSV file, without its line break.</summary>
-    public static string WriteRow(IEnumerable<string> cells) => string.Join(',', cells.Select(Quote));
-
-    private static string Quote(string cell) => cell.AsSpan().ContainsAny("\",\r\n")
-        ? $"\"{cell.Replace("\"", "\"\"", StringComparison.Ordinal)}\""
-        : cell;
 }

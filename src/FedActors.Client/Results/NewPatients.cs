@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Globalization;
+using CsvHelper;
 using FedActors.Client.Files;
 using FedActors.Core.Dictionaries;
 using FedActors.Data.Drafting;
@@ -126,14 +127,15 @@ public sealed class NewPatients
 
     private void WriteCsv(TextWriter writer, Table table)
     {
+        using var csv = CsvWriter.Create(writer, new CsvWriterOptions { NewLine = "\n" }, leaveOpen: true);
         var answers = ListAnswers();
         // The table can be the result of an earlier prediction.
         var columns = table.Columns.RemoveAll(one => one.Name.Equals(AnswerColumn, StringComparison.OrdinalIgnoreCase));
-        writer.WriteLine(OutputFile.WriteRow(columns.Select(column => column.Name).Append(AnswerColumn)));
+        csv.WriteRecord(columns.Select(column => column.Name).Append(AnswerColumn).ToArray());
         for (var row = 0; row < table.Rows; row++)
         {
             var answer = Convert.ToString(answers[row], CultureInfo.InvariantCulture)!;
-            writer.WriteLine(OutputFile.WriteRow(columns.Select(column => column.Text(row) ?? "").Append(answer)));
+            csv.WriteRecord(columns.Select(column => column.Text(row) ?? "").Append(answer).ToArray());
         }
     }
 

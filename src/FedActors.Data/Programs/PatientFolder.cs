@@ -10,6 +10,7 @@
 using System.Collections.Immutable;
 using System.Runtime.InteropServices;
 using System.Security.Cryptography;
+using CsvHelper;
 using FedActors.Data.Queries;
 using FedActors.Learning.Models;
 using FedActors.Learning.Trainers;
@@ -293,8 +294,8 @@ public sealed class PatientFolder
         }
         LinkFiles(folder);
         var table = Path.Combine(folder, TableFile);
-        using (var text = new StreamWriter(table + ".part") { NewLine = "\n" })
-            WriteTable(text);
+        using (var csv = CsvWriter.ToFile(table + ".part", new CsvWriterOptions { NewLine = "\n" }))
+            WriteTable(csv);
         File.Move(table + ".part", table, overwrite: true);
         using var written = File.OpenRead(table);
         return new Digest(SHA256.HashData(written));
@@ -325,18 +326,19 @@ public sealed class PatientFolder
             ZippedFiles.Unpack(archive.Key, archive, folder, archives);
     }
 
-    private void WriteTable(StreamWriter text)
+    private void WriteTable(CsvWriter csv)
     {
         var isShuffled =
             Array.ConvertAll(Columns, one => _shuffled.Contains(one.Name, StringComparer.OrdinalIgnoreCase));
         var donors = _train.Rows.ToArray();
         new Random(1).Shuffle(donors);
         foreach (var column in Columns)
-            text.Write(Field(column.Name) + ",");
+            csv.WriteField(column.Name);
         var numbersPatients = _train.HasSeveralRows || _heldOut.HasSeveralRows;
         if (numbersPatients)
-            text.Write($"{PatientSource.PatientColumn},");
-        text.WriteLine(PatientRoles.HeldOut);
+            csv.WriteField(PatientSource.PatientColumn);
+        csv.WriteField(PatientRoles.HeldOut);
+        csv.EndRecord();
         foreach (var (records, side, first) in new[] { (_train, "0", 1), (_heldOut, "1", _train.Count + 1) })
         {
             foreach (var (place, patient) in records.Patients.Index())
@@ -344,20 +346,15 @@ public sealed class PatientFolder
                 for (var column = 0; column < isShuffled.Length; column++)
                 {
                     var row = isShuffled[column] && side == "0" ? donors[place] : records.Rows[place];
-                    text.Write(Field(Columns[column].Write(row)));
-                    text.Write(',');
+                    csv.WriteField(Columns[column].Write(row));
                 }
                 if (numbersPatients)
-                    text.Write($"{first + patient},");
-                text.WriteLine(side);
+                    csv.WriteField(first + patient);
+                csv.WriteField(side);
+                csv.EndRecord();
             }
         }
     }
-
-    // RFC 4180.
-    private static string Field(string value) => value.AsSpan().ContainsAny(",\"\r\n")
-        ? $"\"{value.Replace("\"", "\"\"", StringComparison.Ordinal)}\""
-        : value;
 
     /// <summary>The full path of a file that the table names; null if the file does not exist.</summary>
     /// <exception cref="FaultException">FA-2005: the name leaves the folder.</exception>

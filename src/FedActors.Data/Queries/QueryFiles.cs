@@ -16,6 +16,7 @@ using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Tables.Faults;
 using FedActors.Tables.Patients;
+using Microsoft.Extensions.FileSystemGlobbing;
 
 namespace FedActors.Data.Queries;
 
@@ -32,8 +33,6 @@ internal sealed record OpenQuery(DbConnection Connection, string Text, bool Gues
 internal static partial class QueryFiles
 {
     private const string FileText = @"'(?<file>(''|[^'\n])*\.\w+)'";
-
-    private static readonly EnumerationOptions Visible = new() { IgnoreInaccessible = false };
 
     // Skips comments and quoted names: an apostrophe in them does not begin a text. A list of files is one match.
     [GeneratedRegex($"""(?<comment>--.*|/\*[\s\S]*?\*/)|"[^"]*"|{FileText}|\[\s*{FileText}(\s*,\s*{FileText})*\s*\]|'(''|[^'])*'""")]
@@ -301,8 +300,7 @@ internal static partial class QueryFiles
             var path = Path.GetFullPath(Path.Combine(folder, name));
             if (File.Exists(path))
                 return [path];
-            var root = Path.GetPathRoot(path)!;
-            var found = Matching(root, path[root.Length..].Split(Path.DirectorySeparatorChar)).Distinct().ToList();
+            var found = Expand(path).ToList();
             if (found.Count > 0)
                 return [.. found.Order(StringComparer.Ordinal)];
         }
@@ -311,17 +309,20 @@ internal static partial class QueryFiles
 
     // * and ? may stand in each part of a path. ** stands for any number of folders. Patterns skip hidden files, such
     // as the companion files that macOS writes.
-    private static IEnumerable<string> Matching(string folder, string[] parts) => parts switch
+    private static IEnumerable<string> Expand(string pattern)
     {
-        _ when !Directory.Exists(folder) => [],
-        [['*', '*', .. var ending]] => Matching(folder, ["**", "*" + ending.TrimStart('*')]),
-        [var file] => Directory.EnumerateFiles(folder, file, Visible),
-        ["**", .. var rest] => Directory.EnumerateDirectories(folder, "*", Visible)
-            .SelectMany(inner => Matching(inner, parts)).Concat(Matching(folder, rest)),
-        _ when parts[0].AsSpan().ContainsAny('*', '?') =>
-            Directory.EnumerateDirectories(folder, parts[0], Visible).SelectMany(inner => Matching(inner, parts[1..])),
-        _ => Matching(Path.Combine(folder, parts[0]), parts[1..]),
-    };
+        var wildcard = pattern.AsSpan().IndexOfAny('*', '?');
+        if (wildcard < 0)
+            return [];
+        var root = Path.GetDirectoryName(pattern[..(wildcard + 1)])!;
+        var matcher = OperatingSystem.IsLinux() ? new Matcher(StringComparison.Ordinal) : new Matcher();
+        // The matcher does not know ?, so a second filter checks it.
+        matcher.AddInclude(Regex.Replace(pattern[root.Length..], @"[*?]*\?[*?]*", "*"));
+        matcher.AddExclude("**/.*").AddExclude("**/.*/**");
+        var simple = pattern.Replace('\\', '/').Replace("**/", "*");
+        return matcher.GetResultsInFullPath(root)
+            .Where(file => FileSystemName.MatchesSimpleExpression(simple, file.Replace('\\', '/')));
+    }
 
     private static Fault Missing(PatientSource source, string name)
     {

@@ -102,7 +102,7 @@ public sealed class ReleaseListing(string? study, string? job)
                 string.Join(", ", entry.Columns), entry.Step, entry.Noise, entry.Bytes,
                 string.Join(", ", entry.Partners), entry.Epsilon, entry.Delta, entry.Note, line.Link,
             ];
-            file.Write($"{string.Join(',', cells.Select(WriteCell))}\n");
+            file.Write(CsvTables.Write([cells.Select(WriteCell)]));
         }
     }
 
@@ -167,7 +167,7 @@ public sealed class ReleaseListing(string? study, string? job)
     private static string WriteCell(object? value)
     {
         var text = Convert.ToString(value, CultureInfo.InvariantCulture) ?? "";
-        return CsvTables.Quote(PeerText.Safe(text));
+        return PeerText.Safe(text);
     }
 
     private static string DescribeDeletion(LinkedLine<ReleaseEntry> line)

@@ -273,6 +273,7 @@ public sealed class QueryFilesTests
 
     [TestCase("sites/*/2024/a.csv", 2)]
     [TestCase("sites/b?rlin/*/*.csv", 2)]
+    [TestCase("sites/?????/20??/?.csv", 1)]
     [TestCase("sites/**/*.csv", 3)]
     [TestCase("sites/**.csv", 3)]
     [TestCase("**/2023/*.csv", 1)]
