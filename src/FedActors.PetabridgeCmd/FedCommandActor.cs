@@ -43,9 +43,10 @@ public sealed class FedCommandActor : CommandHandlerActor
     {
         try
         {
+            var clock = _hub.Clock;
             var request = command.Parse(argument => ReadValue(command, argument, typed));
             await foreach (var reply in HubCommands.RunAsync(_hub, request, _end.Token))
-                foreach (var line in reply.Text.Split('\n'))
+                foreach (var line in ReplyText.Write(request, reply, clock.GetUtcNow()).Split('\n'))
                     sender.Tell(new CommandResponse(line, false));
             sender.Tell(CommandResponse.Empty);
         }

@@ -22,14 +22,14 @@ public sealed class ReplyTests
         Assert.That(used.Select(type => type.Namespace), Has.None.EndsWith(".Hub").And.None.EndsWith(".Rounds"));
     }
 
-    [TestCase("""{"kind":"job-changed","document":{"job":"a"},"text":""}""")]
-    [TestCase("""{"kind":"unknown","document":{"job":"a","new":true},"text":""}""")]
-    [TestCase("""{"document":{"job":"a","new":true},"text":""}""")]
+    [TestCase("""{"kind":"job-changed","document":{"job":"a"}}""")]
+    [TestCase("""{"kind":"unknown","document":{"job":"a","new":true}}""")]
+    [TestCase("""{"document":{"job":"a","new":true}}""")]
     public void A_reply_with_a_missing_key_or_of_an_unknown_kind_is_refused(string json) =>
         Assert.Throws<JsonException>(() => JsonSerializer.Deserialize<OperatorReply>(json));
 
     [Test]
-    public void A_reply_names_its_kind_beside_its_document_and_its_text() => Assert.That(
-        JsonSerializer.Serialize(new OperatorReply(new JobChanged("a", New: true), "Done.")),
-        Is.EqualTo("""{"kind":"job-changed","document":{"job":"a","new":true},"text":"Done."}"""));
+    public void A_reply_names_its_kind_beside_its_document_and_has_no_text() => Assert.That(
+        JsonSerializer.Serialize(new OperatorReply(new JobChanged("a", New: true))),
+        Is.EqualTo("""{"kind":"job-changed","document":{"job":"a","new":true}}"""));
 }

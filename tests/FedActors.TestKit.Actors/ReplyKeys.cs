@@ -8,9 +8,9 @@ namespace FedActors.TestKit;
 public static class ReplyKeys
 {
     /// <summary>The document as <c>--json</c> prints it, after a client has read the reply.</summary>
-    public static JsonNode ReadJson(this OperatorReply reply)
+    public static JsonNode ReadJson(this HubReply reply)
     {
-        var received = JsonSerializer.Deserialize<OperatorReply>(JsonSerializer.Serialize(reply))!;
+        var received = JsonSerializer.Deserialize<OperatorReply>(JsonSerializer.Serialize(new OperatorReply(reply)))!;
         return JsonNode.Parse(received.Document.ToJson().GetRawText())!;
     }
 }

@@ -39,13 +39,12 @@ public static class OperatorClient
         var seen = ReplyCheck.NameStudy(request) is { } study ? node.Memory?.FindStudy(study) : null;
         await foreach (var reply in HubExchange.AskAsync(request, node, cancel))
         {
-            if (node.Person is null)
-            {
-                yield return ShowUnchecked(reply);
-                continue;
-            }
-            var passed = await CheckAsync(node, check => check.Check(request, reply, seen), cancel);
-            yield return node.Opener is { } opener ? await opener.CompleteAsync(passed, cancel) : passed;
+            var passed = node.Person is null
+                ? ShowUnchecked(reply.Document)
+                : await CheckAsync(node, check => check.Check(request, reply, seen), cancel);
+            if (node.Opener is { } opener)
+                passed = passed with { Document = await opener.CompleteAsync(passed.Document, cancel) };
+            yield return passed with { Text = ReplyText.Write(request, passed.Document, node.Clock.GetUtcNow()) };
         }
     }
 
@@ -145,25 +144,23 @@ public static class OperatorClient
         return check(new ReplyCheck(person.Members, node.Memory!));
     }
 
-    private static CheckedReply ShowUnchecked(OperatorReply reply)
-    {
-        var document = reply.Document is StudyDetails study ? study with { Evidence = null } : reply.Document;
-        return new CheckedReply(document, PeerText.RemoveControlsInLines(reply.Text));
-    }
+    private static CheckedReply ShowUnchecked(HubReply reply) =>
+        new(reply is StudyDetails study ? study with { Evidence = null } : reply);
 
     private static CheckedReply Show(OpenResult opened, OperatorRequest.ExportJob request)
     {
         opened.RequireResult();
         var evidence = opened.Evidence;
         var result = new ExportedResult(opened.Outcome.Result!);
+        var choice = opened.DescribeChoice(request.Name);
         if (!request.Signatures)
             return evidence.FindDispute() is { } dispute
                 ? throw new FaultException(dispute)
-                : new CheckedReply(result, result.ToJson().GetRawText(), opened.DescribeChoice(request.Name));
+                : new CheckedReply(result, choice) { Text = result.ToJson().GetRawText() };
 
         var document = new JobSignatures(opened.Job, Encoding.UTF8.GetString(result.Json), new SignatureFile(evidence));
         var lines = evidence.Answers.Select(answer =>
             PeerText.Safe($"{answer.Hospital} {ResultAnswer.Describe(answer.Verdict)}. {answer.Detail}".TrimEnd()));
-        return new CheckedReply(document, string.Join('\n', lines), opened.DescribeChoice(request.Name));
+        return new CheckedReply(document, choice) { Text = string.Join('\n', lines) };
     }
 }

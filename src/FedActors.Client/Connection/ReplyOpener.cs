@@ -18,7 +18,7 @@ internal sealed class ReplyOpener(HubEndpoint hub)
     private readonly LimitedCache<string, (SealedJob Job, SemaphoreSlim Turn)> _jobs = new(MostJobs);
 
     /// <summary>The reply as a researcher sees it.</summary>
-    public async Task<CheckedReply> CompleteAsync(CheckedReply reply, CancellationToken cancel)
+    public async Task<HubReply> CompleteAsync(HubReply reply, CancellationToken cancel)
     {
         if (NameJob(reply) is not { } name)
             return reply;
@@ -27,11 +27,9 @@ internal sealed class ReplyOpener(HubEndpoint hub)
         try
         {
             // A stream has many lines for each letter.
-            if (reply.Document is not CommittedRound round || round.Round > job.Letters.Newest && !IsPast(round, job))
+            if (reply is not CommittedRound round || round.Round > job.Letters.Newest && !IsPast(round, job))
                 await job.RefreshAsync(cancel);
-            var completed = Complete(reply, job);
-            var text = PeerText.RemoveControlsInLines(job.Letters.Reveal(completed.Text));
-            return reply with { Document = completed.Document, Text = text };
+            return Complete(reply, job);
         }
         finally
         {
@@ -46,11 +44,10 @@ internal sealed class ReplyOpener(HubEndpoint hub)
     // The last refresh came after a later round. So this one gets no letter.
     private static bool IsPast(CommittedRound round, SealedJob job) => round.Round < job.Committed - JobNews.MostRounds;
 
-    private static string? NameJob(CheckedReply reply) => reply.Document switch
+    private static string? NameJob(HubReply reply) => reply switch
     {
         CommittedRound round => round.Job,
-        FailedAttempt attempt when reply.Text.Contains(RoundWords.SealedReason, StringComparison.Ordinal) =>
-            attempt.Job,
+        FailedAttempt attempt when attempt.Dropped.Any(LetterBox.IsSealed) => attempt.Job,
         RoundListing listing => listing.Job,
         RoundGrid grid => grid.Job,
         RoundExplanation explanation => explanation.Job,
@@ -58,99 +55,58 @@ internal sealed class ReplyOpener(HubEndpoint hub)
         _ => null,
     };
 
-    private static CheckedReply Complete(CheckedReply reply, SealedJob job) => reply.Document switch
+    private static HubReply Complete(HubReply reply, SealedJob job) => reply switch
     {
-        CommittedRound round => Complete(reply.Text, round, job.Letters),
-        FailedAttempt attempt => reply with { Document = attempt with { Reason = job.Letters.Reveal(attempt.Reason) } },
-        RoundListing listing => Complete(reply.Text, listing, job.Letters),
-        RoundGrid grid => reply with { Document = grid with { Curves = RoundFigures.ListCurves(job.Letters.Rounds) } },
-        RoundExplanation explanation => Complete(reply.Text, explanation, job),
-        JobDetails details => AddModel(RevealEnd(reply.Text, details, job), job),
-        JobStatus status => AddWarnings(RevealEnd(reply.Text, status, job), job),
+        CommittedRound round => RoundFigures.Complete(round, job.Letters),
+        FailedAttempt attempt => job.Letters.Reveal(attempt),
+        RoundListing listing =>
+            listing with { Rounds = [.. listing.Rounds.Select(round => RoundFigures.Complete(round, job.Letters))] },
+        RoundGrid grid => grid with { Curves = RoundFigures.ListCurves(job.Letters.Rounds) },
+        RoundExplanation explanation => explanation with
+        {
+            Committed = explanation.Committed is { } round ? RoundFigures.Complete(round, job.Letters) : null,
+            FailedAttempts = [.. explanation.FailedAttempts.Select(job.Letters.Reveal)],
+            DecryptedReason = job.Result?.Outcome.Fault?.ToString(),
+            Warning = JoinWarnings(explanation.Warning, job),
+        },
+        JobDetails details => RevealEnd(AddModel(details, job), job),
+        JobStatus status => RevealEnd(status, job),
         _ => reply,
     };
 
-    private static CheckedReply Complete(string text, CommittedRound blind, LetterBox letters)
+    private static JobStatus RevealEnd(JobStatus status, SealedJob job)
     {
-        var round = RoundFigures.Complete(blind, letters);
-        text = text.Replace(RoundText.WriteLine(blind), RoundText.WriteLine(round), StringComparison.Ordinal);
-        text = text.Replace(RoundText.WritePage(blind), RoundText.WritePage(round), StringComparison.Ordinal);
-        return new CheckedReply(round, text);
-    }
-
-    private static CheckedReply Complete(string text, RoundListing blind, LetterBox letters)
-    {
-        var listing = blind with { Rounds = [.. blind.Rounds.Select(round => RoundFigures.Complete(round, letters))] };
-        text = text.Replace(RoundText.WriteTable(blind), RoundText.WriteTable(listing), StringComparison.Ordinal);
-        return new CheckedReply(listing, text);
-    }
-
-    private static CheckedReply Complete(string text, RoundExplanation blind, SealedJob job)
-    {
-        var explanation = blind with { Warning = JoinWarnings(blind.Warning, job) };
-        List<string> lines = [text];
-        if (blind.Committed is { } round && job.Letters.Find(round.Round, round.Attempt) is { } record)
-        {
-            explanation = explanation with { Committed = RoundFigures.Complete(round, job.Letters) };
-            lines.AddRange(RoundFigures.Explain(explanation.Committed, record));
-        }
-        if (job.Result?.Outcome.Fault is { } fault)
-            lines.Add($"The reason: {fault}");
-        return AddWarnings(new CheckedReply(explanation, string.Join('\n', lines)), job);
-    }
-
-    private static CheckedReply RevealEnd(string text, JobStatus blind, SealedJob job)
-    {
-        var known = blind.Fault?.ToFault();
-        var isBySum = known?.Number == SumFaults.EndedBySum;
-        var fault = isBySum ? job.Result?.Outcome.Fault : known is null ? null : job.Letters.Reveal(known);
+        status = status with { Warning = JoinWarnings(status.Warning, job) };
+        if (status.Fault?.ToFault() is not { } known)
+            return status;
+        var fault = known.Number == SumFaults.EndedBySum ? job.Result?.Outcome.Fault : job.Letters.Reveal(known);
         if (fault is null || fault == known)
-            return new CheckedReply(blind with { Reason = job.Letters.Reveal(blind.Reason) }, text);
-
-        var status = blind with
+            return status;
+        return status with
         {
             Reason = $"{fault}",
             Code = fault.Code,
             Refused = fault.Number.IsRefusal(),
             Fault = FailureReply.Reason.From(fault),
         };
-        if (blind.Reason.Length == 0)
-            return new CheckedReply(status, $"{text}\n{status.Reason}");
-        return new CheckedReply(status, text.Replace(blind.Reason, status.Reason, StringComparison.Ordinal));
     }
 
-    private static CheckedReply AddModel(CheckedReply reply, SealedJob job)
+    private static JobDetails AddModel(JobDetails details, SealedJob job)
     {
-        var details = (JobDetails)reply.Document;
         var rounds = job.Letters.Rounds.ToList();
-        var trained = rounds.Where(round => round.Iteration > 0).ToList();
-        List<string> lines = [reply.Text];
+        var trained = rounds.FindAll(round => round.Iteration > 0);
         if (trained.Count > 0)
-        {
-            details = details with { WeightsSha256 = $"{rounds[^1].Model}" };
-            // Progress comes at most once a second. So an export can have a later model.
-            lines.Add($"Newest model: {details.WeightsSha256}, reported after training round {trained[^1].Iteration}");
-        }
+            details = details with { WeightsSha256 = $"{rounds[^1].Model}", ReportedRound = trained[^1].Iteration };
 
         var weights = job.Result?.Result?.WeightsSha256;
         if (trained.FindLast(round => $"{round.Model}" == weights) is { } kept && kept != trained[^1])
-        {
-            details = details with { ModelRound = kept.Iteration };
-            lines.Add($"The job keeps the model of round {kept.Iteration}.");
-        }
+            details = details with { ModelRound = kept.Iteration, KeepsEarlierModel = true };
 
         // A round tests the model that it starts from.
         var tests =
             rounds.Where(round => round.Iteration <= details.ModelRound + 1).Select(RoundFigures.DescribeEvaluation);
-        if (tests.LastOrDefault(test => test is not null) is { } tested)
-            lines.Add($"Tested by the hospitals: {tested}");
-
-        details = details with { Warning = JoinWarnings(details.Warning, job) };
-        return AddWarnings(new CheckedReply(details, string.Join('\n', lines)), job);
+        return details with { Tested = tests.LastOrDefault(test => test is not null) };
     }
-
-    private static CheckedReply AddWarnings(CheckedReply reply, SealedJob job) =>
-        JoinWarnings(first: null, job) is { } warnings ? reply with { Text = $"{reply.Text}\n{warnings}" } : reply;
 
     private static string? JoinWarnings(string? first, SealedJob job)
     {

@@ -128,7 +128,8 @@ internal sealed class FederationConsole(ConsoleUser user, TimeProvider clock) : 
         OperatorClient.FetchResultAsync(user.Hub, job, visit.Cancel);
 
     private async Task<string> DescribeResultAsync(Visit visit, JobStatus job) =>
-        (await user.AskAsync<StudyDetails>(new ShowStudy(job.Study), visit.Cancel)).DescribeResult(job.Name);
+        (await user.AskAsync<StudyDetails>(new ShowStudy(job.Study), visit.Cancel))
+            .FindResultState(job.Name).Describe();
 
     private async Task<IResult> ShowReportAsync(Visit visit, string job)
     {

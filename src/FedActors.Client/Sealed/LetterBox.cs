@@ -4,6 +4,7 @@ using FedActors.Protocol.Identity;
 using FedActors.Protocol.Keys;
 using FedActors.Protocol.Messages;
 using FedActors.Protocol.Studies;
+using FedActors.Runtime.Api;
 
 namespace FedActors.Client.Sealed;
 
@@ -49,20 +50,36 @@ public sealed class LetterBox(Digest job)
     public RoundRecord? Find(int round, int attempt) =>
         _rounds.GetValueOrDefault(round) is { } record && record.Id.Attempt == attempt ? record : null;
 
-    /// <summary>A text of the hub, with the reasons that only researchers may read.</summary>
-    public string Reveal(string text)
+    /// <summary>Whether only a letter says why this hospital has dropped out.</summary>
+    public static bool IsSealed(DroppedHospital drop) => drop.Code == SumFaults.ReasonSealed.Code();
+
+    /// <summary>The hub's dropout, with the reason that only researchers may read.</summary>
+    public DroppedHospital Reveal(DroppedHospital drop)
     {
-        var reasons = string.Join(' ', _refusals.Values.Select(refusal => refusal.What).Distinct());
-        return reasons.Length == 0 ? text : text.Replace(RoundWords.SealedReason, reasons, StringComparison.Ordinal);
+        if (!IsSealed(drop) || !_refusals.TryGetValue(drop.Hospital, out var refusal))
+            return drop;
+        return drop with { Code = refusal.Code, Detail = refusal.What };
+    }
+
+    /// <summary>The hub's failed attempt, with the reasons that only researchers may read.</summary>
+    public FailedAttempt Reveal(FailedAttempt attempt)
+    {
+        if (!attempt.Dropped.Any(IsSealed))
+            return attempt;
+        return attempt with { Reason = AddReasons(attempt.Reason), Dropped = [.. attempt.Dropped.Select(Reveal)] };
     }
 
     /// <summary>The hub's fault of a job, with the reason and the number of a refusal that the hub cannot read.
     /// </summary>
     public Fault Reveal(Fault fault)
     {
-        var what = Reveal(fault.What);
-        return what == fault.What ? fault : fault with { Number = _refusals.Values.First().Number, What = what };
+        if (fault.Number != SumFaults.ReasonSealed || _refusals.Count == 0)
+            return fault;
+        return fault with { Number = _refusals.Values.First().Number, What = AddReasons(fault.What) };
     }
+
+    private string AddReasons(string lead) =>
+        string.Join(' ', _refusals.Values.Select(refusal => refusal.What).Distinct().Prepend(lead));
 
     private JobNews? Read(Letter letter, HybridKey reader, Roster roster)
     {

@@ -25,13 +25,13 @@ internal sealed class ReplyCheck(MembersFile members, StudyMemory memory)
     public CheckedReply Check(OperatorRequest request, OperatorReply reply, SeenStudy? seen) =>
         (request, reply.Document) switch
         {
-            (ShowStudy asked, StudyDetails study) => Show(CheckStudy(asked.Name, study, seen), StudyText.Write),
+            (ShowStudy asked, StudyDetails study) => Show(CheckStudy(asked.Name, study, seen)),
             (ProposeStudy sent, StudyDetails study) => CheckProposal(ReadSent<SignedStudy>(sent.Signed), study, seen),
             (ShowDataset asked, DatasetDetails dataset) => CheckDataset(asked, dataset),
             (ListMembers, MemberListing listing) => ShowOwnMembers(listing),
-            (SubmitJob sent, JobAccepted job) => CheckSubmission(ReadSent<SignedJob>(sent.Signed), job, reply),
-            (PullRequests, RequestListing listing) => CheckRequests(listing, reply),
-            _ => Fits(request, reply.Document) ? Quote(reply) : throw HubsWord.RefuseKind(),
+            (SubmitJob sent, JobAccepted job) => CheckSubmission(ReadSent<SignedJob>(sent.Signed), job),
+            (PullRequests, RequestListing listing) => CheckRequests(listing),
+            _ => Fits(request, reply.Document) ? Quote(reply.Document) : throw HubsWord.RefuseKind(),
         };
 
     /// <summary>The study that a request is about; null if it is about none.</summary>
@@ -78,19 +78,19 @@ internal sealed class ReplyCheck(MembersFile members, StudyMemory memory)
 
     private static T ReadSent<T>(string json) => JsonSerializer.Deserialize<T>(json, StudyJson.Options)!;
 
-    private static CheckedReply Show(CheckedStudy study, Func<StudyDetails, string> write)
+    private static CheckedReply Show(CheckedStudy study)
     {
-        var shown = (StudyDetails)HubsWord.RemoveControls(study.Shown);
+        var shown = HubsWord.RemoveControls(study.Shown);
         var mark = HubsWord.Mark("What this says about the jobs, the times of proposals and who is away");
-        return new CheckedReply(shown, PeerText.RemoveControlsInLines(write(shown)), mark);
+        return new CheckedReply(shown, mark);
     }
 
-    private static CheckedReply Quote(OperatorReply reply)
+    private static CheckedReply Quote(HubReply reply)
     {
-        var document = RemoveFigures(HubsWord.RemoveControls(reply.Document));
+        var document = RemoveFigures(HubsWord.RemoveControls(reply));
         if (document is JobStatus { Fault: { } fault } status)
             document = status with { Fault = HubsWord.Quote(RequireNumber(fault), isMarked: true) };
-        return new CheckedReply(document, PeerText.RemoveControlsInLines(reply.Text), HubsWord.Mark("This answer"));
+        return new CheckedReply(document, HubsWord.Mark("This answer"));
     }
 
     private static FailureReply.Reason RequireNumber(FailureReply.Reason fault)
@@ -121,7 +121,7 @@ internal sealed class ReplyCheck(MembersFile members, StudyMemory memory)
         var study = CheckStudy(sent.Plan.Name, reply, seen);
         if (study.FindVersion(sent.Hash) is null)
             throw HubsWord.Refuse("The hub shows the study without the version that you have sent.");
-        return Show(study, shown => StudyText.WriteProposal(sent.Plan, shown));
+        return Show(study);
     }
 
     private CheckedReply CheckDataset(ShowDataset asked, DatasetDetails reply)
@@ -133,30 +133,30 @@ internal sealed class ReplyCheck(MembersFile members, StudyMemory memory)
             Hospitals = [.. signed.Hospitals.Select(PeerText.Safe)],
             Differences = [.. signed.Differences.Select(difference => HubsWord.Lead + PeerText.Safe(difference))],
         };
-        return new CheckedReply(dataset, StudyText.Write(dataset), HubsWord.Mark("Which hospitals have this dataset"));
+        return new CheckedReply(dataset, HubsWord.Mark("Which hospitals have this dataset"));
     }
 
     private CheckedReply ShowOwnMembers(MemberListing hubs)
     {
-        var (document, text) = MembersText.Describe(members);
-        if (hubs.Version != members.List.Version)
-            text += $"\n{HubsWord.Lead}It uses the members file of version {hubs.Version}.";
-        return new CheckedReply(document, PeerText.RemoveControlsInLines(text));
+        var own = MembersText.Describe(members);
+        if (hubs.Version == own.Version)
+            return new CheckedReply(own);
+        return new CheckedReply(own, $"{HubsWord.Lead}It uses the members file of version {hubs.Version}.");
     }
 
-    private CheckedReply CheckSubmission(SignedJob sent, JobAccepted accepted, OperatorReply reply)
+    private CheckedReply CheckSubmission(SignedJob sent, JobAccepted accepted)
     {
         if (accepted.Job != sent.Job.Terms.FullName || !accepted.Accepted)
             throw HubsWord.Refuse($"The hub has confirmed something else than your job '{sent.Job.Terms.FullName}'.");
         memory.Remember(sent.ToHeader());
-        return Quote(reply);
+        return Quote(accepted);
     }
 
-    private CheckedReply CheckRequests(RequestListing listing, OperatorReply reply)
+    private CheckedReply CheckRequests(RequestListing listing)
     {
         if (!listing.Requests.All(request => request.IsSignedByItsKey(members.Roster.Federation)))
             throw HubsWord.Refuse("The hub has sent a request for the office that its key has not signed.");
-        return Quote(reply);
+        return Quote(listing);
     }
 
     private bool Fits(OperatorRequest request, HubReply reply) => (request, reply) switch

@@ -25,6 +25,9 @@ public static class RoundFigures
             // A hospital whose training failed sends the largest loss, which would distort the mean.
             Loss = double.IsFinite(record.Loss) && record.Failed == 0 ? record.Loss : null,
             Failed = record.Failed,
+            Shortened = record.Shortened,
+            TensorsBeyond = [.. record.TensorsBeyond.Select(PeerText.Safe)],
+            Dropped = [.. round.Dropped.Select(letters.Reveal)],
             ByHospitals = FindEvaluation(record) is { } test ? ParseDetails(test) : null,
             Tested = DescribeEvaluation(record),
             Records = record.TotalWeight,
@@ -45,20 +48,6 @@ public static class RoundFigures
             _ => $"the model of training round {record.Iteration - 1}",
         };
         return $"{PeerText.Safe(figure.Name)} {NumberText.Of(figure.Value, 4)} of {model}";
-    }
-
-    /// <summary>The lines that <c>rounds explain</c> adds for a researcher.</summary>
-    public static IEnumerable<string> Explain(CommittedRound round, RoundRecord record)
-    {
-        if (record.Shortened > 0)
-            yield return $"{record.Shortened} hospitals scaled their update down to job.secure-aggregation.range.";
-        if (!record.TensorsBeyond.IsEmpty)
-            yield return PeerText.Safe(
-                $"These tensors exceeded their range: {string.Join(", ", record.TensorsBeyond)}.");
-        if (record.Failed > 0)
-            yield return $"The {RoundText.DescribeFailures(round)}. The log of such a hospital says why.";
-        if (round.WeightsSha256 is { } model)
-            yield return $"Model {model}";
     }
 
     /// <summary>The loss and the hospitals' test by round of training. A curve without points is left out.</summary>

@@ -312,7 +312,8 @@ public sealed class JobSession(ISumProtection protection, JobBuffers buffers) : 
     {
         if (IsUnreviewed(_replay.History!, call))
             call.Reply(new RoundProtocol.Reported(decline.Id, _mail.Explain(decline.Objection, call)));
-        return new Objection(decline.Objection.Reason, RoundWords.SealedReason);
+        return new Objection(decline.Objection.Reason,
+            "Its reason follows from the job's sums, so only the researchers can read it.", SumFaults.ReasonSealed);
     }
 
     private bool IsUnreviewed(JobHistory history, SessionCall call) =>

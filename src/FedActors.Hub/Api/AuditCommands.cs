@@ -12,7 +12,7 @@ namespace FedActors.Hub.Api;
 internal static class AuditCommands
 {
     // Without a name, all jobs are checked. The document's first fields describe the job of the link, else the default.
-    public static async Task<OperatorReply> VerifyAsync(OperatorHub hub, VerifyAudit request, CancellationToken cancel)
+    public static async Task<HubReply> VerifyAsync(OperatorHub hub, VerifyAudit request, CancellationToken cancel)
     {
         Digest link = default;
         if (request.Link is not null && !Digest.TryParse(request.Link, out link))
@@ -37,16 +37,10 @@ internal static class AuditCommands
         var main = audits.Find(audit => audit.Job == chosen.Job.Name) ?? audits[^1];
         if (request.Link is not null)
             main = audits.Find(audit => audit.Links.Contains(link)) ?? throw DescribeMissingLink(request);
-        var lines = audits.SelectMany(audit => audit.Describe()).ToList();
         int? noted = request.Link is null ? null : main.Links.IndexOf(link);
-        if (noted is not null)
-            lines.Add($"The given link matches: the journal of job {main.Job} is unchanged up to round {noted}.");
-        lines.Add("Save each link where the hub's operators cannot change it. Compare it later with "
-            + "'audit verify --link'.");
-        var (name, verified, rounds, newest) = main.Summarise();
+        var (name, verified, rounds, newest, _) = main.Summarise();
         var journals = audits.Select(audit => audit.Summarise());
-        var document = new AuditReport(name, verified, rounds, newest, noted, [.. journals]);
-        return new OperatorReply(document, string.Join('\n', lines));
+        return new AuditReport(name, verified, rounds, newest, noted, [.. journals]);
     }
 
     private static async Task<JobAudit> AuditJobAsync(OperatorHub hub, string job, CancellationToken cancel)
@@ -76,12 +70,7 @@ internal static class AuditCommands
     /// <param name="Links">The link before the first round, and one for each committed round.</param>
     private sealed record JobAudit(string Job, ImmutableArray<Digest> Links, bool HasResult)
     {
-        public string[] Describe()
-        {
-            var result = HasResult ? " and the result" : "";
-            return [$"Job {Job}: all {Links.Length - 1} committed rounds{result} are unaltered.", $"Link {Links[^1]}"];
-        }
-
-        public AuditReport.Journal Summarise() => new(Job, Verified: true, Links.Length - 1, $"{Links[^1]}");
+        public AuditReport.Journal Summarise() =>
+            new(Job, Verified: true, Links.Length - 1, $"{Links[^1]}", HasResult);
     }
 }

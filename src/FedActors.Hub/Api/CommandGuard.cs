@@ -65,13 +65,13 @@ public static class CommandGuard
     }
 
     /// <summary>Runs a command. Its first reply, or its fault, is the outcome.</summary>
-    internal static async IAsyncEnumerable<OperatorReply> RunAsync(
+    internal static async IAsyncEnumerable<HubReply> RunAsync(
         OperatorHub hub, OperatorCommand command, OperatorRequest request,
-        Func<IAsyncEnumerable<OperatorReply>> handle, [EnumeratorCancellation] CancellationToken cancel)
+        Func<IAsyncEnumerable<HubReply>> handle, [EnumeratorCancellation] CancellationToken cancel)
     {
         var action = new HubAction($"{command.Group} {command.Name}", DescribeArguments(command, request),
             command.Roles, command.IsChange || command.IsExport);
-        IAsyncEnumerator<OperatorReply>? replies = null;
+        IAsyncEnumerator<HubReply>? replies = null;
         try
         {
             yield return await RunAsync(hub, action, StartAsync, reply => NameSubject(reply, action));
@@ -84,7 +84,7 @@ public static class CommandGuard
                 await replies.DisposeAsync();
         }
 
-        async Task<OperatorReply> StartAsync()
+        async Task<HubReply> StartAsync()
         {
             replies = handle().GetAsyncEnumerator(cancel);
             await replies.MoveNextAsync();
@@ -174,11 +174,11 @@ public static class CommandGuard
     }
 
     // Only the hub's answer names the job or the study in a submitted file.
-    private static string NameSubject(OperatorReply reply, HubAction action)
+    private static string NameSubject(HubReply reply, HubAction action)
     {
         if (action.Object.StartsWith("name=", StringComparison.Ordinal))
             return "";
-        return reply.Document switch
+        return reply switch
         {
             StudyDetails study => $"study={study.Name}",
             JobAccepted accepted => $"job={accepted.Job}",

@@ -27,14 +27,14 @@ public static class GridReport
             Curves: []);
     }
 
-    internal static async Task<OperatorReply> AnswerAsync(
+    internal static async Task<HubReply> AnswerAsync(
         OperatorHub hub, OperatorRequest.ShowGrid request, CancellationToken cancel)
     {
         var view = await hub.JobAsync(request.Job, cancel);
         var job = view.Job;
         var study = (await hub.ViewAsync(cancel)).Studies.First(one => one.Hash == job.Signed.Study);
         var grid = Describe(job.Name, study.Plan.Hospitals, await hub.RecordsAsync(view, cancel), request.Round);
-        return new OperatorReply(grid, view.HidesRounds ? ReviewScreen.Notice : WriteText(grid));
+        return grid with { Hidden = view.HidesRounds };
     }
 
     private static Attempt Describe(CommittedSum record, ImmutableArray<HospitalId> hospitals)
@@ -53,27 +53,4 @@ public static class GridReport
         failure.Dropped.DistinctBy(drop => drop.Hospital).ToImmutableDictionary(drop => $"{drop.Hospital}", Explain));
 
     private static string Explain(Dropout drop) => $"{RoundWords.Describe(drop.Reason).What} {drop.Detail}".TrimEnd();
-
-    private static string WriteText(RoundGrid grid)
-    {
-        var columns = grid.Columns;
-        if (columns.IsEmpty)
-            return $"Job {grid.Job} has no round yet.";
-        var rows = grid.Hospitals.Select(hospital => (string[])
-        [
-            hospital,
-            string.Concat(columns.Select(column => Mark(column, hospital))),
-            columns.Select(column => column.Missing.GetValueOrDefault(hospital)).LastOrDefault(why => why is not null)
-                ?? "",
-        ]);
-        return $"Job {grid.Job}. #: in the sum. x: missing. -: the attempt gave no sum.\n"
-            + TerminalTable.Of(["HOSPITAL", $"ROUNDS {columns[0].Round} TO {columns[^1].Round}", "LAST REASON"], rows);
-    }
-
-    private static char Mark(Attempt column, string hospital)
-    {
-        if (column.Missing.ContainsKey(hospital))
-            return 'x';
-        return column.Failure is null ? '#' : '-';
-    }
 }

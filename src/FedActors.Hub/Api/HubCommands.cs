@@ -10,11 +10,11 @@ public static class HubCommands
 {
     /// <summary>Checks the caller's role, writes the trail, and gives the command's replies.</summary>
     /// <exception cref="FaultException">The command failed or was refused.</exception>
-    public static IAsyncEnumerable<OperatorReply> RunAsync(
+    public static IAsyncEnumerable<HubReply> RunAsync(
         OperatorHub hub, OperatorRequest request, CancellationToken cancel) =>
         CommandGuard.RunAsync(hub, OperatorPalette.Find(request), request, () => Reply(hub, request, cancel), cancel);
 
-    private static IAsyncEnumerable<OperatorReply> Reply(
+    private static IAsyncEnumerable<HubReply> Reply(
         OperatorHub hub, OperatorRequest request, CancellationToken cancel) => request switch
         {
             WatchJob watch => RoundCommands.WatchAsync(hub, watch.Name, cancel),
@@ -22,7 +22,7 @@ public static class HubCommands
             _ => Once(AnswerAsync(hub, request, cancel)),
         };
 
-    private static Task<OperatorReply> AnswerAsync(
+    private static Task<HubReply> AnswerAsync(
         OperatorHub hub, OperatorRequest request, CancellationToken cancel) => request switch
         {
             ListDatasets own => StudyCommands.ListDatasetsAsync(hub, own, cancel),
@@ -43,7 +43,7 @@ public static class HubCommands
         };
 
     // The commands about rounds, nodes and members.
-    private static Task<OperatorReply> AnswerOperatorAsync(
+    private static Task<HubReply> AnswerOperatorAsync(
         OperatorHub hub, OperatorRequest request, CancellationToken cancel) => request switch
         {
             ListRounds own => RoundCommands.ListAsync(hub, own, cancel),
@@ -63,7 +63,7 @@ public static class HubCommands
             _ => throw new InvalidOperationException($"The hub has no command for {request.GetType().Name}."),
         };
 
-    private static async IAsyncEnumerable<OperatorReply> Once(Task<OperatorReply> reply)
+    private static async IAsyncEnumerable<HubReply> Once(Task<HubReply> reply)
     {
         yield return await reply;
     }

@@ -14,7 +14,7 @@ namespace FedActors.Hub.Api;
 /// <summary>The hub's commands that submit, show and change jobs.</summary>
 public static class JobCommands
 {
-    internal static async Task<OperatorReply> SubmitAsync(OperatorHub hub, SubmitJob request, CancellationToken cancel)
+    internal static async Task<HubReply> SubmitAsync(OperatorHub hub, SubmitJob request, CancellationToken cancel)
     {
         var signed = StudyCommands.ReadSigned<SignedJob>(hub, request.Signed, job => job.Author);
         var submit = new SchedulerProtocol.Submit(signed, PeerText.Safe(request.FilePath))
@@ -25,14 +25,10 @@ public static class JobCommands
         var awaitsWeights = request.WithWeights && (await hub.JobAsync(accepted.Job, cancel)).Job.AwaitsWeights;
         if (accepted is { WasNew: true, Notice: null } && !awaitsWeights)
             await ThrowIfFailedAsync(hub, accepted.Job, cancel);
-        var document = new JobAccepted(accepted.Job, Accepted: true, accepted.WasNew, accepted.Notice)
+        return new JobAccepted(accepted.Job, Accepted: true, accepted.WasNew, accepted.Notice)
         {
             AwaitsWeights = awaitsWeights,
         };
-        if (!accepted.WasNew && !awaitsWeights)
-            return new OperatorReply(document, $"Job '{accepted.Job}' was already accepted. Nothing was changed.");
-        var notice = accepted.Notice is null ? "" : $" {accepted.Notice}";
-        return new OperatorReply(document, $"Job '{accepted.Job}' is accepted.{notice}");
     }
 
     // The scheduler accepts a job once its hospitals have answered. If they have refused it, it has failed already.
@@ -43,120 +39,68 @@ public static class JobCommands
     }
 
     // The researcher's program reads such a reason when it follows the job.
-    private static bool IsSealed(Fault fault) =>
-        fault.Number == SumFaults.EndedBySum || fault.What.Contains(RoundWords.SealedReason, StringComparison.Ordinal);
+    private static bool IsSealed(Fault fault) => fault.Number.IsAnyOf(SumFaults.EndedBySum, SumFaults.ReasonSealed);
 
-    internal static async Task<OperatorReply> AbortAsync(OperatorHub hub, AbortJob request, CancellationToken cancel)
+    internal static async Task<HubReply> AbortAsync(OperatorHub hub, AbortJob request, CancellationToken cancel)
     {
         var job = await FindNameAsync(hub, request.Name, cancel);
-        return await ChangeJobAsync(hub, new SchedulerProtocol.Abort(job, ReasonOrDefault(request.Reason)),
-            changed: $"Job '{job}' will end. If a round is open, the hub closes this round first.",
-            unchanged: $"Job '{job}' has already ended or is about to end. Nothing was changed.", cancel);
+        return await ChangeJobAsync(hub, new SchedulerProtocol.Abort(job, ReasonOrDefault(request.Reason)), cancel);
     }
 
-    internal static async Task<OperatorReply> PauseAsync(OperatorHub hub, PauseJob request, CancellationToken cancel)
+    internal static async Task<HubReply> PauseAsync(OperatorHub hub, PauseJob request, CancellationToken cancel)
     {
         var job = await FindNameAsync(hub, request.Name, cancel);
-        return await ChangeJobAsync(hub, new SchedulerProtocol.Pause(job, ReasonOrDefault(request.Reason)),
-            changed: $"Job '{job}' will pause. If a round is open, the hub closes this round first.",
-            unchanged: $"Job '{job}' is already paused. Nothing was changed.", cancel);
+        return await ChangeJobAsync(hub, new SchedulerProtocol.Pause(job, ReasonOrDefault(request.Reason)), cancel);
     }
 
-    internal static async Task<OperatorReply> ResumeAsync(OperatorHub hub, ResumeJob request, CancellationToken cancel)
+    internal static async Task<HubReply> ResumeAsync(OperatorHub hub, ResumeJob request, CancellationToken cancel)
     {
         var job = await FindNameAsync(hub, request.Name, cancel);
-        return await ChangeJobAsync(hub, new SchedulerProtocol.Resume(job),
-            changed: $"Job '{job}' is resumed.", unchanged: $"Job '{job}' is not paused. Nothing was changed.", cancel);
+        return await ChangeJobAsync(hub, new SchedulerProtocol.Resume(job), cancel);
     }
 
     // Returns the job's full name. Only the jobs that the caller may see are searched.
     private static async Task<string> FindNameAsync(OperatorHub hub, string name, CancellationToken cancel) =>
         (await hub.JobAsync(name, cancel)).Job.Name;
 
-    internal static async Task<OperatorReply> ListAsync(OperatorHub hub, ListJobs request, CancellationToken cancel)
+    internal static async Task<HubReply> ListAsync(OperatorHub hub, ListJobs request, CancellationToken cancel)
     {
         var view = await hub.ViewAsync(cancel);
-        var jobs = view.Jobs;
         var storage = hub.Storage();
-        var now = hub.Clock.GetUtcNow();
-        var table = TerminalTable.Of(
-            ["JOB", "STAGE", "PROGRESS", "SUBMITTED", "BY", "REASON"], jobs.Select(job => (string[])
-        [
-            job.Job.Name, Word(job.Stage), RoundReport.Progress(job, now), FormatTime(job.Job.SubmittedAt),
-            job.Job.Signed.Author, Explain(job),
-        ]));
-        var listing = new JobListing([.. jobs.Select(job => Describe(job, Explain(job)))]);
-        return new OperatorReply(listing, jobs.IsEmpty ? "There is no job." : table);
-
-        string Explain(SchedulerProtocol.JobView job) => RoundReport.Reason(view, job, storage);
+        return new JobListing([.. view.Jobs.Select(job => Describe(job, RoundReport.Reason(view, job, storage)))]);
     }
 
-    private static string DescribeMethod(SignedJob job) => job.HasFixedHospitals
-        ? $"Analysis: {job.Outline.Method}, with all of its hospitals in each round"
-        : $"Analysis: {job.Outline.Method}, "
-            + $"with at least {job.Job.Terms.Participation.CountLeast()} hospitals in each round";
-
-    internal static async Task<OperatorReply> ShowAsync(OperatorHub hub, ShowJob request, CancellationToken cancel)
+    internal static async Task<HubReply> ShowAsync(OperatorHub hub, ShowJob request, CancellationToken cancel)
     {
         var job = await hub.JobAsync(request.Name, cancel);
         var signed = job.Job.Signed;
         var records = await hub.RecordsAsync(job, cancel);
         var view = await hub.ViewAsync(cancel);
-        var details = new JobDetails(Describe(job, RoundReport.Reason(view, job, hub.Storage())))
+        return new JobDetails(Describe(job, RoundReport.Reason(view, job, hub.Storage())))
         {
             CommittedRounds = job.HidesRounds ? null : records.Committed.Length,
             FailedAttempts = job.HidesRounds ? null : records.Failures.Length,
             ModelRound = records.Committed.Select(round => round.Iteration).DefaultIfEmpty().Max(),
             Warning = JobResults.FindWarning(view, job),
+            Method = signed.Outline.Method,
+            MinimumHospitals = signed.HasFixedHospitals ? null : signed.Job.Terms.Participation.CountLeast(),
+            Privacy = signed.Outline.Privacy,
+            Result = await StudyCommands.FindResultStateAsync(hub, signed.Job.Terms, cancel),
         };
-        string[] lines =
-        [
-            $"Job {job.Job.Name}: {Word(job.Stage)}",
-            details.Reason,
-            await StudyCommands.DescribeResultAsync(hub, job.Job.Signed.Job.Terms, cancel),
-            $"Submitted {FormatTime(job.Job.SubmittedAt)} by {signed.Author}",
-            DescribeMethod(signed),
-            $"Privacy: {signed.Outline.Privacy}",
-            $"Plan hash {details.PlanHash}",
-            job.HidesRounds
-                ? ReviewScreen.Notice
-                : $"Committed: {details.CommittedRounds} rounds. Failed attempts: {details.FailedAttempts}",
-            details.Warning ?? "",
-        ];
-        return new OperatorReply(details, string.Join('\n', lines.Where(line => line.Length > 0)));
     }
 
-    internal static async Task<OperatorReply> PrivacyAsync(
+    internal static async Task<HubReply> PrivacyAsync(
         OperatorHub hub, ShowPrivacy request, CancellationToken cancel)
     {
         var view = await hub.ViewAsync(cancel);
         var jobs = view.Jobs.Select(DescribeGuarantee);
         var ledgers = view.Ledgers.ListAll()
             .Select(head => new PrivacyListing.Ledger($"{head.Hospital}", head.Scope, $"{head.Head}"));
-        var listing = new PrivacyListing([.. jobs], [.. ledgers]);
-        return new OperatorReply(listing, $"{WriteGuarantees(listing)}\n{WriteLedgers(listing)}");
+        return new PrivacyListing([.. jobs], [.. ledgers]);
     }
 
     private static PrivacyListing.Guarantee DescribeGuarantee(SchedulerProtocol.JobView job) =>
         new(job.Job.Name, Word(job.Stage), job.Job.Signed.Outline.Privacy, Promise(job.Job.Signed));
-
-    private static string WriteGuarantees(PrivacyListing listing)
-    {
-        if (listing.Jobs.IsEmpty)
-            return "There is no job.";
-        var rows = listing.Jobs.Select(string[] (job) => [job.Job, job.Stage, job.Mode, job.Promise]);
-        return TerminalTable.Of(["JOB", "STAGE", "MODE", "GUARANTEE OF THE WHOLE JOB"], rows)
-            + "\nA job that never opened a round has cost nothing. Each hospital's ledger says what is spent.";
-    }
-
-    // A hospital needs its ledger's head after a restore.
-    private static string WriteLedgers(PrivacyListing listing)
-    {
-        if (listing.Ledgers.IsEmpty)
-            return "The hub knows no head of a hospital's ledger.";
-        var rows = listing.Ledgers.Select(string[] (one) => [one.Hospital, PeerText.Safe(one.Scope), one.Head]);
-        return $"\n{TerminalTable.Of(["HOSPITAL", "SCOPE", "NEWEST HEAD OF ITS LEDGER"], rows)}";
-    }
 
     // The cost is rounded up, so the shown guarantee is never too strong.
     private static string Promise(SignedJob job)
@@ -169,7 +113,7 @@ public static class JobCommands
         return promise;
     }
 
-    internal static JobStatus Describe(SchedulerProtocol.JobView job, string reason)
+    public static JobStatus Describe(SchedulerProtocol.JobView job, string reason)
     {
         var perRound = job.Progress?.PerRound ?? TimeSpan.Zero;
         return new JobStatus
@@ -183,6 +127,7 @@ public static class JobCommands
             Fault = FindFault(job) is { } fault ? FailureReply.Reason.From(fault) : null,
             SubmittedAt = job.Job.SubmittedAt,
             Rounds = job.Job.Signed.Outline.Rounds,
+            Exact = job.Job.Signed.Outline.IsExact,
             Committed = job.Progress?.Committed,
             Since = job.Progress?.Since,
             SecondsPerRound = perRound > TimeSpan.Zero ? Math.Round(perRound.TotalSeconds, 3) : null,
@@ -199,7 +144,4 @@ public static class JobCommands
     }
 
     internal static string Word(JobStage stage) => stage.ToString().ToLowerInvariant();
-
-    private static string FormatTime(DateTimeOffset at) =>
-        at.ToUniversalTime().ToString("u", CultureInfo.InvariantCulture);
 }

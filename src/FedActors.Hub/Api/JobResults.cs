@@ -25,7 +25,7 @@ public static class JobResults
         return (await hub.LoadAsync(model, cancel)).Bytes;
     }
 
-    internal static async Task<OperatorReply> ListLettersAsync(
+    internal static async Task<HubReply> ListLettersAsync(
         OperatorHub hub, ListLetters request, CancellationToken cancel)
     {
         var view = await hub.JobAsync(request.Name, cancel);
@@ -33,11 +33,10 @@ public static class JobResults
         var records = await hub.RecordsAsync(view, cancel);
         var letters = records.Letters.Where(letter => letter.Round == 0 || letter.Round > request.After)
             .Select(letter => letter with { Boxes = SelectOwn(letter.Boxes, hub.Caller) });
-        var document = new SealedLetters(job.Signed, records.Committed.Length, !job.Signers.IsEmpty, [.. letters]);
-        return new OperatorReply(document, $"{document.Letters.Length} encrypted letters.");
+        return new SealedLetters(job.Signed, records.Committed.Length, !job.Signers.IsEmpty, [.. letters]);
     }
 
-    internal static async Task<OperatorReply> ExportAsync(OperatorHub hub, ExportJob request, CancellationToken cancel)
+    internal static async Task<HubReply> ExportAsync(OperatorHub hub, ExportJob request, CancellationToken cancel)
     {
         var job = await hub.JobAsync(request.Name, cancel);
         if (job.Job.Signers.IsEmpty)
@@ -54,7 +53,7 @@ public static class JobResults
             Model = result.Model.WithoutBytes(),
         };
         var study = (await hub.ViewAsync(cancel)).Studies.First(one => one.Hash == job.Job.Signed.Study);
-        return new OperatorReply(new SealedExport(study, job.Job.Signed, own), "An encrypted result.");
+        return new SealedExport(study, job.Job.Signed, own);
     }
 
     /// <summary>What only the hub knows against a job's result; null if there is nothing.</summary>

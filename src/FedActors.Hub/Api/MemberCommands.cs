@@ -12,37 +12,28 @@ namespace FedActors.Hub.Api;
 /// <summary>The hub's side of <c>members list|pull|push</c> and <c>audit list</c>.</summary>
 internal static class MemberCommands
 {
-    public static Task<OperatorReply> ListAsync(OperatorHub hub, ListMembers request, CancellationToken cancel) =>
-        Task.FromResult(MembersText.Describe(Require(hub.Identity).Members));
+    public static Task<HubReply> ListAsync(OperatorHub hub, ListMembers request, CancellationToken cancel) =>
+        Task.FromResult<HubReply>(MembersText.Describe(Require(hub.Identity).Members));
 
-    public static async Task<OperatorReply> PullAsync(OperatorHub hub, PullRequests request, CancellationToken cancel)
+    public static async Task<HubReply> PullAsync(OperatorHub hub, PullRequests request, CancellationToken cancel)
     {
         var requests = await CommandGuard.UseDatabaseAsync(hub, Require(hub.Requests).List);
-        var rows = requests.Select(one => new[] { one.Name });
-        var text = requests.IsEmpty ? "No request waits for the office." : TerminalTable.Of(["NAME"], rows);
-        return new OperatorReply(new RequestListing(requests), text);
+        return new RequestListing(requests);
     }
 
-    public static Task<OperatorReply> PushAsync(OperatorHub hub, PushMembers request, CancellationToken cancel)
+    public static Task<HubReply> PushAsync(OperatorHub hub, PushMembers request, CancellationToken cancel)
     {
         var identity = Require(hub.Identity);
         var isNew = identity.Accept(Encoding.UTF8.GetBytes(request.File), MembersFile.UsualName);
-        var version = identity.Roster.Version;
-        var text = isNew
-            ? $"The hub now uses the members file of version {version}. The members fetch it by themselves."
-            : $"The hub already uses the members file of version {version}. Nothing was changed.";
-        return Task.FromResult(new OperatorReply(new MembersPushed(version, isNew), text));
+        return Task.FromResult<HubReply>(new MembersPushed(identity.Roster.Version, isNew));
     }
 
-    public static async Task<OperatorReply> ListTrailAsync(OperatorHub hub, ListTrail request, CancellationToken cancel)
+    public static async Task<HubReply> ListTrailAsync(OperatorHub hub, ListTrail request, CancellationToken cancel)
     {
         var trail = Require(hub.Trail);
         var since = ParseDay(request.Since);
         var entries = await CommandGuard.UseDatabaseAsync(hub, () => trail.List(since, request.Person));
-        var rows = entries.Select(entry =>
-            new[] { $"{entry.At:u}", entry.Person, entry.Role, entry.Command, entry.Outcome, entry.Object });
-        var text = TerminalTable.Of(["TIME", "PERSON", "ROLE", "COMMAND", "OUTCOME", "OBJECT"], rows);
-        return new OperatorReply(new TrailListing(entries), text);
+        return new TrailListing(entries);
     }
 
     private static DateTimeOffset ParseDay(string? text)

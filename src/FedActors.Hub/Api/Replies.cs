@@ -10,19 +10,19 @@ namespace FedActors.Hub.Api;
 internal static class Replies
 {
     /// <summary>Sends the change of a job to the scheduler, and says whether it has changed anything.</summary>
-    public static async Task<OperatorReply> ChangeJobAsync(
-        OperatorHub hub, object change, string changed, string unchanged, CancellationToken cancel)
+    public static async Task<HubReply> ChangeJobAsync(
+        OperatorHub hub, object change, CancellationToken cancel)
     {
         var (job, wasNew) = await hub.AskAsync<SchedulerProtocol.CommandAccepted>(change, cancel);
-        return new OperatorReply(new JobChanged(job, wasNew), wasNew ? changed : unchanged);
+        return new JobChanged(job, wasNew);
     }
 
     /// <summary>As <see cref="ChangeJobAsync"/>, for a hospital.</summary>
-    public static async Task<OperatorReply> ChangeHospitalAsync(
-        OperatorHub hub, SchedulerProtocol.Suspend change, string changed, string unchanged, CancellationToken cancel)
+    public static async Task<HubReply> ChangeHospitalAsync(
+        OperatorHub hub, SchedulerProtocol.Suspend change, CancellationToken cancel)
     {
         var (hospital, wasNew) = await hub.AskAsync<SchedulerProtocol.CommandAccepted>(change, cancel);
-        return new OperatorReply(new HospitalChanged(hospital, wasNew), wasNew ? changed : unchanged);
+        return new HospitalChanged(hospital, wasNew);
     }
 
     public static ImmutableArray<string> ListNames(IEnumerable<HospitalId> hospitals) =>

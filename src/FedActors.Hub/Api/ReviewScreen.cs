@@ -3,6 +3,7 @@ using FedActors.Hub.Faults;
 using FedActors.Hub.Jobs;
 using FedActors.Hub.Scheduling;
 using FedActors.Protocol.Faults;
+using FedActors.Runtime.Commands;
 
 namespace FedActors.Hub.Api;
 
@@ -13,9 +14,6 @@ namespace FedActors.Hub.Api;
 /// </summary>
 public static partial class ReviewScreen
 {
-    /// <summary>Stands in place of the rounds.</summary>
-    public const string Notice = "A data officer reviews this job, so its rounds are hidden until the release.";
-
     /// <summary>The job as its researchers may see it.</summary>
     public static SchedulerProtocol.JobView Apply(SchedulerProtocol.JobView view)
     {
@@ -37,7 +35,7 @@ public static partial class ReviewScreen
     /// <summary>For a command that shows nothing but rounds.</summary>
     /// <exception cref="FaultException">FA-8142: the job hides them.</exception>
     internal static SchedulerProtocol.JobView RequireRounds(SchedulerProtocol.JobView job) => job.HidesRounds
-        ? throw new FaultException(new Fault(HubFaults.RoundsHidden, Notice, job.Job.Name,
+        ? throw new FaultException(new Fault(HubFaults.RoundsHidden, RoundText.UnderReview, job.Job.Name,
             "'job show' says where the job stands. The hub's operator can see the rounds."))
         : job;
 

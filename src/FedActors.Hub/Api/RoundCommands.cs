@@ -14,27 +14,15 @@ internal static class RoundCommands
 {
     private static readonly TimeSpan LongestHold = TimeSpan.FromSeconds(3);
 
-    public static async Task<OperatorReply> ListAsync(OperatorHub hub, ListRounds request, CancellationToken cancel)
+    public static async Task<HubReply> ListAsync(OperatorHub hub, ListRounds request, CancellationToken cancel)
     {
         var job = ReviewScreen.RequireRounds(await hub.JobAsync(request.Job, cancel));
         var records = await hub.RecordsAsync(job, cancel);
-        var listing = new RoundListing(job.Job.Name,
+        return new RoundListing(job.Job.Name,
             [.. records.Committed.Select(RoundReport.Document)], [.. records.Failures.Select(RoundReport.Document)]);
-        var table = RoundText.WriteTable(listing);
-        return new OperatorReply(listing, await DescribeChoiceAsync(hub, request.Job, job, cancel) + table);
     }
 
-    // The first line of an answer, if the hub has chosen one of several jobs. Else empty.
-    public static async Task<string> DescribeChoiceAsync(
-        OperatorHub hub, string? asked, SchedulerProtocol.JobView chosen, CancellationToken cancel)
-    {
-        var count = asked is null ? (await hub.ViewAsync(cancel)).Jobs.Length : 1;
-        if (count <= 1)
-            return "";
-        return $"This is job {chosen.Job.Name}, one of {count} jobs. Choose another with --job NAME.\n";
-    }
-
-    public static async Task<OperatorReply> ShowAsync(OperatorHub hub, ShowRound request, CancellationToken cancel)
+    public static async Task<HubReply> ShowAsync(OperatorHub hub, ShowRound request, CancellationToken cancel)
     {
         var job = ReviewScreen.RequireRounds(await hub.JobAsync(request.Job, cancel));
         var committed = (await hub.RecordsAsync(job, cancel)).Committed;
@@ -44,12 +32,10 @@ internal static class RoundCommands
                 $"Job '{job.Job.Name}' has committed no round '{request.Round}'.",
                 job.Job.Name,
                     $"The job has committed {committed.Length} rounds. 'rounds explain' shows the open round."));
-        var shown = RoundReport.Document(committed[round - 1]);
-        var choice = await DescribeChoiceAsync(hub, request.Job, job, cancel);
-        return new OperatorReply(shown, choice + RoundText.WritePage(shown));
+        return RoundReport.Document(committed[round - 1]);
     }
 
-    public static async Task<OperatorReply> ExplainAsync(
+    public static async Task<HubReply> ExplainAsync(
         OperatorHub hub, ExplainRound request, CancellationToken cancel)
     {
         var view = await hub.ViewAsync(cancel);
@@ -67,35 +53,13 @@ internal static class RoundCommands
                 $"Job '{job.Job.Name}' has no round '{asked}'.", job.Job.Name,
                 $"The job has committed {records.Committed.Length} rounds. The next round is "
                     + $"{records.Committed.Length + 1}."));
-        var explained = RoundReport.Explain(
-            view, job, round, records, open, hub.Clock.GetUtcNow(), isLast: request.Last,
-            JobResults.FindWarning(view, job));
-        return explained with { Text = await DescribeChoiceAsync(hub, request.Job, job, cancel) + explained.Text };
+        return RoundReport.Explain(view, job, round, records, open);
     }
 
-    public static async IAsyncEnumerable<OperatorReply> WatchAsync(
+    public static async IAsyncEnumerable<HubReply> WatchAsync(
         OperatorHub hub, string? name, [EnumeratorCancellation] CancellationToken cancel)
     {
         var job = await hub.JobAsync(name, cancel);
-        var choice = await DescribeChoiceAsync(hub, name, job, cancel);
-        await foreach (var reply in FollowAsync(hub, job, cancel))
-        {
-            yield return reply with { Text = choice + reply.Text };
-            choice = "";
-        }
-    }
-
-    // A researcher's line waits for the letter about its round. The last round has none: the result describes it.
-    private static int CountReported(JobProtocol.JobRecords records, TimeSpan? held)
-    {
-        var reported = records.Letters.Select(letter => letter.Round).DefaultIfEmpty().Max();
-        var overdue = held > LongestHold ? records.Committed.Length - 1 : 0;
-        return Math.Min(records.Committed.Length, Math.Max(reported, overdue));
-    }
-
-    private static async IAsyncEnumerable<OperatorReply> FollowAsync(
-        OperatorHub hub, SchedulerProtocol.JobView job, [EnumeratorCancellation] CancellationToken cancel)
-    {
         var committed = 0;
         var failures = 0;
         var told = "";
@@ -105,7 +69,7 @@ internal static class RoundCommands
             job = await hub.JobAsync(job.Job.Name, cancel);
             var records = await hub.RecordsAsync(job, cancel);
             for (; failures < records.Failures.Length; failures++)
-                yield return RoundReport.Line(records.Failures[failures]);
+                yield return RoundReport.Document(records.Failures[failures]);
             heldSince = committed < records.Committed.Length ? heldSince ?? hub.Clock.GetUtcNow() : null;
             var isHolding = hub.Caller.MayReadResults && job.Stage == JobStage.Running;
             var shown = isHolding
@@ -114,26 +78,33 @@ internal static class RoundCommands
             if (shown > committed)
                 heldSince = null;
             for (; committed < shown; committed++)
-                yield return RoundReport.Line(records.Committed[committed]);
+                yield return RoundReport.Document(records.Committed[committed]);
             if (job.Stage.IsOver())
             {
-                var text = $"Job {job.Job.Name}: {JobCommands.Word(job.Stage)}, {job.Job.Reason}";
-                if (JobResults.FindWarning(await hub.ViewAsync(cancel), job) is { } warning)
-                    text += $"\n{warning}";
-                yield return new OperatorReply(JobCommands.Describe(job, job.Job.Reason), text);
+                var warning = JobResults.FindWarning(await hub.ViewAsync(cancel), job);
+                yield return JobCommands.Describe(job, job.Job.Reason) with { Warning = warning };
                 yield break;
             }
             var open = await hub.RoundAsync(job, cancel);
             var view = await hub.ViewAsync(cancel);
             var now = RoundReport.Now(view, job, open, hub.Storage());
-            var isNews = now.Text != told && (open is not null || !RoundReport.RunsFreely(view, job, hub.Storage()));
+            var json = now.ToJson().GetRawText();
+            var isNews = json != told && (open is not null || !RoundReport.RunsFreely(view, job, hub.Storage()));
             var isInOrder = committed >= records.Committed.Length || hub.Clock.GetUtcNow() - heldSince > LongestHold;
             if (isInOrder && isNews)
             {
-                told = now.Text;
+                told = json;
                 yield return now;
             }
             await hub.AwaitNewsAsync(job.Job.Name, cancel);
         }
+    }
+
+    // A researcher's line waits for the letter about its round. The last round has none: the result describes it.
+    private static int CountReported(JobProtocol.JobRecords records, TimeSpan? held)
+    {
+        var reported = records.Letters.Select(letter => letter.Round).DefaultIfEmpty().Max();
+        var overdue = held > LongestHold ? records.Committed.Length - 1 : 0;
+        return Math.Min(records.Committed.Length, Math.Max(reported, overdue));
     }
 }

@@ -16,22 +16,20 @@ namespace FedActors.Hub.Api;
 /// <summary>The hub's commands about studies and datasets.</summary>
 internal static class StudyCommands
 {
-    public static async Task<OperatorReply> ProposeAsync(
+    public static async Task<HubReply> ProposeAsync(
         OperatorHub hub, ProposeStudy request, CancellationToken cancel)
     {
         var study = ReadSigned<SignedStudy>(hub, request.Signed, signed => signed.Author);
         var (name, wasNew) = await hub.AskAsync<SchedulerProtocol.CommandAccepted>(new SchedulerProtocol.Propose(study),
             cancel);
         var shown = await ShowAsync(hub, new ShowStudy(name), cancel);
-        var details = (StudyDetails)shown.Document with { New = wasNew };
-        return new OperatorReply(details, StudyText.WriteProposal(study.Plan, details));
+        return (StudyDetails)shown with { New = wasNew };
     }
 
-    /// <inheritdoc cref="StudyStatus.DescribeResult" path="/summary"/>
-    public static async Task<string> DescribeResultAsync(OperatorHub hub, JobTerms job, CancellationToken cancel)
+    public static async Task<ResultState?> FindResultStateAsync(OperatorHub hub, JobTerms job, CancellationToken cancel)
     {
         var study = (await AskStudiesAsync(hub, cancel)).FirstOrDefault(known => known.Study.Plan.Name == job.Study);
-        return study is null ? "" : Describe(study).DescribeResult(job.FullName);
+        return study is null ? null : Describe(study).FindResultState(job.FullName);
     }
 
     /// <summary>Reads a study or a job that the caller has signed. The scheduler checks the signature.</summary>
@@ -56,22 +54,13 @@ internal static class StudyCommands
         return signed;
     }
 
-    public static async Task<OperatorReply> ListAsync(OperatorHub hub, ListStudies request, CancellationToken cancel)
+    public static async Task<HubReply> ListAsync(OperatorHub hub, ListStudies request, CancellationToken cancel)
     {
         var studies = await AskStudiesAsync(hub, cancel);
-        var rows = studies.Select(view => (string[])
-        [
-            view.Study.Plan.Name, view.Study.Author, PeerText.Safe(view.Study.Plan.Dataset),
-            $"{view.Study.Plan.Ends:yyyy-MM-dd}", Summarise(view),
-        ]);
-        return new OperatorReply(
-            new StudyListing([.. studies.Select(Describe)]),
-            studies.IsEmpty
-                ? "There is no study. A researcher begins with 'study propose'."
-                : TerminalTable.Of(["STUDY", "BY", "DATASET", "ENDS", "HOSPITALS"], rows));
+        return new StudyListing([.. studies.Select(Describe)]);
     }
 
-    public static async Task<OperatorReply> ShowAsync(OperatorHub hub, ShowStudy request, CancellationToken cancel)
+    public static async Task<HubReply> ShowAsync(OperatorHub hub, ShowStudy request, CancellationToken cancel)
     {
         var studies = await AskStudiesAsync(hub, cancel);
         var view = studies.FirstOrDefault(known => known.Study.Plan.Name == request.Name) ?? throw new FaultException(
@@ -84,37 +73,23 @@ internal static class StudyCommands
         // A client refuses a false signature. So one hospital could block the study, if the hub passed it on.
         if (hub.Identity is { Roster: var roster })
             evidence = evidence.KeepSignedAnswers(roster);
-        var document = StudyDetails.Describe(
+        return StudyDetails.Describe(
             view.Study, evidence, [.. view.Versions.Select(version => version.At)], Replies.ListNames(view.Away),
             [.. jobs.Select(job => JobCommands.Describe(job, job.Job.Reason))]);
-        return new OperatorReply(document, StudyText.Write(document));
     }
 
-    public static async Task<OperatorReply> ListDatasetsAsync(
+    public static async Task<HubReply> ListDatasetsAsync(
         OperatorHub hub, ListDatasets request, CancellationToken cancel)
     {
         var catalogue = await hub.AskAsync<SchedulerProtocol.Datasets>(new SchedulerProtocol.CatalogWanted(), cancel);
         var names = catalogue.Lists.SelectMany(list => list.Datasets).Select(dataset => dataset.Name).Distinct();
-        var versions = names.Order(StringComparer.Ordinal).SelectMany(name => ListVersions(catalogue, name)).ToList();
-        var rows = versions.Select(version => (string[])
-            [PeerText.Safe(version.Name), $"{version.Columns.Length}", string.Join(", ", version.Hospitals)]);
-        var lines = new List<string>
-        {
-            versions.Count == 0
-                ? "No hospital offers a dataset."
-                : TerminalTable.Of(["DATASET", "COLUMNS", "HOSPITALS"], rows),
-        };
-        if (versions.DistinctBy(version => version.Name).Count() < versions.Count)
-            lines.Add("A dataset on several lines has different dictionaries. 'datasets show' names the columns.");
-        if (!catalogue.Silent.IsEmpty)
-            lines.Add($"Not heard: {string.Join(", ", catalogue.Silent)}.");
+        var versions = names.Order(StringComparer.Ordinal).SelectMany(name => ListVersions(catalogue, name));
         var datasets = versions.Select(version => new DatasetListing.Dataset(
             version.Name, [.. version.Columns.Select(column => column.Name)], Replies.ListNames(version.Hospitals)));
-        var listing = new DatasetListing([.. datasets], Replies.ListNames(catalogue.Silent));
-        return new OperatorReply(listing, string.Join('\n', lines));
+        return new DatasetListing([.. datasets], Replies.ListNames(catalogue.Silent));
     }
 
-    public static async Task<OperatorReply> ShowDatasetAsync(
+    public static async Task<HubReply> ShowDatasetAsync(
         OperatorHub hub, ShowDataset request, CancellationToken cancel)
     {
         var catalogue = await hub.AskAsync<SchedulerProtocol.Datasets>(new SchedulerProtocol.CatalogWanted(), cancel);
@@ -125,9 +100,8 @@ internal static class StudyCommands
         var dictionary = DictionaryFile.Write(usual.Columns);
         var notes = others.Select(other => PeerText.Safe($"At {string.Join(", ", other.Hospitals)}, these columns are "
             + $"missing or declared otherwise: {string.Join(", ", ListDifferences(usual, other))}.")).ToList();
-        var document = new DatasetDetails(
+        return new DatasetDetails(
             request.Name, Replies.ListNames(usual.Hospitals), dictionary, usual.Columns, usual.Signature, [.. notes]);
-        return new OperatorReply(document, StudyText.Write(document));
     }
 
     private static async Task<ImmutableArray<SchedulerProtocol.StudyView>> AskStudiesAsync(
@@ -142,12 +116,6 @@ internal static class StudyCommands
 
     private static StudyStatus Describe(SchedulerProtocol.StudyView view) =>
         StudyStatus.Describe(view.Study, ListAnswers(view), view.Versions[^1].At, Replies.ListNames(view.Away));
-
-    private static string Summarise(SchedulerProtocol.StudyView view)
-    {
-        var groups = Describe(view).Hospitals.GroupBy(approval => approval.Answer, approval => approval.Hospital);
-        return string.Join("; ", groups.Select(group => $"{group.Key}: {string.Join(", ", group)}"));
-    }
 
     // The version that most hospitals have comes first. Labels may differ within a version.
     private static List<DatasetVersion> ListVersions(SchedulerProtocol.Datasets catalogue, string name)

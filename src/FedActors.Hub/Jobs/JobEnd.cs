@@ -46,7 +46,9 @@ public static class JobEnd
         var mishaps = counted.Count(one => IsMishap(one, quorum, participants.Length));
         if (counted.Count - mishaps < rules.Attempts && mishaps < MostMishaps)
             return null;
-        return new Fault(failed.Number, $"{place} {failed.Reason}", FindKey(failed.Number), Again);
+        var isSealed = failed.Dropped.Any(drop => drop.Number == SumFaults.ReasonSealed);
+        var number = isSealed ? SumFaults.ReasonSealed : failed.Number;
+        return new Fault(number, $"{place} {failed.Reason}", FindKey(failed.Number), Again);
     }
 
     private static bool IsPending(Dropout dropout) => dropout.Reason == DropReason.ApprovalPending;

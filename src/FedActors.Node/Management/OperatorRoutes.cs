@@ -76,16 +76,16 @@ internal sealed class OperatorRoutes(IEndpointRouteBuilder routes, OperatorHub h
         await replies.MoveNextAsync();
         if (command.IsStream)
             return TypedResults.ServerSentEvents(FollowAsync(replies));
-        return TypedResults.Json(replies.Current.ToEnvelope(), ReplyJson.Options);
+        return TypedResults.Json(new OperatorReply(replies.Current).ToEnvelope(), ReplyJson.Options);
     }
 
     // The last event is "end" or "fault". So a client can tell a finished stream from a broken one.
-    private static async IAsyncEnumerable<SseItem<object>> FollowAsync(IAsyncEnumerator<OperatorReply> replies)
+    private static async IAsyncEnumerable<SseItem<object>> FollowAsync(IAsyncEnumerator<HubReply> replies)
     {
         SseItem<object>? last = null;
         while (last is null)
         {
-            yield return new SseItem<object>(replies.Current);
+            yield return new SseItem<object>(new OperatorReply(replies.Current));
             try
             {
                 if (!await replies.MoveNextAsync())

@@ -4,6 +4,7 @@ using FedActors.Hub.Api;
 using FedActors.Node.Configuration;
 using FedActors.Node.Roles;
 using FedActors.Protocol.Faults;
+using FedActors.Runtime.Commands;
 using FedActors.Runtime.Faults;
 
 namespace FedActors.Node.Monitoring;
@@ -23,7 +24,7 @@ internal sealed class HospitalCheck(NodePlan plan, HospitalRole hospital, ActorS
         if (hospital.HeardAt is not { } heard)
             faults.Add(Unreachable("The node has not reached the hub yet."));
         else if (now - heard > LongestSilence)
-            faults.Add(Unreachable($"The last contact with the hub was {RoundReport.Ago(heard, now)}."));
+            faults.Add(Unreachable($"The last contact with the hub was {TimeText.Ago(heard, now)}."));
         else if (WaitsTooLongForWitnesses())
             faults.Add(new Fault(HospitalFaults.WitnessesUnheard,
                 "The hub has not shown this node the heads of its records, so the node answers no job.", "",

@@ -132,6 +132,12 @@ public static class SumFaults
     /// failed meanwhile, submit it again.</remedy>
     public static readonly FaultNumber ResultHeld = new(5031, ExitCode.NotReady);
 
+    /// <summary>A hospital has refused a step for a reason that follows from the job's sums. Only the job's researchers
+    /// can read the reason.</summary>
+    /// <remedy>A researcher of the study sees the reason and its own number with <c>fedactors job show</c>. If an
+    /// officer reviews the job's results, ask that officer.</remedy>
+    public static readonly FaultNumber ReasonSealed = new(5032, ExitCode.Failed);
+
     /// <summary>The refusal of a peer's message.</summary>
     /// <param name="what">It may name hospitals and numbers, but never a key, a share or a vector.</param>
     public static FaultException Refuse(FaultNumber number, string what) =>

@@ -9,10 +9,6 @@ public static class RoundWords
     public const string RaisePhaseDeadline =
         "If the hospitals are only slow, raise job.secure-aggregation.phase-deadline.";
 
-    /// <summary>Stands for the reason of a refusal that follows from a sum. A <see cref="Letter"/> has the reason.
-    /// </summary>
-    public const string SealedReason = "Its reason follows from the job's sums, so only the researchers can read it.";
-
     private const string AskAgain = "After a change, 'job pause' and 'job resume' make a running job ask it again.";
 
     /// <summary>Describes a phase. The text follows "the round is".</summary>

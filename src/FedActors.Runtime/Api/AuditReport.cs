@@ -9,5 +9,5 @@ public sealed record AuditReport(
     string Job, bool Verified, int Rounds, string Link, int? Noted, ImmutableArray<AuditReport.Journal> Jobs) : HubReply
 {
     /// <param name="Link">The link of the last committed round.</param>
-    public sealed record Journal(string Job, bool Verified, int Rounds, string Link);
+    public sealed record Journal(string Job, bool Verified, int Rounds, string Link, bool HasResult);
 }

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Text.Json;
+using System.Text.Json.Serialization;
 
 namespace FedActors.Runtime.Api;
 
@@ -48,6 +49,14 @@ public sealed record CommittedRound : HubReply
 
     /// <summary>The hash of the model after the round; null if the job has none.</summary>
     public string? WeightsSha256 { get; init; }
+
+    /// <summary>The number of hospitals that scaled their update down.</summary>
+    [JsonIgnore]
+    public int Shortened { get; init; }
+
+    /// <summary>The tensors that exceeded their range.</summary>
+    [JsonIgnore]
+    public ImmutableArray<string> TensorsBeyond { get; init; } = [];
 
     /// <summary>The round with only what the hub can know.</summary>
     public CommittedRound WithoutFigures() => this with

@@ -9,9 +9,13 @@ public sealed record HospitalStatus(
     [property: JsonPropertyName("hospital")] string Name, bool Attached, string? Suspended, DateTimeOffset? LastHeard,
     string Version) : HubReply
 {
-    /// <summary>The job that the next two properties describe. Null in a list, and at a hub without jobs.</summary>
+    /// <summary>The job that the next properties describe. Null in a list, and at a hub without jobs.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public string? Job { get; init; }
+
+    /// <summary>The number of all committed rounds.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public int? Committed { get; init; }
 
     /// <summary>The number of committed rounds that include the hospital.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]

@@ -28,6 +28,24 @@ public sealed record JobDetails : JobStatus
     /// <summary>The round of training whose model the job keeps.</summary>
     public int ModelRound { get; init; }
 
-    /// <summary>The result's warnings, one on each line; null if it has none.</summary>
-    public string? Warning { get; init; }
+    public string Method { get; init; } = "";
+
+    /// <summary>The fewest hospitals in a round; null if each round needs all of them.</summary>
+    public int? MinimumHospitals { get; init; }
+
+    public string Privacy { get; init; } = "";
+
+    public ResultState? Result { get; init; }
+
+    /// <summary>The training round of <see cref="WeightsSha256"/>. This and all further values come from the hospitals'
+    /// letters, and never from the hub.</summary>
+    [JsonIgnore]
+    public int ReportedRound { get; init; }
+
+    [JsonIgnore]
+    public bool KeepsEarlierModel { get; init; }
+
+    /// <inheritdoc cref="CommittedRound.Tested"/>
+    [JsonIgnore]
+    public string? Tested { get; init; }
 }

@@ -42,6 +42,12 @@ public record JobStatus : HubReply
 
     public required string? PlanHash { get; init; }
 
+    /// <summary>Whether the job is an exact fit. It stops at convergence, far below <see cref="Rounds"/>.</summary>
+    public bool Exact { get; init; }
+
+    /// <summary>The result's warnings, one on each line. Null if it has none, and in a list.</summary>
+    public string? Warning { get; init; }
+
     [JsonIgnore]
     public string Study => Name.Split('.')[0];
 
@@ -57,7 +63,4 @@ public record JobStatus : HubReply
     /// <summary>When the job last made progress.</summary>
     [JsonIgnore]
     public DateTimeOffset MovedAt => Committed > 0 && Since > SubmittedAt ? Since.Value : SubmittedAt;
-
-    /// <summary>The reason, without the words that only repeat the job's name.</summary>
-    public string Explain() => Reason.Replace($"Job {Name} waits: ", "", StringComparison.Ordinal);
 }

@@ -9,7 +9,8 @@ public sealed record MemberListing(
         ImmutableArray<MemberListing.ListedRevocation> Revoked) : HubReply
 {
     /// <param name="Until">When the member's certificate expires: together with the file.</param>
-    public sealed record ListedMember(string Name, string Role, DateTimeOffset Until);
+    /// <param name="Key">The first digits of the key's hash; empty for the hub.</param>
+    public sealed record ListedMember(string Name, string Role, DateTimeOffset Until, string Key);
 
     public sealed record ListedRevocation(string Name, DateTimeOffset At);
 }

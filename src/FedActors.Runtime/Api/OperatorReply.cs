@@ -4,19 +4,18 @@ using System.Text.Json.Serialization;
 
 namespace FedActors.Runtime.Api;
 
-/// <summary>An answer, as a record for programs and as text for people.</summary>
-/// <param name="Text">One or more lines, without a final line break.</param>
+/// <summary>An answer on the wire: a record and its kind. The program that has asked writes the text.</summary>
 [JsonConverter(typeof(Converter))]
-public sealed record OperatorReply(HubReply Document, string Text)
+public sealed record OperatorReply(HubReply Document)
 {
     /// <summary>A value with the same JSON under <see cref="ReplyJson.Options"/>. A serializer can send it in pieces,
     /// and needs no buffer for the whole reply.</summary>
-    public object ToEnvelope() => new Envelope<object>(NameKind(Document.GetType()), Document, Text);
+    public object ToEnvelope() => new Envelope<object>(NameKind(Document.GetType()), Document);
 
     private static string NameKind(Type type) => JsonNamingPolicy.KebabCaseLower.ConvertName(type.Name);
 
     // The key "kind" names the document's record. So a client never guesses the record from its keys.
-    private sealed record Envelope<T>(string Kind, T Document, string Text);
+    private sealed record Envelope<T>(string Kind, T Document);
 
     private sealed class Converter : JsonConverter<OperatorReply>
     {
@@ -30,7 +29,7 @@ public sealed record OperatorReply(HubReply Document, string Text)
                 throw new JsonException("The kind of the reply is unknown.");
             if (envelope.Document.Deserialize(kind, ReplyJson.Options) is not HubReply document)
                 throw new JsonException("The reply has no document.");
-            return new OperatorReply(document, envelope.Text);
+            return new OperatorReply(document);
         }
 
         public override void Write(Utf8JsonWriter writer, OperatorReply value, JsonSerializerOptions options) =>

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Text.Json.Serialization;
 
 namespace FedActors.Runtime.Api;
 
@@ -7,4 +8,18 @@ namespace FedActors.Runtime.Api;
 /// <param name="Warning">What is wrong with the whole job; null if nothing is.</param>
 public sealed record RoundExplanation(
     string Job, string Stage, int Round, CommittedRound? Committed, OpenRound? Open,
-    ImmutableArray<FailedAttempt> FailedAttempts, string? Warning) : HubReply;
+    ImmutableArray<FailedAttempt> FailedAttempts, string? Warning) : HubReply
+{
+    /// <summary>Why the job waits, whom it lacks, or how it ended. May be empty.</summary>
+    public required string Reason { get; init; }
+
+    /// <summary>All hospitals, as they are now.</summary>
+    public required ImmutableArray<HospitalStatus> Hospitals { get; init; }
+
+    /// <summary>How long an open round waits for an absent hospital.</summary>
+    public required double TimeoutSeconds { get; init; }
+
+    /// <summary>Why the hospitals have ended the job. It comes from their encrypted result.</summary>
+    [JsonIgnore]
+    public string? DecryptedReason { get; init; }
+}

@@ -13,6 +13,9 @@ public sealed record RoundGrid(
 {
     public const int Width = 40;
 
+    /// <summary>Whether the rounds are hidden until a data officer releases the result.</summary>
+    public bool Hidden { get; init; }
+
     /// <summary>One attempt at a round.</summary>
     /// <param name="Failure">Why the attempt gave no sum; null if it is committed.</param>
     /// <param name="Missing">Why each of these hospitals is not in the sum.</param>

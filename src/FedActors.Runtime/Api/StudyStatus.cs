@@ -74,15 +74,11 @@ public record StudyStatus : HubReply
             .Select(one => $"{one.Hospital} ({one.Use!.Snapshot.Name})"),
     ];
 
-    /// <summary>What people must know about a job's result; empty if there is nothing.</summary>
     /// <inheritdoc cref="ListRenewals" path="/param"/>
-    public string DescribeResult(string job)
+    public ResultState FindResultState(string job)
     {
-        if (ListRenewals(job) is [_, ..] renewals)
-            return $"OUTDATED: {string.Join(", ", renewals)} replaced its data.";
-        var reviewers = Hospitals.Where(one => one.Use?.Held.Contains(job) == true).Select(one => one.Hospital)
-            .ToList();
-        return reviewers.Count == 0 ? "" : $"The result waits for the data officer of {string.Join(", ", reviewers)}.";
+        var reviewers = Hospitals.Where(one => one.Use?.Held.Contains(job) == true).Select(one => one.Hospital);
+        return new ResultState([.. ListRenewals(job)], [.. reviewers]);
     }
 
     /// <summary>The hospitals that have given this answer.</summary>

@@ -6,28 +6,35 @@ using FedActors.Runtime.Membership;
 
 namespace FedActors.Runtime.Commands;
 
-/// <summary>The answer to <c>members list</c>. A person's program writes it from her own members file.</summary>
+/// <summary>Describes the members of a federation.</summary>
 public static class MembersText
 {
-    public static OperatorReply Describe(MembersFile file)
+    public static MemberListing Describe(MembersFile file)
     {
         var list = file.List;
-        var document = new MemberListing(
+        var members = list.Members.Select(one =>
+            new MemberListing.ListedMember(one.Name, Names.Of(one.Role), list.Expires, NameKey(file.Roster, one.Name)));
+        return new MemberListing(
             list.Federation, $"{file.Roster.Federation}", list.Version, list.Expires,
-            [.. list.Hubs.Select(address => $"{address}")],
-            [.. list.Members.Select(one => new MemberListing.ListedMember(one.Name, Names.Of(one.Role), list.Expires))],
+            [.. list.Hubs.Select(address => $"{address}")], [.. members],
             [.. list.Revoked.Select(one => new MemberListing.ListedRevocation(one.Name, one.At))]);
-        var rows = list.Members.Select(member =>
-            new[] { member.Name, Names.Of(member.Role), NameKey(file.Roster, member.Name) });
-        List<string> lines =
-        [
-            $"{list.Federation}: members file of version {list.Version}, valid until {Day(list.Expires)}",
-            $"Fingerprint: {file.Roster.Federation}",
-            TerminalTable.Of(["MEMBER", "ROLE", "KEY"], rows),
-            .. list.Revoked.Select(revocation => $"A key of {revocation.Name} was revoked on {Day(revocation.At)}."),
-        ];
-        return new OperatorReply(document, string.Join('\n', lines));
     }
+
+    internal static IEnumerable<string> ListLines(MemberListing list) =>
+    [
+        $"{list.Federation}: members file of version {list.Version}, valid until {Day(list.Expires)}",
+        $"Fingerprint: {list.Fingerprint}",
+        TerminalTable.Of(["MEMBER", "ROLE", "KEY"], list.Members.Select(one => new[] { one.Name, one.Role, one.Key })),
+        .. list.Revoked.Select(revocation => $"A key of {revocation.Name} was revoked on {Day(revocation.At)}."),
+    ];
+
+    internal static string Write(RequestListing listing) => listing.Requests.IsEmpty
+        ? "No request waits for the office."
+        : TerminalTable.Of(["NAME"], listing.Requests.Select(one => new[] { one.Name }));
+
+    internal static string Write(MembersPushed pushed) => pushed.New
+        ? $"The hub now uses the members file of version {pushed.Version}. The members fetch it by themselves."
+        : $"The hub already uses the members file of version {pushed.Version}. Nothing was changed.";
 
     // An officer's page shows the same digits of a new key.
     private static string NameKey(Roster roster, string name)

@@ -3,10 +3,20 @@ using FedActors.Runtime.Api;
 
 namespace FedActors.Runtime.Commands;
 
-/// <summary>Describes committed rounds for people. The hub describes what it knows. A researcher's program adds what it
-/// has decrypted.</summary>
+/// <summary>Describes rounds for people.</summary>
 public static class RoundText
 {
+    /// <summary>Stands in place of hidden rounds.</summary>
+    public const string UnderReview = "A data officer reviews this job, so its rounds are hidden until the release.";
+
+    public static string WriteLine(FailedAttempt failure) =>
+        $"Round {failure.Round}, attempt {failure.Attempt} failed: {failure.Code}, {failure.Reason}";
+
+    public static string WriteLine(OpenRound open) =>
+        $"Round {open.Round}, attempt {open.Attempt} is {ExplanationText.DescribePhase(open.Phase)}: "
+            + $"{open.Trained.Length} of {open.Participants.Length} trained, {open.Dropped.Length} out"
+            + Lead(". Not connected: ", string.Join(", ", open.NotConnected));
+
     /// <summary>One line for <c>job watch</c>.</summary>
     public static string WriteLine(CommittedRound round)
     {
@@ -59,6 +69,31 @@ public static class RoundText
     /// <summary>Empty if no training has failed, or if the caller cannot know.</summary>
     public static string DescribeFailures(CommittedRound round) =>
         round.Failed > 0 ? $"training failed at {round.Failed} of {round.Included.Length} hospitals" : "";
+
+    public static string WriteGrid(RoundGrid grid)
+    {
+        if (grid.Hidden)
+            return UnderReview;
+        var columns = grid.Columns;
+        if (columns.IsEmpty)
+            return $"Job {grid.Job} has no round yet.";
+        var rows = grid.Hospitals.Select(hospital => (string[])
+        [
+            hospital,
+            string.Concat(columns.Select(column => Mark(column, hospital))),
+            columns.Select(column => column.Missing.GetValueOrDefault(hospital)).LastOrDefault(why => why is not null)
+                ?? "",
+        ]);
+        return $"Job {grid.Job}. #: in the sum. x: missing. -: the attempt gave no sum.\n"
+            + TerminalTable.Of(["HOSPITAL", $"ROUNDS {columns[0].Round} TO {columns[^1].Round}", "LAST REASON"], rows);
+    }
+
+    private static char Mark(RoundGrid.Attempt column, string hospital)
+    {
+        if (column.Missing.ContainsKey(hospital))
+            return 'x';
+        return column.Failure is null ? '#' : '-';
+    }
 
     private static string[] ListCells(CommittedRound round) =>
     [

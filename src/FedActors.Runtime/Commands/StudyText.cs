@@ -1,21 +1,19 @@
 using System.Collections.Immutable;
+using System.Text.Json;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Studies;
 using FedActors.Runtime.Api;
+using FedActors.Runtime.Storage;
 
 namespace FedActors.Runtime.Commands;
 
-/// <summary>Describes studies and dictionaries for people. A person's program writes these texts itself, from what it
-/// has checked. The hub's own machine gets them from the hub.</summary>
-public static class StudyText
+/// <summary>Describes studies and dictionaries for people.</summary>
+internal static class StudyText
 {
-    /// <summary>The text of <c>study show</c>.</summary>
-    public static string Write(StudyDetails study) => string.Join('\n', ListLines(study));
-
-    /// <summary>The text of <c>study propose</c>, <c>amend</c> and <c>retract</c>.</summary>
-    /// <param name="sent">The version that the person has sent.</param>
-    public static string WriteProposal(StudyPlan sent, StudyDetails study)
+    /// <summary>The first line of <c>study propose</c>, <c>amend</c> and <c>retract</c>.</summary>
+    public static string WriteProposal(OperatorRequest.ProposeStudy request, StudyDetails study)
     {
+        var sent = JsonSerializer.Deserialize<SignedStudy>(request.Signed, StudyJson.Options)!.Plan;
         var news = sent switch
         {
             _ when study.New != true => "was already proposed. Nothing was changed",
@@ -23,7 +21,7 @@ public static class StudyText
             { Version: > 1 } => "is amended",
             _ => "is proposed",
         };
-        return $"Study '{sent.Name}' {news}.\n\n{Write(study)}";
+        return $"Study '{sent.Name}' {news}.\n";
     }
 
     /// <summary>The text of <c>datasets show</c>.</summary>
@@ -34,7 +32,30 @@ public static class StudyText
         return string.Join('\n', lines.Prepend(heading));
     }
 
-    private static IEnumerable<string> ListLines(StudyDetails study)
+    public static string Write(StudyListing listing)
+    {
+        if (listing.Studies.IsEmpty)
+            return "There is no study. A researcher begins with 'study propose'.";
+        var rows = listing.Studies.Select(string[] (study) =>
+            [study.Name, study.Author, PeerText.Safe(study.Dataset), study.Ends, SummariseAnswers(study)]);
+        return TerminalTable.Of(["STUDY", "BY", "DATASET", "ENDS", "HOSPITALS"], rows);
+    }
+
+    public static IEnumerable<string> ListLines(DatasetListing listing)
+    {
+        var datasets = listing.Datasets;
+        var rows = datasets.Select(string[] (one) =>
+            [PeerText.Safe(one.Name), $"{one.Columns.Length}", string.Join(", ", one.Hospitals)]);
+        yield return datasets.IsEmpty
+            ? "No hospital offers a dataset."
+            : TerminalTable.Of(["DATASET", "COLUMNS", "HOSPITALS"], rows);
+        if (datasets.DistinctBy(one => one.Name).Count() < datasets.Length)
+            yield return "A dataset on several lines has different dictionaries. 'datasets show' names the columns.";
+        if (!listing.NotHeard.IsEmpty)
+            yield return $"Not heard: {string.Join(", ", listing.NotHeard)}.";
+    }
+
+    public static IEnumerable<string> ListLines(StudyDetails study)
     {
         var plan = study.Signed.Plan;
         yield return $"Study {plan.Name}, version {plan.Version}, {(plan.IsRetracted ? "retracted" : "proposed")} by "
@@ -59,8 +80,8 @@ public static class StudyText
         var answers = study.Hospitals.Select(string[] (own) =>
             [own.Hospital, own.Answer, $"{own.Use?.Snapshot.Name}", $"{own.Use?.JobsLeft}", Explain(own)]);
         yield return $"\n{TerminalTable.Of(["HOSPITAL", "ANSWER", "DATA", "LEFT TO EXPLORE", ""], answers)}";
-        var stages =
-            study.Jobs.Select(string[] (job) => [job.Name, job.Stage, job.SubmittedBy, study.DescribeResult(job.Name)]);
+        var stages = study.Jobs.Select(string[] (job) =>
+            [job.Name, job.Stage, job.SubmittedBy, study.FindResultState(job.Name).Describe()]);
         if (!study.Jobs.IsEmpty)
             yield return $"\n{TerminalTable.Of(["JOB", "STAGE", "BY", ""], stages)}";
     }
@@ -75,5 +96,11 @@ public static class StudyText
         if (approval.Reason is null)
             return "It is away or suspended.";
         return $"{approval.Reason} It is away or suspended, so this may be old.".Trim();
+    }
+
+    private static string SummariseAnswers(StudyStatus study)
+    {
+        var groups = study.Hospitals.GroupBy(approval => approval.Answer, approval => approval.Hospital);
+        return string.Join("; ", groups.Select(group => $"{group.Key}: {string.Join(", ", group)}"));
     }
 }

@@ -427,7 +427,7 @@ public sealed class Rehearsal : IAsyncDisposable
         // An exact job repeats the round with the missing hospital.
         if (IsExact)
             return;
-        foreach (var (hospital, _, reason, detail) in dropped)
+        foreach (var (hospital, _, reason, detail, _) in dropped)
         {
             var warning = $"{hospital} dropped out of {job}, first in round {round} ({reason}). {detail}";
             if (_dropouts.TryAdd(hospital, warning.TrimEnd()))

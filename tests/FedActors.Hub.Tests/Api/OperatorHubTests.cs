@@ -89,7 +89,7 @@ public sealed class OperatorHubTests : ActorTest
     private static async Task<string> Text(OperatorHub hub, OperatorRequest request)
     {
         await foreach (var reply in HubCommands.RunAsync(hub, request, CancellationToken.None))
-            return reply.Text;
+            return ReplyText.Write(request, reply, hub.Clock.GetUtcNow());
         throw new InvalidOperationException($"The hub did not answer {request.GetType().Name}.");
     }
 

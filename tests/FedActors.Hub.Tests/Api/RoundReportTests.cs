@@ -8,6 +8,8 @@ using FedActors.Protocol.Identity;
 using FedActors.Protocol.Messages;
 using FedActors.Protocol.SecureSum;
 using FedActors.Protocol.Studies;
+using FedActors.Runtime.Api;
+using FedActors.Runtime.Commands;
 using FedActors.Runtime.Faults;
 
 namespace FedActors.Hub.Tests.Api;
@@ -68,11 +70,11 @@ public sealed class RoundReportTests
         {
             Progress = new JobProgress(11, Now, TimeSpan.FromSeconds(2)),
         };
-        Assert.That(RoundReport.Progress(job, Now.AddMinutes(5)),
-            Is.EqualTo("round 12 of 60 for 5 min, 2.0 s a round"));
-        Assert.That(RoundReport.Progress(job with { Stage = JobStage.Done }, Now),
-            Is.EqualTo("11 of 60 rounds, 2.0 s a round"));
-        Assert.That(RoundReport.Progress(Job("first", JobStage.Waiting), Now), Is.Empty);
+        Assert.That(List(job, Now.AddMinutes(5)),
+            Does.Contain("round 12 of 60 for 5 min, 2.0 s a round"));
+        Assert.That(List(job with { Stage = JobStage.Done }, Now),
+            Does.Contain("11 of 60 rounds, 2.0 s a round"));
+        Assert.That(List(Job("first", JobStage.Waiting), Now), Does.Not.Contain("round"));
     }
 
     [Test]
@@ -84,9 +86,9 @@ public sealed class RoundReportTests
             "too few", [new Dropout(Paris, RoundPhase.Training, DropReason.Silent, "")])).ToImmutableArray();
         var job = Job("first", JobStage.Failed, "over");
 
-        string Text(bool isLast) => RoundReport.Explain(
-            View([job], attached: true, "new scanner"), job, 1, new JobProtocol.JobRecords([], failures), null, Now,
-            isLast).Text;
+        string Text(bool isLast) => Explain(
+            View([job], attached: true, "new scanner"), job, new JobProtocol.JobRecords([], failures), null, Now,
+            isLast);
 
         Assert.That(Text(isLast: false), Does.Contain("Attempts 1 to 11 failed, FA-5001")
             .And.Contain("Attempt 12 failed, FA-4001"));
@@ -104,8 +106,8 @@ public sealed class RoundReportTests
             new RoundId("first", 1, 1), RoundPhase.Training, Now, Now.AddHours(1), [Berlin, Paris], [], []);
         var view = View([job], attached: false) with { Timeout = TimeSpan.FromSeconds(30) };
 
-        string Text(int seconds) => RoundReport.Explain(
-            view, job, 1, new JobProtocol.JobRecords([], []), open, Now.AddSeconds(seconds), false).Text;
+        string Text(int seconds) => Explain(
+            view, job, new JobProtocol.JobRecords([], []), open, Now.AddSeconds(seconds), false);
 
         Assert.That(Text(seconds: 5), Does.Contain("Waiting for paris, which is away, last heard 5 s ago")
             .And.Contain("continues without this one after 30 s").And.Contain("without rome"));
@@ -119,11 +121,19 @@ public sealed class RoundReportTests
             "too few", [new Dropout(Paris, RoundPhase.Training, DropReason.Silent, "")]);
         var job = Job("first", JobStage.Failed, "over");
 
-        var text = RoundReport.Explain(
-            View([job], attached: false), job, 1, new JobProtocol.JobRecords([], [record]), null, Now, false).Text;
+        var text = Explain(
+            View([job], attached: false), job, new JobProtocol.JobRecords([], [record]), null, Now, false);
 
         Assert.That(text, Does.Contain("The hospital is away.").And.Contain("Start the hospital's node"));
     }
+
+    private static string List(SchedulerProtocol.JobView job, DateTimeOffset now) =>
+        ReplyText.Write(new OperatorRequest.ListJobs(), new JobListing([JobCommands.Describe(job, "")]), now);
+
+    private static string Explain(
+        SchedulerProtocol.View view, SchedulerProtocol.JobView job, JobProtocol.JobRecords records, RoundStatus? open,
+        DateTimeOffset now, bool isLast) => ReplyText.Write(
+            new OperatorRequest.ExplainRound(Last: isLast), RoundReport.Explain(view, job, 1, records, open), now);
 
     private static SchedulerProtocol.JobView Job(string name, JobStage stage, string reason = "")
     {

@@ -157,9 +157,8 @@ internal static class OpenApiDocument
         {
             ["kind"] = new JsonObject { ["const"] = JsonNamingPolicy.KebabCaseLower.ConvertName(reply.Name) },
             ["document"] = Export(reply, ReplyJson.Options, "/properties/document"),
-            ["text"] = new JsonObject { ["type"] = "string", ["description"] = "The same answer for people." },
         },
-        ["required"] = new JsonArray("kind", "document", "text"),
+        ["required"] = new JsonArray("kind", "document"),
     };
 
     /// <param name="place">Where the schema stands within its component.</param>

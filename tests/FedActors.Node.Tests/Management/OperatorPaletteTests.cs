@@ -5,6 +5,7 @@ using System.Text.Json;
 using System.Text.Json.Nodes;
 using Akka.Actor;
 using FedActors.Client.Connection;
+using FedActors.Client.Sealed;
 using FedActors.Core.Steps;
 using FedActors.Hub.Api;
 using FedActors.Hub.Faults;
@@ -48,15 +49,15 @@ public sealed class OperatorPaletteTests : IAsyncDisposable
         Assert.That((await One(hub, "hospitals list")).Text, Does.Contain("never since the hub's start"));
         foreach (var hospital in SmallFederation.Hospitals)
             await _federation.StartHospital(hospital);
-        var told = new List<OperatorReply>();
+        var told = new List<CheckedReply>();
         await foreach (var reply in Run(hub, "rounds watch"))
             told.Add(reply);
 
         Assert.That(told.Select(reply => reply.Text), Has.Exactly(3).Contains("3 hospitals in, 0 out, step train"));
         // One round counts the groups. Four follow the training: check, patients, and evaluate twice.
         Assert.That(told[^1].Text, Does.StartWith("Job study.small: done"));
-        Assert.That((await One(hub, "rounds list")).ReadJson()["rounds"]!.AsArray(), Has.Count.EqualTo(8));
-        var shown = (await One(hub, "job show", "small")).ReadJson();
+        Assert.That((await One(hub, "rounds list")).Document.ReadJson()["rounds"]!.AsArray(), Has.Count.EqualTo(8));
+        var shown = (await One(hub, "job show", "small")).Document.ReadJson();
         Assert.That(shown["stage"]!.GetValue<string>(), Is.EqualTo("done"));
         Assert.That(shown["weightsSha256"]!.GetValue<string>(), Is.EqualTo(_federation.ResultOf("small")));
         var explained = await One(hub, "rounds explain", "2");
@@ -65,10 +66,10 @@ public sealed class OperatorPaletteTests : IAsyncDisposable
         Assert.That((await One(hub, "hospitals list")).Text, Does.Contain("attached"));
         Assert.That((await One(hub, "cluster show")).Text, Does.Contain("coordinator, aggregator")
             .And.Contain("leads"));
-        Assert.That((await One(hub, "privacy status")).ReadJson()["jobs"]![0]!["mode"]!.GetValue<string>(),
+        Assert.That((await One(hub, "privacy status")).Document.ReadJson()["jobs"]![0]!["mode"]!.GetValue<string>(),
             Is.EqualTo("off"));
 
-        var audit = (await One(hub, "audit verify")).ReadJson();
+        var audit = (await One(hub, "audit verify")).Document.ReadJson();
         Assert.That((audit["verified"]!.GetValue<bool>(), audit["rounds"]!.GetValue<int>()), Is.EqualTo((true, 8)));
         var link = audit["link"]!.GetValue<string>();
         Assert.That((await One(hub, "audit verify", null, ("link", link))).Text, Does.Contain("up to round 8"));
@@ -81,7 +82,7 @@ public sealed class OperatorPaletteTests : IAsyncDisposable
                 break;
         Assert.That((await One(hub, "audit verify", null, ("link", link))).Text,
             Does.Contain("Job study.later: all").And.Contain("job study.small is unchanged up to round 8"));
-        Assert.That((await One(hub, "rounds list")).Text, Does.StartWith("This is job study.later, one of 2 jobs."));
+        Assert.That((await One(hub, "rounds list")).Text, Does.StartWith("This is job study.later."));
 
         Assert.That(Change("UPDATE journal SET message = CAST(replace(message, 'madrid', 'munich') AS BLOB) "
             + "WHERE persistence_id = 'coordinator-study.small' AND sequence_number > 1"), Is.AtLeast(8));
@@ -147,7 +148,8 @@ public sealed class OperatorPaletteTests : IAsyncDisposable
             Assert.That(explained.Text, Does.Contain("FA-4001")
                 .And.Contain("Dropped: paris, while the round was agreeing on new keys (Silent).")
                 .And.Contain("Fix: See 'hospitals list'"));
-            Assert.That(explained.ReadJson()["failedAttempts"]![0]!["dropped"]![0]!["hospital"]!.GetValue<string>(),
+            Assert.That(explained.Document
+            .ReadJson()["failedAttempts"]![0]!["dropped"]![0]!["hospital"]!.GetValue<string>(),
                 Is.EqualTo("paris"));
         }
     }
@@ -172,7 +174,7 @@ public sealed class OperatorPaletteTests : IAsyncDisposable
         Assert.That(
             (await One(hub, "job show", "first")).Text, Does.StartWith("Job study.first: aborted\nwrong scaling"));
         await foreach (var reply in Run(hub, "job watch", "second"))
-            if (reply.ReadJson()["stage"]?.GetValue<string>() is { } stage)
+            if (reply.Document.ReadJson()["stage"]?.GetValue<string>() is { } stage)
                 Assert.That(stage, Is.EqualTo("done"));
         Assert.That(await Refusal(() => One(hub, "job abort", "second")), Is.EqualTo(HubFaults.JobIsOver));
     }
@@ -195,14 +197,14 @@ public sealed class OperatorPaletteTests : IAsyncDisposable
         }
         _federation.Brake.Release();
         Assert.That((await One(hub, "job list")).Text, Does.Contain("paused").And.Contain("maintenance"));
-        Assert.That((await One(hub, "job pause", "small")).ReadJson()["new"]!.GetValue<bool>(), Is.False);
+        Assert.That((await One(hub, "job pause", "small")).Document.ReadJson()["new"]!.GetValue<bool>(), Is.False);
         Assert.That(await Refusal(() => One(hub, "job export", "small")), Is.EqualTo(HubFaults.NothingCommitted));
 
         await _federation.StopAsync("hub");
         hub = await StartHub();
         Assert.That((await One(hub, "job show", "small")).Text,
             Does.StartWith("Job study.small: paused\n").And.Contain("maintenance"));
-        Assert.That((await One(hub, "job resume", "small")).ReadJson()["new"]!.GetValue<bool>(), Is.True);
+        Assert.That((await One(hub, "job resume", "small")).Document.ReadJson()["new"]!.GetValue<bool>(), Is.True);
         await foreach (var _ in Run(hub, "job watch", "small"))
         {
         }
@@ -215,7 +217,7 @@ public sealed class OperatorPaletteTests : IAsyncDisposable
         Assert.That((await One(hub, "job export", "small")).Text, Does.Contain(model));
         Assert.That(await Refusal(() => One(hub, "job resume", "small")), Is.EqualTo(HubFaults.JobIsOver));
         var shown = await One(hub, "rounds show", $"{SmallFederation.FirstRounds + 3}");
-        Assert.That(shown.ReadJson()["weightsSha256"]!.GetValue<string>(), Is.EqualTo(model));
+        Assert.That(shown.Document.ReadJson()["weightsSha256"]!.GetValue<string>(), Is.EqualTo(model));
         Assert.That(shown.Text, Does.Contain("In:       berlin, madrid, paris").And.Contain("Out:      none"));
         Assert.That(await Refusal(() => One(hub, "rounds show", "99")), Is.EqualTo(HubFaults.RoundUnknown));
     }
@@ -232,7 +234,8 @@ public sealed class OperatorPaletteTests : IAsyncDisposable
         await foreach (var reply in Run(hub, "job watch", "small"))
             if (reply.Text.Contains("2 are attached", StringComparison.Ordinal))
                 break;
-        Assert.That((await One(hub, "hospitals list")).ReadJson()["hospitals"]![2]!["suspended"]!.GetValue<string>(),
+        Assert.That((await One(hub, "hospitals list")).Document
+            .ReadJson()["hospitals"]![2]!["suspended"]!.GetValue<string>(),
             Is.EqualTo("new scanner"));
         Assert.That((await One(hub, "hospitals show", "paris")).Text, Does.StartWith("paris: suspended")
             .And.Contain("Suspended: new scanner").And.Contain("in 0 of 0 committed rounds"));
@@ -242,8 +245,10 @@ public sealed class OperatorPaletteTests : IAsyncDisposable
         {
         }
 
-        Assert.That((await One(hub, "hospitals show", "paris")).ReadJson()["included"]!.GetValue<int>(), Is.EqualTo(8));
-        Assert.That((await One(hub, "hospitals resume", "paris")).ReadJson()["new"]!.GetValue<bool>(), Is.False);
+        Assert.That((await One(hub, "hospitals show", "paris")).Document
+            .ReadJson()["included"]!.GetValue<int>(), Is.EqualTo(8));
+        Assert.That((await One(hub, "hospitals resume", "paris")).Document
+            .ReadJson()["new"]!.GetValue<bool>(), Is.False);
         Assert.That(await Refusal(() => One(hub, "hospitals suspend", "rome")),
             Is.EqualTo(JobFaults.UnknownHospital));
         Assert.That(await Refusal(() => One(hub, "hospitals show", "rome")),
@@ -264,7 +269,7 @@ public sealed class OperatorPaletteTests : IAsyncDisposable
         {
         }
 
-        var jobs = (await One(hub, "job list")).ReadJson()["jobs"]!.AsArray();
+        var jobs = (await One(hub, "job list")).Document.ReadJson()["jobs"]!.AsArray();
         Assert.That(jobs.Select(job => $"{job!["job"]} {job["stage"]}"),
             Is.EqualTo((string[])["study.ended aborted", "study.kept waiting"]));
     }
@@ -346,7 +351,7 @@ public sealed class OperatorPaletteTests : IAsyncDisposable
     [TestCase(7199, "119 min ago")]
     [TestCase(200_000, "55 h ago")]
     public void Long_elapsed_times_are_shown_in_minutes_and_hours(int seconds, string expected) => Assert.That(
-        RoundReport.Ago(DateTimeOffset.UnixEpoch, DateTimeOffset.UnixEpoch.AddSeconds(seconds)), Is.EqualTo(expected));
+        TimeText.Ago(DateTimeOffset.UnixEpoch, DateTimeOffset.UnixEpoch.AddSeconds(seconds)), Is.EqualTo(expected));
 
     [Test]
     public void Every_command_is_declared_once_with_an_example_a_description_and_valid_arguments()
@@ -378,7 +383,7 @@ public sealed class OperatorPaletteTests : IAsyncDisposable
     private async Task<OperatorHub> StartHub(string section = "") =>
         (await _federation.StartHub(section)).Operators!;
 
-    private async Task<OperatorReply> Submit(OperatorHub hub, string file)
+    private async Task<HubReply> Submit(OperatorHub hub, string file)
     {
         await _federation.Study.ProposeAsync();
         var signed = JsonSerializer.Serialize(_federation.Study.SignJob(file).Job, StudyJson.Options);
@@ -391,21 +396,21 @@ public sealed class OperatorPaletteTests : IAsyncDisposable
     private static OperatorHub AsResearcher(OperatorHub hub) =>
         hub with { Caller = Caller.From(hub.Identity!.Roster.FindPerson(LocalFederation.Researcher)!) };
 
-    private async Task<OperatorReply> One(OperatorHub hub, string words, string? word = null,
+    private async Task<CheckedReply> One(OperatorHub hub, string words, string? word = null,
         params (string Name, string Value)[] options)
     {
-        OperatorReply? only = null;
+        CheckedReply? only = null;
         await foreach (var reply in Run(hub, words, word, options))
         {
             Assert.That(only, Is.Null, "One answer.");
-            Assert.That(reply.ReadJson().ToJsonString(),
+            Assert.That(reply.Document.ReadJson().ToJsonString(),
                 Is.EqualTo(JsonNode.Parse($"{reply.Document.ToJson()}")!.ToJsonString()));
             only = reply;
         }
         return only!;
     }
 
-    private async IAsyncEnumerable<OperatorReply> Run(OperatorHub hub, string words, string? word = null,
+    private async IAsyncEnumerable<CheckedReply> Run(OperatorHub hub, string words, string? word = null,
         params (string Name, string Value)[] options)
     {
         var command = OperatorPalette.All.Single(one => $"{one.Group} {one.Name}" == words);
@@ -418,7 +423,8 @@ public sealed class OperatorPaletteTests : IAsyncDisposable
         var request = command.Parse(argument => values.GetValueOrDefault(argument.Name));
         var replies = command.Roles.Contains(Role.Researcher)
             ? RunAsResearcher(request)
-            : HubCommands.RunAsync(hub, request, _timeout.Token);
+            : HubCommands.RunAsync(hub, request, _timeout.Token).Select(reply =>
+                new CheckedReply(reply) { Text = ReplyText.Write(request, reply, hub.Clock.GetUtcNow()) });
         await foreach (var reply in replies)
         {
             // The client has decrypted an export.
@@ -429,12 +435,12 @@ public sealed class OperatorPaletteTests : IAsyncDisposable
     }
 
     // Only the researcher's client can decrypt what the hospitals have written to her.
-    private async IAsyncEnumerable<OperatorReply> RunAsResearcher(OperatorRequest request)
+    private async IAsyncEnumerable<CheckedReply> RunAsResearcher(OperatorRequest request)
     {
         using var hub = await HubEndpoint.ConnectAsync(
             _federation.Office.Researcher, OpenStudy.Silent, _timeout.Token);
         await foreach (var reply in OperatorClient.RunAsync(request, hub, _timeout.Token))
-            yield return new OperatorReply(reply.Document, reply.Text);
+            yield return reply;
     }
 
     private static async Task<FaultNumber?> Refusal(Func<Task> work)
@@ -451,5 +457,6 @@ public sealed class OperatorPaletteTests : IAsyncDisposable
     }
 
     private async Task<IEnumerable<string>> ExportWarnings(OperatorHub hub) =>
-        (await One(hub, "job export", "small")).ReadJson()["warnings"]!.AsArray().Select(one => $"{one!["text"]}");
+        (await One(hub, "job export", "small")).Document
+            .ReadJson()["warnings"]!.AsArray().Select(one => $"{one!["text"]}");
 }

@@ -56,7 +56,8 @@ public sealed class KnownLiesTests
     [Test]
     public async Task The_text_of_the_hub_is_marked_and_has_no_escape_codes()
     {
-        var outcome = await LieAsync<string>("job list", text => $"\e]52;c;aGVsbG8=\a\e[2J{text}");
+        var outcome = await LieAsync<JobListing>("job list", listing =>
+            new JobListing([.. listing.Jobs.Select(job => job with { Reason = "\e]52;c;aGVsbG8=\a\e[2J" })]));
 
         Assert.That(outcome.HasStopped, Is.False);
         Assert.That(outcome.Shown, Does.Contain("the hub's word").And.Contain("one.fit"));
@@ -113,11 +114,10 @@ public sealed class KnownLiesTests
         Assert.That(outcome.Shown, Does.Contain("\"loss\": null"));
     }
 
-    [TestCase("""{"kind":"job-listing","document":{"jobs":[null]},"text":""}""")]
-    [TestCase("""{"kind":"job-listing","document":{"jobs":null},"text":""}""")]
-    [TestCase("""{"kind":"job-listing","document":{"jobs":[]},"text":null}""")]
-    [TestCase("""{"kind":"job-listing","document":{"jobs":[]},"text":"\ud800"}""")]
-    [TestCase("""{"kind":"job-listing","document":null,"text":""}""")]
+    [TestCase("""{"kind":"job-listing","document":{"jobs":[null]}}""")]
+    [TestCase("""{"kind":"job-listing","document":{"jobs":null}}""")]
+    [TestCase("""{"kind":"job-changed","document":{"job":"\ud800","new":true}}""")]
+    [TestCase("""{"kind":"job-listing","document":null}""")]
     [TestCase("null")]
     [TestCase("")]
     public async Task A_reply_that_no_record_can_hold_stops_the_command_without_a_crash(string json)

@@ -34,7 +34,7 @@ public sealed class LyingHubTests
     public void Each_row_of_the_threat_model_names_fields_that_exist_and_gives_a_reason()
     {
         var paths = ReplyTypes.SelectMany(type => Fields.ListPaths(Message.NameKind(type), type))
-            .Concat([Message.Text, Message.Failure, Message.MembersFile]).ToList();
+            .Concat([Message.Failure, Message.MembersFile]).ToList();
 
         var rows = Allowance.ReadAll();
 

@@ -12,9 +12,6 @@ namespace FedActors.Simulation.Tests.LyingHub;
 /// <param name="Write">Returns the exchange's body with another record in place of this one.</param>
 internal sealed record Message(string Kind, string Subject, object Content, Func<object, byte[]> Write)
 {
-    /// <summary>The text beside each document. It counts as a kind of its own.</summary>
-    public const string Text = "text";
-
     public const string Failure = "failure";
     public const string MembersFile = "members-file";
     public const string Model = "model";
@@ -54,7 +51,6 @@ internal sealed record Message(string Kind, string Subject, object Content, Func
         [
             new(NameKind(document.GetType()), NameSubject(document), document,
                 changed => wrap(Serialize(reply with { Document = (HubReply)changed }))),
-            new(Text, "", reply.Text, changed => wrap(Serialize(reply with { Text = (string)changed }))),
         ];
     }
 

@@ -159,12 +159,12 @@ public sealed class TrueStory : IAsyncDisposable
     // An honest hub sends these only if the timing is right, or if something fails.
     private static void AddRareLines(Scene scene, string job)
     {
-        DroppedHospital lost = new("paris", "uploading", "deadline", "It was late.");
+        DroppedHospital lost = new("paris", "Training", "Silent", "It was late.", Code: null);
         OperatorReply[] replies =
         [
-            new(new JobWaiting(job, Waiting: true, "It waits."), "It waits."),
-            new(new OpenRound(1, 1, "uploading", default, default, ["paris"], ["paris"], [lost]), "Round 1 is open."),
-            new(new FailedAttempt(job, 1, 1, "FA-4001", "It failed.", [lost]), "Round 1 has failed."),
+            new(new JobWaiting(job, Waiting: true, "It waits.")),
+            new(new OpenRound(1, 1, "Training", default, default, ["paris"], ["paris"], [lost], ["paris"])),
+            new(new FailedAttempt(job, 1, 1, "FA-4001", "It failed.", [lost])),
         ];
         var lines = replies.Select(reply => $"data: {JsonSerializer.Serialize(reply, ReplyJson.Options)}\n\n");
         var place = scene.Exchanges.FindIndex(exchange => exchange.Path == "/fed/job/watch");

@@ -1,0 +1,69 @@
+using FedActors.Runtime.Api;
+using static FedActors.Runtime.Commands.OperatorRequest;
+
+namespace FedActors.Runtime.Commands;
+
+/// <summary>Describes jobs for people.</summary>
+internal static class JobStatusText
+{
+    public static string Write(JobAccepted accepted) => accepted.New || accepted.AwaitsWeights
+        ? $"Job '{accepted.Job}' is accepted. {accepted.Notice}".TrimEnd()
+        : $"Job '{accepted.Job}' was already accepted. Nothing was changed.";
+
+    public static string Write(OperatorRequest request, JobChanged changed)
+    {
+        var news = (request, changed.New) switch
+        {
+            (AbortJob, true) => "will end. If a round is open, the hub closes this round first",
+            (AbortJob, false) => "has already ended or is about to end. Nothing was changed",
+            (PauseJob, true) => "will pause. If a round is open, the hub closes this round first",
+            (PauseJob, false) => "is already paused. Nothing was changed",
+            (_, true) => "is resumed",
+            (_, false) => "is not paused. Nothing was changed",
+        };
+        return $"Job '{changed.Job}' {news}.";
+    }
+
+    public static string Write(JobListing listing, DateTimeOffset now)
+    {
+        if (listing.Jobs.IsEmpty)
+            return "There is no job.";
+        var rows = listing.Jobs.Select(string[] (job) =>
+            [job.Name, job.Stage, DescribeProgress(job, now), $"{job.SubmittedAt:u}", job.SubmittedBy, job.Reason]);
+        return TerminalTable.Of(["JOB", "STAGE", "PROGRESS", "SUBMITTED", "BY", "REASON"], rows);
+    }
+
+    public static IEnumerable<string?> ListLines(JobDetails job)
+    {
+        yield return $"Job {job.Name}: {job.Stage}";
+        yield return job.Reason;
+        yield return job.Result?.Describe();
+        yield return $"Submitted {job.SubmittedAt:u} by {job.SubmittedBy}";
+        var needed = job.MinimumHospitals is { } minimum ? $"at least {minimum}" : "all of its";
+        yield return $"Analysis: {job.Method}, with {needed} hospitals in each round";
+        yield return $"Privacy: {job.Privacy}";
+        yield return $"Plan hash {job.PlanHash}";
+        yield return job.CommittedRounds is null
+            ? RoundText.UnderReview
+            : $"Committed: {job.CommittedRounds} rounds. Failed attempts: {job.FailedAttempts}";
+        // Progress comes at most once a second. So an export can have a later model.
+        if (job.WeightsSha256 is { } model)
+            yield return $"Newest model: {model}, reported after training round {job.ReportedRound}";
+        if (job.KeepsEarlierModel)
+            yield return $"The job keeps the model of round {job.ModelRound}.";
+        if (job.Tested is { } tested)
+            yield return $"Tested by the hospitals: {tested}";
+        yield return job.Warning;
+    }
+
+    private static string DescribeProgress(JobStatus job, DateTimeOffset now)
+    {
+        if (job is not { Committed: { } committed, Since: { } since, Rounds: > 0 })
+            return "";
+        var each = job.SecondsPerRound is { } seconds ? $", {TimeText.WriteDuration(seconds)} a round" : "";
+        var ofAll = job.Exact ? "" : $" of {job.Rounds}";
+        if (job.Stage == "running" && committed < job.Rounds)
+            return $"round {committed + 1}{ofAll} for {TimeText.WriteDuration((now - since).TotalSeconds)}{each}";
+        return $"{committed}{ofAll} rounds{each}";
+    }
+}

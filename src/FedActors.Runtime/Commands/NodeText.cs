@@ -1,0 +1,55 @@
+using FedActors.Runtime.Api;
+using static FedActors.Runtime.Commands.OperatorRequest;
+
+namespace FedActors.Runtime.Commands;
+
+/// <summary>Describes hospitals and the hub's own nodes for people.</summary>
+internal static class NodeText
+{
+    public static string Write(HospitalListing listing, DateTimeOffset now)
+    {
+        var rows = listing.Hospitals.Select(string[] (one) =>
+            [one.Name, NameState(one), TimeText.Ago(one.LastHeard, now), one.Version]);
+        return TerminalTable.Of(["HOSPITAL", "STATE", "LAST HEARD", "VERSION"], rows);
+    }
+
+    public static string Write(OperatorRequest request, HospitalChanged changed)
+    {
+        var news = (request, changed.New) switch
+        {
+            (SuspendHospital, true) => "suspended. No round will invite it",
+            (SuspendHospital, false) => "already suspended. Nothing was changed",
+            (_, true) => "resumed. The next round can invite it",
+            (_, false) => "not suspended. Nothing was changed",
+        };
+        return $"'{changed.Hospital}' is {news}.";
+    }
+
+    public static IEnumerable<string> ListLines(HospitalStatus hospital, DateTimeOffset now)
+    {
+        yield return $"{hospital.Name}: {NameState(hospital)}, last heard {TimeText.Ago(hospital.LastHeard, now)}";
+        if (hospital.Suspended is { } why)
+            yield return $"Suspended: {why}";
+        if (hospital.Lost is null)
+            yield break;
+        yield return $"Job {hospital.Job}: included in {hospital.Included} of {hospital.Committed} committed rounds";
+        foreach (var (reason, count) in hospital.Lost)
+            yield return $"Dropped {count} times: {reason}. {ExplanationText.DescribeReason(reason).What}";
+    }
+
+    public static IEnumerable<string> ListLines(NodeListing listing)
+    {
+        var rows = listing.Nodes.Select(string[] (node) =>
+            [node.Address, string.Join(", ", node.Roles), node.Status, node.Version, node.Leads ? "leads" : ""]);
+        yield return TerminalTable.Of(["NODE", "ROLES", "STATUS", "VERSION", ""], rows);
+        if (!listing.Nodes.Any(node => node.Leads))
+            yield return "This node sees no leader. A majority of the seed nodes must run, and reach each other.";
+    }
+
+    private static string NameState(HospitalStatus hospital)
+    {
+        if (hospital.Suspended is not null)
+            return "suspended";
+        return hospital.Attached ? "attached" : "away";
+    }
+}
