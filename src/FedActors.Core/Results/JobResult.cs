@@ -128,8 +128,21 @@ public sealed record JobResult(string Job, string Analysis, ImmutableArray<strin
     public int CountHospitals() => Patients?.Hospitals ?? Hospitals.Length;
 
     /// <summary>The result with one more warning.</summary>
-    public JobResult Warn(FaultNumber number, string text) =>
-        this with { Warnings = Warnings.Add(new Warning(number.Code(), text)) };
+    /// <param name="columns">The columns or terms that the warning is about.</param>
+    public JobResult Warn(FaultNumber number, string text, params IEnumerable<string> columns)
+    {
+        ImmutableArray<string> named = [.. columns];
+        var warning = new Warning(number.Code(), text) { Columns = named.IsEmpty ? null : named };
+        return this with { Warnings = Warnings.Add(warning) };
+    }
+
+    /// <summary>As <see cref="Warn"/>, in place of any warning with the same number and columns.</summary>
+    public JobResult ReplaceWarning(FaultNumber number, string text, IReadOnlyList<string> columns)
+    {
+        var others = Warnings.RemoveAll(
+            warning => warning.Code == number.Code() && columns.ToHashSet().SetEquals(warning.Columns ?? []));
+        return (this with { Warnings = others }).Warn(number, text, columns);
+    }
 
     /// <summary>The result with one more sentence about its methods.</summary>
     public JobResult Explain(string method) => this with { Methods = Methods.Add(method) };
@@ -282,6 +295,9 @@ public sealed record JobResult(string Job, string Analysis, ImmutableArray<strin
     /// <param name="Code">FA-nnnn.</param>
     public sealed record Warning(string Code, string Text)
     {
+        /// <summary>The columns or terms that the warning is about; null if it lists none.</summary>
+        public ImmutableArray<string>? Columns { get; init; }
+
         public override string ToString() => $"{Code}: {Text}";
     }
 }

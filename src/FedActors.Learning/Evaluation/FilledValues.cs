@@ -51,17 +51,18 @@ internal sealed class FilledValues
         const string Drop = "To leave such rows out, give the input missing = drop.";
         if (Find(NoLogarithmAt) is [_, ..] logarithms)
             result = result.Warn(EvaluationFaults.ValuesFilledIn, $"Values of 0 or less in {Name(logarithms)} have no "
-                + "logarithm, so they count as missing. Add a constant in the query, or remove the transform.");
+                + "logarithm, so they count as missing. Add a constant in the query, or remove the transform.",
+                logarithms.Select(input => input.Column));
         var missing = Find(FilledAt);
         if (missing.FindAll(input => input.Kind != ColumnKind.Category) is [_, ..] numbers)
         {
             var filled = $"Missing values of {Name(numbers)} were replaced by {_fill}";
-            result = result.Warn(EvaluationFaults.ValuesFilledIn, $"{filled}. This can bias coefficients. {Drop}")
-                .Explain($"{filled} (single imputation).");
+            result = result.Warn(EvaluationFaults.ValuesFilledIn, $"{filled}. This can bias coefficients. {Drop}",
+                numbers.Select(input => input.Column)).Explain($"{filled} (single imputation).");
         }
         foreach (var input in missing.Where(input => input is { Kind: ColumnKind.Category, MarksMissing: false }))
             result = result.Warn(EvaluationFaults.ValuesFilledIn,
-                $"Missing values of '{input.Column}' count as the reference '{input.Values[0]}'. {Drop}");
+                $"Missing values of '{input.Column}' count as the reference '{input.Values[0]}'. {Drop}", input.Column);
         if (missing.FindAll(input => input.MarksMissing) is [_, ..] marked)
             result = result.Explain($"Further inputs mark the missing values of {Name(marked)}.");
         return result;

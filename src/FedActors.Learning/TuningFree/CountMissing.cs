@@ -67,7 +67,7 @@ internal sealed class CountMissing(TrainingJob job) : IAnalysis
         var columns = named.Count == 0 ? "" : $", above all in {ShortList.Of(named)}";
         return result.Warn(EvaluationFaults.ValuesFilledIn,
             $"About {100 * counts.WithMissing / counts.Patients:0} % of the patients lack a value{columns}. The noisy "
-            + "mean of a column stands for its missing values.");
+            + "mean of a column stands for its missing values.", shares.Columns.Select(column => column.Column));
     }
 
     private PatientVectors Split(JobPatients patients)

@@ -19,11 +19,11 @@ internal static class Caveats
             result = result.Warn(DescribeFaults.DescriptionCaveat,
                 $"'{statistics.Target}' changes between the records of a "
                 + "patient, so a patient can be in several groups. A group with more records for each patient gets "
-                + "higher shares. To compare the groups, use one record of each patient.");
+                + "higher shares. To compare the groups, use one record of each patient.", statistics.Target);
         if (statistics.LeftOut != 0)
             result = result.Warn(DescribeFaults.DescriptionCaveat,
                 "Some patients are not counted, because they have no usable value in "
-                + $"'{string.Join("' or '", statistics.Needed)}'.");
+                + $"'{string.Join("' or '", statistics.Needed)}'.", statistics.Needed);
         return result;
     }
 }

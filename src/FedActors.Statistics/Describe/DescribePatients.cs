@@ -77,7 +77,7 @@ internal sealed class DescribePatients(JobInputs inputs, CountCohort cohort) : I
             return result;
         return result.Warn(AnalysisFaults.InputsChanged, $"Some patients have no value in '{by}'. They are left out "
             + "of the whole table, also of its column for all patients. To describe them too, run the job without by "
-            + "or target.");
+            + "or target.", by);
     }
 
     // A target that does not divide the patients into groups is described like an input.

@@ -91,7 +91,7 @@ public sealed class TableOne(PatientStatistics statistics, IReadOnlyList<Refined
         if (sparse.Count == 0)
             return result;
         return result.Warn(AnalysisFaults.AssumptionDoubtful, "The chi-square test is only approximate for "
-            + $"'{string.Join("', '", sparse)}': a cell expects fewer than {LeastExpected} patients.");
+            + $"'{string.Join("', '", sparse)}': a cell expects fewer than {LeastExpected} patients.", sparse);
     }
 
     private string DescribeQuartiles()

@@ -138,11 +138,13 @@ internal sealed class Subgroups
                 .AddLabel(ResultRoles.NameSubgroup(variable.Name), labels.Name(variable.Value));
             if (counts.Read(variable).Sum() < counts.Used)
                 result = result.Warn(AnalysisFaults.InputsChanged,
-                    $"Some patients have no value in '{variable.Name}'. Its rows and its test leave them out.");
+                    $"Some patients have no value in '{variable.Name}'. Its rows and its test leave them out.",
+                    variable.Name);
             if (own.Exists(one => !fits[k].Exists(one.Place)))
                 result = result.Warn(AnalysisFaults.EstimateMissing,
                     $"A level of '{variable.Name}' has no estimate. One "
-                    + "of its arms has no patients or no events, or only events. Join that level with another.");
+                    + "of its arms has no patients or no events, or only events. Join that level with another.",
+                    variable.Name);
         }
         return AddCounts(result, lines, arms).Explain(
             $"For each subgroup, we added it and its interaction with '{_treatment.Arms.Name}' to the model. Each "

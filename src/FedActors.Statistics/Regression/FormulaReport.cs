@@ -77,11 +77,10 @@ public sealed class FormulaReport(FormulaModel model, FinishedFit finished, FitR
         string[] names = [.. constant.Where(column => column.Term is { HasHospital: false }).Select(Name).Distinct()];
         if (names.Length == 0)
             return result;
-        var finding = $"Each hospital has only one value of {ShortList.Quote(names)}.";
+        var text = $"Each hospital has only one value of {ShortList.Quote(names)}. So the units of this comparison are "
+            + $"the {moments.Hospitals} hospitals, and not their patients. {ExplainExposure()}";
         // The checks of the columns say the same, but know less than the fit.
-        var others = result.Warnings.RemoveAll(warning => warning.Text.StartsWith(finding, StringComparison.Ordinal));
-        return (result with { Warnings = others }).Warn(CheckFaults.ExposureOfHospitals, $"{finding} So the units of "
-            + $"this comparison are the {moments.Hospitals} hospitals, and not their patients. {ExplainExposure()}");
+        return result.ReplaceWarning(CheckFaults.ExposureOfHospitals, text, names);
 
         // Other levels of the same term may vary within hospitals.
         string Name(DesignColumn column) =>

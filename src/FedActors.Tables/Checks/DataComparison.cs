@@ -123,7 +123,7 @@ internal sealed class DataComparison
     private static JobResult WarnOfExposures(JobResult result, List<string> columns) => columns.Count == 0
         ? result
         : result.Warn(CheckFaults.ExposureOfHospitals, $"Each hospital has only one value of {Quote(columns)}. So the "
-            + "units of a comparison by such a column are the hospitals, and not their patients.");
+            + "units of a comparison by such a column are the hospitals, and not their patients.", columns);
 
     private static string Quote(IEnumerable<string> columns) => ShortList.Quote(columns, MostNamed);
 
@@ -192,7 +192,7 @@ internal sealed class DataComparison
                 1 => Quote(names),
                 _ => $"each of {Quote(names)}",
             };
-            result = same.Key.Kind.Report(result, same.Key.Hospitals, subject, Outcome, areChecked);
+            result = same.Key.Kind.Report(result, same.Key.Hospitals, subject, Outcome, areChecked, names);
         }
         return result;
     }

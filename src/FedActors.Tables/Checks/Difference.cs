@@ -1,3 +1,4 @@
+using System.Globalization;
 using FedActors.Core.Results;
 using FedActors.Protocol.Faults;
 using FedActors.Tables.Questions;
@@ -6,7 +7,7 @@ namespace FedActors.Tables.Checks;
 
 /// <summary>A way in which one hospital's column can differ from that of the others. Only a kind that has tested a swap
 /// speaks of one.</summary>
-/// <param name="Says">Follows "the column".</param>
+/// <param name="Says">Follows "the column". {0} stands for the outcome.</param>
 /// <param name="Cause">What usually causes it, as a sentence.</param>
 public sealed record Difference(string Says, string Cause)
 {
@@ -33,7 +34,7 @@ public sealed record Difference(string Says, string Cause)
     public static Difference Outliers { get; } = new("has values that lie far from the rest",
         "They count as they are. They may be errors, codes for missing, or of another unit.");
 
-    public static Difference Relation { get; } = new("does not go with the outcome as it does at the other hospitals",
+    public static Difference Relation { get; } = new("does not go with {0} as it does at the other hospitals",
         "The codes of this column or of the outcome may have another meaning there, or rows may be mixed up.");
 
     public static Difference Contradiction { get; } = new("contradicts the model of the other hospitals",
@@ -74,14 +75,15 @@ public sealed record Difference(string Says, string Cause)
     /// <param name="subject">Names the columns, and is followed by a verb in the singular.</param>
     /// <param name="outcome">As in <see cref="NameOutcome"/>.</param>
     /// <param name="isChecked">Whether the officers of these hospitals have marked the finding.</param>
-    public JobResult Report(JobResult result, double hospitals, string subject, string outcome, bool isChecked)
+    public JobResult Report(
+        JobResult result, double hospitals, string subject, string outcome, bool isChecked, List<string> columns)
     {
         var place = hospitals == 1 ? "At one hospital" : $"At {hospitals} hospitals";
         var finding = Describe(subject, outcome);
         var sentence = this == Shares ? $"The column {finding}" : $"{place}, {finding}";
         if (!isChecked)
-            return result.Warn(
-                Number, $"{sentence} {Cause} Ask the data officers: each hospital's console shows its own findings.");
+            return result.Warn(Number,
+                $"{sentence} {Cause} Ask the data officers: each hospital's console shows its own findings.", columns);
         sentence += " A data officer has marked this finding as checked.";
         return result.Methods.Contains(sentence) ? result : result.Explain(sentence);
     }
@@ -89,7 +91,7 @@ public sealed record Difference(string Says, string Cause)
     /// <summary>The sentence that names the subject and this kind.</summary>
     /// <inheritdoc cref="Report" path="/param[@name='subject' or @name='outcome']"/>
     public string Describe(string subject, string outcome) =>
-        $"{subject} {Says.Replace("the outcome", NameOutcome(outcome), StringComparison.Ordinal)}.";
+        $"{subject} {string.Format(CultureInfo.InvariantCulture, Says, NameOutcome(outcome))}.";
 }
 
 /// <summary>One difference at this hospital.</summary>
