@@ -297,9 +297,9 @@ class Report:
         self.page = Path(answer["page"])
         """One HTML page with all results."""
         self.document = Path(answer["document"])
-        """A Word file with the study's history, the methods, and each job's main table and figures."""
+        """A Word file with the study's history, and each job's main table, methods, warnings and figures."""
         self.supplement = Path(answer["supplement"])
-        """A Word file with all other tables, and the full warnings."""
+        """A Word file with all other tables."""
         self.results: dict[str, Result] = {}
         for name, result in answer["results"].items():
             self.results[name] = Result(result, job=None, run=run)

@@ -120,7 +120,7 @@ class Study(Analyses):
         return pd.DataFrame(rows, columns=["hospital", "answer", "reason", "away", "jobs_left"]).set_index("hospital")
 
     def report(self) -> Report:
-        """Runs all planned jobs, and writes a page, a manuscript and its supplement. A failed job stops no other."""
+        """Runs all planned jobs, and writes a statistical report and its supplement. A failed job stops no other."""
         return Report(self._call("report"), self.run)
 
     def _run(self, job: Any) -> Result:

@@ -116,22 +116,22 @@ public sealed class ResultFolder(string path)
             Write(OutdatedMark, Encoding.UTF8.GetBytes($"{warning}\n"));
     }
 
-    /// <summary>Writes a study's page, manuscript and supplement beside the folders of its jobs.</summary>
+    /// <summary>Writes a study's page, statistical report and supplement beside the folders of its jobs.</summary>
     /// <exception cref="FaultException">FA-3001: a file could not be written.</exception>
     public void WriteStudy(StudyPaper paper)
     {
         Write(StudyPage, Encoding.UTF8.GetBytes(Pages.Render(paper)));
 
-        var manuscript = new WordFile(paper.Title);
-        manuscript.AddParagraph(paper.Purpose);
-        manuscript.Add(paper.History);
-        manuscript.Add(paper.Methods);
-        manuscript.AddHeading("Results");
+        var report = new WordFile($"Statistical report: {paper.Title}");
+        report.AddParagraph(paper.Purpose);
+        report.Add(paper.History);
+        report.Add(paper.About);
+        report.AddHeading("Results");
         if (paper.Flow is { } flow)
-            manuscript.Add(flow);
+            report.Add(flow);
         foreach (var section in paper.Results)
-            manuscript.Add(section);
-        manuscript.Write(Locate(StudyDocument));
+            report.Add(section);
+        report.Write(Locate(StudyDocument));
 
         var supplement = new WordFile($"Supplement: {paper.Title}");
         if (paper.Evidence is { } evidence)

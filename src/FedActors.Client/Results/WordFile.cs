@@ -66,6 +66,8 @@ public sealed class WordFile
             AddParagraph(text);
         foreach (var table in section.Tables)
             Add(table with { Note = $"{section.Mark} {table.Note}" });
+        if (section.Methods.Length > 0)
+            _body.Append(WriteParagraph(section.Methods, NoteStyle));
         foreach (var caution in section.Cautions)
             AddParagraph(section.Tables.IsEmpty ? $"{caution} {section.Mark}" : caution);
         foreach (var figure in section.Figures)
@@ -179,6 +181,9 @@ public sealed class WordFile
         const int Letter = 88, Padding = 260;
         var columns = table.Head.Select((head, k) => table.Rows.Select(row => row[k]).Append(head).ToList()).ToList();
         var least = columns.ConvertAll(cells => Padding + Letter * cells.Max(MeasureUnbroken));
+        // In a table that is too wide, figures must break anyway. The names of the rows must not.
+        if (least.Sum() > TextWidth)
+            least[0] = Math.Max(least[0], least.Sum() / 4);
         var wanted = columns.Zip(least, (cells, own) => 2 * Padding + Letter * cells.Max(cell => cell.Length) - own);
         var room = Math.Max(0, TextWidth - least.Sum());
         var widths = least.Zip(wanted, (own, more) => own + (double)room * more / wanted.Sum()).ToList();

@@ -39,7 +39,7 @@ public sealed record PlannedOutcome(string Job, string Folder, JobResult? Result
         });
         new ResultFolder(folder).WriteStudy(new StudyPaper(study, [.. chapters], history));
         progress.Say($"The study's report is {Path.Combine(folder, ResultFolder.StudyPage)}. "
-            + $"{ResultFolder.StudyDocument} and {ResultFolder.StudySupplement} beside it are for your manuscript.");
+            + $"{ResultFolder.StudyDocument} and {ResultFolder.StudySupplement} beside it have the same for Word.");
         var results = outcomes.Select(one => one.Result).OfType<JobResult>().ToList();
         foreach (var trained in outcomes.Where(one => one.Result?.ModelSha256 is not null))
         {

@@ -11,8 +11,7 @@ using FedActors.Tables.Formulas;
 
 namespace FedActors.Reports.Manuscripts;
 
-/// <summary>Chooses what a manuscript shows of a result: one table, its figures, and a sentence for each warning.
-/// </summary>
+/// <summary>Chooses what a study's report shows of a result: one table and its figures.</summary>
 internal sealed partial class MainContent
 {
     private readonly JobResult _result;
@@ -43,7 +42,7 @@ internal sealed partial class MainContent
     public IEnumerable<Figure> Figures =>
         Papers.Figures.List(_result).Where(figure => figure is not Forest { Rows.Length: 1 });
 
-    /// <summary>Of the plots by hospital, the manuscript has only that of the exposure.</summary>
+    /// <summary>Of the plots by hospital, the report has only that of the exposure.</summary>
     public bool IsMain(Figure figure) =>
         figure is not Forest { Term: { } term } || term == _result.FindRole(ResultRoles.Lead);
 
@@ -57,26 +56,7 @@ internal sealed partial class MainContent
         return RemoveQuotes(headline).TrimEnd('.');
     }
 
-    /// <summary>A warning says what is wrong, and what to do. A journal's reader needs only what is wrong.</summary>
-    /// <param name="table">The number of the job's table.</param>
-    public IEnumerable<string> ListCautions(int table)
-    {
-        var findings = _result.Warnings.Select(StateFinding).Distinct().ToList();
-        if (findings.Count > 0)
-            yield return $"Note on Table {table}. {string.Join(' ', findings)} The supplement says more.";
-    }
-
     private static string RemoveQuotes(string text) => text.Replace("“", "").Replace("”", "");
-
-    private string StateFinding(JobResult.Warning warning)
-    {
-        // The dashes show which figures are hidden.
-        if (warning.Code == JobFaults.FiguresHidden.Code())
-            return $"Some figures are hidden, because they would reveal a count below {_result.MinimumCount}.";
-        var findings = Sentences.Split(_result.NameQuoted(warning.Text))
-            .Where((sentence, place) => place == 0 || !Advice().IsMatch(sentence));
-        return FaultCode().Replace(string.Join(' ', findings), "");
-    }
 
     private TextTable Choose()
     {
@@ -124,11 +104,4 @@ internal sealed partial class MainContent
 
     private TextTable TabulatePatients() => new("analysed", "The analysed patients", ["Patients", "Hospitals"],
         [[ResultText.Count(_result.Patients?.Used), $"{_result.CountHospitals()}"]]);
-
-    // Advice with any other verb only stays in the manuscript. So no finding can be lost.
-    [GeneratedRegex("^(Or|Add|Ask|Check|Choose|Give|Join|Leave|Look|Remove|Select|Set|Use|Write) ")]
-    private static partial Regex Advice();
-
-    [GeneratedRegex(@" ?\(FA-\d{4}\)|FA-\d{4}:? ?")]
-    private static partial Regex FaultCode();
 }

@@ -3,7 +3,7 @@ using FedActors.Reports.Wording;
 
 namespace FedActors.Reports.Manuscripts;
 
-/// <summary>A job with a result. The manuscript calls it by the number of its table.</summary>
+/// <summary>A job with a result. The report calls it by the number of its table.</summary>
 internal sealed record NumberedChapter(int Table, Chapter Chapter)
 {
     public JobResult Result => Chapter.Result!;

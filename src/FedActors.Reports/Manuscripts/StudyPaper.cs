@@ -9,7 +9,7 @@ using FedActors.Reports.Wording;
 
 namespace FedActors.Reports.Manuscripts;
 
-/// <summary>What the manuscript or its supplement shows of one job.</summary>
+/// <summary>What the report or its supplement shows of one job.</summary>
 /// <param name="Job">Its name in the plan.</param>
 public sealed record PaperSection(string Job, string Title)
 {
@@ -24,6 +24,9 @@ public sealed record PaperSection(string Job, string Title)
     /// <summary>Their titles begin with their numbers.</summary>
     public ImmutableArray<TextTable> Tables { get; init; } = [];
 
+    /// <summary>Stands under the table. Empty in the supplement, and if the job has failed.</summary>
+    public string Methods { get; init; } = "";
+
     /// <summary>Their captions begin with their numbers.</summary>
     public ImmutableArray<Figure> Figures { get; init; } = [];
 
@@ -31,9 +34,8 @@ public sealed record PaperSection(string Job, string Title)
     public bool HasResult { get; init; }
 }
 
-/// <summary>The manuscript of a study, and its supplement. A page and two Word files show them. The manuscript has one
-/// table for each job, in the order of the plan. All other tables, and the full warnings, are in the supplement.
-/// </summary>
+/// <summary>The statistical report of a study, and its supplement. A page and two Word files show them. The report
+/// has one table for each job, in the order of the plan. All other tables are in the supplement.</summary>
 public sealed class StudyPaper
 {
     private readonly Numbering _main = new(""), _supplement = new("S");
@@ -43,6 +45,7 @@ public sealed class StudyPaper
     {
         Title = plan.Title.Length > 0 ? plan.Title : plan.Name;
         Purpose = plan.Purpose;
+        About = new Passage("About this report", DescribeReport(plan));
         var told = history is null ? null : new HistoryText(history, chapters);
         History = told?.Tell() ?? new Passage(HistoryText.Heading,
             [
@@ -61,10 +64,9 @@ public sealed class StudyPaper
                 AddFailure(chapter, mark);
                 continue;
             }
-            AddResult(chapter.Job, chapter.Result, mark, NameTestedModel(done, chapter.Result));
+            AddResult(chapter, chapter.Result, mark, NameTestedModel(done, chapter.Result));
             done.Add(new NumberedChapter(_main.Tables, chapter));
         }
-        Methods = new Passage("Methods", StudyMethods.Write(plan, done));
         Flow = PatientFlowTable.Write(done);
     }
 
@@ -74,7 +76,8 @@ public sealed class StudyPaper
 
     public Passage History { get; }
 
-    public Passage Methods { get; }
+    /// <summary>What holds for the whole study.</summary>
+    public Passage About { get; }
 
     /// <summary>Whom each job has analysed; null if no job has counted its patients.</summary>
     public TextTable? Flow { get; }
@@ -88,6 +91,22 @@ public sealed class StudyPaper
     public TextTable? OtherJobs { get; }
 
     public ImmutableArray<PaperSection> Supplement { get; private set; } = [];
+
+    private static IEnumerable<string> DescribeReport(StudyPlan plan)
+    {
+        yield return $"This is a statistical report. Each table has its own methods. {MethodsText.NameSoftware()}";
+        if (plan.Explore.Jobs > 0)
+            yield return $"The study allows up to {ResultText.Plural(plan.Explore.Jobs, "exploring job")} without "
+                + "noise, which no data officer sees first. Such jobs can reveal single patients to the researchers.";
+    }
+
+    private static string DescribeMethods(JobResult result, bool showsHospitals)
+    {
+        List<string> parts = ["Methods.", MethodsText.DescribeAnalysis(result), .. MethodsText.ListProtections(result)];
+        if (showsHospitals)
+            parts.Add("Readers see figures of single hospitals, or can compute them. The masks do not hide these.");
+        return string.Join(' ', parts);
+    }
 
     // Null unless the job tests the model of an earlier chapter.
     private static string? NameTestedModel(List<NumberedChapter> earlier, JobResult test)
@@ -108,8 +127,9 @@ public sealed class StudyPaper
         Supplement = Supplement.Add(section with { Cautions = [$"{chapter.Fault}"] });
     }
 
-    private void AddResult(string job, JobResult result, string mark, string? introduction)
+    private void AddResult(Chapter chapter, JobResult result, string mark, string? introduction)
     {
+        var job = chapter.Job;
         var content = new MainContent(result);
         var main = _main.Number(content.Table);
         var figures = content.Figures.ToLookup(content.IsMain);
@@ -120,18 +140,18 @@ public sealed class StudyPaper
         {
             Mark = mark,
             Paragraphs = [.. paragraphs.OfType<string>()],
-            Cautions = [.. content.ListCautions(_main.Tables)],
+            Cautions = [.. result.Warnings.Select(warning => $"Warning {warning}")],
+            Methods = DescribeMethods(result, chapter.ShowsHospitals),
             Tables = [main],
             Figures = [.. figures[true].Select(_main.Number)],
         });
         var details = section with
         {
             Title = $"Details of Table {_main.Tables} (job {job})",
-            Cautions = [.. result.Warnings.Select(warning => $"{warning}")],
             Tables = [.. content.ListDetails().Select(_supplement.Number)],
             Figures = [.. figures[false].Select(_supplement.Number)],
         };
-        var isEmpty = details is { Cautions: [], Tables: [], Figures: [] };
+        var isEmpty = details is { Tables: [], Figures: [] };
         Supplement =
             Supplement.Add(isEmpty ? details with { Paragraphs = ["The job has no further table."] } : details);
     }

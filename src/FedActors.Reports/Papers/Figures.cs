@@ -50,7 +50,10 @@ public sealed record ForestRow(string Label, double Value, Interval Ends, string
 /// <summary>Chooses the figures of a result from its terms, tables and curves.</summary>
 public static class Figures
 {
-    private const int MostForests = 20, MostRows = 60, Styles = 6, Dashes = 3;
+    private const int MostForests = 20, MostRows = 60, MostBands = 3;
+
+    // They have no common divisor, so 24 groups get different lines.
+    private const int Styles = 8, Dashes = 3;
 
     public static IEnumerable<Figure> List(JobResult result) =>
         ListEstimates(result).Concat(EvaluationFigures.List(result));
@@ -66,9 +69,14 @@ public static class Figures
     internal static string NameTime(JobResult result) =>
         result.FindRole(ResultRoles.Time) is { Length: > 0 } label ? label : "Time";
 
-    /// <summary>What a curve shows.</summary>
-    internal static string NameShare(JobResult result, GroupCurve curve) =>
-        curve.IsSurvival ? $"Free of “{result.FindRole(ResultRoles.Outcome)}”" : "Cumulative incidence";
+    /// <summary>What the curves show, such as "Survival by Sex (event: Death)".</summary>
+    internal static string NameShare(JobResult result, GroupCurve curve)
+    {
+        var by = result.FindRole(ResultRoles.Treatment) is { Length: > 0 } groups ? $" by {groups}" : "";
+        return $"{NameMeasure(curve)}{by} (event: {result.FindRole(ResultRoles.Outcome)})";
+    }
+
+    private static string NameMeasure(GroupCurve curve) => curve.IsSurvival ? "Survival" : "Cumulative incidence";
 
     private static Forest? DrawSubgroups(JobResult result)
     {
@@ -155,7 +163,7 @@ public static class Figures
         var start = curves[0].IsSurvival ? 1.0 : 0;
         var shares = curves.SelectMany(curve => curve.Points)
             .SelectMany(point => (double[])[point.Share, point.Low, point.High]);
-        var y = Axis.Around(NameShare(result, curves[0]), shares.Append(start), 0, 1, isShare: true);
+        var y = Axis.Around(NameMeasure(curves[0]), [0, start, .. shares], 0, 1, isShare: true);
         var grid = GroupCurve.ListTimes(curves);
         var even = FindEvenTimes(grid, end);
         var x = even is null
@@ -163,8 +171,11 @@ public static class Figures
             : new Axis(NameTime(result), 0, end, [.. even.Select(tick => (tick, ResultText.Short(tick, 6)))]);
         var atRisk = curves.DistinctBy(curve => curve.Group).Select(
             curve => new RiskLine(NameStyle(result, curves, curve), curve.CountRemaining, result.Label(curve.Group)));
-        var caption = $"{y.Name}. The shaded bands are pointwise 95 % intervals. The curves step at the printed "
-            + "times. The numbers below count the patients who are still observed after each time.";
+        // Many bands would hide the lines.
+        var hasBands = curves.Count <= MostBands;
+        var bands = hasBands ? " The shaded bands are pointwise 95 % confidence intervals." : "";
+        var caption = $"{NameShare(result, curves[0])}.{bands} The numbers below count the patients who are still "
+            + "observed after each time.";
         return new Chart(curves[0].Kind, caption, x, y, [.. curves.Select(Trace)])
         {
             Width = 680,
@@ -179,7 +190,7 @@ public static class Figures
             var style = NameStyle(result, curves, curve);
             return new Line([new(0, start), .. points], style, result.NameParts(curve.Name), IsStep: true)
             {
-                Band = [new(0, start, start), .. band],
+                Band = hasBands ? [new(0, start, start), .. band] : [],
             };
         }
     }

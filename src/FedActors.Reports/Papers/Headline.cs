@@ -97,7 +97,7 @@ public static class Headline
         var shares =
             curves.Select(curve => $"{ResultText.Percent(curve.Points[last].Share)} ({result.NameParts(curve.Name)})");
         var time = result.NameTime(ResultText.Short(curves[0].Points[last].Time, 6));
-        var sentence = $"{(curves[0].IsSurvival ? "Free of it" : "Cumulative incidence")} at {time}: "
+        var sentence = $"{(curves[0].IsSurvival ? "Survival" : "Cumulative incidence")} at {time}: "
             + $"{string.Join(" vs ", shares)}";
         return test is null ? sentence : $"{sentence}. {test}";
     }

@@ -90,7 +90,7 @@ public sealed class Labels(DataDictionary dictionary)
 
     /// <summary>Such as "Death", or "Status: dead".</summary>
     public string NameEvent(Expression value) =>
-        value is { Kind: ValueKind.Category, Levels: [_, _] } && NameLevel(value, 1) != "yes"
+        value is { Kind: ValueKind.Category, Levels: [_, _] } && NameLevel(value, 1) is not ("yes" or "1")
             ? NameGroup(value, 1)
             : NameWithUnit(value);
 

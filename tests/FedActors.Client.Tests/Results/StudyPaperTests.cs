@@ -110,34 +110,33 @@ public sealed class StudyPaperTests
     }
 
     [Test]
-    public void The_methods_say_each_thing_once_and_name_the_results_by_hospital()
+    public void Each_table_has_the_whole_methods_of_its_job()
     {
         Chapter[] chapters = [Chapters[0], Chapters[1] with { ShowsHospitals = true }, Chapters[2]];
 
-        var methods = new StudyPaper(Second.Plan, chapters, history: null).Methods.Paragraphs;
+        var methods = new StudyPaper(Second.Plan, chapters, history: null).Results.Select(one => one.Methods).ToList();
 
-        Assert.That(methods, Has.One.Contains("We fitted"));
-        Assert.That(methods, Has.One.StartsWith("Table 2: Readers see figures of single hospitals"));
+        Assert.That(methods, Has.All.Contains("~ age + sex, by maximum likelihood."));
+        Assert.That(methods.Select(text => text.Contains("single hospitals")), Is.EqualTo([false, true, false]));
     }
 
     [Test]
-    public void The_manuscript_is_a_valid_Word_file_with_one_table_and_the_figure_of_each_job()
+    public void The_report_is_a_valid_Word_file_with_one_table_and_the_figure_of_each_job()
     {
         var folder = Directory.CreateTempSubdirectory("fedactors-");
         try
         {
             new ResultFolder(folder.FullName).WriteStudy(Write(Tell([First, Second])));
 
-            using var manuscript = WordprocessingDocument.Open(Path.Combine(folder.FullName, "study.docx"), false);
+            using var report = WordprocessingDocument.Open(Path.Combine(folder.FullName, "study.docx"), false);
             using var supplement = WordprocessingDocument.Open(Path.Combine(folder.FullName, "supplement.docx"), false);
-            var main = manuscript.MainDocumentPart!;
-            Assert.That(new OpenXmlValidator().Validate(manuscript).Select(error => error.Description), Is.Empty);
+            var main = report.MainDocumentPart!;
+            Assert.That(new OpenXmlValidator().Validate(report).Select(error => error.Description), Is.Empty);
             Assert.That(main.Document!.Descendants().Count(element => element.LocalName == "tbl"), Is.EqualTo(3));
             Assert.That(main.ImageParts.Count(), Is.EqualTo(3));
             Assert.That(main.Document.InnerText,
-                Does.Contain("The rows are not independent.").And.Not.Contain("FA-").And.Not.Contain("Intercept"));
-            Assert.That(supplement.MainDocumentPart!.Document!.InnerText,
-                Does.Contain("FA-4102: The rows are not independent. Set errors").And.Contain("Intercept"));
+                Does.Contain("FA-4102").And.Contain("Methods. We fitted").And.Not.Contain("Intercept"));
+            Assert.That(supplement.MainDocumentPart!.Document!.InnerText, Does.Contain("Intercept"));
         }
         finally
         {
