@@ -8,7 +8,6 @@ using FedActors.Core.Privacy;
 using FedActors.Core.Results;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Numerics;
-using FedActors.Reports.Wording;
 using FedActors.Tables.Faults;
 using static FedActors.CommandLine.CommandOptions;
 

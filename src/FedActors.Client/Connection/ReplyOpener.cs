@@ -1,10 +1,8 @@
 using FedActors.Client.Sealed;
 using FedActors.Core.Results;
 using FedActors.Protocol.Faults;
-using FedActors.Protocol.Messages;
 using FedActors.Protocol.Numerics;
 using FedActors.Runtime.Api;
-using FedActors.Runtime.Commands;
 
 namespace FedActors.Client.Connection;
 

@@ -2,7 +2,6 @@ using FedActors.Core.Results;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Keys;
-using FedActors.Protocol.Messages;
 using FedActors.Protocol.Studies;
 using FedActors.Runtime.Api;
 

@@ -4,7 +4,6 @@ using FedActors.Core.Results;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Numerics;
 using FedActors.Runtime.Api;
-using FedActors.Runtime.Commands;
 
 namespace FedActors.Client.Sealed;
 

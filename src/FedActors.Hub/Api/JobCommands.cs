@@ -1,11 +1,8 @@
-using System.Globalization;
 using FedActors.Hub.Faults;
 using FedActors.Hub.Scheduling;
 using FedActors.Protocol.Faults;
-using FedActors.Protocol.Messages;
 using FedActors.Protocol.Studies;
 using FedActors.Runtime.Api;
-using FedActors.Runtime.Commands;
 using static FedActors.Hub.Api.Replies;
 using static FedActors.Runtime.Commands.OperatorRequest;
 

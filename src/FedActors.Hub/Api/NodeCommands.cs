@@ -1,9 +1,7 @@
 using FedActors.Hub.Adding;
 using FedActors.Hub.Scheduling;
 using FedActors.Protocol.Faults;
-using FedActors.Protocol.Messages;
 using FedActors.Runtime.Api;
-using FedActors.Runtime.Commands;
 using static FedActors.Hub.Api.Replies;
 using static FedActors.Runtime.Commands.OperatorRequest;
 

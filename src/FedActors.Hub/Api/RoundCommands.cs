@@ -4,7 +4,6 @@ using FedActors.Hub.Jobs;
 using FedActors.Hub.Scheduling;
 using FedActors.Protocol.Faults;
 using FedActors.Runtime.Api;
-using FedActors.Runtime.Commands;
 using static FedActors.Runtime.Commands.OperatorRequest;
 
 namespace FedActors.Hub.Api;

@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using System.Globalization;
 using FedActors.Hub.Jobs;
 using FedActors.Hub.Rounds;
 using FedActors.Hub.Scheduling;

@@ -8,7 +8,6 @@
 using System.Numerics.Tensors;
 using System.Runtime.InteropServices;
 using FedActors.Core.Noise;
-using FedActors.Core.Settings;
 using FedActors.Core.Steps;
 using FedActors.Core.VectorCodes;
 using FedActors.Learning.Evaluation;

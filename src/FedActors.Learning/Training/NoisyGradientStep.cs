@@ -4,7 +4,6 @@
 //  Source:   Abadi et al., CCS 2016, Algorithm 1, with a public divisor. The update uses only released numbers.
 
 using System.Numerics.Tensors;
-using FedActors.Core.Settings;
 using FedActors.Learning.Optimisers;
 using FedActors.Learning.Trainers;
 

@@ -1,5 +1,4 @@
 using FedActors.Core.Faults;
-using FedActors.Core.Settings;
 using FedActors.Learning.Algorithms;
 using FedActors.Learning.Models;
 using FedActors.Learning.Trainers;

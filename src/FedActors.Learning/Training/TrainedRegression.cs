@@ -1,5 +1,4 @@
 using FedActors.Core.Results;
-using FedActors.Core.Settings;
 using FedActors.Core.Steps;
 using FedActors.Core.VectorCodes;
 using FedActors.Learning.Models;

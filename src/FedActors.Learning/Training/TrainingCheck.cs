@@ -9,7 +9,6 @@
 //  FA-4036:  the updates of a network or a program were rounded to steps above 1e-6.
 
 using FedActors.Core.Results;
-using FedActors.Core.Settings;
 using FedActors.Core.VectorCodes;
 using FedActors.Learning.Models;
 using FedActors.Learning.Trainers;

@@ -1,6 +1,5 @@
 using Akka.Actor;
 using FedActors.Hospital.Faults;
-using FedActors.Hub.Api;
 using FedActors.Node.Configuration;
 using FedActors.Node.Roles;
 using FedActors.Protocol.Faults;

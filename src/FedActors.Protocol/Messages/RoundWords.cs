@@ -1,5 +1,3 @@
-using FedActors.Protocol.Keys;
-
 namespace FedActors.Protocol.Messages;
 
 /// <summary>Describes phases and drop reasons for operators.</summary>

@@ -1,6 +1,4 @@
-using System.Text.RegularExpressions;
 using FedActors.Core.Results;
-using FedActors.Protocol.Faults;
 using FedActors.Reports.Papers;
 using FedActors.Reports.TableOne;
 using FedActors.Reports.Wording;
@@ -12,7 +10,7 @@ using FedActors.Tables.Formulas;
 namespace FedActors.Reports.Manuscripts;
 
 /// <summary>Chooses what a study's report shows of a result: one table and its figures.</summary>
-internal sealed partial class MainContent
+internal sealed class MainContent
 {
     private readonly JobResult _result;
     private readonly List<TextTable> _all;

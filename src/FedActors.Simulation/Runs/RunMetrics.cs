@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
 using FedActors.Core.Results;
-using FedActors.Core.Settings;
 using FedActors.Learning.Export;
 using FedActors.Learning.Trainers;
 using FedActors.Learning.Training;

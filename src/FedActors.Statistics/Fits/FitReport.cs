@@ -86,11 +86,12 @@ public sealed class FitReport(Estimates estimates, string[] names, FitRemedies r
         if (OnlyHospitalsSeparate)
             return result.Warn(
                 AnalysisFaults.EstimateMissing, $"No finite estimate exists for {Name(estimates.IsInfinite)}, "
-                + "because such a hospital has no event, or only events. The other estimates hold.");
+                + "because such a hospital has no event, or only events. The other estimates hold.",
+                ListTerms(estimates.IsInfinite));
         if (Status == FitStatus.Separated)
             return result.Warn(RegressionFaults.Separation,
                 $"Separation: no finite estimate exists for {Name(estimates.IsInfinite)}. The outcome of some "
-                + $"patients is predicted perfectly. {remedies.Separation}");
+                + $"patients is predicted perfectly. {remedies.Separation}", ListTerms(estimates.IsInfinite));
         if (Status == FitStatus.Unfinished)
             return result.Warn(RegressionFaults.NotConverged,
                 $"The fit has not converged in {estimates.Search.Sums} steps, so it has no estimates. "
@@ -110,11 +111,12 @@ public sealed class FitReport(Estimates estimates, string[] names, FitRemedies r
     private JobResult WarnOfTerms(JobResult result)
     {
         if (estimates.Search.Aliased.Length > 0)
-            result = result.Warn(RegressionFaults.Aliased, ExplainAliased());
+            result = result.Warn(RegressionFaults.Aliased, ExplainAliased(), ListTerms(estimates.IsAliased));
         if (estimates is { IsPenalised: true, IsConverged: true } && estimates.ListRestrained() is [_, ..] restrained)
             result = result.Warn(RegressionFaults.PenaltyDecides,
                 $"The penalty decides the size of {Name(restrained.Contains)}. Possible causes are separation, few "
-                + "patients, or inputs that resemble each other. Do not publish these coefficients as effects.");
+                + "patients, or inputs that resemble each other. Do not publish these coefficients as effects.",
+                ListTerms(restrained.Contains));
         if (Method.Objective.IsWide && !estimates.IsPenalised)
             result = result.Warn(RegressionFaults.TooWideToCheck,
                 $"The model has more than {Derivatives.MostForHessian} parameters and no penalty. Nothing has checked "
@@ -134,5 +136,7 @@ public sealed class FitReport(Estimates estimates, string[] names, FitRemedies r
             + consequence;
     }
 
-    private string Name(Func<int, bool> isMeant) => ShortList.Quote(names.Where((_, column) => isMeant(column)));
+    private string Name(Func<int, bool> isMeant) => ShortList.Quote(ListTerms(isMeant));
+
+    private IEnumerable<string> ListTerms(Func<int, bool> isMeant) => names.Where((_, column) => isMeant(column));
 }

@@ -76,7 +76,8 @@ public sealed record Difference(string Says, string Cause)
     /// <param name="outcome">As in <see cref="NameOutcome"/>.</param>
     /// <param name="isChecked">Whether the officers of these hospitals have marked the finding.</param>
     public JobResult Report(
-        JobResult result, double hospitals, string subject, string outcome, bool isChecked, List<string> columns)
+        JobResult result, double hospitals, string subject, string outcome, bool isChecked,
+        params IEnumerable<string> columns)
     {
         var place = hospitals == 1 ? "At one hospital" : $"At {hospitals} hospitals";
         var finding = Describe(subject, outcome);

@@ -1,6 +1,4 @@
 using FedActors.Hospital.Records;
-using FedActors.Node.Backups;
-using FedActors.Protocol.Faults;
 
 namespace FedActors.Node.Tests.Formats;
 

@@ -1,6 +1,5 @@
 using System.Numerics.Tensors;
 using FedActors.Core.Noise;
-using FedActors.Core.Privacy;
 using FedActors.Core.Steps;
 using FedActors.Protocol.Numerics;
 
