@@ -174,8 +174,11 @@ public static class Figures
         // Many bands would hide the lines.
         var hasBands = curves.Count <= MostBands;
         var bands = hasBands ? " The shaded bands are pointwise 95 % confidence intervals." : "";
-        var caption = $"{NameShare(result, curves[0])}.{bands} The numbers below count the patients who are still "
-            + "observed after each time.";
+        // A curve that skips events would lie too high between its points if it were drawn in steps.
+        var isStep = result.MinimumCount <= 1 && result.Privacy.Epsilon is null;
+        var joints = isStep ? "" : " Straight lines join the published points.";
+        var caption = $"{NameShare(result, curves[0])}.{joints}{bands} The numbers below count the patients who are "
+            + "still observed after each time.";
         return new Chart(curves[0].Kind, caption, x, y, [.. curves.Select(Trace)])
         {
             Width = 680,
@@ -188,7 +191,7 @@ public static class Figures
             var points = curve.Points.Select(point => new PlotPoint(point.Time, point.Share));
             var band = curve.Points.Select(point => new BandPoint(point.Time, point.Low, point.High));
             var style = NameStyle(result, curves, curve);
-            return new Line([new(0, start), .. points], style, result.NameParts(curve.Name), IsStep: true)
+            return new Line([new(0, start), .. points], style, result.NameParts(curve.Name), isStep)
             {
                 Band = hasBands ? [new(0, start, start), .. band] : [],
             };

@@ -9,7 +9,7 @@ namespace FedActors.Reports.Plots;
 /// <param name="IsStep">Whether the value stays the same until the next point.</param>
 public sealed record Line(IEnumerable<PlotPoint> Points, string Style, string Name = "", bool IsStep = false)
 {
-    /// <summary>A shaded interval around a line of steps.</summary>
+    /// <summary>A shaded interval around the line.</summary>
     public IReadOnlyList<BandPoint> Band { get; init; } = [];
 }
 
