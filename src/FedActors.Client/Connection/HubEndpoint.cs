@@ -46,7 +46,7 @@ public sealed class HubEndpoint : IDisposable
 
     internal LeaderLocator Leader { get; }
 
-    private TimeProvider Clock => _progress.Clock;
+    internal TimeProvider Clock => _progress.Clock;
 
     /// <summary>The person's name, key and roster. Null at the loopback port.</summary>
     public MemberIdentity? Person { get; }

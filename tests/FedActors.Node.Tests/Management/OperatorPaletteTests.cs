@@ -421,10 +421,7 @@ public sealed class OperatorPaletteTests : IAsyncDisposable
             values[argument.Name] = word;
         }
         var request = command.Parse(argument => values.GetValueOrDefault(argument.Name));
-        var replies = command.Roles.Contains(Role.Researcher)
-            ? RunAsResearcher(request)
-            : HubCommands.RunAsync(hub, request, _timeout.Token).Select(reply =>
-                new CheckedReply(reply) { Text = ReplyText.Write(request, reply, hub.Clock.GetUtcNow()) });
+        var replies = command.Roles.Contains(Role.Researcher) ? RunAsResearcher(request) : RunAtHub(hub, request);
         await foreach (var reply in replies)
         {
             // The client has decrypted an export.
@@ -432,6 +429,12 @@ public sealed class OperatorPaletteTests : IAsyncDisposable
                 Assert.That(OpenApiDocument.ListReplies(request), Does.Contain(reply.Document.GetType()));
             yield return reply;
         }
+    }
+
+    private async IAsyncEnumerable<CheckedReply> RunAtHub(OperatorHub hub, OperatorRequest request)
+    {
+        await foreach (var reply in HubCommands.RunAsync(hub, request, _timeout.Token))
+            yield return new CheckedReply(reply) { Text = ReplyText.Write(request, reply, hub.Clock.GetUtcNow()) };
     }
 
     // Only the researcher's client can decrypt what the hospitals have written to her.

@@ -4,7 +4,7 @@ using static FedActors.Runtime.Commands.OperatorRequest;
 namespace FedActors.Runtime.Commands;
 
 /// <summary>Describes hospitals and the hub's own nodes for people.</summary>
-internal static class NodeText
+internal static class ConnectionText
 {
     public static string Write(HospitalListing listing, DateTimeOffset now)
     {
