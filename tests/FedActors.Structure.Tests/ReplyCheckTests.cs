@@ -7,7 +7,7 @@ public sealed class ReplyCheckTests
 
     // The compiler hides HubExchange and the endpoint's HTTP client from all other projects.
     [TestCase("HubExchange", "HubExchange.cs OperatorClient.cs")]
-    [TestCase("OperatorReply", "HubExchange.cs OperatorClient.cs ReplyCheck.cs")]
+    [TestCase("OperatorReply", "HubExchange.cs ReplyCheck.cs")]
     [TestCase("ReplyCheck", "OperatorClient.cs ReplyCheck.cs")]
     [TestCase("SealedExport", "OpenResult.cs OperatorClient.cs")]
     [TestCase("CreateClient", "HubEndpoint.cs HubExchange.cs PersonConnection.cs")]

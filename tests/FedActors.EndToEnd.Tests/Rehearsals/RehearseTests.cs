@@ -303,13 +303,12 @@ public sealed class RehearseTests
         Directory.GetFiles(job.Out, "*.ledger", SearchOption.AllDirectories)
             .Select(file => LedgerReading.Of(file).Ledger!.Spent.Epsilon);
 
-    private static MadeUpJob WithProgram(string manner, string settings = "")
+    private static MadeUpJob WithProgram(string manner)
     {
         Needs.RequireProgram(Needs.Python, "python3");
         var job = new MadeUpJob($$"""
             model { kind = external, trainer = adds, start = start.safetensors }
             data.trainer.command = ["{{Needs.Python}}", trainer.py, {{manner}}]
-            {{settings}}
             """);
         File.Copy(Path.Combine(Checkout.Root, "tests", "FedActors.Data.Tests", "Programs", "trainer.py"),
             job.PathOf("trainer.py"));
