@@ -110,8 +110,9 @@ Task("Faults").IsDependentOn("Build").Does(() => DotNetTest("tests/FedActors.Sim
 // Attacks differential privacy with new hostile jobs for --minutes=N. With --seed=N, it begins at that seed.
 Task("Neighbours").IsDependentOn("Build").Does(() => Fuzz("New_seeds_find_no_patient_who_changes_more", minutes: "1"));
 
-// Attacks the results of exact jobs with new small groups for --minutes=N. With --seed=N, it begins at that seed.
-Task("SmallCounts").IsDependentOn("Build").Does(() => Fuzz("New_seeds_find_no_small_count", minutes: "1"));
+// Checks the counts and estimates of exact jobs with new small groups for --minutes=N. With --seed=N, it begins at that seed.
+Task("SmallCounts").IsDependentOn("Build").Does(() =>
+    Fuzz("New_seeds_find_no_exact_count_and_no_changed_estimate", minutes: "1"));
 
 // Tells each lie of the hub to each command, or a random sample of them for --minutes=N. --command=WORDS chooses commands.
 Task("LyingHub").IsDependentOn("Build").Does(() =>

@@ -4,6 +4,14 @@ nobs.fa_result <- function(object, ...) {
   if (is.null(object$fit)) as.double(object$json$patients$used %||% NA) else read_fit(object, "observations")
 }
 
+# The default method would take the rounded events of a Cox model.
+BIC.fa_result <- function(object, ...) {
+  if (...length() == 0) return(read_fit(object, "bic"))
+  table <- NextMethod()
+  table$BIC <- vapply(list(object, ...), stats::BIC, numeric(1))
+  table
+}
+
 logLik.fa_result <- function(object, ...) {
   structure(read_fit(object, "logLikelihood"), df = read_fit(object, "parameters"), nobs = nobs(object),
             class = "logLik")

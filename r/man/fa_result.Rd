@@ -7,6 +7,7 @@
 \alias{df.residual.fa_result}
 \alias{formula.fa_result}
 \alias{glance.fa_result}
+\alias{BIC.fa_result}
 \alias{logLik.fa_result}
 \alias{nobs.fa_result}
 \alias{plot.fa_result}
@@ -49,8 +50,9 @@ What needs the patients' rows, such as \code{residuals} or \code{fitted}, gives 
 }
 \details{
 Intervals are Wald intervals, as from \code{confint.default}. Those of a linear model use the t distribution. With noise,
-they include it. A hidden coefficient has \code{NA} in \code{vcov}. As in R, \code{nobs} counts the rows of a regression,
-and the events of a Cox model. For any other result, it counts patients. \code{update} runs a new job, which is not
+they include it. A missing coefficient has \code{NA} in \code{vcov}. As in R, \code{nobs} counts the rows of a regression,
+and the events of a Cox model. These events are rounded unless the study has exact counts, but \code{BIC} is exact.
+For any other result, it counts patients. \code{update} runs a new job, which is not
 planned. The prediction of a Cox model is not centred, as with \code{reference = "zero"} in package
 \pkg{survival}.
 }

@@ -17,10 +17,10 @@ internal static class PaperText
         if (result.Formula is { } formula)
             console.WriteLine(PeerText.Safe(formula));
         foreach (var (reason, patients) in result.Patients?.LeftOut ?? [])
-            console.WriteLine(PeerText.Safe($"Left out: {ResultText.Count(patients)} ({reason})"));
+            console.WriteLine(PeerText.Safe($"Left out: {result.WriteCount(patients)} ({reason})"));
         PrintTables(console, result, explains);
-        if (result.Description is not null && !explains && result.MinimumCount > 1)
-            console.WriteLine($"A dash hides a number that tells of fewer than {result.MinimumCount} patients.");
+        if (result.SmallCounts.Minimum > 1 && !(explains && result.Description is not null))
+            console.WriteLine(result.SmallCounts.Explanation);
         if (result.Privacy.Epsilon is { } epsilon)
             console.WriteLine(
                 $"All figures contain noise, for epsilon {ResultText.Bound(epsilon)}. The intervals include it.");

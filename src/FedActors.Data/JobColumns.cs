@@ -46,7 +46,7 @@ public static class JobColumns
         if (inputs.FirstOrDefault(input => !DeclaredInputs.Follows(input, Find(input.Column))) is { } other)
             throw Refuse(other.Column, "type, range or values");
         if (target.Columns.Any(column => Find(column).Type == ColumnType.File)
-            || target.Words.Any(name => !Find(target.Name).Values.Contains(name)))
+            || target.Classes.Any(name => !Find(target.Name).Values.Contains(name)))
             throw Refuse(target.Name, "type or values");
         return used;
 

@@ -35,7 +35,7 @@ public sealed partial class ModelCardTests
         var found = $"{positives - missed} of {positives}";
         Assert.That(missed, Is.InRange(1, 4));
         Assert.That(File.ReadAllText(In("out/report.html")), Does.Contain(found), "a simulation's own test");
-        Assert.That(card, Does.Not.Contain(found).And.Contain("hidden"));
+        Assert.That(card, Does.Not.Contain(found).And.Contain("rounded"));
     }
 
     [Test]

@@ -121,7 +121,7 @@ public sealed class StudyTests
         var (exit, output, error) = Fedactors.RunHere(
             "simulate", job, "--out", Path.Combine(_folder, "out"), "--folds", "4", "--set", "job.minimum-count=1");
         Assert.That(exit, Is.Zero, error);
-        Assert.That(error, Does.Contain("a minimum-count below the policy's"));
+        Assert.That(error, Does.Not.Contain("a minimum-count below the policy's"));
         Assert.That(output, Does.Contain("pooled").And.Contain("alone").And.Match(@"\d\)? from [123]\b"));
     }
 

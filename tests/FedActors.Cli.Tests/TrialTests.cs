@@ -1,6 +1,5 @@
 using System.Text.RegularExpressions;
 using FedActors.Core.Results;
-using FedActors.Statistics.Describe;
 using FedActors.Statistics.Regression;
 
 namespace FedActors.Cli.Tests;
@@ -38,33 +37,17 @@ public sealed partial class TrialTests
     }
 
     [Test]
-    public void With_the_usual_count_every_job_finishes_and_only_small_cells_and_their_complements_are_hidden()
+    public void With_the_usual_count_every_job_finishes_with_rounded_counts_and_the_estimates_of_R()
     {
-        string[] smallSubgroups =
-            ["sod: ", "sodtype: none", "sodtype: type1", "precut", "acinar", "amp", "pdstent", "status"];
+        var numbers = Simulate().ToLookup(number => number.IsCount);
 
-        var numbers = Simulate();
-
+        Assert.That(numbers[true].Where(count => !count.IsRounded), Is.Empty);
         // The random intercept leaves out the centre with three patients.
-        Assert.That(numbers.Where(one => one is { IsEqual: false, Shown: not null, Job: not "mixed" }), Is.Empty);
         Assert.That(ReadResult("mixed").Patients!.Used, Is.EqualTo(599));
-        Assert.That(numbers.Where(one => one.Shown is null && !MayBeHidden(one)), Is.Empty);
-        Assert.That(PatientsRow.Table.Read(ReadResult("recruitment"))[0].Figures, Is.EqualTo([602, 413, 164, 25]));
-
-        bool MayBeHidden(Number number) => number.Job switch
-        {
-            "bleeding" => true,
-            "outcomes" => number.Row.StartsWith("bleed", StringComparison.Ordinal),
-            "recruitment" => number.Column is "hospital=case" or "hospital=kentucky"
-                || number.Row.StartsWith("sex", StringComparison.Ordinal),
-            "subgroups" when number.File == "tests" =>
-                number.Row.Split(' ')[1] is "sod" or "sodtype" || HasSmallCell(number),
-            "subgroups" => !number.Column.StartsWith("patients", StringComparison.Ordinal) && HasSmallCell(number),
-            _ => false,
-        };
-
-        bool HasSmallCell(Number number) =>
-            smallSubgroups.Any(name => number.Row.Contains(name, StringComparison.Ordinal));
+        var estimates = numbers[false]
+            .Where(one => one.Job != "mixed" && !one.Row.EndsWith("|share", StringComparison.Ordinal));
+        Assert.That(estimates.Where(one => !one.IsEqual && one is not { Shown: null, Column: "hospital=case" }),
+            Is.Empty);
     }
 
     [GeneratedRegex("""(?<=^|,)(?:"(?<cell>[^"]*)"|(?<cell>[^,]*))""")]
@@ -88,13 +71,16 @@ public sealed partial class TrialTests
 
     private Number Compare(string[] expected)
     {
-        var number = new Number(Job: expected[0], File: expected[1], Row: expected[2], Column: expected[3]);
+        var number = new Number(Job: expected[0], File: expected[1], Row: expected[2], Column: expected[3])
+        {
+            Wanted = SharedFolder.Number(expected[4]),
+        };
         var table = ReadCsv(Path.Combine(_folder, "out", number.Job, $"{number.File}.csv"));
         var labels = number.File == "patients" ? 3 : 1;
         var row = table.Skip(1).SingleOrDefault(cells => string.Join('|', cells.Take(labels)) == number.Row);
         if (row?.ElementAtOrDefault(Array.IndexOf(table[0], number.Column)) is not { Length: > 0 } cell)
             return number;
-        var wanted = SharedFolder.Number(expected[4]);
+        var wanted = number.Wanted;
         var error = Math.Abs(SharedFolder.Number(cell) - wanted) / Math.Max(1, Math.Abs(wanted));
         return number with { Shown = cell, IsEqual = error <= SharedFolder.Number(expected[5]) };
     }
@@ -104,5 +90,17 @@ public sealed partial class TrialTests
         public string? Shown { get; init; }
 
         public bool IsEqual { get; init; }
+
+        public double Wanted { get; init; }
+
+        public bool IsCount => Regex.IsMatch($"{Row}|{Column}", @"\|(patients|missing|events)\b");
+
+        // The total of a table stays exact.
+        public bool IsRounded => Wanted switch
+        {
+            _ when (Row, Column) == ("||patients", "all") => IsEqual,
+            > 0 and <= 7 => Shown is null,
+            _ => Shown == $"{5 * Math.Round(Wanted / 5)}",
+        };
     }
 }

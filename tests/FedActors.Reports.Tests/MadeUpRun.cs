@@ -79,7 +79,7 @@ public static class MadeUpRun
 
     public static JobResult Result { get; } = TestModel()
         .WithTraining(new TrainingSummary("fedavg", 60, 1, 1))
-        .WithEvaluation(new EvaluatedPatients(HeldOut: true, 369)) with
+        .WithEvaluation(new EvaluatedPatients(HeldOut: true, PublishedCount.Unrounded(369))) with
     {
         Hospitals = Hospitals,
         Model = ModelJson.Describe(Model.Model),
@@ -114,7 +114,7 @@ public static class MadeUpRun
             Outcomes.Binary([.. Enumerable.Range(0, 369).Select(i => i >= 247 ? 1.0 : 0)]));
         double[][] losses = [.. Rounds.Select(line => new[] { line.Round - 1, line.Loss, double.NaN })];
         return Plan.Evaluate(rows, 0.45).Add(
-            new ResultCurve("training", ["round", "loss", "metric"], losses), (_, _) => Cells.None);
+            new ResultCurve("training", ["round", "loss", "metric"], losses));
     }
 
     /// <summary>Evaluated every fifth round; berlin is late three times, madrid once.</summary>

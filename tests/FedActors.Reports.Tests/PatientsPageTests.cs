@@ -120,7 +120,7 @@ public sealed class PatientsPageTests
     private static string Render(PatientStatistics statistics, JobResult? result = null, DataStory? story = null)
     {
         story ??= new DataStory("Breast tumours", "malignant", "malignant cases", "biopsies", "CC BY 4.0", "");
-        var published = CellSuppression.Apply(PublishedStatistics.Add(statistics, [], result ?? Empty));
+        var published = PublishedStatistics.Add(statistics, [], result ?? Empty);
         return Pages.Render(new ReportView(published, story));
     }
 }

@@ -76,7 +76,7 @@ public sealed class ReportTests
         var own = new TableSchema<StatisticRow>("doses").Write(new StatisticRow("highest", 3));
 
         Assert.That(ListSections(bare), Is.EqualTo("privacy methods"));
-        Assert.That(ListSections(fitted.Add(own, (_, _) => Cells.None)), Is.EqualTo(
+        Assert.That(ListSections(fitted.Add(own)), Is.EqualTo(
             "estimates figures doses-table privacy methods"));
         Assert.That(ListSections(MadeUpRun.Result with { Analysis = analysis }),
             Is.EqualTo("quality inputs privacy training methods words"));
@@ -103,7 +103,7 @@ public sealed class ReportTests
     {
         var rounds = ParticipationRow.Table.Write(new("berlin", 57), new("milan", 60));
 
-        Assert.That(PageText.Read(Render(MadeUpRun.Result.Add(rounds, (_, _) => Cells.None))), Does.Contain(
+        Assert.That(PageText.Read(Render(MadeUpRun.Result.Add(rounds))), Does.Contain(
             "fewer than 60 rounds: berlin (57)."));
         Assert.That(PageText.Read(Page), Does.Contain("All 5 hospitals took part in every round"));
     }
@@ -302,7 +302,7 @@ public sealed class ReportTests
 
         static void AssertLead(EvaluatedMetrics metrics, string range)
         {
-            var result = MadeUpRun.Result.WithMetrics(metrics, MetricCells.None) with
+            var result = MadeUpRun.Result.WithMetrics(metrics) with
             {
                 Privacy = new("patient-local") { Epsilon = 3, Delta = 1e-5 },
             };

@@ -46,7 +46,7 @@ public sealed class DisclosureTests : IDisposable
             "target = hiv, inputs = [age, x], training { algorithm = fedavg, rounds = 1 }");
 
         Assert.That(TrainedModel.ReadPlan(result).Features, Is.EqualTo(["age"]));
-        Assert.That(result.Warnings.Select(warning => warning.Text), Has.One.EndsWith("'x' is left out of the model."));
+        Assert.That(result.Warnings.Select(warning => warning.Text), Has.One.Contain("'x' is left out of the model."));
     }
 
     // The third audit's whole-table comes first: its one step carried all rows.
@@ -97,35 +97,12 @@ public sealed class DisclosureTests : IDisposable
         Assert.That(result.Converged, Is.True);
     }
 
-    // The third audit's net-benefit. Hundreds of predictions differ, so neighbouring thresholds part single patients.
-    [Test]
-    public async Task Two_points_of_the_net_benefit_and_the_ROC_curve_differ_by_no_patient_or_by_several()
-    {
-        _hospitals.X = "(range + 0.5) / 600";
-        _hospitals.DeclaredX = "type = number";
-        var risks = Enumerable.Range(1, 100).Select(k => FormattableString.Invariant($"{(200 + 2 * k) / 1000.0}"));
-
-        var result = await _hospitals.RunAsync(
-            $"analysis = validate, target = died, prediction = x, thresholds = [{string.Join(", ", risks)}]");
-
-        var shown = result.FindCurve("net-benefit")!.Points.Where(point => !double.IsNaN(point[1]));
-        var benefits = shown.Select(point => Enumerable.Range(0, 600).Count(k => (k + 0.5) / 600 >= point[0])).ToList();
-        var cases = result.Patients!.Events!.Value;
-        var roc = result.FindCurve("roc")!.Points
-            .Select(point => (int)Math.Round(point[0] * (600 - cases) + point[1] * cases)).ToList();
-        var cuts = benefits.Union(roc).Order().ToList();
-        // Each outcome needs its five patients between two cuts.
-        Assert.That((int[])[benefits.Count, roc.Count], Is.All.GreaterThan(5));
-        Assert.That(cuts.Zip(cuts.Skip(1), (first, next) => next - first), Is.All.AtLeast(5));
-    }
-
     // The second half of model-leak, and one-patient: a job for the oldest patient alone.
     [TestCase("model.kind = linear-regression, training.algorithm = newton, target = crea, inputs = [age]")]
     [TestCase($"{Describe}, inputs = [crea, hiv]")]
     public void A_filter_for_one_patient_ends_the_job_after_the_count(string job) =>
         AssertEndsAfterCount($"{job}, where = \"age > 96\"", "selects fewer than 5");
 
-    [TestCase("where = \"age <= 96\"", "excludes fewer than 5")]
     [TestCase("inputs { crea {}, x.missing = drop }", "can use fewer than 5")]
     [TestCase("inputs { crea {}, age { transform = log }, x { missing = drop, transform = log } }", "can use fewer")]
     public void No_other_way_leads_to_one_patient(string keys, string cause)
@@ -160,20 +137,17 @@ public sealed class DisclosureTests : IDisposable
 
     // The audit's whole-table: the possible values of a measurement were the groups of a table.
     [Test]
-    public async Task Groups_of_single_patients_join_before_they_divide_a_table()
+    public async Task Groups_of_single_patients_get_no_figures_in_a_table()
     {
         _hospitals.X = "'v' || least(range, 7)";
         _hospitals.DeclaredX = DeclareValues("v", 8);
         const string Job = $"{Describe}, target = x, inputs = [age, sex, hiv]";
 
         var result = await _hospitals.RunAsync(Job);
-        var totals = AddUpAnswers();
-        _hospitals.X = "'v' || if(range < 7, 6 - range, 7)";
-        await _hospitals.RunAsync(Job);
 
-        Assert.That(AddUpAnswers(), Is.EqualTo(totals), "no sum tells who is in the small groups");
-        Assert.That(PublishedStatistics.Read(result).Groups.Select(group => group.Patients), Is.EqualTo([593, 7]));
-        Assert.That(ListCounts(result), Has.None.InRange(1, 4));
+        var ofSingles = PatientsRow.Table.Read(result).SelectMany(row => row.Groups.Take(7));
+        Assert.That(ofSingles.Select(figure => figure.Value), Is.All.AnyOf(double.NaN, 0.0));
+        Assert.That(ListCounts(result), Has.None.InRange(1, 7));
     }
 
     [Test]
@@ -238,17 +212,6 @@ public sealed class DisclosureTests : IDisposable
     }
 
     [Test]
-    public void A_training_that_ends_on_small_groups_names_all_of_them()
-    {
-        _hospitals.X = "range < 4";
-        _hospitals.DeclaredX = Boolean;
-
-        var end = Fail("target = x, inputs = [age], where = \"age <= 96\"");
-
-        Assert.That(end.Message, Does.Contain("The filter excludes fewer").And.Contain("patients have x = 1"));
-    }
-
-    [Test]
     public void A_target_that_one_hospital_cannot_learn_ends_the_job_on_the_total()
     {
         _hospitals.X = "if(range = 201, 0.5, range % 2)";
@@ -271,7 +234,7 @@ public sealed class DisclosureTests : IDisposable
         _hospitals.Visits = visits;
 
         AssertEndsAfterCount(
-            $"target = x, {keys}", "Fewer than 5 patients have x = 1. So the outcome has no two classes");
+            $"target = x, {keys}", "Fewer than 5 patients have x = 1. Each class of the outcome");
     }
 
     [Test]
@@ -304,7 +267,7 @@ public sealed class DisclosureTests : IDisposable
         Assert.That(other.ToBytes(), Is.EqualTo(result.ToBytes()));
         Assert.That(AddUpAnswers()[1..], Is.EqualTo(totals[1..]));
         var warning = result.Warnings.Single(one => one.Code == AnalysisFaults.InputsChanged.Code()).Text;
-        Assert.That(warning, Does.EndWith("'x' is left out of the model."));
+        Assert.That(warning, Does.Contain("'x' is left out of the model."));
         Assert.That(simulated.Notes, Has.Member(warning));
     }
 
@@ -343,40 +306,6 @@ public sealed class DisclosureTests : IDisposable
         Assert.That(table.FeatureNames, Is.EqualTo(["x", "stage=II", "stage=III", "stage missing"]));
         Assert.That(table.Values.ToArray().Chunk(4),
             Is.EqualTo((double[][])[[0, 0, 1, 0], [0, 1, 0, 0], [0, 0, 1, 0], [0, 0, 0, 0]]));
-    }
-
-    [Test]
-    public async Task A_description_joins_a_rare_level_and_no_sum_holds_its_outcomes()
-    {
-        const string Job = $"{Describe}, target = died, inputs = [x]";
-        const string Levels = "CASE WHEN range < 60 THEN 'small' WHEN range < 300 THEN 'large' ELSE 'largest' END";
-        _hospitals.DeclaredX = "type = category, values = [large, rare, small, empty, largest]";
-        _hospitals.X = $"if(range IN (0, 3), 'rare', {Levels})";
-        var result = await _hospitals.RunAsync(Job);
-        var totals = AddUpAnswers();
-        _hospitals.X = $"if(range IN (1, 2), 'rare', {Levels})";
-
-        await _hospitals.RunAsync(Job);
-
-        Assert.That(AddUpAnswers(), Is.EqualTo(totals), "whether the two patients died or not");
-        Assert.That(
-            PublishedStatistics.Read(result).Columns.Single().Words.Select(word => $"{word.Word} {word.Patients}"),
-            Is.EqualTo(["large 240", "largest 300", "other 60"]));
-    }
-
-    [Test]
-    public void A_description_lists_a_rare_yes_without_figures()
-    {
-        _hospitals.X = "range < 2";
-        _hospitals.DeclaredX = Boolean;
-
-        var job = _hospitals.WriteJob($"{Describe}, target = died, inputs = [x, age]");
-        var result = SimulateDescription(job);
-
-        var rows = result.FindTable("patients")!.Rows.ToLookup(row => row.Labels[0], row => row.Values[0]);
-        Assert.That(rows["x"], Is.Not.Empty.And.All.NaN);
-        Assert.That(rows["age"], Has.None.NaN);
-        Assert.That(result.Warnings.Select(warning => warning.Code), Has.Member(AnalysisFaults.InputsChanged.Code()));
     }
 
     [Test]

@@ -74,7 +74,7 @@ public sealed class ProgramMetricsTests
 
         // The held-out rows have the volumes 600, 610, ... 890.
         var rows = PerformanceRow.Table.Read(Result);
-        Assert.That(rows.Select(row => row.Patients), Is.EqualTo([30, 10, 10, 10, 24, 6]));
+        Assert.That(rows.Select(row => row.Patients.Value), Is.EqualTo([30, 10, 10, 10, 25, double.NaN]));
         Assert.That(rows.Select(row => row.Own[0].Value),
             Is.EqualTo([0.745, 0.735, 0.745, 0.755, 0.75, 0.725]).Within(1e-6));
         Assert.That(Report, Does.Contain("Each subgroup").And.Contain("0.725"));

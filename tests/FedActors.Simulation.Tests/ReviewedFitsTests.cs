@@ -96,7 +96,7 @@ public sealed class ReviewedFitsTests
     public async Task The_job_chooses_the_share_that_is_held_out()
     {
         var result = await RunAsync("troubles/cases/hub-rare-outcome-no-warning", Rare, "target = bleed, evaluation.held-out = 0.5");
-        Assert.That(result.Patients!.HeldOut, Is.EqualTo(4500).Within(200));
+        Assert.That(result.Patients!.HeldOut.Value, Is.EqualTo(4500).Within(200));
     }
 
     private static async Task<JobResult> RunAsync(string folder, string query, string keys)

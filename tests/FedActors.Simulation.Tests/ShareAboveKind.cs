@@ -31,19 +31,18 @@ public sealed class ShareAboveKind : AnalysisKind<ShareAboveSettings>
         var rows = new Selection();
         rows.Need("column", value);                             // leaves out rows without a value
         var cohort = new CountCohort(job, rows);                // applies job.where, and counts the patients
-        var question = TableQuestion.AskForCounts(2, patients =>        // runs at each hospital
+        var question = TableQuestion.AskForCounts(1, patients =>        // runs at each hospital
         {
             var used = rows.Apply(patients);
-            var above = used.FirstRows.Select(value.Bind(used.Table)).Count(x => x >= settings.Threshold);
-            return [above, used.Count];
+            return [used.FirstRows.Select(value.Bind(used.Table)).Count(x => x >= settings.Threshold)];
         });
         return new Sequence(cohort, new CheckHospitals(job, cohort), new Counting(job, question));
     }
 
     [StatePart("share-above")]
-    private sealed record Counts(double Above, double All);
+    private sealed record Counts(double Above);
 
-    private sealed record ShareRow(string Group, double Patients, double Share);        // each parameter is a column
+    private sealed record ShareRow(string Group, PublishedCount Patients, double Share);   // each parameter is a column
 
     private sealed class Counting(JobContext job, IQuestion question) : IAnalysis
     {
@@ -58,13 +57,12 @@ public sealed class ShareAboveKind : AnalysisKind<ShareAboveSettings>
 
         public Step? NextStep(State state) => state.Sums == 0 ? new SumStep("count", job, question) : null;
 
-        public State Update(State state, OpenSum sum) => state.With(new Counts(sum.Totals[0], sum.Totals[1]));
+        public State Update(State state, OpenSum sum) => state.With(new Counts(sum.Totals[0]));
 
         public JobResult Finish(State state, JobResult result)
         {
-            var (above, all) = state.Find<Counts>()!;
-            var table = new CrossTable([new Dimension("above", ["no", "yes"])], [all - above, above]);
-            return result.Add(Shares.Write(new ShareRow("above", above, above / all)), (_, _) => table[1]);
+            var above = result.SmallCounts.Round(state.Find<Counts>()!.Above);
+            return result.Add(Shares.Write(new ShareRow("above", above, above / result.Patients!.Used)));
         }
     }
 }

@@ -15,7 +15,7 @@ public sealed class ShareAboveTests
     private static readonly AnalysisCatalog Catalog = AnalysisCatalog.BuiltIn.With(new ShareAboveKind());
 
     [TestCase("", 35)]
-    [TestCase("threshold = 90", 10)]
+    [TestCase("threshold = 88", 10)]
     [TestCase("threshold = 97", double.NaN)]
     public async Task The_example_counts_the_patients_of_all_hospitals_and_hides_a_small_count(string keys, double above)
     {

@@ -46,7 +46,7 @@ public sealed class ValidationPatientsTests
     {
         var flow = (await RunAsync(Steps, "false")).Patients!;
 
-        Assert.That((flow.Used, flow.Validation), Is.EqualTo((675, (double?)null)));
+        Assert.That((flow.Used, flow.Validation?.Value), Is.EqualTo((675, (double?)null)));
     }
 
     /// <param name="isReversed">Says in SQL who has the opposite outcome.</param>

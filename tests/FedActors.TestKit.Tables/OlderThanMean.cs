@@ -44,8 +44,7 @@ public sealed class OlderThanMean : AnalysisKind<OlderThanMeanSettings>
         public JobResult Finish(State state, JobResult result)
         {
             var share = state.Find<Older>()!.Patients / state.Find<Everybody>()!.Patients;
-            // Its tests have five patients, and are not about small counts.
-            return result.AddTerm(new("older", share, null, null, null, null), Cells.None);
+            return result.AddTerm(new("older", share, null, null, null, null));
         }
     }
 

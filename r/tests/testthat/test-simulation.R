@@ -32,8 +32,7 @@ test_that("curves have the figures of survfit, and can be drawn", {
 
   fit <- fa_survfit(survival::Surv(days, died) ~ smoker, study, times = 1:20)
 
-  # A step holds five events, so a value can be off by up to four of about 130 patients.
-  expect_lt(max(abs(broom::tidy(fit)$estimate - pooled$surv)), 0.035)
+  same(broom::tidy(fit)$estimate, pooled$surv)
   grDevices::pdf(NULL)
   on.exit(grDevices::dev.off())
   expect_silent(plot(fit, main = "Survival"))
@@ -43,12 +42,11 @@ test_that("the women of the lung table have their two-year survival, whatever ti
   lung <- subset(survival::lung, !is.na(inst))
 
   simulation <- fa_simulation(lung, hospital = "inst", out = tempfile())
-  # Few patients reach two years, so a step of five events is coarse there.
-  expect_warning(fit <- fa_survfit(survival::Surv(time, status == 2) ~ sex, simulation, times = c(180, 365, 730)),
-                 "FA-4102")
+  fit <- fa_survfit(survival::Surv(time, status == 2) ~ sex, simulation, times = c(180, 365, 730))
 
-  expect_lt(abs(subset(fit$tables$survival, group == "sex=2" & time == 730)$survival - 0.187), 0.04)
-  expect_lt(max(abs(fit$tables$medians$median - c(270, 426))), 30)
+  expect_lt(abs(subset(fit$tables$survival, group == "sex=2" & time == 730)$survival - 0.187), 0.001)
+  pooled <- survival::survfit(survival::Surv(time, status == 2) ~ sex, lung)
+  same(fit$tables$medians$median, unname(summary(pooled)$table[, "median"]))
 })
 
 test_that("one value serves where a job needs a list", {
@@ -82,9 +80,11 @@ test_that("R's tools for models give the figures of glm, lm and coxph", {
   strata <- survival::strata
   pooled <- survival::coxph(survival::Surv(days, died) ~ age + smoker + strata(centre), data)
   cox <- fa_coxph(survival::Surv(days, died) ~ age + smoker, study)
-  same(logLik(cox), logLik(pooled))
-  same(unlist(broom::glance(cox)[c("n", "nevent", "statistic.log", "AIC", "BIC")], use.names = FALSE),
-       unlist(broom::glance(pooled)[c("n", "nevent", "statistic.log", "AIC", "BIC")], use.names = FALSE))
+  same(c(logLik(cox), AIC(cox), BIC(cox)), c(logLik(pooled), AIC(pooled), BIC(pooled)))
+  same(suppressWarnings(BIC(cox, pooled))$BIC, rep(BIC(pooled), 2))
+  expect_equal(broom::glance(cox)$nevent, 5 * round(pooled$nevent / 5))
+  same(unlist(broom::glance(cox)[c("n", "statistic.log", "AIC", "BIC")], use.names = FALSE),
+       unlist(broom::glance(pooled)[c("n", "statistic.log", "AIC", "BIC")], use.names = FALSE))
 })
 
 test_that("a plan becomes files that the command line reads, and a dossier", {

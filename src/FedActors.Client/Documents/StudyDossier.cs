@@ -1,6 +1,7 @@
 using FedActors.Client.JobFiles;
 using FedActors.Client.Results;
 using FedActors.Core.Dictionaries;
+using FedActors.Core.Studies;
 using FedActors.Data.Sections;
 using FedActors.Learning;
 using FedActors.Protocol.Faults;
@@ -39,7 +40,7 @@ public static class StudyDossier
 
         var colluders = planned.Where(job => job.Job.Privacy.IsDistributed)
             .Select(job => job.Job.Privacy.AssumedColluders).Append(UsualColluders).Min();
-        var access = new AccessWords(plan, planned, StudyPlan.UsualMinimumCount, colluders);
+        var access = new AccessWords(plan, planned, StudyAccess.UsualLeastCount, colluders);
         var words = new StudyWords(plan, planned, columns, AnalysisCatalog.BuiltIn, access);
         var document = new WordFile(Dossier.Name(words));
         foreach (var passage in Dossier.Write(words))

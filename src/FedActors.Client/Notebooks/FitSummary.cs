@@ -15,7 +15,7 @@ public sealed class FitSummary(JobResult result)
 
     public double Rows => result.Patients?.Rows ?? result.Patients?.Used ?? double.NaN;
 
-    /// <summary>The rows, or the events of a Cox model.</summary>
+    /// <summary>The rows, or the rounded events of a Cox model.</summary>
     public double Observations => IsCox ? Read("events") : Rows;
 
     /// <summary>All that the likelihood estimates, also a variance and the intercepts of strata.</summary>
@@ -27,7 +27,7 @@ public sealed class FitSummary(JobResult result)
 
     public double Aic => 2 * (Parameters - LogLikelihood);
 
-    public double Bic => Math.Log(Observations) * Parameters - 2 * LogLikelihood;
+    public double Bic => IsCox ? Read("bic") : Math.Log(Observations) * Parameters - 2 * LogLikelihood;
 
     public double Deviance => Read("deviance");
 

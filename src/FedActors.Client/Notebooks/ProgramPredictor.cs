@@ -113,8 +113,8 @@ internal sealed class ProgramPredictor(NotebookRequest request, TrainedModel mod
         double[] draws = [.. Enumerable.Range(0, rows).Select(_ => random.NextUniform())];
         if (model.Facts.Outcome == OutcomeKind.Class)
         {
-            var codes = Array.ConvertAll(draws, draw => (int)(draw * Target.Words.Length));
-            return new Column(name, codes, Target.Words) { Declared = ColumnType.Category };
+            var codes = Array.ConvertAll(draws, draw => (int)(draw * Target.Classes.Length));
+            return new Column(name, codes, Target.Classes) { Declared = ColumnType.Category };
         }
         if (model.Facts.Outcome == OutcomeKind.Real)
             return new Column(name, Array.ConvertAll(draws, Unscale));

@@ -11,16 +11,13 @@ public static class FinalEvaluation
     /// <summary>One phrase; null if the result has no such test.</summary>
     public static string? Describe(JobResult result)
     {
-        if (result.Metrics is not { } metrics || result.Evaluation is not var (isHeldOut, patients))
+        if (result.Metrics is not { } metrics || result.Evaluation is not var (isHeldOut, _))
             return null;
         var known = metrics.ListLeading().Where(metric => double.IsFinite(metrics.Of(metric)));
         var figures = string.Join(", ", known.Select(metric => Describe(metrics, metric)));
-        var count = $"{patients}";
+        var count = result.WriteTested();
         if (NoisyMetric.FindMain(result) is { } noisy)
-        {
             figures = $"{noisy}";
-            count = $"about {patients}";
-        }
         if (result.Model is null)
             return $"{figures} on {count} patients";
         return $"{figures} of the final model on {count} {(isHeldOut ? "held-out" : "training")} patients";

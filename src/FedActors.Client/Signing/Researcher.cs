@@ -146,7 +146,7 @@ public sealed class Researcher(HubEndpoint hub, ProgressLog progress)
     internal OperatorRequest.ProposeStudy Sign(StudyPlan plan)
     {
         var planned = StudyFile.Check(plan, AnalysisCatalog.BuiltIn);
-        progress.Note(StudyAccess.Derive(plan, planned, StudyPlan.UsualMinimumCount).Forecast());
+        progress.Note(StudyAccess.Derive(plan, planned, StudyAccess.UsualLeastCount).Forecast());
         return Send(plan);
     }
 

@@ -12,13 +12,9 @@ namespace FedActors.Core.Results;
 /// What a job publishes: <c>result.json</c>. It holds no time, path, attempt or open sum. A part that does not apply is
 /// absent. A hidden or undefined number is null in the file.
 /// </summary>
-/// <remarks>An analysis adds each figure as it is, with the <see cref="Cells"/> that it rests on. Without noise,
-/// <see cref="CellSuppression"/> then hides figures. It also hides each one that was set in another way.</remarks>
 /// <param name="Hospitals">The hospitals that are in at least one sum, sorted.</param>
 public sealed record JobResult(string Job, string Analysis, ImmutableArray<string> Hospitals)
 {
-    private ImmutableDictionary<FigureName, NamedCells> _cells = [];
-
     [JsonPropertyOrder(-1)]
     public string Schema { get; init; } = "fedactors.result/1";
 
@@ -72,7 +68,7 @@ public sealed record JobResult(string Job, string Analysis, ImmutableArray<strin
 
     public ImmutableArray<ResultCurve> Curves { get; init; } = [];
 
-    /// <summary>The figures of the analysis <c>describe</c>, without small counts.</summary>
+    /// <summary>The figures of the analysis <c>describe</c>, with rounded counts.</summary>
     public JsonNode? Description { get; init; }
 
     /// <summary>Sentences that say how the figures were computed, for a paper's methods.</summary>
@@ -90,12 +86,12 @@ public sealed record JobResult(string Job, string Analysis, ImmutableArray<strin
 
     public SecureAggregationSummary? SecureAggregation { get; init; }
 
-    /// <summary>Counts above 0 and below this number are hidden.</summary>
+    /// <summary>The study's <c>minimum-count</c>.</summary>
     public int MinimumCount { get; init; }
 
-    /// <summary>The figures that <see cref="CellSuppression"/> has hidden, such as <c>terms/sexM</c>, and the tables
-    /// and curves that have such a figure. Null if it has hidden none.</summary>
-    public ImmutableArray<string>? Hidden { get; init; }
+    /// <summary>Rounds the counts of this result. With differential privacy, no rule applies.</summary>
+    [JsonIgnore]
+    public SmallCounts SmallCounts => new(Privacy.Epsilon is null ? MinimumCount : 1);
 
     /// <summary>Everything that a prediction needs except the weights; null for a job without a model.</summary>
     public JsonObject? Model { get; init; }
@@ -159,57 +155,27 @@ public sealed record JobResult(string Job, string Analysis, ImmutableArray<strin
     /// <summary>The words for a name, or else that name.</summary>
     public string Label(string name) => Labels?.GetValueOrDefault(name) ?? name;
 
-    public JobResult AddTerm(Term term, Cells cells) =>
-        Name(new FigureName(FigureName.Terms, term.Name), cells) with { Terms = Terms.Add(term) };
+    /// <summary>Rounds a count, unless it is the total of patients or rows that the job has used.</summary>
+    public PublishedCount RoundTotal(double count)
+    {
+        var isUsedTotal = count == Patients?.Used || count == Patients?.Rows;
+        return isUsedTotal ? PublishedCount.Unrounded(count) : SmallCounts.Round(count);
+    }
 
-    public JobResult AddEffect(Term effect, Cells cells) =>
-        Name(new FigureName(FigureName.Effects, effect.Name), cells) with { Effects = (Effects ?? []).Add(effect) };
+    public JobResult AddTerm(Term term) => this with { Terms = Terms.Add(term) };
+
+    public JobResult AddEffect(Term effect) => this with { Effects = (Effects ?? []).Add(effect) };
 
     /// <summary>The result with a list of effects, even if that list stays empty.</summary>
     public JobResult ExpectEffects() => this with { Effects = Effects ?? [] };
 
-    public JobResult Add(ResultTest test, Cells cells) =>
-        Name(new FigureName(FigureName.Tests, test.Name), cells) with { Tests = (Tests ?? []).Add(test) };
+    public JobResult Add(ResultTest test) => this with { Tests = (Tests ?? []).Add(test) };
 
-    /// <param name="cellsOf">Gets the place of a row, and the name of a column.</param>
-    public JobResult Add(ResultTable table, Func<int, string, Cells> cellsOf)
-    {
-        var named =
-            new NamedCells { ByPlace = (row, k) => cellsOf(row, table.Columns[table.Rows[row].Labels.Length + k]) };
-        return Name(new FigureName(FigureName.Tables, table.Name), named) with { Tables = Tables.Add(table) };
-    }
+    public JobResult Add(ResultTable table) => this with { Tables = Tables.Add(table) };
 
     /// <summary>The result with this curve, unless the curve has no point.</summary>
-    /// <param name="cellsOf">Gets the place of a point, and the name of a column.</param>
-    public JobResult Add(ResultCurve curve, Func<int, string, Cells> cellsOf)
-    {
-        if (curve.Points.Length == 0)
-            return this;
-        var named = new NamedCells { ByPlace = (point, k) => cellsOf(point, curve.Columns[k]) };
-        return Name(FigureName.Of(curve), named) with { Curves = Curves.Add(curve) };
-    }
-
-    /// <param name="cellsOf">Gets the places of two terms.</param>
-    public JobResult WithCovariance(double[][] covariance, Func<int, int, Cells> cellsOf)
-    {
-        var named = Name(new FigureName(FigureName.Covariance), new NamedCells { ByPlace = cellsOf });
-        return named with { Covariance = covariance };
-    }
-
-    /// <summary>Names the cells of a key that <see cref="With"/> has set. If they are small, the key is left out.
-    /// </summary>
-    public JobResult NameCells(string key, Cells cells) => Name(new FigureName(key), cells);
-
-    /// <summary>Names the cells of each number in a key that <see cref="With"/> has set, or in <c>description</c>. A
-    /// hidden number becomes null.</summary>
-    /// <param name="cellsOf">Gets the keys and places that lead to a number, such as columns, 3, mean. It returns null
-    /// for a number that an earlier call has named.</param>
-    public JobResult NameCells(string key, Func<string[], Cells?> cellsOf)
-    {
-        var name = new FigureName(key);
-        var earlier = FindCells(name)?.ByPath;
-        return Name(name, new NamedCells { ByPath = path => cellsOf(path) ?? earlier?.Invoke(path) });
-    }
+    public JobResult Add(ResultCurve curve) =>
+        curve.Points.Length == 0 ? this : this with { Curves = Curves.Add(curve) };
 
     public ResultTable? FindTable(string name) => Tables.FirstOrDefault(table => table.Name == name);
 
@@ -254,25 +220,6 @@ public sealed record JobResult(string Job, string Analysis, ImmutableArray<strin
         var model = Model?.DeepClone().AsObject() ?? [];
         model[key] = value;
         return this with { Model = model };
-    }
-
-    /// <summary>Null if the analysis has not named them.</summary>
-    internal NamedCells? FindCells(FigureName name) => _cells.GetValueOrDefault(name);
-
-    /// <summary>The result without the counts that its figures have named.</summary>
-    internal JobResult ForgetCells() => Keep(_cells.Clear());
-
-    // Two figures of one name rest on the cells of both.
-    private JobResult Name(FigureName name, Cells cells) =>
-        Name(name, new NamedCells { Whole = Cells.Join(FindCells(name)?.Whole ?? Cells.None, cells) });
-
-    private JobResult Name(FigureName name, NamedCells cells) => Keep(_cells.SetItem(name, cells));
-
-    private JobResult Keep(ImmutableDictionary<FigureName, NamedCells> cells)
-    {
-        var copy = this with { };
-        copy._cells = cells;
-        return copy;
     }
 
     /// <summary>One coefficient, with its 95 % interval and its two-sided p-value.</summary>

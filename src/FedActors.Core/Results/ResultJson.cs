@@ -29,7 +29,7 @@ public static class ResultJson
             DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull,
             RespectRequiredConstructorParameters = true,
             RespectNullableAnnotations = true,
-            Converters = { new DoubleOrNull(), new MetricOrNull() },
+            Converters = { new DoubleOrNull(), new MetricOrNull(), new PublishedCount.Optional() },
         };
         // A key that is left out for null cannot be required.
         options.TypeInfoResolver = new DefaultJsonTypeInfoResolver().WithAddedModifier(type =>

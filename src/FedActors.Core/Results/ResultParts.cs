@@ -2,16 +2,17 @@ using System.Collections.Immutable;
 
 namespace FedActors.Core.Results;
 
-/// <summary>The persons of a job, not their rows. A hidden count is NaN.</summary>
+/// <summary>The persons of a job, not their rows.</summary>
 /// <param name="Total">All patients of the hospitals' datasets: used, held out and left out.</param>
-/// <param name="Used">Those that the fit or the description is made of.</param>
+/// <param name="Used">Those that the fit or the description is made of. This count is never rounded.</param>
 /// <param name="Events">Used patients with the outcome; null unless the outcome is an event.</param>
 public sealed record PatientCounts(
-    double Total, double Used, double HeldOut, double? Events, ImmutableArray<LeftOutPatients> LeftOut)
+    PublishedCount Total, double Used, PublishedCount HeldOut, PublishedCount? Events,
+    ImmutableArray<LeftOutPatients> LeftOut)
 {
     /// <summary>The validation patients of a training. They are neither used nor held out. Null if there are none.
     /// </summary>
-    public double? Validation { get; init; }
+    public PublishedCount? Validation { get; init; }
 
     /// <summary>The hospitals that gave a used patient. With noise: those that the filter names, or null.</summary>
     public int? Hospitals { get; init; }
@@ -24,7 +25,7 @@ public sealed record PatientCounts(
 }
 
 /// <param name="Reason"><c>where</c>, or the value that these patients lack.</param>
-public sealed record LeftOutPatients(string Reason, double Patients);
+public sealed record LeftOutPatients(string Reason, PublishedCount Patients);
 
 /// <summary>A published table, as the file holds it. A <see cref="TableSchema{TRow}"/> writes and reads it.</summary>
 /// <param name="Name">Also names its CSV file.</param>

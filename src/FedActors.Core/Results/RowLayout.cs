@@ -33,7 +33,8 @@ internal sealed class RowLayout<TRow>
 
     private IEnumerable<Field> LabelFields => _fields.Where(one => one.Type == typeof(string));
 
-    private IEnumerable<Field> NumberFields => _fields.Where(one => one.Type == typeof(double));
+    private IEnumerable<Field> NumberFields =>
+        _fields.Where(one => one.Type == typeof(double) || one.Type == typeof(PublishedCount));
 
     /// <summary>The names of the labels, then those of the numbers.</summary>
     /// <exception cref="ArgumentException">The rows differ in the columns that the job names.</exception>
@@ -69,6 +70,8 @@ internal sealed class RowLayout<TRow>
                 return labels[field.Column].FirstOrDefault() ?? throw RefuseMissing(field);
             if (field.Type == typeof(double))
                 return known[field].Value;
+            if (field.Type == typeof(PublishedCount))
+                return PublishedCount.Unrounded(known[field].Value);
             if (field.Type == typeof(NamedValue))
                 return Take(field, _ => true);
             return unread.ToImmutableArray();
@@ -91,6 +94,7 @@ internal sealed class RowLayout<TRow>
         {
             string => [],
             double number => [new NamedValue(field.Column, number)],
+            PublishedCount count => [new NamedValue(field.Column, count)],
             NamedValue number => [number],
             ImmutableArray<NamedValue> numbers => numbers,
             _ => throw new NotSupportedException($"{typeof(TRow).Name}.{field.Property.Name} cannot be a column."),

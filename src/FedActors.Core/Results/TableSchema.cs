@@ -6,9 +6,9 @@ namespace FedActors.Core.Results;
 /// <summary>A table of a result, with the record of its rows. An analysis writes records, and a report reads them.
 /// </summary>
 /// <typeparam name="TRow">A positional record. Each parameter is a column, with the parameter's name in camelCase or
-/// with a <see cref="ColumnNameAttribute"/>. A <c>string</c> is a label. A <c>double</c> is a number, and NaN if it is
-/// hidden or undefined. A <see cref="NamedValue"/> is a number whose column the job names. The last parameter may be
-/// an <c>ImmutableArray</c> of those.</typeparam>
+/// with a <see cref="ColumnNameAttribute"/>. A <c>string</c> is a label. A <c>double</c> is an estimate, and NaN if it
+/// is undefined. A count is a <see cref="PublishedCount"/>. A <see cref="NamedValue"/> is a number whose column the job
+/// names. The last parameter may be an <c>ImmutableArray</c> of those.</typeparam>
 /// <param name="name">Also names the CSV file.</param>
 public sealed class TableSchema<TRow>(string name)
 {

@@ -42,8 +42,8 @@ public sealed record JobSettings
         + "With noise, a hub adds the nominal-patients of the hospitals' policies.", Maximum = 1L << 40)]
     public long Patients { get; init; }
 
-    [Setting("A result hides counts of patients above 0 and below this number. The number belongs to the study: "
-        + "a job gets it from there, and cannot have another one. Only a job without a study needs this key.",
+    [Setting("A result rounds its counts to multiples of this number, and gives no estimate for a smaller group. "
+        + "1 gives exact counts. A job gets the number from its study. Only a job without a study needs this key.",
         Minimum = 1, Maximum = StudyRules.LargestMinimumCount)]
     public int MinimumCount { get; init; } = StudyPlan.UsualMinimumCount;
 

@@ -199,9 +199,7 @@ public sealed class AnalysisRun
         var quorum = state.Find<FixedHospitals>() is { } all ? Quorum.NeedingAll(all.ToIds()) : Quorum;
         var summary = new RoundSummary(this, quorum, rounds);
         var result = summary.Complete(_analysis.Finish(state, summary.Begin()));
-        result = summary.WarnOfUninvited(_analysis.Review(state, result, rounds), members);
-        // With noise, no true count may decide anything.
-        return Job.HasNoise ? result.ForgetCells() : CellSuppression.Apply(result);
+        return summary.WarnOfUninvited(_analysis.Review(state, result, rounds), members);
     }
 
     // The inputs of an earlier model follow from that job's sums. So only the job as it is signed counts.

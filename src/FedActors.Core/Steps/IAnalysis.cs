@@ -47,7 +47,7 @@ public interface IAnalysis
     /// <exception cref="FaultException">The sum ends the job.</exception>
     State Update(State state, OpenSum sum);
 
-    /// <summary>Adds the findings to the job's result, each with its <see cref="Cells"/>. It hides nothing.</summary>
+    /// <summary>Adds the findings to the job's result. Each count passes <see cref="SmallCounts.Round"/>.</summary>
     /// <param name="state">The job's last state.</param>
     JobResult Finish(State state, JobResult result);
 

@@ -16,6 +16,9 @@ public sealed record StudyAccess(ImmutableArray<AccessNeed> Needs)
     /// <summary>The <c>maximum-access</c> of the policy that <c>fedactors join</c> writes.</summary>
     public const AccessLevel UsualMaximum = AccessLevel.Planned;
 
+    /// <summary>The <c>minimum-count</c> of that policy. So an officer can approve exact counts.</summary>
+    public const int UsualLeastCount = 1;
+
     public AccessLevel Level => Needs.Select(need => need.Level).DefaultIfEmpty(AccessLevel.Private).Max();
 
     /// <summary>Derives the level. Researchers, simulations, approval pages and the hospital's judge all ask here.

@@ -18,7 +18,6 @@ using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Tables.Faults;
 using FedActors.Tables.Groups;
-using FedActors.Tables.Inputs;
 using FedActors.Tables.Patients;
 
 namespace FedActors.Data.Programs;
@@ -113,19 +112,6 @@ public sealed class PatientFolder
     private List<Column> PathColumns => field ??= [.. _train.Table.Columns.Where(column => column.HoldsPaths)];
 
     private Dictionary<string, PatientFile> FilesByName => field ??= Files.ToDictionary(file => file.Name);
-
-    // A program must not learn from a small class. So its patients get the class that they have joined.
-    private Table JoinClasses(TargetPlan target)
-    {
-        var table = _train.Table;
-        if (target.Joined.IsEmpty)
-            return table;
-        var column = table.Find(target.Column)!;
-        var classes = target.AsInput().ReadLevels(column);
-        int[] codes = [.. Enumerable.Range(0, table.Rows).Select(classes.ReadRow).Select(k => k >= 0 ? (int)k : -1)];
-        var joined = new Column(column.Name, codes, target.Classes) { Declared = column.Declared };
-        return table with { Columns = table.Columns.Replace(column, joined) };
-    }
 
     private IEnumerable<string> ListNames(Column column) =>
         _train.Rows.Concat(_heldOut.Rows).Concat(_validation.Rows).Select(column.Text).OfType<string>();
@@ -237,8 +223,7 @@ public sealed class PatientFolder
         var form = model.Form;
         if (TableRules.FindMismatch(form, _train.Table, isPrivate) is { } misfit)
             throw new FaultException(misfit);
-        var table = JoinClasses(form.Target);
-        return Change(records => records.Usable(form) with { Table = table });
+        return Change(records => records.Usable(form));
     }
 
     private PatientFolder Change(Func<Records, Records> change) =>

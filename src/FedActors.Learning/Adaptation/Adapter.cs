@@ -168,7 +168,7 @@ public sealed class Adapter
         var question = new BaselineQuestion(plan.Form, [.. weights]) { Wanted = _model.Baseline?.Horizon };
         var sums = new double[question.Length];
         question.Count(_patients.Tabulate(plan.Form), sums);
-        return question.Read(sums, minimum: 1);
+        return question.Read(sums);
     }
 
     private IEnumerable<string> ListNotes()

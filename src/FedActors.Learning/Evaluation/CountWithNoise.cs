@@ -50,7 +50,8 @@ public sealed class CountWithNoise(TrainingJob job) : IAnalysis
         var least = Math.Max(job.Job.MinimumCount, Clear * counts.Noise);
         var holdsOut = job.Evaluation.HeldOut > 0 && TestFollows.ChooseTraining(job, state) == PatientSets.Training;
         var heldOut = holdsOut ? Show(state.Find<HeldOutCounts>()?.Total ?? double.NaN) : 0;
-        var patients = new PatientCounts(double.NaN, Show(counts.Unbiased), heldOut, null, []);
+        var patients = new PatientCounts(
+            Total: PublishedCount.Hidden, Show(counts.Unbiased), PublishedCount.Unrounded(heldOut), Events: null, []);
         return result with { Patients = patients with { Noise = Math.Ceiling(counts.Noise * Math.Sqrt(Cells)) } };
 
         double Show(double count) => count < least ? double.NaN : Math.Round(count);

@@ -36,7 +36,6 @@ internal sealed class EvaluateModel(TrainingJob asSigned, Func<State, TrainingJo
         new(asSigned.Job, asSigned.Subgroups, asSigned.Goal.Target, CreateModel)
         {
             CountPatients = state => jobIn(state).Persons,
-            Described = asSigned.Model.IsProgram ? [] : ReachedColumns.List(asSigned.Inputs),
             OwnMetrics = asSigned.Evaluation.Metrics,
             OwnSumsIn = state => EvaluateOwnMetrics.Read(asSigned, state),
         };
@@ -54,8 +53,7 @@ internal sealed class EvaluateModel(TrainingJob asSigned, Func<State, TrainingJo
     {
         if (state.Find<AllowedGroups>() is not { HasSmallTest: true })
             return FindObstacle(job);
-        return $"They have fewer than {job.Job.MinimumCount} test patients, or fewer than {job.Job.MinimumCount} "
-            + "test patients have one of the outcomes. Hold out more patients, or none.";
+        return $"They have fewer than {job.Job.MinimumCount} test patients. Hold out more patients, or none.";
     }
 
     private JobResult WarnOfModel(State state, JobResult result)
@@ -65,7 +63,7 @@ internal sealed class EvaluateModel(TrainingJob asSigned, Func<State, TrainingJo
             result = result.Warn(AnalysisFaults.ModelDoubtful, baseline.ExplainShorterHorizon(horizon.Value));
         if (result.Metrics is not { } metrics)
             return result;
-        return MetricWarnings.WarnOfBias(result, metrics, result.Evaluation!.Patients);
+        return MetricWarnings.WarnOfBias(result, metrics, state.Find<EvaluationSums>()!.Patients);
     }
 
     private string? FindObstacleToPredictions(State state, EvaluationSums? sums)
@@ -91,7 +89,6 @@ internal sealed class EvaluateModel(TrainingJob asSigned, Func<State, TrainingJo
         {
             Outcome = cohort.Outcome,
             Threshold = cohort.Threshold,
-            Population = isHeldOut ? CrossTable.HeldOut : "",
         };
         return new EvaluatedModel(FinalPredictions.CreatePredictor(job, state.Weights, isHeldOut), goal)
         {

@@ -74,7 +74,7 @@ public sealed class EvaluateOwnMetrics(TrainingJob asSigned, Func<State, Trainin
             result = result.Warn(AnalysisFaults.MetricIncomplete,
                 $"The range of '{name}' is so wide that its values were "
                 + $"rounded to steps of {NumberText.Of(sums.Step, 2)}. Declare a narrower range.");
-        var tested = result.Evaluation ?? new EvaluatedPatients(HeldOut: true, sums.Tested);
+        var tested = result.Evaluation ?? new EvaluatedPatients(HeldOut: true, result.RoundTotal(sums.Tested));
         return result.AddOwnMetric(own, sums).WithEvaluation(tested);
     }
 

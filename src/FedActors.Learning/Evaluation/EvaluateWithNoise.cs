@@ -79,7 +79,7 @@ public sealed class EvaluateWithNoise(TrainingJob job)
             + "test had a budget of its own. No patient has spent more than the job's epsilon (parallel composition).");
         result = WarnOfUnevaluated(result, state.Find<HeldOutCounts>()!, test.MeasureNoiseOfCount(found.Noise));
         // The test has counted them with far less noise than the first sum.
-        var tested = result.Metrics!.N;
+        var tested = PublishedCount.Unrounded(result.Metrics!.N);
         result = result with { Patients = result.Patients! with { HeldOut = tested } };
         return result.WithEvaluation(new EvaluatedPatients(HeldOut: true, tested));
     }

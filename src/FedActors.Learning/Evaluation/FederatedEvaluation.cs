@@ -8,10 +8,10 @@
 
 using System.Collections.Immutable;
 using System.Numerics;
+using FedActors.Core.Results;
 using FedActors.Core.VectorCodes;
 using FedActors.Learning.Trainers;
 using FedActors.Statistics.Evaluation;
-using FedActors.Tables.Groups;
 using FedActors.Tables.Inputs;
 
 namespace FedActors.Learning.Evaluation;
@@ -75,14 +75,10 @@ public static class FederatedEvaluation
 
     /// <summary>What the record of a round may show of the metrics that <see cref="Of"/> has given.</summary>
     /// <returns>Null if absent hospitals have left only a small group of cases.</returns>
-    public static Metrics? Show(TrainingJob job, Metrics metrics, ReadOnlySpan<long> counts)
+    public static Metrics? Show(TrainingJob job, Metrics metrics)
     {
-        var minimum = job.Job.MinimumCount;
-        if (new SmallCounts(minimum).IsSmall(metrics.N))
-            return null;
-        var hasPredictions = metrics.Hospitals is not null;
-        var cells = hasPredictions ? Plan(job)!.NameCells(counts[..LocateOwn(job)], minimum) : MetricCells.None;
-        return EvaluationResults.Suppress(metrics, cells, ReadOwn(job, counts[LocateOwn(job)..]), minimum);
+        var small = new SmallCounts(job.Job.MinimumCount);
+        return small.IsSmall(metrics.N) ? null : metrics.RoundCounts(small);
     }
 
     /// <summary>The least number of patients behind a published mean.</summary>

@@ -29,7 +29,7 @@ internal sealed class PatientTableQuestion : ITableQuestion
         _form = decided.Model.Form;
         _isOfProgram = decided.Model.IsProgram;
         HasEvents = decided.Model.Outcome is OutcomeKind.Binary or OutcomeKind.Survival;
-        Table = new TableCounts(ListColumns(), by: null, job.Job.Columns);
+        Table = new TableCounts(ListColumns(), by: null);
         Filled = new FilledValues(job, decided);
     }
 
@@ -43,13 +43,7 @@ internal sealed class PatientTableQuestion : ITableQuestion
 
     public int InputsLeftOut => Math.Max(0, _form.Inputs.Length - MostInputs);
 
-    /// <summary>The tables that the figures of a regression rest on; null for another model.</summary>
-    public Selection? Cells { get; init; }
-
-    /// <summary>The place of their counts, after those of the <see cref="Table"/>.</summary>
-    public int CellsAt => CreateTally().Length + Table.Length;
-
-    public int Length => CellsAt + (Cells is null ? 0 : CohortCounts.Measure(Cells));
+    public int Length => CreateTally().Length + Table.Length;
 
     // Sums of distances from the centre lose fewer digits.
     private double Centre => _form.Target.Centre ?? 0;
@@ -94,8 +88,6 @@ internal sealed class PatientTableQuestion : ITableQuestion
         Filled.Count(Records.All([used, heldOut]), tally.Counts.AsSpan(^Filled.Length));
         tally.Write(answer.Span);
         Table.Count(used).CopyTo(answer[tally.Length..]);
-        if (Cells is not null)
-            Cells.CountPatients(patients).CopyTo(answer[CellsAt..]);
         return ValueTask.CompletedTask;
     }
 

@@ -21,13 +21,7 @@ public sealed class TabulatePatients(TrainingJob job, Func<State, TrainingJob> j
         Sums = [CountGroups.Sums, InputStatistics.Sums, "counts of hospitals that filled in values"],
     };
 
-    /// <summary>Gives further tables that the sum counts; null if the model's figures need none.</summary>
-    public Func<State, Selection?> TablesIn { get; init; } = _ => null;
-
-    /// <summary>The most numbers of those tables.</summary>
-    public long LongestTables { get; init; }
-
-    public VectorLengths Longest => new(PatientTableQuestion.MeasureLongest(job) + LongestTables);
+    public VectorLengths Longest => new(PatientTableQuestion.MeasureLongest(job));
 
     public Step? NextStep(State state) => state.Sums > 0 ? null : jobIn(state).Ask("patients", Ask(state));
 
@@ -41,9 +35,8 @@ public sealed class TabulatePatients(TrainingJob job, Func<State, TrainingJob> j
             outcome = new Spread((outcome.Mean - centre) / scale, outcome.Deviation / scale);
         var share = tally.Counts[PatientTableQuestion.EventRowsAt] / tally.Counts[PatientTableQuestion.RowsAt];
         var threshold = decided.Evaluation.Threshold ?? Metric.ChooseThreshold(share);
-        var table = sum.Totals[tally.Length..question.CellsAt];
-        return state.With(
-            new TrainingCohort(tally, outcome, threshold, [.. table], [.. sum.Totals[question.CellsAt..]]));
+        var table = sum.Totals[tally.Length..question.Length];
+        return state.With(new TrainingCohort(tally, outcome, threshold, [.. table]));
     }
 
     public JobResult Finish(State state, JobResult result)
@@ -67,21 +60,20 @@ public sealed class TabulatePatients(TrainingJob job, Func<State, TrainingJob> j
                 $"The table of patients has only the first {PatientTableQuestion.MostInputs} inputs.");
         if (question.Table.Columns.IsEmpty)
             return result;
-        var statistics = question.Table.Read(cohort.Table) with { Events = result.Patients!.Events };
-        return new TableOne(statistics, []) { HasQuartiles = false }.AddRowsTo(result);
+        var statistics = question.Table.Read(cohort.Table);
+        return new TableOne(statistics, [], result.SmallCounts) { HasQuartiles = false }.AddRowsTo(result);
     }
 
     private PatientTableQuestion Ask(State state) =>
-        _questions.GetValue(jobIn(state), decided => new(job, decided) { Cells = TablesIn(state) });
+        _questions.GetValue(jobIn(state), decided => new(job, decided));
 }
 
 /// <summary>The finding of <see cref="TabulatePatients"/>.</summary>
 /// <param name="Outcome">Of the labels as the model sees them, or of the times of survival.</param>
 /// <param name="Threshold">The probability from which a case counts as positive.</param>
 /// <param name="Table">The totals of <see cref="TableCounts"/>.</param>
-/// <param name="Cells">The <see cref="CohortCounts"/> of <see cref="TabulatePatients.TablesIn"/>.</param>
 [StatePart("training-cohort")]
-internal sealed record TrainingCohort(Tally Tally, Spread Outcome, double Threshold, double[] Table, double[] Cells)
+internal sealed record TrainingCohort(Tally Tally, Spread Outcome, double Threshold, double[] Table)
 {
     public double Used => Tally.Counts[PatientTableQuestion.UsedAt];
 

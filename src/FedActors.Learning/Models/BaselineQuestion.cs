@@ -130,11 +130,9 @@ public sealed record BaselineQuestion(ShortForm Model, ImmutableArray<double> We
     }
 
     /// <summary>The baseline over all hospitals.</summary>
-    /// <remarks>The horizon is <see cref="Wanted"/> if enough patients are observed until then, and else earlier.
+    /// <remarks>The horizon is <see cref="Wanted"/> if a patient is observed until then, and else earlier.
     /// If the job asks for none, it is a round number near the median time.</remarks>
-    /// <param name="minimum">The baseline ends where fewer are observed. No step has fewer events, unless all steps
-    /// until the horizon have.</param>
-    public Baseline Read(ReadOnlySpan<double> sums, int minimum)
+    public Baseline Read(ReadOnlySpan<double> sums)
     {
         var times = new List<double>();
         var hazards = new List<double>();
@@ -161,35 +159,13 @@ public sealed record BaselineQuestion(ShortForm Model, ImmutableArray<double> We
         double SpentByOne(int at) => exposures[at] / (patients - (at == 0 ? 0 : left[at - 1]));
         var horizon = times.Where((time, at) => time <= median && time == Round(time)
             && (left[at] < patients || at > 0 && SpentByOne(at) > 0.75 * SpentByOne(at - 1))).LastOrDefault(median);
-        var followed = left.Count(gone => patients - gone >= minimum);
+        var followed = left.Count(gone => gone < patients);
         if (Wanted is { } wanted)
-            horizon = sums[ReachedAt] >= minimum ? wanted : times[Math.Max(0, followed - 1)];
+            horizon = sums[ReachedAt] > 0 ? wanted : times[Math.Max(0, followed - 1)];
         var end = Math.Min(times.Count, 1 + Math.Max(followed, times.Count(time => time < horizon)));
         // The intervals before the first event say nothing.
         var first = Math.Clamp(hazards.FindIndex(sum => sum > 0) - 1, 0, end - 1);
-        var fine = new Baseline([.. times[first..end]], [.. hazards[first..end]], Math.Min(horizon, times[end - 1]));
-        return JoinSmallSteps(fine, sums[first..end].ToArray(), new SmallCounts(minimum));
-    }
-
-    // The risk until the horizon stays as it is.
-    private static Baseline JoinSmallSteps(Baseline fine, double[] events, SmallCounts small)
-    {
-        var untilHorizon = events[..(fine.Times.Count(time => time < fine.Horizon) + 1)].Sum();
-        var kept = new SortedSet<double>();
-        var untilKept = 0.0;
-        var until = 0.0;
-        foreach (var (time, own) in fine.Times.Zip(events))
-        {
-            until += own;
-            if (small.IsSmall(until - untilKept) || small.IsSmall(Math.Abs(untilHorizon - until)))
-                continue;
-            kept.Add(time);
-            untilKept = until;
-        }
-        if (kept.Count == fine.Times.Length)
-            return fine;
-        kept.Add(fine.Horizon);
-        return fine with { Times = [.. kept], CumulativeHazard = [.. kept.Select(fine.At)] };
+        return new Baseline([.. times[first..end]], [.. hazards[first..end]], Math.Min(horizon, times[end - 1]));
     }
 
     // The share of an interval that lies between a row's entry and its time.

@@ -19,9 +19,9 @@ public static class SelectionResults
         public bool AllHaveTrained => result.HeldOutShare == 0;
 
         public JobResult WithSelectedHospitals(string[] names) =>
-            result.With("selectedHospitals", names).NameCells("selectedHospitals", Cells.None);
+            result.With("selectedHospitals", names);
 
         public JobResult WithHeldOutShare(double share) =>
-            result.With("heldOutShare", share).NameCells("heldOutShare", Cells.None);
+            result.With("heldOutShare", share);
     }
 }

@@ -21,8 +21,7 @@ public sealed class CoxBaseline(Func<State, TrainingJob> jobIn) : IAnalysis
     public Step? NextStep(State state) =>
         state.Sums > 0 ? null : jobIn(state).Ask("baseline", new Questionnaire([Ask(state)]));
 
-    public State Update(State state, OpenSum sum) =>
-        state.With(Ask(state).Read(sum.Totals.AsSpan(), jobIn(state).Job.MinimumCount));
+    public State Update(State state, OpenSum sum) => state.With(Ask(state).Read(sum.Totals.AsSpan()));
 
     public JobResult Finish(State state, JobResult result) =>
         result.AddToModel("baseline", state.Find<Baseline>()!.ToJson());

@@ -19,7 +19,7 @@ public sealed class TrainKind : AnalysisKind<TrainSettings>
 
     public override string Summary => "Trains a model that predicts a target, and tests it on held-out patients.";
 
-    public override int Revision => 1;
+    public override int Revision => 2;
 
     public override bool TrainsWeights => true;
 
@@ -92,10 +92,7 @@ public sealed class TrainKind : AnalysisKind<TrainSettings>
         var tests = ListExactEvaluations(job, inputs.JobIn);
         if (ModelTraits.Of(job.Model.Kind).HasHessian)
         {
-            var regression = new TrainedRegression(job, inputs.JobIn, job.IsExactFit ? patientsPerCoefficient : null)
-            {
-                CellsIn = state => TrainedCells.Of(inputs.JobIn(state), state).Read(state, job.Job.MinimumCount),
-            };
+            var regression = new TrainedRegression(job, inputs.JobIn, job.IsExactFit ? patientsPerCoefficient : null);
             yield return regression;
             if (job.IsExactFit)
                 tests = new Sequence(regression.ListChecks().Concat(tests)).Parts
@@ -108,12 +105,7 @@ public sealed class TrainKind : AnalysisKind<TrainSettings>
     {
         if (job.Model.Kind == ModelKind.Cox)
             yield return new CoxBaseline(jobIn);
-        var isRegression = ModelTraits.Of(job.Model.Kind).HasHessian;
-        yield return new TabulatePatients(job, jobIn)
-        {
-            TablesIn = state => isRegression ? TrainedCells.Of(jobIn(state), state).Tables : null,
-            LongestTables = isRegression ? TrainedCells.MeasureLongest(job.Model.Form) : 0,
-        };
+        yield return new TabulatePatients(job, jobIn);
 
         var hasOwnMetrics = !job.Evaluation.Metrics.IsEmpty;
         // For a job with neither, EvaluateModel says why nothing was tested.

@@ -49,9 +49,6 @@ public sealed class TrainedRegression : IAnalysis
 
     public Disclosure Limits { get; }
 
-    /// <summary>Gives the cells of the coefficients. A job without noise must name them.</summary>
-    public Func<State, ModelCells?> CellsIn { get; init; } = _ => null;
-
     public VectorLengths Longest
     {
         get
@@ -130,8 +127,7 @@ public sealed class TrainedRegression : IAnalysis
             result = result.WithWeights(decided, state.Weights);
         result = result with { Methods = [.. result.Methods, .. DescribeFit(decided, formula, fit.Search!)] };
 
-        var finished = new FinishedFit(
-            formula.Design, new Estimates(formula.Method, fit), state, HasWeights: false, CellsIn(state));
+        var finished = new FinishedFit(formula.Design, new Estimates(formula.Method, fit), state, HasWeights: false);
         var report = new FormulaReport(formula.Model, finished, ListRemedies(fit.Search!))
         {
             HasSeveralRows = fit.Counts is { Overlapping: > 0 },

@@ -35,12 +35,12 @@ public static class TrainingResults
         }
 
         public JobResult WithTraining(TrainingSummary training) =>
-            result.With("training", training).NameCells("training", Cells.None);
+            result.With("training", training);
 
         public JobResult WithTestedModel(Digest model) =>
-            result.With("testedModel", $"{model}").NameCells("testedModel", Cells.None);
+            result.With("testedModel", $"{model}");
 
-        public JobResult WithKeptRound(int round) => result.With("keptRound", round).NameCells("keptRound", Cells.None);
+        public JobResult WithKeptRound(int round) => result.With("keptRound", round);
 
         /// <summary>The result of a job that trains this model.</summary>
         /// <param name="decided">With its inputs decided.</param>

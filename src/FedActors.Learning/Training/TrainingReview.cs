@@ -23,10 +23,9 @@ public static class TrainingReview
             new TrainingSummary(job.Training.Name, iterations.Length, job.Training.Penalty, job.Job.Terms.Seed);
         var included = RoundSummary.CountRounds(iterations);
         var rows = result.Hospitals.Select(name => new ParticipationRow(name, included.GetValueOrDefault(name)));
-        // A loss rests on all training patients, and the metrics of a round have passed the gate already.
         result = result.WithTraining(summary)
-            .Add(TraceTraining(job, iterations), (_, _) => Cells.None)
-            .Add(ParticipationRow.Table.Write(rows), (_, _) => Cells.None);
+            .Add(TraceTraining(job, iterations))
+            .Add(ParticipationRow.Table.Write(rows));
 
         foreach (var fault in TrainingCheck.ListWarnings(job, iterations))
             result = result.Warn(fault.Number, $"{fault.What} {fault.Fix}");

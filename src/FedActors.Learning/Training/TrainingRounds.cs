@@ -71,7 +71,7 @@ public sealed class TrainingRounds(TrainingJob job, Func<State, TrainingJob> job
         // The hospitals have evaluated the model that the round started from.
         if (FederatedEvaluation.Of(decided, sum.Decoded.Counts.AsSpan(), sum.Code) is { } metrics)
         {
-            if (FederatedEvaluation.Show(decided, metrics, sum.Decoded.Counts.AsSpan()) is { } shown)
+            if (FederatedEvaluation.Show(decided, metrics) is { } shown)
                 state = state with { Figures = [shown.ToFigure(decided.Metric)] };
             if (decided.Evaluation.Selects)
                 state = Select(decided, state, metrics);

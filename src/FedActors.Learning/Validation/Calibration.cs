@@ -85,11 +85,9 @@ internal sealed class Calibration
             return result;
         var intercept = new Estimates(CreateInput(state, hasSlope: false)!.Method, _intercept.Read(state));
         var slope = new Estimates(CreateInput(state, hasSlope: true)!.Method, _slope.Read(state));
-        var cells =
-            Evaluator.Create(_modelIn(state).Goal).NameWhole(state.Find<EvaluationSums>()!, result.MinimumCount);
         // A test of "slope = 0" would mislead: the ideal is 1.
-        result = result.AddTerm(intercept.Publish(0, "calibrationIntercept"), cells)
-            .AddTerm(slope.Publish(1, "calibrationSlope") with { P = null }, cells);
+        result = result.AddTerm(intercept.Publish(0, "calibrationIntercept"))
+            .AddTerm(slope.Publish(1, "calibrationSlope") with { P = null });
         if (result.Terms.Any(term => term.StandardError is null))
             result = result.Warn(AnalysisFaults.EstimateMissing, "The calibration has no finite fit. The prediction is "
                 + "the same for all patients, or it tells the outcomes apart perfectly.");
@@ -102,10 +100,10 @@ internal sealed class Calibration
             new("brier", metrics.Brier!.Value),
             new("observedOverExpected", (metrics.ObservedRisk / metrics.PredictedRisk)!.Value),
         ];
-        return result.Add(StatisticRow.Validation.Write(rows), (_, _) => cells).Explain(
+        return result.Add(StatisticRow.Validation.Write(rows)).Explain(
             "The calibration slope comes from a logistic regression of the outcome on the logit of the risk, and the "
             + "calibration intercept from one with this logit as an offset. For both, risks were kept 1e-9 away from 0 "
-            + "and 1. The calibration plot has up to ten groups of equal size; a group with a small cell joins its "
-            + "neighbour. The net benefit treats a patient whose risk is at the threshold or above it.");
+            + "and 1. The calibration plot has up to ten groups of equal size. The net benefit treats a patient "
+            + "whose risk is at the threshold or above it.");
     }
 }

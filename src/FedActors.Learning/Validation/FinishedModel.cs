@@ -29,7 +29,7 @@ public sealed class FinishedModel
         if (_score is not null)
             return;
         if (result.Model is not { } description)
-            throw RefuseHidden(result) ?? Refuse("The result has no model that predicts for other patients.",
+            throw Refuse("The result has no model that predicts for other patients.",
                 "Name a training, or a regression that shows all its coefficients. Models of survival, strata and "
                     + "the effects of a job with noise give no prediction.");
         using var file = openWeights();
@@ -114,11 +114,6 @@ public sealed class FinishedModel
         var columns = dictionary.AddSources(names).Where(name => declared.Find(name) is not null);
         return Score.Declare(target.Trim(), terms, columns, planned);
     }
-
-    private static FaultException? RefuseHidden(JobResult result) => result.Hidden?.Contains("score") != true
-        ? null
-        : Refuse($"The result hides a coefficient, because a cell is below the minimum-count of {result.MinimumCount}.",
-            "Fit the model again without that term, or join its rare values. Its warning names the coefficient.");
 
     private static FaultException Refuse(string what, string fix) =>
         new(new Fault(JobFaults.NoModelToStartFrom, what, "job.model.from", fix));

@@ -1,7 +1,6 @@
 using FedActors.Core.Settings;
 using FedActors.Core.Steps;
 using FedActors.Learning.Models;
-using FedActors.Tables.Formulas;
 using FedActors.Tables.Groups;
 
 namespace FedActors.Learning.Validation;
@@ -15,7 +14,7 @@ public sealed class ValidateKind : AnalysisKind<ValidateSettings>
 
     public override string Summary => "Tests a score or a finished model on all selected patients.";
 
-    public override int Revision => 1;
+    public override int Revision => 2;
 
     protected override bool AllowsNoise => true;
 
@@ -37,6 +36,6 @@ public sealed class ValidateKind : AnalysisKind<ValidateSettings>
     }
 
     protected override IAnalysis Create(ValidateSettings settings, JobContext job) => job.HasNoise
-        ? new ValidationJob(settings, job, ModelChanges.None).ComposeWithNoise()
-        : new Replanning(changes => new ValidationJob(settings, job, changes).Compose());
+        ? new ValidationJob(settings, job).ComposeWithNoise()
+        : new ValidationJob(settings, job).Compose();
 }

@@ -29,11 +29,9 @@ internal sealed class ValidatedModel : IValidated, IHeir
     private readonly ShortForm _form;
     private readonly DataDictionary _dictionary;
     private readonly string _identity;
-    private readonly ModelChanges _changes;
 
-    public ValidatedModel(ValidateSettings settings, JobContext job, ModelChanges changes)
+    public ValidatedModel(ValidateSettings settings, JobContext job)
     {
-        _changes = changes;
         _described = ReadModel(settings.Model, Inheritance.Read(job).Model);
         _job = ReadJob(settings, job, _described);
         _form = _job.Model.Form;
@@ -62,9 +60,7 @@ internal sealed class ValidatedModel : IValidated, IHeir
 
     public TrainingJob Finished => _job;
 
-    public EvaluationGoal Goal => _changes.Joined.IsEmpty
-        ? _job.Goal
-        : _job.Goal with { Target = _job.Goal.Target with { Classes = Classes.Levels } };
+    public EvaluationGoal Goal => _job.Goal;
 
     public TestSubgroups Subgroups => _job.Subgroups;
 
@@ -81,10 +77,6 @@ internal sealed class ValidatedModel : IValidated, IHeir
     };
 
     private TargetPlan Target => _form.Target;
-
-    // The classes of the test. Their members are those of the model.
-    private Expression Classes => field ??=
-        _changes.Join(Key, CompiledForm.ReadVariable(Target.AsInput(), _dictionary).Value with { Joined = [] });
 
     public IEnumerable<Fault> FindFaults(int hospitals) => ModelRules.CheckVersion(_job.Model);
 
@@ -117,15 +109,8 @@ internal sealed class ValidatedModel : IValidated, IHeir
         }
     }
 
-    public Predictor CreatePredictor(State state, Selection selection)
-    {
-        var predict = FinalPredictions.CreatePredictor(_job, state.Weights, usesHeldOut: false);
-        if (_changes.Joined.IsEmpty)
-            return predict;
-        var levels = Enumerable.Range(0, Classes.Levels.Length).ToList();
-        int[] places = [.. Target.Classes.Select(name => levels.Single(k => Classes.ListMembers(k).Contains(name)))];
-        return async (patients, stop) => (await predict(patients, stop))?.JoinClasses(places);
-    }
+    public Predictor CreatePredictor(State state, Selection selection) =>
+        FinalPredictions.CreatePredictor(_job, state.Weights, usesHeldOut: false);
 
     public ValueRange RequireRanges()
     {
@@ -195,9 +180,8 @@ internal sealed class ValidatedModel : IValidated, IHeir
         {
             selection.Need(Key, target);
             selection.Outcome ??= target;
-            var counted = new Variable(Outcome == OutcomeKind.Class ? Classes : target);
-            selection.Count(new Grouping(Key, counted) { Role = GroupRole.Outcome });
-            var classes = target.Levels.Select(Target.Words.Contains).ToList();
+            selection.Count(new Grouping(Key, new Variable(target)) { Role = GroupRole.Outcome });
+            var classes = target.Levels.Select(Target.Classes.Contains).ToList();
             selection.Refuse(target.Test(value => !IsKnown(value, classes)), Key,
                 $"The target '{target.Name}' has values that the model does not know.",
                 "Leave them out with job.where.");

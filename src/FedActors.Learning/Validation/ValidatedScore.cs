@@ -109,7 +109,7 @@ internal sealed class ValidatedScore : IValidated, IHeir
     {
         var target = _target is { Column.Values: [_, var yes] } ? $"{_target.Name} = {yes}" : _target.Name;
         var score = Score.Declare(_target.Name, _prediction.Name, _target.Columns.Concat(_prediction.Columns), _job);
-        return result.WithScore(score, Cells.None).Explain(
+        return result.WithScore(score).Explain(
             $"We tested a fixed prediction of {target}, without refitting it: {_prediction.Name}. If the prediction "
             + "was derived from these patients, the figures are too good.");
     }

@@ -26,9 +26,8 @@ internal sealed class ValidationJob
     private readonly Selection _selection = new();
     private readonly double[] _decisions;
 
-    /// <param name="changes">Only the classes of a model's target can change.</param>
     /// <exception cref="FaultException">The job's settings have a fault.</exception>
-    public ValidationJob(ValidateSettings settings, JobContext job, ModelChanges changes)
+    public ValidationJob(ValidateSettings settings, JobContext job)
     {
         // A client turns model.from into start-from, if it names a job of the same study.
         if (job.Terms.StartFrom is not null && (settings.Prediction is not null || job.Terms.Weights is not null))
@@ -39,7 +38,7 @@ internal sealed class ValidationJob
         _test = settings.Evaluation;
         _validated = settings.Model.Description is null
             ? new ValidatedScore(settings, job)
-            : new ValidatedModel(settings, job, changes);
+            : new ValidatedModel(settings, job);
         _validated.AddTo(_selection);
         if (settings.Thresholds is not null && _validated.Outcome != OutcomeKind.Binary)
             throw SettingFault.Forbid("thresholds", "the target is not yes or no");
@@ -49,10 +48,10 @@ internal sealed class ValidationJob
     public Sequence ComposeWithNoise() =>
         new(new NoisyValidation(_settings, _job, _validated, _selection).ListParts().Append(DeclareSubgroups()));
 
-    public CountedJob Compose()
+    public Sequence Compose()
     {
         var cohort = new CountCohort(_job, _selection, _validated.Finished is null ? null : _validated.Limits.Columns);
-        return new CountedJob(cohort, ListExactParts(cohort));
+        return new Sequence(ListExactParts(cohort).Prepend(cohort));
     }
 
     private IEnumerable<IAnalysis> ListExactParts(CountCohort cohort)

@@ -1,4 +1,3 @@
-
 namespace FedActors.Protocol.Faults;
 
 /// <summary>Faults that any job can have.</summary>
@@ -159,18 +158,6 @@ public static class JobFaults
     /// such steps can carry every row of the patients.</summary>
     /// <remedy>Protect the model like the patients' records. To publish a model, train it with noise.</remedy>
     public static readonly FaultNumber ModelHoldsRows = new(4104, ExitCode.Done);
-
-    /// <summary>A warning in a result. Some figures rest on fewer patients than the study's <c>minimum-count</c>, or
-    /// would reveal such a count. They are hidden. The model is unchanged, and all other figures hold.
-    /// [disclosure.md](disclosure.md#small-counts) explains the rule.</summary>
-    /// <remedy>Say in your paper that small cells are suppressed. If the warning proposes another reference, use it. If
-    /// the patients' consent allows small counts, amend the study's <c>minimum-count</c>.</remedy>
-    public static readonly FaultNumber FiguresHidden = new(4101, ExitCode.Done);
-
-    /// <summary>A warning in a result. An analysis has added a figure without saying which counts of patients it rests
-    /// on. Nothing can tell whether that figure is safe, so it is hidden.</summary>
-    /// <remedy>Report this to the authors of the analysis. They must name the figure's <c>Cells</c>.</remedy>
-    public static readonly FaultNumber FigureWithoutCells = new(4105, ExitCode.Done);
 
     /// <summary>In every attempt at a round, fewer hospitals or patients were left than the job requires. The message
     /// names the hospitals that dropped out and the reasons. The hub also shows this number for a job that is waiting

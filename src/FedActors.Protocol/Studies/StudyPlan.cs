@@ -51,7 +51,7 @@ public sealed record StudyPlan(
     /// the study together. Epsilon covers neither the duration nor the failure of such a job.</summary>
     public int UnplannedJobs { get; init; }
 
-    /// <summary>Results without noise hide counts above 0 and below this number. Each job of the study has it.
+    /// <summary>Results without noise round their counts to multiples of this number. Each job of the study has it.
     /// </summary>
     public int MinimumCount { get; init; } = UsualMinimumCount;
 

@@ -77,8 +77,8 @@ internal sealed class CardWords(ModelCardView card)
                 + "calibration before you use them in another population.";
         if (Model.Form.Inputs.Any(input => StudyPlan.IsHospital(input.Column)))
             yield return "The hospital is an input, so the model predicts only for the hospitals that trained it.";
-        if (Result.Hidden is not null)
-            yield return $"A dash hides a figure that would tell of fewer than {Result.MinimumCount} patients.";
+        if (Result.SmallCounts.Minimum > 1)
+            yield return Result.SmallCounts.Explanation;
         if (HasNoise)
             yield return "The weights contain noise for privacy. The same job would give another model each time.";
     }

@@ -61,7 +61,7 @@ public sealed record ComparedMetrics : EvaluatedMetrics
     /// <param name="metrics">Null if the model could not be made.</param>
     /// <param name="n">The number of held-out cases.</param>
     /// <param name="reason">Why the model could not be made.</param>
-    public static ComparedMetrics Of(Metrics? metrics, long n, string reason) => metrics switch
+    public static ComparedMetrics Of(Metrics? metrics, double n, string reason) => metrics switch
     {
         null => new ComparedMetrics { N = n, Failed = reason },
         ComparedMetrics compared => compared,

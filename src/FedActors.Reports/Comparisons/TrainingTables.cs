@@ -16,11 +16,10 @@ public static class TrainingTables
     {
         if (result.ModelFacts is not { } model || PaperTables.WriteMetrics(result) is not { } metrics)
             return [];
-        if (result.Evaluation is var (isHeldOut, patients))
+        if (result.Evaluation is var (isHeldOut, _))
         {
             var name = isHeldOut ? "Tested patients (held out)" : "Tested patients (also trained on)";
-            var about = result.Privacy.Epsilon is null ? "" : "about ";
-            metrics = metrics with { Rows = [[name, $"{about}{ResultText.Count(patients)}"], .. metrics.Rows] };
+            metrics = metrics with { Rows = [[name, result.WriteTested()], .. metrics.Rows] };
         }
         return [metrics, .. EvaluationTables.List(result, CaseWords.Choose(DataStory.None, model, result.Label))];
     }

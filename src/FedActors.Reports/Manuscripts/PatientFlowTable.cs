@@ -20,14 +20,10 @@ internal static class PatientFlowTable
             rows.Add([NumberedChapter.Name(same), ""]);
             rows.AddRange(ListSteps(same.First().Result));
         }
-        var note = "A patient of several hospitals counts at each of them.";
+        var rounding = counted.Select(chapter => chapter.Result.ExplainCounts()).Except([""]);
+        var note = string.Join(' ', rounding.Append("A patient of several hospitals counts at each of them."));
         if (rows.Exists(row => row.Contains(ResultText.None)))
-            note = $"A dash stands for a hidden count. {note}";
-        // Cell suppression looks at one result. Only the authors can decide which of two they print.
-        var exact = counted.Where(chapter => chapter.Result.Patients!.Noise is null);
-        if (exact.DistinctBy(chapter => double.IsNaN(chapter.Result.Patients!.Total)).Count() > 1)
-            note += " To the authors: the totals of the other analyses give the hidden count away. Before you publish, "
-                + "round the patients of the analysis with a dash, or leave that analysis out.";
+            note = $"A dash stands for an unknown count. {note}";
         return new TextTable("flow", "The flow of patients", ["Analysis", "Patients"], [.. rows]) { Note = note };
     }
 
@@ -44,7 +40,7 @@ internal static class PatientFlowTable
         yield return Count("Analysed", counts.Used);
 
         string[] Count(string step, double patients) =>
-            [$"  {step}{(counts.Noise is null ? "" : " (with noise)")}", ResultText.Count(patients)];
+            [$"  {step}{(counts.Noise is null ? "" : " (with noise)")}", result.WriteCount(patients)];
     }
 
     private static string NameReason(JobResult result, string reason)

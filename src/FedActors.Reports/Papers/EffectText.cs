@@ -63,7 +63,7 @@ internal static class EffectText
         if (result.Privacy.Epsilon is not null)
             return "A dash: the noise hides the figure. ";
         return result.MinimumCount > 1
-            ? $"A dash: the figure would reveal a count below {result.MinimumCount}, or cannot be estimated. "
+            ? $"A dash: the figure cannot be estimated, or its group has fewer than {result.MinimumCount} patients. "
             : "A dash: the figure cannot be estimated. ";
     }
 

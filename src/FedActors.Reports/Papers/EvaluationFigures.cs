@@ -91,7 +91,7 @@ internal static class EvaluationFigures
             + "stay in one group. The further the lines are apart, the better the model tells high risk from low risk.";
         return new Chart("risk-groups", Caption, x, y, [.. groups.Select(group => group.Trace(x.To))])
         {
-            AtRisk = [.. groups.Select(group => new RiskLine(group.Style, group.CountAtRisk))],
+            AtRisk = [.. groups.Select(group => new RiskLine(group.Style, time => group.WriteAtRisk(result, time)))],
         };
     }
 
@@ -105,12 +105,12 @@ internal static class EvaluationFigures
             return new Line([new(0, 1), .. points], Style, $"{Risk} risk", IsStep: true);
         }
 
-        // Small cells can have removed the point of a time. A later one has fewer patients.
-        public double CountAtRisk(double time)
+        // A time has no point if only a few events precede it. A later one has fewer patients.
+        public string WriteAtRisk(JobResult result, double time)
         {
             var width = Points.Select((at, k) => at.Time - (k == 0 ? 0 : Points[k - 1].Time)).Min();
             var next = Points.FirstOrDefault(at => at.Time >= time - 1e-9);
-            return next?.Time <= time + width + 1e-9 ? next.AtRisk : double.NaN;
+            return next?.Time <= time + width + 1e-9 ? result.WriteCount(next.AtRisk) : ResultText.None;
         }
     }
 }

@@ -7,8 +7,6 @@ namespace FedActors.Reports.Papers;
 /// <summary>The tables of an evaluation beside its metrics.</summary>
 internal static class EvaluationTables
 {
-    private const string HiddenShare = "A dash hides a share that would reveal a small count, such as a few mistakes.";
-
     public static IEnumerable<TextTable> List(JobResult result, CaseWords words)
     {
         TextTable[] tables = [WriteThresholds(result, words), WriteLabels(result), WriteConfusion(result)];
@@ -27,14 +25,9 @@ internal static class EvaluationTables
             "Probability", $"{ResultText.Capital(words.Plural)} found (sensitivity)", "Others cleared (specificity)",
             "Right alarms (positive predictive value)",
         ];
-        string[] notes =
-        [
-            result.Hidden?.Contains("tables/thresholds") == true ? HiddenShare : "",
-            result.Formula is null ? "Choose another number with evaluation.threshold." : "",
-        ];
         return new TextTable("thresholds", "From which probability on is there an alarm?", [.. head], [.. rows])
         {
-            Note = string.Join(' ', notes.Where(note => note.Length > 0)),
+            Note = result.Formula is null ? "Choose another number with evaluation.threshold." : "",
         };
     }
 
@@ -48,7 +41,7 @@ internal static class EvaluationTables
         return new TextTable(
             "labels", "Each label", ["Label", "AUROC (95 % CI)", "Sensitivity", "Specificity"], [.. rows])
         {
-            Note = $"A label counts as found from a probability of 50 %. {HiddenShare}",
+            Note = "A label counts as found from a probability of 50 %.",
         };
     }
 
@@ -56,11 +49,11 @@ internal static class EvaluationTables
     {
         var classes = ConfusionRow.Table.Read(result);
         var rows = classes.Select(
-            string[] (row) => [row.Truth, .. row.Predicted.Select(count => ResultText.Count(count.Value))]);
+            string[] (row) => [row.Truth, .. row.Predicted.Select(count => result.WriteCount(count.Value))]);
         return new TextTable(
             "confusion", "The confusion matrix", ["Truth", .. classes.Select(row => row.Truth)], [.. rows])
         {
-            Note = "Each row is a true class. The columns tell what the model says. A dash hides a small count.",
+            Note = result.ExplainCounts("Each row is a true class. The columns tell what the model says."),
         };
     }
 }

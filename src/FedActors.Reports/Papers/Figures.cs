@@ -96,7 +96,7 @@ public static class Figures
         var hasEvents = result.Ratio is not null && effects.CountsEvents;
         if (hasEvents)
             caption += " “Favours” means fewer events.";
-        return CreateForest(result, "subgroups", caption, rows) with
+        return CreateForest(result, "subgroups", result.ExplainCounts(caption), rows) with
         {
             Heads = [.. effects.SubgroupArms, EffectText.Name(result), "p for interaction"],
             CellsBefore = 2,
@@ -161,7 +161,7 @@ public static class Figures
         if (end == 0)
             return null;
         var start = curves[0].IsSurvival ? 1.0 : 0;
-        var shares = curves.SelectMany(curve => curve.Points)
+        var shares = curves.SelectMany(curve => curve.Drawn)
             .SelectMany(point => (double[])[point.Share, point.Low, point.High]);
         var y = Axis.Around(NameMeasure(curves[0]), [0, start, .. shares], 0, 1, isShare: true);
         var grid = GroupCurve.ListTimes(curves);
@@ -169,8 +169,8 @@ public static class Figures
         var x = even is null
             ? Axis.Between(NameTime(result), 0, end)
             : new Axis(NameTime(result), 0, end, [.. even.Select(tick => (tick, ResultText.Short(tick, 6)))]);
-        var atRisk = curves.DistinctBy(curve => curve.Group).Select(
-            curve => new RiskLine(NameStyle(result, curves, curve), curve.CountRemaining, result.Label(curve.Group)));
+        var atRisk = curves.DistinctBy(curve => curve.Group).Select(curve => new RiskLine(
+            NameStyle(result, curves, curve), time => curve.WriteRemaining(result, time), result.Label(curve.Group)));
         // Many bands would hide the lines.
         var hasBands = curves.Count <= MostBands;
         var bands = hasBands ? " The shaded bands are pointwise 95 % confidence intervals." : "";
@@ -179,7 +179,7 @@ public static class Figures
         var joints = isStep ? "" : " Straight lines join the published points.";
         var caption = $"{NameShare(result, curves[0])}.{joints}{bands} The numbers below count the patients who are "
             + "still observed after each time.";
-        return new Chart(curves[0].Kind, caption, x, y, [.. curves.Select(Trace)])
+        return new Chart(curves[0].Kind, result.ExplainCounts(caption), x, y, [.. curves.Select(Trace)])
         {
             Width = 680,
             AtRisk = [.. atRisk],
@@ -188,8 +188,8 @@ public static class Figures
 
         Line Trace(GroupCurve curve)
         {
-            var points = curve.Points.Select(point => new PlotPoint(point.Time, point.Share));
-            var band = curve.Points.Select(point => new BandPoint(point.Time, point.Low, point.High));
+            var points = curve.Drawn.Select(point => new PlotPoint(point.Time, point.Share));
+            var band = curve.Drawn.Select(point => new BandPoint(point.Time, point.Low, point.High));
             var style = NameStyle(result, curves, curve);
             return new Line([new(0, start), .. points], style, result.NameParts(curve.Name), isStep)
             {

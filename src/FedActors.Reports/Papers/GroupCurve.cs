@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using FedActors.Core.Results;
+using FedActors.Reports.Wording;
 using FedActors.Statistics.Survival;
 
 namespace FedActors.Reports.Papers;
@@ -9,6 +10,9 @@ namespace FedActors.Reports.Papers;
 /// <param name="Points">At least one.</param>
 internal sealed record GroupCurve(string Name, bool IsSurvival, ImmutableArray<SurvivalPoint> Points)
 {
+    /// <summary>The points for its figure, by time. They include the printed ones.</summary>
+    public ImmutableArray<DrawnPoint> Drawn { get; private init; } = [];
+
     /// <summary>The name of the curve in the result.</summary>
     public string Kind => IsSurvival ? SurvivalPoint.Survival.Name : SurvivalPoint.Incidence.Name;
 
@@ -23,18 +27,21 @@ internal sealed record GroupCurve(string Name, bool IsSurvival, ImmutableArray<S
            from name in schema.ListGroups(result)
            let shown = schema.Read(result, name).TakeWhile(point => !double.IsNaN(point.Share)).ToImmutableArray()
            where !shown.IsEmpty
-           select new GroupCurve(name, schema == SurvivalPoint.Survival, shown),
+           let drawn = shown.Select(point => new DrawnPoint(point.Time, point.Share, point.Low, point.High))
+               .Union(DrawnPoint.Curve.Read(result, name)).OrderBy(point => point.Time)
+           select new GroupCurve(name, schema == SurvivalPoint.Survival, shown) { Drawn = [.. drawn] },
     ];
 
     /// <summary>The times of the longest curve. The others have the first of them.</summary>
     public static double[] ListTimes(List<GroupCurve> curves) =>
         [.. curves.MaxBy(curve => curve.Points.Length)!.Points.Select(point => point.Time)];
 
-    /// <summary>The patients who are observed beyond a time; NaN if the curve has no point there.</summary>
-    public double CountRemaining(double time)
+    /// <summary>The patients who are observed beyond a time; a dash if the curve has no point there.</summary>
+    public string WriteRemaining(JobResult result, double time)
     {
         if (time == 0)
-            return Points[0].AtRisk;
-        return Points.FirstOrDefault(point => point.Time == time)?.Remaining ?? double.NaN;
+            return result.WriteCount(Points[0].AtRisk);
+        var point = Points.FirstOrDefault(point => point.Time == time);
+        return point is null ? ResultText.None : result.WriteCount(point.Remaining);
     }
 }

@@ -29,9 +29,10 @@ public static class Headline
     /// <summary>Who is in the result, as a sentence.</summary>
     public static string CountPatients(JobResult result)
     {
-        var hasOutcome = result.Description is null && result.Patients?.Events >= 0;
+        var hasOutcome = result.Description is null && result.Patients?.Events?.Value >= 0;
         var outcome = SurvivalPoint.Incidence.ListGroups(result).Any() ? "an event of any cause" : "the outcome";
-        var events = hasOutcome ? $", {ResultText.Count(result.Patients!.Events)} with {outcome}" : "";
+        var events =
+            hasOutcome ? $", {Hedge(result)}{ResultText.Count(result.Patients!.Events)} with {outcome}" : "";
         var hospitals = ResultText.Plural(result.CountHospitals(), "hospital");
         return $"{ResultText.Capital(ResultText.NamePatients(result))} of {hospitals}{events}.";
     }
@@ -58,18 +59,22 @@ public static class Headline
     /// <summary>Puts a unit and "95 % CI" into the cell of a table.</summary>
     internal static string Spell(string cell, string unit = "") => cell.Replace(" (", $"{unit} (95 % CI ");
 
+    private static string Hedge(JobResult result) => result.SmallCounts.Minimum > 1 ? "about " : "";
+
     private static string DescribeGroups(JobResult result, PatientStatistics shown, DataStory story)
     {
-        if (shown.Groups.IsEmpty || shown.Positives < 0)
+        if (shown.Groups.IsEmpty || (shown.Positives is not null && shown.Groups.Any(one => one.Patients < 0)))
             return "";
         var target = result.Label(shown.Target);
         if (shown.Positives is not { } positives)
             return $", in {shown.Groups.Length} groups by “{target}”";
-        var others = ResultText.Count(shown.Patients - positives);
-        var share = ResultText.Percent((double)positives / shown.Patients);
+        var negatives = shown.Groups[0].Patients;
+        var cases = Hedge(result) + ResultText.Count(positives);
+        var others = ResultText.Count(negatives);
+        var share = ResultText.Percent((double)positives / (positives + negatives));
         if (story.Plural.Length > 0)
-            return $": {ResultText.Count(positives)} {story.Plural} ({share}) and {others} others";
-        return $": {ResultText.Count(positives)} with “{target}” ({share}) and {others} without";
+            return $": {cases} {story.Plural} ({share}) and {others} others";
+        return $": {cases} with “{target}” ({share}) and {others} without";
     }
 
     private static string? SummariseTerms(JobResult result)

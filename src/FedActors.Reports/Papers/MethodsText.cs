@@ -25,9 +25,7 @@ public static class MethodsText
         if (result.Privacy.Epsilon is not null)
             yield break;
         yield return "No noise was added, so no mathematical guarantee limits what the figures reveal.";
-        yield return result.MinimumCount > 1
-            ? $"The study hides counts below {result.MinimumCount}, but other results can imply them."
-            : "No small count is hidden.";
+        yield return result.MinimumCount > 1 ? "Exact estimates can imply a hidden count." : "All counts are exact.";
     }
 
     internal static string NameSoftware() =>

@@ -25,9 +25,9 @@ internal sealed class OutcomeTable(JobResult result, ImmutableArray<ArmRow> arms
 
     private static string WritePercent(double share) => ResultText.Fixed(100 * share, 1);
 
-    private static string WriteEvents(ArmRow arm)
+    private string WriteEvents(ArmRow arm)
     {
-        var counts = $"{ResultText.Count(arm.Events)}/{ResultText.Count(arm.Patients)}";
+        var counts = $"{result.WriteCount(arm.Events)}/{result.WriteCount(arm.Patients)}";
         return double.IsFinite(arm.Risk) ? $"{counts} ({WritePercent(arm.Risk)})" : counts;
     }
 
@@ -72,6 +72,8 @@ internal sealed class OutcomeTable(JobResult result, ImmutableArray<ArmRow> arms
         if (HasTwoArms && EffectText.WriteNeeded(_effects.Find("difference", arms[1].Arm)) is var needed
             && needed != ResultText.None)
             note += $"Number needed to treat: {needed}. ";
+        if (result.MinimumCount > 1)
+            note += $"{result.ExplainCounts()} The percentages are exact. ";
         return $"{note}{EffectText.ExplainDash(result, rows)}CI: confidence interval.";
     }
 }

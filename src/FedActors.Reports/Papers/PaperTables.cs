@@ -32,6 +32,7 @@ public static class PaperTables
         ["logLikelihood"] = "Log-likelihood",
         ["nullLogLikelihood"] = "Log-likelihood without terms",
         ["aic"] = "AIC",
+        ["bic"] = "BIC",
         ["events"] = "Events",
         [StatisticRow.HospitalSd] = "Standard deviation between hospitals",
         ["residualSd"] = "Standard deviation within hospitals",
@@ -114,7 +115,7 @@ public static class PaperTables
             hasBaseline ? "A row of the baseline, such as an intercept, is no ratio." : "",
             result.Privacy.Epsilon is null ? "" : "Intervals and p-values include the noise.",
             !hasDash ? "" : "A dash stands for a number that "
-                + $"{(result.Privacy.Epsilon is null ? "is hidden or does not exist" : "the noise hides")}.",
+                + $"{(result.Privacy.Epsilon is null ? "does not exist" : "the noise hides")}.",
             "CI: confidence interval.",
         ];
         return new TextTable(Estimates, title + method, ["Term", EffectText.Name(result), "p"], [.. rows])
@@ -134,12 +135,15 @@ public static class PaperTables
         return "";
     }
 
-    private static TextTable? WriteMissing(JobResult result) =>
-        Write(result, ImputedRow.Table, "Imputed values", ["Variable", "Patients, n (%)"], row =>
-        [
-            result.NameParts(row.Column),
-            $"{ResultText.Count(row.Patients)} ({ResultText.Fixed(100 * row.Patients / result.Patients!.Used, 1)})",
-        ]);
+    private static TextTable? WriteMissing(JobResult result)
+    {
+        return Write(result, ImputedRow.Table, "Imputed values", ["Variable", "Patients, n (%)"],
+            row => [result.NameParts(row.Column), result.WriteCount(row.Patients) + WriteShare(row.Patients)],
+            result.ExplainCounts());
+
+        string WriteShare(double patients) =>
+            double.IsNaN(patients) ? "" : $" ({ResultText.Fixed(100 * patients / result.Patients!.Used, 1)})";
+    }
 
     private static TextTable? WriteTests(JobResult result)
     {
@@ -232,9 +236,7 @@ public static class PaperTables
             result, MedianRow.Table, "Median time to the event", ["Group", $"{Figures.NameTime(result)} (95 % CI)"],
             row => [result.NameParts(row.Group), $"{Spell(row.Median)} ({Spell(row.Lower)} to {Spell(row.Upper)})"]);
         var isReached = MedianRow.Table.Read(result).Any(row => !double.IsNaN(row.Lower));
-        var note = "A dash stands for a time that is not reached, or hidden.";
-        if (result.MinimumCount > 1 && result.Patients?.Noise is null)
-            note += $" The times are approximate: each step of a curve joins at least {result.MinimumCount} events.";
+        var note = "A dash stands for a time that is not reached, or for a group that is too small.";
         return isReached ? table! with { Note = note } : null;
 
         static string Spell(double time) => double.IsNaN(time) ? ResultText.None : ResultText.Short(time, digits: 4);
@@ -245,9 +247,10 @@ public static class PaperTables
         ["Group", "Event", "Patients", "Observed", "Expected"],
         row =>
         [
-            result.NameParts(row.Group), result.NameParts(row.Event), ResultText.Count(row.Patients),
-            ResultText.Count(row.Observed), ResultText.Count(row.Expected),
-        ]);
+            result.NameParts(row.Group), result.NameParts(row.Event), result.WriteCount(row.Patients),
+            result.WriteCount(row.Observed), ResultText.Count(row.Expected),
+        ],
+        result.ExplainCounts());
 
     private static TextTable? WriteBalance(JobResult result)
     {
@@ -264,11 +267,11 @@ public static class PaperTables
         if (table is null)
             return null;
         var sizes = ArmSizeRow.Table.Read(result)
-            .Select(arm => $"{arm.EffectiveSize:#,0} of {arm.Rows:#,0} {arm.Group}");
+            .Select(arm => $"{arm.EffectiveSize:#,0} of {result.WriteCount(arm.Rows)} {arm.Group}");
         return table with
         {
             Note = "Means, and standardised mean differences (SMD) of treated minus untreated. The effective size is "
-                + $"{string.Join(", and ", sizes)}.",
+                + $"{string.Join(", and ", sizes)}. {result.ExplainCounts()}".TrimEnd(),
         };
     }
 
@@ -282,16 +285,26 @@ public static class PaperTables
             ResultText.PValue(row.POfQ), ResultText.Count(row.Hospitals),
         ]);
 
-    private static TextTable? WriteFit(JobResult result) => Write(
-        result, StatisticRow.Fit, "The fit", ["Statistic", "Value"],
-        row => [Statistics.GetValueOrDefault(row.Statistic, row.Statistic), ResultText.Short(row.Value, 6)]);
+    private static TextTable? WriteFit(JobResult result)
+    {
+        var note = StatisticRow.Fit.Read(result).Any(IsCount) ? result.ExplainCounts() : "";
+        return Write(result, StatisticRow.Fit, "The fit", ["Statistic", "Value"],
+            row => [Statistics.GetValueOrDefault(row.Statistic, row.Statistic), WriteValue(row)], note);
+
+        static bool IsCount(StatisticRow row) => row.Statistic == "events";
+
+        string WriteValue(StatisticRow row) =>
+            IsCount(row) ? result.WriteCount(row.Value) : ResultText.Short(row.Value, 6);
+    }
 
     // Null if the result has no such rows.
     private static TextTable? Write<TRow>(
         JobResult result, TableSchema<TRow> schema, string title, ImmutableArray<string> head,
-        Func<TRow, string[]> writeCells)
+        Func<TRow, string[]> writeCells, string note = "")
     {
         var rows = schema.Read(result);
-        return rows.IsEmpty ? null : new TextTable($"{schema.Name}-table", title, head, [.. rows.Select(writeCells)]);
+        if (rows.IsEmpty)
+            return null;
+        return new TextTable($"{schema.Name}-table", title, head, [.. rows.Select(writeCells)]) { Note = note };
     }
 }

@@ -29,7 +29,7 @@ internal static class PerformanceTables
 
     private static TextTable WriteClasses(JobResult result, List<PerformanceRow> rows)
     {
-        var columns = ListColumns(rows, "AUROC");
+        var columns = ListColumns(result, rows, "AUROC");
         var lines = rows.Select(row => WriteLine(row.Class, row, columns));
         return new TextTable("classes", "Each class", ["Class", .. columns.Select(one => one.Head)], [.. lines])
         {
@@ -40,7 +40,7 @@ internal static class PerformanceTables
 
     private static TextTable WriteSubgroups(JobResult result, List<PerformanceRow> rows, bool hasClasses)
     {
-        var columns = ListColumns(rows, hasClasses ? "Macro AUROC" : "AUROC");
+        var columns = ListColumns(result, rows, hasClasses ? "Macro AUROC" : "AUROC");
         var lines = new List<string[]>();
         foreach (var levels in rows.GroupBy(row => row.Subgroup))
         {
@@ -62,7 +62,7 @@ internal static class PerformanceTables
 
     private static TextTable WriteBoth(JobResult result, List<PerformanceRow> rows)
     {
-        var columns = ListColumns(rows, "AUROC");
+        var columns = ListColumns(result, rows, "AUROC");
         var lines = new List<string[]>();
         foreach (var classes in rows.GroupBy(row => $"{result.Label(row.Subgroup)}: {NameLevel(result, row)}"))
         {
@@ -80,8 +80,8 @@ internal static class PerformanceTables
         result.Labels?.GetValueOrDefault($"{row.Subgroup}={row.Level}") ?? row.Level;
 
     private static string ExplainFigures(JobResult result) => result.Privacy.Epsilon is null
-        ? "Brackets hold 95 % confidence intervals. A dash stands for a figure that does not exist, or that would "
-            + "reveal a small count."
+        ? result.ExplainCounts("Brackets hold 95 % confidence intervals. A dash stands for a figure that does not "
+            + "exist, or whose group is too small.")
         : "The figures contain noise, and the 95 % confidence intervals in brackets include it. A dash stands for a "
             + "figure that the noise leaves unknown.";
 
@@ -90,12 +90,12 @@ internal static class PerformanceTables
     private static string[] WriteLine(string title, PerformanceRow row, List<Column> columns) =>
         [title, .. columns.Select(column => column.Write(row))];
 
-    private static List<Column> ListColumns(List<PerformanceRow> rows, string auroc)
+    private static List<Column> ListColumns(JobResult result, List<PerformanceRow> rows, string auroc)
     {
         Column[] all =
         [
-            new("Patients", row => row.Patients, value => ResultText.Count(value)),
-            new("With the outcome", row => row.Events, value => ResultText.Count(value)),
+            new("Patients", row => row.Patients, result.WriteCount) { IsCount = true },
+            new("With the outcome", row => row.Events, result.WriteCount) { IsCount = true },
             new(auroc, row => row.Auroc, value => ResultText.Score(value), row => new(row.AurocLow, row.AurocHigh)),
             new("Sensitivity", row => row.Sensitivity, ResultText.Percent,
                 row => new(row.SensitivityLow, row.SensitivityHigh)),
@@ -124,6 +124,9 @@ internal static class PerformanceTables
         string Head, Func<PerformanceRow, double> Read, Func<double, string> Format,
         Func<PerformanceRow, Interval>? Bound = null)
     {
-        public string Write(PerformanceRow row) => ResultText.WithInterval(Read(row), Bound?.Invoke(row), Format);
+        public bool IsCount { get; init; }
+
+        public string Write(PerformanceRow row) =>
+            IsCount ? Format(Read(row)) : ResultText.WithInterval(Read(row), Bound?.Invoke(row), Format);
     }
 }

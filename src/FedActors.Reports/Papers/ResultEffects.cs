@@ -138,7 +138,8 @@ internal sealed class ResultEffects
         {
             Note = $"The arms show {SubgroupCounts}, and the estimates are adjusted as in the main model. "
                 + "Judge a subgroup by its test of interaction, and not by its own interval. No p-value is adjusted "
-                + $"for multiple tests. {EffectText.ExplainDash(_result, rows)}CI: confidence interval.",
+                + $"for multiple tests. {EffectText.ExplainDash(_result, rows)}"
+                + _result.ExplainCounts("CI: confidence interval."),
         };
     }
 
@@ -212,8 +213,8 @@ internal sealed class ResultEffects
         [WriteCounts(row.Events, row.Patients), WriteCounts(row.ReferenceEvents, row.ReferencePatients)]);
 
     private string WriteCounts(NamedValue events, NamedValue patients) => CountsEvents
-        ? $"{ResultText.Count(events.Value)}/{ResultText.Count(patients.Value)}"
-        : ResultText.Count(patients.Value);
+        ? $"{_result.WriteCount(events.Value)}/{_result.WriteCount(patients.Value)}"
+        : _result.WriteCount(patients.Value);
 
     // The name of an effect of an arm, such as "difference:B".
     private sealed record ArmFigure(string Kind, string Arm)

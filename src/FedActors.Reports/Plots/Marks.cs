@@ -27,4 +27,4 @@ public sealed record Dot(double X, double Y, Interval? Bar = null, string Note =
 
 /// <summary>A line of numbers below a survival curve.</summary>
 /// <param name="CountAt">The patients under observation at a time.</param>
-public sealed record RiskLine(string Style, Func<double, double> CountAt, string Name = "");
+public sealed record RiskLine(string Style, Func<double, string> CountAt, string Name = "");

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using FedActors.Core.Results;
 using FedActors.Core.Steps;
 using FedActors.Core.Studies;
 using FedActors.Protocol.Faults;
@@ -66,7 +67,7 @@ public sealed class AccessWords(StudyPlan plan, ImmutableArray<StudyJob> jobs, l
     [
         new("Results", "The study's people and hospitals. They may publish them."),
         new("Totals", HasExactSums
-            ? "The nodes of the study's hospitals. Totals without noise include the small counts that results hide."
+            ? "The nodes of the study's hospitals. Totals without noise include exact counts, also small ones."
             : "The nodes of the study's hospitals. Each total has noise."),
         new("The hub", "It reads the jobs, with any weights or score that they bring. Totals and results are encrypted "
             + $"against it, unless one of the {plan.Hospitals.Length} hospitals runs it or helps it."),
@@ -77,8 +78,9 @@ public sealed class AccessWords(StudyPlan plan, ImmutableArray<StudyJob> jobs, l
     {
         if (HasExactSums)
             yield return "Without noise, a crafted job or a hospital that steers a sum can reveal a patient. So can "
-                + "the difference between two results: between two populations, or through missing values. Rates and "
-                + "curves can imply hidden counts. No minimum count prevents this.";
+                + "the difference between two results: between two populations, or through missing values. A reader "
+                + "can derive a small count from an exact estimate, and partner hospitals see event times. No minimum "
+                + "count prevents this.";
         if (plan.Budget is null)
             yield break;
         yield return "An epsilon up to 1 is strong protection, up to 4 moderate, up to 8 weak, and above 8 hardly "
@@ -94,8 +96,8 @@ public sealed class AccessWords(StudyPlan plan, ImmutableArray<StudyJob> jobs, l
                 $"All jobs with noise together stay within {budget}, if {Colluding} the hub.");
         if (HasExactSums)
             yield return new("Small counts", plan.MinimumCount > 1
-                ? $"Results without noise hide counts below {plan.MinimumCount}. That is no guarantee."
-                : "Results without noise hide no count, because minimum-count is 1.");
+                ? $"{new SmallCounts(plan.MinimumCount).Explanation} Estimates are exact, so that is no guarantee."
+                : "Results without noise have exact counts, because minimum-count is 1.");
     }
 
     private static Fact MarkAsNew(Fact risk) => risk with { Text = $"NEW. {risk.Text}" };
@@ -107,8 +109,8 @@ public sealed class AccessWords(StudyPlan plan, ImmutableArray<StudyJob> jobs, l
     {
         AccessLevel.Private => $"Epsilon bounds what this study reveals about a patient, if {Colluding} the hub, and "
             + "approved scripts are honest.",
-        AccessLevel.Planned => "Results hide small counts, but have no mathematical guarantee. Readers who compare "
-            + "results, and partner hospitals, can learn about single patients, even whole rows.",
+        AccessLevel.Planned => "Estimates are exact, and have no mathematical guarantee. Readers can derive small "
+            + "counts, and partner hospitals see event times. Both can learn about single patients, even whole rows.",
         _ => "These people and hospitals can reconstruct all rows of the listed columns, and nobody sees their "
             + "questions beforehand. Approve only if you would give them these rows under a pseudonym.",
     };
@@ -122,9 +124,6 @@ public sealed class AccessWords(StudyPlan plan, ImmutableArray<StudyJob> jobs, l
         AccessFeature.MissingHospitals => NameRisk("MISSING HOSPITALS", need.Jobs,
             "A sum without noise may lack a hospital, also from the start. The hub and one hospital can then subtract "
                 + "two sums, and so read each hospital's own."),
-        AccessFeature.LowMinimumCount => NameRisk("SMALL COUNTS", need.Jobs,
-            $"Results may show groups of fewer than {leastCount} patients, which is the policy's minimum-count. The "
-                + $"study has minimum-count = {plan.MinimumCount}."),
         _ => null,
     };
 
@@ -135,6 +134,11 @@ public sealed class AccessWords(StudyPlan plan, ImmutableArray<StudyJob> jobs, l
 
     private IEnumerable<Fact> ListRisksOfJobs()
     {
+        var usual = Math.Max(StudyPlan.UsualMinimumCount, leastCount);
+        if (HasExactSums && plan.MinimumCount < usual)
+            yield return new Fact("SMALL COUNTS",
+                $"Results may show counts and estimates of groups with fewer than {usual} patients. The study has "
+                    + $"minimum-count = {plan.MinimumCount}.");
         if (plan.UnplannedJobs > 0)
             yield return new Fact("UNPLANNED JOBS",
                 $"Up to {ResultText.Plural(plan.UnplannedJobs, "job")} with differential privacy may run that no "

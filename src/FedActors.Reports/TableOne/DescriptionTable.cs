@@ -16,13 +16,14 @@ internal sealed class DescriptionTable
     private readonly JobResult _result;
     private readonly PatientsRow _patients;
     private readonly ILookup<string, PatientsRow> _byColumn;
-    private readonly TableOneRows _rows = new();
+    private readonly TableOneRows _rows;
     private readonly bool _isBrief;
 
     private DescriptionTable(JobResult result, bool isBrief)
     {
         _isBrief = isBrief;
         _result = result;
+        _rows = new TableOneRows(result.WriteCount);
         _byColumn = PatientsRow.Table.Read(result).ToLookup(row => row.Column);
         _patients = _byColumn[""].Single();
     }
@@ -51,7 +52,7 @@ internal sealed class DescriptionTable
     {
         foreach (var column in _byColumn.Where(rows => rows.Key.Length > 0))
             AddColumn(column.Key, column.First().Statistic);
-        var groups = TableOneRows.NameGroups(_result, _patients).Zip(Sizes, TableOneRows.NameGroup);
+        var groups = TableOneRows.NameGroups(_result, _patients).Zip(Sizes, _rows.NameGroup);
         string[] tests = HasTests ? ["p", "Test", "SMD"] : [];
         return _rows.ToTable(
             "table-1", TableOneRows.NameTable(_result), [.. groups, .. tests]) with
@@ -65,17 +66,12 @@ internal sealed class DescriptionTable
             sentences.Add("SMD: standardised mean difference.");
         if (_isBrief && _byColumn.Any(column => IsSkewed(column.Key)))
             sentences.Add("A skewed number has its median.");
-        if (_result.MinimumCount > 1 && (!_isBrief || _rows.HasDash))
-            sentences.Add($"A dash hides a figure that tells of fewer than {_result.MinimumCount} patients, or would "
-                + "reveal one.");
-        if (_byColumn.SelectMany(rows => rows).Any(HasCountWithoutShare))
-            sentences.Add(
-                "≥: the exact share would reveal how many values are missing, so this one is of all patients.");
+        if (_result.MinimumCount > 1 && _rows.HasDash)
+            sentences.Add($"A group of fewer than {_result.MinimumCount} patients has no estimate.");
+        if (_result.MinimumCount > 1)
+            sentences.Add($"{_result.SmallCounts.Explanation} Shares come from the rounded counts.");
         return string.Join(' ', sentences);
     }
-
-    private bool HasCountWithoutShare(PatientsRow row) => row.Statistic == "share"
-        && ReadShares(row.Column, row.Value).Any(one => one is { Count: > 0, Share: double.NaN });
 
     // The first row of a column tells its kind.
     private void AddColumn(string column, string statistic)
@@ -94,7 +90,8 @@ internal sealed class DescriptionTable
     private void AddYesOrNo(string column, string title)
     {
         var known = Sizes.Zip(Read(column, "missing"), (patients, missing) => patients - missing);
-        if (_isBrief && ReadOverall(column, "missing") == 0)
+        // The difference of two rounded counts is not the denominator of the share.
+        if (_result.MinimumCount > 1 || (_isBrief && ReadOverall(column, "missing") == 0))
             _rows.AddShares(title, ReadShares(column, "yes"));
         else
             _rows.AddFractions(title, ReadShares(column, "yes"), known);
@@ -155,8 +152,8 @@ internal sealed class DescriptionTable
     }
 
     private IEnumerable<CountAndShare> ReadShares(string column, string value) =>
-        Read(column, "patients", value).Zip(Read(column, "share", value), Sizes)
-            .Select(one => new CountAndShare(one.First, one.Second, one.Third));
+        Read(column, "patients", value)
+            .Zip(Read(column, "share", value), (count, share) => new CountAndShare(count, share));
 
     private double ReadOverall(string column, string statistic) =>
         _byColumn[column].FirstOrDefault(row => row.Value == "" && row.Statistic == statistic)?.All ?? double.NaN;

@@ -13,7 +13,7 @@ public sealed class HospitalsTable
     private const int MostHospitals = 8, MostValues = 6, MostInputs = 60;
 
     private readonly Records[] _groups;                                         // all patients come first
-    private readonly TableOneRows _rows = new();
+    private readonly TableOneRows _rows = new(count => ResultText.Count(count));
 
     private HospitalsTable(Records[] groups) => _groups = groups;
 
@@ -31,10 +31,10 @@ public sealed class HospitalsTable
         }
         foreach (var input in form.Inputs.Take(MostInputs))
             table.Add(input, input.Column);
-        var note = $"Only a simulation has this table. It hides no small count. {TableOneRows.Legend}";
+        var note = $"Only a simulation has this table. Its counts are exact. {TableOneRows.Legend}";
         if (form.Inputs.Length > MostInputs)
             note += $" Columns that are not in this table: {ResultText.Count(form.Inputs.Length - MostInputs)}.";
-        var heads = groups.Zip(table._groups, (group, records) => TableOneRows.NameGroup(group.Name, records.Count));
+        var heads = groups.Zip(table._groups, (group, records) => table._rows.NameGroup(group.Name, records.Count));
         return table._rows.ToTable("hospitals-patients", "Table 1, by hospital", heads) with { Note = note };
     }
 

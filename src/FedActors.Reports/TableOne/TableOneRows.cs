@@ -8,7 +8,7 @@ namespace FedActors.Reports.TableOne;
 
 /// <summary>Builds the rows of a Table 1. Every table of patients has these labels and this rounding. Each list of
 /// figures has one entry for each column, and all patients come first. NaN stands for a hidden figure.</summary>
-internal sealed class TableOneRows
+internal sealed class TableOneRows(Func<double, string> writeCount)
 {
     public const string Legend = "Shares are of the patients with a value. SD: standard deviation.";
 
@@ -39,9 +39,7 @@ internal sealed class TableOneRows
     /// <param name="known">The patients with a value.</param>
     public void AddFractions(string name, IEnumerable<CountAndShare> figures, IEnumerable<double> known) =>
         Add($"{name}, n/N (%)",
-            figures.Zip(known, (figure, patients) => double.IsNaN(figure.Count + figure.Share + patients)
-            ? WriteShare(figure)
-            : WriteShare(figure).Replace(" (", $"/{ResultText.Count(patients)} (")));
+            figures.Zip(known, (figure, patients) => WriteShare(figure).Replace(" (", $"/{writeCount(patients)} (")));
 
     /// <summary>A category. <see cref="AddValue"/> adds its values.</summary>
     public void AddCategory(string name) => Add($"{name}, n (%)", []);
@@ -67,8 +65,7 @@ internal sealed class TableOneRows
         Add($"{lead}median (quartiles)", figures.Select(figure => WriteMedian(figure, decimals)));
     }
 
-    public void AddMissing(IEnumerable<double> counts) =>
-        Add("  missing, n", counts.Select(count => ResultText.Count(count)));
+    public void AddMissing(IEnumerable<double> counts) => Add("  missing, n", counts.Select(writeCount));
 
     /// <summary>Puts more cells into the last row, from this column of the table on.</summary>
     public void Extend(int column, IEnumerable<string> cells) => _rows[^1] = [.. Pad(_rows[^1], column), .. cells];
@@ -81,7 +78,8 @@ internal sealed class TableOneRows
     }
 
     /// <summary>The head of a column of patients.</summary>
-    public static string NameGroup(string group, double patients) => $"{group} (n = {ResultText.Count(patients)})";
+    public string NameGroup(string group, double patients) =>
+        $"{group} (n {(double.IsNaN(patients) ? "" : "= ")}{writeCount(patients)})";
 
     private void Add(string label, IEnumerable<string> cells) => _rows.Add([label, .. cells]);
 
@@ -91,13 +89,10 @@ internal sealed class TableOneRows
     private static int ChooseDecimals(double deviation) =>
         deviation > 0 ? (int)Math.Ceiling(1.7 - Math.Log10(deviation)) : 1;
 
-    private static string WriteShare(CountAndShare figure)
+    private string WriteShare(CountAndShare figure)
     {
-        var count = ResultText.Count(figure.Count);
-        if (double.IsFinite(figure.Share))
-            return $"{count} ({ResultText.Fixed(100 * figure.Share, 1)})";
-        var least = Math.Floor(1000 * figure.Count / figure.Patients) / 10;
-        return double.IsFinite(least) ? $"{count} (≥{ResultText.Fixed(least, 1)})" : count;
+        var count = writeCount(figure.Count);
+        return double.IsFinite(figure.Share) ? $"{count} ({ResultText.Fixed(100 * figure.Share, 1)})" : count;
     }
 
     private static string WriteMean(MeanAndDeviation figure, int decimals)
@@ -112,8 +107,7 @@ internal sealed class TableOneRows
 }
 
 /// <param name="Share">From 0 to 1.</param>
-/// <param name="Patients">With or without a value. They bound a hidden share.</param>
-internal sealed record CountAndShare(double Count, double Share, double Patients = double.NaN);
+internal sealed record CountAndShare(double Count, double Share);
 
 internal sealed record MeanAndDeviation(double Mean, double Deviation);
 

@@ -20,6 +20,23 @@ public static class ResultText
         _ => "patients",
     };
 
+    /// <summary>A published count of this result. A hidden one reads "≤7", or has a dash if noise hides it.</summary>
+    public static string WriteCount(this JobResult result, double count) =>
+        result.SmallCounts.Minimum > 1 ? result.SmallCounts.Write(count) : Count(count);
+
+    /// <summary>The patients of the hospitals' test, with "about" if their count is noisy or rounded.</summary>
+    public static string WriteTested(this JobResult result)
+    {
+        var patients = result.Evaluation?.Patients ?? PublishedCount.Hidden;
+        var isRounded = result.MinimumCount > 1 && patients > 0 && patients.Value != result.Patients?.Used;
+        var hedge = isRounded || result.Privacy.Epsilon is not null ? "about " : "";
+        return hedge + result.WriteCount(patients);
+    }
+
+    /// <summary>The note of a table with counts, and then how these were rounded.</summary>
+    public static string ExplainCounts(this JobResult result, string note = "") =>
+        $"{note} {result.SmallCounts.Explanation}".Trim();
+
     /// <summary>1 round, 2 rounds.</summary>
     public static string Plural(long count, string noun) => $"{count:#,0} {noun}{(count == 1 ? "" : "s")}";
 

@@ -69,7 +69,7 @@ internal static class StudyText
         yield return plan.Explore.Jobs == 0
             ? "Explore:      none"
             : $"Explore:      {plan.Explore.Jobs} jobs of {string.Join(", ", plan.Explore.Analyses)}";
-        yield return $"Small counts: below {plan.MinimumCount}";
+        yield return $"Minimum count: {plan.MinimumCount}";
         yield return $"Budget:       {plan.Budget?.ToString() ?? "none, so no job has noise"}";
         if (plan.Budget is not null)
             yield return $"Unplanned:    {plan.UnplannedJobs} with differential privacy may run without a decision";

@@ -90,7 +90,8 @@ public sealed class SiteFiles(string folder)
           # planned: also jobs without noise that the officer has seen. Their readers can learn about single patients.
           # trusted: the researchers and the other hospitals can reconstruct your patients' rows.
           maximum-access = {{MaximumAccess}}
-          minimum-count = 5
+          # The lowest minimum-count that a study may ask for. With 1, your data officer can approve exact counts.
+          minimum-count = 1
 
           # CHECK: studies with noise are possible. Set nominal-patients to a public, rounded number of your patients,
           # and check the budget. Above 10000, also set delta-lifetime to at most 0.1 / nominal-patients.

@@ -10,7 +10,6 @@ using FedActors.Learning.Trainers;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.SecureSum;
-using FedActors.Protocol.Studies;
 using FedActors.Simulation.Federation;
 using FedActors.Tables.Patients;
 
@@ -50,7 +49,7 @@ public sealed record OpenedJob(
         new JobOpener(file, options).Open(cancel);
 
     /// <summary>The access level of a study that plans only this job, at hospitals with a new policy.</summary>
-    public StudyAccess Access => StudyAccess.Derive(Run, Roster, StudyPlan.UsualMinimumCount);
+    public StudyAccess Access => StudyAccess.Derive(Run, Roster, StudyAccess.UsualLeastCount);
 
     /// <summary>Names a level that a new policy allows. Null for a higher one, which is among the notes.</summary>
     public string? DescribeUsualAccess() => Access.Level <= StudyAccess.UsualMaximum ? $"{Access}" : null;

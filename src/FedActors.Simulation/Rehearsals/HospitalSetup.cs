@@ -75,6 +75,7 @@ public sealed class HospitalSetup(RehearsedJob job, RehearsedHospital hospital, 
               nominal-patients = {{hospital.NominalPatients}}
               maximum-access = {{EnumText.Of(MaximumAccess)}}
               patients-per-coefficient = 1
+              minimum-count = 1
               modes = [patient-local, patient-distributed]
               epsilon-lifetime = {{LifetimeEpsilon}}
               epsilon-per-job = {{Math.Min(LifetimeEpsilon, SimulatedPrivacy.EpsilonPerJob)}}

@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using System.Text.Json.Serialization;
 
 namespace FedActors.Statistics.Describe;
 
@@ -26,17 +25,4 @@ public sealed record ColumnDescription(
 
     /// <summary>Patients with a value in each of <see cref="PatientStatistics.Groups"/>.</summary>
     public ImmutableArray<long> KnownByTarget { get; init; } = [];
-
-    /// <summary>Whether a small group has kept the column out of all sums. It then has no figure.</summary>
-    [JsonIgnore]
-    public bool IsLeftOut { get; init; }
-
-    /// <summary>For numbers of which most lie close together: the patients with other values. Else 0. Mean and
-    /// deviation tell the values of these patients.</summary>
-    [JsonIgnore]
-    public long Unusual { get; init; }
-
-    /// <summary>The same in each of <see cref="PatientStatistics.Groups"/>; empty if no sum has told it.</summary>
-    [JsonIgnore]
-    public ImmutableArray<long> UnusualByTarget { get; init; } = [];
 }

@@ -15,23 +15,12 @@ public sealed record ColumnHistogram(
     {
         Quantiles = [.. Histogram.Shares.Select(share => Bins.FindQuantile(All, share))],
         MediansByTarget = [.. ByGroup.Select(counts => Bins.FindQuantile(counts, 0.5))],
-        Unusual = CountRarest(All) ?? Bins.CountUnusual(All, Column.Deviation),
-        UnusualByTarget =
-            [.. ByGroup.Select(counts => CountRarest(counts) ?? CountOthers(counts))],
     };
 
-    /// <summary>One for each group, and then one for all patients. An empty or a small group has null, so it stays
-    /// out of the sum.</summary>
-    public QuartileCounts?[] PlanQuartiles(int minimum) =>
+    /// <summary>One for each group, and then one for all patients. An empty group has null.</summary>
+    public QuartileCounts?[] PlanQuartiles() =>
     [
         .. ByGroup.Append(All).Select(
-            counts => counts.Sum() >= minimum ? QuartileCounts.Refine(Bins, counts, Column.Mean) : null),
+            counts => counts.Sum() > 0 ? QuartileCounts.Refine(Bins, counts, Column.Mean) : null),
     ];
-
-    private static long CountOthers(ImmutableArray<long> counts) =>
-        2 * counts.Max() > counts.Sum() ? counts.Sum() - counts.Max() : 0;
-
-    // The patients, the mean and the deviation determine the counts of up to three values. Null for other columns.
-    private static long? CountRarest(ImmutableArray<long> counts) =>
-        counts.RemoveAll(count => count == 0) is { Length: 2 or 3 } values ? values.Min() : null;
 }

@@ -17,7 +17,7 @@ public sealed class DescribeKind : AnalysisKind<DescribeSettings>
 
     public override string Summary => "Describes the patients: their flow, and Table 1.";
 
-    public override int Revision => 1;
+    public override int Revision => 2;
 
     protected override bool AllowsNoise => true;
 

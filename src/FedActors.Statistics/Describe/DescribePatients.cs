@@ -1,7 +1,6 @@
 using System.Collections.Immutable;
 using FedActors.Core.Results;
 using FedActors.Core.Steps;
-using FedActors.Protocol.Studies;
 using FedActors.Tables.Formulas;
 using FedActors.Tables.Faults;
 using FedActors.Tables.Groups;
@@ -19,9 +18,6 @@ internal sealed class DescribePatients(JobInputs inputs, CountCohort cohort) : I
 {
     /// <inheritdoc cref="Disclosure.Work"/>
     internal const string Work = "describes the patients in a table";
-
-    // A category that is left out lists so many values. More are names or codes.
-    private const int MostEmptyRows = 8;
 
     public Disclosure Limits => new(MostRounds: 3)
     {
@@ -60,9 +56,8 @@ internal sealed class DescribePatients(JobInputs inputs, CountCohort cohort) : I
         var histograms = quantiles.ReadHistograms(ReadTotals(state, sum: 1));
         var refined = quantiles.ReadQuartiles(histograms, ReadTotals(state, sum: 2));
         var counts = cohort.Read(state);
-        var statistics = AddLeftOutColumns(quantiles.Describe(refined)) with
+        var statistics = quantiles.Describe(refined) with
         {
-            Excluded = (long)counts.Excluded,
             LeftOut = (long)(counts.Candidates - counts.Used),
             Needed = [.. inputs.Form.Needed],
         };
@@ -81,15 +76,14 @@ internal sealed class DescribePatients(JobInputs inputs, CountCohort cohort) : I
     }
 
     // A target that does not divide the patients into groups is described like an input.
-    private TableCounts PlanTable(ShortForm form, bool divides)
+    private static TableCounts PlanTable(ShortForm form, bool divides)
     {
-        var dictionary = inputs.Job.Columns;
         if (form.Target.Column.Length == 0)
-            return new TableCounts(form.Inputs, by: null, dictionary);
+            return new TableCounts(form.Inputs, by: null);
         var target = form.Target.AsInput();
         return divides
-            ? new TableCounts(form.Inputs, target, dictionary)
-            : new TableCounts([target, .. form.Inputs], by: null, dictionary);
+            ? new TableCounts(form.Inputs, target)
+            : new TableCounts([target, .. form.Inputs], by: null);
     }
 
     private static bool MayDivide(TargetPlan target) => target.AsInput().Kind != ColumnKind.Category
@@ -99,42 +93,10 @@ internal sealed class DescribePatients(JobInputs inputs, CountCohort cohort) : I
     private static ImmutableArray<double> ReadTotals(State state, int sum) =>
         state.Find<Sums>()!.Totals.Skip(sum).FirstOrDefault([]);
 
-    // The columns without their small groups.
     private TableCounts PlanTable(State state)
     {
         var allowed = state.Find<AllowedGroups>()!;
         return PlanTable(allowed.Form, allowed.OutcomeMakesGroups && MayDivide(inputs.Form.Target));
-    }
-
-    // A reader must see what the job asked for. A target that divides no patients comes first.
-    private PatientStatistics AddLeftOutColumns(PatientStatistics described)
-    {
-        var (asked, target) = inputs.Form;
-        if (target.Column.Length > 0 && described.Target.Length == 0)
-            asked = asked.Insert(0, target.AsInput());
-        var found = described.Columns.ToLookup(column => column.Column);
-        var groups = described.Groups.Length;
-        return described with
-        {
-            Columns = [.. asked.Select(input => found[input.Column].FirstOrDefault() ?? LeaveOut(input, groups))],
-        };
-    }
-
-    private ColumnDescription LeaveOut(InputPlan input, int groups)
-    {
-        var column = new ColumnDescription(input.Column, input.Unit, -1, -1, double.NaN, double.NaN, [], [], [])
-        {
-            IsLeftOut = true,
-        };
-        if (input.Kind == ColumnKind.Category)
-        {
-            var words = input.Values.Select(word => new WordCount(word, -1, [.. Enumerable.Repeat(-1L, groups)]));
-            return input.Values.Length > MostEmptyRows ? column : column with { Words = [.. words] };
-        }
-        column = column with { MediansByTarget = [.. Enumerable.Repeat(double.NaN, groups)] };
-        if (inputs.Job.Columns.Find(input.Column)?.Type == ColumnType.Boolean)
-            return column with { IsBinary = true };
-        return column with { Quantiles = [.. Histogram.Shares.Select(_ => double.NaN)] };
     }
 
     private long MeasureLongest(bool divides)
@@ -146,7 +108,7 @@ internal sealed class DescribePatients(JobInputs inputs, CountCohort cohort) : I
     private TableQuantiles PlanQuantiles(State state)
     {
         var table = PlanTable(state);
-        return new TableQuantiles(table, table.Read(ReadTotals(state, sum: 0).AsSpan()), inputs.Job.MinimumCount);
+        return new TableQuantiles(table, table.Read(ReadTotals(state, sum: 0).AsSpan()));
     }
 
     private SumStep? Ask(string name, int length, Func<Records, double[]> count)

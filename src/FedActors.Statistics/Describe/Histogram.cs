@@ -13,7 +13,7 @@ namespace FedActors.Statistics.Describe;
 /// <param name="Edges">A bin lies below the first edge, between two edges, or from the last one on.</param>
 public sealed record Histogram(ImmutableArray<double> Edges)
 {
-    private const int Bins = 60, MostBeyond = 5;
+    private const int Bins = 60;
     private const double HalfWidth = 3;                                         // deviations on each side of the mean
     private const double Growth = 1.25;                                         // of bins near 0
     private const double TailGrowth = 1.15;                                     // of bins far from the mean
@@ -24,8 +24,7 @@ public sealed record Histogram(ImmutableArray<double> Edges)
     public int Length => Edges.Length + 1;
 
     /// <summary>Chooses the bins from the mean and the deviation.</summary>
-    /// <param name="minimum">The study's minimum count. With 1, every value lies between two edges.</param>
-    public static Histogram Fit(ColumnDescription column, int minimum)
+    public static Histogram Fit(ColumnDescription column)
     {
         var middle = column.Mean;
         var deviation = column.Deviation * Math.Sqrt((column.Known - 1.0) / column.Known);
@@ -36,7 +35,7 @@ public sealed record Histogram(ImmutableArray<double> Edges)
             var fine = Enumerable.Range(0, Bins).Select(k => 2 * width * PortableMath.Raise(Growth, -k)).ToList();
             edges = edges.Append(0).Concat(fine).Concat(middle < 0 ? fine.Select(edge => -edge) : []);
         }
-        var tail = ListTail(column.Known, Math.Min(minimum, MostBeyond))
+        var tail = ListTail(column.Known)
             .SelectMany(far => new[] { middle - far * deviation, middle + far * deviation });
         var first = Math.Floor(middle - Bins / 2 * width);
         var last = Math.Ceiling(middle + Bins / 2 * width);
@@ -56,17 +55,6 @@ public sealed record Histogram(ImmutableArray<double> Edges)
             counts[at >= 0 ? at + 1 : ~at]++;
         }
         return counts;
-    }
-
-    /// <inheritdoc cref="ColumnDescription.Unusual"/>
-    public long CountUnusual(ImmutableArray<long> counts, double deviation)
-    {
-        // The usual values can lie in several fine bins. So find the fullest range that is as wide as an equal bin.
-        var width = MeasureBin(1.001 * deviation);
-        var usual = Enumerable.Range(0, Edges.Length).Select(first => Enumerable.Range(first, Edges.Length - first)
-                .Skip(1).TakeWhile(last => Edges[last] - Edges[first] <= width).Sum(last => counts[last]))
-            .Append(counts.Max()).Max();
-        return 2 * usual > counts.Sum() ? counts.Sum() - usual : 0;
     }
 
     // Within a bin, the values are taken to be spread evenly. If nearly all values share a wide bin, a few others lie
@@ -101,11 +89,10 @@ public sealed record Histogram(ImmutableArray<double> Edges)
     // The width of the equal bins around the mean.
     private static double MeasureBin(double deviation) => deviation * 2 * HalfWidth / Bins;
 
-    // Distances from the mean, in standard deviations. By Chebyshev's inequality, fewer than so many values lie beyond
-    // the last one.
-    private static IEnumerable<double> ListTail(long known, int beyond) =>
+    // Distances from the mean, in standard deviations. By Chebyshev's inequality, no value lies beyond the last one.
+    private static IEnumerable<double> ListTail(long known) =>
         Enumerable.Range(1, Bins).Select(k => HalfWidth * PortableMath.Raise(TailGrowth, k))
-            .TakeWhile(far => beyond * far * far < TailGrowth * TailGrowth * known);
+            .TakeWhile(far => far * far < TailGrowth * TailGrowth * known);
 
     // In a narrow range, each whole number gets a bin of its own. So ages, scores and whole years are exact.
     private static IEnumerable<double> WholeNumbers(double first, double last) => last - first <= 2 * Bins

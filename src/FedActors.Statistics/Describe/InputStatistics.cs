@@ -126,19 +126,16 @@ public static class InputStatistics
             MarksMissing = ShortFormRule.MarksMissing(input, missing, minimumCount),
             IsOptional = false,
         };
-        // The model is published as it is. A share of the patients with a value would spell out how many lack one.
-        var hasFewMissing = new SmallCounts(minimumCount).IsSmall(missing);
         if (input.Kind == ColumnKind.Category)
-            return input with { NeedsCounts = false, Shares = hasFewMissing ? [] : ListShares(summary) };
-        var fill = summary.IsBinary && hasFewMissing ? Math.Round(summary.Mean * summary.Known) / rows : summary.Mean;
+            return input with { NeedsCounts = false, Shares = ListShares(summary) };
         var (centre, scale) = summary.IsBinary ? (0, 1) : (summary.Mean, summary.Deviation);
         return input with
         {
             Kind = ColumnKind.Number,
             Centre = input.Centre ?? centre,
             Scale = input.Scale ?? scale,
-            Fill = fill,
-            Shares = summary.IsBinary && input.Centre is null && input.Scale is null ? [RoundShare(fill)] : [],
+            Fill = summary.Mean,
+            Shares = summary.IsBinary && input.Centre is null && input.Scale is null ? [RoundShare(summary.Mean)] : [],
         };
     }
 

@@ -114,7 +114,7 @@ internal sealed class NoisyDescription
             table.AddColumn(column, k);
 
         result = _cohort.AddPatients(result, groups[0].Patients, events: null, groups[0].NoiseOfPatients)
-            .Add(PatientsRow.Table.Write(table.Rows), (_, _) => Cells.None)
+            .Add(PatientsRow.Table.Write(table.Rows))
             .Explain("Means, standard deviations and shares come from noisy sums, without rounding any value. Shares "
                 + "are of the patients with a value. Their 95 % intervals (delta method) include the noise. With "
                 + "noise, there are no quartiles, and the groups were not tested.")

@@ -2,10 +2,9 @@
 //      One secure sum gives counts, means and deviations (TableCounts). A description adds two sums for the quantiles
 //      (TableQuantiles). Each patient counts once: a patient's value of a number is the mean of the records.
 //  Error:    see Histogram.cs.
-//  Privacy:  ColumnCells.cs names the cells of each figure. In a published description, a hidden count is -1.
+//  Privacy:  PublishedStatistics.cs rounds the counts. In a published description, a hidden count is -1.
 
 using System.Collections.Immutable;
-using System.Text.Json.Serialization;
 using FedActors.Protocol.Studies;
 
 namespace FedActors.Statistics.Describe;
@@ -31,24 +30,11 @@ public sealed record PatientStatistics(
     /// -1 if their number is hidden.</summary>
     public long LeftOut { get; init; }
 
-    /// <summary>The cross-tables of related columns. They are never published.</summary>
-    [JsonIgnore]
-    public ImmutableArray<PairCounts> Pairs { get; init; } = [];
-
-    /// <summary>The patients with the event of the job's model; null if there is none. The table can show them again,
-    /// as a level of the outcome.</summary>
-    [JsonIgnore]
-    public double? Events { get; init; }
-
     /// <summary>The columns that need a value.</summary>
     public ImmutableArray<string> Needed { get; init; } = [];
 
-    /// <summary>Patients that the job's <c>where</c> excludes. The result's counts show them.</summary>
-    [JsonIgnore]
-    public long Excluded { get; init; }
-
     /// <summary>Whether a patient is in several groups of the target.</summary>
-    public bool GroupsOverlap => Groups.Sum(group => group.Patients) > Patients;
+    public bool GroupsOverlap { get; init; }
 
     /// <summary>A target with more classes does not divide the patients, because nobody reads a wider table. But a
     /// table by hospital has every hospital.</summary>

@@ -1,4 +1,3 @@
-using System.Globalization;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using FedActors.Core.Results;
@@ -6,7 +5,7 @@ using FedActors.Tables.Inputs;
 
 namespace FedActors.Statistics.Describe;
 
-/// <summary>Puts statistics into a result with their cells, and reads them from there.</summary>
+/// <summary>Puts statistics into a result with rounded counts, and reads them from there.</summary>
 public static class PublishedStatistics
 {
     private static readonly JsonSerializerOptions Json = new(ResultJson.Compact) { Converters = { new CountOrNull() } };
@@ -14,23 +13,20 @@ public static class PublishedStatistics
     /// <param name="statistics">With their true counts.</param>
     public static JobResult Add(PatientStatistics statistics, IReadOnlyList<RefinedColumn> refined, JobResult result)
     {
-        // Only the shares of words need the patients with a value in each group.
-        var columns = statistics.Columns.Select(one => one.Words.IsEmpty ? one with { KnownByTarget = [] } : one);
+        var small = result.SmallCounts;
+        var rounded = statistics with
+        {
+            Groups = [.. statistics.Groups.Select(group => group with { Patients = Round(group.Patients, small) })],
+            Columns = [.. statistics.Columns.Select(column => Publish(statistics, column, small))],
+            LeftOut = Round(statistics.LeftOut, small),
+        };
+        PublishedCount? events = statistics.Positives is { } positives ? small.Round(positives) : null;
         result = result with
         {
-            Patients = CountPatients(statistics) with { Hospitals = result.Patients?.Hospitals },
-            Description = JsonSerializer.SerializeToNode(statistics with { Columns = [.. columns] }, Json),
+            Patients = result.Patients is { } patients ? patients with { Events = events } : null,
+            Description = JsonSerializer.SerializeToNode(rounded, Json),
         };
-        var cells = statistics.Columns.Select(column => new ColumnCells(statistics, column)).ToList();
-        result = result.NameCells("description", path => path switch
-        {
-            ["columns", var place, .. var rest] =>
-                NameFigure(statistics.Columns[ReadPlace(place)], cells[ReadPlace(place)], rest),
-            ["leftOut"] => Cells.Of(statistics.LeftOut),
-            // Rule 1 has left no small group.
-            _ => Cells.None,
-        });
-        return Caveats.AddTo(new TableOne(statistics, refined).AddTo(result), statistics);
+        return Caveats.AddTo(new TableOne(statistics, refined, small).AddTo(result), statistics);
     }
 
     /// <summary>The statistics of a result. A hidden count is -1.</summary>
@@ -51,36 +47,35 @@ public static class PublishedStatistics
         return Math.Max(undivided, rows * (1 + groups));
     }
 
-    private static PatientCounts CountPatients(PatientStatistics statistics)
+    private static long Round(long count, SmallCounts small) =>
+        small.Round(count).Value is >= 0 and var rounded ? (long)rounded : -1;
+
+    // The description shows no more than the table.
+    private static ColumnDescription Publish(PatientStatistics statistics, ColumnDescription column, SmallCounts small)
     {
-        LeftOutPatients[] reasons =
-        [
-            new("where", statistics.Excluded),
-            new($"no value in '{string.Join("' or '", statistics.Needed)}'", statistics.LeftOut),
-        ];
-        var total = statistics.Patients + statistics.Excluded + statistics.LeftOut;
-        return new PatientCounts(
-            total, statistics.Patients, HeldOut: 0, statistics.Positives, [.. reasons.Where(one => one.Patients > 0)]);
+        const int All = ColumnCounts.All;
+        var counts = new ColumnCounts(statistics, column, small);
+        var known = Round(column.Known, small);
+        var mean = PublishCentre(column.Mean, All);
+        var deviation = column.IsBinary ? TableCounts.FindDeviation(mean * (1 - mean), known) : column.Deviation;
+        var words = column.Words.Select(word => new WordCount(
+            word.Word, Round(word.Patients, small), [.. word.ByTarget.Select(count => Round(count, small))]));
+        return column with
+        {
+            Known = known,
+            Missing = Round(column.Missing, small),
+            Mean = mean,
+            Deviation = counts.PublishEstimate(All, deviation),
+            Quantiles = [.. column.Quantiles.Select(quantile => counts.PublishEstimate(All, quantile))],
+            MediansByTarget = [.. column.MediansByTarget.Select(PublishCentre)],
+            Words = [.. words],
+            // Only the shares of words need the patients with a value in each group.
+            KnownByTarget = column.Words.IsEmpty ? [] : [.. column.KnownByTarget.Select(count => Round(count, small))],
+        };
+
+        double PublishCentre(double centre, int line) =>
+            column.IsBinary ? counts.PublishShare(line, TableColumn.Yes) : counts.PublishEstimate(line, centre);
     }
-
-    // Each number has the cells that it has in the table. So the description shows no more than the table.
-    private static Cells NameFigure(ColumnDescription column, ColumnCells cells, string[] path) => path switch
-    {
-        ["known"] => cells.NameKnown(ColumnCells.All),
-        ["knownByTarget", var group] => cells.NameKnown(ReadPlace(group)),
-        ["missing"] => cells.NameMissing(ColumnCells.All),
-        ["words", var word, "patients"] => cells.NameCount(ColumnCells.All, ReadPlace(word)),
-        ["words", var word, "byTarget", var group] => cells.NameCount(ReadPlace(group), ReadPlace(word)),
-        ["mean" or "deviation"] when column.IsBinary => cells.NameShare(ColumnCells.All, TableColumn.Yes),
-        ["mean" or "deviation"] => cells.NameMoments(ColumnCells.All),
-        ["mediansByTarget", var group] when column.IsBinary => cells.NameShare(ReadPlace(group), TableColumn.Yes),
-        ["mediansByTarget", var group] => cells.NameQuartile(ReadPlace(group)),
-        ["quantiles", "1" or "2" or "3"] => cells.NameQuartile(ColumnCells.All),
-        ["quantiles", _] => cells.NameTail(),
-        _ => throw new InvalidOperationException($"A description has no figure {string.Join('/', path)}."),
-    };
-
-    private static int ReadPlace(string place) => int.Parse(place, CultureInfo.InvariantCulture);
 
     // A number has five statistics. Each column also has a row for its missing values.
     private static long CountMostRows(InputPlan input) =>

@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using FedActors.Core.Dictionaries;
 using FedActors.Tables.Inputs;
 using FedActors.Tables.Patients;
 
@@ -9,8 +8,7 @@ namespace FedActors.Statistics.Describe;
 /// the table is a group of patients, or all of them.</summary>
 /// <param name="inputs">No transform applies: readers want the measurement.</param>
 /// <param name="by">Divides the patients; null for a table without groups.</param>
-/// <param name="dictionary">Says which of the inputs read the same column.</param>
-public sealed class TableCounts(IEnumerable<InputPlan> inputs, InputPlan? by, DataDictionary dictionary)
+public sealed class TableCounts(IEnumerable<InputPlan> inputs, InputPlan? by)
 {
     // The hospitals with patients, the records, and then the patients of each line.
     private const int RecordsAt = 1, LinesAt = 2;
@@ -22,9 +20,7 @@ public sealed class TableCounts(IEnumerable<InputPlan> inputs, InputPlan? by, Da
     /// <summary>One for each group, and the last one for all patients.</summary>
     public int Lines => Groups.Length + 1;
 
-    public int Length => LinesAt + Lines + Columns.Sum(Measure) + Lines * Pairs.Sum(pair => pair.Length);
-
-    private List<ColumnPair> Pairs => field ??= [.. ColumnPair.List(Columns, dictionary)];
+    public int Length => LinesAt + Lines + Columns.Sum(Measure);
 
     // A number divides the patients only if it has no other values than 0 and 1.
     private ImmutableArray<string> Groups => _by switch
@@ -47,7 +43,6 @@ public sealed class TableCounts(IEnumerable<InputPlan> inputs, InputPlan? by, Da
         [
             Math.Min(1, records.Count), records.Rows.Length, .. lines.Select(line => line.Count),
             .. columns.SelectMany(counts => counts),
-            .. Pairs.SelectMany(pair => lines.SelectMany(pair.Count)),
         ];
     }
 
@@ -65,23 +60,16 @@ public sealed class TableCounts(IEnumerable<InputPlan> inputs, InputPlan? by, Da
             columns.Add(Describe(column, totals.Slice(at, Measure(column)), patients[^1], groups.Count));
             at += Measure(column);
         }
-        var pairs = new List<PairCounts>();
-        foreach (var pair in Pairs)
-        {
-            pairs.Add(new PairCounts(pair, [.. totals.Slice(at, Lines * pair.Length).ToArray().Chunk(pair.Length)]));
-            at += Lines * pair.Length;
-        }
         return new PatientStatistics((int)totals[0], patients[^1], (long)totals[RecordsAt], [.. groups], [.. columns])
         {
             Target = by?.Column ?? "",
-            Pairs = [.. pairs],
+            GroupsOverlap = groups.Sum(group => group.Patients) > patients[^1],
         };
     }
 
     private static long[] ToCounts(ReadOnlySpan<double> totals) =>
         Array.ConvertAll(totals.ToArray(), count => (long)count);
 
-    // The mean of a group could be that of a few patients. A later sum asks for it, once its size is known.
     private static double[] Count(TableColumn column, List<Records> lines) =>
         [.. lines.SelectMany(column.CountLevels), .. column.IsNumber ? SumMoments(column, lines[^1]) : []];
 
@@ -89,7 +77,7 @@ public sealed class TableCounts(IEnumerable<InputPlan> inputs, InputPlan? by, Da
         MomentSums.Sum(column.ListMeans(records), centre: 0);
 
     // The deviation of a sample divides by n - 1.
-    private static double FindDeviation(double variance, long count) =>
+    internal static double FindDeviation(double variance, long count) =>
         Math.Sqrt(variance) * Math.Sqrt(count / Math.Max(1.0, count - 1));
 
     private int Measure(TableColumn column) =>
@@ -131,7 +119,6 @@ public sealed class TableCounts(IEnumerable<InputPlan> inputs, InputPlan? by, Da
             Deviation = FindDeviation(variance, known),
             Quantiles = [.. Histogram.Shares.Select(_ => double.NaN)],
             MediansByTarget = [.. byGroup.Select(_ => double.NaN)],
-            Unusual = levels[TableColumn.Other],
         };
     }
 

@@ -6,13 +6,13 @@ namespace FedActors.Statistics.Describe;
 /// <summary>The two further sums of a description, for its columns of numbers that are not only 0 and 1: histograms,
 /// and then finer counts around each quartile.</summary>
 /// <param name="first">What <paramref name="table"/> has given.</param>
-internal sealed class TableQuantiles(TableCounts table, PatientStatistics first, int minimum)
+internal sealed class TableQuantiles(TableCounts table, PatientStatistics first)
 {
     private readonly List<NumberColumn> _numbers =
     [
         .. table.Columns.Zip(first.Columns).Where(column => !column.Second.Quantiles.IsEmpty)
             .Select(column =>
-                new NumberColumn(column.First, column.Second, Histogram.Fit(column.Second, minimum))),
+                new NumberColumn(column.First, column.Second, Histogram.Fit(column.Second))),
     ];
 
     public int HistogramsLength => Lines * _numbers.Sum(number => number.Bins.Length);
@@ -52,11 +52,11 @@ internal sealed class TableQuantiles(TableCounts table, PatientStatistics first,
     };
 
     public int MeasureQuartiles(List<ColumnHistogram> histograms) =>
-        histograms.SelectMany(histogram => histogram.PlanQuartiles(minimum)).Sum(line => line?.Length ?? 0);
+        histograms.SelectMany(histogram => histogram.PlanQuartiles()).Sum(line => line?.Length ?? 0);
 
     public double[] CountQuartiles(List<ColumnHistogram> histograms, Records records)
     {
-        var plans = histograms.ConvertAll(histogram => histogram.PlanQuartiles(minimum));
+        var plans = histograms.ConvertAll(histogram => histogram.PlanQuartiles());
         return CountEach(records, (column, line, values) => plans[column][line]?.Count(values) ?? []);
     }
 
@@ -67,7 +67,7 @@ internal sealed class TableQuantiles(TableCounts table, PatientStatistics first,
         foreach (var histogram in histograms)
         {
             var summaries = new List<NumberSummary?>();
-            foreach (var line in histogram.PlanQuartiles(minimum))
+            foreach (var line in histogram.PlanQuartiles())
             {
                 summaries.Add(line?.Read(totals.AsSpan()[at..]));
                 at += line?.Length ?? 0;

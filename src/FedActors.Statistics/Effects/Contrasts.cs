@@ -40,12 +40,8 @@ internal sealed class Contrasts
 
     public Disclosure Limits => new(0) { MostCells = CellsOfContrast * _all.Count };
 
-    /// <summary>The coefficients that any contrast has.</summary>
-    public IEnumerable<string> Names => _all.SelectMany(one => one.Parts).Select(part => part.Name);
-
     /// <param name="result">Its terms name the coefficients.</param>
-    /// <param name="cellsOf">Gets the places of the coefficients in one sum.</param>
-    public JobResult AddTo(JobResult result, Coefficients coefficients, Func<int[], Cells> cellsOf)
+    public JobResult AddTo(JobResult result, Coefficients coefficients)
     {
         var names = result.Terms.Select(term => term.Name).ToList();
         foreach (var (name, parts) in _all)
@@ -55,8 +51,7 @@ internal sealed class Contrasts
             var effect = isKnown ? coefficients.Publish(factors, name) : JobResult.Term.Hide(name);
             var sum = string.Join(" + ",
                 parts.Select(part => part.Factor == 1 ? part.Name : $"{NumberText.Of(part.Factor)} × {part.Name}"));
-            int[] places = [.. Enumerable.Range(0, names.Count).Where(place => factors[place] != 0)];
-            result = result.AddEffect(effect, cellsOf(places)).Explain($"The contrast {name} is {sum}.");
+            result = result.AddEffect(effect).Explain($"The contrast {name} is {sum}.");
             if (effect.Estimate is null)
                 result = result.Warn(
                     AnalysisFaults.EstimateMissing, $"The contrast {name} needs a coefficient that has no estimate.");

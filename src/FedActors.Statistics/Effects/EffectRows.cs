@@ -8,9 +8,10 @@ public sealed record MarginalRow(string Name, double UnconditionalStandardError,
     public static TableSchema<MarginalRow> Table { get; } = new("marginal");
 }
 
-/// <summary>The patients and events of one arm, as they were counted. The interval of the risk is Clopper and
+/// <summary>The rounded counts of one arm, and its exact risk. The interval of the risk is Clopper and
 /// Pearson's, at 95 %.</summary>
-public sealed record ArmRow(string Arm, double Patients, double Events, double Risk, double Low, double High)
+public sealed record ArmRow(
+    string Arm, PublishedCount Patients, PublishedCount Events, double Risk, double Low, double High)
 {
     /// <summary>The name of the exact test that compares two arms.</summary>
     public const string Fisher = "Fisher";

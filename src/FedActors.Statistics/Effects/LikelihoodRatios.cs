@@ -62,11 +62,10 @@ internal sealed class LikelihoodRatios
     private JobResult Publish(State state, JobResult result)
     {
         var whole = _main.Estimate(state);
-        var cells = _main.NameCells(state);
         var later = result.Tests ?? [];
         result = result with { Tests = [] };
         foreach (var (term, part) in _tested.Zip(_fits.Estimate(state)))
-            result = result.Add(Test(term.Name, whole, part), Cells.Join(cells.Find(term), cells.Whole));
+            result = result.Add(Test(term.Name, whole, part));
         return (result with { Tests = result.Tests!.Value.AddRange(later) })
             .Explain("Each term that is no part of an interaction has a likelihood-ratio test.");
     }

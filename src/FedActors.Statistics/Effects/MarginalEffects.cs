@@ -51,9 +51,8 @@ internal sealed class MarginalEffects(FormulaFit main, Treatment treatment, bool
     {
         var estimates = main.Estimate(state);
         var counts = main.Cohort.Read(state);
-        var cells = main.NameCells(state);
         if (main.Model.Form is { PredictsRisks: true, Event: not null } && !hasWeights && !counts.HasSeveralRows)
-            result = treatment.AddCounts(treatment.AddNames(result), counts, cells);
+            result = treatment.AddCounts(treatment.AddNames(result), counts);
         if (state.Find<Predicted>() is not { } predicted || !estimates.HasErrors)
             return result.ExpectEffects().Warn(AnalysisFaults.EstimateMissing,
                 "The result has no mean for each arm, because the fit has no finite estimates.");
@@ -71,11 +70,10 @@ internal sealed class MarginalEffects(FormulaFit main, Treatment treatment, bool
             effect.Name,
             isSample ? sums.MeasureUnconditional(effect.Slopes, estimates) : double.NaN,
             FindNeeded(effect)));
-        var arms = treatment.ListArms(counts);
-        foreach (var (effect, term) in effects.Zip(terms))
-            result = result.AddEffect(term, NameCells(effect, arms, cells));
+        foreach (var term in terms)
+            result = result.AddEffect(term);
         return ExplainOffset(treatment.AddNames(result))
-            .Add(MarginalRow.Table.Write(rows), (row, _) => NameCells(found[row], arms, cells))
+            .Add(MarginalRow.Table.Write(rows))
             .Explain($"For each value of '{treatment.Arms.Name}', we averaged the model's predictions as if all "
                 + "patients had that value (standardisation). The intervals of means, differences and ratios come from "
                 + "the delta method, with the patients' other values as fixed.");
@@ -97,14 +95,6 @@ internal sealed class MarginalEffects(FormulaFit main, Treatment treatment, bool
         FitStatus.Separated => main.Model.SeparatesOnlyHospitals(main.CreateDesign(state), main.Estimate(state)),
         _ => false,
     };
-
-    // In a saturated model with an interaction, a mean adds up the risks of all its cells.
-    private Cells NameCells(Effect effect, int[] arms, ModelCells cells)
-    {
-        var compared = arms.Where((_, k) => effect.Slopes[k] != 0);
-        var own = cells.SettleEffect(cells.Tabulate(treatment.Arms).Select(compared, cells.Classes));
-        return cells.IsSaturatedInteraction ? Cells.Join(own, cells.Whole) : own;
-    }
 
     private double FindNeeded(Effect effect) =>
         main.Model.Form.PredictsRisks && effect.Name.StartsWith("difference", StringComparison.Ordinal)

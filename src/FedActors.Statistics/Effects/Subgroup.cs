@@ -12,9 +12,6 @@ internal sealed class Subgroup
 {
     public const string Key = "subgroups";
 
-    /// <summary>Stands for a missing value among the members of a level.</summary>
-    public const string Missing = "(missing)";
-
     /// <exception cref="FaultException">The text is no category, or it reads the treatment or the outcome.</exception>
     public Subgroup(FormulaModel main, Treatment treatment, string text)
     {
@@ -22,12 +19,10 @@ internal sealed class Subgroup
         var asked = ExpressionText.ReadCategory(text, Key, formula.Binder.Dictionary);
         if (asked.Columns.Intersect(treatment.Arms.Value.Columns.Concat(main.Outcome.Columns)).Any())
             throw SettingFault.Forbid(Key, $"'{asked.Name}' reads the treatment or the outcome");
-        Known = asked;
-        var value = formula.Changes.ListJoins(Key, asked.Name).Aggregate(asked, (soFar, one) => soFar.Join(one.Levels));
-        if (value.Joined.ToList().FindIndex(level => level.Members.Contains(Missing)) is >= 0 and var host)
-            value = Fill(value, host);
+        Asked = new Variable(asked);
+        var small = formula.Changes.ListLeftOut(Key, asked.Name);
+        var value = small.Count == 0 ? asked : asked.KeepLevels(asked.Levels.RemoveRange(small));
         Variable = new Variable(value);
-        WithMissing = new Variable(Fill(value, value.Levels.Length) with { Levels = value.Levels.Add(Missing) });
         var isKnown = Expression.Combine(ValueKind.Condition, level => double.IsNaN(level[0]) ? 0 : 1, value);
         IsKnown = new Variable(isKnown with { Name = $"(a value in {value.Name})" });
         Rows.Keep(Selection.DescribeMissing(value), isKnown);
@@ -44,16 +39,13 @@ internal sealed class Subgroup
         bool IsSame(Variable known) => known.Spline is null && Treatment.IsNamed(known, asked.Name);
     }
 
+    /// <summary>Without the levels that have a small arm.</summary>
     public Variable Variable { get; }
 
-    /// <summary>The values as the hospitals have them, before any missing one has joined a level.</summary>
-    public Expression Known { get; }
+    /// <summary>With all its levels.</summary>
+    public Variable Asked { get; }
 
     public string Name => Variable.Name;
-
-    /// <summary>The same with a last level for those who lack a value. A reader can subtract the levels from all
-    /// patients, so the cells of that level need protection too.</summary>
-    public Variable WithMissing { get; }
 
     /// <summary>Whether a row has a value.</summary>
     public Variable IsKnown { get; }
@@ -68,18 +60,4 @@ internal sealed class Subgroup
 
     /// <summary>The key of the terms that only this model leaves out.</summary>
     public string OwnKey => $"{Key}: {Name}";
-
-    /// <summary>For readers. It says if the level also holds the patients without a value.</summary>
-    public string NameLevel(int level)
-    {
-        var label = Model.Labels.NameSubgroup(Variable.Value, level);
-        var hidesMissing = Variable.Value.ListMembers(level).Contains(Missing)
-            && !label.Contains(Missing, StringComparison.Ordinal);
-        return hidesMissing ? $"{label} or {Missing}" : label;
-    }
-
-    private static Expression Fill(Expression value, int level) => value with
-    {
-        Open = Expression.Combine(value.Kind, own => double.IsNaN(own[0]) ? level : own[0], value).Open,
-    };
 }

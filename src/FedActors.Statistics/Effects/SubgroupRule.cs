@@ -1,20 +1,19 @@
-//  Rule 1 for subgroups with missing values
-//      A subgroup's sums hold only the patients with a value. The main sums minus these hold those without one.
-//      few lack a value in one arm:            they join the largest level.
-//      few have one value of a covariate:      the subgroup's model does without that term.
-//      two subgroups differ in few patients:   the later one is left out.
-//      too few patients, outcomes or hospitals: the subgroup is left out.
+//  Small groups in subgroups
+//      a level has a small arm:                  it gets no estimate, and the subgroup's model leaves its patients out.
+//      few have one value of a covariate:        the subgroup's model does without that term.
+//      too few patients, outcomes or hospitals:  the subgroup is left out.
 //      No change touches the main model or its patients.
 
+using FedActors.Core.Results;
 using FedActors.Core.Steps;
+using FedActors.Protocol.Faults;
 using FedActors.Statistics.FormulaFits;
 using FedActors.Tables.Formulas;
 using FedActors.Tables.Groups;
 
 namespace FedActors.Statistics.Effects;
 
-/// <summary>Decides from the first sum how the subgroups must change. Their small levels have joined others before.
-/// </summary>
+/// <summary>Decides from the first sum how the subgroups must change. </summary>
 internal sealed class SubgroupRule(List<Subgroup> all, FormulaModel main, Variable arms, int patientsPerCoefficient)
 {
     private const string Key = Subgroup.Key;
@@ -26,21 +25,12 @@ internal sealed class SubgroupRule(List<Subgroup> all, FormulaModel main, Variab
     {
         foreach (var subgroup in all)
         {
-            selection.Partial.Add(subgroup.Known);
+            selection.Partial.Add(subgroup.Asked.Value);
             var divided = subgroup.Covariates.Select(term => term.Variables).Append([arms]).Append([Outcome]);
             foreach (var variables in divided)
-                selection.Count(new Grouping(Key, [subgroup.IsKnown, .. variables]) { Role = GroupRole.Cells });
-            foreach (var earlier in ListEarlier(subgroup))
-                selection.Count(new Grouping(Key, TestUnlike(earlier, subgroup), arms) { Role = GroupRole.Cells });
+                selection.Count(new Grouping(Key, [subgroup.IsKnown, .. variables]) { Role = GroupRole.Counted });
         }
         selection.Revisions.Add(Revise);
-    }
-
-    private static Variable TestUnlike(Subgroup first, Subgroup second)
-    {
-        var isUnlike = Expression.Combine(
-            ValueKind.Condition, known => known[0] != known[1] ? 1 : 0, first.IsKnown.Value, second.IsKnown.Value);
-        return new Variable(isUnlike with { Name = $"({first.IsKnown.Name} != {second.IsKnown.Name})" });
     }
 
     // The patients of each group, among those for whom the condition is false or true.
@@ -54,48 +44,41 @@ internal sealed class SubgroupRule(List<Subgroup> all, FormulaModel main, Variab
     private static ModelChanges LeaveOut(ModelChanges changes, Subgroup subgroup, string finding) => changes.Add(
         new LeftOutTerm(Key, [subgroup.Name]), $"{finding} So '{subgroup.Name}' is left out of job.{Key}.");
 
-    private static ModelChanges JoinMissing(ModelChanges changes, Subgroup subgroup, CohortCounts counts, int minimum)
+    // Null if no level has a small arm.
+    private ModelChanges? LeaveOutLevels(ModelChanges changes, Subgroup subgroup, CohortCounts counts, int minimum)
     {
-        var largest = counts.Read(subgroup.Variable).Index().MaxBy(level => level.Item).Index;
-        var levels = LevelJoin.MoveToFront(subgroup.Variable.Value, reference: 0);
-        var joined = levels[largest] with { Members = levels[largest].Members.Add(Subgroup.Missing) };
-        return changes.Add(new JoinedCategory(Key, subgroup.Name, levels.SetItem(largest, joined)),
-            $"Fewer than {minimum} patients of one arm lack '{subgroup.Name}'. So job.{Key} counts all who lack it as "
-            + $"its largest level, '{joined.Name}'.");
+        var byArm = counts.Read(subgroup.Variable, arms).Chunk(arms.Value.Levels.Length);
+        var present = subgroup.Variable.Value.Levels.Zip(byArm).Where(level => level.Second.Sum() > 0).ToList();
+        var small = present.Where(level => level.Second.Any(new SmallCounts(minimum).IsSmall))
+            .Select(level => level.First).ToList();
+        if (small.Count == 0)
+            return null;
+        var finding = $"An arm has fewer than {minimum} patients in these levels of '{subgroup.Name}': "
+            + $"{ShortList.Quote(small)}.";
+        if (small.Count == present.Count)
+            return changes.Add(new LeftOutTerm(Key, [subgroup.Name]),
+                $"{finding} So '{subgroup.Name}' is left out of job.{Key}. {SmallCounts.Remedies}");
+        return changes.Add(new LeftOutLevels(Key, subgroup.Name, [.. small], present.Count - small.Count < 2),
+            $"{finding} So they have no estimate, and that subgroup's model and test leave their patients out. "
+            + SmallCounts.Remedies);
     }
 
-    private IEnumerable<Subgroup> ListEarlier(Subgroup subgroup) => all.TakeWhile(one => one != subgroup);
-
-    private ModelChanges Revise(CohortCounts counts, ModelChanges before, int minimum)
-    {
-        var changes = all.Aggregate(before, (soFar, subgroup) => Revise(subgroup, counts, soFar, minimum));
-        if (!ReferenceEquals(changes, before))
-            return changes;
-        var small = new SmallCounts(minimum);
-        foreach (var subgroup in all)
-        {
-            var alike = ListEarlier(subgroup).FirstOrDefault(earlier => !changes.LeavesOut(Key, earlier.Name)
-                && Count(counts, TestUnlike(earlier, subgroup), holds: true, arms).Any(small.IsSmall));
-            if (alike is not null)
-                changes = LeaveOut(changes, subgroup,
-                    $"Fewer than {minimum} patients of one arm have only one of '{alike.Name}' and '{subgroup.Name}'.");
-        }
-        return changes;
-    }
+    private ModelChanges Revise(CohortCounts counts, ModelChanges before, int minimum) =>
+        all.Aggregate(before, (soFar, subgroup) => Revise(subgroup, counts, soFar, minimum));
 
     private ModelChanges Revise(Subgroup subgroup, CohortCounts counts, ModelChanges changes, int minimum)
     {
         if (FindObstacle(subgroup, counts, minimum) is { } obstacle)
             return LeaveOut(changes, subgroup, obstacle);
+        if (LeaveOutLevels(changes, subgroup, counts, minimum) is { } narrower)
+            return narrower;
         var small = new SmallCounts(minimum);
-        if (Count(counts, subgroup.IsKnown, holds: false, arms).Any(small.IsSmall))
-            return JoinMissing(changes, subgroup, counts, minimum);
         foreach (var term in subgroup.Covariates)
         {
             if (Count(counts, subgroup.IsKnown, holds: true, term.Variables).Any(small.IsSmall))
                 changes = changes.Add(new LeftOutTerm(subgroup.OwnKey, [.. term.Variables.Select(one => one.Name)]),
-                    $"Among the patients who have '{subgroup.Name}', '{term.Name}' has a group of fewer than "
-                    + $"{minimum}. So the effects in that subgroup are not adjusted for it.");
+                    $"In the model of '{subgroup.Name}', '{term.Name}' has a group of fewer than "
+                    + $"{minimum}. So the effects in that subgroup are not adjusted for it. {SmallCounts.Remedies}");
         }
         return changes;
     }
@@ -108,7 +91,7 @@ internal sealed class SubgroupRule(List<Subgroup> all, FormulaModel main, Variab
         var patients = Count(counts, subgroup.IsKnown, holds: true, arms).Sum();
         if (patients == 0)
             return $"No analysed patient has a value in '{subgroup.Name}'.";
-        var holders = counts.CountHolders(subgroup.Known);
+        var holders = counts.CountHolders(subgroup.Asked.Value);
         if (holders < Math.Min(RemainingHospitals.UsualMinimum, counts.HospitalsWithPatients))
             return $"Fewer than {RemainingHospitals.UsualMinimum} hospitals have '{subgroup.Name}', so its sums would "
                 + "reveal their own figures.";

@@ -50,31 +50,31 @@ internal sealed class Treatment
     {
         selection.Refuse(Arms.Value.Test(level => level == Expression.NoLevel), Key,
             $"'{Arms.Name}' has values between the multiples of its step.", "Declare it as a category.");
-        selection.Count(new Grouping(Key, Arms) { Role = GroupRole.Cells });
-        selection.Count(new Grouping(Key, Arms, _model.Form.CellOutcome) { Role = GroupRole.Cells });
+        selection.Count(new Grouping(Key, Arms) { Role = GroupRole.Counted });
+        selection.Count(new Grouping(Key, Arms, _model.Form.EventOrOutcome) { Role = GroupRole.Counted });
     }
 
     /// <summary>Adds each arm's events with their exact interval, and Fisher's test of two arms. The outcome is an
     /// event, and each patient has one row.</summary>
-    public JobResult AddCounts(JobResult result, CohortCounts counts, ModelCells cells)
+    public JobResult AddCounts(JobResult result, CohortCounts counts)
     {
-        var table = cells.Tabulate(Arms);
+        var table = counts.Read(Arms, _model.Form.EventOrOutcome).Chunk(2).ToList();
+        var small = result.SmallCounts;
         var arms = ListArms(counts);
-        result = result.Add(ArmRow.Table.Write(arms.Select(Count)), (row, column) =>
-            column == "patients" ? table[arms[row], CrossTable.Any] : table.Select([arms[row]], null));
+        result = result.Add(ArmRow.Table.Write(arms.Select(Count)));
         if (arms.Length != 2)
             return result.Explain("The crude risks have exact intervals (Clopper-Pearson).");
-        var test = GroupTests.TestExactly(
-            ArmRow.Fisher, Array.ConvertAll(arms, double[] (arm) => [table.Count(arm, 0), table.Count(arm, 1)]));
-        return result.Add(test, table.Select(arms, null)).Explain(
+        var test = GroupTests.TestExactly(ArmRow.Fisher, Array.ConvertAll(arms, arm => table[arm]));
+        return result.Add(test).Explain(
             "The crude risks have exact intervals (Clopper-Pearson), and were compared by Fisher's exact test.");
 
         ArmRow Count(int arm)
         {
-            var patients = table.Count(arm, CrossTable.Any);
-            var events = table.Count(arm, 1);
+            var patients = table[arm].Sum();
+            var events = table[arm][ColumnSizes.Yes];
             var (low, high) = Interval.OfCount(events, patients);
-            return new ArmRow(Arms.Value.Levels[arm], patients, events, events / patients, low, high);
+            return new ArmRow(Arms.Value.Levels[arm], small.Round(patients), small.Round(events),
+                small.Screen(events / patients, patients), small.Screen(low, patients), small.Screen(high, patients));
         }
     }
 

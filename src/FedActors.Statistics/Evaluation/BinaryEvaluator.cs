@@ -3,7 +3,6 @@ using FedActors.Core.Results;
 using FedActors.Protocol.Numerics;
 using FedActors.Statistics.Numerics;
 using FedActors.Tables.Faults;
-using FedActors.Tables.Groups;
 
 namespace FedActors.Statistics.Evaluation;
 
@@ -15,17 +14,11 @@ internal sealed class BinaryEvaluator(EvaluationGoal goal) : RiskEvaluator(outpu
     private const int Risk = Thresholds + 6, Brier = Risk + 1, Binning = Risk + 2, Calibration = Risk + 3;
     private const int MostPoints = 200;
 
-    // For each decision: the rows above it with and without the outcome, and the patients of all four cells.
-    private const int DecisionLength = 6;
+    // For each decision: the rows above it with and without the outcome.
+    private const int DecisionLength = 2;
 
     // A paper gives an AUROC with two decimals.
     private const double VisibleError = 0.005;
-
-    // With so few different predictions, a metric and the margins determine the outcomes of each.
-    private const int FewPredictions = 3;
-
-    // If the cuts of two figures lie too close, the earlier one in this order is shown. The metrics come first.
-    private const int ThresholdDepth = 2, CalibrationDepth = 3, BenefitDepth = 4, RocDepth = 5;
 
     internal override int MetricRatios => Thresholds + 2;
 
@@ -83,9 +76,6 @@ internal sealed class BinaryEvaluator(EvaluationGoal goal) : RiskEvaluator(outpu
         MeasureCalibration(rows, bins, GroupBins(histogram), tally, Calibration);
     }
 
-    internal override MetricCells NameMetrics(double[] histogram, Tally tally, int minimum) =>
-        NameMetrics(histogram, CreateCuts(goal.Target.Name, tally, Thresholds, minimum));
-
     public override NoisyEvaluation PlanWithNoise(NoisyOutcome outcome) =>
         new NoisyRiskEvaluation(outcome.Patients, outcome.Threshold, outcome.Noise);
 
@@ -108,12 +98,12 @@ internal sealed class BinaryEvaluator(EvaluationGoal goal) : RiskEvaluator(outpu
         if (Math.Abs(binning) > VisibleError)
             result = result.Warn(AnalysisFaults.AssumptionDoubtful, "Many predictions are so close that they count as "
                 + $"tied. This has changed the AUROC by about {NumberText.Above(Math.Abs(binning), 2)}.");
-        var cuts = CreateCuts(goal.Target.Name, tally, Thresholds, result.MinimumCount);
-        result = result.WithMetrics(metrics, NameMetrics(histogram, cuts));
-        result = AddThresholds(result, histogram, tally, cuts);
-        result = AddRoc(result, histogram, ranks, cuts);
-        result = AddCalibration(result, tally, cuts);
-        return AddNetBenefit(result, tally, cuts)
+        var calibration = ReadCalibration(tally, Calibration, result.SmallCounts)
+            .Select(group => group.ToPoint(group.Observed.BoundShare()));
+        result = AddThresholds(result.WithMetrics(metrics), histogram, tally)
+            .Add(RocCurvePoint.Curve.Write(TraceRoc(histogram, ranks, result.SmallCounts)))
+            .Add(CalibrationPoint.Curve.Write(calibration));
+        return AddNetBenefit(result, tally)
             .Explain("The AUROC compares patients of all hospitals, from counts in 1,024 ranges of risk. Its interval "
                 + "comes from the infinitesimal jackknife over patients. Shares have Wilson's intervals.");
     }
@@ -136,34 +126,15 @@ internal sealed class BinaryEvaluator(EvaluationGoal goal) : RiskEvaluator(outpu
         tally.Reals[Binning * RatioSums.Length + 1] = labels.Length;
     }
 
-    // The cells are: a case above the limit, another row above it, a case below it, another row below it.
     private static double[] CountDecision(Predictions rows, double limit)
     {
-        var cells = new List<int>[] { [], [], [], [] };
-        for (var row = 0; row < rows.Truth.Rows; row++)
-        {
-            var cell = (rows.Answers.Span[row] >= limit ? 0 : 2) + (rows.Truth.Labels[row] == 1 ? 0 : 1);
-            cells[cell].Add(rows.Patients.IsEmpty ? row : rows.Patients.Span[row]);
-        }
-        return [cells[0].Count, cells[1].Count, .. cells.Select(patients => patients.Distinct().Count())];
-    }
-
-    private static MetricCells NameMetrics(double[] histogram, RankCuts cuts)
-    {
-        var bins = histogram.Length / 2;
-        var predictions = Enumerable.Range(0, bins).Count(bin => histogram[bin] + histogram[bins + bin] > 0);
-        var whole = predictions > FewPredictions ? cuts.Outcomes : Cells.Join(cuts.Outcomes, Cells.Of(histogram));
-        return new MetricCells(whole)
-        {
-            Sensitivity = cuts.Sensitivity,
-            Specificity = cuts.Specificity,
-            Accuracy = Cells.Join(cuts.Sensitivity, cuts.Specificity),
-            Events = cuts.Outcomes,
-        };
+        var above = Enumerable.Range(0, rows.Truth.Rows).Where(row => rows.Answers.Span[row] >= limit).ToList();
+        var cases = above.Count(row => rows.Truth.Labels[row] == 1);
+        return [cases, above.Count - cases];
     }
 
     // Source: Vickers, Elkin, Med. Decis. Making 2006;26:565.
-    private JobResult AddNetBenefit(JobResult result, Tally tally, RankCuts cuts)
+    private JobResult AddNetBenefit(JobResult result, Tally tally)
     {
         var cases = RatioSums.Read(tally, Thresholds).Denominator;
         var rows = ReadAccuracy(tally).Denominator;
@@ -174,38 +145,11 @@ internal sealed class BinaryEvaluator(EvaluationGoal goal) : RiskEvaluator(outpu
             var treatAll = (cases - harm * (rows - cases)) / rows;
             return new NetBenefitPoint(risk, (above[0] - harm * above[1]) / rows, treatAll);
         });
-        return result.Add(NetBenefitPoint.Curve.Write(points), (point, column) =>
-        {
-            var above = decisions[point];
-            if (column != "netBenefit")
-                return cuts.Outcomes;
-            return Cells.Join(cuts.NameCut(above[0], above[1], BenefitDepth), Cells.Of(above[2..]));
-        });
+        return result.Add(NetBenefitPoint.Curve.Write(points));
     }
 
-    // Rule 1: a group joins the one below it, if its edge would leave a small cell beside another edge or a threshold.
-    private int[] GroupBins(double[] histogram)
-    {
-        var small = new SmallCounts(goal.MinimumCount);
-        var others = histogram[..Bins];
-        var cases = histogram[Bins..];
-        var equal = DivideForCalibration([.. others.Zip(cases, (one, other) => one + other)]);
-        var ofThresholds = ListThresholds(histogram).Select(limit => FindBin(MeasureDistance(limit))).ToList();
-        List<int> edges = [0, Bins, .. ofThresholds, .. ofThresholds.Select(bin => bin + 1)];
-        var groups = new int[Bins];
-        for (var bin = 1; bin < Bins; bin++)
-        {
-            groups[bin] = groups[bin - 1];
-            if (equal[bin] == equal[bin - 1] || HasSmallStep(bin))
-                continue;
-            edges.Add(bin);
-            groups[bin]++;
-        }
-        return groups;
-
-        bool HasSmallStep(int bin) => edges.Select(edge => Math.Min(edge, bin)..Math.Max(edge, bin))
-            .Any(step => small.IsSmall(others[step].Sum()) || small.IsSmall(cases[step].Sum()));
-    }
+    private static int[] GroupBins(double[] histogram) =>
+        DivideForCalibration([.. histogram[..Bins].Zip(histogram[Bins..], (others, cases) => others + cases)]);
 
     private double[] ListThresholds(double[] histogram)
     {
@@ -218,61 +162,30 @@ internal sealed class BinaryEvaluator(EvaluationGoal goal) : RiskEvaluator(outpu
         return [goal.Threshold, 0.5, Math.Ceiling(edge * 1e4) / 1e4];
     }
 
-    private JobResult AddThresholds(JobResult result, double[] histogram, Tally tally, RankCuts cuts)
+    private JobResult AddThresholds(JobResult result, double[] histogram, Tally tally)
     {
         string[] reasons =
             ["the choice of this report", "more likely than not",
                 $"clears {100 * goal.Specificity:0.#} % of the others"];
         var rows = new List<ThresholdRow>();
-        var above = new List<Cut>();
         foreach (var (k, limit) in ListThresholds(histogram).Index().DistinctBy(one => one.Item))
         {
             var found = RatioSums.Read(tally, Thresholds + 2 * k);
             var cleared = RatioSums.Read(tally, Thresholds + 2 * k + 1);
-            var cut = new Cut(found.Numerator, (1 - cleared.Value) * cleared.Denominator);
-            var predictive = cut.Cases / (cut.Cases + cut.Others);
+            var falseAlarms = (1 - cleared.Value) * cleared.Denominator;
+            var predictive = found.Numerator / (found.Numerator + falseAlarms);
             rows.Add(new ThresholdRow(reasons[k], limit, found.Value, cleared.Value, predictive));
-            above.Add(cut);
         }
-        return result.Add(ThresholdRow.Table.Write(rows), (row, column) => column switch
-        {
-            "threshold" => cuts.Outcomes,
-            "sensitivity" => cuts.NameCases(above[row].Cases, ThresholdDepth),
-            "specificity" => cuts.NameOthers(above[row].Others, ThresholdDepth),
-            _ => cuts.NameCut(above[row].Cases, above[row].Others, ThresholdDepth),
-        });
+        return result.Add(ThresholdRow.Table.Write(rows));
     }
 
-    // A group lies between two cuts.
-    private static JobResult AddCalibration(JobResult result, Tally tally, RankCuts cuts)
-    {
-        var groups = ReadCalibration(tally, Calibration);
-        var curve = CalibrationPoint.Curve.Write(groups.Select(group => group.ToPoint(group.Observed.BoundShare())));
-        return result.Add(curve, (point, _) =>
-            Cells.Join(NameFrom(point), NameFrom(point + 1), Cells.Of(groups[point].Observed.Patients)));
-
-        Cells NameFrom(int first)
-        {
-            var cases = groups[first..].Sum(group => group.Observed.Numerator);
-            var rows = groups[first..].Sum(group => group.Observed.Denominator);
-            return cuts.NameCut(cases, rows - cases, CalibrationDepth);
-        }
-    }
-
-    private static JobResult AddRoc(JobResult result, double[] histogram, Ranks ranks, RankCuts cuts)
-    {
-        var above = ListRocCuts(histogram, ranks).ToList();
-        var points = above.Select(cut => new RocCurvePoint(cut.Others / ranks.Negatives, cut.Cases / ranks.Positives));
-        return result.Add(
-            RocCurvePoint.Curve.Write(points), (k, _) => cuts.NameCut(above[k].Cases, above[k].Others, RocDepth));
-    }
-
-    private static IEnumerable<Cut> ListRocCuts(double[] histogram, Ranks ranks)
+    // The curve rises by at least minimum-count cases, except where it reaches the top.
+    private static IEnumerable<RocCurvePoint> TraceRoc(double[] histogram, Ranks ranks, SmallCounts small)
     {
         var all = ranks.Positives + ranks.Negatives;
         var step = Math.Max(1, Math.Floor(all / MostPoints));
-        double found = 0, alarms = 0, drawn = 0;
-        yield return new Cut(0, 0);
+        double found = 0, alarms = 0, drawn = 0, drawnCases = 0;
+        yield return new RocCurvePoint(0, 0);
         for (var bin = Bins - 1; bin > 0; bin--)
         {
             alarms += histogram[bin];
@@ -280,12 +193,12 @@ internal sealed class BinaryEvaluator(EvaluationGoal goal) : RiskEvaluator(outpu
             var passed = found + alarms;
             if (passed - drawn < step || all - passed < step)
                 continue;
+            if (small.IsSmall(found - drawnCases) && found < ranks.Positives)
+                continue;
             drawn = passed;
-            yield return new Cut(found, alarms);
+            drawnCases = found;
+            yield return new RocCurvePoint(alarms / ranks.Negatives, found / ranks.Positives);
         }
-        yield return new Cut(ranks.Positives, ranks.Negatives);
+        yield return new RocCurvePoint(1, 1);
     }
-
-    /// <summary>The rows above a cut of the ranking, with and without the outcome.</summary>
-    private sealed record Cut(double Cases, double Others);
 }

@@ -44,28 +44,6 @@ internal sealed class ClassEvaluator(EvaluationGoal goal)
             tally.Counts[cell.At]++;
     }
 
-    internal override MetricCells NameMetrics(double[] histogram, Tally tally, int minimum)
-    {
-        var accuracy = ReadAccuracy(tally);
-        var right = NestedCounts.Among("(rows with right answers)", accuracy, minimum);
-        return new MetricCells(Cells.Of(accuracy.Patients))
-        {
-            Accuracy = Cells.Join(right.Name(accuracy.Numerator, depth: 0), right.Name(accuracy.Denominator, depth: 0)),
-        };
-    }
-
-    internal override Func<int?, string, Cells> NameFigures(double[] histogram, Tally tally, int minimum)
-    {
-        var cells = NameMetrics(histogram, tally, minimum);
-        var confusion = _classes > MostTabulated ? null : new ConfusionCells(goal, tally.Counts);
-        return (output, figure) => figure switch
-        {
-            "accuracy" => Cells.Join(cells.Accuracy, confusion?.Accuracy ?? Cells.None),
-            "sensitivity" when output is { } own => confusion?.Name(own, own) ?? Cells.None,
-            _ => Cells.None,
-        };
-    }
-
     internal override JobResult Publish(double[] histogram, Tally tally, JobResult result)
     {
         var ranks = ReadRanks(histogram);
@@ -73,15 +51,13 @@ internal sealed class ClassEvaluator(EvaluationGoal goal)
             return result;
 
         var metrics = ReadMetrics(tally, ranks);
-        var cells = NameMetrics(histogram, tally, result.MinimumCount);
         if (_classes > MostTabulated)
-            return result.WithMetrics(metrics, cells);
+            return result.WithMetrics(metrics);
         var names = goal.Target.Classes;
-        var confusion = new ConfusionCells(goal, tally.Counts);
+        var small = result.SmallCounts;
         var rows = names.Zip(tally.Counts.Chunk(_classes), (truth, counts) =>
-            new ConfusionRow(truth, [.. names.Zip(counts, (name, count) => new NamedValue(name, count))]));
-        return result.WithMetrics(metrics, cells with { Accuracy = Cells.Join(cells.Accuracy, confusion.Accuracy) })
-            .Add(ConfusionRow.Table.Write(rows), (truth, predicted) => confusion.Name(truth, names.IndexOf(predicted)));
+            new ConfusionRow(truth, [.. names.Zip(counts, (name, count) => new NamedValue(name, small.Round(count)))]));
+        return result.WithMetrics(metrics).Add(ConfusionRow.Table.Write(rows));
     }
 
     protected override double MeasureDistance(double probability) => Logit(probability) - Logit(1.0 / _classes);

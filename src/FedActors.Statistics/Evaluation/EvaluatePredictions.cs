@@ -58,14 +58,15 @@ public sealed class EvaluatePredictions(
             return result.Warn(AnalysisFaults.NotEvaluated, $"{Refusal} {obstacle}");
 
         var model = modelIn(state);
-        var evaluator = CreateEvaluator(model);
+        var evaluator = Evaluator.Create(model.Goal);
         result = evaluator.Publish(sums!.Histogram, sums.Measures!, result);
-        if (result.Metrics is null)
+        if (result.Metrics is not { } metrics)
             return result.Warn(AnalysisFaults.NotEvaluated,
                 $"The evaluation has no metrics, because no test patient has one of the outcomes. {MorePatients}");
-        result = result.WithEvaluation(new EvaluatedPatients(model.IsHeldOut, sums.Patients));
+        result = result.WithMetrics(metrics with { N = result.RoundTotal(metrics.N) })
+            .WithEvaluation(new EvaluatedPatients(model.IsHeldOut, result.RoundTotal(sums.Patients)));
         if (evaluator.RankedOutputs > 0)
-            result = AddPairs(result, Ask(state).ReadPairs(sums), evaluator.NameWhole(sums, job.MinimumCount));
+            result = AddPairs(result, Ask(state).ReadPairs(sums));
         if (!model.IsHeldOut)
             result = result.Warn(AnalysisFaults.MetricsTooGood, "No hospital holds patients out. "
                 + "The hospitals' own test uses training patients, so it looks too good.");
@@ -76,32 +77,28 @@ public sealed class EvaluatePredictions(
         return MetricWarnings.WarnOfReversedRanks(result);
     }
 
-    // The warning has no figure, because only the gate decides which figures a result shows.
-    private JobResult AddPairs(JobResult result, WithinHospitals pairs, Cells ofMixed)
+    private static JobResult AddPairs(JobResult result, WithinHospitals pairs)
     {
         var metrics = result.Metrics!;
-        var cells = Cells.Join(ofMixed, pairs.Cells);
-        result = result.AddAurocWithinHospitals(pairs.Auroc, cells).Explain(
+        result = result.WithMetrics(metrics with { AurocWithinHospitals = pairs.Auroc }).Explain(
             "The AUROC within hospitals compares only patients of the same hospital. It divides the concordant pairs "
             + "of all hospitals by their pairs.");
         var mixed = (metrics.Auroc ?? metrics.MacroAuroc)!.Value;
         if (double.IsNaN(pairs.Auroc))
             return result.Warn(EvaluationFaults.AurocRewardsHospitals, "No hospital has test patients with different "
                 + "outcomes. So the AUROC only measures how well the model tells the hospitals apart.");
-        if (cells.HasSmall(job.MinimumCount) || !pairs.IsFarBelow(mixed))
+        if (!pairs.IsFarBelow(mixed))
             return result;
         return result.Warn(EvaluationFaults.AurocRewardsHospitals, "The AUROC over all hospitals is much higher than "
             + "the AUROC within hospitals. A part of it comes from telling the hospitals apart, which helps no doctor "
             + "at one of them. Report the AUROC within hospitals, and test the model at a hospital that took no part.");
     }
 
-    private Evaluator CreateEvaluator(EvaluatedModel model) =>
-        Evaluator.Create(model.Goal with { MinimumCount = job.MinimumCount });
-
     private EvaluationQuestion Ask(State state)
     {
         var model = modelIn(state);
-        return new EvaluationQuestion(model.Predict, CreateEvaluator(model), state.Find<EvaluationSums>()?.Histogram)
+        var histogram = state.Find<EvaluationSums>()?.Histogram;
+        return new EvaluationQuestion(model.Predict, Evaluator.Create(model.Goal), histogram)
         {
             Threshold = model.Goal.Threshold,
             Outcome = model.Goal.Target.Name,

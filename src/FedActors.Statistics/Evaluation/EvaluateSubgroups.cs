@@ -1,5 +1,5 @@
 //  The test by class and subgroup, without noise
-//      1. Count the tested patients of each level. Small levels then join others.
+//      1. Count the tested patients of each level. A small level gets no estimate, and stays out of the sums.
 //      2. Count the scores of each group in bins, if the outcome has an AUROC.
 //      3. Add the ratios of each group, as the test of all patients does.
 //      4. Add the metrics that a program has computed itself, if the job declares any.
@@ -24,18 +24,17 @@ public sealed class EvaluateSubgroups : IAnalysis
 {
     private const long MostNumbers = 4_000_000;
 
-    // The first answer begins with the hospitals that do not know the row of each prediction, and with the patients
-    // who have several rows.
-    private const int UnorderedAt = 0, RepeatedAt = 1, LevelsAt = 2;
+    // The first answer begins with the hospitals that do not know the row of each prediction.
+    private const int UnorderedAt = 0, LevelsAt = 1;
 
     private readonly JobContext _job;
     private readonly TestSubgroups _subgroups;
     private readonly TargetPlan _target;
     private readonly Func<State, EvaluatedModel> _modelIn;
 
-    /// <param name="target">As the job is signed. Sums can still join its classes.</param>
+    /// <param name="target">As the job is signed.</param>
     /// <param name="modelIn">The same as that of the test of all patients.</param>
-    /// <exception cref="FaultException">Two subgroups read the same column, or the sums would be too long.</exception>
+    /// <exception cref="FaultException">The sums would be too long.</exception>
     public EvaluateSubgroups(
         JobContext job, TestSubgroups subgroups, TargetPlan target, Func<State, EvaluatedModel> modelIn)
     {
@@ -43,7 +42,6 @@ public sealed class EvaluateSubgroups : IAnalysis
         _subgroups = subgroups;
         _target = target;
         _modelIn = modelIn;
-        RequireOwnColumns(subgroups);
         if (MeasurePredictions() > MostNumbers)
             throw SettingFault.Refuse(AnalysisFaults.TableTooLarge, subgroups.Key,
                 "The subgroups have too many levels for so many classes.", "Choose subgroups with fewer levels.");
@@ -58,9 +56,6 @@ public sealed class EvaluateSubgroups : IAnalysis
 
     /// <inheritdoc cref="EvaluatePredictions.CountPatients"/>
     public Func<State, long> CountPatients { get; init; } = _ => 0;
-
-    /// <summary>The columns of the result's Table 1, which describes the training patients.</summary>
-    public ImmutableArray<string> Described { get; init; } = [];
 
     /// <summary>The metrics that the job declares for the hospitals' program.</summary>
     public ImmutableArray<Metric> OwnMetrics { get; init; } = [];
@@ -78,7 +73,7 @@ public sealed class EvaluateSubgroups : IAnalysis
 
     public State Update(State state, OpenSum sum) => state.With(FindStage(state) switch
     {
-        Stage.Levels => Plan([.. sum.Totals], _modelIn(state).IsHeldOut ? [] : Described),
+        Stage.Levels => Plan([.. sum.Totals]),
         Stage.Ranks => Find(state) with { Ranks = [.. sum.Totals] },
         Stage.Measures => Find(state) with { Measures = Bind(state).CreateTally().Read(sum.Totals.AsSpan()) },
         _ => Find(state) with { Own = [.. sum.Totals] },
@@ -94,24 +89,25 @@ public sealed class EvaluateSubgroups : IAnalysis
         if (found is null && !hasClasses)
             return result;
 
-        var table = new PerformanceTable(_modelIn(state).Goal with { MinimumCount = result.MinimumCount });
+        var table = new PerformanceTable(_modelIn(state).Goal, result);
         if (hasPredictions)
-            table.AddAll(state.Find<EvaluationSums>()!, result.MinimumCount);
+            table.AddAll(state.Find<EvaluationSums>()!);
         if (found?.Own is not null || !hasPredictions)
             table.AddOwn(PerformanceRow.All, level: "", OwnSumsIn(state));
         if (found is null)
-            return table.AddTo(result);
+            return result.Add(table.Write());
 
         foreach (var (k, variable) in _subgroups.Variables.Index())
         {
             if (hasPredictions && found.Measures is { } measures)
-                table.Add(variable.Name, [.. Bind(state).Read(k, found.Ranks, measures, result.MinimumCount)]);
-            if (found.Own is not { } own)
-                continue;
-            foreach (var (level, sums) in found.Levels[k].Zip(BindOwn(state).Read(k, own)))
+                table.Add(variable.Name, [.. Bind(state).Read(k, found.Ranks, measures)]);
+            var ownSums = found.Own is { } own ? BindOwn(state).Read(k, own) : [];
+            foreach (var (level, sums) in found.Levels[k].Zip(ownSums))
                 table.AddOwn(variable.Name, level.Name, sums);
+            foreach (var level in found.SmallLevels[k])
+                table.AddSmall(variable.Name, level);
         }
-        return table.AddTo(Explain(result, found));
+        return Explain(result, found).Add(table.Write());
     }
 
     private static bool HasPredictions(State state) => state.Find<EvaluationSums>()?.Measures is not null;
@@ -129,26 +125,13 @@ public sealed class EvaluateSubgroups : IAnalysis
             : result.Explain("The subgroups take the values of the program's metrics in the order of patients.csv.");
     }
 
-    // The difference of two cuts of one column would be the test of the patients between them, however few.
-    private static void RequireOwnColumns(TestSubgroups subgroups)
-    {
-        var readers = subgroups.Variables.SelectMany(variable => variable.Value.Columns).CountBy(column => column);
-        if (readers.FirstOrDefault(column => column.Value > 1).Key is { } shared)
-            throw SettingFault.Refuse(InputFaults.NotAllowedTogether, subgroups.Key,
-                $"Two subgroups read the column '{shared}'. Together they could reveal a small group.",
-                "Make one subgroup of them, such as \"cut(age, c(0, 18, 65, Inf), right = FALSE)\".");
-    }
-
-    // Sums can decide whether a target is a number, or yes or no. They can also join classes.
+    // Sums can decide whether a target is a number, or yes or no.
     private long MeasurePredictions()
     {
         if (_subgroups.Variables.IsEmpty)
             return 0;
-        TargetPlan[] targets = _target.Kind is OutcomeKind.Class or OutcomeKind.Labels
-            ? [_target, _target with { Classes = [.. _target.Classes.Take(8)] }]
-            : [new TargetPlan()];
-        var evaluators = targets.Select(target => Evaluator.Create(new EvaluationGoal(target)));
-        return evaluators.Max(evaluator => SubgroupQuestion.MeasureLongest(evaluator, _subgroups));
+        var target = _target.Kind is OutcomeKind.Class or OutcomeKind.Labels ? _target : new TargetPlan();
+        return SubgroupQuestion.MeasureLongest(Evaluator.Create(new EvaluationGoal(target)), _subgroups);
     }
 
     private Stage FindStage(State state)
@@ -159,7 +142,7 @@ public sealed class EvaluateSubgroups : IAnalysis
             return Stage.Done;
         if (!HasPredictions(state) || found.Measures is not null)
             return found.Own is null && !OwnSumsIn(state).IsEmpty ? Stage.Own : Stage.Done;
-        var needsRanks = CreateEvaluator(_modelIn(state)).RankedOutputs > 0;
+        var needsRanks = Evaluator.Create(_modelIn(state).Goal).RankedOutputs > 0;
         return needsRanks && found.Ranks.Length == 0 ? Stage.Ranks : Stage.Measures;
     }
 
@@ -180,8 +163,7 @@ public sealed class EvaluateSubgroups : IAnalysis
         {
             var rows = await predict.RepeatAsync(patients, stop);
             var tested = hasPredictions ? rows.TableRows[..rows.Truth.Rows] : rows.TableRows;
-            var repeats = tested.Length - rows.PatientsOf(tested.Length);
-            List<double> answer = [rows.Match == OutcomeMatch.SameRows ? 0 : 1, repeats];
+            List<double> answer = [rows.Match == OutcomeMatch.SameRows ? 0 : 1];
             foreach (var variable in _subgroups.Variables)
             {
                 var counter = new PatientCounter(variable.Levels.Length);
@@ -193,45 +175,41 @@ public sealed class EvaluateSubgroups : IAnalysis
         }
     }
 
-    // Table 1 joins and hides in its own way. Two views of one column of the same patients could be subtracted.
-    private SubgroupSums Plan(double[] totals, ImmutableArray<string> described)
+    private SubgroupSums Plan(double[] totals)
     {
-        var planned = new SubgroupSums([], []);
+        var planned = new SubgroupSums([], [], []);
         var at = LevelsAt;
         foreach (var variable in _subgroups.Variables)
         {
             var patients = totals[at..(at + variable.Levels.Length)];
             at += patients.Length;
-            var overlaps = totals[RepeatedAt] > 0 && !variable.IsOfHospitals;
-            var levels = new SubgroupLevels(variable, patients, _job.MinimumCount) { Overlaps = overlaps }.Join();
             if (totals[UnorderedAt] > 0 && !variable.IsOfHospitals)
-                planned = planned.Add([], $"The test leaves out the subgroup '{variable.Name}', because a program did "
-                    + "not send its predictions and outcomes in the order of patients.csv. Do not shuffle these rows.");
-            else if (_job.MinimumCount > 1 && variable.Value.Columns.Intersect(described).Any())
-                planned = planned.Add([], $"The test leaves out the subgroup '{variable.Name}'. It uses the training "
-                    + "patients, so Table 1 and this subgroup together could reveal a small count. Hold patients out.");
+                planned = planned.Add([], [], $"The test leaves out the subgroup '{variable.Name}', because a program "
+                    + "did not send its predictions and outcomes in the order of patients.csv. Do not shuffle these "
+                    + "rows.");
             else
-                planned = planned.Add(levels, DescribeChange(variable, levels));
+                planned = PlanLevels(planned, variable, patients);
         }
         return planned;
     }
 
-    private string? DescribeChange(SubgroupVariable variable, ImmutableArray<JoinedLevel> levels)
+    private SubgroupSums PlanLevels(SubgroupSums planned, SubgroupVariable variable, double[] patients)
     {
-        var cause = $"A level of the subgroup '{variable.Name}' has fewer than {_job.MinimumCount} tested patients.";
-        if (levels.IsEmpty)
-            return $"{cause} Nothing is left to compare it with, so the test leaves this subgroup out.";
-        return levels.Any(level => level.Places.Length > 1) ? $"{cause} {LevelJoin.Explain(levels)}" : null;
+        var minimum = _job.MinimumCount;
+        var tested = variable.Levels.Select((name, place) => new TestedLevel(name, place))
+            .Where(level => patients[level.Place] >= minimum);
+        var small = variable.Levels.Where((_, place) => new SmallCounts(minimum).IsSmall(patients[place])).ToList();
+        if (small.Count == 0)
+            return planned.Add([.. tested], [], note: null);
+        return planned.Add([.. tested], [.. small], $"These levels of the subgroup '{variable.Name}' have fewer than "
+            + $"{minimum} tested patients, and no estimates: {ShortList.Quote(small)}. {SmallCounts.Remedies}");
     }
-
-    private Evaluator CreateEvaluator(EvaluatedModel model) =>
-        Evaluator.Create(model.Goal with { MinimumCount = _job.MinimumCount });
 
     private SubgroupQuestion Bind(State state)
     {
         var model = _modelIn(state);
         var histogram = state.Find<EvaluationSums>()!.Histogram;
-        return new SubgroupQuestion(model, CreateEvaluator(model), _subgroups, Find(state).Levels, histogram);
+        return new SubgroupQuestion(model, Evaluator.Create(model.Goal), _subgroups, Find(state).Levels, histogram);
     }
 
     private OwnSubgroupQuestion BindOwn(State state) => new(OwnMetrics, _subgroups, Find(state).Levels);
@@ -239,9 +217,11 @@ public sealed class EvaluateSubgroups : IAnalysis
     private enum Stage { Levels, Ranks, Measures, Own, Done }
 
     /// <param name="Levels">For each variable. None of them is small.</param>
-    /// <param name="Notes">What was joined or left out, and why.</param>
+    /// <param name="Notes">What was left out, and why.</param>
     [StatePart("subgroup-sums")]
-    private sealed record SubgroupSums(ImmutableArray<ImmutableArray<JoinedLevel>> Levels, ImmutableArray<string> Notes)
+    private sealed record SubgroupSums(
+        ImmutableArray<ImmutableArray<TestedLevel>> Levels, ImmutableArray<ImmutableArray<string>> SmallLevels,
+        ImmutableArray<string> Notes)
     {
         public double[] Ranks { get; init; } = [];
 
@@ -249,7 +229,7 @@ public sealed class EvaluateSubgroups : IAnalysis
 
         public double[]? Own { get; init; }
 
-        public SubgroupSums Add(ImmutableArray<JoinedLevel> levels, string? note) =>
-            this with { Levels = Levels.Add(levels), Notes = note is null ? Notes : Notes.Add(note) };
+        public SubgroupSums Add(ImmutableArray<TestedLevel> levels, ImmutableArray<string> small, string? note) =>
+            new(Levels.Add(levels), SmallLevels.Add(small), note is null ? Notes : Notes.Add(note));
     }
 }

@@ -19,7 +19,7 @@ public static class EvaluationFaults
     /// <c>analysis = validate</c>.</remedy>
     public static readonly FaultNumber AurocRewardsHospitals = new(4091, ExitCode.Done);
 
-    /// <summary>A warning in a result. The table <c>performance</c> joins some levels of a subgroup, or lacks the
+    /// <summary>A warning in a result. The table <c>performance</c> lacks the estimates of a level, or a whole
     /// subgroup. A level had fewer tested patients than the study's minimum-count, or a program did not keep the order
     /// of its patients.</summary>
     /// <remedy>Choose subgroups with larger levels, or test more patients. Let a program send its predictions in the

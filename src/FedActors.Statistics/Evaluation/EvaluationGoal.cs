@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using FedActors.Core.Results;
 using FedActors.Tables.Inputs;
 using FedActors.Tables.Patients;
 
@@ -25,12 +24,6 @@ public sealed record EvaluationGoal(TargetPlan Target)
 
     /// <summary>For yes or no: where the logits of the predictions lie. Null suits a calibrated model.</summary>
     public Spread? Logits { get; init; }
-
-    /// <summary>The study's minimum count. The groups of a calibration curve are joined until they reach it.</summary>
-    public int MinimumCount { get; init; } = 1;
-
-    /// <summary>The evaluated patients, as a <see cref="CrossTable"/> names them.</summary>
-    public string Population { get; init; } = "";
 
     /// <summary>The goal for outcomes that lie in one place. Their classes get numbers as names.</summary>
     public static EvaluationGoal Describe(Outcomes truth)

@@ -42,19 +42,11 @@ public sealed record EvaluationQuestion(Predictor Predict, Evaluator Evaluator, 
     {
         // The histogram of yes or no is longer than each sum for numbers or for survival.
         var hasClasses = target.Kind is OutcomeKind.Class or OutcomeKind.Labels;
-        if (!hasClasses)
-            return new VectorLengths(Measure(new TargetPlan()));
-        // Small classes join. Eight classes get more bins than nine, and so have the longer histogram.
-        var joined = target with { Classes = [.. target.Classes.Take(8)] };
-        return new VectorLengths(Math.Max(Measure(target), Measure(joined)));
-
-        int Measure(TargetPlan evaluated)
-        {
-            var evaluator = Evaluator.Create(new EvaluationGoal(evaluated) { Decisions = decisions });
-            var histogram = Tally.Create(evaluator.HistogramLength, 0);
-            var measures = evaluator.CreateTally().Length + CreateTallyByOutput(evaluator).Length;
-            return TallyAt + Math.Max(histogram.Length, measures);
-        }
+        var evaluated = hasClasses ? target : new TargetPlan();
+        var evaluator = Evaluator.Create(new EvaluationGoal(evaluated) { Decisions = decisions });
+        var histogram = Tally.Create(evaluator.HistogramLength, 0);
+        var measures = evaluator.CreateTally().Length + CreateTallyByOutput(evaluator).Length;
+        return new VectorLengths(TallyAt + Math.Max(histogram.Length, measures));
     }
 
     public Tally CreateTally() =>

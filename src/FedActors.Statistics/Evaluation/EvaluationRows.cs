@@ -44,7 +44,7 @@ public sealed record NetBenefitPoint(double Threshold, double NetBenefit, double
 }
 
 /// <summary>A point of the survival curve of a third of the patients, by their predicted risk.</summary>
-public sealed record RiskGroupPoint(double Time, double Survival, double AtRisk)
+public sealed record RiskGroupPoint(double Time, double Survival, PublishedCount AtRisk)
 {
     /// <param name="risk"><c>low</c>, <c>middle</c> or <c>high</c>.</param>
     public static CurveSchema<RiskGroupPoint> GetCurve(string risk) => new($"survival-{risk}-risk");

@@ -95,24 +95,6 @@ public abstract class Evaluator
     /// <param name="ranks">One for each of the <see cref="RankedOutputs"/>.</param>
     internal abstract EvaluatedMetrics ReadMetrics(Tally tally, Ranks[] ranks);
 
-    /// <summary>The cells of the metrics, in a round or at the end.</summary>
-    /// <param name="histogram">For an outcome with an AUROC, as <see cref="Ranking.Count"/> fills it.</param>
-    /// <param name="minimum">The study's minimum count.</param>
-    internal abstract MetricCells NameMetrics(double[] histogram, Tally tally, int minimum);
-
-    /// <summary>The cells of a figure that sums up all predictions, such as a calibration slope.</summary>
-    public Cells NameWhole(EvaluationSums sums, int minimum) =>
-        NameMetrics(sums.Histogram, sums.Measures!, minimum).Whole;
-
-    /// <summary>The cells that the figures of the table <c>performance</c> share with other parts of a result.
-    /// </summary>
-    /// <returns>Takes the place of a class, or null for the model as a whole, and the name of a figure.</returns>
-    internal virtual Func<int?, string, Cells> NameFigures(double[] histogram, Tally tally, int minimum)
-    {
-        var cells = NameMetrics(histogram, tally, minimum);
-        return (_, figure) => figure == "patients" ? Cells.None : cells.Find(figure);
-    }
-
     /// <summary>One for each of the <see cref="RankedOutputs"/>.</summary>
     /// <param name="histogram">The first sum of a job's end.</param>
     internal virtual Ranks[] ReadRanks(double[] histogram) => [];
@@ -140,7 +122,7 @@ public abstract class Evaluator
     /// <param name="histogram">The first sum.</param>
     internal abstract void Measure(Predictions rows, double[] histogram, Tally tally);
 
-    /// <summary>Adds metrics, tables and curves with their cells. Adds nothing if an outcome has no patient.</summary>
+    /// <summary>Adds metrics, tables and curves. Adds nothing if an outcome has no patient.</summary>
     internal abstract JobResult Publish(double[] histogram, Tally tally, JobResult result);
 
     /// <summary>The one sum of an evaluation with differential privacy.</summary>
@@ -179,13 +161,13 @@ public abstract class Evaluator
         }
     }
 
-    /// <summary>The groups of <see cref="MeasureCalibration"/> that have a patient, from the lowest scores on.
-    /// </summary>
-    private protected static List<ScoreGroup> ReadCalibration(Tally tally, int first) =>
+    /// <summary>The groups of <see cref="MeasureCalibration"/> that are neither empty nor small, from the lowest
+    /// scores on.</summary>
+    private protected static List<ScoreGroup> ReadCalibration(Tally tally, int first, SmallCounts small) =>
     [
         .. from at in Enumerable.Range(0, MostGroups).Select(place => first + 2 * place)
            let observed = RatioSums.Read(tally, at + 1)
-           where observed.Patients > 0
+           where observed.Patients > 0 && !small.IsSmall(observed.Patients)
            select new ScoreGroup(RatioSums.Read(tally, at).Value, observed),
     ];
 

@@ -34,43 +34,15 @@ internal sealed class LabelEvaluator(ImmutableArray<string> names) : RiskEvaluat
     internal override void Measure(Predictions rows, double[] histogram, Tally tally) =>
         MeasureMetrics(rows, Rank(rows, histogram), tally);
 
-    // The accuracy adds up the mistakes of all labels.
-    internal override MetricCells NameMetrics(double[] histogram, Tally tally, int minimum)
-    {
-        var decisions = ListCuts(tally, minimum).SelectMany(cuts => (Cells[])[cuts.Sensitivity, cuts.Specificity]);
-        return new MetricCells(Cells.Of(names.Select((_, label) => CountRarer(tally, label)).Max()))
-        {
-            Accuracy = Cells.Join(decisions),
-        };
-    }
-
-    internal override Func<int?, string, Cells> NameFigures(double[] histogram, Tally tally, int minimum)
-    {
-        var cuts = ListCuts(tally, minimum);
-        return (label, figure) => figure switch
-        {
-            "accuracy" => NameMetrics(histogram, tally, minimum).Accuracy,
-            "sensitivity" when label is { } own => cuts[own].Sensitivity,
-            "specificity" when label is { } own => cuts[own].Specificity,
-            _ => Cells.None,
-        };
-    }
-
     internal override JobResult Publish(double[] histogram, Tally tally, JobResult result)
     {
         var ranks = ReadRanks(histogram);
         var ranked = ListRanked(ranks);
         if (ranked.Count == 0)
             return result;
-        var cuts = ListCuts(tally, result.MinimumCount);
         var rows = names.Select((name, k) => ReadLabel(name, tally, k, ranks[k]));
-        return result.WithMetrics(ReadMetrics(tally, ranks), NameMetrics(histogram, tally, result.MinimumCount))
-            .Add(LabelRow.Table.Write(rows), (label, column) => column switch
-            {
-                "sensitivity" => cuts[label].Sensitivity,
-                "specificity" => cuts[label].Specificity,
-                _ => cuts[label].Outcomes,
-            })
+        return result.WithMetrics(ReadMetrics(tally, ranks))
+            .Add(LabelRow.Table.Write(rows))
             .Explain($"The macro AUROC is the mean over the {ranked.Count} of {_labels} labels that some test patients "
                 + "have and others lack. Accuracy and log loss are means over all labels. The threshold is one half.");
     }
@@ -94,7 +66,4 @@ internal sealed class LabelEvaluator(ImmutableArray<string> names) : RiskEvaluat
     }
 
     private static double CountRarer(Tally tally, int label) => CountSmallerGroup(tally, OfLabels + 3 * label + 1);
-
-    private List<RankCuts> ListCuts(Tally tally, int minimum) =>
-        [.. names.Select((name, label) => CreateCuts(name, tally, OfLabels + 3 * label + 1, minimum))];
 }

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Text.Json.Serialization;
+using FedActors.Core.Results;
 using FedActors.Statistics.Numerics;
 using FedActors.Tables.Inputs;
 
@@ -51,8 +52,8 @@ public record Metrics
     /// <summary>How many hospitals counted together; null if the cases were in one place.</summary>
     public int? Hospitals { get; init; }
 
-    /// <summary>The number of cases.</summary>
-    public long N { get; init; }
+    /// <summary>The number of cases; NaN if it is hidden.</summary>
+    public double N { get; init; }
 
     /// <summary>Cases with label 1 that the model did not find. Not a whole number in a mean.</summary>
     public double? Missed { get; init; }
@@ -108,6 +109,14 @@ public record Metrics
 
     /// <summary>These values without those that a derived record adds.</summary>
     public Metrics ToPlain() => new(this);
+
+    /// <summary>These metrics with the counts that a job may publish.</summary>
+    public Metrics RoundCounts(SmallCounts small) => this with
+    {
+        N = small.Round(N),
+        Events = Events is { } events ? small.Round(events).Value : null,
+        Own = [.. Own.Select(own => own with { Patients = small.Round(own.Patients) })],
+    };
 
     /// <summary>The declared metrics, then those of the model's outcome. The first one is <see cref="Main"/>.</summary>
     public ImmutableArray<Metric> List()

@@ -75,7 +75,7 @@ internal sealed class NoisyClassEvaluation : NoisyEvaluation
         };
         if (macro.IsClear)
             metrics = metrics with { MacroAuroc = macro.Value, MacroAurocInterval = macro.Interval };
-        result = result.WithMetrics(metrics, MetricCells.None).Explain(
+        result = result.WithMetrics(metrics).Explain(
             "The accuracy comes from a table of true and predicted classes with noise. The AUROC of each class comes "
             + "from a histogram with noise. Patients in one of its ranges count as tied, which lowers the AUROC. The "
             + "intervals include the noise.");
@@ -101,7 +101,7 @@ internal sealed class NoisyClassEvaluation : NoisyEvaluation
         NoisyAuroc[] aurocs = [.. _names.Select((_, k) => MeasureAuroc(totals, noise, k))];
         var whole = group with
         {
-            Patients = Math.Round(table.Patients),
+            Patients = PublishedCount.Unrounded(Math.Round(table.Patients)),
             Accuracy = ToShare(table.Accuracy),
             AccuracyLow = table.Interval.Low,
             AccuracyHigh = table.Interval.High,
@@ -116,7 +116,7 @@ internal sealed class NoisyClassEvaluation : NoisyEvaluation
             var own = ReadCells(totals, k)[_histograms[k].Bins..].Sum();
             return AddAuroc(row, aurocs[k]) with
             {
-                Patients = Math.Round(own),
+                Patients = PublishedCount.Unrounded(Math.Round(own)),
                 ObservedRisk = ToShare(own / table.Patients),
                 PredictedRisk = ToShare((own + ReadErrors(totals, k)) / table.Patients),
             };

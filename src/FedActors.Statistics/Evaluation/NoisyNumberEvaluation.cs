@@ -44,7 +44,7 @@ public sealed class NoisyNumberEvaluation(double heldOut, double centre, double 
             N = (long)Math.Round(patients),
             Rmse = ToError(ofModel),
             RmseInterval = new Interval(ToError(squares.Low), ToError(squares.High)),
-        }, MetricCells.None).Explain(
+        }).Explain(
             $"The RMSE comes from a sum with noise. An error counts up to {largest}, so the true RMSE can be "
             + "larger. Its interval includes the noise.");
         if (totals[BeyondAt] > ClearDifference * noise)
@@ -63,7 +63,7 @@ public sealed class NoisyNumberEvaluation(double heldOut, double centre, double 
         var (patients, mean, squares) = ReadErrors(totals, noise);
         if (!IsClear(patients, Math.Sqrt(2) * noise / CountWeight))
             return [group];
-        var row = group with { Patients = Math.Round(patients), Rmse = ToError(mean) };
+        var row = group with { Patients = PublishedCount.Unrounded(Math.Round(patients)), Rmse = ToError(mean) };
         return [row with { RmseLow = ToError(squares.Low), RmseHigh = ToError(squares.High) }];
     }
 

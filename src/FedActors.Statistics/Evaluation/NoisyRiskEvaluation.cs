@@ -43,14 +43,14 @@ internal sealed class NoisyRiskEvaluation(double[] heldOut, double? threshold, d
         var patients = cells.Sum();
         if (!IsClear(patients, cellNoise * Math.Sqrt(cells.Length)))
             return [group];
-        var row = group with { Patients = Math.Round(patients) };
+        var row = group with { Patients = PublishedCount.Unrounded(Math.Round(patients)) };
         var auroc = _histogram.Measure(cells, cellNoise, cellNoise);
         if (!auroc.IsClear)
             return [row];
         var events = cells[Bins..].Sum();
         row = row with
         {
-            Events = Math.Round(events),
+            Events = PublishedCount.Unrounded(Math.Round(events)),
             ObservedRisk = ToShare(events / patients),
             PredictedRisk = ToShare((events + totals[^1] / ErrorWeight) / patients),
         };
@@ -77,13 +77,12 @@ internal sealed class NoisyRiskEvaluation(double[] heldOut, double? threshold, d
             ObservedRisk = ToShare(observed),
         };
         result = NoisyEstimate.AddShares(result, [new NamedEstimate("AUROC", auroc.Estimate)])
-            .WithMetrics(metrics, MetricCells.None)
+            .WithMetrics(metrics)
             .Explain($"The metrics come from one histogram with noise, in {Bins} ranges of risk. Patients in one range "
                 + "count as tied, which lowers the AUROC. Its interval includes the noise, and reaches up to the best "
                 + "order of the ties.")
-            .Add(RocCurvePoint.Curve.Write(TraceRoc(cells, ranks)), (_, _) => Cells.None)
-            .Add(CalibrationPoint.Curve.Write(TraceCalibration(cells, cellNoise, result.MinimumCount)),
-                (_, _) => Cells.None);
+            .Add(RocCurvePoint.Curve.Write(TraceRoc(cells, ranks)))
+            .Add(CalibrationPoint.Curve.Write(TraceCalibration(cells, cellNoise, result.MinimumCount)));
 
         if (!(auroc.Interval.Low > 0.5))
             result = WarnOfChance(result, $"the interval of its AUROC reaches down to {auroc.Interval.Low:0.00}");

@@ -84,7 +84,7 @@ public sealed class NoisyTest
     {
         var ofAll = Divide(totals[.._ofAll.Length], _weightOfAll);
         result = _ofAll.Publish(ofAll, noise / _weightOfAll, result);
-        var all = new PerformanceRow(PerformanceRow.All, Level: "", Class: "", Patients: double.NaN);
+        var all = new PerformanceRow(PerformanceRow.All, Level: "", Class: "", PublishedCount.Hidden);
         List<PerformanceRow> rows = [.. _ofAll.Summarise(all, ofAll, noise / _weightOfAll)];
         var levels = _subgroups.Variables.SelectMany(
             variable => variable.Levels, (variable, level) => all with { Subgroup = variable.Name, Level = level });
@@ -100,7 +100,7 @@ public sealed class NoisyTest
             result = result.Explain("A class or subgroup has no figures if its patients are too few for the noise.");
         if (result.Metrics is { Rmse: null })
             result = result.Explain(MixedAuroc);
-        return result.Add(PerformanceRow.Table.Write(rows), (_, _) => Cells.None);
+        return result.Add(PerformanceRow.Table.Write(rows));
     }
 
     private static double[] Divide(double[] totals, double weight)

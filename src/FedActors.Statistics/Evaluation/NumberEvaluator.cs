@@ -30,18 +30,14 @@ internal sealed class NumberEvaluator(EvaluationGoal goal) : Evaluator
         MeasureCalibration(rows, ListBins(rows), DivideForCalibration(histogram), tally, Calibration);
     }
 
-    internal override MetricCells NameMetrics(double[] histogram, Tally tally, int minimum) =>
-        new(Cells.Of(RatioSums.Read(tally, Errors).Patients));
-
     internal override JobResult Publish(double[] histogram, Tally tally, JobResult result)
     {
         var unit = _target.Scale ?? 1;
-        var groups = ReadCalibration(tally, Calibration);
+        var groups = ReadCalibration(tally, Calibration, result.SmallCounts);
         var points = groups.Select(group => group.ToPoint(group.Observed.BoundMean()))
             .Select(point => new CalibrationPoint(
                 Restore(point.Predicted), Restore(point.Observed), Restore(point.Low), Restore(point.High)));
-        return result.WithMetrics(ReadMetrics(tally, []), NameMetrics(histogram, tally, result.MinimumCount))
-            .Add(CalibrationPoint.Curve.Write(points), (point, _) => Cells.Of(groups[point].Observed.Patients));
+        return result.WithMetrics(ReadMetrics(tally, [])).Add(CalibrationPoint.Curve.Write(points));
 
         double Restore(double value) => (_target.Centre ?? 0) + unit * value;
     }

@@ -1,13 +1,12 @@
 using System.Collections.Immutable;
-using FedActors.Tables.Formulas;
 using FedActors.Tables.Questions;
 
 namespace FedActors.Statistics.Evaluation;
 
 /// <summary>The <see cref="MetricSums"/> of a program's own metrics, once for each level of each subgroup.</summary>
-/// <param name="levels">For each variable: its levels after small ones were joined. Empty if it is left out.</param>
+/// <param name="levels">For each variable: its levels without the small ones. Empty if it is left out.</param>
 internal sealed class OwnSubgroupQuestion(
-    ImmutableArray<Metric> metrics, TestSubgroups subgroups, ImmutableArray<ImmutableArray<JoinedLevel>> levels)
+    ImmutableArray<Metric> metrics, TestSubgroups subgroups, ImmutableArray<ImmutableArray<TestedLevel>> levels)
 {
     private int GroupLength => MetricSums.Length * metrics.Length;
 
@@ -47,7 +46,7 @@ internal sealed class OwnSubgroupQuestion(
             {
                 int[] members =
                 [
-                    .. assigned.Index().Where(row => level.Places.Contains(row.Item))
+                    .. assigned.Index().Where(row => row.Item == level.Place)
                         .Select(row => rows.PatientsOf(row.Index + 1) - 1).Distinct(),
                 ];
                 for (var metric = 0; metric < metrics.Length; metric++)

@@ -21,7 +21,7 @@ namespace FedActors.Statistics.Evaluation;
 /// <param name="Own">Three columns for each metric that the hospitals' program computes: <c>dice.mean</c>,
 /// <c>dice.low</c> and <c>dice.high</c>.</param>
 public sealed record PerformanceRow(
-    string Subgroup, string Level, string Class, double Patients, double Events = double.NaN,
+    string Subgroup, string Level, string Class, PublishedCount Patients, PublishedCount Events = default,
     double Auroc = double.NaN, double AurocLow = double.NaN, double AurocHigh = double.NaN,
     double Accuracy = double.NaN, double AccuracyLow = double.NaN, double AccuracyHigh = double.NaN,
     double Sensitivity = double.NaN, double SensitivityLow = double.NaN, double SensitivityHigh = double.NaN,

@@ -120,31 +120,6 @@ public sealed record Predictions
         return right / Outputs;
     }
 
-    /// <summary>For classes: the same predictions for fewer classes. A joined class has the sum of the probabilities.
-    /// </summary>
-    /// <param name="places">For each class: the place of the class that it joins.</param>
-    public Predictions JoinClasses(int[] places)
-    {
-        if (Truth.Rows == 0)
-            return this;
-        var classes = places.Max() + 1;
-        var answers = new double[Truth.Rows * classes];
-        for (var at = 0; at < Answers.Length; at++)
-        {
-            var (row, output) = Math.DivRem(at, Outputs);
-            answers[row * classes + places[output]] += Answers.Span[at];
-        }
-        // Rounding can take a sum just above 1.
-        TensorPrimitives.Min(answers, 1, answers);
-        var labels = Array.ConvertAll(Truth.Labels.ToArray(), double (label) => places[(int)label]);
-        return new Predictions(answers, Outcomes.Class(labels, classes))
-        {
-            Patients = Patients,
-            TableRows = TableRows,
-            Match = Match,
-        };
-    }
-
     /// <summary>Some of the cases, without what a program has measured itself.</summary>
     /// <param name="cases">Ascending.</param>
     public Predictions Select(int[] cases)

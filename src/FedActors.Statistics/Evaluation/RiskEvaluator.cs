@@ -79,10 +79,6 @@ internal abstract class RiskEvaluator(int outputs, int bins, double threshold = 
     protected static double CountSmallerGroup(Tally tally, int decision) =>
         Math.Min(RatioSums.Read(tally, decision).Patients, RatioSums.Read(tally, decision + 1).Patients);
 
-    /// <summary>The cells of the two ratios of <see cref="MeasureDecision"/>, and of further cuts.</summary>
-    protected static RankCuts CreateCuts(string outcome, Tally tally, int decision, int minimum) =>
-        new(outcome, RatioSums.Read(tally, decision), RatioSums.Read(tally, decision + 1), minimum);
-
     /// <summary>The share of right answers. It also counts all rows and patients.</summary>
     protected static RatioSums ReadAccuracy(Tally tally) => RatioSums.Read(tally, Accuracy);
 

@@ -62,11 +62,6 @@ public sealed class RoundEvaluation(Evaluator evaluator)
         return AreConsistent(metrics, ranks) ? metrics with { Hospitals = (int)hospitals } : null;
     }
 
-    /// <summary>The cells of the metrics that <see cref="Read"/> has given.</summary>
-    /// <param name="minimum">The study's minimum count.</param>
-    public MetricCells NameCells(ReadOnlySpan<long> counts, int minimum) =>
-        evaluator.NameMetrics(ReadHistogram(counts), ReadTally(counts), minimum);
-
     private static bool AreConsistent(Metrics metrics, Ranks[] ranks) =>
         metrics.N > 0
         && Array.TrueForAll(ranks, one => one.Positives + one.Negatives == metrics.N)

@@ -1,15 +1,14 @@
 using System.Collections.Immutable;
-using FedActors.Tables.Formulas;
 using FedActors.Tables.Questions;
 
 namespace FedActors.Statistics.Evaluation;
 
 /// <summary>The sums of an <see cref="Evaluator"/>, once for each level of each subgroup.</summary>
-/// <param name="levels">For each variable: its levels after small ones were joined. Empty if it is left out.</param>
+/// <param name="levels">For each variable: its levels without the small ones. Empty if it is left out.</param>
 /// <param name="histogram">The first sum of the test of all patients.</param>
 internal sealed class SubgroupQuestion(
     EvaluatedModel model, Evaluator evaluator, TestSubgroups subgroups,
-    ImmutableArray<ImmutableArray<JoinedLevel>> levels, double[] histogram)
+    ImmutableArray<ImmutableArray<TestedLevel>> levels, double[] histogram)
 {
     // All rounds of a job are padded to its longest answer. So many levels get fewer bins.
     private const int UsualLength = 1 << 17, FewestBins = 64;
@@ -22,7 +21,7 @@ internal sealed class SubgroupQuestion(
 
     private int Reals => CountReals(evaluator);
 
-    /// <summary>The longer of both answers, if no level is joined.</summary>
+    /// <summary>The longer of both answers, if all levels are tested.</summary>
     public static long MeasureLongest(Evaluator evaluator, TestSubgroups subgroups)
     {
         // A target with fewer classes than declared gets more bins.
@@ -68,8 +67,7 @@ internal sealed class SubgroupQuestion(
     public Tally CreateTally() => Tally.Create(_groups, _groups * Reals);
 
     /// <summary>The groups of one variable.</summary>
-    /// <param name="minimum">The study's minimum count.</param>
-    public IEnumerable<TestedGroup> Read(int variable, double[] ranks, Tally measures, int minimum)
+    public IEnumerable<TestedGroup> Read(int variable, double[] ranks, Tally measures)
     {
         foreach (var (place, level) in levels[variable].Index())
         {
@@ -77,9 +75,8 @@ internal sealed class SubgroupQuestion(
             var tally = new Tally([], measures.Reals[(group * Reals)..((group + 1) * Reals)]);
             var own = ReadRanks(ranks, group);
             var metrics = evaluator.AddCounts(evaluator.ReadMetrics(tally, own), tally);
-            var cells = evaluator.NameMetrics(FindHistogram(ranks, group), tally, minimum);
             var outputs = OutputSums.Read(own, tally, evaluator.MetricRatios);
-            yield return new TestedGroup(level.Name, measures.Counts[group], metrics, cells, outputs);
+            yield return new TestedGroup(level.Name, measures.Counts[group], metrics, outputs);
         }
     }
 
@@ -115,7 +112,7 @@ internal sealed class SubgroupQuestion(
             var cases = Enumerable.Range(0, assigned.Length).ToLookup(row => assigned[row]);
             foreach (var (place, level) in levels[variable].Index())
             {
-                int[] own = [.. level.Places.SelectMany(declared => cases[declared]).Order()];
+                int[] own = [.. cases[level.Place]];
                 if (own.Length > 0)
                     groups.Add(new GroupRows(LocateFirst(variable) + place, rows.Select(own)));
             }

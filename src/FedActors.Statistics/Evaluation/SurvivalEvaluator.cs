@@ -52,20 +52,16 @@ internal sealed class SurvivalEvaluator(Spread times) : Evaluator
         int RoundUp(double time) => (int)Math.Clamp(Math.Ceiling(time / width - 1e-9), 0, Steps + 1);
     }
 
-    internal override MetricCells NameMetrics(double[] histogram, Tally tally, int minimum)
-    {
-        var events = RatioSums.Read(tally, Events).Patients;
-        var censored = RatioSums.Read(tally, Loss).Patients - events;
-        return new MetricCells(Cells.Of(events)) { Events = Cells.Of(events, censored) };
-    }
-
     internal override JobResult Publish(double[] histogram, Tally tally, JobResult result)
     {
         if (RatioSums.Read(tally, Events).Patients == 0)
             return result;
         foreach (var (third, counts) in Thirds.Zip(tally.Counts.Chunk(2 * Steps)))
-            result = AddCurve(result, third, atRisk: counts[..Steps], events: counts[Steps..]);
-        result = result.WithMetrics(ReadMetrics(tally, []), NameMetrics(histogram, tally, result.MinimumCount));
+        {
+            var points = TraceSurvival(atRisk: counts[..Steps], events: counts[Steps..], result.SmallCounts);
+            result = result.Add(RiskGroupPoint.GetCurve(third).Write(points));
+        }
+        result = result.WithMetrics(ReadMetrics(tally, []));
         return result.Explain("The C-index compares patients of the same hospital. "
             + $"The survival curves round times up to multiples of {ChooseWidth():G3}.");
     }
@@ -104,35 +100,24 @@ internal sealed class SurvivalEvaluator(Spread times) : Evaluator
         RiskSets.Split(rows.Truth, rows.Truth.RiskOrder.ToArray())
             .Sum(stratum => stratum.Weigh(Array.ConvertAll(stratum.Rows, row => rows.Answers.Span[row])).Loss);
 
-    // A point tells the events until its time. Beside that, its patients at risk tell the censored ones.
-    private JobResult AddCurve(JobResult result, string third, double[] atRisk, double[] events)
+    // The curve ends where only a tenth of its patients are left. It falls by at least minimum-count events.
+    private IEnumerable<RiskGroupPoint> TraceSurvival(double[] atRisk, double[] events, SmallCounts small)
     {
-        var ofEvents = new NestedCounts($"({third} risk) events");
-        var ofRisk = new NestedCounts($"({third} risk) at risk");
-        var ofUncensored = new NestedCounts($"({third} risk) not censored");
-        var curve = RiskGroupPoint.GetCurve(third).Write(TraceSurvival(atRisk, events));
-        return result.Add(curve, (step, column) =>
-        {
-            var before = events[..step].Sum();
-            var point = Cells.Join(ofEvents.Name(before + events[step], depth: 1), Cells.Of(atRisk[step]));
-            if (column != "atRisk")
-                return point;
-            return Cells.Join(
-                point, ofRisk.Name(atRisk[step], depth: 2), ofUncensored.Name(atRisk[step] + before, depth: 2));
-        });
-    }
-
-    // The curve ends where only a tenth of its patients are left.
-    private IEnumerable<RiskGroupPoint> TraceSurvival(double[] atRisk, double[] events)
-    {
+        if (small.IsSmall(atRisk.Max()))
+            yield break;
         var fewest = Math.Max(1, atRisk.Max() / 10);
         var last = Array.FindLastIndex(atRisk, count => count >= fewest);
         var width = ChooseWidth();
         var survival = 1.0;
+        var undrawn = 0.0;
         for (var step = 0; step <= last; step++)
         {
             survival *= 1 - events[step] / Math.Max(1, atRisk[step]);
-            yield return new RiskGroupPoint(Math.Round((step + 1) * width, 9), survival, atRisk[step]);
+            undrawn += events[step];
+            if (small.IsSmall(undrawn))
+                continue;
+            undrawn = 0;
+            yield return new RiskGroupPoint(Math.Round((step + 1) * width, 9), survival, small.Round(atRisk[step]));
         }
     }
 

@@ -7,7 +7,6 @@
 //  Source:   van Klaveren et al., "Assessing discriminative ability of risk models in clustered data", BMC Med. Res.
 //            Methodol. 2014;14:5.
 
-using FedActors.Core.Results;
 using FedActors.Statistics.Numerics;
 
 namespace FedActors.Statistics.Evaluation;
@@ -15,14 +14,13 @@ namespace FedActors.Statistics.Evaluation;
 /// <summary>The totals of the pairs within hospitals, for each output of a model.</summary>
 internal sealed class WithinHospitals
 {
-    /// <summary>The ratios of one output: its concordant pairs, and its cases that are in a pair.</summary>
-    public const int Ratios = 2;
+    /// <summary>The ratios of one output: its concordant pairs.</summary>
+    public const int Ratios = 1;
 
     // A smaller difference changes no decision about a model.
     private const double NotableGap = 0.03;
 
     private readonly List<RatioSums> _pairs = [];
-    private readonly List<double> _rarerOutcomes = [];
 
     /// <param name="first">The place of the first ratio in the tally.</param>
     public WithinHospitals(Tally tally, int first, int outputs)
@@ -33,17 +31,11 @@ internal sealed class WithinHospitals
             if (pairs.Patients == 0)
                 continue;
             _pairs.Add(pairs);
-            var cases = RatioSums.Read(tally, at + 1).Patients;
-            // A patient with several rows can have both outcomes.
-            _rarerOutcomes.Add(Math.Min(cases, Math.Max(1, pairs.Patients - cases)));
         }
     }
 
     /// <summary>NaN if no hospital has a pair.</summary>
     public double Auroc => _pairs.Sum(pairs => pairs.Value) / _pairs.Count;
-
-    /// <summary>The cases and non-cases that have a partner at their own hospital.</summary>
-    public Cells Cells => Cells.Of(_rarerOutcomes.DefaultIfEmpty().Max());
 
     // A pair counts for both of its rows, which doubles the error. The error of a mean is at most the mean error.
     private double Error => 2 * _pairs.Sum(pairs => pairs.Error) / _pairs.Count;
@@ -58,7 +50,6 @@ internal sealed class WithinHospitals
                 continue;
             var at = first + Ratios * output;
             RatioSums.Add(tally, at, rows, row => CountPartners(row) * FindRightShare(row), CountPartners);
-            RatioSums.AddShare(tally, at + 1, rows, _ => true, row => rows.IsPositive(row, output));
 
             double CountPartners(int row) => rows.IsPositive(row, output) ? ranks.Negatives : ranks.Positives;
 

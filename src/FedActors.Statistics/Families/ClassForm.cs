@@ -18,7 +18,7 @@ public abstract class ClassForm : ModelForm
         var classes = formula.Binder.BindCategory(formula.Response);
         if (isOrdered)
             LevelOrder.RequireRanks(formula, classes);
-        Outcome = formula.Changes.Join(formula.Key, classes with { IsOrdered = isOrdered || classes.IsOrdered });
+        Outcome = classes;
     }
 
     public override Expression Outcome { get; }

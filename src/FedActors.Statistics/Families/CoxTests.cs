@@ -32,13 +32,17 @@ internal sealed class CoxTests(FinishedFit finished)
     {
         if (Estimates.Fit.First is not { } atZero)
             return result.Explain("Proportional hazards were not tested, because the model has too many coefficients.");
+        var events = Math.Round(Estimates.Fit.Moments!.OutcomeMean * atZero.Rows);
         StatisticRow[] rows =
         [
             new("logLikelihood", -AtEstimate.Loss),
             new("nullLogLikelihood", -atZero.Loss),
-            new("events", Math.Round(Estimates.Fit.Moments!.OutcomeMean * atZero.Rows)),
+            new("events", result.SmallCounts.Round(events)),
         ];
-        result = finished.AddStatistics(result, rows);
+        // A reader cannot compute the BIC from the rounded events.
+        if (!Estimates.IsPenalised)
+            rows = [.. rows, new("bic", Math.Log(events) * _free.Length + 2 * AtEstimate.Loss)];
+        result = result.Add(StatisticRow.Fit.Write(rows));
         if (!Estimates.IsPenalised)
             result = AddOverallTests(result, atZero);
         if (!Estimates.IsConverged)
@@ -60,7 +64,7 @@ internal sealed class CoxTests(FinishedFit finished)
             Significance.TestAllZero(
                 "score", Pick(atZero.Gradient, _free), (i, j) => atZero.ReadCurvature(_free[i], _free[j])),
         ];
-        result = tests.Aggregate(result, (soFar, test) => soFar.Add(test, finished.Cells));
+        result = tests.Aggregate(result, (soFar, test) => soFar.Add(test));
         if (Method.ChooseErrors(Estimates.Fit) == StandardErrors.Model)
             return result;
         return result.Explain("Only the Wald tests are robust. The others assume independent, unweighted rows.");
@@ -76,9 +80,9 @@ internal sealed class CoxTests(FinishedFit finished)
         double[] scores = [.. trend.Gradient.Zip(
             explained, (score, shares) => score - EightLanes.Dot(shares, AtEstimate.Gradient))];
         foreach (var term in _free.GroupBy(column => finished.Design.Columns[column].Term!))
-            result = result.Add(Test($"{Proportional}: {term.Key.Name}", [.. term]), Cells.None);
+            result = result.Add(Test($"{Proportional}: {term.Key.Name}", [.. term]));
         var overall = Test(Proportional, _free);
-        result = result.Add(overall, Cells.None).Explain(
+        result = result.Add(overall).Explain(
             "Proportional hazards were tested by score tests for effects that change "
             + "with the logarithm of time (Grambsch and Therneau).");
         if (!(overall.P < Level))

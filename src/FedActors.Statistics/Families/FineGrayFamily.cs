@@ -61,24 +61,14 @@ internal sealed class Subdistribution(
     public override ModelOptions Options => ModelOptions.Offsets | ModelOptions.Strata | ModelOptions.HospitalStrata
         | ModelOptions.RobustErrors | ModelOptions.Subgroups | ModelOptions.Ties | ModelOptions.Cause;
 
-    private Variable Competing => Define("competing event", level => level != 0 && level != cause);
-
-    private Variable Censored => Define("censored", level => level == 0);
-
     public override string NameOutcome(Design design, Labels labels) => labels.NameGroup(status, cause);
 
     public override void AddTo(Selection selection)
     {
         base.AddTo(selection);
         selection.Need("formula", status);
-        var changes = Formula.Changes;
-        if (changes.LeavesOut("formula", Competing.Name) || changes.LeavesOut("formula", Censored.Name))
-            return;
-        selection.Count(new Grouping("formula", Competing) { Consequence = "So they count as censored." });
-        selection.Count(
-            new Grouping("formula", Censored) { Consequence = "So they join those with a competing event." });
         selection.Causes = DefineEndings();
-        selection.Count(new Grouping("formula", selection.Causes) { Role = GroupRole.Cells });
+        selection.Count(new Grouping("formula", selection.Causes) { Role = GroupRole.Counted });
     }
 
     public override IEnumerable<string> Describe(Design design) =>
@@ -93,7 +83,7 @@ internal sealed class Subdistribution(
 
     public override PatientTable Expand(PatientTable rows, Records records, Design design, StandardErrors errors)
     {
-        var pieces = ListPieces(rows.Outcomes.Times.ToArray(), ReadCauses(records)).ToList();
+        var pieces = ListPieces(rows.Outcomes.Times.ToArray(), status.Evaluate(records)).ToList();
         var values = new double[checked(pieces.Count * rows.Features)];
         foreach (var (place, piece) in pieces.Index())
             rows.Row(piece.Record).CopyTo(values.AsSpan(place * rows.Features));
@@ -125,10 +115,7 @@ internal sealed class Subdistribution(
         return before;
     }
 
-    private Variable Define(string name, Func<double, bool> holds) =>
-        new(status.Test(holds) with { Name = $"({name} in {status.Name})" });
-
-    // The same three groups as one category, for the checks of the hospitals' data.
+    // The three endings as one category, for the checks of the hospitals' data.
     private Variable DefineEndings()
     {
         var endings = Expression.Combine(ValueKind.Category, level => FindEnding(level[0]), status);
@@ -141,17 +128,6 @@ internal sealed class Subdistribution(
                 return 1;
             return level > 0 ? 2 : level;
         }
-    }
-
-    // A small group of competing events joins the censored patients, or the other way round.
-    private double[] ReadCauses(Records records)
-    {
-        var causes = status.Evaluate(records);
-        if (Formula.Changes.LeavesOut("formula", Competing.Name))
-            return Array.ConvertAll(causes, level => level == cause ? level : 0);
-        if (Formula.Changes.LeavesOut("formula", Censored.Name))
-            causes.AsSpan().Replace(0, status.Levels.Length);
-        return causes;
     }
 
     private IEnumerable<Piece> ListPieces(double[] times, double[] causes)

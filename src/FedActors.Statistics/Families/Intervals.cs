@@ -32,11 +32,12 @@ internal sealed class Intervals
                 InputFaults.ValueOutOfRange, "times", "An interval is empty, or there are too many.",
                 $"List up to {MostIntervals} times above 0.");
         _outcome = outcome;
-        Grid = new TimeGrid(JoinIntervals(times, formula.Changes), outcome.Time, formula.Binder);
+        if (formula.Changes.LeavesOut(Key, Name))
+            Grid = new TimeGrid([times[^1]], outcome.Time, formula.Binder);
         var last = Expression.Combine(
             ValueKind.Category, time => Math.Min(Grid.Find(time[0]), Grid.Intervals - 1), outcome.Time);
         ImmutableArray<string> names = [.. Enumerable.Range(0, Grid.Intervals).Select(Grid.Name)];
-        Variable = new Variable(last with { Name = Name, Levels = names, IsOrdered = true });
+        Variable = new Variable(last with { Name = Name, Levels = names });
         Event = Expression.Combine(ValueKind.Condition,
             values => FindEvent(values[0], values[1]) < Grid.Intervals ? 1 : 0, outcome.Time, outcome.Event);
     }
@@ -49,13 +50,13 @@ internal sealed class Intervals
     /// <summary>The last interval of a record.</summary>
     public Variable Variable { get; }
 
-    /// <summary>Adds the rules of the grid. The sums tell the patients who leave in an interval from the others.
-    /// </summary>
+    /// <summary>Adds the rules of the grid. </summary>
     public void AddTo(Selection selection)
     {
         if (_outcome.Start is { } start)
             selection.Keep($"'{start.Name}' is not before the last time", start.Test(entry => entry < Grid.Times[^1]));
-        selection.Count(new Grouping(Key, Variable) { Consequence = "So the baseline hazard has only one interval." });
+        selection.Count(new Grouping(Key, Variable) { Role = GroupRole.Counted });
+        selection.Revisions.Add(Revise);
         var events = new Variable(Event with { Name = "(event until the last time)" });
         selection.Count(new Grouping(Key, events) { Role = GroupRole.Outcome });
         selection.Event = Event;
@@ -87,13 +88,14 @@ internal sealed class Intervals
         T[]? Repeat<T>(T[]? ofRecords) => ofRecords is null ? null : [.. pieces.Select(one => ofRecords[one.Record])];
     }
 
-    // Joined intervals end where the last of them does.
-    private static ImmutableArray<double> JoinIntervals(ImmutableArray<double> times, ModelChanges changes)
+    // The coefficient of an interval describes all who reach it. Nobody is left out for the length of her follow-up.
+    private ModelChanges Revise(CohortCounts counts, ModelChanges before, int minimum)
     {
-        if (changes.LeavesOut(Key, Name))
-            return [times[^1]];
-        return changes.ListJoins(Key, Name)
-            .Aggregate(times, (ends, joined) => [.. joined.Levels.Select(level => ends[level.Places.Max()])]);
+        if (counts.Read(Variable).Last(patients => patients > 0) >= minimum)
+            return before;
+        return before.Add(new LeftOutTerm(Key, [Name]), $"Fewer than {minimum} patients reach the last '{Name}'. So "
+            + "the baseline hazard has only one interval. List fewer late times, or ask for minimum-count = 1 in the "
+            + "study.");
     }
 
     private int FindEvent(double time, double status) => status == 1 ? Grid.Find(time) : Grid.Intervals;

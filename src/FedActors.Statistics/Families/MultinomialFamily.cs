@@ -46,7 +46,6 @@ public sealed class MultinomialForm(Formula formula) : ClassForm(formula, isOrde
         {
             Name = $"{Outcome.Levels[level]}:{column.Name}",
             Label = $"{labels.NameLevel(Outcome, level)} – {column.Label}",
-            Classes = [ListClasses(design)[0], level],
         };
 
     public override IEnumerable<string> Describe(Design design) =>

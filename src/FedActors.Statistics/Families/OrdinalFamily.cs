@@ -5,7 +5,6 @@
 using System.Collections.Immutable;
 using System.Numerics.Tensors;
 using FedActors.Core.Numerics;
-using FedActors.Core.Results;
 using FedActors.Statistics.Fits;
 using FedActors.Statistics.FormulaFits;
 using FedActors.Tables.Formulas;
@@ -40,10 +39,6 @@ internal sealed class OrdinalForm(Formula formula) : ClassForm(formula, isOrdere
     public override Likelihood CreateLikelihood(Design design) => Formula.HasHospitalStrata
         ? new OwnShift(design.Columns.Length, ListClasses(design), FixedThresholds: 1)
         : new ProportionalOdds(design.Columns.Length, ListClasses(design));
-
-    // One odds ratio describes all classes together, so it tells no single class.
-    public override IEnumerable<int>? ListCellClasses(Design design) =>
-        ListClasses(design).Length > 2 ? [CrossTable.Any] : null;
 
     // The checks take an ordered outcome as a number. Its middle classes differ between hospitals by nature.
     public override void DeclareOutcome(Selection selection) => selection.Outcome = Outcome with { Levels = [] };

@@ -35,11 +35,10 @@ public sealed class FitReport(Estimates estimates, string[] names, FitRemedies r
     private FitMethod Method => estimates.Method;
     private FitStatus Status => estimates.Search.Status;
 
-    /// <param name="cellsOf">Gets the place of a coefficient.</param>
-    public JobResult AddTo(JobResult result, Func<int, Cells> cellsOf)
+    public JobResult AddTo(JobResult result)
     {
         foreach (var (column, name) in names.Index())
-            result = result.AddTerm(estimates.Publish(column, name), cellsOf(column));
+            result = result.AddTerm(estimates.Publish(column, name));
         result = result with
         {
             Converged = OnlyHospitalsSeparate ? true : estimates.Converged,

@@ -30,15 +30,9 @@ public sealed class FormulaFit
 
     public FitModel Fitting { get; }
 
-    /// <inheritdoc cref="ModelCells.Printed"/>
-    public IReadOnlyCollection<string> Printed { get; init; } = [];
-
     public int MostSums => Model.WidestMethod.MostSums;
 
     public Design CreateDesign(State state) => Model.CreateDesign(Cohort.Read(state));
-
-    public ModelCells NameCells(State state) =>
-        new(Model, CreateDesign(state), Cohort.Read(state), Job.MinimumCount) { Printed = Printed };
 
     public FitInput CreateInput(State state) => CreateInput(state, Model);
 

@@ -63,8 +63,7 @@ public sealed class FormulaModel
     public List<Coefficient> ListCoefficients(Design design)
     {
         var columns =
-            design.Columns.Select(one => new Coefficient(one.Name, Labels.Name(one, design), one.Term) { Column = one })
-            .ToList();
+            design.Columns.Select(one => new Coefficient(one.Name, Labels.Name(one, design), one.Term)).ToList();
         return [.. Form.ListCoefficients(design, columns, Labels)];
     }
 
@@ -101,7 +100,6 @@ public sealed class FormulaModel
     {
         Form.AddTo(selection);
         selection.Need(Formula);
-        ModelCells.AddTo(selection, this);
     }
 
     /// <summary>Whether some coefficients are infinite, and each of these belongs to one hospital.</summary>

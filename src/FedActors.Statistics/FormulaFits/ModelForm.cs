@@ -12,20 +12,11 @@ namespace FedActors.Statistics.FormulaFits;
 /// <summary>One row of a regression's table.</summary>
 /// <param name="Name">As R names it.</param>
 /// <param name="Term">Null for an intercept or a threshold.</param>
-public sealed record Coefficient(string Name, string Label, FormulaTerm? Term)
-{
-    /// <summary>Null for a threshold.</summary>
-    public DesignColumn? Column { get; init; }
-
-    /// <summary>The classes of the outcome that it compares; null for those of the whole model.</summary>
-    public IEnumerable<int>? Classes { get; init; }
-}
+public sealed record Coefficient(string Name, string Label, FormulaTerm? Term);
 
 /// <summary>What a report knows of a fit.</summary>
 /// <param name="HasWeights">Whether the rows had weights of any kind.</param>
-/// <param name="ModelCells">Null with noise, where no count hides a figure.</param>
-public sealed record FinishedFit(
-    Design Design, Estimates Estimates, State State, bool HasWeights, ModelCells? ModelCells)
+public sealed record FinishedFit(Design Design, Estimates Estimates, State State, bool HasWeights)
 {
     public Fit Fit => Estimates.Fit;
 
@@ -34,9 +25,6 @@ public sealed record FinishedFit(
     /// <summary>Every advice that sets a key gets its words here.</summary>
     public Proposal Propose { get; init; } = (_, _) => null;
 
-    /// <inheritdoc cref="ModelCells.Whole"/>
-    public Cells Cells => field ??= ModelCells?.Whole ?? Cells.None;
-
     /// <summary>A sentence with those of these alternatives that the job can have.</summary>
     /// <returns>It begins with a space. Empty if the job can have none of them.</returns>
     public string Advise(params (string Key, string Value)[] changes)
@@ -44,18 +32,6 @@ public sealed record FinishedFit(
         var possible = changes.Select(change => Propose(change.Key, change.Value)).OfType<string>().ToList();
         return possible.Count == 0 ? "" : $" Set {string.Join(", or ", possible)}.";
     }
-
-    /// <summary>The result with the table <c>fit</c>.</summary>
-    public JobResult AddStatistics(JobResult result, IReadOnlyList<StatisticRow> rows) => rows.Count == 0
-        ? result
-        : result.Add(StatisticRow.Fit.Write(rows), (row, _) => DependsOnTerms(rows[row]) ? Cells : Cells.None);
-
-    private bool DependsOnTerms(StatisticRow row) => row.Statistic switch
-    {
-        "nullDeviance" or "nullLogLikelihood" or "residualDf" or "events" => false,
-        "dispersion" => Method.Likelihood.HasDispersion,
-        _ => true,
-    };
 }
 
 /// <summary>A family of regression, bound to a formula: its outcome, its likelihood, its options and its words. The
@@ -105,9 +81,6 @@ public abstract class ModelForm(Formula formula)
     /// <summary>The event of a survival model, and the outcome of any other.</summary>
     public Variable EventOrOutcome => field ??= new Variable(NameEvent() ?? Outcome);
 
-    /// <summary>Divides the groups of a term into the cells that its figures rest on.</summary>
-    public Variable CellOutcome => field ??= EventOrOutcome.SplitThreeValues() ?? EventOrOutcome;
-
     protected Formula Formula => formula;
 
     // A job's other model only weighs the rows.
@@ -136,11 +109,6 @@ public abstract class ModelForm(Formula formula)
 
     /// <summary>Makes the outcome that of the whole job, for its counts and its checks of the data.</summary>
     public virtual void DeclareOutcome(Selection selection) => selection.Outcome = Outcome;
-
-    /// <summary>The classes of <see cref="CellOutcome"/> that a coefficient rests on, as
-    /// <see cref="CrossTable.Select"/> takes them. That of a survival model says nothing of the censored
-    /// patients.</summary>
-    public virtual IEnumerable<int>? ListCellClasses(Design design) => Survival is null ? null : [ColumnSizes.Yes];
 
     /// <summary>Runs after the first sum.</summary>
     /// <exception cref="FaultException">The model does not suit the patients.</exception>
@@ -191,8 +159,11 @@ public abstract class ModelForm(Formula formula)
     public virtual IEnumerable<string> ListDoubts(FinishedFit finished) => [];
 
     /// <summary>Adds the table <c>fit</c>, and the model's own tests.</summary>
-    public virtual JobResult AddStatistics(JobResult result, FinishedFit finished) =>
-        finished.AddStatistics(result, [.. ListStatistics(finished)]);
+    public virtual JobResult AddStatistics(JobResult result, FinishedFit finished)
+    {
+        var table = StatisticRow.Fit.Write(ListStatistics(finished));
+        return table.Rows.IsEmpty ? result : result.Add(table);
+    }
 
     /// <summary>The rows of the table <c>fit</c>.</summary>
     protected virtual IEnumerable<StatisticRow> ListStatistics(FinishedFit finished) =>
@@ -211,10 +182,6 @@ public abstract class ModelForm(Formula formula)
         yield return new StatisticRow("aic", 2 * (estimates.Rank + furtherParameters - estimates.LogLikelihood));
     }
 
-    // The flow of patients counts the same events.
-    private Expression? NameEvent()
-    {
-        var name = IsMain ? Dimension.Event.Name : $"(event in {Outcome.Name})";
-        return Event is null ? null : Event.Test(value => value == 1) with { Name = name };
-    }
+    private Expression? NameEvent() =>
+        Event is null ? null : Event.Test(value => value == 1) with { Name = $"(event in {Outcome.Name})" };
 }

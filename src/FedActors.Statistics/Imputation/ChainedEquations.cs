@@ -57,8 +57,7 @@ internal sealed class ChainedEquations(ImputationPlan plan, FormulaFit main, int
     private int Imputations => plan.Settings.M;
 
     /// <summary>The patients who lack each of the plan's targets.</summary>
-    public double[] CountMissing(State state) =>
-        RarePatterns.CountMissing(main.Cohort.Read(state), plan.Targets.Length);
+    public double[] CountMissing(State state) => main.Cohort.Read(state).Further;
 
     /// <summary>The column of each draw, in order.</summary>
     public int[] Schedule(State state)

@@ -75,8 +75,7 @@ internal sealed class CompletedRecords
         var inputs = new double[known.Length * width];
         foreach (var (row, record) in known.Index())
             _models.Encode(values, record, column).CopyTo(inputs, row * width);
-        var outcomes = Outcomes.Real(
-            Array.ConvertAll(known, record => _models.Predictors[column].Classify(values[column][record])));
+        var outcomes = Outcomes.Real(Array.ConvertAll(known, record => values[column][record]));
         return new PatientTable([.. Enumerable.Range(0, width).Select(k => $"{k}")], inputs, outcomes);
     }
 

@@ -19,7 +19,7 @@ internal sealed class ImputationDoubts(ImputationPlan plan, CohortCounts counts,
     // Bulmer ("Principles of Statistics", 1979) calls a distribution beyond this highly skewed.
     private const double MostSkewness = 1;
 
-    private readonly double[] _missing = RarePatterns.CountMissing(counts, plan.Targets.Length);
+    private readonly double[] _missing = counts.Further;
 
     private List<int> Incomplete => [.. Enumerable.Range(0, _missing.Length).Where(k => _missing[k] > 0)];
 

@@ -58,7 +58,7 @@ internal sealed class ImputationModels(List<Predictor> predictors, double[] mome
         {
             if (k == column)
                 continue;
-            var value = predictors[k].Classify(values[k][record]);
+            var value = values[k][record];
             var classes = predictors[k].Classes;
             if (classes.IsEmpty && !double.IsNaN(value))
                 inputs[at] = Standardise(k, value);

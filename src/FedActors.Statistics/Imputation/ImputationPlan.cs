@@ -16,13 +16,6 @@ namespace FedActors.Statistics.Imputation;
 /// <param name="Classes">The values of a category, or of yes and no. Empty for a number.</param>
 internal sealed record Predictor(Func<Records, double[]> Read, ImmutableArray<int> Classes)
 {
-    /// <summary>For each level of a category: the one of <see cref="Classes"/> that it counts as. Empty if no levels
-    /// are joined.</summary>
-    public ImmutableArray<int> Joined { get; init; } = [];
-
-    /// <summary>The value as the models see it.</summary>
-    public double Classify(double value) => Joined.IsEmpty || !(value >= 0) ? value : Joined[(int)value];
-
     /// <summary>Its columns in a model.</summary>
     public int Width => Classes.IsEmpty ? 1 : Classes.Length - 1;
 }
@@ -138,11 +131,19 @@ internal sealed class ImputationPlan
         selection.Need(Key, Values.Concat(Values.Select(Rescale)));
         selection.Partial.AddRange(Targets);
         foreach (var value in Values)
-            selection.Count(new Grouping(Key, Join(value))
+        {
+            var grouping = new Grouping(Key, new Variable(value))
             {
                 Consequence = $"So job.{Key} neither imputes '{value.Name}', nor predicts from it.",
-            });
-        RarePatterns.AddTo(selection, this, Changes);
+            };
+            // Nobody is left out for her stratum.
+            if (Model.Formula.Strata.Any(stratum => stratum.Name == value.Name))
+                selection.Count(grouping);
+            else
+                selection.CountPredictor(grouping, Changes);
+        }
+        selection.Further = new FurtherCounts(
+            Targets.Length, records => [.. Targets.Select(target => target.Evaluate(records).Count(double.IsNaN))]);
     }
 
     /// <param name="levelsOf">The levels of a category that patients have.</param>
@@ -156,7 +157,7 @@ internal sealed class ImputationPlan
 
         Predictor Describe(Expression value) => value switch
         {
-            { Kind: ValueKind.Category } => DescribeCategory(value, Join(value), levelsOf),
+            { Kind: ValueKind.Category } => new(value.Evaluate, levelsOf(new Variable(value))),
             _ when IsYesOrNo(value) => new(value.Evaluate, [0, 1]),
             _ when ReferenceEquals(value, Model.Outcome) && HasOutcomeClasses => new(value.Evaluate, [0, 1]),
             _ => new(Rescale(value).Evaluate, []),
@@ -177,23 +178,6 @@ internal sealed class ImputationPlan
             atRisk -= tie.Count();
         }
         return Array.ConvertAll(times, time => hazards[time]);
-    }
-
-    // A joined class is imputed as its most frequent value.
-    private static Predictor DescribeCategory(
-        Expression value, Variable joined, Func<Variable, ImmutableArray<int>> levelsOf)
-    {
-        if (ReferenceEquals(joined.Value, value))
-            return new Predictor(value.Evaluate, levelsOf(joined));
-        var classes = joined.Value.Joined;
-        return new Predictor(value.Evaluate, [.. levelsOf(joined).Select(level => Represent(classes[level]))])
-        {
-            Joined = [.. value.Levels.Select((_, level) =>
-                Represent(classes.Single(one => one.Members.Contains(value.ListMembers(level)[0]))))],
-        };
-
-        int Represent(JoinedLevel level) =>
-            Enumerable.Range(0, value.Levels.Length).First(own => value.ListMembers(own).Contains(level.Largest));
     }
 
     private static bool IsYesOrNo(Expression value) =>
@@ -218,8 +202,6 @@ internal sealed class ImputationPlan
     }
 
     private Expression Rescale(Expression value) => _scales.GetValueOrDefault(value.Name)?.Value ?? value;
-
-    private Variable Join(Expression value) => new(Changes.Join(Key, value));
 
     private bool FillsMissing(Expression value)
     {

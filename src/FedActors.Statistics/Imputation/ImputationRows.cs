@@ -3,7 +3,7 @@ using FedActors.Core.Results;
 namespace FedActors.Statistics.Imputation;
 
 /// <summary>The patients whose value of a column was imputed.</summary>
-public sealed record ImputedRow(string Column, double Patients)
+public sealed record ImputedRow(string Column, PublishedCount Patients)
 {
     public static TableSchema<ImputedRow> Table { get; } = new("missing");
 }

@@ -57,19 +57,16 @@ internal sealed class MultipleImputation
         var pooled = rules.Pool();
         var places = Enumerable.Range(0, design.Columns.Length).ToList();
         result = result with { Terms = [.. places.Select(k => pooled.Publish(k, design.Columns[k].Name))] };
-        var cells = _main.NameCells(state);
         foreach (var term in _plan.Model.Formula.Terms)
-            result = result.Add(
-                rules.Test(term.Name, [.. places.Where(k => design.Columns[k].Term == term)]), cells.Find(term));
+            result = result.Add(rules.Test(term.Name, [.. places.Where(k => design.Columns[k].Term == term)]));
         var shares = places.ConvertAll(own => rules.MeasureShare(Coefficients.Pick(own, places.Count)));
         var missing = _chains.CountMissing(state);
         var incomplete = Enumerable.Range(0, missing.Length).Where(target => missing[target] > 0).ToList();
-        result = result
-            .Add(ImputedRow.Table.Write(incomplete.Select(one => new ImputedRow(_plan.Name(one), missing[one]))),
-                (row, _) => Cells.Of(missing[incomplete[row]]))
+        var small = result.SmallCounts;
+        var imputed = incomplete.Select(target => new ImputedRow(_plan.Name(target), small.Round(missing[target])));
+        result = result.Add(ImputedRow.Table.Write(imputed))
             .Add(ImputationRow.Table.Write(
-                design.Columns.Zip(shares, (column, share) => new ImputationRow(column.Name, share))),
-                (_, _) => Cells.None);
+                design.Columns.Zip(shares, (column, share) => new ImputationRow(column.Name, share))));
         result = result with { Methods = [.. result.Methods, .. Describe(state, incomplete)] };
         var largestShare = shares.Where(double.IsFinite).DefaultIfEmpty().Max();
         return _chains.ReadDoubts(state).AddTo(result, largestShare);

@@ -97,8 +97,9 @@ public sealed class NoisyCohort : IAnalysis
     /// <param name="events">Null unless the outcome is an event.</param>
     public JobResult AddPatients(JobResult result, double used, double? events, double noise)
     {
-        var shown = events is { } count ? Show(count, noise) : events;
-        var patients = new PatientCounts(Total: double.NaN, Show(used, noise), HeldOut: 0, shown, []);
+        PublishedCount? shown = events is { } count ? PublishedCount.Unrounded(Show(count, noise)) : null;
+        var patients = new PatientCounts(
+            Total: PublishedCount.Hidden, Show(used, noise), HeldOut: PublishedCount.Unrounded(0), shown, []);
         return result with { Patients = patients with { Noise = Math.Ceiling(noise) } };
     }
 

@@ -34,7 +34,7 @@ public readonly record struct NoisyEstimate(double Value, double OfSampling, dou
     {
         var rows = estimates.Select(one => new NoiseRow(one.Name, one.Estimate.Error, one.Estimate.NoiseShare))
             .ToList();
-        return rows.Count == 0 ? result : result.Add(NoiseRow.Table.Write(rows), (_, _) => Cells.None);
+        return rows.Count == 0 ? result : result.Add(NoiseRow.Table.Write(rows));
     }
 
     /// <summary>The value and its interval inside a range. The value moves first, so the interval never shrinks to a

@@ -3,95 +3,96 @@ using FedActors.Core.Results;
 using FedActors.Core.Steps;
 using FedActors.Core.VectorCodes;
 using FedActors.Protocol.Faults;
-using FedActors.Protocol.Identity;
 using FedActors.Statistics.Fits;
 using FedActors.Statistics.FormulaFits;
 using FedActors.Tables.Faults;
 using FedActors.Tables.Formulas;
+using FedActors.Tables.Groups;
 using FedActors.Tables.Patients;
 using FedActors.Tables.Questions;
 
 namespace FedActors.Statistics.Regression;
 
 /// <summary>The key <c>by-hospital</c>. Each hospital fits the model to its own patients, and writes the estimates into
-/// its own place in a sum. Small hospitals fit one model together. A centre without an estimate loses only its row.
-/// </summary>
-internal sealed class ByHospital : IAnalysis
+/// its own place in a sum. It omits a term in which it has a small group.</summary>
+/// <remarks>The main model minus the published hospitals describes the other ones. So a first sum counts the groups of
+/// the hospitals that lack each estimate. If one of these groups is small, no hospital sends that term.</remarks>
+internal sealed class ByHospital(FormulaFit main, int patientsPerCoefficient) : IAnalysis
 {
-    private readonly RegressionJob _regression;
-    private readonly Centres _centres;
-    private readonly JointFit _others;
-
-    public ByHospital(RegressionJob regression)
+    public Disclosure Limits { get; } = new(MostRounds: 2)
     {
-        _regression = regression;
-        _centres = new Centres(regression.Main);
-        _others = new JointFit(this);
-    }
-
-    public Disclosure Limits { get; } = new(MostRounds: 1)
-    {
-        Sums = ["this hospital's own coefficients and their errors, which are published under its name"],
+        Sums =
+            [CountGroups.Sums, "this hospital's own coefficients and their errors, which are published under its name"],
         ShowsHospitals = true,
     };
 
-    public VectorLengths Longest =>
-        new(Numbers: 1) { PerHospital = WideNumbers.Measure(2 * Main.Model.WidestMethod.Columns) };
+    public VectorLengths Longest => new(1 + main.Model.WidestDesign.Columns.Sum(MeasureGroups))
+    {
+        PerHospital = WideNumbers.Measure(MeasureOwn(main.Model.WidestDesign)),
+    };
 
-    private FormulaFit Main => _regression.Main;
-
-    public IEnumerable<IAnalysis> ListParts() => [_centres, _others, this];
+    private SmallCounts Small => new(main.Job.MinimumCount);
 
     public Step? NextStep(State state)
     {
-        if (state.Sums > 0)
+        var design = main.CreateDesign(state);
+        var groups = design.Columns.Sum(MeasureGroups);
+        if (state.Sums >= Limits.MostRounds || groups == 0)
             return null;
-        var width = 2 * Main.CreateDesign(state).Columns.Length;
-        var question = _centres.Ask(state, width, (patients, centre) => FitAlone(state, patients, centre));
-        return new SumStep("by-hospital", Main.Job, question);
+        var hospitals = state.Find<FixedHospitals>()!.ToIds();
+        IQuestion question = state.Sums == 0
+            ? TableQuestion.AskForCounts(groups, patients => CountWithoutEstimate(state, patients))
+            : new OwnFigures(hospitals, MeasureOwn(design), patients => ListAllowed(state, patients));
+        return new SumStep("by-hospital", main.Job, question);
     }
 
-    public State Update(State state, OpenSum sum) =>
-        state.With(
-            new HospitalEstimates(WideNumbers.Read(sum.Totals.AsSpan()) ?? throw Minimiser.RefuseScale("large")));
+    public State Update(State state, OpenSum sum)
+    {
+        if (state.Find<HospitalEstimates>() is not { } found)
+            return state.With(new HospitalEstimates([.. ListOmitted(state, sum.Totals).Distinct()], Numbers: []));
+        var numbers = WideNumbers.Read(sum.Totals.AsSpan()) ?? throw Minimiser.RefuseScale("large");
+        return state.With(found with { Numbers = numbers });
+    }
 
     public JobResult Finish(State state, JobResult result)
     {
-        var coefficients = Main.Model.ListCoefficients(Main.CreateDesign(state));
-        var numbers = state.Find<HospitalEstimates>()!.Numbers.Chunk(2 * coefficients.Count);
-        var centres = _centres.List(state).Zip(numbers, _centres.NameCells(state))
-            .Where(one => Centres.CountPatients(state, one.First) > 0)
-            .Select(one =>
-                new Centre(one.First.Name, one.First.Places.Length > 1 ? _others.Read(state) : one.Second, one.Third))
-            .ToList();
-        var single = new List<CentreRow>();
-        var pooled = new List<PooledRow>();
-        foreach (var (k, coefficient) in coefficients.Index().Where(
-            one => Main.Model.Formula.Terms.Contains(one.Item.Term!)))
+        var design = main.CreateDesign(state);
+        var (omitted, numbers) = state.Find<HospitalEstimates>() ?? new([], []);
+        var centres = state.Find<FixedHospitals>()!.Names
+            .Zip(numbers.Chunk(MeasureOwn(design)), (name, own) => new Centre(name, own))
+            .Where(centre => centre.HasPatients).ToList();
+        var single = new List<HospitalEstimateRow>();
+        var pooled = new List<HeterogeneityRow>();
+        foreach (var (k, coefficient) in main.Model.ListCoefficients(design).Index())
         {
-            var found = centres.FindAll(centre => centre.Read(k).Exists);
-            var meta = new RandomEffects([.. found.Select(centre => centre.Read(k))]);
-            var all = Cells.Join(found.Select(centre => centre.Cells.Find(coefficient)));
-            single.AddRange(centres.Select(centre => new CentreRow(meta.Describe(coefficient.Name, centre.Read(k)),
-                centre.Cells.Find(coefficient).Mention($"'{coefficient.Name}' at {centre.Name}"), all)));
-            pooled.Add(new PooledRow(meta.Summarise(coefficient.Name), all.Mention("the heterogeneity")));
+            if (!main.Model.Formula.Terms.Contains(coefficient.Term!) || omitted.Contains(coefficient.Term!.Name))
+                continue;
+            var estimates = centres.ConvertAll(centre => centre.Read(k));
+            var meta = new RandomEffects([.. estimates.Where(own => own.Exists)]);
+            single.AddRange(estimates.Select(own => meta.Describe(coefficient.Name, own)));
+            pooled.Add(meta.Summarise(coefficient.Name));
         }
-        result = WarnOfMissing(result, single.ConvertAll(row => row.Figures));
-        return result
-            .Add(HospitalEstimateRow.Table.Write(single.Select(row => row.Figures)),
-                (row, column) => column == "weight" ? single[row].OfAll : single[row].Own)
-            .Add(HeterogeneityRow.Table.Write(pooled.Select(row => row.Figures)),
-                (row, column) => column == "hospitals" ? Cells.None : pooled[row].Cells)
+        if (!omitted.IsEmpty)
+            result = result.Warn(AnalysisFaults.EstimateMissing, "The table by hospital omits "
+                + $"{ShortList.Quote(omitted)}. The hospitals without an own estimate together hold a group of fewer "
+                + $"than {Small.Minimum} patients, which the other estimates would reveal. {SmallCounts.Remedies}",
+                omitted);
+        return WarnOfMissing(result, single)
+            .Add(HospitalEstimateRow.Table.Write(single))
+            .Add(HeterogeneityRow.Table.Write(pooled))
             .Explain("Each hospital also fitted the model alone. For each coefficient, these estimates were combined "
                 + "with random effects (DerSimonian and Laird), which gives tau², I² and Cochran's Q.");
     }
+
+    // An estimate and its error for each column, and then 1 if the hospital has patients.
+    private static int MeasureOwn(Design design) => 2 * design.Columns.Length + 1;
 
     private static JobResult WarnOfMissing(JobResult result, List<HospitalEstimateRow> rows)
     {
         string[] names = [.. rows.Where(row => double.IsNaN(row.Estimate)).Select(row => row.Hospital).Distinct()];
         if (names.Length == 0)
             return result;
-        var small = result.MinimumCount > 1 ? $"a cell of fewer than {result.MinimumCount} patients, " : "";
+        var small = result.MinimumCount > 1 ? $"a group of fewer than {result.MinimumCount} patients, " : "";
         return result.Warn(AnalysisFaults.EstimateMissing,
             $"These centres lack an own estimate: {ShortList.Quote(names)}. Such a centre has {small}too few patients "
             + "for the model, or no finite estimate. The heterogeneity leaves it out. The main model includes all "
@@ -113,114 +114,85 @@ internal sealed class ByHospital : IAnalysis
         return numbers;
     }
 
-    private bool HasEnoughPatients(State state, JoinedLevel centre) => Centres.CountPatients(state, centre)
-        >= (double)Main.CreateDesign(state).Columns.Length * _regression.Settings.PatientsPerCoefficient;
+    // A coefficient compares the groups of its own term, and those of each interaction that contains this term.
+    private IEnumerable<Grouping> ListGroupings(DesignColumn column) =>
+        from term in main.Model.Formula.Terms
+        where column.Term?.Variables.All(term.Variables.Contains) == true
+        select new Grouping("by-hospital", term.Variables);
 
-    // The other hospitals see the sum, so the estimates of small cells stay out of it.
-    private IEnumerable<int> ListSmall(State state, int centre)
+    private int MeasureGroups(DesignColumn column) => (int)ListGroupings(column).Sum(grouping => grouping.Cells);
+
+    private double[] CountOwn(DesignColumn column, JobPatients patients)
     {
-        var cells = _centres.NameCells(state)[centre];
-        return Main.Model.ListCoefficients(Main.CreateDesign(state)).Index()
-            .Where(one => cells.Find(one.Item).HasSmall(Main.Job.MinimumCount)).Select(one => one.Index);
+        var selection = main.Cohort.Selection;
+        var counts = new CohortCounts(selection, selection.CountPatients(patients));
+        return [.. ListGroupings(column).SelectMany(grouping => counts.Read(grouping.Variables))];
     }
 
-    private PatientTable Tabulate(State state, Records records) =>
-        Main.Model.Tabulate(Main.CreateDesign(state), records, Main.Weigh(state, records));
-
-    private double[]? FitAlone(State state, JobPatients patients, int place)
+    private double[] CountWithoutEstimate(State state, JobPatients patients)
     {
-        var centre = _centres.List(state)[place];
-        if (centre.Places.Length > 1 || !HasEnoughPatients(state, centre))
-            return null;
-        var method = Main.CreateInput(state).Method;
-        var rows = Tabulate(state, Main.Cohort.Selection.Apply(patients));
+        var own = new Centre("", FitAlone(state, patients));
+        var counts = main.CreateDesign(state).Columns.SelectMany(
+            (column, k) => own.Read(k).Exists ? new double[MeasureGroups(column)] : CountOwn(column, patients));
+        return [.. counts];
+    }
+
+    private IEnumerable<string> ListOmitted(State state, ImmutableArray<double> totals)
+    {
+        var at = 0;
+        foreach (var column in main.CreateDesign(state).Columns)
+        {
+            var groups = totals.Slice(at, MeasureGroups(column));
+            at += groups.Length;
+            if (groups.Any(Small.IsSmall))
+                yield return column.Term!.Name;
+        }
+    }
+
+    private double[] ListAllowed(State state, JobPatients patients)
+    {
+        var numbers = FitAlone(state, patients);
+        var omitted = state.Find<HospitalEstimates>()!.Omitted;
+        Clear(state, numbers, column => MeasureGroups(column) == 0 || omitted.Contains(column.Term!.Name));
+        return [.. numbers, Math.Min(1, main.Cohort.Selection.Apply(patients).Count)];
+    }
+
+    private void Clear(State state, double[] numbers, Predicate<DesignColumn> isWithheld)
+    {
+        foreach (var (k, _) in main.CreateDesign(state).Columns.Index().Where(column => isWithheld(column.Item)))
+            numbers.AsSpan(2 * k, 2).Clear();
+    }
+
+    private double[] FitAlone(State state, JobPatients patients)
+    {
+        var design = main.CreateDesign(state);
+        var records = main.Cohort.Selection.Apply(patients);
+        var none = new double[2 * design.Columns.Length];
+        if (records.Count < (double)design.Columns.Length * patientsPerCoefficient)
+            return none;
+        var method = main.CreateInput(state).Method;
+        var rows = main.Model.Tabulate(design, records, main.Weigh(state, records));
         try
         {
             var numbers = ListNumbers(new Estimates(method, method.Run(rows)));
-            foreach (var column in ListSmall(state, place))
-                numbers.AsSpan(2 * column, 2).Clear();
+            Clear(state, numbers, column => CountOwn(column, patients).Any(Small.IsSmall));
             return numbers;
         }
         catch (FaultException)
         {
             // As without any event. It must look like every other reason to have no estimate.
-            return null;
+            return none;
         }
     }
 
-    private sealed record Centre(string Name, double[] Numbers, ModelCells Cells)
+    private sealed record Centre(string Name, double[] Numbers)
     {
+        public bool HasPatients => Numbers[^1] > 0;
+
         public OwnEstimate Read(int column) => new(Name, Numbers[2 * column], Numbers[2 * column + 1]);
     }
 
-    /// <param name="OfAll">A weight depends on the estimates of all centres.</param>
-    private sealed record CentreRow(HospitalEstimateRow Figures, Cells Own, Cells OfAll);
-
-    private sealed record PooledRow(HeterogeneityRow Figures, Cells Cells);
-
+    /// <param name="Omitted">The terms that no hospital sends.</param>
     [StatePart("hospital-estimates")]
-    private sealed record HospitalEstimates(double[] Numbers);
-
-    /// <summary>The fit of "other centres". All further hospitals answer without rows.</summary>
-    private sealed class JointFit(ByHospital owner) : IAnalysis
-    {
-        private readonly FitModel _fitting =
-            new(owner.Main.Job, "by-hospital", owner.Main.MostSums, owner.Main.CreateInput);
-
-        public Disclosure Limits => _fitting.Limits;
-
-        public double[] Read(State state) => _fitting.Read(state) is { Stage: FitStage.Finished, Search: not null } fit
-            ? ListNumbers(new Estimates(_fitting.ReadInput(state)!.Method, fit))
-            : new double[2 * owner.Main.CreateDesign(state).Columns.Length];
-
-        public State Start(State before)
-        {
-            var joined = owner._centres.List(before).Index().Where(centre => centre.Item.Places.Length > 1);
-            var canFit = joined.Any(
-                centre => owner.HasEnoughPatients(before, centre.Item) && !owner.ListSmall(before, centre.Index).Any());
-            return canFit ? before : GiveUp(before);
-        }
-
-        public Step? NextStep(State state)
-        {
-            if (_fitting.Ask(state) is not { } question)
-                return null;
-            var members = owner._centres.List(state).Single(centre => centre.Places.Length > 1).Members;
-            var withoutRows = question.Input with
-            {
-                Read = (patients, _) => new(owner.Tabulate(state, patients.Train.Where(_ => false))),
-            };
-            return new SumStep(
-                "by-hospital", owner.Main.Job, new OnlyAt(members, question, question with { Input = withoutRows }));
-        }
-
-        public State Update(State state, OpenSum sum)
-        {
-            try
-            {
-                return _fitting.Update(state, sum);
-            }
-            catch (FaultException)
-            {
-                return GiveUp(state);
-            }
-        }
-
-        public JobResult Finish(State state, JobResult result) => result;
-
-        private State GiveUp(State state) => _fitting.Keep(state, new Fit(FitStage.Finished));
-    }
-
-    private sealed record OnlyAt(ImmutableArray<string> Hospitals, FitQuestion Own, FitQuestion OfOthers)
-        : ITableQuestion
-    {
-        public int Length => Own.Length;
-
-        public IQuestion For(HospitalId hospital) => Hospitals.Contains($"{hospital}") ? Own : OfOthers;
-
-        public double[] AnswerTooLarge() => Own.AnswerTooLarge();
-
-        public ValueTask AnswerAsync(JobPatients patients, Memory<double> answer, CancellationToken stop) =>
-            OfOthers.AnswerAsync(patients, answer, stop);
-    }
+    private sealed record HospitalEstimates(ImmutableArray<string> Omitted, double[] Numbers);
 }

@@ -7,7 +7,6 @@ using FedActors.Statistics.Numerics;
 using FedActors.Tables.Checks;
 using FedActors.Tables.Faults;
 using FedActors.Tables.Formulas;
-using FedActors.Tables.Groups;
 
 namespace FedActors.Statistics.Regression;
 
@@ -37,7 +36,7 @@ public sealed class FormulaReport(FormulaModel model, FinishedFit finished, FitR
             IsPooled = IsPooled,
             OnlyHospitalsSeparate = model.SeparatesOnlyHospitals(finished.Design, Estimates),
         };
-        result = report.AddTo(result, place => finished.ModelCells?.Find(_coefficients[place]) ?? Cells.None);
+        result = report.AddTo(result);
         if (finished.Fit.Final is null)
             return result;
         foreach (var term in model.Formula.Terms.Except(finished.Design.Columns.Select(column => column.Term)))
@@ -62,8 +61,7 @@ public sealed class FormulaReport(FormulaModel model, FinishedFit finished, FitR
     {
         var places = Enumerable.Range(0, _coefficients.Count).ToList();
         foreach (var term in model.Formula.Terms)
-            result = result.Add(Estimates.Test(term.Name, places.Where(k => _coefficients[k].Term == term)),
-                finished.ModelCells?.Find(term) ?? Cells.None);
+            result = result.Add(Estimates.Test(term.Name, places.Where(k => _coefficients[k].Term == term)));
         var test = finished.Method.Likelihood.HasDispersion ? "F" : "Wald";
         return result.Explain($"Each term has a joint {test} test of its coefficients.");
     }

@@ -199,11 +199,11 @@ internal sealed class NoisyRegression
         };
         result = NoisyEstimate.AddShares(result, named.Except(hidden));
         foreach (var term in Formula.Terms)
-            result = Test(term, coefficients) is { } test ? result.Add(test, Cells.None) : result;
+            result = Test(term, coefficients) is { } test ? result.Add(test) : result;
         if (hidden.Count > 0)
             return result.Warn(NoiseFaults.HiddenByNoise, ExplainHidden(coefficients, hidden));
         var values = named.ConvertAll(one => (double?)one.Estimate.Value);
-        return ScoreText.AddTo(result, Model, _design, values, ListLevels, _noisy.Cohort.Job, Cells.None);
+        return ScoreText.AddTo(result, Model, _design, values, ListLevels, _noisy.Cohort.Job);
     }
 
     // The noise has paid for every figure that follows from the sums.
@@ -214,7 +214,7 @@ internal sealed class NoisyRegression
             [.. result.Terms.Select(term => term.Estimate ?? double.NaN)],
             (i, j) => noisy.IsShown(i) && noisy.IsShown(j) ? noisy.ReadCovariance(i, j) : double.NaN, _ => null);
         return contrasts.AddTo(
-            result with { Covariance = coefficients.ListCovariances() }, coefficients, _ => Cells.None);
+            result with { Covariance = coefficients.ListCovariances() }, coefficients);
     }
 
     // Null if a coefficient of the term is hidden.

@@ -89,12 +89,10 @@ internal sealed class PropensityWeights : IAnalysis
         ArmSums[] arms = [.. totals.Chunk(totals.Length / 2).Select(numbers => new ArmSums(numbers))];
         var columns = design.Columns.Index().Where(column => column.Item.Term is not null).ToList();
         var rows = columns.ConvertAll(column => Compare(column.Item.Name, arms[0], arms[1], column.Index));
-        var cells = new ModelCells(_model, design, _cohort.Read(state), _job.MinimumCount);
-        List<Cells> named = [.. columns.Select(column => cells.FindMeans(column.Item)), Cells.None];
         var sizes = arms.Zip([ArmSizeRow.Untreated, ArmSizeRow.Treated],
-            (arm, name) => new ArmSizeRow(name, arm.Rows, arm.EffectiveSize));
-        result = result.Add(BalanceRow.Table.Write([.. rows, hospitals.Publish()]), (row, _) => named[row])
-            .Add(ArmSizeRow.Table.Write(sizes), (_, _) => Cells.None)
+            (arm, name) => new ArmSizeRow(name, result.SmallCounts.Round(arm.Rows), arm.EffectiveSize));
+        result = result.Add(BalanceRow.Table.Write([.. rows, hospitals.Publish()]))
+            .Add(ArmSizeRow.Table.Write(sizes))
             .Explain($"Propensity scores came from the logistic regression {_model.Formula.Text}. Rows were weighted "
                 + $"for {DescribeEstimand()}, without trimming. The standard errors treat the weights as known. A "
                 + "standardised mean difference divides by the root of the mean of both arms' unweighted variances.");

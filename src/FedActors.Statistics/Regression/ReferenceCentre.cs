@@ -18,23 +18,24 @@ internal sealed class ReferenceCentre(FormulaModel model, Variable hospital)
         var outcome = model.Form.EventOrOutcome;
         if (hospital is null || model.Form.Ratio is null || outcome.Value.Kind == ValueKind.Category)
             return;
-        selection.Count(new Grouping(model.Formula.Key, hospital, outcome) { Role = GroupRole.Cells });
+        selection.Count(new Grouping(model.Formula.Key, hospital, outcome) { Role = GroupRole.Counted });
         selection.Revisions.Add(new ReferenceCentre(model, hospital).Revise);
     }
 
     private ModelChanges Revise(CohortCounts counts, ModelChanges before, int minimum)
     {
-        var table = counts.Tabulate(hospital, Outcome);
+        var table = counts.Read(hospital, Outcome).Chunk(2).ToList();
         var levels = counts.ListLevels(hospital);
         var reference = levels.FirstOrDefault(IsFinite, levels[0]);
         if (reference == levels[0])
             return before;
         var names = hospital.Value.Levels;
-        var moved = LevelJoin.MoveToFront(hospital.Value, reference);
-        return before.Add(new JoinedCategory(model.Formula.Key, hospital.Name, moved),
-            $"'{names[levels[0]]}' has no event, or only events. So the reference hospital is '{names[reference]}'.");
+        var note = new ChangeNote(
+            $"'{names[levels[0]]}' has no event, or only events. So the reference hospital is '{names[reference]}'.",
+            [hospital.Name]);
+        return before with { ReferenceHospital = names[reference], Notes = before.Notes.Add(note) };
 
-        bool IsFinite(int level) => table.Count(level, ColumnSizes.Yes) > 0
-            && (table.Count(level, ColumnSizes.No) > 0 || !model.Form.PredictsRisks);
+        bool IsFinite(int level) => table[level][ColumnSizes.Yes] > 0
+            && (table[level][ColumnSizes.No] > 0 || !model.Form.PredictsRisks);
     }
 }

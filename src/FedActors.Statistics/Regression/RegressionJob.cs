@@ -51,15 +51,12 @@ internal sealed class RegressionJob
         foreach (var model in Models.Where(IsTooWide))
             throw model.Formula.Refuse($"The formula has {Derivatives.MostForHessian} coefficients or more.",
                 "Use fewer terms, or analysis = train.");
-        _sums = new CoefficientSums(Plan.Model, (asked ?? this).Plan.Model, settings.Contrasts, Selection);
+        _sums = new CoefficientSums((asked ?? this).Plan.Model, settings.Contrasts);
         Cohort = new CountCohort(job, Selection) { Check = CheckCounts, ImputesValues = imputation is not null };
         if (Plan.Propensity is { } treatment)
             _propensity = new PropensityWeights(job, treatment, settings.Propensity!.Estimand, Selection, Cohort);
         Main = new FormulaFit(job, Plan.Model, Cohort,
-            (state, records) => _propensity?.Compute(state, records) ?? Plan.Weights?.Evaluate(records))
-        {
-            Printed = _treatment is null ? [] : [_treatment.Variable.Name, .. _subgroups?.Names ?? []],
-        };
+            (state, records) => _propensity?.Compute(state, records) ?? Plan.Weights?.Evaluate(records));
         if (imputation is not null)
             Imputation = new MultipleImputation(imputation, Main, settings.PatientsPerCoefficient);
     }
@@ -96,9 +93,9 @@ internal sealed class RegressionJob
     private IEnumerable<FormulaModel> Models => Plan.Propensity is null ? [Plan.Model] : [Plan.Model, Plan.Propensity];
 
     private bool HasLostTreatment => _asked?._treatment is { } asked
-        && !Plan.Model.Formula.Variables.Any(variable => variable.Name == asked.Variable.Name);
+        && !Plan.Model.Formula.Variables.Any(one => one.Name == asked.Variable.Name && !Plan.IsConstant(one));
 
-    private bool HasLostAllTerms => _asked is not null && Plan.WidestCoefficients.Count == 0;
+    private bool HasLostAllTerms => _asked is not null && !Plan.HasCoefficients;
 
     /// <summary>The same job without its small groups.</summary>
     public RegressionJob Change(ModelChanges changes) =>
@@ -115,8 +112,7 @@ internal sealed class RegressionJob
             .. ListFits(),
             new Publication(limits, (state, result) => new RegressionReport(this, state).AddTo(result)),
             .. ListEffects(),
-            new Publication(
-                new Disclosure(0), (state, result) => _sums.AddTo(result, ReadCoefficients(state), Main, state)),
+            new Publication(new Disclosure(0), (state, result) => _sums.AddTo(result, ReadCoefficients(state))),
             .. ListChecks(),
         ]);
     }
@@ -166,7 +162,7 @@ internal sealed class RegressionJob
             Longest = Main.Fitting.Longest,
         };
         if (Settings.ByHospital)
-            yield return new Sequence(new ByHospital(this).ListParts());
+            yield return new ByHospital(Main, Settings.PatientsPerCoefficient);
         if (Settings.LeaveOneHospitalOut)
             yield return new Sequence(new LeaveOneHospitalOut(this).ListParts());
     }
@@ -189,7 +185,7 @@ internal sealed class RegressionJob
         .Warn(AnalysisFaults.EstimateMissing, "No term is left, so nothing was fitted.");
 
     private JobResult WarnOfLostTreatment(State state, JobResult result) => result.ExpectEffects().Warn(
-        AnalysisFaults.EstimateMissing, $"The result has no effects, because '{Settings.Effects}' is left out.");
+        AnalysisFaults.EstimateMissing, $"The result has no effects, because '{Settings.Effects}' has a small group.");
 
     private void SelectRows()
     {

@@ -50,6 +50,20 @@ internal sealed class RegressionPlan
     /// <summary>The most that the model can have, whatever levels the patients have.</summary>
     public List<Coefficient> WidestCoefficients => Model.ListCoefficients(Model.WidestDesign);
 
+    /// <summary>False if small groups have left nothing to fit.</summary>
+    public bool HasCoefficients
+    {
+        get
+        {
+            var design = Model.Form.CreateDesign(
+                Model.Formula, variable => IsConstant(variable) ? [0] : FormulaModel.ListAllLevels(variable));
+            return Model.ListCoefficients(design).Count > 0;
+        }
+    }
+
+    /// <inheritdoc cref="ModelChanges.IsConstant"/>
+    public bool IsConstant(Variable variable) => Model.Formula.Changes.IsConstant(variable.Name);
+
     /// <summary>What officers must know of the models.</summary>
     /// <param name="further">The published numbers beside the coefficients.</param>
     public Disclosure DescribeLimits(long further = 0)

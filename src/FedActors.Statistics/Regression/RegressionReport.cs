@@ -22,9 +22,8 @@ internal sealed class RegressionReport(RegressionJob job, State state)
     public JobResult AddTo(JobResult result)
     {
         var fit = job.Imputation?.ChooseFit(state) ?? job.Main.Fitting.Read(state);
-        var cells = job.Main.NameCells(state);
         var estimates = new Estimates(Model.CreateMethod(_design), fit);
-        var finished = new FinishedFit(_design, estimates, state, job.HasWeights, cells)
+        var finished = new FinishedFit(_design, estimates, state, job.HasWeights)
         {
             Propose = job.Advice.Propose,
         };
@@ -47,8 +46,7 @@ internal sealed class RegressionReport(RegressionJob job, State state)
         if (!finished.Estimates.IsConverged)
             return result;
         var values = job.ReadCoefficients(state).Values.Select(value => double.IsNaN(value) ? (double?)null : value);
-        var all = Cells.Join(Model.ListCoefficients(_design).Select(cells.Find));
-        return ScoreText.AddTo(result, Model, _design, [.. values], _counts.ListLevels, job.Job, all);
+        return ScoreText.AddTo(result, Model, _design, [.. values], _counts.ListLevels, job.Job);
     }
 
     private JobResult WarnOfTreatment(JobResult result)

@@ -30,7 +30,7 @@ public sealed record BalanceRow(
 }
 
 /// <summary>The size of an arm before and after weighting by the propensity score.</summary>
-public sealed record ArmSizeRow(string Group, double Rows, double EffectiveSize)
+public sealed record ArmSizeRow(string Group, PublishedCount Rows, double EffectiveSize)
 {
     public const string Untreated = "untreated", Treated = "treated";
 

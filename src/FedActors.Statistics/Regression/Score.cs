@@ -34,10 +34,9 @@ public static class ScoreResults
             ? SettingsJson.Read<LinearPredictor>(json.ToJsonString())
             : null;
 
-        public JobResult WithScore(Score score, Cells cells) => result.With("score", score).NameCells("score", cells);
+        public JobResult WithScore(Score score) => result.With("score", score);
 
-        internal JobResult WithPredictor(LinearPredictor predictor, Cells cells) => result
-            .With("predictor", JsonNode.Parse(SettingsJson.Write(predictor)))
-            .NameCells("predictor", cells.Mention("the formula that predicts for new patients"));
+        internal JobResult WithPredictor(LinearPredictor predictor) =>
+            result.With("predictor", JsonNode.Parse(SettingsJson.Write(predictor)));
     }
 }

@@ -14,11 +14,10 @@ internal static class ScoreText
     /// <summary>The result with its <see cref="LinearPredictor"/>. A model of a mean also gets its <see cref="Score"/>.
     /// </summary>
     /// <param name="values">The coefficient of each column; null if it has none.</param>
-    /// <param name="cells">Those of all coefficients, because the texts spell them out.</param>
     /// <param name="levelsOf">The levels of a category that have a place in the design.</param>
     public static JobResult AddTo(
         JobResult result, FormulaModel model, Design design, IReadOnlyList<double?> values,
-        Func<Variable, ImmutableArray<int>> levelsOf, JobContext job, Cells cells)
+        Func<Variable, ImmutableArray<int>> levelsOf, JobContext job)
     {
         if (model.Form.InverseLink is not { } inverse)
             return result;
@@ -33,12 +32,12 @@ internal static class ScoreText
             .Select(variable => Design.WriteMembership(variable, levelsOf(variable))).ToList();
         var inputs = model.Formula.Inputs.SelectMany(value => value.Columns).Distinct().ToList();
         var declared = inputs.Select(name => job.Columns.Find(name)!);
-        result = result.WithPredictor(new LinearPredictor(Restrict(sum), inverse, [.. declared]), cells);
+        result = result.WithPredictor(new LinearPredictor(Restrict(sum), inverse, [.. declared]));
         if (model.Survival is not null)
             return result;
         var prediction = Restrict(inverse.Length > 0 ? $"{inverse}({sum})" : sum);
         return result.WithScore(
-            Score.Declare(model.Outcome.Name, prediction, model.Outcome.Columns.Concat(inputs), job), cells);
+            Score.Declare(model.Outcome.Name, prediction, model.Outcome.Columns.Concat(inputs), job));
 
         // A level that no patient had must not pass for the reference.
         string Restrict(string value) => known.Count == 0 ? value : $"ifelse({string.Join(" & ", known)}, {value}, NA)";

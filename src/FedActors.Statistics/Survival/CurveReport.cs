@@ -1,8 +1,8 @@
 using System.Collections.Immutable;
 using FedActors.Core.Results;
 using FedActors.Core.Steps;
+using FedActors.Protocol.Faults;
 using FedActors.Protocol.Numerics;
-using FedActors.Statistics.Numerics;
 using FedActors.Tables.Faults;
 using FedActors.Tables.Formulas;
 
@@ -11,26 +11,29 @@ namespace FedActors.Statistics.Survival;
 /// <summary>Publishes the curves and their medians. The job's <c>times</c> only say where to print them.</summary>
 internal sealed class CurveReport
 {
-    // All curves of a job without times share so many numbers.
+    // All drawn curves share so many numbers, and so do all printed curves of a job without times.
     private const int SharedCells = 1000;
     private const int LeastPoints = 3;
 
-    // Steps that can move a printed share by more than this get a warning.
-    private const double CoarseShare = 0.05;
+    // A dense grid would show each event, which the drawn curves avoid.
+    private const int MostRoundedPoints = 13;
+
+    // Of a time whose column declares no step.
+    private const double UsualStep = 1e-6;
 
     private readonly SurvivalJob _survival;
-    private readonly SurvivalCells _cells;
+    private readonly List<GroupSteps> _groups;
     private readonly List<Curve> _curves;
     private readonly ImmutableArray<double> _times;
 
-    public CurveReport(SurvivalJob survival, State state, List<GroupSteps> groups)
+    public CurveReport(SurvivalJob survival, List<GroupSteps> groups)
     {
         _survival = survival;
-        _cells = new SurvivalCells(survival, state);
+        _groups = groups;
         _curves =
         [
-            .. groups.Select((steps, group) => new Curve(group, steps, new LifeTable(steps)))
-                .Where(curve => curve.Steps.Patients > 0),
+            .. groups.Select((steps, group) => new Curve(group, steps, new LifeTable(steps, survival.Causes)))
+                .Where(curve => !curve.Steps.Steps.IsEmpty),
         ];
         _times = survival.Grid?.Times ?? ChooseTimes();
     }
@@ -44,92 +47,113 @@ internal sealed class CurveReport
         var cells = survival.Groups * ((long)survival.Causes * points * SurvivalPoint.Cells + MedianRow.Cells);
         return new Disclosure(MostRounds: 0)
         {
-            MostCells = survival.Grid is null ? Math.Max(SharedCells, cells) : cells,
+            MostCells = survival.Job.HasNoise ? cells : Math.Max(SharedCells, cells),
         };
     }
 
     public JobResult AddTo(JobResult result)
     {
+        var mostDrawn = ChooseMostDrawn();
         foreach (var cause in ListCauses())
         {
             foreach (var curve in _curves)
-                result = AddCurve(result, curve, cause);
+                result = AddCurve(result, curve, cause, mostDrawn);
         }
         result = _curves.Aggregate(result, WarnOfEarlyEnd);
-        result = result.Add(MedianRow.Table.Write(_curves.Select(FindMedian)), (row, _) =>
-            Cells.Of(_curves[row].Steps.BeforeEnd.Skip(1)).Mention($"the median of {Name(_curves[row])}"));
-        return DescribeMethods().Aggregate(WarnOfCoarseSteps(result), (soFar, sentence) => soFar.Explain(sentence));
+        var present = Enumerable.Range(0, _groups.Count).Where(group => _groups[group].Patients > 0).ToList();
+        result = WarnOfSmallGroups(result, present).Add(MedianRow.Table.Write(present.Select(FindMedian)));
+        return DescribeMethods().Aggregate(WarnOfNearTimes(result), (soFar, sentence) => soFar.Explain(sentence));
     }
 
-    private IEnumerable<int> ListCauses() => Enumerable.Range(1, _survival.Causes)
-        .Where(cause => _survival.Causes == 1 || _curves.Exists(curve => curve.Steps.Totals[cause] > 0));
+    private IEnumerable<int> ListCauses()
+    {
+        if (_survival.Causes == 1)
+            return [1];
+        return _groups.SelectMany(group => group.Steps).Select(step => step.Cause).Except([0]).Order();
+    }
 
     private string Name(Curve curve) => _survival.NameGroup(curve.Group);
 
-    // The times of the patients if each step has only one, and else round times at equal distances.
+    // The times of the patients if they are few, and no step is a small group. Else round times at equal distances.
     private ImmutableArray<double> ChooseTimes()
     {
+        if (_curves.Count == 0)
+            return [];
         var perGroup = SharedCells / _survival.Groups - MedianRow.Cells;
         var most = Math.Max(LeastPoints, perGroup / (_survival.Causes * SurvivalPoint.Cells));
-        var steps = _curves.SelectMany(curve => curve.Steps.Steps).ToList();
-        var last = _curves.Max(curve => curve.Steps.End);
-        ImmutableArray<double> own = [.. steps.Select(step => step.Time).Append(last).Distinct().Order()];
-        if (own.Length <= most && steps.TrueForAll(step => step.Misplaced == 0))
-            return own;
-        var distance = _survival.Scale.ListRoundDistances().First(one => last / one < most);
+        var steps = _groups.SelectMany(group => group.Steps).ToList();
+        var own = steps.Select(step => step.Time).Distinct().ToList();
+        if (Minimum > 1)
+            most = Math.Min(most, MostRoundedPoints);
+        if (own.Count <= most && steps.TrueForAll(step => step.Patients >= Minimum))
+            return [.. own.Order()];
+
+        var last = _curves.Max(curve => curve.Steps.FindReach(Minimum));
+        var distance = ListRoundDistances().First(one => last / one < most);
         var round = Enumerable.Range(1, (int)(last / distance))
             .Select(k => SurvivalOutcome.KeepTenDigits(k * distance));
         return [.. round.Where(time => time < last), last];
     }
 
+    private IEnumerable<double> ListRoundDistances()
+    {
+        for (var unit = _survival.Outcome.Time.Step ?? UsualStep; ; unit *= 10)
+        {
+            yield return unit;
+            yield return 2 * unit;
+            yield return 5 * unit;
+        }
+    }
+
+    // The most points of one drawn curve. If all together have too many, only the longest curves lose some.
+    private int ChooseMostDrawn()
+    {
+        const int Shared = SharedCells / DrawnPoint.Cells;
+        var lengths = ListCauses().SelectMany(cause => _curves.Select(curve => ListDrawn(curve, cause).Count)).ToList();
+        return Enumerable.Range(1, Shared)
+            .LastOrDefault(most => lengths.Sum(length => Math.Min(length, most)) <= Shared, 1);
+    }
+
+    private List<double> ListDrawn(Curve curve, int cause) =>
+        [.. curve.Steps.ListEventTimes(cause, Minimum).TakeWhile(time => time <= _times[^1])];
+
     private List<double> ListShown(Curve curve) =>
         [.. _times.Select(SurvivalOutcome.KeepTenDigits).TakeWhile(time => time <= curve.Steps.End)];
 
-    private JobResult AddCurve(JobResult result, Curve curve, int cause)
+    private JobResult AddCurve(JobResult result, Curve curve, int cause, int mostDrawn)
     {
         var isSurvival = _survival.Causes == 1;
         var name = isSurvival ? Name(curve) : $"{Name(curve)}; {_survival.NameCause(cause)}";
         var values = (isSurvival ? curve.Table.TraceSurvival() : curve.Table.TraceIncidence(cause)).ToList();
-        var shown = ListShown(curve);
-        var totals = new RunningTotals(_cells, curve.Group, curve.Steps, shown);
+        var small = result.SmallCounts;
         var points = new List<SurvivalPoint>();
-        var place = 0;
-        foreach (var (k, time) in shown.Index())
+        var atRisk = small.Round(curve.Steps.Patients);
+        foreach (var (k, time) in ListShown(curve).Index())
         {
-            while (place + 1 < values.Count && values[place + 1].Time <= time)
-                place++;
-            var (low, high) = place == 0 ? BoundBeginning(curve, cause, time) : values[place].Bound();
-            points.Add(new SurvivalPoint(_times[k], values[place].Share, values[place].Error, low, high,
-                totals.CountRemaining(k - 1), totals.CountRemaining(k), totals.CountObserved(k)));
+            var value = Find(time);
+            var (low, high) = value.Bound();
+            var remaining = small.Round(curve.Steps.Count(own => own > time));
+            var observed = small.Round(curve.Steps.Count(own => own >= time));
+            points.Add(new SurvivalPoint(_times[k], value.Share, value.Error, low, high, atRisk, remaining, observed));
+            atRisk = remaining;
         }
-        var all = Cells.Of(curve.Steps.BeforeEnd[cause]).Mention($"points of the curve of {name}");
+
+        var times = ListDrawn(curve, cause);
+        var every = (times.Count + mostDrawn - 1) / mostDrawn;
+        var drawn = times.Where((_, k) => (k + 1) % every == 0).Select(Find)
+            .Select(value => new DrawnPoint(value.Time, value.Share, value.Bound().Low, value.Bound().High));
         var schema = isSurvival ? SurvivalPoint.Survival : SurvivalPoint.Incidence;
-        return result.Add(schema.Write(points) with { Group = name }, (point, column) => column switch
-        {
-            "time" => Cells.None,
-            "atRisk" => Cells.Join(all, totals.NameRemaining(point - 1)),
-            "observed" => Cells.Join(all, totals.NameObserved(point)),
-            "remaining" => Cells.Join(all, totals.NameRemaining(point)),
-            _ => Cells.Join(all, totals.NameEvents(point, cause)),
-        });
+        return result.Add(schema.Write(points) with { Group = name })
+            .Add(DrawnPoint.Curve.Write(drawn) with { Group = name });
+
+        CurveValue Find(double time) => values.FindLast(value => value.Time <= time);
     }
 
-    // Before the first step, some of its events may have happened already. So the share is not certain.
-    private Interval BoundBeginning(Curve curve, int cause, double time)
+    private MedianRow FindMedian(int group)
     {
-        var first = curve.Steps.Steps.FirstOrDefault(step => step.Cause == cause);
-        var isCertain = first is not { Misplaced: > 0 } || time == 0;
-        var reach = isCertain ? 0 : Interval.OfCount(Minimum / 2, curve.Steps.Patients).High;
-        if (_survival.Causes == 1)
-            return new Interval(1 - reach, 1);
-        return isCertain ? new Interval(double.NaN, double.NaN) : new Interval(0, reach);
-    }
-
-    private MedianRow FindMedian(Curve curve)
-    {
-        var values = curve.Table.TraceSurvival().ToList();
+        var values = _curves.Find(curve => curve.Group == group)?.Table.TraceSurvival().ToList() ?? [];
         return new MedianRow(
-            Name(curve),
+            _survival.NameGroup(group),
             LifeTable.FindMedian(values, value => value.Share),
             LifeTable.FindMedian(values, value => value.Bound().Low),
             LifeTable.FindMedian(values, value => value.Bound().High));
@@ -142,30 +166,25 @@ internal sealed class CurveReport
         if (shown == _times.Length || (_survival.Grid is null && shown > 0))
             return result;
         return result.Warn(AnalysisFaults.EstimateMissing, $"The curve of {Name(curve)} has no point from time "
-            + $"{NumberText.Of(_times[shown])} on. Too few of its patients were observed for so long.");
+            + $"{NumberText.Of(_times[shown])} on. None of its patients was observed for so long.");
     }
 
-    private JobResult WarnOfCoarseSteps(JobResult result)
+    private JobResult WarnOfSmallGroups(JobResult result, List<int> present)
     {
-        var hasJoinedTimes = _curves.Exists(curve => curve.Steps.Steps.Any(step => step.Misplaced > 0));
-        if (_survival.Scale.IsExact && hasJoinedTimes)
-            result = result.Warn(AnalysisFaults.AssumptionDoubtful, "The curves are not exact, because the patients "
-                + $"have more than about {TimeSearch.MostExactTimes:#,0} different times. Near times count as one. "
-                + "Round the times for an exact curve.");
-        var errors =
-            from curve in _curves
-            from step in curve.Steps.Steps
-            where step is { Cause: > 0, Misplaced: > 0 } && step.Time <= _times[^1]
-            select step.Misplaced * curve.Table.Weigh(step.Time);
-        var largest = errors.DefaultIfEmpty().Max();
-        if (largest <= CoarseShare)
+        var names = present.Where(group => _groups[group].Steps.IsEmpty).Select(_survival.NameGroup).ToList();
+        if (names.Count == 0)
             return result;
-        return result.Warn(AnalysisFaults.AssumptionDoubtful, $"A step of a curve joins at least {Minimum} events. "
-            + $"Where few patients are at risk, a printed share can be off by about {Math.Ceiling(100 * largest)} "
-            + "percentage points. A median or a restricted mean can then be off too, and no interval includes this "
-            + "error. "
-            + "Join some groups, include more patients, or declare a finer step for the time. Only a study with "
-            + "minimum-count = 1 has exact curves.");
+        return result.Warn(AnalysisFaults.EstimateMissing, $"A group of fewer than {Minimum} patients has no curve and "
+            + $"no median: {ShortList.Quote(names)}. The log-rank test includes its patients. {SmallCounts.Remedies}");
+    }
+
+    private JobResult WarnOfNearTimes(JobResult result)
+    {
+        if (_groups.SelectMany(group => group.Steps).All(step => step.IsExact))
+            return result;
+        return result.Warn(AnalysisFaults.AssumptionDoubtful, "The curves are not exact, because the patients "
+            + $"have more than about {TimeSearch.MostExactTimes:#,0} different times. Near times count as one. "
+            + "Round the times for an exact curve.");
     }
 
     private IEnumerable<string> DescribeMethods()
@@ -176,11 +195,6 @@ internal sealed class CurveReport
                 + "with delta-method standard errors";
         yield return $"{estimator} and pointwise 95 % intervals on the logarithmic scale. The curves pool the patients "
             + "of all hospitals.";
-        if (!_survival.Scale.IsExact)
-            yield return $"In each group, events and censored times were joined into steps of at least {Minimum} "
-                + "patients. Each patient left in the middle of her step, so a censored patient counted for half of "
-                + "it. The numbers at risk follow these steps, so they can differ by a few patients from those of the "
-                + $"exact times. A curve ends where fewer than {Minimum} patients are still observed.";
         var subject = _survival.Causes == 1 ? "survival" : "time to the first event of any cause";
         yield return $"The median {subject} and its interval are the times at which the Kaplan-Meier curve and its "
             + "band reach one half.";

@@ -1,8 +1,7 @@
 using FedActors.Statistics.Numerics;
 
 //  Kaplan-Meier and Aalen-Johansen
-//      As in R, a patient who is censored at the time of an event is at risk of it. If a time stands for all between
-//      two multiples of the column's step, she is at risk for half of it.
+//      As in R, a patient who is censored at the time of an event is at risk of it.
 //  Error:    the delta method for each time's multinomial counts. For one cause, this is Greenwood's formula. It
 //            equals the infinitesimal jackknife of R's survfit.
 //  Source:   Kaplan, Meier, JASA 1958;53:457; Aalen, Johansen, Scand. J. Stat. 1978;5:141; R's survmean.
@@ -31,17 +30,16 @@ internal sealed class LifeTable
 
     private readonly List<Moment> _moments = [];
 
-    public LifeTable(GroupSteps group)
+    public LifeTable(GroupSteps group, int causes)
     {
         var atRisk = group.Patients;
         var survival = 1.0;
         foreach (var steps in group.Steps.GroupBy(step => step.Time))
         {
-            var leaving = new double[group.Totals.Length];
+            var leaving = new double[1 + causes];
             foreach (var step in steps)
                 leaving[step.Cause] += step.Patients;
-            var exposed = steps.First().IsOneTime ? atRisk : atRisk - leaving[0] / 2;
-            var moment = new Moment(steps.Key, leaving, exposed, survival);
+            var moment = new Moment(steps.Key, leaving, atRisk, survival);
             if (moment.Hazard > 0)
                 _moments.Add(moment);
             atRisk -= leaving.Sum();
@@ -107,20 +105,10 @@ internal sealed class LifeTable
         return new CurveArea(area + until, variance);
     }
 
-    /// <summary>The share of the curve that one patient's event takes at this time.</summary>
-    public double Weigh(double time)
-    {
-        var moment = _moments[_moments.BinarySearch(new Moment(time, [], 0, 0), Moment.ByTime)];
-        return moment.Before / moment.Exposed;
-    }
-
     /// <param name="Leaving">The censored patients, and then those of each cause.</param>
     /// <param name="Before">The share without any event before this time.</param>
     private sealed record Moment(double Time, double[] Leaving, double Exposed, double Before)
     {
-        public static Comparer<Moment> ByTime { get; } =
-            Comparer<Moment>.Create((one, other) => one.Time.CompareTo(other.Time));
-
         public double Hazard { get; } = Leaving.Skip(1).Sum() / Exposed;
 
         public double Greenwood => Hazard < 1 ? Hazard / (Exposed * (1 - Hazard)) : 0;

@@ -11,7 +11,6 @@ using FedActors.Tables.Questions;
 //      Each hospital is a stratum. It compares its own patients at each time of an event, and sends only the totals.
 //  Source:   Mantel, Cancer Chemother. Rep. 1966;50:163; R's survdiff.
 
-
 namespace FedActors.Statistics.Survival;
 
 /// <summary>One sum gives the test for each cause. It holds no time of an event.</summary>
@@ -35,10 +34,10 @@ internal sealed class LogRank(SurvivalJob survival) : IAnalysis
 
     public JobResult Finish(State state, JobResult result)
     {
-        var cells = new SurvivalCells(survival, state);
+        var small = result.SmallCounts;
         var patients = survival.CountGroups(state);
         var groups = Enumerable.Range(0, Groups).Where(group => patients[group] > 0).ToList();
-        var rows = new List<NamedRow>();
+        var rows = new List<LogRankRow>();
         foreach (var cause in survival.ListCauses(state))
         {
             var totals = state.Find<LogRankTotals>()!.Numbers[((cause - 1) * CauseLength)..];
@@ -47,35 +46,21 @@ internal sealed class LogRank(SurvivalJob survival) : IAnalysis
             var name = survival.Causes > 1 ? $"log-rank: {survival.NameCause(cause)}" : "log-rank";
             var test = Significance.TestAllZero(name, [.. observed.Zip(expected, (o, e) => o - e)],
                 (i, j) => totals[2 * Groups + PackedUpper.Locate(Groups, i, j)]);
-            var events = Cells.Join(groups.Select(group => cells.Reveal(group, cause)));
-            result = result.Add(test, events.WithoutCounts().Mention($"the test '{name}'"));
+            result = result.Add(test);
             if (test.Df < groups.Count - 1)
                 result = result.Warn(AnalysisFaults.EstimateMissing, $"The test '{name}' does not compare all groups. "
                     + "It compares patients within a hospital or stratum, and some groups never meet there.");
-            rows.AddRange(groups.Select(group => new NamedRow(group, cause, new LogRankRow(
-                survival.NameGroup(group), survival.NameCause(cause), patients[group], observed[group],
-                expected[group]))));
+            rows.AddRange(groups.Select(group => new LogRankRow(
+                survival.NameGroup(group), survival.NameCause(cause), small.Round(patients[group]),
+                small.Round(observed[group]), small.Screen(expected[group], patients[group]))));
         }
         var strata = string.Join(" and ", survival.Formula.Strata.Select(one => one.Name).Prepend("hospital"));
-        result = result.Add(LogRankRow.Table.Write(rows.Select(row => row.Figures)), NameCells)
+        result = result.Add(LogRankRow.Table.Write(rows))
             .Explain($"Groups were compared by the log-rank test, stratified by {strata}. It uses the exact times, "
                 + "and the whole follow-up.");
         return survival.Causes == 1
             ? result
             : result.Explain("For each cause, it compares the cause-specific hazards. It is not Gray's test.");
-
-        // With the test, the expected events give the observed ones. They also add up to all events of their cause.
-        Cells NameCells(int row, string column)
-        {
-            var (group, cause, figures) = rows[row];
-            var own = cells.Reveal(group, cause).Mention($"the events of {figures.Group}");
-            return column switch
-            {
-                "patients" => cells.Reveal(group, CrossTable.Any),
-                "observed" => own,
-                _ => Cells.Join(own, cells.Reveal(CrossTable.Any, cause)),
-            };
-        }
     }
 
     private double[] Sum(JobPatients patients)
@@ -117,8 +102,6 @@ internal sealed class LogRank(SurvivalJob survival) : IAnalysis
                     Groups, i, j)] += spread * share * ((i == j ? 1 : 0) - atRisk[j] / all);
         }
     }
-
-    private sealed record NamedRow(int Group, int Cause, LogRankRow Figures);
 
     [StatePart("log-rank-totals")]
     private sealed record LogRankTotals(double[] Numbers);

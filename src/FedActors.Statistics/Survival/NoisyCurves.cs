@@ -131,7 +131,7 @@ internal sealed class NoisyCurves
             var curve = Estimate(cells, noise, result.MinimumCount).ToList();
             named.AddRange(curve.Select((point, k) => new NamedEstimate($"{name}, time {NameTime(k)}", point)));
             var points = Trace(cells, curve);
-            result = result.Add(SurvivalPoint.Survival.Write(points) with { Group = name }, (_, _) => Cells.None);
+            result = result.Add(SurvivalPoint.Survival.Write(points) with { Group = name });
             medians.Add(FindMedian(name, points));
             bias = Math.Max(bias, BoundRounding(cells, curve));
             if (curve.Count < _grid.Intervals)
@@ -139,7 +139,7 @@ internal sealed class NoisyCurves
                     + $"{NameTime(curve.Count)} on. Too few of its patients were observed for so long. List fewer or "
                     + "earlier times, include more patients, or raise privacy.epsilon.");
         }
-        result = result.Add(MedianRow.Table.Write(medians), (_, _) => Cells.None);
+        result = result.Add(MedianRow.Table.Write(medians));
         return WarnOfRounding(NoisyEstimate.AddShares(result, named), bias).Explain(
             $"Survival was estimated by Kaplan-Meier from noisy counts. Each time was rounded up to a grid of "
             + $"{_grid.Intervals} times, and the curves were made monotone. The pointwise 95 % intervals (delta "
@@ -175,10 +175,9 @@ internal sealed class NoisyCurves
         {
             var smooth = point with { Value = Smooth(curve, k) };
             var (value, low, high) = smooth.Limit(ValueRange.YesOrNo);
-            return new SurvivalPoint(
-                _grid.Times[k], value, point.Error, low, high,
-                AtRisk: Math.Round(cells[(2 * k)..].Sum()), Remaining: Math.Round(cells[(2 * k + 2)..].Sum()),
-                Observed: Math.Round(cells[(2 * k)..].Sum()));
+            var atRisk = PublishedCount.Unrounded(Math.Round(cells[(2 * k)..].Sum()));
+            var remaining = PublishedCount.Unrounded(Math.Round(cells[(2 * k + 2)..].Sum()));
+            return new SurvivalPoint(_grid.Times[k], value, point.Error, low, high, atRisk, remaining, atRisk);
         });
         return [.. points];
     }

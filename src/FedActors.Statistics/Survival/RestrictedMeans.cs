@@ -22,31 +22,33 @@ internal sealed class RestrictedMeans(SurvivalJob survival, double end)
 
     public JobResult AddTo(JobResult result, List<GroupSteps> all)
     {
-        var groups = Enumerable.Range(0, all.Count).Where(group => all[group].Patients > 0).ToList();
-        var tables = all.ConvertAll(steps => new LifeTable(steps));
+        var groups = Enumerable.Range(0, all.Count).Where(group => !all[group].Steps.IsEmpty).ToList();
+        var tables = all.ConvertAll(steps => new LifeTable(steps, causes: 1));
         var areas = tables.ConvertAll(table => table.Integrate(end));
         var means = new Coefficients(
             [.. areas.Select(area => area.Value)], (i, j) => i == j ? areas[i].Variance : 0, _ => null);
         foreach (var group in groups)
         {
             var mean = means.Publish(group, $"mean:{survival.NameLevels(group)}") with { P = null };
-            result = result.AddEffect(mean, Cells.Of(all[group].BeforeEnd[1]));
+            result = result.AddEffect(mean);
         }
         foreach (var group in groups.Skip(1))
         {
             var factors = Coefficients.Pick(group, all.Count);
             factors[groups[0]] = -1;
-            result = result.AddEffect(means.Publish(factors, $"difference:{survival.NameLevels(group)}"),
-                Cells.Of(all[group].BeforeEnd[1], all[groups[0]].BeforeEnd[1]));
+            result = result.AddEffect(means.Publish(factors, $"difference:{survival.NameLevels(group)}"));
         }
         result = result.AddLabel(ResultRoles.Horizon, NumberText.Of(end))
             .Explain($"The restricted mean is the area under the Kaplan-Meier curve up to {NumberText.Of(end)}.");
 
+        if (groups is [var first, _, ..] && all[..first].Exists(steps => steps.Patients > 0))
+            result = result.Warn(AnalysisFaults.InputsChanged,
+                $"The first group is small. So the restricted means are compared with {survival.NameGroup(first)}.");
         // A curve that has reached 0 needs no further follow-up.
         var early = groups.FindAll(group => all[group].End < end && tables[group].TraceSurvival().Last().Share > 0);
         if (early.Count == 0)
             return result;
-        return result.Warn(AnalysisFaults.AssumptionDoubtful, $"Too few patients were observed until "
+        return result.Warn(AnalysisFaults.AssumptionDoubtful, "No patient was observed until "
             + $"{NumberText.Of(end)} in {ShortList.Quote([.. early.Select(survival.NameGroup)])}. Such a curve keeps "
             + "its last value, so its restricted mean can be too high. Lower rmean.");
     }

@@ -21,24 +21,18 @@ internal sealed class SurvivalJob
     private readonly Grouping _grouping;
     private readonly double? _rmean;
 
-    /// <param name="changes">Those that keep small groups out of its sums.</param>
     /// <exception cref="FaultException">The job's settings or its formula have a fault.</exception>
-    public SurvivalJob(SurvivalSettings settings, JobContext job, ModelChanges changes)
+    public SurvivalJob(SurvivalSettings settings, JobContext job)
     {
         Job = job;
-        Formula = Change(Formula.Parse(settings.Formula, Key, job.Columns).RequireFixed(), changes);
-        var outcome = SurvivalOutcome.Bind(Formula);
-        Outcome = outcome with { Event = changes.Join(Key, outcome.Event) };
+        Formula = Formula.Parse(settings.Formula, Key, job.Columns).RequireFixed();
+        Outcome = SurvivalOutcome.Bind(Formula);
         if (Outcome.Start is not null)
             throw Formula.Refuse(
                 "Curves on a grid cannot have entry times.", "Use analysis = regression, family = cox.");
         if (!Formula.Offsets.IsEmpty)
             throw Formula.Refuse("Curves have no offset.", "Remove it.");
-        Variable[] variables = [.. Formula.Variables.Select(variable => BindGroup(variable, changes))];
-        _grouping = new Grouping(Key, variables)
-        {
-            Consequence = $"So '{variables.LastOrDefault()?.Name}' is left out of job.{Key}.",
-        };
+        _grouping = new Grouping(Key, [.. Formula.Variables.Select(BindGroup)]) { Role = GroupRole.Counted };
         if (_grouping.Cells > MostGroups)
             throw Formula.Refuse($"The formula makes more than {MostGroups} groups.", "Use fewer terms.");
         _rmean = settings.Rmean;
@@ -48,9 +42,8 @@ internal sealed class SurvivalJob
             throw SettingFault.Forbid("rmean", "it needs one event, and no competing causes");
         if (!settings.Times.IsEmpty)
             Grid = new TimeGrid(settings.Times, Outcome.Time, Formula.Binder);
-        Scale = new TimeScale(Outcome.Time.Step, isExact: job.MinimumCount <= 1);
         SelectRows();
-        Cohort = new CountCohort(job, Selection) { Check = RequireSingleRows };
+        Cohort = new CountCohort(job, Selection) { Check = CheckCounts };
     }
 
     public JobContext Job { get; }
@@ -61,8 +54,6 @@ internal sealed class SurvivalJob
 
     /// <summary>The times to print. Null if the job chooses them.</summary>
     public TimeGrid? Grid { get; }
-
-    public TimeScale Scale { get; }
 
     public Selection Selection { get; } = new();
 
@@ -84,25 +75,24 @@ internal sealed class SurvivalJob
     private Variable Status => new(Outcome.Event);
 
     /// <summary>The job without noise.</summary>
-    public CountedJob Compose()
+    public Sequence Compose()
     {
-        var ends = new FollowUpSearch(this);
-        var search = new TimeSearch(this, ends);
+        var search = new TimeSearch(this);
         var means = _rmean is { } end ? new RestrictedMeans(this, end) : null;
         var limits = CurveReport.DescribeLimits(this);
         List<IAnalysis> parts =
         [
-            new CheckHospitals(Job, Cohort), Description, ends, search,
+            Cohort, new CheckHospitals(Job, Cohort), Description, search,
             new Publication(limits with { MostCells = Math.Max(limits.MostCells, means?.MostCells ?? 0) }, Publish),
         ];
         if (Groups > 1)
             parts.Add(new LogRank(this));
-        return new CountedJob(Cohort, parts);
+        return new Sequence(parts);
 
         JobResult Publish(State state, JobResult result)
         {
             var groups = search.Read(state);
-            result = new CurveReport(this, state, groups).AddTo(result);
+            result = new CurveReport(this, groups).AddTo(result);
             if (Groups > 1)
                 result = result.Explain("The curves pool the hospitals. Nothing has checked whether the hospital is a "
                     + "confounder of their differences.");
@@ -110,18 +100,15 @@ internal sealed class SurvivalJob
         }
     }
 
-    /// <summary>One hospital's patients. The series of each is her group.</summary>
-    public IEnumerable<TimedPatient> ListTimes(JobPatients patients)
+    /// <summary>One hospital's patients. Each group has one series for each of the <see cref="Classes"/>.</summary>
+    public IEnumerable<TimedPatient> ListSeries(JobPatients patients)
     {
         var records = Selection.Apply(patients);
+        var causes = Outcome.Event.Evaluate(records);
+        var times = Outcome.Time.Evaluate(records);
         return FindGroups(records)
-            .Zip(Outcome.Time.Evaluate(records), (group, time) => new TimedPatient(group, Scale.Locate(time)));
+            .Select((group, i) => new TimedPatient(group * Classes + (int)causes[i], TimedPatient.ToTick(times[i])));
     }
-
-    /// <summary>One hospital's patients. Each group has one series for each of the <see cref="Classes"/>.</summary>
-    public IEnumerable<TimedPatient> ListSeries(JobPatients patients) => ListTimes(patients).Zip(
-        Outcome.Event.Evaluate(Selection.Apply(patients)),
-        (patient, cause) => patient with { Series = patient.Series * Classes + (int)cause });
 
     /// <summary>The patients of each series of <see cref="ListSeries"/>.</summary>
     public double[] CountSeries(State state) => Cohort.Read(state).Read([.. _grouping.Variables, Status]);
@@ -186,22 +173,11 @@ internal sealed class SurvivalJob
         return result;
     }
 
-    // All terms together make the groups. If a group is small and no levels can join, the last term is left out.
-    private static Formula Change(Formula asked, ModelChanges changes)
-    {
-        var last = changes.LeftOut.Select(term => term with { Variables = [term.Variables[^1]] });
-        var terms = asked.Variables.Select(variable => new FormulaTerm([variable]));
-        return (asked with { Terms = [.. terms] }).Change(changes with { LeftOut = [.. last] });
-    }
-
-    private Variable BindGroup(Variable variable, ModelChanges changes)
+    private Variable BindGroup(Variable variable)
     {
         if (variable.Spline is not null)
             throw Formula.Refuse("A spline makes no groups.", "Compare the column with a value: age >= 80 in I().");
-        var category = Formula.Binder.MakeCategory(variable.Value, variable.At);
-
-        // The formula has joined the levels of its own categories.
-        return new Variable(variable.Value.Kind == ValueKind.Category ? category : changes.Join(Key, category));
+        return new Variable(Formula.Binder.MakeCategory(variable.Value, variable.At));
     }
 
     private void SelectRows()
@@ -209,17 +185,18 @@ internal sealed class SurvivalJob
         var variables = _grouping.Variables.Concat(Formula.Strata).ToList();
         Selection.NeedTimes(Key, Outcome);
         Selection.Need(Key, variables.Select(variable => variable.Value));
-        foreach (var variable in variables)
-            Selection.Count(new Grouping(Key, variable));
         Selection.Count(_grouping);
-        Selection.Count(new Grouping(Key, Status) { Role = GroupRole.Cells });
-        Selection.Count(new Grouping(Key, [.. _grouping.Variables, Status]) { Role = GroupRole.Cells });
+        Selection.Count(new Grouping(Key, Status) { Role = GroupRole.Counted });
+        Selection.Count(new Grouping(Key, [.. _grouping.Variables, Status]) { Role = GroupRole.Counted });
         Selection.Causes = Causes > 1 ? Status : null;
-        Selection.Revisions.Add(new CauseRule(Status, Key).Revise);
     }
 
-    private static void RequireSingleRows(CohortCounts counts)
+    private void CheckCounts(CohortCounts counts)
     {
+        var minimum = Job.MinimumCount;
+        if (new SmallCounts(minimum).IsSmall(counts.WithEvent))
+            throw SmallGroupRule.RefuseOutcome(
+                $"Fewer than {minimum} patients have an event in '{Status.Name}'.", $"job.{Key}", minimum);
         if (counts.HasSeveralRows)
             throw new FaultException(new Fault(AnalysisFaults.EntryTimesMissing,
                 "Some patients have several rows, but a survival curve needs one row for each patient.", "job.where",

@@ -1,6 +1,5 @@
 using FedActors.Core.Settings;
 using FedActors.Core.Steps;
-using FedActors.Tables.Formulas;
 using FedActors.Tables.Groups;
 
 namespace FedActors.Statistics.Survival;
@@ -14,14 +13,14 @@ public sealed class SurvivalKind : AnalysisKind<SurvivalSettings>
 
     public override string Summary => "Compares the survival of groups: curves, and the log-rank test.";
 
-    public override int Revision => 1;
+    public override int Revision => 2;
 
     protected override bool AllowsNoise => true;
 
     protected override IAnalysis Create(SurvivalSettings settings, JobContext job)
     {
         if (job.HasNoise)
-            return new Sequence(new NoisyCurves(new SurvivalJob(settings, job, ModelChanges.None)).ListParts());
-        return new Replanning(changes => new SurvivalJob(settings, job, changes).Compose());
+            return new Sequence(new NoisyCurves(new SurvivalJob(settings, job)).ListParts());
+        return new SurvivalJob(settings, job).Compose();
     }
 }

@@ -8,7 +8,7 @@ namespace FedActors.Statistics.Survival;
 /// <param name="Observed">The patients who are at risk at this very time: R's <c>n.risk</c>.</param>
 public sealed record SurvivalPoint(
     double Time, [ColumnName(ColumnNameAttribute.OfTable)] double Share, double StandardError, double Low, double High,
-    double AtRisk, double Remaining, double Observed)
+    PublishedCount AtRisk, PublishedCount Remaining, PublishedCount Observed)
 {
     /// <summary>The numbers that a point publishes beside its time.</summary>
     public const int Cells = 7;
@@ -16,6 +16,15 @@ public sealed record SurvivalPoint(
     public static CurveSchema<SurvivalPoint> Survival { get; } = new("survival");
 
     public static CurveSchema<SurvivalPoint> Incidence { get; } = new("incidence");
+}
+
+/// <summary>An exact point for the figure of a curve. There is one at every <c>minimum-count</c>-th event.</summary>
+public sealed record DrawnPoint(double Time, double Share, double Low, double High)
+{
+    /// <inheritdoc cref="SurvivalPoint.Cells"/>
+    public const int Cells = 3;
+
+    public static CurveSchema<DrawnPoint> Curve { get; } = new("drawn-curve");
 }
 
 /// <summary>The median survival of one group, with its 95 % interval. A time that is not reached is NaN.</summary>
@@ -28,7 +37,8 @@ public sealed record MedianRow(string Group, double Median, double Lower, double
 }
 
 /// <summary>The events of one cause in one group, and those that the log-rank test expects.</summary>
-public sealed record LogRankRow(string Group, string Event, double Patients, double Observed, double Expected)
+public sealed record LogRankRow(
+    string Group, string Event, PublishedCount Patients, PublishedCount Observed, double Expected)
 {
     public static TableSchema<LogRankRow> Table { get; } = new("log-rank");
 }

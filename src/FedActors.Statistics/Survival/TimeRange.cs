@@ -2,7 +2,11 @@ namespace FedActors.Statistics.Survival;
 
 /// <summary>One patient, as the search for times sees her.</summary>
 /// <param name="Series">The patients whom she is counted with, such as those of her group.</param>
-internal readonly record struct TimedPatient(int Series, long Tick);
+internal readonly record struct TimedPatient(int Series, long Tick)
+{
+    /// <summary>A tick holds the bits of a time. For times from 0 on, the bits have the order of the numbers.</summary>
+    public static long ToTick(double time) => BitConverter.DoubleToInt64Bits(Math.Abs(time));
+}
 
 /// <summary>The patients of one series whose ticks lie from <paramref name="Low"/> to <paramref name="High"/>.
 /// </summary>
@@ -13,11 +17,13 @@ internal sealed record TimeRange(int Series, long Low, long High)
 
     public long Patients { get; init; }
 
-    /// <summary>On the exact scale: a tick among those of its patients. If they all have one tick, it is that one.
-    /// </summary>
+    /// <summary>A tick among those of its patients. If they all have one tick, it is that one.</summary>
     public long? Guess { get; init; }
 
     public bool IsOneTick => Low == High;
+
+    /// <summary>The time of its patients, or a time among theirs.</summary>
+    public double Time => BitConverter.Int64BitsToDouble(Guess ?? Low);
 
     /// <summary>The place of a patient's range; -1 if none holds her.</summary>
     /// <param name="ranges">By series and time. They do not overlap.</param>

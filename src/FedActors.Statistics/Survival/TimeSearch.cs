@@ -5,79 +5,60 @@ using FedActors.Tables.Questions;
 
 //  The times of a curve, from counts alone
 //      A series is the patients of one group with one cause, or its censored patients. Each sum divides the ranges of
-//      time that hold at least minimum-count patients of a series. So no sum divides a small group.
-//      With a count of 1, each hospital also adds one of its own ticks in each range. If all patients of a range have
+//      time that hold patients of a series. A small group gets no curve, so no sum asks for its times.
+//      Each hospital also adds one of its own ticks in each range. If all patients of a range have
 //      one tick, the mean is that tick. So no sum needs to search for its digits.
 //  Limits:   Survival.md.
 
 namespace FedActors.Statistics.Survival;
 
 /// <summary>Counts the patients of each series in ever shorter ranges of time.</summary>
-internal sealed class TimeSearch(SurvivalJob survival, FollowUpSearch ends) : IAnalysis
+internal sealed class TimeSearch(SurvivalJob survival) : IAnalysis
 {
     /// <inheritdoc cref="Disclosure.Sums"/>
     public const string Sums = "counts of patients by group, outcome and interval of time";
 
-    /// <summary>An exact curve tells apart at least so many times, counted in each series.</summary>
+    /// <summary>A curve tells apart at least so many times, counted in each series.</summary>
     public const int MostExactTimes = 50_000;
 
-    // Further ranges would move no curve visibly.
-    private const int MostRanges = 5_000;
+    private const int MostParts = 64, Room = 1 << 15;
 
-    // Few parts keep a small count vague: its range is at least a quarter of one that holds many patients.
-    private const int MostParts = 4, MostExactParts = 64;
-
-    // On the exact scale, a part also has the hospitals that know it, and both halves of their ticks.
-    private const int HospitalsAt = 1, UpperAt = 2, LowerAt = 3, ExactWidth = 4;
+    // A part also has the hospitals that know it, and both halves of their ticks.
+    private const int HospitalsAt = 1, UpperAt = 2, LowerAt = 3, Width = 4;
     private const int HalfBits = 32;
 
     public Disclosure Limits { get; } = new(MostRounds: 60)
     {
-        Sums =
-        [
-            survival.Scale.IsExact
-                ? $"{Sums}, down to each patient's exact time"
-                : $"{Sums}; an interval is divided only if it holds at least {survival.Job.MinimumCount} of them",
-        ],
+        Sums = [$"{Sums}, down to each patient's exact time"],
     };
 
     public VectorLengths Longest => new(Room);
 
-    private bool IsExact => survival.Scale.IsExact;
-
-    private int Minimum => survival.Job.MinimumCount;
-
-    private int Room => IsExact ? 1 << 15 : 1 << 11;
-
-    private int Width => IsExact ? ExactWidth : 1;
-
     /// <summary>The steps of each group, after this part.</summary>
     public List<GroupSteps> Read(State state)
     {
-        var ranges = state.Find<Ranges>()!.All.ToLookup(range => range.Series);
-        var classes = Enumerable.Range(0, survival.Classes);
-        return
-        [
-            .. ends.Read(state).Select((end, group) => new GroupSteps(
-                [.. classes.Select(cause => ranges[group * survival.Classes + cause].ToList())],
-                end, survival.Scale, Minimum)),
-        ];
+        var steps = state.Find<Ranges>()!.All.OrderBy(range => range.Time).ToLookup(
+            range => range.Series / survival.Classes,
+            range => new TimeStep(range.Time, range.Series % survival.Classes, range.Patients, range.IsOneTick));
+        var sizes = survival.CountGroups(state);
+        return [.. sizes.Select((patients, group) => new GroupSteps(patients, [.. steps[group]]))];
     }
 
     public State Start(State before)
     {
-        var last = ends.Read(before);
-        var ranges = survival.CountSeries(before).Select((patients, series) =>
-            new TimeRange(series, Low: 0, last[series / survival.Classes].Tick) { Patients = (long)patients });
-        return before.With(new Ranges([.. ranges.Where(range => range.Patients > 0)]));
+        var sizes = survival.CountGroups(before);
+        var last = TimedPatient.ToTick(double.MaxValue);
+        var ranges = survival.CountSeries(before)
+            .Select((patients, series) => new TimeRange(series, Low: 0, last) { Patients = (long)patients })
+            .Where(range => range.Patients > 0 && sizes[range.Series / survival.Classes] >= survival.Job.MinimumCount);
+        return before.With(new Ranges([.. ranges]));
     }
 
     public Step? NextStep(State state)
     {
         if (state.Sums >= Limits.MostRounds || Plan(state) is not { Parts: [_, ..] parts })
             return null;
-        var last = ends.Read(state);
-        var question = TableQuestion.AskForCounts(parts.Count * Width, patients => Count(parts, last, patients));
+        var question = TableQuestion.AskForCounts(parts.Count * Width, patients => Count(parts, patients));
         return new SumStep("curves", survival.Job, question);
     }
 
@@ -96,17 +77,16 @@ internal sealed class TimeSearch(SurvivalJob survival, FollowUpSearch ends) : IA
         ranges.OrderBy(range => range.Series).ThenBy(range => range.Low);
 
     // The fullest ranges come first, in case the job runs out of room.
-    private Division Plan(State state)
+    private static Division Plan(State state)
     {
         var all = state.Find<Ranges>()!.All;
-        var last = ends.Read(state);
         var divided = new HashSet<TimeRange>();
         var parts = new List<TimeRange>();
-        var mayGrow = all.Length <= (IsExact ? MostExactTimes : MostRanges);
-        var open = all.Where(range => mayGrow && range.Patients >= Minimum && !range.IsOneTick);
+        var mayGrow = all.Length <= MostExactTimes;
+        var open = all.Where(range => mayGrow && !range.IsOneTick);
         foreach (var range in open.OrderByDescending(range => range.Patients))
         {
-            var own = range.Divide(ListEnds(range, last[range.Series / survival.Classes])).ToList();
+            var own = range.Divide(ListEnds(range)).ToList();
             if ((parts.Count + own.Count) * Width > Room)
                 break;
             divided.Add(range);
@@ -115,9 +95,9 @@ internal sealed class TimeSearch(SurvivalJob survival, FollowUpSearch ends) : IA
         return new Division(divided, [.. Sort(parts)]);
     }
 
-    private IEnumerable<long> ListEnds(TimeRange range, FollowUpEnd end)
+    private static IEnumerable<long> ListEnds(TimeRange range)
     {
-        var parts = Math.Clamp(range.Patients / Minimum, 2, IsExact ? MostExactParts : MostParts);
+        var parts = Math.Clamp(range.Patients, 2, MostParts);
         var ticks = (Int128)range.High - range.Low + 1;
         for (var part = 1; part < parts; part++)
             yield return range.Low + (long)(ticks * part / parts) - 1;
@@ -126,36 +106,29 @@ internal sealed class TimeSearch(SurvivalJob survival, FollowUpSearch ends) : IA
             yield return guess - 1;
             yield return guess;
         }
-        if (end.HasRest)
-            yield return end.Tick - 1;
     }
 
-    private TimeRange ReadPart(TimeRange part, double[] totals)
+    private static TimeRange ReadPart(TimeRange part, double[] totals)
     {
         part = part with { Patients = (long)totals[0] };
-        if (!IsExact)
-            return part;
         var sum = ((Int128)totals[UpperAt] << HalfBits) + (long)totals[LowerAt];
         var mean = (long)(sum / (long)totals[HospitalsAt]);
         return part.Patients == 1 ? part with { Low = mean, High = mean } : part with { Guess = mean };
     }
 
-    private double[] Count(List<TimeRange> parts, List<FollowUpEnd> last, JobPatients patients)
+    private double[] Count(List<TimeRange> parts, JobPatients patients)
     {
         var counts = new double[parts.Count * Width];
-        foreach (var (series, tick) in survival.ListSeries(patients))
+        foreach (var patient in survival.ListSeries(patients))
         {
-            var patient = new TimedPatient(series, Math.Min(tick, last[series / survival.Classes].Tick));
             var place = TimeRange.Find(parts, patient);
             if (place < 0)
                 continue;
             var own = counts.AsSpan(place * Width, Width);
             own[0]++;
-            if (!IsExact)
-                continue;
             own[HospitalsAt] = 1;
-            own[UpperAt] = tick >> HalfBits;
-            own[LowerAt] = tick & uint.MaxValue;
+            own[UpperAt] = patient.Tick >> HalfBits;
+            own[LowerAt] = patient.Tick & uint.MaxValue;
         }
         return counts;
     }

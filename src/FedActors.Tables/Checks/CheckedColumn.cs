@@ -1,3 +1,4 @@
+using FedActors.Core.Results;
 using FedActors.Protocol.Studies;
 using FedActors.Tables.Formulas;
 using FedActors.Tables.Groups;

@@ -5,6 +5,7 @@
 //      follow-up:      the hospital has followed its patients for a shorter or a longer time, and its early events fit
 //                      the others' hazard. That is no fault, and it explains other shares and other times.
 
+using FedActors.Core.Results;
 using FedActors.Protocol.Numerics;
 using FedActors.Tables.Formulas;
 using FedActors.Tables.Groups;

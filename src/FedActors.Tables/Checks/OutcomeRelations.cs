@@ -2,6 +2,7 @@
 //      relation:       the others' correlation of one column is reversed here, or has gone.
 //      contradiction:  the others' correlations together are a simple model. Here its score goes against the outcome.
 
+using FedActors.Core.Results;
 using FedActors.Tables.Formulas;
 using FedActors.Tables.Groups;
 

@@ -51,12 +51,11 @@ public static class AnalysisFaults
     /// <remedy>Remove the column from <c>inputs</c>, or convert it in the query.</remedy>
     public static readonly FaultNumber InputUnusable = new(2075, ExitCode.BadInput);
 
-    /// <summary>Too few patients are left for the study's <c>minimum-count</c>. That ends a job in three cases: all
-    /// its patients are fewer, one side of its <c>where</c> is, or its outcome is left with fewer than two classes.
-    /// The exit code is 2. [disclosure.md](disclosure.md#small-counts) says what happens to other small groups.
-    /// </summary>
-    /// <remedy>Choose a filter with enough patients on both sides, or a more frequent outcome. If the patients' consent
-    /// allows small counts, amend the study's <c>minimum-count</c>.</remedy>
+    /// <summary>Too few patients are left for the study's <c>minimum-count</c>. That ends a job in two cases: all its
+    /// patients are fewer, or a class of its outcome is. The exit code is 2.
+    /// [disclosure.md](disclosure.md#small-counts) says what happens to other small groups.</summary>
+    /// <remedy>Select more patients, or join the outcome's levels in the formula. If the patients' consent allows small
+    /// counts, amend the study to <c>minimum-count = 1</c>.</remedy>
     public static readonly FaultNumber GroupTooSmall = new(2076, ExitCode.Refused);
 
     /// <summary>A hospital does not meet the job's requirements. Its inputs or target have another meaning, or it
@@ -68,8 +67,8 @@ public static class AnalysisFaults
     public static readonly FaultNumber HospitalUnfit = new(4010, ExitCode.BadInput);
 
     /// <summary>A warning in a result. A sum showed that a column, a value or some patients cannot be used, most often
-    /// because they are fewer than the study's <c>minimum-count</c>. The job has joined them with others, or has left
-    /// them out. The text says how the model or the table has changed.</summary>
+    /// because they are fewer than the study's <c>minimum-count</c>. The job has left them out. Only a training
+    /// joins small levels instead. The text says how the model or the table has changed.</summary>
     /// <remedy>Check that the result still answers your question, and report the change in your paper.</remedy>
     public static readonly FaultNumber InputsChanged = new(4034, ExitCode.Done);
 

@@ -171,6 +171,14 @@ public sealed record Expression(ValueKind Kind, Func<Table, ValueReader> Open)
         };
     }
 
+    /// <summary>A category with only these of its levels, in this order. Any other level becomes missing.</summary>
+    public Expression KeepLevels(ImmutableArray<string> names)
+    {
+        var places = Levels.Select(name => names.Contains(name) ? names.IndexOf(name) : double.NaN).ToList();
+        var kept = Combine(ValueKind.Category, level => level[0] >= 0 ? places[(int)level[0]] : level[0], this);
+        return this with { Kind = ValueKind.Category, Open = kept.Open, Levels = names };
+    }
+
     /// <summary>The original values that a level stands for.</summary>
     public ImmutableArray<string> ListMembers(int level) => Joined.IsEmpty ? [Levels[level]] : Joined[level].Members;
 

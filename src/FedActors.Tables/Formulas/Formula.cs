@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using FedActors.Core.Dictionaries;
 using FedActors.Protocol.Faults;
+using FedActors.Protocol.Studies;
 
 namespace FedActors.Tables.Formulas;
 
@@ -29,7 +30,7 @@ public sealed record Formula(Binder Binder, Syntax Response, ImmutableArray<Form
     /// <summary>Whether the formula has <see cref="RandomIntercept"/>.</summary>
     public required bool HasRandomIntercept { get; init; }
 
-    /// <summary>Those that the terms and strata have had. A form applies them to what it binds itself.</summary>
+    /// <summary>Those that the terms have had. A form applies them to what it binds itself.</summary>
     public ModelChanges Changes { get; private init; } = ModelChanges.None;
 
     /// <summary>The formula's key below <c>job</c>.</summary>
@@ -62,22 +63,24 @@ public sealed record Formula(Binder Binder, Syntax Response, ImmutableArray<Form
         };
     }
 
-    /// <summary>The formula with joined levels, and without the terms and strata that are left out.</summary>
+    /// <summary>The formula with its reference hospital, and without the terms that are left out.</summary>
     public Formula Change(ModelChanges changes)
     {
-        var joined = Variables.ToDictionary(variable => variable, Join);
+        var ordered = Variables.ToDictionary(variable => variable, MoveReference);
         var terms = Terms.RemoveAll(term => changes.LeavesOut(Key, [.. term.Variables.Select(one => one.Name)]));
-        var strata = Strata.RemoveAll(stratum => changes.LeavesOut(Key, stratum.Name));
         var changed = this with
         {
-            Terms = [.. terms.Select(term => new FormulaTerm(Array.ConvertAll(term.Variables, one => joined[one])))],
-            Strata = [.. strata.Select(Join)],
+            Terms = [.. terms.Select(term => new FormulaTerm(Array.ConvertAll(term.Variables, one => ordered[one])))],
             Changes = changes,
         };
-        var isWhole = terms.Length == Terms.Length && strata.Length == Strata.Length;
-        return isWhole ? changed : changed with { Text = changed.Write() };
+        return terms.Length == Terms.Length ? changed : changed with { Text = changed.Write() };
 
-        Variable Join(Variable variable) => variable with { Value = changes.Join(Key, variable.Value) };
+        Variable MoveReference(Variable variable)
+        {
+            if (Key != "formula" || !StudyPlan.IsHospital(variable.Name) || changes.ReferenceHospital is not { } first)
+                return variable;
+            return variable with { Value = variable.Value.KeepLevels([first, .. variable.Value.Levels.Remove(first)]) };
+        }
     }
 
     /// <summary>The text of this formula with another way to adjust for the hospital.</summary>

@@ -70,8 +70,7 @@ public static class JobVariables
             result = result.Explain($"We derived these variables: {string.Join("; ", named)}.");
         var sources = job.Columns.Entries.OfType<DerivedColumn>().SelectMany(variable => variable.Value.Columns);
         var declared = sources.Distinct().Select(name => job.Columns.Find(name)! with { Name = name });
-        return result.With(Key, new KeptVariables(job.Settings.Variables, [.. declared]).ToJson())
-            .NameCells(Key, Cells.None);
+        return result.With(Key, new KeptVariables(job.Settings.Variables, [.. declared]).ToJson());
     }
 
     private static DerivedColumn Declare(Definition definition, DataDictionary dictionary)

@@ -16,16 +16,6 @@ public sealed record Variable(Expression Value, NaturalSpline? Spline = null)
     public Scaling? Scaling { get; init; }
 
     public bool HasLevels => !Value.Levels.IsEmpty;
-
-    /// <summary>The same as a category, if it is a number with exactly three possible values; else null. The mean and
-    /// the variance of such a number tell how many patients have each value.</summary>
-    public Variable? SplitThreeValues()
-    {
-        if (Value.Kind != ValueKind.Number || Spline is not null)
-            return null;
-        var values = Value.Outcomes ?? Cuts.ListValues(Value.Column, most: 2);
-        return values is { Length: 3 } ? new Variable(Value.AsCategory(values)) : null;
-    }
 }
 
 /// <summary>A variable, or the product of several.</summary>

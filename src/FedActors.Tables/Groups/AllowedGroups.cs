@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
 using FedActors.Core.Steps;
-using FedActors.Tables.Formulas;
 using FedActors.Tables.Inputs;
 
 namespace FedActors.Tables.Groups;
@@ -33,10 +32,7 @@ public sealed record AllowedGroups(ShortForm Form, long Excluded, long Cohort, l
     /// <summary>The first column that has a group with too few patients for robust errors; null if none has.</summary>
     public string? RareColumn { get; init; }
 
-    /// <summary>Inputs that are numbers, and certainly have no small cell with the outcome.</summary>
-    public ImmutableArray<string> Measurements { get; init; } = [];
-
-    public ImmutableArray<JoinedCategory> Joined { get; init; } = [];
+    public ImmutableArray<JoinedValues> Joined { get; init; } = [];
 
     /// <summary>What was joined or left out, and why.</summary>
     public ImmutableArray<string> Notes { get; init; } = [];

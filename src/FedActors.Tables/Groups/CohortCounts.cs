@@ -78,9 +78,6 @@ public sealed class CohortCounts(Selection selection, double[] numbers)
     /// <summary>For each rule for values: those who break it.</summary>
     public double[] Wrong => numbers[WrongAt..CellsAt];
 
-    /// <inheritdoc cref="Selection.Joint"/>
-    public double[] Joint => numbers[JointAt..FurtherAt];
-
     /// <inheritdoc cref="Selection.Further"/>
     public double[] Further => numbers[FurtherAt..HoldersAt];
 
@@ -90,9 +87,7 @@ public sealed class CohortCounts(Selection selection, double[] numbers)
 
     private int CellsAt => WrongAt + selection.ValueRules.Count;
 
-    private int JointAt => CellsAt + selection.Cells;
-
-    private int FurtherAt => JointAt + selection.Joint.Length;
+    private int FurtherAt => CellsAt + selection.Cells;
 
     private int HoldersAt => FurtherAt + selection.Further.Length;
 
@@ -123,7 +118,7 @@ public sealed class CohortCounts(Selection selection, double[] numbers)
             .. CountLosses(selection, candidates, [tests, patients.Validation], isRemoved: used.Count == 0),
             .. selection.Needed.Select(value => CountUncomputable(candidates, value)),
             .. selection.ValueRules.Select(rule => rule.IsWrong.Filter(used).Count),
-            .. CountGroupsAndPairs(selection, used),
+            .. CountGroupings(selection, used),
             .. selection.Further.Count(used),
             .. selection.Partial.Select(value => Array.TrueForAll(value.Evaluate(used), double.IsNaN) ? 0 : 1),
             .. watched.SelectMany(counts => counts),
@@ -167,10 +162,6 @@ public sealed class CohortCounts(Selection selection, double[] numbers)
         return numbers[at..(at + (int)wanted.Cells)];
     }
 
-    /// <summary>The same groups, as cells that figures can rest on.</summary>
-    public CrossTable Tabulate(params Variable[] variables) =>
-        new(new Grouping("", variables).ListDimensions(HasSeveralRows), Read(variables));
-
     /// <summary>The levels of a category that patients have. As in R, a condition always has both.</summary>
     public ImmutableArray<int> ListLevels(Variable variable) => variable.Value.Kind == ValueKind.Condition
         ? [0, 1]
@@ -179,7 +170,7 @@ public sealed class CohortCounts(Selection selection, double[] numbers)
     /// <summary>The groups with more than 0 and fewer than so many patients.</summary>
     public IEnumerable<(Grouping Grouping, int Cell)> ListSmallGroups(int minimum) =>
         from groups in ListGroups()
-        where groups.Grouping.Role != GroupRole.Cells
+        where groups.Grouping.Role != GroupRole.Counted
         from cell in groups.Patients.Index()
         where new SmallCounts(minimum).IsSmall(cell.Item)
         select (groups.Grouping, cell.Index);
@@ -237,10 +228,10 @@ public sealed class CohortCounts(Selection selection, double[] numbers)
         }
     }
 
-    // The groupings and the pairs share the bit sets of their variables.
-    private static double[] CountGroupsAndPairs(Selection selection, Records used)
+    // The groupings share the bit sets of their variables.
+    private static double[] CountGroupings(Selection selection, Records used)
     {
-        var counts = new double[selection.Cells + selection.Joint.Length];
+        var counts = new double[selection.Cells];
         foreach (var part in GroupSets.Divide(used))
         {
             var at = 0;
@@ -249,7 +240,6 @@ public sealed class CohortCounts(Selection selection, double[] numbers)
                 part.AddPatients(grouping, counts.AsSpan(at));
                 at += (int)grouping.Cells;
             }
-            selection.Joint.AddPatients(part, counts.AsSpan(at));
         }
         return counts;
     }

@@ -133,7 +133,7 @@ public sealed class CompiledForm
     {
         var words = input.ListLevelsOfWords().Index().ToLookup(word => word.Item, word => word.Index);
         return [.. input.Values.Select(
-            (name, k) => new JoinedLevel(name, [.. words[k]], input.ListMembers(name), name))];
+            (name, k) => new JoinedLevel(name, [.. words[k]], input.ListMembers(name)))];
     }
 
     private static Expression ReadColumn(InputPlan input)
@@ -171,7 +171,7 @@ public sealed class CompiledForm
         bool IsMissing(double x) => double.IsNaN(x) || isCategory && x == Expression.NoLevel;
     }
 
-    // The value as the model takes it, so that its cells count the same patients.
+    // The value as the model takes it.
     private static Expression Substitute(InputPlan input, Expression value)
     {
         if (input.IsIgnored)
@@ -204,7 +204,7 @@ public sealed class CompiledForm
         var text = $"{response} ~ {string.Join(" + ", terms.Select(term => term.Name))}";
         var dictionary = new DataDictionary(_form.Inputs.Select(Declare).Concat(DeclareTarget()));
         var binder = new Binder(new Source(text, Key, "Correct the inputs or the target."), dictionary);
-        var formula = new Formula(binder, response, terms)
+        return new Formula(binder, response, terms)
         {
             Text = text,
             HasIntercept = true,
@@ -213,10 +213,6 @@ public sealed class CompiledForm
             HasHospitalStrata = false,
             HasRandomIntercept = false,
         };
-        if (Target.Joined.IsEmpty)
-            return formula;
-        var classes = new JoinedCategory(Key, Syntax.QuoteName(Target.Name), ListJoinedLevels(Target.AsInput()));
-        return formula.Change(ModelChanges.None with { Joined = [classes] });
     }
 
     private Syntax WriteResponse()
@@ -229,7 +225,7 @@ public sealed class CompiledForm
 
     private IEnumerable<DeclaredColumn> DeclareTarget() => Target.Columns.Select(name => Target.Kind switch
     {
-        OutcomeKind.Class => new DeclaredColumn(name, ColumnType.Category) { Values = Target.Words },
+        OutcomeKind.Class => new DeclaredColumn(name, ColumnType.Category) { Values = Target.Classes },
         OutcomeKind.Binary or OutcomeKind.Survival when name == Target.Name => new(name, ColumnType.Boolean),
         _ => new DeclaredColumn(name, ColumnType.Number),
     });

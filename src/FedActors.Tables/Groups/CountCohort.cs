@@ -64,9 +64,10 @@ public sealed class CountCohort : IAnalysis
     {
         state = Admit(state, sum);
         var counts = Read(state);
-        if (counts.ListSmallGroups(_job.MinimumCount).FirstOrDefault().Grouping is { } small)
-            throw SmallGroupRule.Refuse($"'{small.Name}' still has a group of fewer than {_job.MinimumCount} patients, "
-                + "the study's minimum-count.", $"job.{small.Key}", "Leave the term out.");
+        // The rule refuses a small class of the outcome. Any other change comes too late here.
+        if (new FormulaRule(counts, _job.MinimumCount).Apply(ModelChanges.None).Notes is [var change, ..])
+            throw SmallGroupRule.Refuse(
+                $"{ShortList.Quote(change.Variables)} still has a small group.", "job", "Leave the term out.");
         Check(counts);
         return RequireHolders(state, counts);
     }
@@ -77,7 +78,7 @@ public sealed class CountCohort : IAnalysis
     {
         var counts = Read(Admit(state, sum));
         var revised = Selection.Revisions.Select(revise => revise(counts, before, _job.MinimumCount))
-            .Prepend(new FormulaRule(counts, before, _job.MinimumCount).Apply());
+            .Prepend(new FormulaRule(counts, _job.MinimumCount).Apply(before));
         return revised.FirstOrDefault(changes => !ReferenceEquals(changes, before), before);
     }
 
@@ -99,11 +100,13 @@ public sealed class CountCohort : IAnalysis
     public JobResult Finish(State state, JobResult result)
     {
         var counts = Read(state);
-        result = result with { Patients = PublishPatients(counts) };
+        result = result with { Patients = PublishPatients(counts, result.SmallCounts) };
         var hospitals = counts.HospitalsWithPatients == 1 ? "hospital" : "hospitals";
         result = result.Explain(FormattableString.Invariant(
             $"We analysed {counts.Used:#,0} patients of {counts.HospitalsWithPatients:#,0} {hospitals}. ")
             + "Each hospital sent sums over its patients, and only their totals were used.");
+        if (_job.MinimumCount > 1)
+            result = result.Explain($"{result.SmallCounts.Explanation} Estimates and tests use the exact counts.");
         result = CountGroups.AddFilter(_job, result);
         var expected = RowFilter.Parse(_job).SelectHospitals(result.Hospitals)?.Length ?? counts.Hospitals;
         if (state.Find<RemainingHospitals>() is { } remaining && remaining.Hospitals < expected)
@@ -132,10 +135,7 @@ public sealed class CountCohort : IAnalysis
         if (Array.FindIndex(counts.Wrong, patients => patients > 0) is >= 0 and var broken)
             throw new FaultException(Selection.ValueRules[broken].Fault);
         // Without the removed hospitals, groups are often small. So their cause comes first.
-        state = Keep(state, sum.Totals);
-        if (SmallGroupRule.CheckExcluded(_job, counts.Excluded).ToList() is [_, ..] small)
-            throw SmallGroupRule.Refuse(small);
-        return state;
+        return Keep(state, sum.Totals);
     }
 
     private State RequireHolders(State state, CohortCounts counts)
@@ -173,16 +173,16 @@ public sealed class CountCohort : IAnalysis
             : "Some hospitals have no patients, or hold all of them out.";
     }
 
-    private PatientCounts PublishPatients(CohortCounts counts)
+    private PatientCounts PublishPatients(CohortCounts counts, SmallCounts small)
     {
-        var leftOut = counts.Losses.Select(loss => new LeftOutPatients(loss.Rule.Reason, loss.Patients))
-            .Prepend(new LeftOutPatients("where", counts.Excluded));
-        double? events = Selection.Event is null ? null : counts.WithEvent;
-        ImmutableArray<LeftOutPatients> reasons = [.. leftOut.Where(one => one.Patients > 0)];
-        var total = counts.Used + counts.HeldOut + counts.Validation + reasons.Sum(one => one.Patients);
-        return new PatientCounts(total, counts.Used, counts.HeldOut, events, reasons)
+        var leftOut = counts.Losses.Select(loss => new LeftOutPatients(loss.Rule.Reason, small.Round(loss.Patients)))
+            .Prepend(new LeftOutPatients("where", small.Round(counts.Excluded))).Where(one => one.Patients != 0);
+        PublishedCount? events = Selection.Event is null ? null : small.Round(counts.WithEvent);
+        var unused = counts.HeldOut + counts.Validation + counts.Excluded + counts.Losses.Sum(loss => loss.Patients);
+        var total = unused == 0 ? PublishedCount.Unrounded(counts.Used) : small.Round(counts.Used + unused);
+        return new PatientCounts(total, counts.Used, small.Round(counts.HeldOut), events, [.. leftOut])
         {
-            Validation = counts.Validation > 0 ? counts.Validation : null,
+            Validation = counts.Validation > 0 ? small.Round(counts.Validation) : null,
             Hospitals = counts.HospitalsWithPatients,
             Rows = counts.HasSeveralRows ? counts.Rows : null,
         };
@@ -190,16 +190,16 @@ public sealed class CountCohort : IAnalysis
 
     private IEnumerable<string> DescribeLosses(CohortCounts counts)
     {
+        var small = new SmallCounts(_job.MinimumCount);
         foreach (var loss in counts.Losses.Where(loss => loss.LostRows > 0))
         {
-            var rows = loss.PatientsWithLostRows < _job.MinimumCount
-                ? $"rows of fewer than {_job.MinimumCount}"
-                : FormattableString.Invariant($"{loss.LostRows:#,0} rows of {loss.PatientsWithLostRows:#,0}");
-            yield return $"The job left out {rows} patients: {Shorten(loss.Rule.Reason)}. Their other rows count, but "
-                + "an event in a lost row does not. This can bias the result.";
+            var rows = small.Write(small.Round(loss.LostRows));
+            var patients = small.Write(small.Round(loss.PatientsWithLostRows));
+            yield return $"The job left out {rows} rows of {patients} patients: {Shorten(loss.Rule.Reason)}. Their "
+                + "other rows count, but an event in a lost row does not. This can bias the result.";
         }
         foreach (var loss in counts.Losses.Where(loss => loss.Rule.Warns && loss.Patients > 0))
-            yield return $"Some patients are left out, because {loss.Rule.Reason}.";
+            yield return $"Some patients are left out, because {loss.Rule.Reason}. {loss.Rule.Advice}".TrimEnd();
         foreach (var (value, _) in Selection.Needed.Zip(counts.Uncomputable).Where(one => one.Second > 0))
             yield return $"'{Shorten(value.Name)}' has no value for some patients who have all its columns, as with "
                 + "the logarithm of 0, or a category that a model does not know. These rows are left out.";

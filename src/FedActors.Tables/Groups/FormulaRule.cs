@@ -1,87 +1,49 @@
+using FedActors.Core.Results;
 using FedActors.Protocol.Faults;
-using FedActors.Protocol.Studies;
 using FedActors.Tables.Formulas;
-
-//  Rule 1 for formulas: a small group stays out of the sums
-//      a level of a category:      joins others (LevelJoin.cs).
-//      a cell of an interaction:   the levels of one of its categories join.
-//      whatever cannot be joined:  its term, stratum or subgroup is left out.
-//      the outcome:                its classes join. The job ends if fewer than two are left.
-//  Limits:   docs/disclosure.md.
 
 namespace FedActors.Tables.Groups;
 
-/// <summary>Decides from one count of a job's groups how the job must change. Use each object once.</summary>
-/// <param name="before">The changes that the counted job has had.</param>
-internal sealed class FormulaRule(CohortCounts counts, ModelChanges before, int minimum)
+/// <summary>A small group gets no coefficient, because partner hospitals would see its rows in the sums. A small level
+/// of a category loses its patients, and any other small group loses its term. See docs/disclosure.md.</summary>
+internal sealed class FormulaRule(CohortCounts counts, int minimum)
 {
-    // Leaving a term out always ends the search. Joining gets all counts but the last few.
-    private const int LastJoin = Replanning.MostRecounts - 3;
-
-    // The counts of a variable are out of date once it has changed.
-    private readonly HashSet<string> _changed = [];
-    private ModelChanges _changes = ModelChanges.None;
-
     /// <summary>The changes so far, and further ones. The same object if no group is small.</summary>
-    /// <exception cref="FaultException">FA-2076: the outcome is left with fewer than two classes.</exception>
-    public ModelChanges Apply()
+    /// <exception cref="FaultException">FA-2076: a class of the outcome is small.</exception>
+    public ModelChanges Apply(ModelChanges before)
     {
-        _changes = before;
-        var small = counts.ListSmallGroups(minimum).Select(one => one.Grouping).Distinct()
-            .OrderBy(grouping => grouping.Role != GroupRole.Outcome).ThenBy(grouping => grouping.Variables.Length);
-        foreach (var grouping in small)
-        {
-            if (!grouping.Variables.Any(variable => _changed.Contains(Identify(grouping.Key, variable))))
-                Change(grouping);
-        }
-        return _changes;
+        // One kind of change makes the other counts out of date. Terms come before levels, because the patients who
+        // only lack a lost term return. Interactions come last, because a small level makes their groups small too.
+        var first = counts.ListSmallGroups(minimum).GroupBy(one => one.Grouping, one => one.Cell)
+            .OrderBy(small => small.Key.Variables.Length).ThenBy(small => small.Key.Role)
+            .GroupBy(small => (small.Key.Variables.Length, small.Key.Role, small.Key.Key)).FirstOrDefault();
+        return first?.Aggregate(before, (changes, small) => Change(changes, small.Key, [.. small])) ?? before;
     }
 
-    private static string Identify(string key, Variable variable) => $"{key}: {variable.Name}";
-
-    private void Change(Grouping grouping)
+    private ModelChanges Change(ModelChanges changes, Grouping grouping, int[] small)
     {
-        Variable[] own = grouping.Role == GroupRole.Subgroup ? [grouping.Variables[0]] : grouping.Variables;
-        var finding = Describe(grouping);
-        var place = ChangeNotes.NamePlace(grouping.Key);
-        var mayJoin = before.Recounts < LastJoin || grouping.Role == GroupRole.Outcome;
-        // Hospitals are the cheapest to join, and then the category with the most levels.
-        var categories = own.Where(variable => mayJoin && variable.Value.Kind == ValueKind.Category)
-            .OrderBy(variable => !StudyPlan.IsHospital(variable.Name))
-            .ThenByDescending(variable => variable.Value.Levels.Length);
-        foreach (var category in categories)
-        {
-            if (PlanJoin(grouping, category).TryJoin() is not { } levels)
-                continue;
-            _changed.Add(Identify(grouping.Key, category));
-            _changes = _changes.Add(new JoinedCategory(grouping.Key, category.Name, levels),
-                $"{finding} {ChangeNotes.DescribeJoin(place, category.Name, levels)}");
-            return;
-        }
+        var finding = ChangeNotes.DescribeSmall(grouping, small, minimum);
         if (grouping.Role == GroupRole.Outcome)
             throw SmallGroupRule.RefuseOutcome(finding, $"job.{grouping.Key}", minimum);
-        if (own is [var only])
-            _changed.Add(Identify(grouping.Key, only));
-        var consequence = grouping.Consequence ?? ChangeNotes.DescribeLeftOut(place, new FormulaTerm(own).Name);
-        _changes = _changes.Add(new LeftOutTerm(grouping.Key, [.. own.Select(variable => variable.Name)]),
-            $"{finding} {consequence}");
+        if (grouping.Role == GroupRole.Levels)
+            return LeaveOutLevels(changes, grouping.Variables[0], small, finding);
+
+        var place = ChangeNotes.NamePlace(grouping.Key);
+        var consequence = grouping.Consequence ?? ChangeNotes.DescribeLeftOut(place, grouping.Name);
+        var term = new LeftOutTerm(grouping.Key, [.. grouping.Variables.Select(variable => variable.Name)]);
+        return changes.Add(term, $"{finding} {consequence} {SmallCounts.Remedies}");
     }
 
-    private LevelJoin PlanJoin(Grouping grouping, Variable category)
+    private ModelChanges LeaveOutLevels(ModelChanges changes, Variable category, int[] small, string finding)
     {
-        var place = Array.IndexOf(grouping.Variables, category);
-        var byLevel = counts.Read(grouping.Variables).Index()
-            .GroupBy(cell => grouping.Split(cell.Index)[place], cell => cell.Item, (_, patients) => patients.ToArray());
-        return new LevelJoin(category.Value, [.. byLevel], minimum)
-        {
-            Overlaps = counts.HasSeveralRows,
-            HasReference = true,
-        };
-    }
-
-    private string Describe(Grouping grouping)
-    {
-        var small = counts.ListSmallGroups(minimum).Where(one => one.Grouping == grouping);
-        return ChangeNotes.DescribeSmall(grouping, [.. small.Select(one => one.Cell)], minimum);
+        var names = category.Value.Levels;
+        var present = counts.ListLevels(category);
+        var kept = present.RemoveRange(small);
+        var note = $"{finding} So these patients are left out.";
+        if (kept is [var reference, _, ..] && reference != present[0])
+            note += $" The reference is now '{names[reference]}'.";
+        var levels = new LeftOutLevels(
+            LeftOutLevels.WholeJob, category.Name, [.. small.Select(level => names[level])], kept.Length < 2);
+        return changes.Add(levels, $"{note} {SmallCounts.Remedies}");
     }
 }

@@ -1,6 +1,6 @@
 //  Groups as bit sets
 //      A group has one bit for each row. The rows of two groups together are the AND of their bits. So one word counts
-//      64 rows, and a column is read once, however many groups and pairs of groups use it.
+//      64 rows, and a column is read once, however many groups use it.
 //  Size:     the rows are taken part by part. A set has about a kilobyte, and an empty group has none.
 //  Source:   Warren, "Hacker's Delight", 2013, ch. 6.1, finds the fields of a word that are not 0 with one addition.
 
@@ -73,17 +73,17 @@ internal sealed class GroupSets
     public void AddPatients(Grouping grouping, Span<double> cells)
     {
         foreach (var group in List(grouping))
-            cells[group.Cell] += CountPatients(group, group);
+            cells[group.Cell] += CountPatients(group);
     }
 
-    /// <summary>The patients who have a row that is in both groups.</summary>
-    public int CountPatients(GroupSet one, GroupSet other)
+    // The patients who have a row in the group.
+    private int CountPatients(GroupSet group)
     {
         var count = 0;
         var carry = 0UL;
         for (var k = 0; k < _ends.Length; k++)
         {
-            var rows = one.Rows[k] & other.Rows[k];
+            var rows = group.Rows[k];
             var inner = ~_ends[k];
             // The bit of an inner row overflows, and the carry runs on to the patient's last row.
             var sum = unchecked((rows & inner) + inner + carry);

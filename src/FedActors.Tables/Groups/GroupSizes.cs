@@ -21,12 +21,6 @@ public sealed record GroupSizes(long Selected, long Excluded, long Cohort, long 
     /// <summary>The columns of the target in the cohort, without its times.</summary>
     public ImmutableArray<ColumnSizes> Outcomes { get; init; } = [];
 
-    /// <summary>The same columns among the held-out patients.</summary>
-    public ImmutableArray<ColumnSizes> HeldOutOutcomes { get; init; } = [];
-
-    /// <summary>The same columns among the validation patients.</summary>
-    public ImmutableArray<ColumnSizes> ValidationOutcomes { get; init; } = [];
-
     /// <summary>The inputs in the cohort. Empty if a program prepares its inputs itself.</summary>
     public ImmutableArray<ColumnSizes> Inputs { get; init; } = [];
 }

@@ -17,8 +17,6 @@ internal sealed class GroupSizesQuestion : ITableQuestion
     private readonly JobInputs _job;
     private readonly int _unlearnableAt;
     private readonly ImmutableArray<CountedColumn> _outcomes;
-    private readonly ImmutableArray<CountedColumn> _heldOutOutcomes;
-    private readonly ImmutableArray<CountedColumn> _validationOutcomes;
     private readonly ImmutableArray<CountedColumn> _inputs;
 
     public GroupSizesQuestion(JobInputs inputs, Selection selection)
@@ -30,8 +28,6 @@ internal sealed class GroupSizesQuestion : ITableQuestion
         _unlearnableAt = CohortCounts.Measure(selection);
         Length = _unlearnableAt + 1;
         _outcomes = Place(ListOutcomes(_form.Target));
-        _heldOutOutcomes = Place(ListOutcomes(_form.Target));
-        _validationOutcomes = Place(ListOutcomes(_form.Target));
         _inputs = Place(_use == InputUse.Program ? [] : _form.Inputs);
     }
 
@@ -52,10 +48,6 @@ internal sealed class GroupSizesQuestion : ITableQuestion
         var validation = _selection.Keep(patients.Validation);
         answer.Span[_unlearnableAt] = new[] { cohort, heldOut, validation }.Sum(CountUnlearnable);
         Parallel.ForEach(_outcomes.Concat(_inputs), column => Count(column, cohort));
-        foreach (var column in _heldOutOutcomes)
-            Count(column, heldOut);
-        foreach (var column in _validationOutcomes)
-            Count(column, validation);
         return ValueTask.CompletedTask;
 
         void Count(CountedColumn column, Records records) =>
@@ -72,8 +64,6 @@ internal sealed class GroupSizesQuestion : ITableQuestion
             Validation = (long)counts.Validation,
             Unlearnable = (long)totals[_unlearnableAt],
             Outcomes = [.. _outcomes.Select(ReadColumn)],
-            HeldOutOutcomes = [.. _heldOutOutcomes.Select(ReadColumn)],
-            ValidationOutcomes = [.. _validationOutcomes.Select(ReadColumn)],
             Inputs = [.. _inputs.Select(ReadColumn)],
         };
 

@@ -1,5 +1,3 @@
-using System.Collections.Immutable;
-using FedActors.Core.Results;
 using FedActors.Protocol.Numerics;
 using FedActors.Tables.Formulas;
 
@@ -8,17 +6,17 @@ namespace FedActors.Tables.Groups;
 /// <summary>What happens if one of the groups is small.</summary>
 public enum GroupRole
 {
-    /// <summary>Levels are joined, or the term is left out.</summary>
-    Term,
-
-    /// <summary>The same, but only the first variable may change.</summary>
-    Subgroup,
-
-    /// <summary>Classes are joined, or the job ends.</summary>
+    /// <summary>The job ends.</summary>
     Outcome,
 
-    /// <summary>Nothing. These are no groups of any sum, but cells that figures rest on.</summary>
-    Cells,
+    /// <summary>The term is left out.</summary>
+    Term,
+
+    /// <summary>The patients of the small levels are left out.</summary>
+    Levels,
+
+    /// <summary>Nothing. The job only needs the counts.</summary>
+    Counted,
 }
 
 /// <summary>
@@ -30,7 +28,7 @@ public enum GroupRole
 /// <param name="Key">The key of the job that asks for these groups.</param>
 public sealed record Grouping(string Key, params Variable[] Variables)
 {
-    public GroupRole Role { get; init; }
+    public GroupRole Role { get; init; } = GroupRole.Term;
 
     /// <summary>A sentence that says what happens without the term; null if it is simply left out.</summary>
     public string? Consequence { get; init; }
@@ -55,16 +53,6 @@ public sealed record Grouping(string Key, params Variable[] Variables)
         string.Join(
             '\n', Variables.Select(variable => string.Join('\t', variable.Value.Levels.Prepend(variable.Name))));
 
-    /// <summary>The variables as dimensions of a <see cref="CrossTable"/>.</summary>
-    /// <param name="hasSeveralRows">Whether a patient has several rows. Each of them can be in another class.</param>
-    public ImmutableArray<Dimension> ListDimensions(bool hasSeveralRows) =>
-    [
-        .. Variables.Select(variable => new Dimension(variable.Name, NameClasses(variable))
-        {
-            Overlaps = hasSeveralRows || HasOverlappingClasses(variable),
-        }),
-    ];
-
     /// <summary>The two values whose patients the classes of a number tell apart: its only two, or the ends of a range
     /// above 0, or else 0 and 1.</summary>
     public static ValueRange FindSides(Variable variable)
@@ -83,21 +71,6 @@ public sealed record Grouping(string Key, params Variable[] Variables)
         (number.Outcomes ?? Cuts.ListValues(number.Column, most: 1)) is [var low, var high]
             ? new ValueRange(low, high)
             : null;
-
-    // A third value is on both sides.
-    private static bool HasOverlappingClasses(Variable variable) =>
-        variable is { HasLevels: false, Spline: null, Value.IsYesOrNo: false }
-        && FindOnlyValues(variable.Value) is null;
-
-    private static ImmutableArray<string> NameClasses(Variable variable)
-    {
-        if (variable.HasLevels)
-            return variable.Value.Levels;
-        if (variable.Spline is { } spline)
-            return [.. Enumerable.Range(0, spline.Columns).Select(index => $"{index}")];
-        var (low, high) = FindSides(variable);
-        return [NumberText.Of(low), NumberText.Of(high)];
-    }
 
     /// <summary>The class of a value of a category or a spline.</summary>
     internal static int FindClass(Variable variable, double value)

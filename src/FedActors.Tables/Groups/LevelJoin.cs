@@ -4,16 +4,16 @@
 //      A level that is only left out would follow from the others and their total.
 
 using System.Collections.Immutable;
+using FedActors.Core.Results;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Studies;
 using FedActors.Tables.Formulas;
 
 namespace FedActors.Tables.Groups;
 
-/// <summary>Joins the small levels of one category.</summary>
-/// <param name="cells">For each level: its patients, or its patients in each cell of an interaction. A level is small
-/// if one of these is.</param>
-public sealed class LevelJoin(Expression category, IReadOnlyList<double[]> cells, int minimum)
+/// <summary>Joins the small levels of a training's input. Only <see cref="ShortFormRule"/> does so.</summary>
+/// <param name="patients">Of each level.</param>
+public sealed class LevelJoin(Expression category, ImmutableArray<long> patients, int minimum)
 {
     /// <summary>The name of joined hospitals.</summary>
     public const string OtherCentres = "other centres";
@@ -22,29 +22,18 @@ public sealed class LevelJoin(Expression category, IReadOnlyList<double[]> cells
     /// </summary>
     public bool Overlaps { get; init; }
 
-    /// <summary>Whether the first level is a model's reference. If it joins others, their level takes its place, so no
-    /// comparison turns round. Hospitals have no such order.</summary>
-    public bool HasReference { get; init; }
-
     private bool AreHospitals => category.Columns is [var column] && StudyPlan.IsHospital(column);
 
     /// <summary>The new levels, with the empty ones as they were. "other" is the last, unless it holds the reference.
-    /// Fewer than two of them may have patients, and a single one may still be small.</summary>
-    public ImmutableArray<JoinedLevel> Join()
+    /// Null if that leaves nothing to compare.</summary>
+    public ImmutableArray<JoinedLevel>? TryJoin()
     {
-        var groups = cells.Select((_, level) => new List<int> { level }).ToList();
+        var groups = patients.Select((_, level) => new List<int> { level }).ToList();
         if (category.IsOrdered)
             JoinNeighbours(groups);
         else
             JoinSmallest(groups);
-        return [.. groups.Select(Describe)];
-    }
-
-    /// <summary>As <see cref="Join"/>; null if that leaves nothing to compare.</summary>
-    public ImmutableArray<JoinedLevel>? TryJoin()
-    {
-        var levels = Join();
-        return levels.Count(level => Measure(level.Places) > 0) >= 2 ? levels : null;
+        return groups.Count(group => Measure(group) > 0) < 2 ? null : [.. groups.Select(Describe)];
     }
 
     /// <summary>Sentences that say which values are joined.</summary>
@@ -54,23 +43,10 @@ public sealed class LevelJoin(Expression category, IReadOnlyList<double[]> cells
         let members = ShortList.Of([.. level.Members.Select(member => $"'{member}'")], most: 20)
         select $"The values {members} count as one, '{level.Name}'.");
 
-    /// <summary>The levels of a category, with one of them moved to the front.</summary>
-    public static ImmutableArray<JoinedLevel> MoveToFront(Expression category, int reference) =>
-    [
-        .. from level in Enumerable.Range(0, category.Levels.Length)
-           orderby level != reference
-           select new JoinedLevel(
-               category.Levels[level], [level], category.ListMembers(level), FindLargest(category, level)),
-    ];
+    private double Measure(IEnumerable<int> group) => group.Sum(level => patients[level]);
 
-    private static string FindLargest(Expression category, int level) =>
-        category.Joined.IsEmpty ? category.Levels[level] : category.Joined[level].Largest;
-
-    private double Measure(IEnumerable<int> group) => group.Sum(level => cells[level].Sum());
-
-    private bool IsSmall(List<int> group) => cells[0]
-        .Select((_, cell) => Overlaps ? group.Max(level => cells[level][cell]) : group.Sum(level => cells[level][cell]))
-        .Any(new SmallCounts(minimum).IsSmall);
+    private bool IsSmall(List<int> group) =>
+        new SmallCounts(minimum).IsSmall(Overlaps ? group.Max(level => patients[level]) : Measure(group));
 
     private void JoinNeighbours(List<List<int>> groups)
     {
@@ -99,8 +75,8 @@ public sealed class LevelJoin(Expression category, IReadOnlyList<double[]> cells
             other.AddRange(group);
             groups.Remove(group);
         }
-        var holdsReference =
-            HasReference && !AreHospitals && other.Contains(cells.ToList().FindIndex(own => own.Sum() > 0));
+        // If the reference joins others, their level takes its place, so no comparison turns round.
+        var holdsReference = !AreHospitals && other.Contains(patients.ToList().FindIndex(count => count > 0));
         if (other.Count > 0)
             groups.Insert(holdsReference ? 0 : groups.Count, [.. other.Order()]);
 
@@ -110,8 +86,7 @@ public sealed class LevelJoin(Expression category, IReadOnlyList<double[]> cells
     private JoinedLevel Describe(List<int> group)
     {
         ImmutableArray<string> members = [.. group.SelectMany(level => category.ListMembers(level))];
-        var fullest = group.MaxBy(level => cells[level].Sum());
-        return new JoinedLevel(Name(group, members), [.. group], members, FindLargest(category, fullest));
+        return new JoinedLevel(Name(group, members), [.. group], members);
     }
 
     private string Name(List<int> group, ImmutableArray<string> members)

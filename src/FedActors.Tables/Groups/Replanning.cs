@@ -64,8 +64,8 @@ public sealed class Replanning : IAnalysis
     {
         var changes = ReadChanges(state);
         foreach (var note in changes.Notes)
-            result = result.Warn(AnalysisFaults.InputsChanged, note);
-        return Find(state).Parts.Finish(state, result).AddJoined(changes.Joined);
+            result = result.Warn(AnalysisFaults.InputsChanged, note.Text, note.Variables);
+        return Find(state).Parts.Finish(state, result);
     }
 
     public JobResult Review(State state, JobResult result, IReadOnlyList<RoundRecord> rounds) =>

@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using System.Collections.Immutable;
 using System.Runtime.CompilerServices;
 using FedActors.Core.Dictionaries;
+using FedActors.Core.Results;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Studies;
 using FedActors.Tables.Faults;
@@ -14,7 +15,11 @@ namespace FedActors.Tables.Groups;
 
 /// <summary>A row is left out unless the condition is true.</summary>
 /// <param name="Warns">Whether the rule finds faults in the data, and not only missing ones.</param>
-public sealed record RowRule(string Reason, Expression Keeps, bool Warns = false);
+public sealed record RowRule(string Reason, Expression Keeps, bool Warns = false)
+{
+    /// <summary>Ends the warning.</summary>
+    public string Advice { get; init; } = "";
+}
 
 /// <summary>The job ends if the condition is true for a row that it uses.</summary>
 public sealed record ValueRule(Expression IsWrong, Fault Fault);
@@ -82,10 +87,7 @@ public sealed class Selection
     /// causes. Null if there is only the <see cref="Event"/>.</summary>
     public Variable? Causes { get; set; }
 
-    /// <summary>Pairs of groups that the first sum counts. A small one does not end the job.</summary>
-    public JointGroups Joint { get; set; } = JointGroups.None;
-
-    /// <summary>What a <see cref="Revisions"/> needs beside the groups.</summary>
+    /// <summary>What the analysis counts beside the groups.</summary>
     public FurtherCounts Further { get; set; } = new(0, _ => []);
 
     /// <summary>The values that a used row may lack, although some sum holds only the rows that have them. The first
@@ -140,10 +142,29 @@ public sealed class Selection
     {
         var key = formula.Binder.Source.Key;
         Need(key, formula.Inputs);
-        foreach (var variable in formula.Variables.Concat(formula.Strata))
-            Count(new Grouping(key, variable));
-        foreach (var term in formula.Terms)
+        foreach (var variable in formula.Variables)
+            CountPredictor(new Grouping(key, variable), formula.Changes);
+        foreach (var term in formula.Terms.Where(term => term.Variables.Length > 1))
             Count(new Grouping(key, term.Variables));
+    }
+
+    /// <summary>Counts the groups of one variable that gets coefficients. If it is a category, this also leaves out the
+    /// patients of the small levels that earlier counts have found.</summary>
+    public void CountPredictor(Grouping grouping, ModelChanges changes)
+    {
+        var value = grouping.Variables.Single().Value;
+        if (value.Kind != ValueKind.Category)
+        {
+            Count(grouping);
+            return;
+        }
+        Count(grouping with { Role = GroupRole.Levels });
+        var small = changes.ListLeftOut(LeftOutLevels.WholeJob, value.Name);
+        if (small.Count == 0)
+            return;
+        var places = small.Select(double (name) => value.Levels.IndexOf(name)).ToHashSet();
+        var isKept = Expression.Combine(ValueKind.Condition, level => places.Contains(level[0]) ? 0 : 1, value);
+        Keep($"a small level of '{value.Name}' ({ShortList.Quote(small)})", isKept);
     }
 
     /// <summary>Needs a time and an event, and counts the patients of each cause.</summary>
@@ -153,7 +174,7 @@ public sealed class Selection
         Count(new Grouping(key, new Variable(outcome.Event)) { Role = GroupRole.Outcome });
     }
 
-    /// <summary>Needs a time and an event. The analysis has its own rule for small causes.</summary>
+    /// <summary>Needs a time and an event. The analysis has its own rule for few events.</summary>
     public void NeedTimes(string key, SurvivalOutcome outcome)
     {
         var (start, time, status) = outcome;
@@ -183,7 +204,10 @@ public sealed class Selection
     {
         _leastAtHospital = minimum;
         _hospitalRule = new RowRule($"their hospital has fewer than {minimum} usable patients",
-            Expression.Combine(ValueKind.Condition, _ => 1), Warns: true);
+            Expression.Combine(ValueKind.Condition, _ => 1), Warns: true)
+        {
+            Advice = $"To keep them in {Formula.RandomIntercept}, ask for minimum-count = 1 in the study.",
+        };
         _rowRules.Add(_hospitalRule);
     }
 
@@ -214,7 +238,7 @@ public sealed class Selection
     /// <exception cref="FaultException">FA-4100: the job has too many groups.</exception>
     public void Count(Grouping grouping)
     {
-        // Each key counts for itself, because it joins its levels alone.
+        // Each key counts for itself, because it loses its terms alone.
         if (!_counted.Add($"{grouping.Key} {grouping.Role} {grouping.Signature}"))
             return;
         if (Cells + grouping.Cells > MostCells)

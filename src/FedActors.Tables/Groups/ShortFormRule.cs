@@ -1,13 +1,14 @@
-//  Rule 1 for inputs and a target: a small group stays out of the sums
+//  The inputs and the target of a training: a small group gets no weight
 //      a level of a category:      joins others (LevelJoin.cs).
 //      whatever cannot be joined:  the column is left out.
-//      the target of a model:      its classes join. The job ends if fewer than two are left.
+//      the target of a model:      the job ends.
 //      held-out patients:          the hospitals test no model.
-//  Fixed weights, of an earlier model or of a program, need all their inputs and classes. So a small level keeps its
+//  Fixed weights, of an earlier model or of a program, need all their inputs. So a small level keeps its
 //  place, and its patients move to another level. A column that cannot be joined stays, and is 0 for every patient.
 //  Limits:   docs/disclosure.md.
 
 using System.Collections.Immutable;
+using FedActors.Core.Results;
 using FedActors.Protocol.Faults;
 using FedActors.Tables.Formulas;
 using FedActors.Tables.Inputs;
@@ -24,15 +25,13 @@ public sealed class ShortFormRule(JobInputs counted, GroupSizes sizes)
 
     private readonly SmallCounts _small = new(counted.Job.MinimumCount);
     private readonly List<string> _notes = [];
-    private readonly List<JoinedCategory> _joined = [];
+    private readonly List<JoinedValues> _joined = [];
 
     private int Minimum => _small.Minimum;
 
     private bool IsDescription => counted.Use == InputUse.Description;
 
     private bool HasFixedWeights => counted.AreFixed || counted.Use == InputUse.Program;
-
-    private string Place => IsDescription ? "the table" : ChangeNotes.Model;
 
     /// <summary>Whether a further input marks the missing values.</summary>
     /// <param name="missing">The patients who lack the input in at least one row.</param>
@@ -48,27 +47,35 @@ public sealed class ShortFormRule(JobInputs counted, GroupSizes sizes)
             throw SmallGroupRule.RefuseCohort(IsDescription ? "" : "Held-out patients do not count.", Minimum);
     }
 
-    /// <exception cref="FaultException">FA-2076: the filter excludes a small group, or the outcome is too rare.
-    /// </exception>
+    /// <exception cref="FaultException">FA-2076: a class of the target is small.</exception>
     public AllowedGroups Apply()
     {
         var target = counted.Form.Target;
         if (sizes.Unlearnable > 0)
             throw new FaultException(
                 InputValues.DescribeUnlearnable(target.Kind ?? OutcomeKind.Binary, target.Name, "job.target"));
-        var outcomes = ScreenOutcomes();
-        var inputs = sizes.Inputs.Select(ScreenInput).OfType<ColumnSizes>().ToList();
-        var needsRecount = !IsDescription && CountDropping(inputs) < CountDropping(sizes.Inputs);
-        if (!IsDescription && !HasFixedWeights && !needsRecount)
-            inputs = inputs.ConvertAll(DropEmptyLevels);
-        return new AllowedGroups(CreateForm(outcomes, inputs), sizes.Excluded, sizes.Cohort, sizes.Rows)
+        var outcomes = sizes.Outcomes;
+        var asked = new AllowedGroups(counted.Form, sizes.Excluded, sizes.Cohort, sizes.Rows)
         {
-            NeedsRecount = needsRecount,
             OutcomeMakesGroups = outcomes is [{ Others: 0 }],
-            HasSmallTest = IsSmallTest(sizes.HeldOut, sizes.HeldOutOutcomes),
-            HasSmallValidation = IsSmallTest(sizes.Validation, sizes.ValidationOutcomes),
+        };
+        // A description has no coefficients.
+        if (IsDescription)
+            return asked;
+        if (outcomes.FirstOrDefault(HasSmallLevel) is { } rare)
+            throw SmallGroupRule.RefuseOutcome(DescribeSmall(rare), "job.target", Minimum);
+
+        var inputs = sizes.Inputs.Select(ScreenInput).OfType<ColumnSizes>().ToList();
+        var needsRecount = CountDropping(inputs) < CountDropping(sizes.Inputs);
+        if (!HasFixedWeights && !needsRecount)
+            inputs = inputs.ConvertAll(DropEmptyLevels);
+        return asked with
+        {
+            Form = CreateForm(inputs),
+            NeedsRecount = needsRecount,
+            HasSmallTest = _small.IsSmall(sizes.HeldOut),
+            HasSmallValidation = _small.IsSmall(sizes.Validation),
             RareColumn = outcomes.Concat(inputs).FirstOrDefault(IsRareForRobustErrors)?.Input.Column,
-            Measurements = [.. inputs.Where(input => IsMeasurement(input, outcomes)).Select(one => one.Input.Column)],
             Joined = [.. _joined],
             Notes = [.. _notes],
         };
@@ -96,28 +103,12 @@ public sealed class ShortFormRule(JobInputs counted, GroupSizes sizes)
         return input with { Centre = input.Centre ?? 0, Scale = input.Scale ?? 1 };
     }
 
-    private List<ColumnSizes> ScreenOutcomes()
-    {
-        var refusals = SmallGroupRule.CheckExcluded(counted.Job, sizes.Excluded).ToList();
-        var kept = new List<ColumnSizes>();
-        foreach (var outcome in sizes.Outcomes)
-        {
-            if (JoinSmallLevels(outcome, IsDescription ? "by" : "target") is { } joined)
-                kept.Add(joined);
-            else if (IsDescription)
-                NoteLeftOut(outcome, " No figure is given by it.");
-            else
-                refusals.AddRange(SmallGroupRule.RefuseOutcome(DescribeSmall(outcome), "job.target", Minimum).Faults);
-        }
-        return refusals.Count == 0 ? kept : throw SmallGroupRule.Refuse(refusals);
-    }
-
     // Returns the input as later sums may use it; null if they may not.
     private ColumnSizes? ScreenInput(ColumnSizes column)
     {
         if (column.Input.IsIgnored)
             return column with { Levels = [], Missing = 0 };
-        if (JoinSmallLevels(column, CompiledForm.Key) is { } joined)
+        if (JoinSmallLevels(column) is { } joined)
             return ScreenMarker(joined);
         if (!HasFixedWeights)
         {
@@ -135,29 +126,28 @@ public sealed class ShortFormRule(JobInputs counted, GroupSizes sizes)
         if (column.Input is not { MarksMissing: true, IgnoresMarker: false } input
             || !_small.IsSmall(column.Missing + unknown))
             return column;
-        _notes.Add($"Fewer than {Minimum} patients lack '{input.Column}'. So {Place} no longer marks them.");
+        _notes.Add($"Fewer than {Minimum} patients lack '{input.Column}'. So the model no longer marks them.");
         return column with { Input = input with { IgnoresMarker = true } };
     }
 
+    private bool HasSmallLevel(ColumnSizes column) => column.Levels.Any(patients => _small.IsSmall(patients));
+
     // Returns null if small levels remain.
-    private ColumnSizes? JoinSmallLevels(ColumnSizes column, string key)
+    private ColumnSizes? JoinSmallLevels(ColumnSizes column)
     {
-        if (!column.Levels.Any(patients => _small.IsSmall(patients)))
+        if (!HasSmallLevel(column))
             return column;
         if (!column.IsCategory)
             return null;
         var category = ReadVariable(column).Value;
-        var join = new LevelJoin(category, [.. column.Levels.Select(double[] (patients) => [patients])], Minimum)
-        {
-            Overlaps = sizes.Rows > sizes.Cohort,
-            HasReference = !IsDescription,
-        };
+        var join = new LevelJoin(category, column.Levels, Minimum) { Overlaps = sizes.Rows > sizes.Cohort };
         if (join.TryJoin() is not { } levels)
             return null;
         if (HasFixedWeights)
             levels = KeepPlaces(column, levels);
-        _joined.Add(new JoinedCategory(key, category.Name, levels));
-        _notes.Add($"{DescribeSmall(column)} {ChangeNotes.DescribeJoin(Place, category.Name, levels)}");
+        _joined.AddRange(levels.Where(level => level.Members.Length > 1)
+            .Select(level => new JoinedValues(CompiledForm.Key, category.Name, level.Name, level.Members)));
+        Note(column, ChangeNotes.DescribeJoin(category.Name, levels));
         var changed = levels.Where(level => level.Members is not [var only] || only != level.Name);
         var input = column.Input with
         {
@@ -177,37 +167,21 @@ public sealed class ShortFormRule(JobInputs counted, GroupSizes sizes)
         [
             .. column.Input.Values.Select((name, place) => byPlace.TryGetValue(place, out var level)
                 ? level with { Name = name }
-                : new JoinedLevel(name, [], [], name)),
+                : new JoinedLevel(name, [], [])),
         ];
     }
 
-    private ShortForm CreateForm(List<ColumnSizes> outcomes, List<ColumnSizes> inputs)
+    private ShortForm CreateForm(List<ColumnSizes> inputs)
     {
         var form = counted.Form;
-        if (outcomes.Count < sizes.Outcomes.Length)
-            form = form with { Target = new TargetPlan() };
-        else if (outcomes is [{ IsCategory: true, Input: var classes }] && classes != sizes.Outcomes[0].Input)
-            form = form with { Target = form.Target with { Classes = classes.Values, Joined = classes.Joined } };
 
         ImmutableArray<InputPlan> plans = [.. inputs.Select(column => column.Input)];
         if (plans.SequenceEqual(sizes.Inputs.Select(column => column.Input)))
             return form;
-        if (!plans.IsEmpty || IsDescription)
+        if (!plans.IsEmpty)
             return form with { Inputs = plans };
         _notes.Add("No input is left, so the model predicts the same for all patients. Choose other inputs.");
         return form with { Inputs = [CreatePlaceholder(sizes.Inputs[0].Input)] };
-    }
-
-    private bool IsSmallTest(long patients, ImmutableArray<ColumnSizes> outcomes)
-    {
-        if (_small.IsSmall(patients))
-            return true;
-        if (outcomes is not [{ IsCategory: false, Others: 0 } outcome])
-            return false;
-        // A test of survival describes the events, and not the patients without one.
-        var describesOthers = counted.Form.Target.Time.Length == 0;
-        return _small.IsSmall(outcome.Levels[ColumnSizes.Yes])
-            || describesOthers && _small.IsSmall(outcome.Levels[ColumnSizes.No]);
     }
 
     private bool IsRareForRobustErrors(ColumnSizes column)
@@ -216,17 +190,11 @@ public sealed class ShortFormRule(JobInputs counted, GroupSizes sizes)
         return column.Levels.Add(marked).Any(count => count is > 0 and < SmallCounts.EnoughForRobustErrors);
     }
 
-    // Each level of such a number holds so many patients that it shares enough of them with each class.
-    private bool IsMeasurement(ColumnSizes input, List<ColumnSizes> outcomes)
-    {
-        if (input.Levels.Sum() <= sizes.Cohort || input.IsCategory || sizes.Rows > sizes.Cohort)
-            return false;
-        var smallestClass = outcomes.SelectMany(one => one.Levels).Where(count => count > 0).DefaultIfEmpty().Min();
-        return smallestClass + input.Levels.Min() - sizes.Cohort >= Minimum;
-    }
-
     private void NoteLeftOut(ColumnSizes column, string remark) =>
-        _notes.Add($"{DescribeSmall(column)} {ChangeNotes.DescribeLeftOut(Place, ReadVariable(column).Name)}{remark}");
+        Note(column, ChangeNotes.DescribeLeftOut(ChangeNotes.Model, ReadVariable(column).Name) + remark);
+
+    private void Note(ColumnSizes column, string consequence) =>
+        _notes.Add($"{DescribeSmall(column)} {consequence} {SmallCounts.Remedies}");
 
     private string DescribeSmall(ColumnSizes column)
     {

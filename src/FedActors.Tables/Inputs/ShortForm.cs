@@ -52,7 +52,7 @@ public sealed record ShortForm(ImmutableArray<InputPlan> Inputs, TargetPlan Targ
             Kind = open.Target.Kind ?? Target.Kind,
         };
         var hasTarget = Target.Columns.SequenceEqual(open.Target.Columns)
-            && !Target.Words.Except(target.Classes).Any()
+            && !Target.Classes.Except(target.Classes).Any()
             && (Target.Kind, Target.Centre, Target.Scale) == (target.Kind, target.Centre, target.Scale);
         var wanted = open.Inputs.ToLookup(input => input.Column);
         return hasTarget && Inputs.All(input => wanted[input.Column].Any(asked => Completes(input, asked)));

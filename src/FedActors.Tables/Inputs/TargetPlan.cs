@@ -20,9 +20,6 @@ public sealed record TargetPlan
     /// <summary>For <see cref="OutcomeKind.Labels"/>: the column of each label.</summary>
     public ImmutableArray<string> Classes { get; init; } = [];
 
-    /// <summary>Those of the <see cref="Classes"/> that small classes have changed.</summary>
-    public ImmutableArray<ValueGroup> Joined { get; init; } = [];
-
     public double? Centre { get; init; }
 
     public double? Scale { get; init; }
@@ -54,12 +51,7 @@ public sealed record TargetPlan
     {
         Kind = Classes.IsEmpty ? ColumnKind.Number : ColumnKind.Category,
         Values = Classes,
-        Joined = Joined,
     };
-
-    /// <summary>The declared values that the <see cref="Classes"/> stand for.</summary>
-    [JsonIgnore]
-    public ImmutableArray<string> Words => Joined.IsEmpty ? Classes : AsInput().Words;
 
     /// <summary>Whether the job's statistics have nothing left to decide.</summary>
     [JsonIgnore]

@@ -69,7 +69,7 @@ public static class InputValues
     public static bool IsLearnable(this TargetPlan target, Column column, int row) => target.Kind switch
     {
         OutcomeKind.Real => double.IsFinite(column.Number(row)),
-        OutcomeKind.Class => target.Words.Contains(column.Text(row)!),
+        OutcomeKind.Class => target.Classes.Contains(column.Text(row)!),
         // A job with a network may leave the kind open. A network learns yes or no.
         null or OutcomeKind.Binary or OutcomeKind.Survival => column.Number(row) is 0 or 1,
         _ => throw new InvalidOperationException($"A model cannot learn {target.Kind}."),

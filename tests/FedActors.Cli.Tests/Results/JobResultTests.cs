@@ -27,7 +27,8 @@ public sealed class JobResultTests
 
         Assert.That(ReadCounts(job),
             Is.EqualTo("""{"total":6000,"used":6000,"heldOut":0,"events":2100,"leftOut":[],"hospitals":3}"""));
-        Assert.That(result.Evaluation, Is.EqualTo(new EvaluatedPatients(HeldOut: false, 6000)));
+        Assert.That(result.Evaluation,
+            Is.EqualTo(new EvaluatedPatients(HeldOut: false, PublishedCount.Unrounded(6000))));
         Assert.That(result.Metrics!.Auroc, Is.EqualTo((5 / 7.0 + 8 / 13.0) / 2).Within(1e-12));
         Assert.That(result.Warnings.Select(warning => warning.Code), Is.EqualTo(["FA-4081"]));
         // The odds ratio of a table of four counts, with Woolf's interval.
@@ -43,10 +44,12 @@ public sealed class JobResultTests
 
         var result = Simulate(job);
 
-        Assert.That(result.Patients! with { LeftOut = [] }, Is.EqualTo(new PatientCounts(300, 190, 50, 95, []) { Rows = 380, Hospitals = 3 }));
+        var flow = result.Patients!;
+        double?[] counts = [flow.Total, flow.Used, flow.HeldOut, flow.Events, flow.Rows, flow.Hospitals];
+        Assert.That(counts, Is.EqualTo([300, 190, 50, 95, 380, 3]));
         Assert.That(result.Patients!.LeftOut.Select(one => $"{one.Reason}: {one.Patients}"),
             Is.EqualTo(["where: 50", "no value in the target 'sick': 10"]));
-        Assert.That((result.Evaluation!.Patients, result.Metrics!.N), Is.EqualTo((50, 100)));
+        Assert.That((result.Evaluation!.Patients.Value, result.Metrics!.N), Is.EqualTo((50, 100)));
         Assert.That(ReadReport(job), Does.Contain("Only patients with age"));
     }
 
@@ -133,20 +136,21 @@ public sealed class JobResultTests
     {
         using var job = Write($"SELECT * REPLACE (held_out AND hospital = 'b' AS held_out) FROM ({Large})");
 
-        Assert.That(Simulate(job).Evaluation, Is.EqualTo(new EvaluatedPatients(HeldOut: true, 120)));
+        Assert.That(Simulate(job).Evaluation,
+            Is.EqualTo(new EvaluatedPatients(HeldOut: true, PublishedCount.Unrounded(120))));
     }
 
     [Test]
-    public void A_small_count_is_null_and_so_is_the_total_that_would_reveal_it(
-        [Values("train", "describe")] string analysis, [Values(3, 5)] int minimum)
+    public void A_small_count_is_null_unless_the_study_has_exact_counts(
+        [Values("train", "describe")] string analysis, [Values(1, 5)] int minimum)
     {
         using var job = Write("SELECT 'h' || i % 3 AS hospital, 20 + i % 50 AS age, "
             + "if(i < 3, NULL, i % 2 = 0) AS sick FROM range(300) t(i)", $"analysis = {analysis}, minimum-count = {minimum}");
 
         var result = Simulate(job);
 
-        Assert.That(ReadCounts(job), Does.Match(minimum == 3 ? "total\":300.*patients\":3}" : "total\":null.*patients\":null"));
-        if (minimum > 3)
+        Assert.That(ReadCounts(job), Does.Match($"total\":300.*patients\":{(minimum == 1 ? "3" : "null")}}}"));
+        if (minimum > 1)
             Assert.That(string.Concat(result.Warnings), Does.Not.Contain("3 of").And.Not.Contain("300"));
     }
 
@@ -158,7 +162,8 @@ public sealed class JobResultTests
 
         var result = Simulate(job);
 
-        Assert.That(result.Patients!.LeftOut.Single(), Is.EqualTo(new LeftOutPatients("where", 200)));
+        Assert.That(result.Patients!.LeftOut.Single(),
+            Is.EqualTo(new LeftOutPatients("where", PublishedCount.Unrounded(200))));
         Assert.That(ReadReport(job), Does.Contain("Only patients with !late"));
         Assert.That(File.ReadAllText(job.PathOf("out", "result.json")), Does.Not.Match(@"\b(997|498|499|0\.003)\b"));
     }
@@ -194,7 +199,7 @@ public sealed class JobResultTests
 
         // These limits are about six deviations of the noise.
         Assert.That(result.Patients!.Used, Is.EqualTo(4800).Within(120));
-        Assert.That(result.Evaluation!.Patients, Is.EqualTo(1200).Within(120));
+        Assert.That(result.Evaluation!.Patients.Value, Is.EqualTo(1200).Within(120));
         Assert.That(result.Metrics!.Auroc, Is.EqualTo(0.665).Within(0.1));
         var spent = Directory.GetFiles(job.PathOf("out.ledgers"), "*.ledger")
             .Select(file => LedgerReading.Of(file).Ledger!.Spent).ToList();

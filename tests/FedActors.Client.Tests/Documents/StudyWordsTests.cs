@@ -109,6 +109,17 @@ public sealed class StudyWordsTests
         Assert.That(Passage.Clean($"{risks}"), Does.Contain("neither the duration nor the failure"));
     }
 
+    [Test]
+    public void A_minimum_count_below_5_is_a_special_risk_that_needs_no_higher_level([Values(1, 4, 5)] int minimum)
+    {
+        var plan = MadeUpStudy.Plan([]) with { MinimumCount = minimum, Explore = new(["describe"], 1) };
+
+        var access = new AccessWords(plan, [], StudyAccess.UsualLeastCount, colluders: 1);
+
+        Assert.That(access.Access.Has(AccessFeature.LowMinimumCount), Is.False);
+        Assert.That(string.Concat(access.ListRisks()).Contains("SMALL COUNTS"), Is.EqualTo(minimum < 5));
+    }
+
     // The page names the minimum count once, for the whole study.
     private static string Describe(StudyJob job) => $"{CreateWords(job).Describe(job).Text} {job.Job.MinimumCount}";
 

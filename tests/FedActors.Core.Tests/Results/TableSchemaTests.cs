@@ -20,7 +20,7 @@ public sealed class TableSchemaTests
     {
         Pooled[] rows = [new("age", 0.5, 30, 1), new("sex", double.NaN, 0, 2)];
 
-        var file = JobResult.Parse(Empty.Add(Table.Write(rows), (_, _) => Cells.None).ToBytes());
+        var file = JobResult.Parse(Empty.Add(Table.Write(rows)).ToBytes());
 
         Assert.That(Table.Read(file), Is.EqualTo(rows));
     }
@@ -31,7 +31,7 @@ public sealed class TableSchemaTests
         var table = new ResultTable("pooled", ["term", "new", "pooled", "I2", "pOfQ"], [new(["age"], [9, 1, 30, 0.5])]);
 
         Assert.That(
-            Table.Read(Empty.Add(table, (_, _) => Cells.None)).Single(), Is.EqualTo(new Pooled("age", 0.5, 30, 1)));
+            Table.Read(Empty.Add(table)).Single(), Is.EqualTo(new Pooled("age", 0.5, 30, 1)));
     }
 
     [Test]
@@ -40,7 +40,7 @@ public sealed class TableSchemaTests
         var table = new ResultTable("pooled", ["term", "pOfQ", "pooled"], [new(["age"], [0.5, 1])]);
 
         Assert.That(() => Table.Read(
-            Empty.Add(table, (_, _) => Cells.None)), Throws.InstanceOf<JsonException>().With.Message.Contain("I2"));
+            Empty.Add(table)), Throws.InstanceOf<JsonException>().With.Message.Contain("I2"));
     }
 
     [Test]
@@ -49,7 +49,7 @@ public sealed class TableSchemaTests
         var schema = new TableSchema<Counts>("counts");
         ImmutableArray<NamedValue> groups = [new("all", 3), new("truth", 4)];
 
-        var read = schema.Read(Empty.Add(schema.Write(new Counts("a", 7, groups)), (_, _) => Cells.None)).Single();
+        var read = schema.Read(Empty.Add(schema.Write(new Counts("a", 7, groups)))).Single();
 
         Assert.That(read.All, Is.EqualTo(7));
         Assert.That(read.Groups, Is.EqualTo(groups).AsCollection);

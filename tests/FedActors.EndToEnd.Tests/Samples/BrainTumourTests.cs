@@ -30,7 +30,7 @@ public sealed class BrainTumourTests
         var output = Run("rehearse", "--data", SharedFolder.Path("data/glioma"), "--set", "job.training.rounds=3");
 
         var result = ReadJson("result.json");
-        Assert.That(output, Does.Match(@"Tested: +Dice 0\.\d+ \(.* of the final model on 27 held-out patients"));
+        Assert.That(output, Does.Match(@"Tested: +Dice 0\.\d+ \(.* of the final model on about 25 held-out patients"));
         Assert.That((int)result["evaluation"]!["patients"]!, Is.EqualTo(27));
         Assert.That((double)result["metrics"]!["dice"]!, Is.GreaterThan(0.1), "an untrained model has 0");
         Assert.That(File.ReadAllText(Path.Combine(_folder, "report.html")), Does.Not.Contain("image/png"));

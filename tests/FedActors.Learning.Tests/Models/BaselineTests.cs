@@ -20,13 +20,13 @@ public sealed class BaselineTests
     }
 
     private static Baseline BaselineOf(
-        double[] weights, IEnumerable<PatientTable> hospitals, double? horizon = null, int minimum = 1)
+        double[] weights, IEnumerable<PatientTable> hospitals, double? horizon = null)
     {
         var question = new BaselineQuestion(new ShortForm([], new TargetPlan()), [.. weights]) { Wanted = horizon };
         var sums = new double[question.Length];
         foreach (var patients in hospitals)
             question.Count(patients, sums);
-        return question.Read(sums, minimum);
+        return question.Read(sums);
     }
 
     [Test]
@@ -55,17 +55,6 @@ public sealed class BaselineTests
         var baseline = BaselineOf([0], [patients], horizon: 28);
         Assert.That(1 - Math.Exp(-baseline.At(baseline.Horizon)), Is.EqualTo(0.28).Within(0.002));
         Assert.That(BaselineOf([0], [patients], horizon: 29).Horizon, Is.EqualTo(25));
-    }
-
-    [Test]
-    public void The_baseline_ends_where_only_a_few_patients_are_left()
-    {
-        double[] days = [.. Enumerable.Range(1, 195).Select(day => (double)day), 252, 290];
-        var patients = new PatientTable(["age"], new double[197], Outcomes.Survival(days, [.. days.Select(_ => 1.0)]));
-
-        var baseline = BaselineOf([0], [patients], horizon: 280, minimum: 5);
-
-        Assert.That((baseline.Horizon, baseline.Times[^1]), Is.EqualTo((180, 200)));
     }
 
     [Test]

@@ -88,7 +88,7 @@ public sealed partial class MiceTests
         Assert.That(ListLosses(first), Has.One.StartWith("Nothing was imputed").And.One.Contain("mice.auxiliary"));
         Assert.That(ListLosses(second), Is.Empty);
         Assert.That(ImputedRow.Table.Read(second),
-            Is.EqualTo([new ImputedRow("week12", Patients - first.Patients!.Used)]));
+            Is.EqualTo([new ImputedRow("week12", second.SmallCounts.Round(Patients - first.Patients!.Used))]));
     }
 
     [TestCase($"{Trial}, mice.complete = [week12]", "no value in 'week12'")]
@@ -159,22 +159,6 @@ public sealed partial class MiceTests
 
         Assert.That(result.Patients!.Used, Is.EqualTo(Patients - 10));
         Assert.That(ImputedRow.Table.Read(result), Has.Exactly(4).Items);
-    }
-
-    [Test]
-    public async Task A_patient_whom_only_three_columns_together_set_apart_is_the_only_loss_and_her_count_is_hidden()
-    {
-        // Whoever lacks a or b lacks c, and so does one further patient.
-        const string Query = "SELECT hospital, died, if(n <= 100, NULL, base) AS a, "
-            + $"if(n BETWEEN 101 AND 200, NULL, week4) AS b, if(n <= 201, NULL, albumin) AS c FROM {Numbered}";
-
-        var result =
-            await RunAsync("family = binomial, formula = \"died ~ a + b + c\", mice { m = 2, maxit = 1 }", Query);
-
-        Assert.That(result.Patients!.Used, Is.EqualTo(Patients - 1));
-        Assert.That(result.Patients.LeftOut.Single().Patients, Is.NaN);
-        Assert.That(result.Patients.Total, Is.NaN);
-        Assert.That(ListLosses(result), Has.One.Contain("a rare pattern"));
     }
 
     private static Task<JobResult> RunAsync(string keys, string query = All) => Paper.RunTextAsync(

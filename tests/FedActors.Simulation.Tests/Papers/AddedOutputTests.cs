@@ -93,10 +93,10 @@ public sealed class AddedOutputTests
         var result = await RunAsync($"{Logistic}, {Subgroups}", Single);
 
         var rows = SubgroupRow.Table.Read(result).ToLookup(row => row.Subgroup);
-        Assert.That(rows.Select(subgroup => subgroup.Key), Is.EqualTo(["", "marker", "stray", "local"]));
-        Assert.That(rows["stray"].Sum(row => row.Patients.Value), Is.EqualTo(rows[""].Single().Patients.Value));
-        Assert.That(ListChanges(result), Has.One.Contain("only one of 'marker' and 'nearly'")
-            .And.One.Contain("lack 'stray'").And.One.Contain("No analysed patient has a value in 'void'")
+        Assert.That(rows.Select(subgroup => subgroup.Key),
+            Is.EqualTo(["", "marker", "nearly", "stray", "local", "rare"]));
+        Assert.That(ListChanges(result), Has.One.Contain("no value in 'stray'")
+            .And.One.Contain("No analysed patient has a value in 'void'")
             .And.One.Contain("who have 'healthy', fewer than 5 have one of the outcomes"));
     }
 
@@ -115,19 +115,6 @@ public sealed class AddedOutputTests
     }
 
     [Test]
-    public async Task All_patients_minus_the_levels_do_not_give_the_few_events_of_those_without_a_value()
-    {
-        // Each arm has 20 patients of each kind. In one arm, 2 of those without a kind have the event.
-        const string Query = "SELECT range % 3 AS hospital, range // 60 AS treated, ['x', 'y', NULL][1 + range % 60 "
-            + "// 20] AS kind, range % 20 < if(range >= 100, 2, 9) AS sick FROM range(120)";
-
-        var result = await Paper.RunAsync(
-            $"{Regression} = binomial, formula = \"sick ~ treated\", effects = treated, subgroups = [kind]", Query);
-
-        Assert.That(SubgroupRow.Table.Read(result).Select(row => row.Events.Value), Has.One.NaN);
-    }
-
-    [Test]
     public async Task A_table_warns_that_its_groups_cost_patients_and_has_them_all_without_by()
     {
         const string Table = "analysis = describe, inputs = [age]";
@@ -136,7 +123,7 @@ public sealed class AddedOutputTests
         var whole = await RunAsync(Table, Single);
 
         Assert.That(ListChanges(divided), Has.One.Contain("run the job without by"));
-        Assert.That(whole.Patients!.Used, Is.EqualTo(divided.Patients!.Total));
+        Assert.That(whole.Patients!.Used, Is.EqualTo(divided.Patients!.Total.Value));
     }
 
     private static Task<JobResult> RunAsync(string keys, string query) =>

@@ -90,7 +90,7 @@ public sealed class CoverageTests
             $"job {{ minimum-count = 1\n{model.Keys}\n{robust} }}", SharedFolder.Path("data"));
         var truths = exact.Terms.Where(term => term.Name != "(Intercept)" && !term.Name.StartsWith("interval"))
             .Select(term => new Truth(term.Name, term.Estimate!.Value, term.StandardError!.Value));
-        return model with { Rows = (int)exact.Patients!.Total, Truths = [.. truths] };
+        return model with { Rows = (int)exact.Patients!.Total.Value, Truths = [.. truths] };
     }
 
     private static async Task<Coverage> MeasureAsync(Resampling model, int rows)

@@ -48,7 +48,7 @@ public sealed class NewFamilyTests
             new[] { armC.Estimate, armC.StandardError }, Is.EqualTo([-0.4332379178, 0.1540765608]).Within(1e-6));
         Assert.That(
             result.Tests!.Value.Select(test => test.Statistic), Is.EqualTo([13.001605, 10.220689]).Within(1e-5));
-        Assert.That(result.Patients!.Events, Is.Positive);
+        Assert.That(result.Patients!.Events?.Value, Is.Positive);
     }
 
     [TestCase("analysis = regression, family = gamma, formula = \"visits ~ age\"", "is not above 0")]

@@ -1,5 +1,4 @@
 using FedActors.Statistics.Describe;
-using FedActors.Statistics.Survival;
 
 namespace FedActors.Simulation.Tests.Papers;
 
@@ -42,22 +41,9 @@ public sealed class OneTableAndCurveTests
             $"SELECT range % 3 AS hospital, {days} * (range % 5) AS days, range % 2 = 0 AS died FROM range(600)");
 
         double[] survival = [0.9, 0.9 * 7 / 8, 0.9 * 7 / 8 * 5 / 6];
-        var points = result.Curves.Single().Points.Take(survival.Length).ToList();
+        var points = result.Curves[0].Points.Take(survival.Length).ToList();
         Assert.That(points.Select(point => point[1]), Is.EqualTo(survival).Within(1e-12));
         Assert.That(points.Select(point => point[0]), Is.EqualTo([0, days, 2 * days]));
-    }
-
-    [Test]
-    public async Task No_step_of_a_group_holds_only_a_few_patients_if_the_job_chooses_the_times()
-    {
-        var result = await Paper.RunAsync("analysis = survival, formula = \"Surv(days, died) ~ sex\"");
-
-        foreach (var group in SurvivalPoint.Survival.ListGroups(result))
-        {
-            var leaving = SurvivalPoint.Survival.Read(result, group).Select(point => point.AtRisk - point.Remaining);
-            Assert.That(leaving, Is.Not.Empty.And.None.InRange(1, 4));
-        }
-        Assert.That(result.Curves, Has.Length.EqualTo(2));
     }
 
     [Test]
@@ -66,6 +52,6 @@ public sealed class OneTableAndCurveTests
         var days = await Paper.RunAsync($"{Curve}, times = [200]");
         var scaled = await Paper.RunAsync($"{Curve.Replace("days", "days / 200")}, times = [1]");
 
-        Assert.That(scaled.Curves[0].Points[0][1], Is.EqualTo(days.Curves[0].Points[0][1]).Within(0.015));
+        Assert.That(scaled.Curves[0].Points[0][1], Is.EqualTo(days.Curves[0].Points[0][1]).Within(1e-12));
     }
 }

@@ -32,7 +32,6 @@ internal static class Paper
             };
             var simulated = await Simulated.RunAsync(options, default);
             Assert.That(simulated.Notes, Has.None.Contain(OwnFinding.ContradictedFit.Text));
-            Assert.That(simulated.Result.Warnings.Select(one => one.Code), Has.None.EqualTo("FA-4105"));
             return simulated;
         }
         finally

@@ -21,7 +21,7 @@ public sealed class PaperRulesTests
 
     [TestCase($"{Logistic}, formula = \"rare ~ age\"", "rare = 1")]
     [TestCase($"{Logistic}, formula = \"sick ~ age\", where = rare", "The filter selects")]
-    [TestCase($"{Logistic}, formula = \"sick ~ age\", where = \"!rare\"", "The filter excludes")]
+    [TestCase("analysis = regression, family = multinomial, formula = \"factor(sick + 2 * rare) ~ age\"", "rare")]
     [TestCase($"{Logistic}, formula = \"sick ~ age\", weights = rare, weights-are = frequency",
         "The job can use")]
     [TestCase($"{Cox}, formula = \"Surv(days, rare) ~ age\"", "'rare'")]
@@ -32,7 +32,7 @@ public sealed class PaperRulesTests
         var refusal = Assert.ThrowsAsync<FaultException>(() => Paper.RunAsync(keys, Rare))!;
 
         Assert.That(refusal.ExitCode, Is.EqualTo(ExitCode.Refused));
-        Assert.That(refusal.Message, Does.Contain("FA-2076").And.Contain(group).And.Contain("minimum-count"));
+        Assert.That(refusal.Message, Does.Contain("FA-2076").And.Contain(group).And.Contain(SmallCounts.Remedies));
     }
 
     [TestCase("age / 200", 0)]
@@ -99,33 +99,6 @@ public sealed class PaperRulesTests
         Assert.That(far.Metrics!.Auroc, Is.EqualTo(calibrated.Metrics!.Auroc).Within(1e-3));
     }
 
-    [Test]
-    public async Task A_threshold_that_sets_a_few_patients_apart_does_not_count_them()
-    {
-        var result = await Paper.RunAsync("analysis = validate, target = sick, prediction = risk",
-            "SELECT *, if(row_number() OVER () <= 2, 0.9, age / 400) AS risk FROM 'ward.csv'");
-
-        var shares = result.FindTable("thresholds")!.Rows.Single(row => row.Values[0] == 0.5).Values[1..];
-        Assert.That(shares, Has.Some.NaN.And.All.AnyOf(double.NaN, 0.0, 1.0));
-        Assert.That(result.FindCurve("net-benefit")!.Points.Single(point => point[0] == 0.5)[1], Is.NaN);
-    }
-
-    [Test]
-    public async Task No_subtraction_in_table_1_gives_a_few_missing_values()
-    {
-        var result = await Paper.RunAsync("analysis = describe, inputs = [arm, smokes], by = sex",
-            "SELECT hospital, sex, if(n <= 2, NULL, arm) AS arm, if(n <= 2, NULL, smokes = 1) AS smokes "
-            + "FROM (SELECT *, row_number() OVER (PARTITION BY sex) AS n FROM 'ward.csv')");
-
-        var rows = result.FindTable("patients")!.Rows.ToLookup(
-            row => (row.Labels[0], row.Labels[2]), row => row.Values);
-        Assert.That(rows[("arm", "patients")].Count(cells => cells.All(double.IsNaN)), Is.EqualTo(1));
-        Assert.That(rows[("smokes", "patients")].Single(), Has.None.NaN);
-        foreach (
-            var hidden in new[] { ("arm", "missing"), ("arm", "share"), ("smokes", "missing"), ("smokes", "share") })
-            Assert.That(rows[hidden].SelectMany(cells => cells), Is.Not.Empty.And.All.NaN, $"{hidden}");
-    }
-
     [TestCase($"{Logistic}, formula = \"sick ~ age\", leave-one-hospital-out = on", "far from those of a refit",
         "SELECT * REPLACE (if(hospital = 'a', age > 55, sick = 1 AND age > 80) AS sick) FROM 'ward.csv'")]
     [TestCase("analysis = survival, formula = \"Surv(days, died) ~ site\"", "does not compare all groups",
@@ -146,7 +119,7 @@ public sealed class PaperRulesTests
         "no finite estimate exists for 'I(sick * smokes)'.")]
     [TestCase($"{Cox}, formula = \"Surv(days - 1, died) ~ age\"", "were not tested")]
     [TestCase($"{Logistic}, formula = \"sick ~ treated\", propensity.formula = \"treated ~ I(age * visits^4)\", "
-        + "propensity.estimand = overlap, by-hospital = on, minimum-count = 30", "lack an own estimate")]
+        + "propensity.estimand = overlap, by-hospital = on, minimum-count = 30", "omits 'treated'")]
     public async Task A_doubtful_result_says_why(string keys, string warning)
     {
         var result = await Paper.RunAsync(keys, "SELECT *, person AS patient FROM 'ward.csv'");
@@ -166,76 +139,41 @@ public sealed class PaperRulesTests
         // The time, the survival, its error and its interval.
         static List<double[]> List(JobResult result) =>
             [.. result.Curves[0].Points.Where(point => point[0] <= 300).Select(point => point.Take(5).ToArray())];
-        Assert.That(List(chosen), Has.Count.GreaterThan(20));
+        Assert.That(List(chosen), Has.Count.GreaterThan(2));
         foreach (var point in List(coarse).Concat(List(chosen)))
             Assert.That(point, Is.EqualTo(List(daily)[(int)point[0] - 1]));
         Assert.That(coarse.Warnings.Concat(daily.Warnings).Concat(chosen.Warnings), Is.Empty);
     }
 
-    [Test]
-    public async Task A_curve_warns_if_its_steps_are_large()
-    {
-        var result = await Paper.RunAsync(
-            "analysis = survival, formula = \"Surv(days, died) ~ 1\", times = [400], minimum-count = 100",
-            "SELECT range % 3 AS hospital, range + 1 AS days, range % 2 = 0 AS died FROM range(600)");
-
-        Assert.That(result.Warnings.Select(warning => warning.Text), Has.Some.Contain("can be off"));
-    }
-
-    [Test]
-    public async Task A_curve_of_few_events_and_its_counts_are_hidden()
-    {
-        const string Query = "SELECT *, row_number() OVER (PARTITION BY sex) <= if(sex = 'F', 3, "
-            + "50) AS bled FROM 'ward.csv'";
-
-        var result = await Paper.RunAsync(
-            "analysis = survival, formula = \"Surv(days, bled) ~ sex\", times = [200]", Query);
-
-        Assert.That(result.Curves.Select(curve => double.IsNaN(curve.Points[0][1])), Is.EqualTo([true, false]));
-        Assert.That(result.FindTable("log-rank")!.Rows.Select(row => row.Values[1]), Is.All.NaN);
-    }
-
     // At hospital d, so many patients with and without the outcome have the drug. Elsewhere, ten of each have it.
-    [TestCase($"{Logistic}, formula = \"sick ~ drug\"", 1, 0)]
-    [TestCase($"{Logistic}, formula = \"sick ~ drug\"", 2, 19)]
-    [TestCase($"{Logistic}, formula = \"sick ~ drug + age\"", 8, 0)]
-    [TestCase($"{Logistic}, formula = \"sick ~ drug + age\"", 0, 0)]
-    [TestCase($"{Logistic}, formula = \"sick ~ drug\", firth = on", 10, 4)]
-    [TestCase($"{Cox}, formula = \"Surv(days, sick) ~ drug\"", 2, 19)]
-    [TestCase("analysis = regression, family = gaussian, formula = \"sick ~ drug\"", 2, 19)]
-    [TestCase("analysis = regression, family = poisson, formula = \"I(sick * 3) ~ drug\"", 2, 19)]
-    public async Task A_hospital_with_a_small_or_empty_cell_loses_its_row_and_the_others_keep_theirs(
-        string keys, int sick, int well)
+    [TestCase(1, 0, "")]
+    [TestCase(2, 2, "")]
+    [TestCase(8, 0, "abc")]
+    [TestCase(0, 0, "abc")]
+    [TestCase(2, 19, "abcd")]
+    public async Task A_term_has_estimates_by_hospital_unless_those_without_one_hold_a_small_group(
+        int sick, int well, string hospitals)
     {
-        var result = await Paper.RunAsync($"{keys}, by-hospital = on", GiveDrug(sick, well));
+        var result = await Paper.RunAsync(
+            $"{Logistic}, formula = \"sick ~ drug + age\", by-hospital = on", GiveDrug(sick, well));
 
-        var rows = HospitalEstimateRow.Table.Read(result).Where(row => row.Term == "drug").ToList();
-        Assert.That(rows.Select(row => row.Hospital), Is.EqualTo(["a", "b", "c", "d"]));
-        Assert.That(rows[^1].Estimate, Is.NaN);
-        // A second row is hidden if the totals would give the first.
-        Assert.That(rows.Count(row => double.IsFinite(row.Estimate)), Is.AtLeast(2));
-        Assert.That(string.Join('\n', result.Warnings), Does.Contain("lack an own estimate: 'd'"));
+        var rows = HospitalEstimateRow.Table.Read(result).Where(row => double.IsFinite(row.Estimate))
+            .ToLookup(row => row.Term, row => row.Hospital);
+        Assert.That(string.Concat(rows["drug"]), Is.EqualTo(hospitals));
+        Assert.That(string.Concat(rows["age"]), Does.StartWith("abc"));
     }
 
     [Test]
-    public async Task A_small_cell_is_found_for_any_two_declared_codes()
+    public async Task A_small_group_is_found_for_any_two_declared_codes()
     {
         const string Dictionary =
             "dictionary { sick.type = boolean, code { type = number, minimum = 1, maximum = 2 } }";
-        var query = $"SELECT *, 2 - drug::INT AS code FROM ({GiveDrug(1, 6)})";
+        var query = $"SELECT *, 2 - drug::INT AS code FROM ({GiveDrug(1, 2)})";
 
         var result =
             await Paper.RunAsync($"{Logistic}, formula = \"sick ~ code\", by-hospital = on, {Dictionary}", query);
 
-        Assert.That(HospitalEstimateRow.Table.Read(result)[^1].Estimate, Is.NaN);
-    }
-
-    [Test]
-    public async Task Without_a_small_cell_each_hospital_has_its_estimate()
-    {
-        var result = await Paper.RunAsync($"{Logistic}, formula = \"sick ~ drug\", by-hospital = on", GiveDrug(5, 5));
-
-        Assert.That(HospitalEstimateRow.Table.Read(result).Select(row => row.Estimate), Has.Exactly(4).Not.NaN);
+        Assert.That(HospitalEstimateRow.Table.Read(result), Is.Empty);
     }
 
     [Test]
@@ -271,17 +209,6 @@ public sealed class PaperRulesTests
 
         Assert.That(tiny.Terms[1].Estimate, Is.EqualTo(plain.Terms[1].Estimate).Within(1e-9));
         Assert.That(tiny.Terms[1].StandardError, Is.EqualTo(plain.Terms[1].StandardError).Within(1e-9));
-    }
-
-    [Test]
-    public async Task A_table_one_has_no_test_and_no_figure_that_would_reveal_a_hidden_cell()
-    {
-        var result = await Paper.RunAsync("analysis = describe, inputs = [uneven, age], by = sex", Rare);
-
-        var cells = result.FindTable("patients")!.Rows.Where(row => row.Labels is ["uneven", "yes", _]);
-        Assert.That(cells.SelectMany(row => row.Values[1..]), Is.All.NaN);
-        Assert.That(result.Tests!.Value.Where(test => test.P >= 0).Select(test => test.Name),
-            Is.EqualTo(["age: Welch", "age: Kruskal-Wallis"]));
     }
 
     [Test]

@@ -1,8 +1,8 @@
 using FedActors.Core.Results;
 using FedActors.Core.VectorCodes;
 using FedActors.Learning.Export;
+using FedActors.Reports.Papers;
 using FedActors.Statistics.Describe;
-using FedActors.Tables.Groups;
 using FedActors.Tables.Patients;
 
 namespace FedActors.Simulation.Tests.Papers;
@@ -20,17 +20,16 @@ public sealed class SmallInputTests
         + "flag.type = boolean, grade { type = category, values = [1, 2, 3, 4] } }";
 
     [Test]
-    public async Task A_description_shows_joined_levels_and_keeps_an_empty_row_for_the_rest()
+    public async Task A_description_keeps_its_small_groups_but_gives_them_no_figure()
     {
         var result = await RunAsync("analysis = describe, by = hospital, inputs = [grade, flag, age]");
 
         var numbers = ResultNumbers.List(result);
-        Assert.That(numbers["patients///patients/hospital=other centres"], Is.EqualTo(23));
-        Assert.That(numbers["patients/grade/3 to 4/patients/all"], Is.EqualTo(202));
-        Assert.That(numbers["patients/age//mean/hospital=other centres"], Is.Positive);
-        Assert.That(PatientsRow.Table.Read(result).Where(row => row.Column == "flag").SelectMany(row => row.Figures),
-            Is.Not.Empty.And.All.NaN);
-        Assert.That(result.Joined.Select(one => one.Level), Is.EqualTo(["other centres", "3 to 4"]));
+        Assert.That(numbers["patients///patients/hospital=b"], Is.EqualTo(20));
+        Assert.That(numbers["patients/age//mean/hospital=b"], Is.Positive);
+        Assert.That(PatientsRow.Table.Read(result).Select(row => row.Groups[0].Value), Is.All.AnyOf(double.NaN, 0.0));
+        Assert.That(PublishedStatistics.Read(result).Columns[^1].MediansByTarget[0], Is.NaN);
+        Assert.That(PaperTables.List(result).Single().Rows.Single(row => row[0] == "  4")[1], Is.EqualTo("≤7"));
     }
 
     [Test]
@@ -41,18 +40,6 @@ public sealed class SmallInputTests
         var numbers = ResultNumbers.List(result);
         Assert.That(numbers["patients/age//median/hospital=a"],
             Is.EqualTo(numbers["patients/age//mean/hospital=a"]).Within(0.01).And.Not.NaN);
-        Assert.That(result.Hidden, Is.Null);
-        Assert.That(result.Joined, Is.Empty);
-    }
-
-    [Test]
-    public async Task A_by_that_cannot_be_joined_is_left_out()
-    {
-        var result = await RunAsync("analysis = describe, by = flag, inputs = [age]");
-
-        Assert.That(PublishedStatistics.Read(result).Groups, Is.Empty);
-        Assert.That(PublishedStatistics.Read(result).Columns.Select(one => one.Known), Is.EqualTo([-1, 600]));
-        Assert.That(string.Concat(result.Warnings), Does.Contain("'flag' is left out of the table"));
     }
 
     [Test]

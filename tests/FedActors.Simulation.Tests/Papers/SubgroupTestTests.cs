@@ -22,7 +22,8 @@ public sealed class SubgroupTestTests
         {
             var own = Patients.Where(one => row.Level == "" || row.Level == one.Hospital || row.Level == one.Sex);
             var sick = own.Where(one => one.IsSick).ToList();
-            Assert.That((row.Patients, row.Events), Is.EqualTo((own.Count(), sick.Count)));
+            Assert.That(row.Patients, Is.EqualTo(result.SmallCounts.Round(own.Count())));
+            Assert.That(row.Events, Is.EqualTo(result.SmallCounts.Round(sick.Count)));
             Assert.That(row.Auroc, Is.EqualTo(ListPairs(own, one => one.IsSick).Average()).Within(1e-9));
             Assert.That(row.Sensitivity, Is.EqualTo(sick.Average(one => one.X >= 50 ? 1.0 : 0)).Within(1e-9));
         }
@@ -60,14 +61,15 @@ public sealed class SubgroupTestTests
     }
 
     [Test]
-    public async Task Small_levels_and_a_few_missing_values_join_others()
+    public async Task Small_levels_and_a_few_missing_values_keep_a_row_without_figures()
     {
         var result = await RunAsync($"{Score}, subgroups = [hospital, sex]",
             "if(n < 3, 'tiny', hospital) AS hospital, if(n > 597, NULL, sex) AS sex, x, sick");
 
         var rows = PerformanceRow.Table.Read(result);
-        Assert.That(rows.Select(row => row.Level), Has.One.EqualTo("other centres").And.One.EndsWith(" or (missing)"));
-        Assert.That(rows.GroupBy(row => row.Subgroup, (_, own) => own.Sum(row => row.Patients)), Is.All.EqualTo(600));
+        Assert.That(rows.Where(row => double.IsNaN(row.Auroc)).Select(row => row.Level),
+            Is.EqualTo(["tiny", "(missing)"]));
+        Assert.That(rows[0].Patients.Value, Is.EqualTo(600));
         Assert.That(ListCodes(result), Has.Exactly(2).EqualTo(EvaluationFaults.SubgroupsChanged.Code()));
     }
 
@@ -83,7 +85,7 @@ public sealed class SubgroupTestTests
         var women = Patients.Where(one => one is { Sex: "F", IsHeldOut: true }).ToList();
         var rows = PerformanceRow.Table.Read(result).Where(row => row.Level == "F").ToList();
         var high = rows.Single(row => row.Class == "high");
-        Assert.That(high.Patients, Is.EqualTo(women.Count(one => one.IsSick)));
+        Assert.That(high.Patients.Value, Is.EqualTo(women.Count(one => one.IsSick)));
         Assert.That(high.Auroc, Is.EqualTo(ListPairs(women, one => one.IsSick).Average()).Within(1e-3));
         Assert.That(rows[0].Auroc, Is.EqualTo(rows.Skip(1).Average(row => row.Auroc)).Within(1e-12));
         Assert.That(result.Metrics!.AurocWithinHospitals, Is.EqualTo(result.Metrics!.MacroAuroc).Within(0.02));
@@ -102,11 +104,10 @@ public sealed class SubgroupTestTests
         Assert.That((double[])[everybody.Rmse, everybody.CIndex], Has.One.EqualTo(result.Metrics!.Main).Within(1e-9));
     }
 
-    [TestCase("subgroups = [sick]")]
-    [TestCase("subgroups = [\"x < 20\", \"x < 21\"]")]
-    public void Subgroups_of_the_target_and_two_cuts_of_one_column_are_refused(string keys)
+    [Test]
+    public void A_subgroup_of_the_target_is_refused()
     {
-        var fault = Assert.ThrowsAsync<FaultException>(() => RunAsync($"{Score}, {keys}"))!.Faults[0];
+        var fault = Assert.ThrowsAsync<FaultException>(() => RunAsync($"{Score}, subgroups = [sick]"))!.Faults[0];
 
         Assert.That(fault.Number, Is.EqualTo(InputFaults.NotAllowedTogether));
         Assert.That(fault.Where, Does.EndWith("job.subgroups"));

@@ -1,9 +1,8 @@
 using FedActors.Statistics.Survival;
-using FedActors.Tables.Groups;
 
 namespace FedActors.Simulation.Tests.Papers;
 
-/// <summary>The steps of a survival curve. The expected numbers are those of R's survfit.</summary>
+/// <summary>Survival curves. The expected numbers are those of R's survfit.</summary>
 [Category("Slow")]
 public sealed class SurvivalCurveTests
 {
@@ -32,7 +31,8 @@ public sealed class SurvivalCurveTests
         double?[] found =
         [
             .. points.Select(point => point.Share), .. points.Select(point => point.StandardError),
-            .. points.Select(point => point.Remaining), mean.Estimate, mean.StandardError, median, lower, upper,
+            .. points.Select(point => point.Remaining.Value), mean.Estimate, mean.StandardError,
+            median, lower, upper,
         ];
         double[] ofR =
         [
@@ -46,7 +46,7 @@ public sealed class SurvivalCurveTests
     public async Task The_incidence_of_a_cause_has_the_error_of_R()
     {
         var result = await Paper.RunAsync(
-            $"{Curve.Replace("died", "cause")}, times = [98765], minimum-count = 1, {Daily}", ManyTimes);
+            $"{Curve.Replace("died", "cause")}, times = [98765], {Daily}", ManyTimes);
 
         var point = SurvivalPoint.Incidence.Read(result, "all; cause=2").Single();
         Assert.That(point.Share, Is.EqualTo(0.12135623380952).Within(1e-10));
@@ -58,52 +58,32 @@ public sealed class SurvivalCurveTests
     {
         var result = await Paper.RunAsync($"{Curve}, rmean = 60", LateHospital);
 
-        Assert.That(result.Effects!.Value.Single().Estimate, Is.EqualTo(31.1003).Within(0.05));
+        Assert.That(result.Effects!.Value.Single().Estimate, Is.EqualTo(31.1003).Within(1e-4));
         Assert.That(result.Warnings.Select(warning => warning.Text), Has.None.Contain("Lower rmean"));
     }
 
     [Test]
-    public async Task A_dense_list_of_times_shows_only_whole_steps_of_each_group_and_changes_no_value()
+    public async Task A_drawn_curve_has_an_exact_point_at_every_fifth_event()
     {
-        const string Keys = "analysis = survival, formula = \"Surv(days, died) ~ arm + sex\"";
+        var result = await Paper.RunAsync($"{Curve}, times = [32]",
+            "SELECT range % 3 AS hospital, range + 1 AS days, range < 40 AS died FROM range(50)");
 
-        var usual = await Paper.RunAsync($"{Keys}, times = [30, 90, 200]");
-        var dense = await Paper.RunAsync($"{Keys}, times = [{string.Join(", ", Enumerable.Range(1, 200))}]");
-
-        Assert.That(usual.Curves, Has.Length.EqualTo(6));
-        foreach (var group in SurvivalPoint.Survival.ListGroups(usual))
-        {
-            var daily = SurvivalPoint.Survival.Read(dense, group);
-            Assert.That(daily.Select(point => point.AtRisk - point.Remaining), Has.None.InRange(1, 4));
-            foreach (var point in SurvivalPoint.Survival.Read(usual, group))
-            {
-                Assert.That(point with { AtRisk = 0 }, Is.EqualTo(daily[(int)point.Time - 1] with { AtRisk = 0 }));
-                Assert.That(point.AtRisk * point.Remaining * point.Share, Is.Positive);
-            }
-        }
+        var points = DrawnPoint.Curve.Read(result, "all");
+        Assert.That(points.Select(point => point.Time), Is.EqualTo([5, 10, 15, 20, 25, 30]));
+        Assert.That(points.Select(point => point.Share), Is.EqualTo([0.9, 0.8, 0.7, 0.6, 0.5, 0.4]).Within(1e-12));
+        Assert.That(SurvivalPoint.Survival.Read(result, "all").Single().Share, Is.EqualTo(0.36).Within(1e-12));
     }
 
     [Test]
-    public async Task A_small_cause_joins_another_cause_and_never_the_censored_patients()
-    {
-        const string Keys = "analysis = survival, formula = \"Surv(days, cause) ~ 1\", times = [100]";
-        const string Query = "SELECT * REPLACE (if(row_number() OVER () <= 3, @, cause) AS cause) FROM 'ward.csv'";
-
-        var rare = await Paper.RunAsync(Keys, Query.Replace('@', '3'));
-        var joined = await Paper.RunAsync(Keys, Query.Replace('@', '2'));
-
-        Assert.That(rare.Joined.Single().Values, Is.EqualTo(["2", "3"]));
-        Assert.That(rare.Curves.Select(curve => curve.Points), Is.EqualTo(joined.Curves.Select(curve => curve.Points)));
-    }
-
-    [Test]
-    public async Task A_term_that_makes_a_small_group_is_left_out()
+    public async Task A_small_group_has_no_curve_and_no_median_but_stays_in_the_test()
     {
         var result = await Paper.RunAsync("analysis = survival, formula = \"Surv(days, died) ~ sex + uneven\"",
             "SELECT *, row_number() OVER (PARTITION BY sex) <= if(sex = 'F', 3, 50) AS uneven FROM 'ward.csv'");
 
-        Assert.That(result.Formula, Is.EqualTo("Surv(days, died) ~ sex"));
-        Assert.That(result.Warnings.Select(warning => warning.Text), Has.One.Contain("'uneven' is left out"));
-        Assert.That(MedianRow.Table.Read(result).Select(row => row.Group), Is.EqualTo(["sex=F", "sex=M"]));
+        var small = MedianRow.Table.Read(result)[1];
+        Assert.That(small, Is.EqualTo(new MedianRow(small.Group, double.NaN, double.NaN, double.NaN)));
+        Assert.That(result.Curves.Select(curve => curve.Group), Has.No.Member(small.Group));
+        Assert.That(result.Warnings.Select(warning => warning.Text), Has.One.Contain(small.Group));
+        Assert.That(result.Tests!.Value.Single().Df, Is.EqualTo(3));
     }
 }

@@ -57,9 +57,8 @@ public sealed class TrainingAsRegressionTests
     // Three patients have the stage IV, and two of the 30 with stage III are sick. Few have the flag, and 40 lack it.
     [TestCase("logistic-regression", "binomial", "sick ~ stage")]
     [TestCase("logistic-regression", "binomial", "sick ~ age + flag + stage")]
-    [TestCase("softmax", "multinomial", "stage ~ age + sick")]
     [TestCase("cox", "cox", "Surv(days, sick) ~ age + stage")]
-    public async Task Both_treat_small_groups_and_small_cells_alike(string kind, string family, string formula)
+    public async Task A_training_still_joins_small_levels(string kind, string family, string formula)
     {
         const string Query = "SELECT hospital, age, days, if(n <= 33, n IN (1, 5, 6), sick = 1) AS sick, "
             + "if(n > 560, NULL, n % 250 = 0) AS flag, "
@@ -68,12 +67,14 @@ public sealed class TrainingAsRegressionTests
 
         var trained = await Paper.RunAsync($"model.kind = {kind}, formula = \"{formula}\", evaluation.held-out = 0, "
             + "training { algorithm = newton, l2 = 0 }", Query);
-        var fitted = await Paper.RunAsync($"analysis = regression, family = {family}, formula = \"{formula}\"", Query);
+        var fitted = await Paper.RunAsync(
+            $"analysis = regression, family = {family}, formula = \"{formula}\"", Query.Replace("'IV'", "'III'"));
 
-        AssertSame(trained, fitted);
+        Assert.That(trained.Terms.Select(term => term.Estimate),
+            Is.EqualTo(fitted.Terms.Select(term => term.Estimate)).Within(1e-6));
         Assert.That(trained.Patients!.Used, Is.EqualTo(600));
         Assert.That(trained.Joined.Single().Values, Is.EqualTo(["III", "IV"]));
-        Assert.That(string.Concat(trained.Warnings), Does.Contain("The model's files still hold these coefficients"));
+        Assert.That(string.Concat(trained.Warnings), Does.Contain(SmallCounts.Remedies));
     }
 
     [TestCase("logistic-regression", "target = sick", "sick", "")]

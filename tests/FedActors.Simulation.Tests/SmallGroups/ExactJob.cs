@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using System.Numerics;
 using System.Text.RegularExpressions;
 using FedActors.Client.JobFiles;
 using FedActors.Core.Dictionaries;
@@ -80,6 +79,8 @@ internal sealed partial record ExactJob(string Analysis, string? Outcome, string
         new("train", "sick", $"inputs = [arm, sex], target = sick, {Newton}, evaluation.subgroups = [sex, stage]"),
         new("train", "grade",
             $"model.kind = softmax, inputs = [arm], target = grade, {Newton}, evaluation.subgroups = [diabetes]"),
+        new("train", "sick", "inputs = [arm, crp], target = sick, training.algorithm = newton"),
+        new("train", "died", "model.kind = cox, inputs = [arm, score], target { time = days, event = died }"),
         Fit("gaussian", "score ~ arm", "effects = arm, subgroups = [sex, stage, diabetes]"),
         Fit("gaussian", "score ~ arm", "by-hospital = on"),
         Fit("gaussian", "score ~ arm * sex + ecog"),
@@ -89,12 +90,6 @@ internal sealed partial record ExactJob(string Analysis, string? Outcome, string
 
     /// <summary>The columns that it names. Every job has hospitals.</summary>
     public string[] Columns => [.. Word().Matches(Keys).Select(word => word.Value).Distinct()];
-
-    /// <summary>Those of its columns that divide the patients into groups.</summary>
-    public IEnumerable<string> ListFactors() => Factors.Intersect(Columns);
-
-    /// <summary>The patients whom its filter keeps.</summary>
-    public BigInteger Select(PlantedTable table) => Has("where") ? table.Select("diabetes", "1") : table.All;
 
     public bool Has(string key) => Keys.Split(", ").Any(one => one.Split(" = ")[0] == key);
 

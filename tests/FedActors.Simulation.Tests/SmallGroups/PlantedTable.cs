@@ -1,12 +1,10 @@
-using System.Numerics;
 using FedActors.Core.Dictionaries;
 using FedActors.Protocol.Studies;
 using FedActors.Tables.Patients;
 
 namespace FedActors.Simulation.Tests.SmallGroups;
 
-/// <summary>Made-up patients. Until something is planted, no cell of a job's figures is small.</summary>
-/// <remarks>A set of patients is a number with one bit for each row.</remarks>
+/// <summary>Made-up patients. Until something is planted, no group is small.</summary>
 internal sealed class PlantedTable
 {
     public const string Missing = "";
@@ -51,23 +49,16 @@ internal sealed class PlantedTable
 
     public int Rows => _rows.Count;
 
-    public BigInteger All => (BigInteger.One << Rows) - 1;
-
-    public static int Count(BigInteger patients) => (int)BigInteger.PopCount(patients);
-
     /// <summary>All values, row by row.</summary>
     public string Write() => string.Join('\n', _rows.Select(row => string.Join(',', row.Values)));
 
     public IEnumerable<string> ListValues(string column) => _rows.Select(row => row[column]).Distinct().Order();
 
-    /// <summary>The patients with one of these values.</summary>
-    public BigInteger Select(string column, params IReadOnlyCollection<string> values)
-    {
-        var bits = new byte[Rows / 8 + 1];
-        for (var row = 0; row < Rows; row++)
-            bits[row / 8] |= (byte)(values.Contains(_rows[row][column]) ? 1 << (row % 8) : 0);
-        return new BigInteger(bits, isUnsigned: true);
-    }
+    /// <summary>Whether fewer than so many patients have one of a column's values.</summary>
+    public bool HasRareValue(string column, int minimum) =>
+        _rows.CountBy(row => row[column]).Any(value => value.Value < minimum);
+
+    public void Remove(string column, string value) => _rows.RemoveAll(row => row[column] == value);
 
     /// <summary>Gives a value to a few patients.</summary>
     public void Give(int few, string column, string value)

@@ -186,7 +186,8 @@ public sealed class DpAutoTests
         var trained = await federation.TrainAsync(seed: 7);
 
         var rows = PerformanceRow.Table.Read(trained.Result).Where(row => row.Class == "").ToList();
-        Assert.That(rows.Select(row => row.Patients), Is.EqualTo([2000, 400, 400, 400, 400, 400, 1580, 420]).Within(60));
+        Assert.That(rows.Select(row => row.Patients.Value),
+            Is.EqualTo([2000, 400, 400, 400, 400, 400, 1580, 420]).Within(60));
         // The hospitals are alike, so each has about the figure of all patients.
         var hospitals = rows.FindAll(row => row.Subgroup == "hospital");
         var mean = hospitals.Average(row => double.IsNaN(row.Rmse) ? row.Auroc : row.Rmse);

@@ -1,5 +1,4 @@
 using CsCheck;
-using FedActors.Core.Dictionaries;
 using FedActors.Core.Results;
 using FedActors.Core.Steps;
 using FedActors.Core.VectorCodes;
@@ -291,15 +290,14 @@ public class InputStatisticsTests
     {
         var words = records.Table.Find("x")!.Words;
         var input = new InputPlan("x") { Kind = words.IsEmpty ? ColumnKind.Number : ColumnKind.Category, Values = words };
-        var table = new TableCounts([input], target.AsInput(), new DataDictionary([]));
-        var quantiles = new TableQuantiles(table, table.Read(table.Count(records)), minimum: 10);
+        var table = new TableCounts([input], target.AsInput());
+        var quantiles = new TableQuantiles(table, table.Read(table.Count(records)));
         var histograms = quantiles.ReadHistograms([.. quantiles.CountHistograms(records)]);
         return quantiles.Describe(histograms.ConvertAll(one => new RefinedColumn(one, [null, null], All: null)));
     }
 
     private static PatientStatistics Publish(PatientStatistics statistics) => PublishedStatistics.Read(
-        CellSuppression.Apply(
-            PublishedStatistics.Add(statistics, [], new("job", "describe", []) { MinimumCount = 10 })));
+        PublishedStatistics.Add(statistics, [], new("job", "describe", []) { MinimumCount = 10 }));
 
     private static ShortForm Complete(InputPlan[] inputs, params Records[] hospitals) =>
         Complete(inputs, [], hospitals);

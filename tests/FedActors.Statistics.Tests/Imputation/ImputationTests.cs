@@ -31,25 +31,6 @@ public sealed class ImputationTests
     public void The_public_draws_do_not_tell_the_values_without_the_hospitals_secret() =>
         Assert.That(ReadValues(Open(lot: 2)), Is.Not.EqualTo(ReadValues(Open(lot: 1))));
 
-    // Each pattern is a range of 100 patients' numbers.
-    [TestCase(false, 0, 20, 10, 30)]
-    [TestCase(false, 0, 20, 0, 20)]
-    [TestCase(false, 0, 5, 0, 0)]
-    [TestCase(true, 0, 4)]
-    [TestCase(true, 0, 20, 0, 21)]
-    [TestCase(true, 0, 20, 20, 40, 0, 41, 0, 41)]
-    public void Gaps_that_isolate_a_few_patients_are_found(bool isFound, params int[] ends)
-    {
-        int[][] patterns = [.. ends.Chunk(2), [0, 100]];
-
-        var isolating = RarePatterns.FindIsolating(CountBoth, patterns.Length, minimum: 5);
-
-        Assert.That(isolating.Any(), Is.EqualTo(isFound));
-
-        double CountBoth(int i, int j) =>
-            Math.Max(0, Math.Min(patterns[i][1], patterns[j][1]) - Math.Max(patterns[i][0], patterns[j][0]));
-    }
-
     private static double[] ReadValues(CompletedRecords hospital)
     {
         var completed = hospital.Complete(Draws, imputation: 0).Records;

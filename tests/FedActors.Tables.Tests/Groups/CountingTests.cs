@@ -1,5 +1,4 @@
 using CsCheck;
-using FedActors.Core.Numerics;
 using FedActors.Protocol.Numerics;
 using FedActors.Protocol.Studies;
 using FedActors.Tables.Formulas;
@@ -78,7 +77,6 @@ public sealed class CountingTests
         selection.Count(new Grouping("formula", counted));
         foreach (var other in Variables)
             selection.Count(new Grouping("formula", counted, other));
-        selection.Joint = new JointGroups(selection.Groupings);
         var patients = new JobPatients(records.Where(row => row % 4 > 0), records.Where(row => row % 4 == 0));
 
         for (var sum = 0; sum < 3; sum++)
@@ -96,30 +94,21 @@ public sealed class CountingTests
     private static void CheckGroups(Records records)
     {
         Grouping[] terms = [new("formula"), new("formula", Variables[1]), new("formula", Variables)];
-        var selection = new Selection { Joint = new JointGroups(terms) };
+        var selection = new Selection();
         Array.ForEach(terms, selection.Count);
-        var width = (int)selection.Joint.Groups;
-        var pairs = new HashSet<(int Patient, int One, int Other)>();
+        var members = new HashSet<(int Patient, int Group)>();
         foreach (var (row, patient) in records.Rows.Zip(records.Patients))
         {
-            var groups = terms.SelectMany(
-                term => FindCells(term, records.Table, row).Select(cell => selection.Locate(term) + cell)).ToList();
-            pairs.UnionWith(groups.SelectMany(_ => groups, (one, other) => (patient, one, other)));
+            members.UnionWith(terms.SelectMany(
+                term => FindCells(term, records.Table, row).Select(cell => (patient, selection.Locate(term) + cell))));
         }
-        var alone = new double[width];
-        var together = new double[selection.Joint.Length];
-        foreach (var (_, one, other) in pairs)
-        {
-            if (one == other)
-                alone[one]++;
-            if (one < other)
-                together[PackedUpper.Locate(width, one, other)]++;
-        }
+        var alone = new double[selection.Cells];
+        foreach (var (_, group) in members)
+            alone[group]++;
 
         var counts = Count(selection, records);
 
         Assert.That(counts.ListGroups().SelectMany(groups => groups.Patients), Is.EqualTo(alone));
-        Assert.That(counts.Joint, Is.EqualTo(together));
     }
 
     private static List<int> FindCells(Grouping term, Table table, int row)

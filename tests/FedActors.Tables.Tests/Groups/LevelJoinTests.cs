@@ -9,7 +9,7 @@ public sealed class LevelJoinTests
 {
     [TestCase(false, new double[] { 50, 2, 30, 40 }, "a | d | other")]
     [TestCase(false, new double[] { 50, 2, 30, 4 }, "a | c | other")]
-    [TestCase(false, new double[] { 2, 0, 30, 40 }, "b | d | other")]
+    [TestCase(false, new double[] { 2, 0, 30, 40 }, "other | b | d")]
     [TestCase(true, new double[] { 50, 2, 30, 10 }, "a | b to c | d")]
     [TestCase(true, new double[] { 2, 0, 30, 10 }, "a to c | d")]
     [TestCase(false, new double[] { 50, 2 }, null)]
@@ -33,11 +33,9 @@ public sealed class LevelJoinTests
     [Test]
     public void Small_levels_that_may_hold_the_same_patients_also_take_a_large_one()
     {
-        double[][] sizes = [[3], [3], [20], [30]];
+        var levels = new LevelJoin(Declare(4), [3, 3, 20, 30], minimum: 5) { Overlaps = true }.TryJoin()!.Value;
 
-        var levels = new LevelJoin(Declare(4), sizes, minimum: 5) { Overlaps = true }.Join();
-
-        Assert.That(levels[^1].Members, Is.EqualTo(["a", "b", "c"]));
+        Assert.That(levels[0].Members, Is.EqualTo(["a", "b", "c"]));
     }
 
     private static Expression Declare(int levels) => Expression.Read(new DeclaredColumn("kind", ColumnType.Category)
@@ -46,5 +44,5 @@ public sealed class LevelJoinTests
     });
 
     private static LevelJoin Plan(bool isOrdered, double[] sizes) => new(
-        Declare(sizes.Length) with { IsOrdered = isOrdered }, [.. sizes.Select(double[] (size) => [size])], minimum: 5);
+        Declare(sizes.Length) with { IsOrdered = isOrdered }, [.. sizes.Select(size => (long)size)], minimum: 5);
 }
