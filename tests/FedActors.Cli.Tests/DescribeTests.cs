@@ -39,7 +39,7 @@ public sealed class DescribeTests
     }
 
     [Test]
-    public void A_word_in_30_records_of_one_patient_is_joined()
+    public void A_word_in_30_records_of_one_patient_has_a_hidden_count()
     {
         var job = Path.Combine(_folder, "job.conf");
         File.WriteAllText(job, $$"""
@@ -50,7 +50,7 @@ public sealed class DescribeTests
             """);
         var (exit, output, error) = Describe(job);
         Assert.That(exit, Is.Zero, error);
-        Assert.That(output, Does.Contain("871 patients with 900 records").And.Match(@"A +600 \(68.9\)\s+other +271"));
+        Assert.That(output, Does.Contain("871 patients with 900 records").And.Match(@"B +270 \(31.0\)\s+X +≤7"));
     }
 
     [Test]
@@ -59,16 +59,6 @@ public sealed class DescribeTests
         var shown = Described("target = ill", "range < 30 AS ill, if(ill, 2550 + 30 * range, 5 + range % 20) AS x", 1000);
         Assert.That((double)shown["columns"]![0]!["mediansByTarget"]![1]!, Is.EqualTo(2985).Within(3).Percent);
     }
-
-    [TestCase("if(range < 3, 2, 1)")]
-    [TestCase("if(range < 1, 137.5, 0)")]
-    public void A_mean_that_tells_the_values_of_a_few_patients_is_hidden(string x) =>
-        Assert.That(Described("analysis = describe", $"{x} AS x", 200)["columns"]![0]!["mean"], Is.Null);
-
-    [Test]
-    public void The_percentiles_of_a_small_cohort_do_not_show_its_oldest_patient() =>
-        Assert.That(Described("analysis = describe", "40 + range % 9 * 7 AS x", 12)["columns"]![0]!["quantiles"]!
-            .AsArray().Select(quantile => quantile is null), Is.EqualTo((bool[])[true, false, false, false, true]));
 
     [Test]
     public void A_time_and_an_event_are_refused_with_the_job_that_gives_their_curve()

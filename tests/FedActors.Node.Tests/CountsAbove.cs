@@ -58,9 +58,8 @@ public sealed class CountsAbove(int revision = 1) : AnalysisKind<CountsAboveSett
         public JobResult Finish(State state, JobResult result)
         {
             var (low, high) = state.Find<Counts>()!;
-            var table = new CrossTable([new Dimension("x", ["low", "high"])], [low, high]);
             ResultRow[] rows = [new(["low"], [low]), new(["high"], [high])];
-            return result.Add(new ResultTable("counts", ["x", "patients"], [.. rows]), (row, _) => table[row]);
+            return result.Add(new ResultTable("counts", ["x", "patients"], [.. rows]));
         }
     }
 

@@ -513,7 +513,7 @@ public sealed class DataOfficerTests : IDisposable
         var facts = ApprovalPage.Write(Officer.Review("second")).Sections.SelectMany(section => section.Facts);
 
         Assert.That(facts.Single(fact => fact.Name == "job").Text,
-            Is.EqualTo("Compares survival. Formula: Surv(“x”, “y”) explained by 1. Times: [5]."));
+            Is.EqualTo("Compares survival. Formula: Surv(“x”, “y”) explained by 1. Times: [5]. Revision: 2."));
     }
 
     [Test]

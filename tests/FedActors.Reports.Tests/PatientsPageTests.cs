@@ -44,26 +44,26 @@ public sealed class PatientsPageTests
 
     [Test]
     public void The_first_sentence_says_who_the_patients_are() => Assert.That(PageText.Read(Page),
-        Does.Contain("200 biopsies of 5 hospitals: 90 malignant cases (45.0 %) and 110 others."));
+        Does.Contain("200 biopsies of 5 hospitals: about 90 malignant cases (45.0 %) and 110 others."));
 
     [Test]
-    public void Each_column_has_a_line_and_small_counts_are_dashes() =>
+    public void Each_column_has_a_line_and_its_counts_are_rounded() =>
         Assert.That(ReportTests.Table(Page, "Characteristic").Select(row => row[..4]), Is.EqualTo((string[][])
         [
             ["Characteristic", "All patients (n = 200)", "malignant: no (n = 110)", "malignant: yes (n = 90)"],
             ["age (years), mean (SD)", "53.2 (9.6)", "–", "–"],
             ["median (quartiles)", "54.3 (46.1 to 59.8)", "50.2", "57.1"],
             ["missing, n", "20", "10", "10"],
-            ["smoker, n/N (%)", "50/200 (25.0)", "22/110 (20.0)", "28/90 (31.0)"],
-            ["pregnant, n/N (%)", "–", "–", "–"],
+            ["smoker, n (%)", "50 (25.0)", "20 (18.2)", "30 (33.3)"],
+            ["pregnant, n (%)", "≤7", "≤7", "≤7"],
             ["stage, n (%)", "", "", ""],
             ["I", "150 (75.0)", "90 (81.8)", "60 (66.7)"],
-            ["II", "–", "–", "–"],
-            ["III", "–", "–", "–"],
+            ["II", "45 (22.5)", "20 (18.2)", "30 (33.3)"],
+            ["III", "≤7", "≤7", "≤7"],
         ]));
 
     [Test]
-    public void With_two_missing_values_a_count_stays_and_its_share_is_bounded()
+    public void Two_missing_values_hide_only_their_own_count()
     {
         var smoker = Statistics.Columns[1] with
         {
@@ -76,8 +76,8 @@ public sealed class PatientsPageTests
 
         var table = ReportTests.Table(Render(Statistics with { Columns = [smoker] }), "Characteristic");
 
-        Assert.That(table[1][1..4], Is.EqualTo(["50 (≥25.0)", "22 (≥20.0)", "28/90 (31.1)"]));
-        Assert.That(table[2][..4], Is.EqualTo(["missing, n", "–", "–", "0"]));
+        Assert.That(table[1][1..4], Is.EqualTo(["50 (25.0)", "20 (18.2)", "30 (33.3)"]));
+        Assert.That(table[2][..4], Is.EqualTo(["missing, n", "≤7", "≤7", "0"]));
     }
 
     [Test]
@@ -96,7 +96,7 @@ public sealed class PatientsPageTests
     public void The_page_warns_if_a_patient_is_in_several_groups(int others, bool warns)
     {
         var visits = Statistics with { Records = 500, Groups = [new("no", others), new("yes", 90)] };
-        var page = Render(visits);
+        var page = Render(visits with { GroupsOverlap = warns });
         Assert.That(PageText.Read(page), Does.Contain("a patient counts once for each value"));
         Assert.That(page.Contains("several groups", StringComparison.Ordinal), Is.EqualTo(warns));
     }

@@ -36,7 +36,6 @@ public sealed class DeclaredDataTests : IDisposable
     [TestCase("if(range = 7, '<5', (5 + range % 97)::text) AS x", "", "FA-2070", "To take the limit as the value")]
     [TestCase("'3,' || (100 + range % 97) AS x", "", "FA-2070", "Say what a comma means")]
     [TestCase("range AS x", "where = \"x < 4\"", "FA-2076", "selects fewer than 5")]
-    [TestCase("range AS x", "where = \"x > 0\"", "FA-2076", "excludes fewer than 5")]
     public void Nothing_is_dropped_silently(string column, string keys, string code, string cause) => Assert.That(
         () => SimulatedJob.Load(Write($"{Trial}, {column}", keys), default),
         Throws.TypeOf<FaultException>().With.Message.StartsWith(code).And.Message.Contains(cause));

@@ -225,7 +225,7 @@ public sealed class InProcessFederationTests
         Assert.That(_finished!.Result.KeptRound, Is.EqualTo(best));
         var counted = records[best].FindEvaluation()!;
         Assert.That((counted.Hospitals, counted.N),
-            Is.EqualTo((sites.Length, sites.Sum(site => (long)site.Patients.Rows))));
+            Is.EqualTo((sites.Length, 5 * Math.Round(sites.Sum(site => site.Patients.Rows) / 5.0))));
         var model = ModelCatalog.Create(plan.Model);
         if (outcome == OutcomeKind.Survival)
         {

@@ -221,7 +221,7 @@ public sealed class OwnTablesTests
         var summary = JsonNode.Parse(File.ReadAllText(Path.Combine(_folder, "out", "summary.json")))!["patients"]!;
         int[] patients = [(int)summary["trained"]!, (int)summary["heldOut"]!];
         Assert.That(Regex.Matches(report, @"(\d{2,}) (?:other |held-out )?patients").Select(count => count.Groups[1].Value).Distinct(),
-            Is.EquivalentTo(patients.Select(count => $"{count}")));
+            Is.EquivalentTo(patients.Select(count => $"{count}").Append("75")), "the hospitals' own test is rounded");
     }
 
     [TestCase("5000 + range % 300 AS insured", "'insured' has a different whole number for almost every patient")]

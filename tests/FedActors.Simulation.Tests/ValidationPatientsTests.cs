@@ -37,7 +37,8 @@ public sealed class ValidationPatientsTests
         Assert.That((contrary.KeptRound, contrary.WeightsSha256), Is.EqualTo((3, agreeing.WeightsSha256)));
         Assert.That(contrary.Warnings.Select(one => one.Code), Has.None.EqualTo(AnalysisFaults.MetricsTooGood.Code()));
         var flow = contrary.Patients!;
-        Assert.That((flow.Total, flow.HeldOut, flow.Used + flow.Validation), Is.EqualTo((900, 225, 675)));
+        Assert.That((flow.Total.Value, flow.HeldOut.Value), Is.EqualTo((900, 225)));
+        Assert.That(flow.Validation, Is.EqualTo(contrary.SmallCounts.Round(675 - flow.Used)));
     }
 
     [Test]

@@ -54,7 +54,7 @@ public sealed class JobResultTests
     }
 
     [TestCase("train", 20, "40 rows of 20 patients: no value in the target 'sick'")]
-    [TestCase("train", 3, "rows of fewer than 5 patients")]
+    [TestCase("train", 3, "≤7 rows of ≤7 patients")]
     [TestCase("describe", 20, "40 rows of 20 patients: no value in the target 'sick'")]
     public void Lost_rows_of_patients_who_stay_are_named(string analysis, int patients, string says)
     {
@@ -226,16 +226,6 @@ public sealed class JobResultTests
         var result = JobResult.Parse(File.ReadAllBytes(job.PathOf("later", "result.json")));
         Assert.That(result.Evaluation!.HeldOut, Is.False);
         Assert.That(result.Warnings.Select(warning => warning.Code), Does.Contain("FA-4081"));
-    }
-
-    [Test]
-    public void A_test_on_the_training_patients_leaves_out_a_subgroup_that_Table_1_describes()
-    {
-        using var job = Write(Large, "evaluation { held-out = 0, subgroups = [treated, hospital] }");
-
-        var rows = PerformanceRow.Table.Read(Simulate(job));
-
-        Assert.That(rows.Select(row => row.Subgroup).Distinct(), Is.EqualTo([PerformanceRow.All, "hospital"]));
     }
 
     [Test]

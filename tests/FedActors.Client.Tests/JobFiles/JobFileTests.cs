@@ -25,7 +25,11 @@ public sealed class JobFileTests
         var job = Read("name = small, training.algorithm = fedavg");
 
         Assert.That(job.Terms.Participation.Deadline, Is.EqualTo(TimeSpan.FromSeconds(60)));
-        var usual = new JobSettings { Privacy = new PrivacyPlan(PrivacyMode.Off) { DerivesClip = true } };
+        var usual = new JobSettings
+        {
+            Revision = new TrainKind().Revision,
+            Privacy = new PrivacyPlan(PrivacyMode.Off) { DerivesClip = true },
+        };
         var train = new TrainSettings { Target = new TargetSettings { Column = "y" } };
         Assert.That(job.Compile().Settings, Is.EqualTo(SettingsJson.Write(usual.WithOwn(train))));
     }

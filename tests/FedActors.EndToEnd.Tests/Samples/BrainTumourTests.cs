@@ -31,7 +31,7 @@ public sealed class BrainTumourTests
 
         var result = ReadJson("result.json");
         Assert.That(output, Does.Match(@"Tested: +Dice 0\.\d+ \(.* of the final model on about 25 held-out patients"));
-        Assert.That((int)result["evaluation"]!["patients"]!, Is.EqualTo(27));
+        Assert.That((int)result["evaluation"]!["patients"]!, Is.EqualTo(25));
         Assert.That((double)result["metrics"]!["dice"]!, Is.GreaterThan(0.1), "an untrained model has 0");
         Assert.That(File.ReadAllText(Path.Combine(_folder, "report.html")), Does.Not.Contain("image/png"));
         var script = $"import fedactors, train; fedactors.torch.load(train.build(), '{_folder}/model.safetensors')";

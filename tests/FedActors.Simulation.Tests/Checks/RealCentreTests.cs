@@ -48,21 +48,17 @@ public sealed class RealCentreTests
 
     // R: summary(survfit(Surv(time, status) ~ sex, subset(lung, !is.na(inst))), times = 730), for the women.
     [Test]
-    public async Task Survival_at_two_years_is_that_of_R_if_the_job_follows_the_advice_of_its_warning()
+    public async Task Survival_at_two_years_is_that_of_R_whatever_times_are_printed()
     {
         const double Survival = 0.187, Median = 426;
 
         var coarse = await RunLungAsync("times = [180, 365, 730]");
         var fine = await RunLungAsync("times = [90, 180, 270, 365, 500, 600, 730]");
-        var exact = await RunLungAsync("times = [180, 365, 730], minimum-count = 1");
 
-        Assert.That(ReadSurvival(coarse), Is.EqualTo(ReadSurvival(fine)).And.EqualTo(Survival).Within(0.03));
-        Assert.That(ReadMedian(coarse), Is.EqualTo(Median).Within(10).Percent);
-        Assert.That(coarse.Warnings.Select(one => one.Text), Has.One.Contain("minimum-count = 1 has exact curves"));
-        Assert.That(ReadSurvival(exact), Is.EqualTo(Survival).Within(0.0005));
-        Assert.That(ReadMedian(exact), Is.EqualTo(Median));
+        Assert.That(ReadSurvival(coarse), Is.EqualTo(ReadSurvival(fine)).And.EqualTo(Survival).Within(0.0005));
+        Assert.That(ReadMedian(coarse), Is.EqualTo(Median));
 
-        static double ReadSurvival(JobResult result) => result.Curves.Single(one => one.Group == "sex=2").Points[^1][1];
+        static double ReadSurvival(JobResult result) => result.Curves.First(one => one.Group == "sex=2").Points[^1][1];
 
         static double ReadMedian(JobResult result) => result.FindTable("medians")!.Rows[1].Values[0];
     }

@@ -79,8 +79,10 @@ public sealed record Advice(string Text, string Job, string Followed, Planted Pl
             Fit("binomial", "I(age > 70) ~ drug + I(age > 80)", "firth = on")),
         new("To turn the penalty off, set", Fit("binomial", "sick ~ drug", "l2 = 1"), Fit("binomial", "sick ~ drug",
             "l2 = 0")),
-        new("For another reference, write factor(", Fit("binomial", "sick ~ cut(age, c(0, 40, 70, 999))"),
-            Fit("binomial", "sick ~ factor(cut(age, c(0, 40, 70, 999)), levels = c('(40,70]', '(0,40]', '(70,999]'))")),
+        new("Join levels in the formula", Fit("binomial", "sick ~ cut(age, c(0, 40, 70, 999))", "minimum-count = 100"),
+            Fit("binomial", "sick ~ cut(age, c(0, 70, 999))", "minimum-count = 100")),
+        new("ask for minimum-count = 1", Fit("binomial", "sick ~ cut(age, c(0, 40, 70, 999))", "minimum-count = 100"),
+            Fit("binomial", "sick ~ cut(age, c(0, 40, 70, 999))", "minimum-count = 1")),
     ];
 
     private static Advice[] ListOfNoise() =>

@@ -60,7 +60,7 @@ public sealed class HospitalColumnTests
         var result =
             await Paper.RunAsync("analysis = survival, formula = \"Surv(days, died) ~ hospital\", times = [90]");
 
-        Assert.That(result.Curves.Select(curve => curve.Group), Has.Exactly(4).StartsWith("hospital="));
+        Assert.That(result.Curves.Select(curve => curve.Group).Distinct(), Has.Exactly(4).StartsWith("hospital="));
         Assert.That(result.Tests!.Value.Single().P, Is.NaN);
         Assert.That(result.Warnings.Select(warning => warning.Text), Has.Some.Contain("never meet"));
     }

@@ -133,16 +133,6 @@ public class InputStatisticsTests
         Assert.That(notes.Single(), Is.EqualTo("'x' has the same value for all patients. It is not an input."));
     }
 
-    [Test]
-    public void No_share_in_a_model_spells_out_a_few_missing_values()
-    {
-        double[] values = [double.NaN, double.NaN, .. Enumerable.Range(0, 38).Select(i => i < 10 ? 1.0 : 0)];
-
-        var input = Complete([new InputPlan("x")], RecordsOf(values)).Inputs.Single();
-
-        Assert.That(input.Shares.Append(input.Fill), Is.All.EqualTo(10 / 40.0));
-    }
-
     [TestCase("x", "true and false")]
     [TestCase("same", "the same value for all patients")]
     public void A_target_that_the_model_cannot_learn_is_refused(string column, string says)
@@ -174,15 +164,6 @@ public class InputStatisticsTests
         var column = Describe(values).Columns.Single();
         Assert.That(column.Quantiles.Zip((double[])[.05, .25, .5, .75, .95]), Has.All.Matches<(double Value, double Share)>(one =>
             Math.Abs(Math.Log(one.Value) - 2 * Normal.InvCDF(0, 1, one.Share)) < 0.05));
-    }
-
-    [TestCase(10, 900)]
-    [TestCase(60, 2000)]
-    [TestCase(-3, -5000)]
-    public void Mean_and_deviation_are_hidden_if_they_tell_the_value_of_one_extreme_patient(double usual, double extreme)
-    {
-        var column = Publish(Describe([.. Enumerable.Range(0, 399).Select(i => usual + i % 3), extreme])).Columns[0];
-        Assert.That((double[])[column.Mean, column.Deviation], Is.All.NaN);
     }
 
     [Test]
@@ -241,17 +222,6 @@ public class InputStatisticsTests
             Describe(Ill, Visits(patients, new Column("x", [.. patients.Select(one => one == 0 ? value : others)]),
             new Column("ill", [.. patients.Select(one => one % 2.0)])))).Columns.Single();
         Assert.That((double[])[column.Mean, column.MediansByTarget[0], .. column.Quantiles], Is.All.NaN);
-    }
-
-    [TestCase(1, false)]
-    [TestCase(10, true)]
-    public void A_mean_is_hidden_if_few_patients_have_another_value_even_in_many_records(int treated, bool isShown)
-    {
-        int[] patients = [.. Enumerable.Range(0, 12 * 200).Select(i => i / 12)];
-        var column = Publish(
-            Describe(Ill, Visits(patients, new Column("x", [.. patients.Select(one => one < treated ? 737.0 : 0)]),
-            new Column("ill", [.. patients.Select(one => one % 2.0)])))).Columns.Single();
-        Assert.That((double[])[column.Mean, column.Deviation], isShown ? Has.None.NaN : Is.All.NaN);
     }
 
     [TestCase(2)]

@@ -36,7 +36,7 @@ public class SeededFaultsTests
     private static readonly string[] FuzzTests =
     [
         "One_patient_changes_only_her_own_clipped_vector", "One_patient_changes_only_her_own_gradient_of_a_script",
-        "No_figure_gives_a_small_count_and_only_three_cases_end_a_job", LyingHub,
+        "Each_count_is_rounded_and_each_estimate_is_exact", LyingHub,
     ];
 
     // They hold the tests that must turn red.
