@@ -4,6 +4,7 @@ using Akka.Actor;
 using FedActors.Client.JobFiles;
 using FedActors.Core.Privacy;
 using FedActors.Core.Results;
+using FedActors.Core.Settings;
 using FedActors.Core.Steps;
 using FedActors.Data;
 using FedActors.Hospital.Records;
@@ -16,6 +17,7 @@ using FedActors.Protocol.Studies;
 using FedActors.Runtime.Hocon;
 using FedActors.Simulation.Federation;
 using FedActors.Simulation.Rehearsals;
+using FedActors.Tables.Groups;
 using FedActors.Tables.Patients;
 
 namespace FedActors.TestKit;
@@ -246,7 +248,10 @@ public sealed class SmallFederation(params string[] hospitals) : IAsyncDisposabl
         CompiledJob job, ImmutableArray<KeyValuePair<HospitalId, ITrainer>> trainers)
     {
         var hospitals = trainers.ToDictionary(pair => pair.Key, IHospitalData (pair) => new TrainerData(pair.Value));
-        var setup = new FederationSetup { Analyses = Plans.OnlyTraining };
+        // The hospitals would decline a job of another revision.
+        var limits = new Disclosure(MostRounds: 0) { Revision = JobContext.Read(job).Settings.Revision };
+        var revision = new Publication(limits, (_, result) => result);
+        var setup = new FederationSetup { Analyses = context => new Sequence(Plans.OnlyTraining(context), revision) };
         return $"{(await InProcessFederation.AnalyseAsync(job, hospitals, setup)).Weights.Hash}";
     }
 
