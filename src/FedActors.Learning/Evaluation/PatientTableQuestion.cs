@@ -2,7 +2,6 @@ using FedActors.Core.Steps;
 using FedActors.Learning.Trainers;
 using FedActors.Statistics.Describe;
 using FedActors.Statistics.Evaluation;
-using FedActors.Tables.Formulas;
 using FedActors.Tables.Groups;
 using FedActors.Tables.Inputs;
 using FedActors.Tables.Patients;

@@ -1,7 +1,6 @@
 using FedActors.Core.Settings;
 using FedActors.Core.Steps;
 using FedActors.Learning.Models;
-using FedActors.Tables.Groups;
 
 namespace FedActors.Learning.Validation;
 

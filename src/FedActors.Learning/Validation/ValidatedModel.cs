@@ -127,7 +127,7 @@ internal sealed class ValidatedModel : IValidated, IHeir
         foreach (var input in inputs.Where(input => Declare(input.Column).Values.Except(input.Words).Any()))
             result = result.Warn(AnalysisFaults.InputsChanged,
                 $"The model does not know all values of '{input.Column}'. "
-                + $"The others count as {(input.MarksMissing ? "missing" : $"'{input.Values[0]}'")}.");
+                + $"The others count as {(input.MarksMissing ? "missing" : $"'{input.Values[0]}'")}.", input.Column);
         result = result.WithTestedModel(_job.Identify(_job.ReadParameters(state.Weights).Hash));
         return result.Explain($"We tested a finished model ({NameKind()}, {_identity}) without "
             + "training it. Missing inputs were treated as in its training. If it was trained on these patients, "

@@ -31,7 +31,7 @@ internal sealed class MainContent
             result.Formula is null ? "" : $"Model: {result.Formula}.", table.Note,
         ];
         var note = string.Join(' ', notes.Where(text => text.Length > 0));
-        Table = table with { Title = RemoveQuotes(table.Title), Note = note };
+        Table = table with { Note = note };
     }
 
     public TextTable Table { get; }
@@ -51,10 +51,8 @@ internal sealed class MainContent
     {
         if (SubgroupRow.Table.IsIn(_result) || Headline.Write(_result) is not { } headline)
             return null;
-        return RemoveQuotes(headline).TrimEnd('.');
+        return headline.TrimEnd('.');
     }
-
-    private static string RemoveQuotes(string text) => text.Replace("“", "").Replace("”", "");
 
     private TextTable Choose()
     {

@@ -7,27 +7,32 @@ namespace FedActors.Reports.Papers;
 /// <summary>Rounds an estimate and its interval for readers.</summary>
 internal static class EffectText
 {
-    /// <summary>The head of a column of <see cref="Write(JobResult, JobResult.Term)"/>.</summary>
+    /// <summary>The head of a column of <see cref="Write(JobResult, JobResult.Term, string)"/>.</summary>
     public static string Name(JobResult result) => $"{ResultText.Capital(result.Ratio ?? "estimate")} (95 % CI)";
 
     /// <summary>On the scale of the terms, or as a ratio if the result has ratios.</summary>
-    public static string Write(JobResult result, JobResult.Term term) =>
-        Write(result, term.Estimate ?? double.NaN, term.Low ?? double.NaN, term.High ?? double.NaN);
+    public static string Write(JobResult result, JobResult.Term term, string opening = ResultText.PlainInterval) =>
+        Write(result, term.Estimate ?? double.NaN, term.Low ?? double.NaN, term.High ?? double.NaN, opening);
 
-    /// <inheritdoc cref="Write(JobResult, JobResult.Term)"/>
-    public static string Write(JobResult result, double estimate, double low, double high) => result.Ratio is null
-        ? ResultText.WithInterval(estimate, new Interval(low, high), value => ResultText.Estimate(value, high - low))
-        : ResultText.WithInterval(
-            Math.Exp(estimate), new Interval(Math.Exp(low), Math.Exp(high)), value => WriteRatio(value, high - low));
+    /// <inheritdoc cref="Write(JobResult, JobResult.Term, string)"/>
+    public static string Write(
+        JobResult result, double estimate, double low, double high, string opening = ResultText.PlainInterval)
+    {
+        if (result.Ratio is null)
+            return ResultText.WithInterval(
+                estimate, new Interval(low, high), value => ResultText.Estimate(value, high - low), opening);
+        var ratios = new Interval(Math.Exp(low), Math.Exp(high));
+        return ResultText.WithInterval(Math.Exp(estimate), ratios, value => WriteRatio(value, high - low), opening);
+    }
 
     /// <summary>A mean or a difference.</summary>
     /// <param name="factor">100 for percent.</param>
-    public static string WriteMean(JobResult.Term effect, double factor)
+    public static string WriteMean(JobResult.Term effect, double factor, string opening = ResultText.PlainInterval)
     {
         var interval = new Interval(effect.Low ?? double.NaN, effect.High ?? double.NaN);
         var width = factor * (interval.High - interval.Low);
         return ResultText.WithInterval(
-            effect.Estimate ?? double.NaN, interval, value => ResultText.Estimate(factor * value, width));
+            effect.Estimate ?? double.NaN, interval, value => ResultText.Estimate(factor * value, width), opening);
     }
 
     /// <summary>From a logarithm. Fieller's interval can lack an end.</summary>

@@ -56,9 +56,6 @@ public static class Headline
         result.FindRole(ResultRoles.Population) is { Length: > 0 } label ? $"Population: {label}."
         : result.Where is { } filter ? $"Only patients with {filter}." : "";
 
-    /// <summary>Puts a unit and "95 % CI" into the cell of a table.</summary>
-    internal static string Spell(string cell, string unit = "") => cell.Replace(" (", $"{unit} (95 % CI ");
-
     private static string Hedge(JobResult result) => result.SmallCounts.Minimum > 1 ? "about " : "";
 
     private static string DescribeGroups(JobResult result, PatientStatistics shown, DataStory story)
@@ -83,8 +80,9 @@ public static class Headline
         var name = result.FindRole(isInInteraction ? ResultRoles.InteractingLead : ResultRoles.Lead);
         if (result.Terms.FirstOrDefault(term => term.Name == name) is not { Low: not null } first)
             return null;
+        var effect = EffectText.Write(result, first, ResultText.NamedInterval);
         var condition = isInInteraction ? ", where the terms that interact with it are 0 or at their reference" : "";
-        return $"{ResultText.Capital(result.Ratio ?? "coefficient")} {Spell(EffectText.Write(result, first))} for "
+        return $"{ResultText.Capital(result.Ratio ?? "coefficient")} {effect} for "
             + $"“{result.Label(first.Name)}”{condition}";
     }
 
@@ -108,5 +106,6 @@ public static class Headline
     }
 
     private static string? SummariseMetrics(Metrics metrics) => metrics.ListLeading().Select(metric =>
-        $"{MetricInfo.Of(metric).Name} {Spell(PaperTables.WriteMetric(metrics, metric))}.").FirstOrDefault();
+        $"{MetricInfo.Of(metric).Name} {PaperTables.WriteMetric(metrics, metric, ResultText.NamedInterval)}.")
+        .FirstOrDefault();
 }

@@ -170,9 +170,9 @@ public static class PaperTables
         : $"{(test.ResidualDf is null ? "χ²" : "F")} = {ResultText.Short(test.Statistic, 4)}";
 
     /// <summary>A metric with its interval.</summary>
-    internal static string WriteMetric(Metrics metrics, Metric metric) =>
+    internal static string WriteMetric(Metrics metrics, Metric metric, string opening = ResultText.PlainInterval) =>
         ResultText.WithInterval(
-            metrics.Of(metric), metrics.FindInterval(metric), value => ResultText.Brief(metric, value));
+            metrics.Of(metric), metrics.FindInterval(metric), value => ResultText.Brief(metric, value), opening);
 
     internal static TextTable? WriteMetrics(JobResult result)
     {

@@ -165,7 +165,8 @@ internal sealed class ResultEffects
         if (ListDifferences().FirstOrDefault() is not ({ } level, { Estimate: not null } difference))
             return SummariseSubgroups();
         var unit = IsRisk ? " %" : $" {_result.FindRole(ResultRoles.TimeUnit)}".TrimEnd();
-        var change = Headline.Spell(WriteCell(difference), IsRisk ? " percentage points" : unit);
+        var changeUnit = IsRisk ? " percentage points" : unit;
+        var change = EffectText.WriteMean(difference, IsRisk ? 100 : 1, changeUnit + ResultText.NamedInterval);
         return $"{ResultText.Capital(MeanWithOffset)} {WriteArm(level)} vs {WriteArm(Reference)}, "
             + $"a difference of {change}";
 
@@ -180,7 +181,7 @@ internal sealed class ResultEffects
     {
         if (_subgroups.IsEmpty || _byName[SubgroupRow.All].Low is null)
             return null;
-        var effect = Headline.Spell(EffectText.Write(_result, _byName[SubgroupRow.All]));
+        var effect = EffectText.Write(_result, _byName[SubgroupRow.All], ResultText.NamedInterval);
         return $"{ResultText.Capital(_result.Ratio ?? "difference")} {effect}, {string.Join(" vs ", SubgroupArms)}";
     }
 

@@ -10,6 +10,12 @@ namespace FedActors.Reports.Wording;
 /// dash.</summary>
 public static class ResultText
 {
+    /// <summary>Opens an interval in a table, whose head names it.</summary>
+    public const string PlainInterval = " (";
+
+    /// <summary>Opens an interval in a sentence.</summary>
+    public const string NamedInterval = " (95 % CI ";
+
     public const string None = "–";
 
     /// <summary>The used patients of a result, as a phrase.</summary>
@@ -108,11 +114,13 @@ public static class ResultText
             : "";
 
     /// <summary>A value, and its interval in brackets.</summary>
-    public static string WithInterval(double value, Interval? interval, Func<double, string> write)
+    /// <param name="opening">Stands between the two. A sentence takes <see cref="NamedInterval"/>.</param>
+    public static string WithInterval(
+        double value, Interval? interval, Func<double, string> write, string opening = PlainInterval)
     {
         if (!double.IsFinite(value))
             return None;
-        return Between(interval, write) is { Length: > 0 } ends ? $"{write(value)} ({ends})" : write(value);
+        return Between(interval, write) is { Length: > 0 } ends ? $"{write(value)}{opening}{ends})" : write(value);
     }
 
     /// <summary>The width of the interval decides the digits.</summary>

@@ -1,7 +1,6 @@
 using System.Collections.Immutable;
 using FedActors.Core.Results;
 using FedActors.Core.Steps;
-using FedActors.Tables.Formulas;
 using FedActors.Tables.Faults;
 using FedActors.Tables.Groups;
 using FedActors.Tables.Inputs;
@@ -43,7 +42,7 @@ internal sealed class DescribePatients(JobInputs inputs, CountCohort cohort) : I
         if (state.Sums > 2)
             return null;
         var histograms = quantiles.ReadHistograms(ReadTotals(state, sum: 1));
-        return Ask("quartiles", quantiles.MeasureQuartiles(histograms),
+        return Ask("quartiles", TableQuantiles.MeasureQuartiles(histograms),
             records => quantiles.CountQuartiles(histograms, records));
     }
 
@@ -54,7 +53,7 @@ internal sealed class DescribePatients(JobInputs inputs, CountCohort cohort) : I
     {
         var quantiles = PlanQuantiles(state);
         var histograms = quantiles.ReadHistograms(ReadTotals(state, sum: 1));
-        var refined = quantiles.ReadQuartiles(histograms, ReadTotals(state, sum: 2));
+        var refined = TableQuantiles.ReadQuartiles(histograms, ReadTotals(state, sum: 2));
         var counts = cohort.Read(state);
         var statistics = quantiles.Describe(refined) with
         {

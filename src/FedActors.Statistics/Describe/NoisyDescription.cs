@@ -121,8 +121,9 @@ internal sealed class NoisyDescription
             .WithUnits(_columns.Select(one => KeyValuePair.Create(one.Value.Column!.Name, one.Value.Column.Unit)));
         if (table.Hidden.Count > 0)
             result = result.Warn(NoiseFaults.HiddenByNoise,
-                $"The noise hides figures of {ShortList.Of(table.Hidden)}. "
-                + "Describe fewer columns, declare narrower ranges, include more patients, or raise privacy.epsilon.");
+                $"The noise hides figures of {ShortList.Quote(table.Hidden)}. "
+                + "Describe fewer columns, declare narrower ranges, include more patients, or raise privacy.epsilon.",
+                table.Hidden);
         return NoisyEstimate.AddShares(result, table.Shown);
     }
 
@@ -183,7 +184,7 @@ internal sealed class NoisyDescription
                 AddEstimate(column.Name, level, "share", ValueRange.YesOrNo,
                     group => Measure(group, (known, noise) => NoisyEstimate.MeasureShare(known, cell, noise)));
             if (Rows.Skip(before).Any(row => row.Figures.Contains(double.NaN)))
-                Hidden.Add($"'{column.Name}'");
+                Hidden.Add(column.Name);
             AddRow(column.Name, "", "missing", group => cohort.Show(group.Columns[place][^1], group.Noise));
 
             T? Measure<T>(Group group, Func<double[], double, T> measure) where T : struct

@@ -51,7 +51,7 @@ internal sealed class TableQuantiles(TableCounts table, PatientStatistics first)
         ],
     };
 
-    public int MeasureQuartiles(List<ColumnHistogram> histograms) =>
+    public static int MeasureQuartiles(List<ColumnHistogram> histograms) =>
         histograms.SelectMany(histogram => histogram.PlanQuartiles()).Sum(line => line?.Length ?? 0);
 
     public double[] CountQuartiles(List<ColumnHistogram> histograms, Records records)
@@ -60,7 +60,7 @@ internal sealed class TableQuantiles(TableCounts table, PatientStatistics first)
         return CountEach(records, (column, line, values) => plans[column][line]?.Count(values) ?? []);
     }
 
-    public List<RefinedColumn> ReadQuartiles(List<ColumnHistogram> histograms, ImmutableArray<double> totals)
+    public static List<RefinedColumn> ReadQuartiles(List<ColumnHistogram> histograms, ImmutableArray<double> totals)
     {
         var columns = new List<RefinedColumn>();
         var at = 0;

@@ -117,7 +117,7 @@ public sealed class EvaluateSubgroups : IAnalysis
     private static JobResult Explain(JobResult result, SubgroupSums found)
     {
         foreach (var note in found.Notes)
-            result = result.Warn(EvaluationFaults.SubgroupsChanged, note);
+            result = result.Warn(EvaluationFaults.SubgroupsChanged, note.Text, note.Variables);
         result = result.Explain("Each subgroup was tested like all patients, with the same model and threshold. "
             + "The intervals have no correction for the number of subgroups.");
         return found.Own is null
@@ -184,9 +184,10 @@ public sealed class EvaluateSubgroups : IAnalysis
             var patients = totals[at..(at + variable.Levels.Length)];
             at += patients.Length;
             if (totals[UnorderedAt] > 0 && !variable.IsOfHospitals)
-                planned = planned.Add([], [], $"The test leaves out the subgroup '{variable.Name}', because a program "
+                planned = planned.Add([], [], new ChangeNote(
+                    $"The test leaves out the subgroup '{variable.Name}', because a program "
                     + "did not send its predictions and outcomes in the order of patients.csv. Do not shuffle these "
-                    + "rows.");
+                    + "rows.", [variable.Name]));
             else
                 planned = PlanLevels(planned, variable, patients);
         }
@@ -201,8 +202,9 @@ public sealed class EvaluateSubgroups : IAnalysis
         var small = variable.Levels.Where((_, place) => new SmallCounts(minimum).IsSmall(patients[place])).ToList();
         if (small.Count == 0)
             return planned.Add([.. tested], [], note: null);
-        return planned.Add([.. tested], [.. small], $"These levels of the subgroup '{variable.Name}' have fewer than "
-            + $"{minimum} tested patients, and no estimates: {ShortList.Quote(small)}. {SmallCounts.Remedies}");
+        var text = $"These levels of the subgroup '{variable.Name}' have fewer than "
+            + $"{minimum} tested patients, and no estimates: {ShortList.Quote(small)}. {SmallCounts.Remedies}";
+        return planned.Add([.. tested], [.. small], new ChangeNote(text, [variable.Name]));
     }
 
     private SubgroupQuestion Bind(State state)
@@ -221,7 +223,7 @@ public sealed class EvaluateSubgroups : IAnalysis
     [StatePart("subgroup-sums")]
     private sealed record SubgroupSums(
         ImmutableArray<ImmutableArray<TestedLevel>> Levels, ImmutableArray<ImmutableArray<string>> SmallLevels,
-        ImmutableArray<string> Notes)
+        ImmutableArray<ChangeNote> Notes)
     {
         public double[] Ranks { get; init; } = [];
 
@@ -229,7 +231,7 @@ public sealed class EvaluateSubgroups : IAnalysis
 
         public double[]? Own { get; init; }
 
-        public SubgroupSums Add(ImmutableArray<TestedLevel> levels, ImmutableArray<string> small, string? note) =>
+        public SubgroupSums Add(ImmutableArray<TestedLevel> levels, ImmutableArray<string> small, ChangeNote? note) =>
             new(Levels.Add(levels), SmallLevels.Add(small), note is null ? Notes : Notes.Add(note));
     }
 }

@@ -29,11 +29,10 @@ internal sealed class ImputationDoubts(ImputationPlan plan, CohortCounts counts,
         foreach (var text in DescribeLosses())
             result = result.Warn(ImputationFaults.NotImputed, text);
         foreach (var text in DescribeCurves().Concat(DescribeSkewness()).Concat(DescribeChains(largestShare)))
-            result = result.Warn(AnalysisFaults.AssumptionDoubtful, text);
+            result = result.Warn(AnalysisFaults.AssumptionDoubtful, text, Incomplete.Select(plan.Name));
         return result;
     }
 
-    // Only the flow of patients gives numbers, because its figures pass the cell suppression.
     private IEnumerable<string> DescribeLosses()
     {
         var losses = counts.Losses.Where(loss => loss.Patients > 0).Select(loss => loss.Rule).ToList();

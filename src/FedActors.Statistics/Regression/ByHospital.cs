@@ -8,7 +8,6 @@ using FedActors.Statistics.FormulaFits;
 using FedActors.Tables.Faults;
 using FedActors.Tables.Formulas;
 using FedActors.Tables.Groups;
-using FedActors.Tables.Patients;
 using FedActors.Tables.Questions;
 
 namespace FedActors.Statistics.Regression;

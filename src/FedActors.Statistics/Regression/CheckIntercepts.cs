@@ -56,14 +56,14 @@ public sealed class CheckIntercepts(JobContext job, Func<State, CheckedFit> fitI
         if (state.Find<WithinHospitals>() is not { } within)
             return result.Explain("Nothing has checked whether the hospital is a confounder, because the model is "
                 + "too large or has no estimates.");
-        var moved = ListMoves(fitted, within.Numbers).Where(move => move.Errors > 1)
-            .Select(move => $"'{move.Name}' by about {NumberText.Of(move.Errors, 2)}").ToList();
+        var moved = ListMoves(fitted, within.Numbers).Where(move => move.Errors > 1).ToList();
+        var moves = moved.ConvertAll(move => $"'{move.Name}' by about {NumberText.Of(move.Errors, 2)}");
         if (moved.Count == 0)
             return result;
         return result.Warn(RegressionFaults.HospitalConfounds,
             "The hospital may be a confounder. An own intercept for each "
-            + $"hospital would move {ShortList.Of(moved, MostNamed)} standard errors. To compare patients only "
-            + $"within their hospital, {advise()}.");
+            + $"hospital would move {ShortList.Of(moves, MostNamed)} standard errors. To compare patients only "
+            + $"within their hospital, {advise()}.", moved.Select(move => move.Name));
     }
 
     // Strata compare patients within their hospital already, and so does every Cox model.

@@ -120,7 +120,8 @@ public sealed class FormulaReport(FormulaModel model, FinishedFit finished, FitR
                 $"Patients have several rows, and each counts as at risk from time 0. {remedies.EntryTimes}");
         if (errors != StandardErrors.Model && RareGroup is not null)
             result = result.Warn(AnalysisFaults.FewClusters, $"A group of '{RareGroup}' has fewer than "
-                + $"{SmallCounts.EnoughForRobustErrors} patients. Robust errors can then be far too small.");
+                + $"{SmallCounts.EnoughForRobustErrors} patients. Robust errors can then be far too small.",
+                RareGroup);
         return result;
     }
 }

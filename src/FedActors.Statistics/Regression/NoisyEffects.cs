@@ -133,7 +133,7 @@ internal sealed class NoisyEffects
         result = AddOddsRatios(AddEffects(result, risks), arms, noise);
         foreach (var level in _arm.Levels.Where((_, arm) => risks[arm] is null))
             result = result.Warn(NoiseFaults.HiddenByNoise, $"The noise hides the risk of {_arm.Name} = {level}, which "
-                + $"needs about {least:#,0} patients. Include more patients, or raise privacy.epsilon.");
+                + $"needs about {least:#,0} patients. Include more patients, or raise privacy.epsilon.", _arm.Name);
         return result;
     }
 
@@ -152,7 +152,7 @@ internal sealed class NoisyEffects
             if (isShown && effects[^1] is { Low: null } or { High: null })
                 result = result.Warn(NoiseFaults.HiddenByNoise, $"The interval of the risk ratio of {_arm.Name} = "
                     + $"{level} lacks an end, because the noise could explain all events of an arm. Report the "
-                    + "difference.");
+                    + "difference.", _arm.Name);
         }
         return NoisyEstimate.AddShares(result with { Effects = [.. effects] }, shown);
 

@@ -201,7 +201,8 @@ internal sealed class NoisyRegression
         foreach (var term in Formula.Terms)
             result = Test(term, coefficients) is { } test ? result.Add(test) : result;
         if (hidden.Count > 0)
-            return result.Warn(NoiseFaults.HiddenByNoise, ExplainHidden(coefficients, hidden));
+            return result.Warn(
+                NoiseFaults.HiddenByNoise, ExplainHidden(coefficients, hidden), hidden.Select(one => one.Name));
         var values = named.ConvertAll(one => (double?)one.Estimate.Value);
         return ScoreText.AddTo(result, Model, _design, values, ListLevels, _noisy.Cohort.Job);
     }

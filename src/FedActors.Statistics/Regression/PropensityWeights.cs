@@ -102,7 +102,8 @@ internal sealed class PropensityWeights : IAnalysis
         if (unbalanced.Length > 0)
             result = result.Warn(AnalysisFaults.AssumptionDoubtful,
                 "After weighting, the arms still differ by more than "
-                + $"{Balanced} standard deviations in {ShortList.Quote(unbalanced)}. Improve the propensity model.");
+                + $"{Balanced} standard deviations in {ShortList.Quote(unbalanced)}. Improve the propensity model.",
+                unbalanced);
         if (arms.Any(arm => arm.EffectiveSize < arm.Rows / 10))
             result = result.Warn(AnalysisFaults.AssumptionDoubtful, "A few patients have most of the weight of an arm: "
                 + "its effective size is below a tenth of its rows. Consider estimand = overlap.");

@@ -185,7 +185,8 @@ internal sealed class RegressionJob
         .Warn(AnalysisFaults.EstimateMissing, "No term is left, so nothing was fitted.");
 
     private JobResult WarnOfLostTreatment(State state, JobResult result) => result.ExpectEffects().Warn(
-        AnalysisFaults.EstimateMissing, $"The result has no effects, because '{Settings.Effects}' has a small group.");
+        AnalysisFaults.EstimateMissing, $"The result has no effects, because '{Settings.Effects}' has a small group.",
+        $"{Settings.Effects}");
 
     private void SelectRows()
     {

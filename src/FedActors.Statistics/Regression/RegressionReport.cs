@@ -55,7 +55,7 @@ internal sealed class RegressionReport(RegressionJob job, State state)
         if (job.Plan.Propensity?.Outcome is not { } treatment || treatment.Columns.Intersect(columns).Any())
             return result;
         return result.Warn(AnalysisFaults.EstimateMissing, $"The rows are weighted to compare '{treatment.Name}', but "
-            + "the formula has no such term. Add it to estimate its effect.");
+            + "the formula has no such term. Add it to estimate its effect.", treatment.Name);
     }
 
     private IEnumerable<string> DescribeModel(FinishedFit finished)

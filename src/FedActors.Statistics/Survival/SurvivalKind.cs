@@ -1,6 +1,5 @@
 using FedActors.Core.Settings;
 using FedActors.Core.Steps;
-using FedActors.Tables.Groups;
 
 namespace FedActors.Statistics.Survival;
 

@@ -109,8 +109,7 @@ internal sealed class DataComparison
         result = WarnOfExposures(result, ofHospitals);
         open = open.Where(flag => !flag.Key.Kind.IsOfShares || !ofHospitals.Contains(flag.Key.Column!)).ToDictionary();
         result = ReportFindings(result, open, areChecked: false);
-        result = ListSpellings(result.MinimumCount)
-            .Aggregate(result, (soFar, advice) => soFar.Warn(CheckFaults.ColumnDoubtful, advice));
+        result = WarnOfSpellings(result);
         result = DescribeChecks().Aggregate(result, (soFar, sentence) => soFar.Explain(sentence));
         return ReportFindings(result, marked, areChecked: true);
     }
@@ -228,12 +227,17 @@ internal sealed class DataComparison
                 + $"{EventTimes.EnoughPatients} patients with each, and no small group.";
     }
 
-    private IEnumerable<string> ListSpellings(int minimumCount) =>
-        from column in Totals.ListWatched()
-        let values = column.Used.Input.Values.Where((_, level) => column.Used.Levels[level] >= minimumCount)
-        let advice = ColumnChecks.CaseAdvice(column.Name, values)
-        where advice is not null
-        select $"'{column.Name}': {advice}";
+    private JobResult WarnOfSpellings(JobResult result)
+    {
+        var minimum = result.MinimumCount;
+        foreach (var column in Totals.ListWatched())
+        {
+            var values = column.Used.Input.Values.Where((_, level) => column.Used.Levels[level] >= minimum);
+            if (ColumnChecks.CaseAdvice(column.Name, values) is { } advice)
+                result = result.Warn(CheckFaults.ColumnDoubtful, $"'{column.Name}': {advice}", column.Name);
+        }
+        return result;
+    }
 
     // A hospital's part of the first of the two sums.
     private sealed record OwnMoments(PatientSample Sample, List<NumberProfile?> Profiles, double[] Numbers);

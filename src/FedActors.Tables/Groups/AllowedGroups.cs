@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using FedActors.Core.Steps;
+using FedActors.Tables.Formulas;
 using FedActors.Tables.Inputs;
 
 namespace FedActors.Tables.Groups;
@@ -35,5 +36,5 @@ public sealed record AllowedGroups(ShortForm Form, long Excluded, long Cohort, l
     public ImmutableArray<JoinedValues> Joined { get; init; } = [];
 
     /// <summary>What was joined or left out, and why.</summary>
-    public ImmutableArray<string> Notes { get; init; } = [];
+    public ImmutableArray<ChangeNote> Notes { get; init; } = [];
 }

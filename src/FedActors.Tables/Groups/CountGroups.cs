@@ -73,7 +73,7 @@ public sealed class CountGroups(JobInputs inputs) : IAnalysis
         if (state.Find<AllowedGroups>() is not { } allowed)
             return AddFilter(inputs.Job, result);
         foreach (var note in allowed.Notes)
-            result = result.Warn(AnalysisFaults.InputsChanged, note);
+            result = result.Warn(AnalysisFaults.InputsChanged, note.Text, note.Variables);
         return FindCohort(state).Finish(state, result).AddJoined(allowed.Joined);
     }
 

@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
 using FedActors.Core.Results;
-using FedActors.Tables.Formulas;
 
 namespace FedActors.Tables.Groups;
 

@@ -24,7 +24,7 @@ public sealed class ShortFormRule(JobInputs counted, GroupSizes sizes)
     public const int EnoughMissing = 10;
 
     private readonly SmallCounts _small = new(counted.Job.MinimumCount);
-    private readonly List<string> _notes = [];
+    private readonly List<ChangeNote> _notes = [];
     private readonly List<JoinedValues> _joined = [];
 
     private int Minimum => _small.Minimum;
@@ -126,7 +126,8 @@ public sealed class ShortFormRule(JobInputs counted, GroupSizes sizes)
         if (column.Input is not { MarksMissing: true, IgnoresMarker: false } input
             || !_small.IsSmall(column.Missing + unknown))
             return column;
-        _notes.Add($"Fewer than {Minimum} patients lack '{input.Column}'. So the model no longer marks them.");
+        _notes.Add(new ChangeNote(
+            $"Fewer than {Minimum} patients lack '{input.Column}'. So the model no longer marks them.", [input.Column]));
         return column with { Input = input with { IgnoresMarker = true } };
     }
 
@@ -180,7 +181,7 @@ public sealed class ShortFormRule(JobInputs counted, GroupSizes sizes)
             return form;
         if (!plans.IsEmpty)
             return form with { Inputs = plans };
-        _notes.Add("No input is left, so the model predicts the same for all patients. Choose other inputs.");
+        _notes.Add(new("No input is left, so the model predicts the same for all patients. Choose other inputs.", []));
         return form with { Inputs = [CreatePlaceholder(sizes.Inputs[0].Input)] };
     }
 
@@ -194,7 +195,7 @@ public sealed class ShortFormRule(JobInputs counted, GroupSizes sizes)
         Note(column, ChangeNotes.DescribeLeftOut(ChangeNotes.Model, ReadVariable(column).Name) + remark);
 
     private void Note(ColumnSizes column, string consequence) =>
-        _notes.Add($"{DescribeSmall(column)} {consequence} {SmallCounts.Remedies}");
+        _notes.Add(new($"{DescribeSmall(column)} {consequence} {SmallCounts.Remedies}", [column.Input.Column]));
 
     private string DescribeSmall(ColumnSizes column)
     {

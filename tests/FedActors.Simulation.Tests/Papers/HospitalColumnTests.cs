@@ -130,7 +130,8 @@ public sealed class HospitalColumnTests
     [Category("Slow")]
     public async Task A_regression_with_noise_estimates_each_hospital_that_the_filter_keeps(string where)
     {
-        const string Many = "SELECT hospital, sick FROM 'ward.csv', range(20)";
+        // The noise is new in each run. So many patients keep it far below the tolerance.
+        const string Many = "SELECT hospital, sick FROM 'ward.csv', range(100)";
         var job = $"{Logistic}, formula = \"sick ~ hospital\", where = \"{where}\"";
 
         var noisy = await Paper.RunAsync($"{job}, {Noise}", Many);

@@ -1,7 +1,6 @@
 using FedActors.Core.Results;
 using FedActors.Reports.Papers;
 using FedActors.Statistics.Effects;
-using FedActors.Statistics.Fits;
 using FedActors.Statistics.Regression;
 using FedActors.Tables.Faults;
 

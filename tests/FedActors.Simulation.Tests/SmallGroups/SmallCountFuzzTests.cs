@@ -1,5 +1,4 @@
 using System.Diagnostics;
-using FedActors.Core.Results;
 using FedActors.Learning;
 using FedActors.Simulation.Tests.Neighbours;
 using FedActors.Statistics.Regression;
