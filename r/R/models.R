@@ -13,8 +13,11 @@ BIC.fa_result <- function(object, ...) {
 }
 
 logLik.fa_result <- function(object, ...) {
-  structure(read_fit(object, "logLikelihood"), df = read_fit(object, "parameters"), nobs = nobs(object),
-            class = "logLik")
+  value <- structure(read_fit(object, "logLikelihood"), df = read_fit(object, "parameters"), nobs = nobs(object),
+                     class = "logLik")
+  # A Cox model's nobs is its rounded count of events, which would give a wrong BIC.
+  if (isTRUE(abs(stats::BIC(value) - read_fit(object, "bic")) > 1e-6)) attr(value, "nobs") <- NA_real_
+  value
 }
 
 deviance.fa_result <- function(object, ...) read_fit(object, "deviance")

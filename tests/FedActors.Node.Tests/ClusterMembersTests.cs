@@ -72,7 +72,7 @@ public sealed class ClusterMembersTests : IAsyncDisposable
     public async Task An_unlisted_hospital_is_told_what_is_missing_and_joins_when_it_is_listed()
     {
         _federation.WriteJob();
-        var hub = await StartHub("hospitals = [berlin]");
+        await StartHub("hospitals = [berlin]");
         var paris = await _federation.StartHospital("paris", Member());
 
         Assert.That(async () => (await paris.Health.CheckAsync(default)).Select(fault => fault.Code),
@@ -81,7 +81,7 @@ public sealed class ClusterMembersTests : IAsyncDisposable
             .ExamineAsync(_federation.Office.PathOf("paris", "node.conf"));
         Assert.That(findings.Single(finding => finding.Check == "access to the hub").Code, Is.EqualTo("FA-7173"));
 
-        await hub.DisposeAsync();
+        await _federation.StopAsync("hub");
         await StartHub("hospitals = [berlin, paris]");
         await ClusterMember.IsUp(paris);
     }

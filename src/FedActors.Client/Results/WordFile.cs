@@ -181,21 +181,23 @@ public sealed class WordFile
         const int Letter = 88, Padding = 260;
         var columns = table.Head.Select((head, k) => table.Rows.Select(row => row[k]).Append(head).ToList()).ToList();
         var least = columns.ConvertAll(cells => Padding + Letter * cells.Max(MeasureUnbroken));
-        // In a table that is too wide, figures must break anyway. The names of the rows must not.
+        // In a table that is too wide, an interval may break, but no number or word.
         if (least.Sum() > TextWidth)
-            least[0] = Math.Max(least[0], least.Sum() / 4);
+            least = columns.ConvertAll(cells => Padding + Letter * cells.Max(MeasureLongestWord));
         var wanted = columns.Zip(least, (cells, own) => 2 * Padding + Letter * cells.Max(cell => cell.Length) - own);
         var room = Math.Max(0, TextWidth - least.Sum());
         var widths = least.Zip(wanted, (own, more) => own + (double)room * more / wanted.Sum()).ToList();
         return [.. widths.Select(width => (int)(width * TextWidth / widths.Sum()))];
     }
 
-    // Letters are wider than digits.
     private static int MeasureUnbroken(string cell)
     {
         var isFigure = !cell.Replace(" to ", "").Any(char.IsLetter);
-        return isFigure ? cell.Length : Join(cell).Split(' ', '-').Max(word => word.Length) * 9 / 8;
+        return isFigure ? cell.Length : MeasureLongestWord(cell);
     }
+
+    // Letters are wider than digits.
+    private static int MeasureLongestWord(string cell) => Join(cell).Split(' ', '-').Max(word => word.Length) * 9 / 8;
 
     // Signs stay on their number's line.
     private static string Join(string text) => Passage.Clean(text)

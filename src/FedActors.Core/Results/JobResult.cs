@@ -245,6 +245,12 @@ public sealed record JobResult(string Job, string Analysis, ImmutableArray<strin
         /// <summary>The columns or terms that the warning is about; null if it lists none.</summary>
         public ImmutableArray<string>? Columns { get; init; }
 
+        public bool Equals(Warning? other) =>
+            other is not null && (Code, Text) == (other.Code, other.Text)
+            && (Columns ?? []).SequenceEqual(other.Columns ?? []);
+
+        public override int GetHashCode() => HashCode.Combine(Code, Text);
+
         public override string ToString() => $"{Code}: {Text}";
     }
 }

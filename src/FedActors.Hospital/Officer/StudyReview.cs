@@ -262,8 +262,9 @@ public sealed record StudyReview(
         var warnings = new List<string>();
         if (ExplainAccess() is { } beyond)
             warnings.Add(beyond);
-        if (Patients < Asked.Plan.MinimumCount && Level > AccessLevel.Private)
-            warnings.Add("This hospital has fewer patients than the study's minimum-count. "
+        var enough = Math.Max(Asked.Plan.MinimumCount, StudyPlan.UsualMinimumCount);
+        if (Patients < enough && Level > AccessLevel.Private)
+            warnings.Add($"This hospital has fewer than {enough} patients. "
                 + "Any figure that is its own then describes single patients.");
         warnings.AddRange(Incidents.Select(incident => incident.Summarise()));
         warnings.AddRange(Unknown.Select(DescribeUnknown));

@@ -24,13 +24,13 @@ internal sealed class HospitalCheck(NodePlan plan, HospitalRole hospital, ActorS
             faults.Add(Unreachable("The node has not reached the hub yet."));
         else if (now - heard > LongestSilence)
             faults.Add(Unreachable($"The last contact with the hub was {TimeText.Ago(heard, now)}."));
+        else if (hospital.ConnectionTrouble is not null)
+            faults.Add(Unreachable("The node cannot reach the hub's leader."));
         else if (WaitsTooLongForWitnesses())
             faults.Add(new Fault(HospitalFaults.WitnessesUnheard,
                 "The hub has not shown this node the heads of its records, so the node answers no job.", "",
                 "Ask the hub's operator whether this hospital is suspended, and whether the hub can write its "
                     + "database."));
-        if (hospital.ConnectionTrouble is { } cause)
-            faults.Add(cause with { What = $"This hospital cannot reach the hub's leader. {cause.What}" });
         // The fault's own text is about a hub.
         if (await DatabaseProbe.FindFaultAsync(hospital.Database, system, cancel) is { } trouble)
             faults.Add(new Fault(
@@ -63,6 +63,10 @@ internal sealed class HospitalCheck(NodePlan plan, HospitalRole hospital, ActorS
         return clock.GetElapsedTime(_unheardSince.Value) > LongestSilence;
     }
 
-    private static Fault Unreachable(string what) => new(
-        RuntimeFaults.HubUnreachable, what, "", "The node keeps trying. Its log shows why the hub does not answer.");
+    private Fault Unreachable(string what)
+    {
+        if (hospital.ConnectionTrouble is { } cause)
+            return cause with { What = $"{what} {cause.What}" };
+        return new Fault(RuntimeFaults.HubUnreachable, what, "", "The node keeps trying. Read its log.");
+    }
 }

@@ -27,11 +27,11 @@ internal sealed class MainContent
         string[] notes =
         [
             // The table of a trained model tells of other patients than those who have trained it.
-            Headline.NamePopulation(result), result.Model is null ? Headline.CountPatients(result) : "",
+            result.Model is null ? Headline.CountPatients(result) : "",
             result.Formula is null ? "" : $"Model: {result.Formula}.", table.Note,
         ];
         var note = string.Join(' ', notes.Where(text => text.Length > 0));
-        Table = table with { Note = note };
+        Table = table with { Title = AddPopulation(table.Title), Note = note };
     }
 
     public TextTable Table { get; }
@@ -51,8 +51,12 @@ internal sealed class MainContent
     {
         if (SubgroupRow.Table.IsIn(_result) || Headline.Write(_result) is not { } headline)
             return null;
-        return headline.TrimEnd('.');
+        return AddPopulation(headline.TrimEnd('.'));
     }
+
+    // Otherwise the figure of a subset would read like that of all patients.
+    private string AddPopulation(string text) =>
+        Headline.NamePopulation(_result) is { Length: > 0 } population ? $"{text}. {population.TrimEnd('.')}" : text;
 
     private TextTable Choose()
     {

@@ -267,7 +267,7 @@ public static class PaperTables
         if (table is null)
             return null;
         var sizes = ArmSizeRow.Table.Read(result)
-            .Select(arm => $"{arm.EffectiveSize:#,0} of {result.WriteCount(arm.Rows)} {arm.Group}");
+            .Select(arm => $"{result.WriteCount(arm.EffectiveSize)} of {result.WriteCount(arm.Rows)} {arm.Group}");
         return table with
         {
             Note = "Means, and standardised mean differences (SMD) of treated minus untreated. The effective size is "

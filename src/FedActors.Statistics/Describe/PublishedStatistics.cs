@@ -57,7 +57,6 @@ public static class PublishedStatistics
         var counts = new ColumnCounts(statistics, column, small);
         var known = Round(column.Known, small);
         var mean = PublishCentre(column.Mean, All);
-        var deviation = column.IsBinary ? TableCounts.FindDeviation(mean * (1 - mean), known) : column.Deviation;
         var words = column.Words.Select(word => new WordCount(
             word.Word, Round(word.Patients, small), [.. word.ByTarget.Select(count => Round(count, small))]));
         return column with
@@ -65,7 +64,7 @@ public static class PublishedStatistics
             Known = known,
             Missing = Round(column.Missing, small),
             Mean = mean,
-            Deviation = counts.PublishEstimate(All, deviation),
+            Deviation = counts.PublishEstimate(All, column.Deviation),
             Quantiles = [.. column.Quantiles.Select(quantile => counts.PublishEstimate(All, quantile))],
             MediansByTarget = [.. column.MediansByTarget.Select(PublishCentre)],
             Words = [.. words],

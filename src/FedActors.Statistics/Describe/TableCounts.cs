@@ -77,7 +77,7 @@ public sealed class TableCounts(IEnumerable<InputPlan> inputs, InputPlan? by)
         MomentSums.Sum(column.ListMeans(records), centre: 0);
 
     // The deviation of a sample divides by n - 1.
-    internal static double FindDeviation(double variance, long count) =>
+    private static double FindDeviation(double variance, long count) =>
         Math.Sqrt(variance) * Math.Sqrt(count / Math.Max(1.0, count - 1));
 
     private int Measure(TableColumn column) =>

@@ -40,7 +40,7 @@ internal sealed class LabelEvaluator(ImmutableArray<string> names) : RiskEvaluat
         var ranked = ListRanked(ranks);
         if (ranked.Count == 0)
             return result;
-        var rows = names.Select((name, k) => ReadLabel(name, tally, k, ranks[k]));
+        var rows = names.Select((name, k) => ReadLabel(name, tally, k, ranks[k], result.SmallCounts));
         return result.WithMetrics(ReadMetrics(tally, ranks))
             .Add(LabelRow.Table.Write(rows))
             .Explain($"The macro AUROC is the mean over the {ranked.Count} of {_labels} labels that some test patients "
@@ -53,10 +53,10 @@ internal sealed class LabelEvaluator(ImmutableArray<string> names) : RiskEvaluat
     private static List<int> ListRanked(Ranks[] ranks) =>
         [.. Enumerable.Range(0, ranks.Length).Where(k => double.IsFinite(ranks[k].Auroc))];
 
-    private static LabelRow ReadLabel(string name, Tally tally, int label, Ranks ranks)
+    private static LabelRow ReadLabel(string name, Tally tally, int label, Ranks ranks, SmallCounts small)
     {
         var smallerGroup = CountRarer(tally, label);
-        if (smallerGroup == 0)
+        if (smallerGroup == 0 || small.IsSmall(smallerGroup))
             return new LabelRow(name, double.NaN, double.NaN, double.NaN, double.NaN, double.NaN);
         var at = OfLabels + 3 * label;
         var influence = RatioSums.Read(tally, at);

@@ -136,11 +136,11 @@ internal sealed class ImputationPlan
             {
                 Consequence = $"So job.{Key} neither imputes '{value.Name}', nor predicts from it.",
             };
-            // Nobody is left out for her stratum.
-            if (Model.Formula.Strata.Any(stratum => stratum.Name == value.Name))
-                selection.Count(grouping);
-            else
+            // Only a level of the model itself loses its patients: no stratum, auxiliary column or joined level.
+            if (Model.Formula.Terms.SelectMany(term => term.Variables).Any(one => one.Name == value.Name))
                 selection.CountPredictor(grouping, Changes);
+            else
+                selection.Count(grouping);
         }
         selection.Further = new FurtherCounts(
             Targets.Length, records => [.. Targets.Select(target => target.Evaluate(records).Count(double.IsNaN))]);

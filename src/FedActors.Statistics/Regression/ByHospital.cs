@@ -74,8 +74,8 @@ internal sealed class ByHospital(FormulaFit main, int patientsPerCoefficient) : 
         if (!omitted.IsEmpty)
             result = result.Warn(AnalysisFaults.EstimateMissing, "The table by hospital omits "
                 + $"{ShortList.Quote(omitted)}. The hospitals without an own estimate together hold a group of fewer "
-                + $"than {Small.Minimum} patients, which the other estimates would reveal. {SmallCounts.Remedies}",
-                omitted);
+                + $"than {Small.Minimum} patients, which the other estimates would reveal. The job's where can leave "
+                + $"out a tiny hospital. {SmallCounts.Remedies}", omitted);
         return WarnOfMissing(result, single)
             .Add(HospitalEstimateRow.Table.Write(single))
             .Add(HeterogeneityRow.Table.Write(pooled))

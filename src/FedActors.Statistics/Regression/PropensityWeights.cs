@@ -89,8 +89,13 @@ internal sealed class PropensityWeights : IAnalysis
         ArmSums[] arms = [.. totals.Chunk(totals.Length / 2).Select(numbers => new ArmSums(numbers))];
         var columns = design.Columns.Index().Where(column => column.Item.Term is not null).ToList();
         var rows = columns.ConvertAll(column => Compare(column.Item.Name, arms[0], arms[1], column.Index));
-        var sizes = arms.Zip([ArmSizeRow.Untreated, ArmSizeRow.Treated],
-            (arm, name) => new ArmSizeRow(name, result.SmallCounts.Round(arm.Rows), arm.EffectiveSize));
+        var sizes = arms.Zip([ArmSizeRow.Untreated, ArmSizeRow.Treated], (arm, name) =>
+        {
+            var count = result.SmallCounts.Round(arm.Rows);
+            // With equal weights, the effective size is the count itself.
+            var hasEqualWeights = Math.Abs(arm.EffectiveSize - arm.Rows) < 1e-6;
+            return new ArmSizeRow(name, count, hasEqualWeights ? count : arm.EffectiveSize);
+        });
         result = result.Add(BalanceRow.Table.Write([.. rows, hospitals.Publish()]))
             .Add(ArmSizeRow.Table.Write(sizes))
             .Explain($"Propensity scores came from the logistic regression {_model.Formula.Text}. Rows were weighted "

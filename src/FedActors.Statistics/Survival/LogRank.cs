@@ -52,7 +52,15 @@ internal sealed class LogRank(SurvivalJob survival) : IAnalysis
                     + "It compares patients within a hospital or stratum, and some groups never meet there.");
             rows.AddRange(groups.Select(group => new LogRankRow(
                 survival.NameGroup(group), survival.NameCause(cause), small.Round(patients[group]),
-                small.Round(observed[group]), small.Screen(expected[group], patients[group]))));
+                small.Round(observed[group]), PublishExpected(group))));
+
+            // A group that meets no other expects exactly its own events. That is a count, and no estimate.
+            double PublishExpected(int group)
+            {
+                if (totals[2 * Groups + PackedUpper.Locate(Groups, group, group)] == 0)
+                    return small.Round(expected[group]);
+                return small.Screen(expected[group], patients[group]);
+            }
         }
         var strata = string.Join(" and ", survival.Formula.Strata.Select(one => one.Name).Prepend("hospital"));
         result = result.Add(LogRankRow.Table.Write(rows))

@@ -94,8 +94,8 @@ internal sealed class SurvivalJob
             var groups = search.Read(state);
             result = new CurveReport(this, groups).AddTo(result);
             if (Groups > 1)
-                result = result.Explain("The curves pool the hospitals. Nothing has checked whether the hospital is a "
-                    + "confounder of their differences.");
+                result = result.Explain("Nothing has checked whether the hospital is a confounder of the curves' "
+                    + "differences.");
             return means?.AddTo(result, groups) ?? result;
         }
     }

@@ -88,11 +88,16 @@ public sealed class Labels(DataDictionary dictionary)
         return isUnclear ? NameGroup(value, level) : word;
     }
 
-    /// <summary>Such as "Death", or "Status: dead".</summary>
-    public string NameEvent(Expression value) =>
-        value is { Kind: ValueKind.Category, Levels: [_, _] } && NameLevel(value, 1) is not ("yes" or "1")
-            ? NameGroup(value, 1)
-            : NameWithUnit(value);
+    /// <summary>Such as "Death", "Not “Death”", or "Status: dead".</summary>
+    public string NameEvent(Expression value)
+    {
+        // R's idiom for a reverse Kaplan-Meier curve, or for a column that marks censoring.
+        if (value is { Levels: [_, _], Columns: [var only] } && ExpressionText.Unwrap(value.Name) == $"1 - {only}")
+            return $"Not “{Name(only)}”";
+        if (value is { Kind: ValueKind.Category, Levels: [_, _] } && NameLevel(value, 1) is not ("yes" or "1"))
+            return NameGroup(value, 1);
+        return NameWithUnit(value);
+    }
 
     /// <summary>A follow-up that is cut at some time keeps the name of its column.</summary>
     public string NameTime(Expression time) => NameWithUnit(

@@ -25,7 +25,8 @@ internal sealed class FormulaRule(CohortCounts counts, int minimum)
         var finding = ChangeNotes.DescribeSmall(grouping, small, minimum);
         if (grouping.Role == GroupRole.Outcome)
             throw SmallGroupRule.RefuseOutcome(finding, $"job.{grouping.Key}", minimum);
-        if (grouping.Role == GroupRole.Levels)
+        // If all levels are small, the term goes, because no patient would be left.
+        if (grouping.Role == GroupRole.Levels && small.Length < counts.ListLevels(grouping.Variables[0]).Length)
             return LeaveOutLevels(changes, grouping.Variables[0], small, finding);
 
         var place = ChangeNotes.NamePlace(grouping.Key);

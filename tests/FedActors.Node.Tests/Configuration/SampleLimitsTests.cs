@@ -50,7 +50,8 @@ public sealed class SampleLimitsTests
         if (File.Exists(Path.Combine(folder, "study.conf")))
         {
             var plan = StudyFile.Read(Path.Combine(folder, "study.conf"));
-            return StudyAccess.Derive(plan, StudyFile.Check(plan, AnalysisCatalog.BuiltIn), leastCount: 5).Level;
+            var planned = StudyFile.Check(plan, AnalysisCatalog.BuiltIn);
+            return StudyAccess.Derive(plan, planned, StudyAccess.UsualLeastCount).Level;
         }
         // The notebook writes its study in Python, with the section explore.
         if (!File.Exists(Path.Combine(folder, "job.conf")))

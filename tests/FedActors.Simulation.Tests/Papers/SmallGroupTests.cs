@@ -2,6 +2,7 @@ using FedActors.Core.Results;
 using FedActors.Reports.Papers;
 using FedActors.Statistics.Effects;
 using FedActors.Statistics.Regression;
+using FedActors.Statistics.Survival;
 using FedActors.Tables.Faults;
 
 namespace FedActors.Simulation.Tests.Papers;
@@ -59,6 +60,35 @@ public sealed class SmallGroupTests
         Assert.That(ListChanges(changed).Single(), Does.EndWith(SmallCounts.Remedies));
         Assert.That(changed.Score, Is.Not.Null);
         AssertEqual(changed.Terms, written.Terms);
+    }
+
+    [Test]
+    public async Task An_imputation_loses_no_patient_for_a_small_level_that_the_formula_has_joined()
+    {
+        var result = await Paper.RunAsync($"{Logistic}, formula = \"sick ~ I(kind == 'w') + x\", mice.m = 2", Planted);
+
+        Assert.That(result.Patients!.Used, Is.EqualTo(600));
+    }
+
+    [Test]
+    public async Task A_category_whose_levels_are_all_small_loses_its_term()
+    {
+        const string Tiny = "SELECT range % 4 AS hospital, range * 7 % 31 AS age, range * 5 % 13 AS sbp, "
+            + "chr(97 + (range // 4)::INT) AS kind FROM range(40)";
+
+        var result = await Paper.RunAsync($"{Regression} = gaussian, formula = \"sbp ~ age + kind\"", Tiny);
+
+        Assert.That(result.Formula, Is.EqualTo("sbp ~ age"));
+        Assert.That(result.Patients!.Used, Is.EqualTo(40));
+    }
+
+    [Test]
+    public async Task A_group_that_meets_no_other_shows_no_true_count_as_its_expected_events()
+    {
+        var result = await Paper.RunAsync("analysis = survival, formula = \"Surv(days, died) ~ hospital\"", Planted);
+
+        var rows = LogRankRow.Table.Read(result).ToList();
+        Assert.That(rows.Select(row => row.Expected), Is.Not.Empty.And.EqualTo(rows.Select(row => row.Observed.Value)));
     }
 
     [TestCase($"{Regression} = cox, formula = \"Surv(days, died) ~ age + strata(kind)\"", Planted)]
