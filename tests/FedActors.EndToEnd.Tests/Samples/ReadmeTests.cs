@@ -43,7 +43,7 @@ public sealed class ReadmeTests
 
     [Test]
     [Category(Needs.Programs)]
-    public void The_python_example_of_the_front_page_runs_as_written_and_gives_the_coefficients_of_R()
+    public void The_python_example_of_the_front_page_runs_as_written_and_gives_the_odds_ratios_of_R()
     {
         Needs.RequireProgram(Needs.Python, "python3-venv");
         var blocks = File.ReadAllText(Path.Combine(Checkout.Root, "README.md")).Split("```");
@@ -66,7 +66,7 @@ public sealed class ReadmeTests
             var (exit, output, error) = shell.Wait();
 
             Assert.That(exit, Is.Zero, error);
-            Assert.That(output, Does.Match(@"mean_radius +1\.057").And.Match(@"mean_texture +0\.218"));
+            Assert.That(output, Does.Contain("2.88 (2.36 to 3.51)").And.Contain("1.24 (1.16 to 1.34)"));
         }
         finally
         {
