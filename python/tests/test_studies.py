@@ -115,7 +115,7 @@ class SimulationTests(unittest.TestCase):
 
         self.assertRegex(printed.getvalue(), rf"AUROC +{names['auroc']:.3f} \(")
         tested = names["fit"].json["evaluation"]["patients"]
-        self.assertRegex(printed.getvalue(), rf"Tested patients \(held out\) +{tested:,}")
+        self.assertRegex(printed.getvalue(), rf"Tested patients \(held out\) +about {tested:,}")
         self.assertTrue(names["fit"].model_card.exists())
         for result in names["fit"], names["own"]:
             rows = result.tables["comparison"].set_index("model")

@@ -110,7 +110,7 @@ public sealed partial class NodeHealthTests : IAsyncDisposable
         Assert.That(status, Is.EqualTo(HttpStatusCode.ServiceUnavailable));
         Assert.That(reasons, Does.Match("^FA-7101: The node has not reached the hub yet[^\n]+\nFA-6026: [^\n]+\n$"));
         File.WriteAllText(heard, "");
-        Assert.That((await Get(at, "readyz")).Text, Does.StartWith("FA-6026: "));
+        Assert.That((await Get(at, "readyz")).Text, Does.Contain("FA-6026: ").And.Not.Contain("not reached the hub"));
         File.SetLastWriteTimeUtc(heard, DateTime.UtcNow.AddMinutes(-5.5));
         Assert.That((await Get(at, "readyz")).Text,
             Does.StartWith("FA-7101: The last contact with the hub was 5 min ago."));
