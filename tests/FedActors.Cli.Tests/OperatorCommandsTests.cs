@@ -194,7 +194,7 @@ public sealed class OperatorCommandsTests
     }
 
     private const string Round = """
-        data: {"kind":"job-waiting","document":{"job":"a","waiting":true,"reason":""},"text":"a round"}
+        data: {"kind":"job-waiting","document":{"job":"a","waiting":true,"reason":"a round"}}
 
 
         """;
