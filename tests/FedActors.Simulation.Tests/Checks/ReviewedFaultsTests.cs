@@ -59,7 +59,8 @@ public sealed class ReviewedFaultsTests
     {
         var result = await RunAsync("troubles/cases/curve-beyond-follow-up/job.conf");
 
-        Assert.That(result.Curves.Select(curve => (curve.Group, curve.Points[^1][0])),
+        var curves = result.Curves.Where(curve => curve.Name == "survival");
+        Assert.That(curves.Select(curve => (curve.Group, curve.Points[^1][0])),
             Is.EqualTo([("implant=old", 60.0), ("implant=new", 24.0)]));
         Assert.That(result.Warnings.Select(one => $"{one}"), Has.One.Contain("implant=new has no point from time 60"));
     }
