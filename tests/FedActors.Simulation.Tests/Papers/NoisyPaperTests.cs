@@ -93,7 +93,9 @@ public sealed class NoisyPaperTests
         foreach (var statistic in (string[])["mean", "deviation"])
             Assert.That(ReadTable(table, "age", statistic),
                 Is.EqualTo(ReadTable(exactTable, "age", statistic)).Within(0.02));
-        foreach (var (point, exact) in curves.Curves[1].Points.Zip(exactCurves.Curves[1].Points))
+        var noisyCurve = curves.Curves[1];
+        var exactCurve = exactCurves.Curves.Single(one => one.Name == "survival" && one.Group == noisyCurve.Group);
+        foreach (var (point, exact) in noisyCurve.Points.Zip(exactCurve.Points))
             Assert.That(point[..3], Is.EqualTo(exact[..3]).Within(2e-4));
     }
 
