@@ -90,6 +90,9 @@ internal static partial class SmallCountFuzzer
         // No sum counts the events of a small level, so they are hidden even if it has none.
         if (name.Split('/') is ["performance", .., "events"] && double.IsNaN(shown) && truth == 0)
             return true;
+        // With equal weights, the effective size is a count.
+        if (name.Split('/') is ["weights", _, "effectiveSize"] && double.IsInteger(truth))
+            return shown.Equals(Round(truth));
         if (Count().IsMatch(name))
             return shown == used || shown.Equals(Round(isKnown ? truth : shown));
         if (name.Split('/') is ["patients", var column, _, "share", var line])
