@@ -93,6 +93,9 @@ internal static partial class SmallCountFuzzer
         // With equal weights, the effective size is a count.
         if (name.Split('/') is ["weights", _, "effectiveSize"] && double.IsInteger(truth))
             return shown.Equals(Round(truth));
+        // Within its own stratum, a hospital expects its own count of events.
+        if (Regex.IsMatch(name, "^log-rank/hospital=.*/expected$") && !double.IsNaN(shown))
+            return shown == Round(truth);
         if (Count().IsMatch(name))
             return shown == used || shown.Equals(Round(isKnown ? truth : shown));
         if (name.Split('/') is ["patients", var column, _, "share", var line])
