@@ -161,8 +161,8 @@ public abstract class ModelForm(Formula formula)
     /// <summary>Adds the table <c>fit</c>, and the model's own tests.</summary>
     public virtual JobResult AddStatistics(JobResult result, FinishedFit finished)
     {
-        var table = StatisticRow.Fit.Write(ListStatistics(finished));
-        return table.Rows.IsEmpty ? result : result.Add(table);
+        var rows = ListStatistics(finished).ToList();
+        return rows.Count == 0 ? result : result.Add(StatisticRow.Fit.Write(rows));
     }
 
     /// <summary>The rows of the table <c>fit</c>.</summary>
