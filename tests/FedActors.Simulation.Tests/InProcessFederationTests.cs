@@ -101,7 +101,7 @@ public sealed class InProcessFederationTests
         new() { Every = 2, Metric = "log-loss", MinimumPatients = 13 };
 
     private static SmallJob Perceptron =>
-        Plans.Small().WithModel(model => model with { Kind = ModelKind.Mlp, Hidden = [5] });
+        Plans.Small().WithModel(model => model with { Kind = ModelKind.Mlp, Hidden = [5], Activation = Activation.Relu });
 
     [Test]
     public async Task All_hospitals_evaluate_the_model_with_which_a_round_begins([Values] bool masks)
@@ -300,8 +300,12 @@ public sealed class InProcessFederationTests
     }
 
     // Scales the values so that single precision overflows.
-    private static PatientTable InAnotherUnit(PatientTable patients) => new(
-        patients.FeatureNames, [.. patients.Values.ToArray().Select(value => 1e60 * value)], patients.Labels.ToArray());
+    // The sums of a layer overflow.
+    private static PatientTable InAnotherUnit(PatientTable patients)
+    {
+        var values = patients.Values.ToArray().Select(value => Math.CopySign(double.MaxValue, value));
+        return new PatientTable(patients.FeatureNames, [.. values], patients.Labels.ToArray());
+    }
 
     // Copies the outcome into the last feature.
     private static PatientTable Separate(PatientTable patients)

@@ -146,7 +146,7 @@ public sealed partial class MiceTests
     }
 
     [Test]
-    public async Task The_patterns_of_a_real_cohort_cost_only_the_patients_of_the_rare_ones()
+    public async Task The_patterns_of_a_real_cohort_cost_no_patient()
     {
         // As in R's pbc, a block lacks several laboratory values, and 10 patients have a pattern of their own.
         const string Query = "SELECT hospital, days, event, if(n <= 106 OR n IN (201, 202), NULL, base) AS copper, "
@@ -157,8 +157,8 @@ public sealed partial class MiceTests
         var result = await RunAsync("family = cox, mice { m = 2, maxit = 1 }, "
             + "formula = \"Surv(days, event) ~ log(copper) + chol + log(trig) + protime + platelet\"", Query);
 
-        Assert.That(result.Patients!.Used, Is.EqualTo(Patients - 10));
-        Assert.That(ImputedRow.Table.Read(result), Has.Exactly(4).Items);
+        Assert.That(result.Patients!.Used, Is.EqualTo(Patients));
+        Assert.That(ImputedRow.Table.Read(result), Has.Exactly(5).Items);
     }
 
     private static Task<JobResult> RunAsync(string keys, string query = All) => Paper.RunTextAsync(

@@ -33,7 +33,8 @@ public sealed class DpAutoAccuracyTests
     [Category(Needs.SharedData)]
     public async Task The_strokes_reach_their_AUROC_and_keep_their_mean_risk(double epsilon, double least)
     {
-        var federation = Open("stroke", SharedFolder.Path("data/ist"), epsilon, "inputs=[\"*\"]");
+        var federation = Open("stroke", SharedFolder.Path("data/ist"), epsilon, "inputs=[\"*\"]",
+            "privacy.minimum-survivor-share=0.9", "training.algorithm=dp-auto", "training.rounds=20");
 
         var runs = await TrainAsync(federation);
 
