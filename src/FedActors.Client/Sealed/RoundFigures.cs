@@ -29,7 +29,6 @@ public static class RoundFigures
             Dropped = [.. round.Dropped.Select(letters.Reveal)],
             ByHospitals = FindEvaluation(record) is { } test ? ParseDetails(test) : null,
             Tested = DescribeEvaluation(record),
-            Records = record.TotalWeight,
             WeightsSha256 = record.Model == default ? null : $"{record.Model}",
         };
     }

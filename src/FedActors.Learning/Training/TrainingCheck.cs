@@ -129,7 +129,7 @@ public static class TrainingCheck
         var counted = rounds.Where(round => round.Dropped.IsEmpty).Max(round => (long?)round.TotalWeight);
         return cap >= UsualCap && counted > cap && counted < 0.99 * job.Patients
             ? new Fault(TrainingFaults.WeightCapped,
-                $"No round counted more than {counted:#,0} of the job's {job.Patients:#,0} patients. Probably a "
+                $"No round counted all of the job's {job.Patients:#,0} patients. Probably a "
                     + $"hospital has more than {cap:#,0} patients, and counts for only this many. The model then "
                     + "differs from that of pooled data.", "job.secure-aggregation.weight-cap",
                 "Submit the job under another name, with ring-bits = 64 and a weight-cap above the largest hospital.")

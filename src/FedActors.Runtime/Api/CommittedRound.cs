@@ -45,8 +45,6 @@ public sealed record CommittedRound : HubReply
     /// <summary>The main one of these metrics in words, with the model that was tested.</summary>
     public string? Tested { get; init; }
 
-    public long? Records { get; init; }
-
     /// <summary>The hash of the model after the round; null if the job has none.</summary>
     public string? WeightsSha256 { get; init; }
 
@@ -66,7 +64,6 @@ public sealed record CommittedRound : HubReply
         Failed = 0,
         ByHospitals = null,
         Tested = null,
-        Records = null,
         WeightsSha256 = null,
     };
 }

@@ -45,7 +45,6 @@ public static class RoundText
             $"Out:      {(round.Dropped.IsEmpty ? "none" : dropped)}",
             round.Step is null ? "" : $"Loss:     {loss}",
             Lead("Tested:   ", round.Tested ?? ""),
-            Lead("Records:  ", $"{round.Records}"),
             $"Up:       {round.BytesUp} bytes",
             $"Down:     {round.BytesDown} bytes",
             $"Took:     {WriteDuration(round)}",

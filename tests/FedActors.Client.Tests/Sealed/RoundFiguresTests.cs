@@ -16,7 +16,7 @@ public sealed class RoundFiguresTests
         [
             Record(3) with
             {
-                Loss = 4.25, Failed = 1, Iteration = 2,
+                Loss = 4.25, Failed = 1, Iteration = 2, TotalWeight = 1813,
                 Figures = [new RoundFigure(RoundFigure.ByHospitals, "AUROC", 0.8125, """{"auroc":0.8125,"n":60}""")],
             },
         ]);
@@ -39,6 +39,7 @@ public sealed class RoundFiguresTests
         Assert.That(RoundText.WriteLine(round), Does.Contain("training failed at 1 of 2 hospitals")
             .And.Not.Contain("4.25").And.Contain("AUROC 0.8125 of the model of training round 1"));
         Assert.That(round.ByHospitals!.Value.GetProperty("auroc").GetDouble(), Is.EqualTo(0.8125));
+        Assert.That($"{RoundText.WritePage(round)} {round.ToJson()}", Does.Not.Contain("1813"), "an exact count");
     }
 
     [Test]

@@ -96,6 +96,7 @@ public sealed class TrainingCheckTests
         };
         Assert.That(TrainingCheck.ListWarnings(plan, [round]).SingleOrDefault()?.Number,
             Is.EqualTo(warns ? TrainingFaults.WeightCapped : null));
+        Assert.That(TrainingCheck.ListWarnings(plan, [round]).Select(fault => fault.What), Has.None.Contain(" 6,000"));
     }
 
     [Test]
