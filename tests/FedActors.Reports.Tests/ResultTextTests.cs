@@ -1,4 +1,5 @@
 using CsCheck;
+using FedActors.Core.Results;
 using FedActors.Reports.Wording;
 using FedActors.Statistics.Evaluation;
 
@@ -6,6 +7,23 @@ namespace FedActors.Reports.Tests;
 
 public sealed class ResultTextTests
 {
+    [TestCase(5, 1812, 0, "1,812")]
+    [TestCase(5, 1811, 1, "about 1,810")]
+    [TestCase(5, 1810, 2, "about 1,810")]
+    [TestCase(1, 1810, 2, "1,812")]
+    public void A_rounded_total_never_looks_like_an_exact_one(int minimum, int used, int heldOut, string text)
+    {
+        var small = new SmallCounts(minimum);
+        var total = heldOut == 0 ? PublishedCount.Unrounded(used) : small.Round(used + heldOut);
+        var result = new JobResult("job", "train", [])
+        {
+            MinimumCount = minimum,
+            Patients = new PatientCounts(total, used, small.Round(heldOut), Events: null, []),
+        };
+
+        Assert.That(result.WriteTotal(), Is.EqualTo(text));
+    }
+
     [Test]
     public void The_mean_of_figures_is_the_mean_of_each()
     {

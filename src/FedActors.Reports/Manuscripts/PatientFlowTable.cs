@@ -30,17 +30,17 @@ internal static class PatientFlowTable
     private static IEnumerable<string[]> ListSteps(JobResult result)
     {
         var counts = result.Patients!;
-        yield return Count("In the hospitals’ data", counts.Total);
+        yield return Count("In the hospitals’ data", result.WriteTotal());
         foreach (var (reason, patients) in counts.LeftOut)
-            yield return Count($"Left out: {NameReason(result, reason)}", patients);
+            yield return Count($"Left out: {NameReason(result, reason)}", result.WriteRounded(patients));
         if (counts.HeldOut != 0)
-            yield return Count("Held out for the test", counts.HeldOut);
+            yield return Count("Held out for the test", result.WriteRounded(counts.HeldOut));
         if (counts.Validation is { } validation)
-            yield return Count("Set aside for validation", validation);
-        yield return Count("Analysed", counts.Used);
+            yield return Count("Set aside for validation", result.WriteRounded(validation));
+        yield return Count("Analysed", result.WriteCount(counts.Used));
 
-        string[] Count(string step, double patients) =>
-            [$"  {step}{(counts.Noise is null ? "" : " (with noise)")}", result.WriteCount(patients)];
+        string[] Count(string step, string patients) =>
+            [$"  {step}{(counts.Noise is null ? "" : " (with noise)")}", patients];
     }
 
     private static string NameReason(JobResult result, string reason)

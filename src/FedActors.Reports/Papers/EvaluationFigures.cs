@@ -89,7 +89,8 @@ internal static class EvaluationFigures
         var y = Axis.Between("Without the event", 0, 1, isShare: true);
         const string Caption = "Kaplan-Meier curves of the patients in thirds by their predicted risk. Equal risks "
             + "stay in one group. The further the lines are apart, the better the model tells high risk from low risk.";
-        return new Chart("risk-groups", Caption, x, y, [.. groups.Select(group => group.Trace(x.To))])
+        var lines = groups.Select(group => group.Trace(x.To));
+        return new Chart("risk-groups", result.ExplainCounts(Caption), x, y, [.. lines])
         {
             AtRisk = [.. groups.Select(group => new RiskLine(group.Style, time => group.WriteAtRisk(result, time)))],
         };

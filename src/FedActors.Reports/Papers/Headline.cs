@@ -32,7 +32,7 @@ public static class Headline
         var hasOutcome = result.Description is null && result.Patients?.Events?.Value >= 0;
         var outcome = SurvivalPoint.Incidence.ListGroups(result).Any() ? "an event of any cause" : "the outcome";
         var events =
-            hasOutcome ? $", {Hedge(result)}{ResultText.Count(result.Patients!.Events)} with {outcome}" : "";
+            hasOutcome ? $", {result.WriteRounded(result.Patients!.Events!.Value)} with {outcome}" : "";
         var hospitals = ResultText.Plural(result.CountHospitals(), "hospital");
         return $"{ResultText.Capital(ResultText.NamePatients(result))} of {hospitals}{events}.";
     }
@@ -56,8 +56,6 @@ public static class Headline
         result.FindRole(ResultRoles.Population) is { Length: > 0 } label ? $"Population: {label}."
         : result.Where is { } filter ? $"Only patients with {filter}." : "";
 
-    private static string Hedge(JobResult result) => result.SmallCounts.Minimum > 1 ? "about " : "";
-
     private static string DescribeGroups(JobResult result, PatientStatistics shown, DataStory story)
     {
         if (shown.Groups.IsEmpty || (shown.Positives is not null && shown.Groups.Any(one => one.Patients < 0)))
@@ -66,8 +64,8 @@ public static class Headline
         if (shown.Positives is not { } positives)
             return $", in {shown.Groups.Length} groups by “{target}”";
         var negatives = shown.Groups[0].Patients;
-        var cases = Hedge(result) + ResultText.Count(positives);
-        var others = ResultText.Count(negatives);
+        var cases = result.WriteRounded(positives);
+        var others = result.WriteRounded(negatives);
         var share = ResultText.Percent((double)positives / (positives + negatives));
         if (story.Plural.Length > 0)
             return $": {cases} {story.Plural} ({share}) and {others} others";

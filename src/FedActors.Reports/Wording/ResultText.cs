@@ -30,6 +30,17 @@ public static class ResultText
     public static string WriteCount(this JobResult result, double count) =>
         result.SmallCounts.Minimum > 1 ? result.SmallCounts.Write(count) : Count(count);
 
+    /// <summary>As <see cref="WriteCount"/>, with "about" if the count is rounded. For a sentence, and for a count
+    /// that stands beside an exact one.</summary>
+    public static string WriteRounded(this JobResult result, double count) =>
+        result.SmallCounts.Minimum > 1 && count > 0 ? $"about {Count(count)}" : result.WriteCount(count);
+
+    /// <summary>All patients of the hospitals' data. That count is exact only if the job has used them all.</summary>
+    public static string WriteTotal(this JobResult result) =>
+        result.Patients is { HeldOut.Value: 0, Validation: null, LeftOut.IsEmpty: true }
+            ? result.WriteCount(result.Patients.Total)
+            : result.WriteRounded(result.Patients!.Total);
+
     /// <summary>The patients of the hospitals' test, with "about" if their count is noisy or rounded.</summary>
     public static string WriteTested(this JobResult result)
     {
