@@ -32,7 +32,7 @@ internal sealed class HubExchange(HubEndpoint hub, LeaderCall call)
     public static async IAsyncEnumerable<OperatorReply> AskAsync(
         OperatorRequest request, HubEndpoint hub, [EnumeratorCancellation] CancellationToken cancel)
     {
-        // The hub knows a signed study or job by its hash.
+        // The hub knows a signed study or job by its hash. KnownEnds keeps a repeated submission from undoing an abort.
         var isIdempotent = !OperatorPalette.Find(request).IsChange
             || request is OperatorRequest.ProposeStudy or OperatorRequest.SubmitJob;
         var rounds = new HashSet<string>();

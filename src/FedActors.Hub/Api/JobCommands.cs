@@ -17,6 +17,7 @@ public static class JobCommands
         var submit = new SchedulerProtocol.Submit(signed, PeerText.Safe(request.FilePath))
         {
             WithWeights = request.WithWeights,
+            KnownEnds = request.KnownEnds,
         };
         var accepted = await hub.AskAsync<SchedulerProtocol.CommandAccepted>(submit, cancel);
         var awaitsWeights = request.WithWeights && (await hub.JobAsync(accepted.Job, cancel)).Job.AwaitsWeights;
@@ -123,6 +124,7 @@ public static class JobCommands
             Refused = job.Job.Fault?.Number.IsRefusal() == true,
             Fault = FindFault(job) is { } fault ? FailureReply.Reason.From(fault) : null,
             SubmittedAt = job.Job.SubmittedAt,
+            Ends = job.Job.CountEnds(),
             Rounds = job.Job.Signed.Outline.Rounds,
             Exact = job.Job.Signed.Outline.IsExact,
             Committed = job.Progress?.Committed,

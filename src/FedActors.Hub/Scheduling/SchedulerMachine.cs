@@ -346,7 +346,7 @@ public sealed class SchedulerMachine(HubContext hub) : StateMachine
             return;
         }
         var known = State.Find(submitted.Job);
-        switch (State.DecideSubmit(submitted))
+        switch (State.DecideSubmit(submitted, submit.KnownEnds))
         {
             case Decision<SchedulerEvent>.Rejected rejected:
                 Refuse(sender, new Fault(HubFaults.JobNameTaken, rejected.Reason, submit.Where,

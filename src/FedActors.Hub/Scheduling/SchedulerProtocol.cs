@@ -31,6 +31,9 @@ public static class SchedulerProtocol
     {
         /// <summary>Whether the author has the weights that the job names, and uploads them next.</summary>
         public bool WithWeights { get; init; }
+
+        /// <summary>How often the job had ended when its author decided to submit it; null if unknown.</summary>
+        public int? KnownEnds { get; init; }
     }
 
     /// <summary>Anyone → scheduler. Answered by <see cref="Studies"/>, once the hospitals were asked.</summary>

@@ -53,6 +53,9 @@ public sealed record ScheduledJob(
     /// <summary>How far the job came before it ended; null if it has not ended, or if it did not run.</summary>
     public JobProgress? Progress { get; init; }
 
+    /// <summary>How often the job has ended.</summary>
+    public int CountEnds() => Stage.IsOver() || WantsNewestModel ? Repeats + 1 : Repeats;
+
     /// <summary>FA-8129 unless the job waits for its start weights; else null.</summary>
     public Fault? CheckUpload() => AwaitsWeights ? null : new Fault(JobFaults.WeightsNotAwaited,
         $"Job '{Name}' does not wait for start weights.", "",
@@ -107,16 +110,16 @@ public sealed record SchedulerState
 
     /// <summary>
     /// Accepts a new job. If the same job is submitted again, a failed or aborted job continues. A job that waits,
-    /// runs or is done does not change.
+    /// runs or is done does not change. Neither does one whose last end the author did not know of.
     /// </summary>
-    public Decision<SchedulerEvent> DecideSubmit(SchedulerEvent.JobSubmitted submitted)
+    public Decision<SchedulerEvent> DecideSubmit(SchedulerEvent.JobSubmitted submitted, int? knownEnds = null)
     {
         var (_, job, signed) = submitted;
         if (Find(job) is not { } known)
             return Decision<SchedulerEvent>.Accept(submitted);
         if (!known.Signed.ToHeader().IsSameAs(signed.ToHeader()))
             return Decision<SchedulerEvent>.Reject($"There is a job '{job}' already, with other settings.");
-        if (known.Stage is not (JobStage.Failed or JobStage.Aborted))
+        if (known.Stage is not (JobStage.Failed or JobStage.Aborted) || knownEnds < known.CountEnds())
             return Decision<SchedulerEvent>.Accept();
         if (!known.Signers.IsEmpty && !known.Signed.Outline.HasNoise && known.Fault?.Number != SumFaults.EndedBySum)
             return Decision<SchedulerEvent>.Reject(

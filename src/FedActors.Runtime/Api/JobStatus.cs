@@ -29,6 +29,9 @@ public record JobStatus : HubReply
 
     public required DateTimeOffset SubmittedAt { get; init; }
 
+    /// <summary>How often the job has ended. A failed or aborted job can resume, and end again.</summary>
+    public int Ends { get; init; }
+
     /// <summary>The most rounds of training.</summary>
     public required int? Rounds { get; init; }
 

@@ -12,6 +12,23 @@ public sealed class SchedulerStateTests
     private static readonly DateTimeOffset Now = new(2026, 11, 24, 12, 0, 0, TimeSpan.Zero);
 
     [Test]
+    public void A_retried_submission_never_undoes_an_abort_that_came_after_it()
+    {
+        var submitted = new SchedulerEvent.JobSubmitted(Now, "a", Sign("text of a"));
+        var scheduler = SchedulerState.Empty;
+        for (var turn = 0; turn < 3; turn++)
+        {
+            var known = scheduler.Find("a")?.CountEnds() ?? 0;
+            scheduler = Then(scheduler, state => state.DecideSubmit(submitted, known));
+            Assert.That(scheduler.Find("a")!.Stage, Is.EqualTo(JobStage.Waiting));
+
+            scheduler = Then(scheduler, End("a", JobStage.Aborted, "why"));
+
+            Assert.That(Events(scheduler.DecideSubmit(submitted, known)), Is.Empty);
+        }
+    }
+
+    [Test]
     public void Jobs_keep_the_order_in_which_they_came_and_end_in_any_order()
     {
         var scheduler = With(Submit("a"), Submit("b"), End("b", JobStage.Done, ""));
