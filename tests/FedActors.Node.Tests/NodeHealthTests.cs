@@ -104,7 +104,7 @@ public sealed partial class NodeHealthTests : IAsyncDisposable
         _federation.WritePolicy("bonn", hasLedger: false);
         await _federation.StartHospital("bonn", $"{SmallFederation.PrivacySection}\n{Management(out var port)}");
         var at = Locate(port);
-        var heard = _federation.Office.PathOf("bonn", "state", HubConnection.HeardMark);
+        var heard = _federation.Office.PathOf("bonn", "state", HubContact.HeardMark);
 
         var (status, reasons) = await Get(at, "readyz");
         Assert.That(status, Is.EqualTo(HttpStatusCode.ServiceUnavailable));

@@ -7,7 +7,6 @@ using FedActors.Protocol.Machines;
 using FedActors.Protocol.Numerics;
 using FedActors.Runtime.Actors;
 using FedActors.Runtime.Faults;
-using FedActors.Runtime.Storage;
 using FedActors.Runtime.Transport;
 
 namespace FedActors.Hospital.Connection;
@@ -25,8 +24,8 @@ public sealed class HubConnection(HubConnection.ConnectionSettings settings, IAc
     public sealed record ConnectionSettings(
         HospitalId Hospital, SiteKey Key, Func<Roster> Roster, IHubClient Hub, IRandomSource Random, TimeProvider Clock)
     {
-        /// <summary>A file whose time of change says when the hub last answered; null if nobody asks for it.</summary>
-        public string? Mark { get; init; }
+        /// <summary>Learns whether the hub answers; null if nobody asks for that.</summary>
+        public HubContact? Contact { get; init; }
 
         /// <summary>Fetches and accepts the hub's members file. It throws <see cref="FaultException"/> if it cannot.
         /// </summary>
@@ -37,13 +36,7 @@ public sealed class HubConnection(HubConnection.ConnectionSettings settings, IAc
 
         /// <summary>Receives the hub's time whenever the hub answers, also if the clocks differ.</summary>
         public Action<DateTimeOffset> HearTime { get; init; } = _ => { };
-
-        /// <summary>Receives <see cref="ConnectionMachine.Trouble"/> after each input.</summary>
-        public Action<Fault?> ReportTrouble { get; init; } = _ => { };
     }
-
-    /// <summary>The name of that file in a hospital's data folder.</summary>
-    public const string HeardMark = "hub-heard";
 
     private readonly CancellationTokenSource _stopped = new();
     private readonly Backlog _backlog = new(settings.Clock);
@@ -69,7 +62,7 @@ public sealed class HubConnection(HubConnection.ConnectionSettings settings, IAc
         if (message is MembersWatch.Changed)
             message = new ConnectionMachine.MembersChanged();
         base.OnReceive(message);
-        settings.ReportTrouble(((ConnectionMachine)Machine).Trouble);
+        settings.Contact?.MarkTrouble(((ConnectionMachine)Machine).Trouble);
     }
 
     protected override void CarryOut(Effect effect)
@@ -93,7 +86,7 @@ public sealed class HubConnection(HubConnection.ConnectionSettings settings, IAc
                 settings.HearTime(hub.At);
                 break;
             case ConnectionMachine.MarkHeard heard:
-                MarkHeard(heard.At);
+                settings.Contact?.MarkHeard(heard.At);
                 break;
             default:
                 base.CarryOut(effect);
@@ -114,20 +107,4 @@ public sealed class HubConnection(HubConnection.ConnectionSettings settings, IAc
 
     private ConnectionMachine.Fetched EndFetch(ConnectionMachine.FetchMembers fetch, string? failure) =>
         new(fetch.Waiting with { Uptime = Uptime }, failure);
-
-    // Nothing can connect to a hospital to ask for its health, so a monitor can look at this file.
-    private void MarkHeard(DateTimeOffset at)
-    {
-        if (settings.Mark is not { } file)
-            return;
-        try
-        {
-            PrivateFile.Make(file);
-            File.SetLastWriteTimeUtc(file, at.UtcDateTime);
-        }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
-        {
-            // The file's old time then says that something is wrong.
-        }
-    }
 }

@@ -19,8 +19,6 @@ namespace FedActors.Hospital.Consoles;
 public sealed class HospitalConsole(IRunningHospital hospital, TimeProvider clock, ILogger<HospitalConsole> log)
     : IConsole
 {
-    private static readonly TimeSpan LongestSilence = TimeSpan.FromMinutes(1);
-
     private readonly KeptResults _results = new(hospital.Started.Data);
 
     public string Site => hospital.Identity.Name;
@@ -31,7 +29,7 @@ public sealed class HospitalConsole(IRunningHospital hospital, TimeProvider cloc
         new("Privacy budget", "budget"), new("Health", "health"),
     ];
 
-    public string? Alarm => clock.GetUtcNow() - hospital.HeardAt <= LongestSilence
+    public string? Alarm => hospital.Contact.FindFault(clock.GetUtcNow()) is null
         ? null
         : "The hub is unreachable, so no new study arrives. Your decisions still count at once.";
 
@@ -240,7 +238,7 @@ public sealed class HospitalConsole(IRunningHospital hospital, TimeProvider cloc
     {
         var findings = doctor ? await hospital.ExamineAsync() : null;
         var faults = await hospital.CheckHealthAsync(visit.Cancel);
-        var model = new HealthPage.Model(faults, hospital.Identity, hospital.HeardAt, findings);
+        var model = new HealthPage.Model(faults, hospital.Identity, hospital.Contact.HeardAt, findings);
         return visit.Show<HealthPage>("Health", model);
     }
 }

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using FedActors.Data;
+using FedActors.Hospital.Connection;
 using FedActors.Hospital.Records;
 using FedActors.Hospital.Sessions;
 using FedActors.Hospital.Setup;
@@ -25,8 +26,8 @@ public interface IRunningHospital
     /// <summary>What the check of each dataset found at the node's start.</summary>
     ImmutableArray<CheckedDataset> Datasets { get; }
 
-    /// <summary>When the hub was last heard; null if it never was.</summary>
-    DateTimeOffset? HeardAt { get; }
+    /// <summary>Whether the hub answers.</summary>
+    HubContact Contact { get; }
 
     /// <summary>Checks all rows of these datasets now.</summary>
     Task<ImmutableArray<CheckedDataset>> CheckDatasetsAsync(HospitalNode node);

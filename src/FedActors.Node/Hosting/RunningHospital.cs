@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using FedActors.Data;
+using FedActors.Hospital.Connection;
 using FedActors.Hospital.Consoles;
 using FedActors.Hospital.Records;
 using FedActors.Hospital.Sessions;
@@ -27,7 +28,7 @@ internal sealed class RunningHospital(
 
     public ImmutableArray<CheckedDataset> Datasets => role.Datasets;
 
-    public DateTimeOffset? HeardAt => role.HeardAt;
+    public HubContact Contact => role.Contact;
 
     public async Task<ImmutableArray<CheckedDataset>> CheckDatasetsAsync(HospitalNode node)
     {

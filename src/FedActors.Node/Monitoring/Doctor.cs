@@ -325,7 +325,7 @@ public sealed class Doctor(TimeProvider clock, TrainerFactory trainers)
         if (hospital.Management is { } management)
             CheckManagement(management.Listen, management.Port!.Value, isRunning, "node.hospital");
         if (isRunning)
-            CheckLine(Path.Combine(plan.Data, HubConnection.HeardMark));
+            CheckContact(new HubContact(plan.Data));
         // Problems with the identity were already reported above.
         if (identity is null || identity.CheckCertificate(clock.GetUtcNow()) is not null)
             return;
@@ -435,17 +435,12 @@ public sealed class Doctor(TimeProvider clock, TrainerFactory trainers)
         return TimeSpan.Zero;
     }
 
-    // The running node updates this file whenever it hears the hub.
-    private void CheckLine(string mark)
+    private void CheckContact(HubContact contact)
     {
-        var ago = clock.GetUtcNow() - File.GetLastWriteTimeUtc(mark);
-        if (ago < TimeSpan.FromMinutes(1))
-            Add("connection to the hub", "the node is in contact with the hub");
+        if (contact.FindFault(clock.GetUtcNow()) is { } fault)
+            Add("connection to the hub", Health.Warn, fault.What, fault.Number, fault.Fix);
         else
-            Add("connection to the hub", Health.Warn,
-                File.Exists(mark) ? $"the last contact with the hub was {ago.TotalMinutes:F0} minutes ago"
-                    : "the node has not reached the hub yet",
-                RuntimeFaults.HubUnreachable, "The node keeps trying. Its log shows why the hub does not answer.");
+            Add("connection to the hub", "the node is in contact with the hub");
     }
 
     private void CheckPrivacy(PrivacyFiles files, LoadedTrainer? patients, StudyBook? book, bool isRunning)

@@ -1,10 +1,9 @@
 using Akka.Actor;
+using FedActors.Hospital.Connection;
 using FedActors.Hospital.Faults;
 using FedActors.Node.Configuration;
 using FedActors.Node.Roles;
 using FedActors.Protocol.Faults;
-using FedActors.Runtime.Commands;
-using FedActors.Runtime.Faults;
 
 namespace FedActors.Node.Monitoring;
 
@@ -12,20 +11,13 @@ namespace FedActors.Node.Monitoring;
 internal sealed class HospitalCheck(NodePlan plan, HospitalRole hospital, ActorSystem system, TimeProvider clock)
     : FaultCheck
 {
-    // As in the doctor's check.
-    private static readonly TimeSpan LongestSilence = TimeSpan.FromMinutes(1);
-
     private long? _unheardSince;
 
     protected override async Task FindFaultsAsync(List<Fault> faults, CancellationToken cancel)
     {
         var now = clock.GetUtcNow();
-        if (hospital.HeardAt is not { } heard)
-            faults.Add(Unreachable("The node has not reached the hub yet."));
-        else if (now - heard > LongestSilence)
-            faults.Add(Unreachable($"The last contact with the hub was {TimeText.Ago(heard, now)}."));
-        else if (hospital.ConnectionTrouble is not null)
-            faults.Add(Unreachable("The node cannot reach the hub's leader."));
+        if (hospital.Contact.FindFault(now) is { } unreachable)
+            faults.Add(unreachable);
         else if (WaitsTooLongForWitnesses())
             faults.Add(new Fault(HospitalFaults.WitnessesUnheard,
                 "The hub has not shown this node the heads of its records, so the node answers no job.", "",
@@ -60,13 +52,6 @@ internal sealed class HospitalCheck(NodePlan plan, HospitalRole hospital, ActorS
         if (hospital.Keeper is not { HasHeard: false })
             return false;
         _unheardSince ??= clock.GetTimestamp();
-        return clock.GetElapsedTime(_unheardSince.Value) > LongestSilence;
-    }
-
-    private Fault Unreachable(string what)
-    {
-        if (hospital.ConnectionTrouble is { } cause)
-            return cause with { What = $"{what} {cause.What}" };
-        return new Fault(RuntimeFaults.HubUnreachable, what, "", "The node keeps trying. Read its log.");
+        return clock.GetElapsedTime(_unheardSince.Value) > HubContact.LongestSilence;
     }
 }

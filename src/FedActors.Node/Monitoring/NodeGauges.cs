@@ -82,7 +82,7 @@ internal sealed class NodeGauges(
     private void MeasureHospital(HospitalRole role)
     {
         _meter.CreateObservableGauge("fedactors.hub.contact.timestamp",
-            () => RoundDown(role.HeardAt?.ToUnixTimeSeconds() ?? 0, ContactStepSeconds), "s",
+            () => RoundDown(role.Contact.HeardAt?.ToUnixTimeSeconds() ?? 0, ContactStepSeconds), "s",
             "The minute in which the hub was last heard.");
         if (role.Privacy is not { Policy.Scope: var scope, Ledger: { } ledger })
             return;

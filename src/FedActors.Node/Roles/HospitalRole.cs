@@ -56,6 +56,7 @@ internal sealed class HospitalRole : IRole
         IHostApplicationLifetime lifetime)
     {
         _plan = plan;
+        Contact = new HubContact(plan.Data);
         Started = plan.AsHospital();
         _hospital = Started.Settings;
         _identity = identity;
@@ -93,13 +94,8 @@ internal sealed class HospitalRole : IRole
     /// <summary>What the check of each dataset found at the node's start.</summary>
     public ImmutableArray<CheckedDataset> Datasets => _patients.Loaded.Datasets;
 
-    /// <summary>When the hub was last heard; null if it never was.</summary>
-    public DateTimeOffset? HeardAt => File.Exists(HeardMark) ? File.GetLastWriteTimeUtc(HeardMark) : null;
-
-    /// <inheritdoc cref="ConnectionMachine.Trouble"/>
-    public Fault? ConnectionTrouble { get; private set; }
-
-    private string HeardMark => Path.Combine(_plan.Data, HubConnection.HeardMark);
+    /// <summary>Whether the hub answers.</summary>
+    public HubContact Contact { get; }
 
     private HospitalId Id => new(_identity.Name);
 
@@ -209,10 +205,9 @@ internal sealed class HospitalRole : IRole
         var settings = new HubConnection.ConnectionSettings(
             Id, _identity.SiteKey, () => _identity.Roster, _hub, SecureRandomSource.Instance, _clock)
         {
-            Mark = HeardMark,
+            Contact = Contact,
             HearTime = ClockWatch.Compare,
             FetchMembers = stop => FetchMembersAsync(https.Leader.ListNodes(), stop),
-            ReportTrouble = trouble => ConnectionTrouble = trouble,
             CheckExpiry = () => _identity.Members.CheckExpiry(_clock.GetUtcNow()),
         };
         return system.ActorOf(HubConnection.Props(settings, agent), "connection");
