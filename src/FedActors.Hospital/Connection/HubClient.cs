@@ -34,6 +34,7 @@ public sealed class HubClient : IHubClient
     private readonly Lock _gate = new();
     private readonly Admission _admission;
     private readonly HubProxy _proxy;
+    private readonly TimeProvider _clock;
     private (HttpClient Client, SitePublicKey HubKey) _http;
     private volatile Fault? _stranger;
 
@@ -45,6 +46,7 @@ public sealed class HubClient : IHubClient
         bool isMember = false)
     {
         _hubs = hubs;
+        _clock = clock;
         Leader = new LeaderLocator(() => hubs, ProbeAsync, clock) { AlwaysProbes = isMember };
         _proxy = new HubProxy(proxy);
         var own = new OwnCertificate(identity);
@@ -187,7 +189,8 @@ public sealed class HubClient : IHubClient
         }
     }
 
-    // Tries again until the transfer returns true, or until the hub refuses it.
+    // Tries again until the transfer returns true, or until the hub refuses it. Every new try follows a pause, so
+    // that no answer of the hub makes the hospital spin.
     private async Task RepeatAsync(Func<long> done, Func<LeaderCall, Task<bool>> transfer, CancellationToken stop)
     {
         var pause = Pause;
@@ -201,10 +204,11 @@ public sealed class HubClient : IHubClient
             }
             catch (HubException e) when (!e.IsFinal)
             {
-                pause = done() > last ? Pause : Min(2 * pause, LongestPause);
-                last = Math.Max(last, done());
-                await Task.Delay(pause, stop);
+                // The connection's messages report the trouble.
             }
+            pause = done() > last ? Pause : Min(2 * pause, LongestPause);
+            last = Math.Max(last, done());
+            await Task.Delay(pause, _clock, stop);
         }
     }
 

@@ -23,6 +23,7 @@ public sealed class FileTransferTests : ActorTest
     private readonly Office _office = new("berlin", "paris");
     private readonly HospitalFiles _files = new(Path.GetTempPath());
     private readonly List<IDisposable> _open = [];
+    private readonly CountingClock _clock = new();
     private HospitalPort? _port;
 
     [TearDown]
@@ -32,6 +33,19 @@ public sealed class FileTransferTests : ActorTest
             one.Dispose();
         await (_port?.DisposeAsync() ?? ValueTask.CompletedTask);
         _office.Dispose();
+    }
+
+    [Test]
+    public async Task An_upload_pauses_whenever_the_hub_asks_for_another_byte()
+    {
+        await Listen();
+        Expect();
+        using var half = new MemoryStream(Noise.Bytes.Span[..(Bytes / 2)].ToArray());
+        Assert.ThrowsAsync<EndOfStreamException>(() => _files.TakeAsync(Berlin, Noise.File!.Value, 0, half, default));
+
+        await SendAsync("berlin", Noise.File!.Value);
+
+        Assert.That(_clock.Timers, Is.Positive);
     }
 
     [Test]
@@ -98,7 +112,7 @@ public sealed class FileTransferTests : ActorTest
     private HubClient ClientOf(string site)
     {
         var identity = _office.Open(site);
-        var client = new HubClient(identity, [identity.HubAddress], new ProxyPlan(null, "", ""), TimeProvider.System);
+        var client = new HubClient(identity, [identity.HubAddress], new ProxyPlan(null, "", ""), _clock);
         _open.AddRange([client, identity]);
         return client;
     }
@@ -114,4 +128,15 @@ public sealed class FileTransferTests : ActorTest
     private Task SendAsync(string site, Digest name) => ClientOf(site).SendAsync(
         name, Bytes, offset =>
             new(Noise.Bytes.Span.Slice((int)offset, (int)Math.Min(1 << 16, Bytes - offset))), default);
+
+    private sealed class CountingClock : TimeProvider
+    {
+        public int Timers { get; private set; }
+
+        public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period)
+        {
+            Timers++;
+            return base.CreateTimer(callback, state, dueTime, period);
+        }
+    }
 }
