@@ -65,7 +65,7 @@ internal sealed class ReplyOpener(HubEndpoint hub)
             Committed = explanation.Committed is { } round ? RoundFigures.Complete(round, job.Letters) : null,
             FailedAttempts = [.. explanation.FailedAttempts.Select(job.Letters.Reveal)],
             DecryptedReason = job.Result?.Outcome.Fault?.ToString(),
-            Warning = JoinWarnings(explanation.Warning, job),
+            Warning = JoinWarnings(job),
         },
         JobDetails details => RevealEnd(AddModel(details, job), job),
         JobStatus status => RevealEnd(status, job),
@@ -74,7 +74,7 @@ internal sealed class ReplyOpener(HubEndpoint hub)
 
     private static JobStatus RevealEnd(JobStatus status, SealedJob job)
     {
-        status = status with { Warning = JoinWarnings(status.Warning, job) };
+        status = status with { Warning = JoinWarnings(job) };
         if (status.Fault?.ToFault() is not { } known)
             return status;
         var fault = known.Number == SumFaults.EndedBySum ? job.Result?.Outcome.Fault : job.Letters.Reveal(known);
@@ -106,10 +106,6 @@ internal sealed class ReplyOpener(HubEndpoint hub)
         return details with { Tested = tests.LastOrDefault(test => test is not null) };
     }
 
-    private static string? JoinWarnings(string? first, SealedJob job)
-    {
-        var own = job.Result?.Result?.Warnings.Select(warning => $"{warning}") ?? [];
-        var text = string.Join('\n', first is null ? own : own.Prepend(first));
-        return text.Length > 0 ? text : null;
-    }
+    private static string? JoinWarnings(SealedJob job) =>
+        job.Result?.Result?.Warnings is [_, ..] warnings ? string.Join('\n', warnings) : null;
 }

@@ -79,7 +79,7 @@ public static class JobCommands
             CommittedRounds = job.HidesRounds ? null : records.Committed.Length,
             FailedAttempts = job.HidesRounds ? null : records.Failures.Length,
             ModelRound = records.Committed.Select(round => round.Iteration).DefaultIfEmpty().Max(),
-            Warning = JobResults.FindWarning(view, job),
+            UnfinishedStart = JobResults.FindUnfinishedStart(view, job),
             Method = signed.Outline.Method,
             MinimumHospitals = signed.HasFixedHospitals ? null : signed.Job.Terms.Participation.CountLeast(),
             Privacy = signed.Outline.Privacy,

@@ -56,13 +56,11 @@ public static class JobResults
         return new SealedExport(study, job.Job.Signed, own);
     }
 
-    /// <summary>What only the hub knows against a job's result; null if there is nothing.</summary>
-    internal static string? FindWarning(SchedulerProtocol.View view, SchedulerProtocol.JobView job)
+    /// <inheritdoc cref="JobStatus.UnfinishedStart"/>
+    internal static string? FindUnfinishedStart(SchedulerProtocol.View view, SchedulerProtocol.JobView job)
     {
-        var name = job.Job.Signed.Job.Terms.EarlierJob;
-        if (view.Jobs.FirstOrDefault(one => one.Job.Name == name) is not { Stage: JobStage.Aborted or JobStage.Failed })
-            return null;
-        return $"{JobFaults.JobNotDone.Code()}: This job starts from the model of job {name}, which is not done.";
+        var earlier = view.Jobs.FirstOrDefault(one => one.Job.Name == job.Job.Signed.Job.Terms.EarlierJob);
+        return earlier is { Stage: JobStage.Aborted or JobStage.Failed } ? earlier.Job.Name : null;
     }
 
     private static ImmutableArray<ReaderBox> SelectOwn(ImmutableArray<ReaderBox> boxes, Caller caller) =>

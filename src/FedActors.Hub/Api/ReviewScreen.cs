@@ -1,4 +1,3 @@
-using System.Text.RegularExpressions;
 using FedActors.Hub.Faults;
 using FedActors.Hub.Jobs;
 using FedActors.Hub.Scheduling;
@@ -12,20 +11,16 @@ namespace FedActors.Hub.Api;
 /// ends a job early, so the number of rounds would tell what the officer may want to keep. The
 /// <see cref="OperatorHub"/> passes everything that a researcher's command reads through this screen.
 /// </summary>
-public static partial class ReviewScreen
+public static class ReviewScreen
 {
     /// <summary>The job as its researchers may see it.</summary>
     public static SchedulerProtocol.JobView Apply(SchedulerProtocol.JobView view)
     {
         if (view.Job is not { IsReviewed: true, Signers.IsEmpty: true } job)
             return view;
-        var fault = job.Fault is { } known ? known with { What = Blank(known.What), Fix = Blank(known.Fix) } : null;
-        return view with
-        {
-            Job = job with { Progress = null, Reason = Blank(job.Reason), Fault = fault },
-            Progress = null,
-            HidesRounds = true,
-        };
+        var hasBegun = (view.Progress ?? job.Progress) is not null;
+        job = HideReason(job, hasBegun) with { Progress = null };
+        return view with { Job = job, Progress = null, HidesRounds = true };
     }
 
     /// <summary>The records of a job that hides its rounds. A hospital's sealed objection stays.</summary>
@@ -39,9 +34,18 @@ public static partial class ReviewScreen
             "'job show' says where the job stands. The hub's operator can see the rounds."))
         : job;
 
-    // Any party can put a count into a reason, in any words. So no number stays, except within a name or a code.
-    private static string Blank(string text) => Number().Replace(text, "N");
-
-    [GeneratedRegex(@"(?<![\w-]|\w\.)\d+(?:[.,]\d+)*(?![\w-])")]
-    private static partial Regex Number();
+    // Any party can name a round in its reason, in any words. So only the fault's number stays. A refusal before the
+    // first round can name none, and the reason for a pause or an abort is a person's own.
+    private static ScheduledJob HideReason(ScheduledJob job, bool hasBegun)
+    {
+        const string Advice = "The hub's operator can read the reason, with 'fedactors job show'.";
+        var isOfPerson = job.Fault is null && (job.IsPaused || job.IsToEnd || job.Stage == JobStage.Aborted);
+        var isEarly = !hasBegun && job.Fault?.ExitCode is null or ExitCode.Refused or ExitCode.BadInput;
+        if (isOfPerson || isEarly || job.Reason.Length == 0)
+            return job;
+        if (job.Fault is null)
+            return job with { Reason = $"{RoundText.UnderReview} {Advice}" };
+        var fault = new Fault(job.Fault.Number, $"The job has failed. {RoundText.UnderReview}", "", Advice);
+        return job with { Reason = $"{fault}", Fault = fault };
+    }
 }

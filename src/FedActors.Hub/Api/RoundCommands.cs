@@ -80,8 +80,8 @@ internal static class RoundCommands
                 yield return RoundReport.Document(records.Committed[committed]);
             if (job.Stage.IsOver())
             {
-                var warning = JobResults.FindWarning(await hub.ViewAsync(cancel), job);
-                yield return JobCommands.Describe(job, job.Job.Reason) with { Warning = warning };
+                var start = JobResults.FindUnfinishedStart(await hub.ViewAsync(cancel), job);
+                yield return JobCommands.Describe(job, job.Job.Reason) with { UnfinishedStart = start };
                 yield break;
             }
             var open = await hub.RoundAsync(job, cancel);

@@ -32,7 +32,7 @@ public static class RoundReport
         var waits = current is null && !job.Stage.IsOver();
         return new RoundExplanation(
             job.Job.Name, JobCommands.Word(job.Stage), round, committed, current, [.. failures],
-            JobResults.FindWarning(view, job))
+            JobResults.FindUnfinishedStart(view, job))
         {
             Reason = waits ? Waiting(view, job, storage: null) : job.Job.Reason,
             Hospitals = [.. view.Hospitals.Select(NodeCommands.Describe)],

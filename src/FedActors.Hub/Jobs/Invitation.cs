@@ -84,14 +84,11 @@ public abstract record Invitation
                 ? ""
                 : $", among them {string.Join(", ", quorum.Participation.Require)}");
 
-    // A reason may have an explanation after a colon. Each explanation stands only once.
+    // Each reason stands only once.
     private static string NameAbsent(ImmutableArray<HospitalId> hospitals, Func<HospitalId, string?> absence)
     {
-        var said = new HashSet<string>();
         var absent = hospitals.Where(hospital => absence(hospital) is not null);
-        return string.Join(", ", absent.Select(hospital => $"{hospital} ({Shorten(absence(hospital)!)})"));
-
-        string Shorten(string reason) => said.Add(reason) ? reason : reason.Split(':')[0];
+        return string.Join("; ", absent.GroupBy(absence, (reason, same) => $"{string.Join(", ", same)} ({reason})"));
     }
 }
 

@@ -48,7 +48,10 @@ public record JobStatus : HubReply
     /// <summary>Whether the job is an exact fit. It stops at convergence, far below <see cref="Rounds"/>.</summary>
     public bool Exact { get; init; }
 
-    /// <summary>The result's warnings, one on each line. Null if it has none, and in a list.</summary>
+    /// <summary>The failed or aborted job from whose model this one starts. Else null, and in a list.</summary>
+    public string? UnfinishedStart { get; init; }
+
+    /// <summary>The result's warnings, one on each line. Only a researcher's own program can add them.</summary>
     public string? Warning { get; init; }
 
     [JsonIgnore]

@@ -5,11 +5,14 @@ namespace FedActors.Runtime.Api;
 
 /// <summary>The reply to <c>rounds explain</c>.</summary>
 /// <param name="Stage">As <see cref="JobStatus.Stage"/>.</param>
-/// <param name="Warning">What is wrong with the whole job; null if nothing is.</param>
+/// <param name="UnfinishedStart">As <see cref="JobStatus.UnfinishedStart"/>.</param>
 public sealed record RoundExplanation(
     string Job, string Stage, int Round, CommittedRound? Committed, OpenRound? Open,
-    ImmutableArray<FailedAttempt> FailedAttempts, string? Warning) : HubReply
+    ImmutableArray<FailedAttempt> FailedAttempts, string? UnfinishedStart) : HubReply
 {
+    /// <inheritdoc cref="JobStatus.Warning"/>
+    public string? Warning { get; init; }
+
     /// <summary>Why the job waits, whom it lacks, or how it ended. May be empty.</summary>
     public required string Reason { get; init; }
 

@@ -27,7 +27,8 @@ internal sealed class ExplanationText(RoundExplanation explanation, DateTimeOffs
         };
         var failures = onlyLast ? [.. explanation.FailedAttempts.TakeLast(1)] : explanation.FailedAttempts;
         var end = explanation.DecryptedReason is { } reason ? $"The reason: {reason}" : null;
-        return [.. state, .. Describe(failures), end, explanation.Warning];
+        var start = JobStatusText.WarnOfStart(explanation.UnfinishedStart);
+        return [.. state, .. Describe(failures), end, start, explanation.Warning];
     }
 
     private IEnumerable<string> Describe(CommittedRound round)

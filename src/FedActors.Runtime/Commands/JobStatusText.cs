@@ -1,3 +1,4 @@
+using FedActors.Protocol.Faults;
 using FedActors.Runtime.Api;
 using static FedActors.Runtime.Commands.OperatorRequest;
 
@@ -53,8 +54,13 @@ internal static class JobStatusText
             yield return $"The job keeps the model of round {job.ModelRound}.";
         if (job.Tested is { } tested)
             yield return $"Tested by the hospitals: {tested}";
+        yield return WarnOfStart(job.UnfinishedStart);
         yield return job.Warning;
     }
+
+    public static string? WarnOfStart(string? unfinished) => unfinished is null
+        ? null
+        : $"{JobFaults.JobNotDone.Code()}: This job starts from the model of job {unfinished}, which is not done.";
 
     private static string DescribeProgress(JobStatus job, DateTimeOffset now)
     {

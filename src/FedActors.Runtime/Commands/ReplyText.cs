@@ -31,7 +31,12 @@ public static class ReplyText
             DatasetListing listing => StudyText.ListLines(listing),
             StudyDetails study => StudyText.ListLines(study),
             JobDetails job => JobStatusText.ListLines(job),
-            JobStatus end => [$"Job {end.Name}: {end.Stage}, {end.Reason}", end.Warning],
+            JobStatus end =>
+            [
+                $"Job {end.Name}: {end.Stage}, {end.Reason}",
+                JobStatusText.WarnOfStart(end.UnfinishedStart),
+                end.Warning,
+            ],
             RoundExplanation round => new ExplanationText(round, now).ListLines(request is ExplainRound { Last: true }),
             HospitalStatus hospital => ConnectionText.ListLines(hospital, now),
             NodeListing listing => ConnectionText.ListLines(listing),

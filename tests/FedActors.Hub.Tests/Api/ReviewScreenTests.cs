@@ -8,15 +8,28 @@ public sealed class ReviewScreenTests
 {
     private static readonly JobProgress Progress = new(7, default, TimeSpan.FromSeconds(1));
 
-    [TestCase("Round 7, attempt 2: ward-2 refused.", "Round N, attempt N: ward-2 refused.")]
-    [TestCase("FA-8107: trial.table-1#7.2 has 1,014 entries in round 7.",
-        "FA-8107: trial.table-1#N has N entries in round N.")]
-    public void No_reason_of_a_job_under_review_has_a_count(string reason, string shown)
+    [Test]
+    public void A_job_under_review_shows_the_number_of_its_fault_and_no_text_that_can_name_a_round()
     {
-        var view = ReviewScreen.Apply(Describe(reason));
+        var failed = Describe("The seventh round failed.");
+        var waiting = failed with { Job = failed.Job with { Stage = JobStage.Waiting, Fault = null } };
 
-        Assert.That(new[] { view.Job.Reason, view.Job.Fault!.What }, Is.All.EqualTo(shown));
+        var view = ReviewScreen.Apply(failed);
+
+        string[] texts = [view.Job.Reason, $"{view.Job.Fault}", ReviewScreen.Apply(waiting).Job.Reason];
+        Assert.That(texts, Has.None.Contain("seventh"));
+        Assert.That(view.Job.Fault!.Number, Is.EqualTo(JobFaults.JobFailed));
         Assert.That(view.Progress ?? view.Job.Progress, Is.Null);
+    }
+
+    [Test]
+    public void A_job_that_has_not_begun_says_why_it_waits()
+    {
+        var job = Describe("2 are away.").Job with { Stage = JobStage.Waiting, Fault = null, Progress = null };
+
+        var view = ReviewScreen.Apply(new SchedulerProtocol.JobView(job, job.Stage));
+
+        Assert.That(view.Job.Reason, Is.EqualTo(job.Reason));
     }
 
     [Test]
@@ -37,7 +50,7 @@ public sealed class ReviewScreenTests
         {
             IsReviewed = true,
             Progress = Progress,
-            Fault = new Fault(JobFaults.JobFailed, reason, "", ""),
+            Fault = new Fault(JobFaults.JobFailed, reason, reason, reason),
         };
         return new SchedulerProtocol.JobView(job, job.Stage) { Progress = Progress };
     }

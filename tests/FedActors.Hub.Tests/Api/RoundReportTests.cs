@@ -23,6 +23,15 @@ public sealed class RoundReportTests
         new(RuntimeFaults.DiskLow, "The disk of the hub's database is full.", "", "Free it.");
 
     [Test]
+    public void The_command_writes_the_warning_about_a_start_from_an_unfinished_job()
+    {
+        var status = JobCommands.Describe(Job("second", JobStage.Done), "") with { UnfinishedStart = "first" };
+
+        Assert.That(ReplyText.Write(new OperatorRequest.WatchJob("second"), status, Now),
+            Does.Contain("FA-4085").And.Contain("first"));
+    }
+
+    [Test]
     public void A_job_that_waits_says_the_true_reason_and_the_remedy()
     {
         var (first, second) = (Job("first", JobStage.Waiting), Job("second", JobStage.Waiting));
