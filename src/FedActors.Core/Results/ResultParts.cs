@@ -25,7 +25,14 @@ public sealed record PatientCounts(
 }
 
 /// <param name="Reason"><c>where</c>, or the value that these patients lack.</param>
-public sealed record LeftOutPatients(string Reason, PublishedCount Patients);
+public sealed record LeftOutPatients(string Reason, PublishedCount Patients)
+{
+    /// <summary>The labels of the columns that the reason is about; null if they have none.</summary>
+    public string? Label { get; init; }
+
+    /// <summary>The reason for readers.</summary>
+    public string Describe() => Label is null ? Reason : $"{Reason} ({Label})";
+}
 
 /// <summary>A published table, as the file holds it. A <see cref="TableSchema{TRow}"/> writes and reads it.</summary>
 /// <param name="Name">Also names its CSV file.</param>

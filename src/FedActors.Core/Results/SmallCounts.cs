@@ -38,4 +38,8 @@ public sealed record SmallCounts(int Minimum)
     /// <summary>A rounded count for readers, such as "1,810" or "≤7".</summary>
     public string Write(double rounded) =>
         double.IsNaN(rounded) ? $"≤{LargestHidden}" : FormattableString.Invariant($"{rounded:#,0}");
+
+    /// <summary>As <see cref="Write"/>, but "about 1,810" unless counts are exact.</summary>
+    public string WriteRounded(double rounded) =>
+        Minimum > 1 && rounded > 0 ? $"about {Write(rounded)}" : Write(rounded);
 }

@@ -31,8 +31,8 @@ internal static class PatientFlowTable
     {
         var counts = result.Patients!;
         yield return Count("In the hospitals’ data", result.WriteTotal());
-        foreach (var (reason, patients) in counts.LeftOut)
-            yield return Count($"Left out: {NameReason(result, reason)}", result.WriteRounded(patients));
+        foreach (var loss in counts.LeftOut)
+            yield return Count($"Left out: {NameReason(result, loss)}", result.WriteRounded(loss.Patients));
         if (counts.HeldOut != 0)
             yield return Count("Held out for the test", result.WriteRounded(counts.HeldOut));
         if (counts.Validation is { } validation)
@@ -43,10 +43,10 @@ internal static class PatientFlowTable
             [$"  {step}{(counts.Noise is null ? "" : " (with noise)")}", patients];
     }
 
-    private static string NameReason(JobResult result, string reason)
+    private static string NameReason(JobResult result, LeftOutPatients loss)
     {
-        if (reason != "where")
-            return result.NameQuoted(reason);
+        if (loss.Reason != "where")
+            return loss.Describe();
         var population = result.FindRole(ResultRoles.Population);
         return $"not in the population “{(population.Length > 0 ? population : result.Where)}”";
     }

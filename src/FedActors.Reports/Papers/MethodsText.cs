@@ -8,7 +8,7 @@ namespace FedActors.Reports.Papers;
 public static class MethodsText
 {
     /// <summary>How the figures were computed.</summary>
-    public static string DescribeAnalysis(JobResult result) => result.NameQuoted(string.Join(' ', result.Methods));
+    public static string DescribeAnalysis(JobResult result) => string.Join(' ', result.Methods);
 
     /// <summary>Who took part, what protected the patients, and the software.</summary>
     public static string DescribeFederation(JobResult result) =>

@@ -29,10 +29,6 @@ public static partial class ResultNames
         /// <summary>An arm, by its name in the effects.</summary>
         public string NameArm(string level) => result.Labels?.GetValueOrDefault(ResultRoles.NameArm(level)) ?? level;
 
-        /// <summary>A sentence with a label for each name in single quotes.</summary>
-        public string NameQuoted(string text) => Quoted().Replace(text, match =>
-            result.Labels?.GetValueOrDefault(match.Groups[1].Value) is { } label ? $"“{label}”" : match.Value);
-
         /// <summary>Such as "180 days".</summary>
         public string NameTime(string time) => $"{time} {result.FindRole(ResultRoles.TimeUnit)}".TrimEnd();
 
@@ -46,7 +42,4 @@ public static partial class ResultNames
 
     [GeneratedRegex("(; |: )")]
     private static partial Regex Separator();
-
-    [GeneratedRegex(@"(?<!\w)'([^']+)'")]
-    private static partial Regex Quoted();
 }

@@ -33,7 +33,7 @@ public static class ResultText
     /// <summary>As <see cref="WriteCount"/>, with "about" if the count is rounded. For a sentence, and for a count
     /// that stands beside an exact one.</summary>
     public static string WriteRounded(this JobResult result, double count) =>
-        result.SmallCounts.Minimum > 1 && count > 0 ? $"about {Count(count)}" : result.WriteCount(count);
+        result.SmallCounts.Minimum > 1 ? result.SmallCounts.WriteRounded(count) : Count(count);
 
     /// <summary>All patients of the hospitals' data. That count is exact only if the job has used them all.</summary>
     public static string WriteTotal(this JobResult result) =>

@@ -54,7 +54,8 @@ internal sealed class Contrasts
             result = result.AddEffect(effect).Explain($"The contrast {name} is {sum}.");
             if (effect.Estimate is null)
                 result = result.Warn(
-                    AnalysisFaults.EstimateMissing, $"The contrast {name} needs a coefficient that has no estimate.");
+                    AnalysisFaults.EstimateMissing, $"The contrast {name} needs a coefficient that has no estimate.",
+                    parts.Select(part => part.Name));
         }
         return result;
     }

@@ -1,3 +1,5 @@
+using FedActors.Tables.Formulas;
+
 //  Marginal effects
 //      Each hospital predicts for its patients as if all were in one arm. The mean is that arm's standardised outcome.
 //      With strata(hospital), each hospital predicts with its own intercept, and adds the error of that intercept.
@@ -74,7 +76,8 @@ internal sealed class MarginalEffects(FormulaFit main, Treatment treatment, bool
             result = result.AddEffect(term);
         return ExplainOffset(treatment.AddNames(result))
             .Add(MarginalRow.Table.Write(rows))
-            .Explain($"For each value of '{treatment.Arms.Name}', we averaged the model's predictions as if all "
+            .Explain($"For each value of {Labels.Quote(treatment.Arms.Value)}, "
+                + "we averaged the model's predictions as if all "
                 + "patients had that value (standardisation). The intervals of means, differences and ratios come from "
                 + "the delta method, with the patients' other values as fixed.");
     }

@@ -73,7 +73,7 @@ internal sealed class Subdistribution(
 
     public override IEnumerable<string> Describe(Design design) =>
     [
-        $"The event is the value {status.Levels[cause]} of '{status.Name}'. The value {status.Levels[0]} means "
+        $"The event is the value {status.Levels[cause]} of {Labels.Quote(status)}. The value {status.Levels[0]} means "
             + "censored, and all other values compete. Each hospital estimated its own distribution of censoring.",
         .. base.Describe(design),
     ];

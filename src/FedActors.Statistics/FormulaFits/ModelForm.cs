@@ -147,7 +147,7 @@ public abstract class ModelForm(Formula formula)
     public virtual IEnumerable<string> Describe(Design design)
     {
         if (Survival?.Start is { } start)
-            yield return $"A row is at risk only after '{start.Name}'.";
+            yield return $"A row is at risk only after {Labels.Quote(start)}.";
         if (Formula.HasHospitalStrata && !Allows(ModelOptions.Strata))
             yield return "Each hospital has a fixed intercept of its own, which stayed at that hospital.";
     }

@@ -26,8 +26,9 @@ internal sealed class ImputationDoubts(ImputationPlan plan, CohortCounts counts,
     /// <param name="largestShare">Of a coefficient's variance, between the imputations.</param>
     public JobResult AddTo(JobResult result, double largestShare)
     {
+        var lacking = counts.Losses.Where(loss => loss.Patients > 0).SelectMany(loss => loss.Rule.Keeps.Columns);
         foreach (var text in DescribeLosses())
-            result = result.Warn(ImputationFaults.NotImputed, text);
+            result = result.Warn(ImputationFaults.NotImputed, text, lacking.Distinct());
         foreach (var text in DescribeCurves().Concat(DescribeSkewness()).Concat(DescribeChains(largestShare)))
             result = result.Warn(AnalysisFaults.AssumptionDoubtful, text, Incomplete.Select(plan.Name));
         return result;

@@ -41,7 +41,8 @@ public sealed class FormulaReport(FormulaModel model, FinishedFit finished, FitR
             return result;
         foreach (var term in model.Formula.Terms.Except(finished.Design.Columns.Select(column => column.Term)))
             result = result.Warn(
-                RegressionFaults.Aliased, $"'{term!.Name}' has no coefficient, because all patients have one value.");
+                RegressionFaults.Aliased, $"'{term!.Name}' has no coefficient, because all patients have one value.",
+                term.Name);
         result = WarnOfRows(WarnOfExposures(result));
         foreach (var doubt in model.Form.ListDoubts(finished))
             result = result.Warn(AnalysisFaults.AssumptionDoubtful, doubt);

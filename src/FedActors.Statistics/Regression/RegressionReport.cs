@@ -66,7 +66,7 @@ internal sealed class RegressionReport(RegressionJob job, State state)
         foreach (var sentence in form.Describe(_design).Concat(Model.DescribeTerms(_counts.ListLevels)))
             yield return sentence;
         if (job.Plan.Weights is { } weights)
-            yield return $"Rows had the {EnumText.Of(Model.Weights)} weights '{weights.Name}'.";
+            yield return $"Rows had the {EnumText.Of(Model.Weights)} weights {Labels.Quote(weights)}.";
     }
 
     private FitRemedies ListRemedies(FinishedFit finished)

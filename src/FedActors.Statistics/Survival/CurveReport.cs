@@ -166,7 +166,8 @@ internal sealed class CurveReport
         if (shown == _times.Length || (_survival.Grid is null && shown > 0))
             return result;
         return result.Warn(AnalysisFaults.EstimateMissing, $"The curve of {Name(curve)} has no point from time "
-            + $"{NumberText.Of(_times[shown])} on. None of its patients was observed for so long.");
+            + $"{NumberText.Of(_times[shown])} on. None of its patients was observed for so long.",
+            _survival.ListTerms());
     }
 
     private JobResult WarnOfSmallGroups(JobResult result, List<int> present)
@@ -175,7 +176,8 @@ internal sealed class CurveReport
         if (names.Count == 0)
             return result;
         return result.Warn(AnalysisFaults.EstimateMissing, $"A group of fewer than {Minimum} patients has no curve and "
-            + $"no median: {ShortList.Quote(names)}. The log-rank test includes its patients. {SmallCounts.Remedies}");
+            + $"no median: {ShortList.Quote(names)}. The log-rank test includes its patients. {SmallCounts.Remedies}",
+            _survival.ListTerms());
     }
 
     private JobResult WarnOfNearTimes(JobResult result)

@@ -43,13 +43,14 @@ internal sealed class RestrictedMeans(SurvivalJob survival, double end)
 
         if (groups is [var first, _, ..] && all[..first].Exists(steps => steps.Patients > 0))
             result = result.Warn(AnalysisFaults.InputsChanged,
-                $"The first group is small. So the restricted means are compared with {survival.NameGroup(first)}.");
+                $"The first group is small. So the restricted means are compared with {survival.NameGroup(first)}.",
+                survival.ListTerms());
         // A curve that has reached 0 needs no further follow-up.
         var early = groups.FindAll(group => all[group].End < end && tables[group].TraceSurvival().Last().Share > 0);
         if (early.Count == 0)
             return result;
         return result.Warn(AnalysisFaults.AssumptionDoubtful, "No patient was observed until "
             + $"{NumberText.Of(end)} in {ShortList.Quote([.. early.Select(survival.NameGroup)])}. Such a curve keeps "
-            + "its last value, so its restricted mean can be too high. Lower rmean.");
+            + "its last value, so its restricted mean can be too high. Lower rmean.", survival.ListTerms());
     }
 }

@@ -152,6 +152,9 @@ internal sealed class SurvivalJob
             : string.Join(
                 ", ", _grouping.Variables.Zip(_grouping.Split(group), (one, level) => name(one.Value, level)));
 
+    /// <summary>The terms that form the groups.</summary>
+    public IEnumerable<string> ListTerms() => _grouping.Variables.Select(variable => variable.Name);
+
     private JobResult AddNames(JobResult result)
     {
         var labels = new Labels(Job.Columns);
@@ -208,7 +211,7 @@ internal sealed class SurvivalJob
     {
         result = AddNames(result) with { Formula = Formula.Text };
         result = result.Explain(
-            $"The time was '{Outcome.Time.Name}'. Patients with {NameCause(0)} counted as censored.");
+            $"The time was {Labels.Quote(Outcome.Time)}. Patients with {NameCause(0)} counted as censored.");
         if (Groups == 1 && (Formula.HasHospitalStrata || !Formula.Strata.IsEmpty))
             result = result.Warn(AnalysisFaults.EstimateMissing,
                 "strata() only affects the test between groups, and this "

@@ -20,6 +20,10 @@ public sealed class Labels(DataDictionary dictionary)
         return result;
     }
 
+    /// <summary>For a sentence: the label of a plain column, or else the expression, in quotes.</summary>
+    public static string Quote(Expression value) =>
+        value.Column is { Label: not "" and var label } ? $"“{label}”" : $"'{value.Name}'";
+
     /// <summary>Such as "Age", or "Age >= 75".</summary>
     public string Name(Expression value) => ExpressionText.Label(ExpressionText.Unwrap(value.Name), Name);
 

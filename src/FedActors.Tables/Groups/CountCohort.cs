@@ -115,7 +115,7 @@ public sealed class CountCohort : IAnalysis
                 + remaining.Causes);
         if (!ImputesValues && counts.Losses.Any(loss => loss.Patients + loss.LostRows > 0))
             result = result.Explain("Rows without a usable value in every variable were left out (complete cases).");
-        return DescribeLosses(counts).Aggregate(result, (soFar, text) => soFar.Warn(AnalysisFaults.RowsLeftOut, text));
+        return WarnOfLosses(result, counts);
     }
 
     private static string Shorten(string text) => text.Length > 80 ? $"{text[..77]}..." : text;
@@ -175,7 +175,7 @@ public sealed class CountCohort : IAnalysis
 
     private PatientCounts PublishPatients(CohortCounts counts, SmallCounts small)
     {
-        var leftOut = counts.Losses.Select(loss => new LeftOutPatients(loss.Rule.Reason, small.Round(loss.Patients)))
+        var leftOut = counts.Losses.Select(loss => PublishLoss(loss, small))
             .Prepend(new LeftOutPatients("where", small.Round(counts.Excluded))).Where(one => one.Patients != 0);
         PublishedCount? events = Selection.Event is null ? null : small.Round(counts.WithEvent);
         var unused = counts.HeldOut + counts.Validation + counts.Excluded + counts.Losses.Sum(loss => loss.Patients);
@@ -188,21 +188,32 @@ public sealed class CountCohort : IAnalysis
         };
     }
 
-    private IEnumerable<string> DescribeLosses(CohortCounts counts)
+    private LeftOutPatients PublishLoss(RuleLoss loss, SmallCounts small)
+    {
+        var columns = loss.Rule.Keeps.Columns;
+        var label = string.Join(", ", columns.Select(new Labels(_job.Columns).Name).Except(columns));
+        return new(loss.Rule.Reason, small.Round(loss.Patients)) { Label = label.Length > 0 ? label : null };
+    }
+
+    private JobResult WarnOfLosses(JobResult result, CohortCounts counts)
     {
         var small = new SmallCounts(_job.MinimumCount);
         foreach (var loss in counts.Losses.Where(loss => loss.LostRows > 0))
         {
-            var rows = small.Write(small.Round(loss.LostRows));
-            var patients = small.Write(small.Round(loss.PatientsWithLostRows));
-            yield return $"The job left out {rows} rows of {patients} patients: {Shorten(loss.Rule.Reason)}. Their "
-                + "other rows count, but an event in a lost row does not. This can bias the result.";
+            var rows = small.WriteRounded(small.Round(loss.LostRows));
+            var patients = small.WriteRounded(small.Round(loss.PatientsWithLostRows));
+            Warn(loss.Rule.Keeps, $"The job left out {rows} rows of {patients} patients: {Shorten(loss.Rule.Reason)}. "
+                + "Their other rows count, but an event in a lost row does not. This can bias the result.");
         }
-        foreach (var loss in counts.Losses.Where(loss => loss.Rule.Warns && loss.Patients > 0))
-            yield return $"Some patients are left out, because {loss.Rule.Reason}. {loss.Rule.Advice}".TrimEnd();
+        foreach (var rule in counts.Losses.Where(loss => loss.Rule.Warns && loss.Patients > 0).Select(one => one.Rule))
+            Warn(rule.Keeps, $"Some patients are left out, because {rule.Reason}. {rule.Advice}".TrimEnd());
         foreach (var (value, _) in Selection.Needed.Zip(counts.Uncomputable).Where(one => one.Second > 0))
-            yield return $"'{Shorten(value.Name)}' has no value for some patients who have all its columns, as with "
-                + "the logarithm of 0, or a category that a model does not know. These rows are left out.";
+            Warn(value, $"'{Shorten(value.Name)}' has no value for some patients who have all its columns, as with "
+                + "the logarithm of 0, or a category that a model does not know. These rows are left out.");
+        return result;
+
+        void Warn(Expression value, string text) =>
+            result = result.Warn(AnalysisFaults.RowsLeftOut, text, value.Columns);
     }
 
     [StatePart("cohort-totals")]
