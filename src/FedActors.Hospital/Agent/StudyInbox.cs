@@ -7,6 +7,7 @@ using FedActors.Protocol.Identity;
 using FedActors.Protocol.Machines;
 using FedActors.Protocol.Messages;
 using FedActors.Protocol.Studies;
+using FedActors.Runtime.Logs;
 using static FedActors.Protocol.Messages.StudyProtocol;
 
 namespace FedActors.Hospital.Agent;
@@ -102,7 +103,8 @@ public sealed class StudyInbox(HospitalSite site, Action<Effect.Log> log)
     {
         if (answer.Verdict == Verdict.Pending && book.FindStudy(answer.Request) is { WasApproved: true } waiting
             && IsNews(answer))
-            log(new Effect.Log(Severity.Warning, "Study {Study} waits: {Reason}", [waiting.Plan.Name, answer]));
+            log(new Effect.Log(
+                Severity.Warning, LogEvents.Approval + " Study {Study} waits: {Reason}", [waiting.Plan.Name, answer]));
         if (answer.Verdict != Verdict.Pending || book.FindJob(answer.Request) is not { } job || !IsNews(answer))
             return;
         var study = book.GetStudy(job).Plan.Name;
@@ -148,7 +150,8 @@ public sealed class StudyInbox(HospitalSite site, Action<Effect.Log> log)
             log(new Effect.Log(Severity.Warning, "Version {Version} of study {Study} cannot be approved: {Fault}",
                 [signed.Plan.Version, name, beyond.What]));
         else if (study.FindVerdict(at) == Verdict.Pending || study.Amendment is not null)
-            log(new Effect.Log(Severity.Warning, "Study {Study} of {Person} waits for the data officer. Run "
+            log(new Effect.Log(Severity.Warning,
+                LogEvents.Approval + " Study {Study} of {Person} waits for the data officer. Run "
                 + "'fedactors study show {Again} --config NODE.conf'", [name, signed.Author, name]));
         else
             log(new Effect.Log(

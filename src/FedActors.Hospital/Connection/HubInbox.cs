@@ -7,6 +7,7 @@ using FedActors.Hospital.Sessions;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Messages;
 using FedActors.Protocol.SecureSum;
+using FedActors.Runtime.Logs;
 using FedActors.Runtime.Transport;
 using InboxMessage = FedActors.Hospital.Connection.ConnectionMachine.InboxMessage;
 
@@ -238,7 +239,7 @@ internal sealed class HubInbox : ReceiveActor
     }
 
     private TransferProgress LogProgress(string activity) =>
-        new(activity, line => _log.Info("{Progress}", line), _settings.Clock);
+        new(activity, line => _log.Info(LogEvents.Transfer + " {Progress}", line), _settings.Clock);
 
     private sealed class Transfer(long conversation, ICarriesPayload message) : INoSerializationVerificationNeeded
     {

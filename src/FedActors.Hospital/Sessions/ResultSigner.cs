@@ -9,6 +9,7 @@ using FedActors.Protocol.Keys;
 using FedActors.Protocol.Messages;
 using FedActors.Protocol.SecureSum;
 using FedActors.Protocol.Studies;
+using FedActors.Runtime.Logs;
 
 namespace FedActors.Hospital.Sessions;
 
@@ -165,7 +166,8 @@ internal static class ResultSigner
                 book.Write(_ => new StudyEvent.ResultHeld(call.Now, call.JobName, result));
                 return true;
             });
-            call.Effects.Warn("The result of job {Job} waits for the data officer", call.JobName);
+            call.Effects.Warn(
+                LogEvents.Approval + " The result of job {Job} waits for the data officer", call.JobName);
         }
         throw new ObjectionException(DropReason.Held, SumFaults.ResultHeld, "The result waits for the data officer.");
     }

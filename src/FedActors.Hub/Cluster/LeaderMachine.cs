@@ -1,6 +1,7 @@
 using FedActors.Hub.Gateway;
 using FedActors.Hub.Scheduling;
 using FedActors.Protocol.Machines;
+using FedActors.Runtime.Logs;
 
 namespace FedActors.Hub.Cluster;
 
@@ -206,7 +207,7 @@ public sealed class LeaderMachine(TimeSpan timeout) : StateMachine
     {
         if (_term > 0)
         {
-            Effects.Info("This node now leads the hub. Term: {Term}", _term);
+            Effects.Info(LogEvents.Leading + " This node now leads the hub. Term: {Term}", _term);
             Effects.StartTimer(new CheckDue(), CheckInterval);
         }
         _phase = Phase.Serving;

@@ -196,7 +196,8 @@ public sealed class NodeHost : IAsyncDisposable
     {
         var log = Services.GetRequiredService<ILogger<NodeHost>>();
         await using var report = TimeProvider.System.CreateTimer(
-            _ => log.LogInformation("The node is still starting"), null, StartReportInterval, StartReportInterval);
+            _ => log.LogInformation(LogEvents.Starting + " The node is still starting"),
+            null, StartReportInterval, StartReportInterval);
         try
         {
             await _host.StartAsync();
@@ -212,6 +213,7 @@ public sealed class NodeHost : IAsyncDisposable
         }
         Operators = Services.GetService<HubRole>()?.Operators;
         if (Services.GetService<ManagementEndpoint>() is { } endpoint)
-            log.LogInformation("The management endpoint listens on port {Port} of this machine", endpoint.Address.Port);
+            log.LogInformation(LogEvents.Listening + " The management endpoint listens on port {Port} of this machine",
+                endpoint.Address.Port);
     }
 }

@@ -1,5 +1,4 @@
 using System.Globalization;
-using System.Text.RegularExpressions;
 
 namespace FedActors.Runtime.Transport;
 
@@ -9,7 +8,7 @@ namespace FedActors.Runtime.Transport;
 /// </summary>
 /// <param name="activity">The start of each line, such as "Downloading the model".</param>
 /// <param name="say">Receives each line.</param>
-public sealed partial class TransferProgress(string activity, Action<string> say, TimeProvider clock)
+public sealed class TransferProgress(string activity, Action<string> say, TimeProvider clock)
 {
     private const long Megabyte = 1_000_000;
     private const long LeastBytes = 10 * Megabyte;
@@ -17,9 +16,6 @@ public sealed partial class TransferProgress(string activity, Action<string> say
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(5);
 
     private long? _saidAt;
-
-    /// <summary>Whether a line of a log comes from this class.</summary>
-    public static bool IsProgress(string line) => Amount().IsMatch(line);
 
     /// <param name="done">The bytes that have been transferred.</param>
     /// <param name="total">The bytes of the whole file.</param>
@@ -31,7 +27,4 @@ public sealed partial class TransferProgress(string activity, Action<string> say
         _saidAt = clock.GetTimestamp();
         say(string.Create(CultureInfo.InvariantCulture, $"{activity}: {done / Megabyte} of {total / Megabyte} MB"));
     }
-
-    [GeneratedRegex(@": \d+ of \d+ MB$")]
-    private static partial Regex Amount();
 }

@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using FedActors.Runtime.Logs;
 
 namespace FedActors.Simulation.Rehearsals;
 
@@ -35,8 +36,7 @@ public abstract class LocalNode : IDisposable
     public IEnumerable<string> Lines => _lines;
 
     /// <summary>Whether the node has opened its management endpoint.</summary>
-    public bool IsListening =>
-        _lines.Any(line => line.Contains("The management endpoint listens", StringComparison.Ordinal));
+    public bool IsListening => _lines.Select(NodeLog.ReadEvent).Contains(LogEvents.Listening);
 
     /// <summary>The exit code, once the node has ended and <see cref="Lines"/> is complete.</summary>
     public abstract Task<int> Ended { get; }

@@ -23,10 +23,10 @@ public static partial class NodeLog
     }
 
     /// <summary>Whether a node says in this line that its start goes on.</summary>
-    public static bool IsStarting(string line) => line.EndsWith("The node is still starting", StringComparison.Ordinal);
+    public static bool IsStarting(string line) => ReadEvent(line) == LogEvents.Starting;
 
-    /// <summary>Whether a node says in this line that it has become the leader.</summary>
-    public static bool TakesLead(string line) => line.Contains("This node now leads the hub", StringComparison.Ordinal);
+    /// <summary>One of the <see cref="LogEvents"/>; empty if the line has none.</summary>
+    public static string ReadEvent(string line) => TimeAndLevel().Match(line).Groups["event"].Value;
 
     /// <summary>Whether Akka reports on connections or cluster members in this line.</summary>
     public static bool IsOfAkka(string line) =>
@@ -70,6 +70,6 @@ public static partial class NodeLog
         return string.Join(' ', problems.Distinct().TakeLast(ShownLines));
     }
 
-    [GeneratedRegex(@"^\d{4}-\d\d-\d\d [\d:.]+ (?<level>[a-z]+) (\[(?<component>\w+)\] )?")]
+    [GeneratedRegex(@"^\d{4}-\d\d-\d\d [\d:.]+ (?<level>[a-z]+) (\[(?<component>\w+)\] )?((?<event>#[a-z]+) )?")]
     private static partial Regex TimeAndLevel();
 }

@@ -9,6 +9,7 @@ using FedActors.Protocol.Identity;
 using FedActors.Reports.Wording;
 using FedActors.Runtime.Api;
 using FedActors.Runtime.Commands;
+using FedActors.Runtime.Logs;
 using FedActors.Runtime.Transport;
 using FedActors.Simulation.Faults;
 
@@ -448,17 +449,17 @@ public sealed class Rehearsal : IAsyncDisposable
         if (level == "error" && Sites.Contains(node.Name))
             _failure.TrySetResult(NodeLog.ExplainError(node.Name, node.Lines, node.LogFile));
         // The rehearsal plays the officers itself.
-        else if (!_showsWarnings || message.Contains("waits for the data officer", StringComparison.Ordinal))
+        else if (!_showsWarnings || NodeLog.ReadEvent(line) == LogEvents.Approval)
             return;
         else if (level == "warning")
             _warnings.Add(node.Name, message);
-        else if (TransferProgress.IsProgress(message))
+        else if (NodeLog.ReadEvent(line) == LogEvents.Transfer)
             Say($"  [{node.Name}] {message}");
     }
 
     private void ShowLeader(LocalNode node, string line)
     {
-        if (!NodeLog.TakesLead(line))
+        if (NodeLog.ReadEvent(line) != LogEvents.Leading)
             return;
         Leader = node;
         Say($"Node {node.Name} leads the hub. Its process is {node.Id}.");

@@ -40,7 +40,8 @@ public sealed class PlatformTests
         File.ReadAllText(Path.Combine(AppContext.BaseDirectory, $"{program}.runtimeconfig.json")),
         Does.Contain("\"System.Net.Security.UseNetworkFramework\": true"));
 
-    [TestCase("2027-01-02 03:00:00.000 info The node is still starting", false)]
+    [TestCase("2027-01-02 03:00:00.000 info #starting Any words", false)]
+    [TestCase("2027-01-02 03:00:00.000 info The hub says: #starting The node is still starting", true)]
     [TestCase("2027-01-02 03:00:00.000 warning The hub does not answer", true)]
     public void A_start_may_take_an_hour_only_if_a_node_says_that_it_is_starting(string line, bool hasPassed)
     {

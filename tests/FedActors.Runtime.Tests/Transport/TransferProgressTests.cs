@@ -11,7 +11,6 @@ public sealed class TransferProgressTests
         var lines = Transfer(stepBytes: 10_000_000);
 
         Assert.That(lines, Is.EqualTo(["Sending: 10 of 50 MB", "Sending: 40 of 50 MB", "Sending: 50 of 50 MB"]));
-        Assert.That(lines.Select(TransferProgress.IsProgress), Is.All.True);
     }
 
     [Test]
