@@ -19,16 +19,18 @@ internal static class PaperText
         foreach (var (reason, patients) in result.Patients?.LeftOut ?? [])
             console.WriteLine(PeerText.Safe($"Left out: {result.WriteCount(patients)} ({reason})"));
         PrintTables(console, result, explains);
-        if (result.SmallCounts.Minimum > 1 && !(explains && result.Description is not null))
-            console.WriteLine(result.SmallCounts.Explanation);
         if (result.Privacy.Epsilon is { } epsilon)
             console.WriteLine(
                 $"All figures contain noise, for epsilon {ResultText.Bound(epsilon)}. The intervals include it.");
     }
 
     /// <param name="explains">Whether to say how to read each table, as the report does.</param>
-    public static void PrintTables(IAnsiConsole console, JobResult result, bool explains = false) =>
+    public static void PrintTables(IAnsiConsole console, JobResult result, bool explains = false)
+    {
         PrintTables(console, PaperTables.List(result), explains);
+        if (result.SmallCounts.Minimum > 1 && !(explains && result.Description is not null))
+            console.WriteLine(result.SmallCounts.Explanation);
+    }
 
     /// <inheritdoc cref="PrintTables(IAnsiConsole, JobResult, bool)" path="/param"/>
     public static void PrintTables(IAnsiConsole console, IEnumerable<TextTable> tables, bool explains)

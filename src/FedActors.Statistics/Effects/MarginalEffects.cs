@@ -1,5 +1,3 @@
-using FedActors.Tables.Formulas;
-
 //  Marginal effects
 //      Each hospital predicts for its patients as if all were in one arm. The mean is that arm's standardised outcome.
 //      With strata(hospital), each hospital predicts with its own intercept, and adds the error of that intercept.

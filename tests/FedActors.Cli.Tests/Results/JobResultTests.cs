@@ -1,5 +1,6 @@
 using System.Text.Json.Nodes;
 using FedActors.Client.JobFiles;
+using FedActors.CommandLine;
 using FedActors.Core.Results;
 using FedActors.Hospital.Records;
 using FedActors.Learning.Trainers;
@@ -53,16 +54,30 @@ public sealed class JobResultTests
         Assert.That(ReadReport(job), Does.Contain("Only patients with age"));
     }
 
-    [TestCase("train", 20, "40 rows of 20 patients: no value in the target 'sick'")]
+    [TestCase("train", 20, "about 40 rows of about 20 patients: no value in the target 'sick'")]
     [TestCase("train", 3, "≤7 rows of ≤7 patients")]
-    [TestCase("describe", 20, "40 rows of 20 patients: no value in the target 'sick'")]
+    [TestCase("describe", 20, "about 40 rows of about 20 patients: no value in the target 'sick'")]
     public void Lost_rows_of_patients_who_stay_are_named(string analysis, int patients, string says)
     {
         using var job = Write("SELECT 'h' || i % 3 AS hospital, i AS patient, 20 + i % 47 AS age, "
             + $"if(i < {patients} AND k > 0 OR i > 290, NULL, i % 2 = 0) AS sick FROM range(300) t(i), range(3) u(k)",
             $"analysis = {analysis}");
 
-        Assert.That(Simulate(job).Warnings.Single(one => one.Code == "FA-4093").Text, Does.Contain(says));
+        var warning = Simulate(job).Warnings.Single(one => one.Code == "FA-4093");
+
+        Assert.That(warning.Text, Does.Contain(says));
+        Assert.That(warning.Columns, Is.EqualTo(["sick"]));
+    }
+
+    [Test]
+    public void The_tables_of_an_export_say_that_their_counts_are_rounded()
+    {
+        var result = new JobResult("job", "regression", []) { MinimumCount = 5 };
+        using var text = new StringWriter();
+
+        PaperText.PrintTables(Terminal.ConsoleOn(text, plain: true, colours: false), result);
+
+        Assert.That($"{text}", Does.Contain("are rounded"));
     }
 
     [TestCase("i % 47", "inputs.x.transform = log", "FA-4094: Values of 0 or less in 'x'")]

@@ -89,7 +89,7 @@ public sealed class NotebookTests
         foreach (var call in calls)
         {
             using var waiting = Start(call);
-            await waiting.HearAsync("berlin (pending");
+            await waiting.HearAsync(" (pending: ");
             await SignalAsync(waiting, "INT");
             Assert.That(waiting.Wait().Error, Does.Contain("goes on at the hub"));
         }

@@ -114,8 +114,11 @@ public sealed class ReviewerMethodTests
             }
             """;
 
-        var result = await Paper.RunAsync(Keys, "SELECT hospital, sick, treated, age, sex FROM 'ward.csv'");
+        var result = await Paper.RunAsync(
+            Keys, "SELECT hospital, sick, treated, nullif(age, 60) AS age, sex FROM 'ward.csv'");
 
+        Assert.That(result.Patients!.LeftOut.Single().Label, Is.EqualTo("Age"));
+        Assert.That(result.Methods, Has.One.StartWith("For each value of “Heparin”"));
         var tables =
             PaperTables.List(result).ToDictionary(table => table.Name, table => table.Rows.Select(row => row[0]));
         Assert.That(tables["estimates"],
