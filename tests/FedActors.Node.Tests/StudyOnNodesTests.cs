@@ -203,6 +203,19 @@ public sealed class StudyOnNodesTests : StudyFixture
     }
 
     [Test]
+    public async Task A_researcher_who_knows_of_an_abort_can_resume_the_job()
+    {
+        await StartAsync();
+        Propose("long", "");
+        var submit = $"job submit {In("long.conf")} --study trial";
+        Research(submit);
+        Research("job abort long");
+        Assert.That(() => (int)Research("job show long")["ends"]!, Is.EqualTo(1).After(60_000, 50));
+
+        Assert.That((bool)Research(submit)["new"]!);
+    }
+
+    [Test]
     public async Task Audit_7_a_new_ledger_gives_no_new_budget_until_the_officer_records_a_new_population()
     {
         foreach (var hospital in SmallFederation.Hospitals)

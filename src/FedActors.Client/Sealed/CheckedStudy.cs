@@ -101,6 +101,9 @@ public sealed class CheckedStudy
     /// <summary>The earlier submission of exactly this job; null if there is none.</summary>
     public JobHeader? FindSubmission(CompiledJob job) => Jobs.FirstOrDefault(known => known.Plan == job.Hash);
 
+    /// <summary>The hub's word on how often a job has ended. It only goes back to the hub, unsigned.</summary>
+    public int CountEnds(string job) => Shown.Jobs.FirstOrDefault(known => known.Name == job)?.Ends ?? 0;
+
     /// <inheritdoc cref="StudyStatus.ListRenewals"/>
     public string[] ListRenewals(string job) => Shown.ListRenewals(job);
 

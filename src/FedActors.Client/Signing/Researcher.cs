@@ -160,9 +160,9 @@ public sealed class Researcher(HubEndpoint hub, ProgressLog progress)
         CheckedStudy study, JobSubmission submission, string path, CancellationToken cancel)
     {
         var job = Sign(PlannedRuns.Choose(submission.Job, study, progress), study, path);
-        var ends = study.Shown.Jobs.FirstOrDefault(known => known.Name == job.Job.Terms.FullName)?.Ends ?? 0;
         var request = new OperatorRequest.SubmitJob(
-            JsonSerializer.Serialize(job, StudyJson.Options), path, WithWeights: submission.Start is not null, ends);
+            JsonSerializer.Serialize(job, StudyJson.Options), path, WithWeights: submission.Start is not null,
+            study.CountEnds(job.Job.Terms.FullName));
         var reply = await OperatorClient.AnswerAsync(hub, request, cancel);
         var accepted = (JobAccepted)reply.Document;
         if (study.DescribeReview(accepted.Job) is { } review)

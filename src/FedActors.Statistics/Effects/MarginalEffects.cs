@@ -74,7 +74,7 @@ internal sealed class MarginalEffects(FormulaFit main, Treatment treatment, bool
             result = result.AddEffect(term);
         return ExplainOffset(treatment.AddNames(result))
             .Add(MarginalRow.Table.Write(rows))
-            .Explain($"For each value of {Labels.Quote(treatment.Arms.Value)}, "
+            .Explain($"For each value of {Labels.Quote(treatment.Variable.Value)}, "
                 + "we averaged the model's predictions as if all "
                 + "patients had that value (standardisation). The intervals of means, differences and ratios come from "
                 + "the delta method, with the patients' other values as fixed.");

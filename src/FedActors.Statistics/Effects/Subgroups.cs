@@ -141,8 +141,8 @@ internal sealed class Subgroups
                     variable.Name);
         }
         return result.Add(SubgroupRow.Table.Write(rows)).Explain(
-            $"For each subgroup, we added it and its interaction with {Labels.Quote(_treatment.Arms.Value)} to the "
-            + "model. Each such model used the analysed patients who have a value in its subgroup. "
+            $"For each subgroup, we added it and its interaction with {Labels.Quote(_treatment.Variable.Value)} "
+            + "to the model. Each such model used the analysed patients who have a value in its subgroup. "
             + "The interactions have "
             + $"{(fits.Count > _all.Count ? "likelihood-ratio" : "Wald")} tests, without a correction for their "
             + "number.");

@@ -54,7 +54,8 @@ public sealed class WaitingJobTests : VirtualTimeTest
         await LookAsync();
 
         Assert.That(Jobs()[0].Stage, Is.EqualTo(JobStage.Failed));
-        Assert.That(Jobs()[0].Job.Reason, Does.Contain("rome (away)").And.Contain("job.participation.timeout"));
+        Assert.That(Jobs()[0].Job.Reason,
+            Does.Match(@"rome[a-z, ]* \(away\)").And.Contain("job.participation.timeout"));
     }
 
     [Test]
