@@ -24,6 +24,8 @@ internal sealed class ReplayedHub(List<Exchange> script, Scene scene, List<Scene
             request["signed"] = RemoveSignature($"{signed}");
         foreach (var key in (string[])["signature", "keySignature", "invitationSignature", "reader"])
             request.Remove(key);
+        // The hub only gets its own number back, unsigned.
+        request.Remove("known-ends");
         return request.ToJsonString();
     }
 
