@@ -98,8 +98,8 @@ def _ask(
 
 
 def _simplify(value: Any) -> Any:
-    if hasattr(value, "_to_job"):
-        return value._to_job()
+    if hasattr(value, "_to_reference"):
+        return value._to_reference()
     if isinstance(value, os.PathLike):
         return locate(value)
     if isinstance(value, datetime.date):

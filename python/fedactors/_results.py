@@ -272,10 +272,8 @@ class Result:
         request = {**self._shared, "job": self.job, "folder": self.folder, "frame": _frames.encode(frame)}
         return _frames.decode(call("notebook", "predict", request=request)).set_axis(frame.index)
 
-    def _to_job(self) -> Any:
-        if self.job is None:
-            raise ValueError("This result comes from a report. Give its job as a dict or a file.")
-        return self.job
+    def _to_reference(self) -> Any:
+        return {"$result": {"name": self.name, "folder": self.folder, "job": self.job}}
 
     def _list_terms(self) -> pd.DataFrame:
         return self._require("coefficients", self.tables.get("terms")).set_index("name").rename_axis(None)

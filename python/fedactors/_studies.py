@@ -172,7 +172,7 @@ def propose(plan: Settings, identity: Optional[PathLike] = None, *, out: PathLik
     """Signs a study, and sends it to the data officers. The same plan again changes nothing.
 
     :param plan: The keys of hocon/study.conf. ``people`` defaults to you. ``jobs`` is a list of jobs, or a dict that
-        names them. The result of a simulation stands for its job.
+        names them. The result of a simulation stands for its job, also where another job takes its model.
     """
     return _send_plan(plan, None, identity, out)
 

@@ -89,6 +89,32 @@ class SimulationTests(unittest.TestCase):
         self.assertTrue(fa.dossier(file, self.folder / "from-file.docx").exists())
         self.assertTrue(fa.dossier(plan, self.folder / "from-plan.docx", dictionary).exists())
 
+    def test_a_planned_validation_tests_the_model_of_the_study_and_never_that_of_the_simulation(self) -> None:
+        fit = self.study.glm("sick ~ arm", family="binomial")
+        test = self.study.validate(fit, name="next")
+
+        self.assertRegex(self.write_next_job({"next": test, "fit": fit}), r"from = fit\b")
+        self.assertRegex(self.write_next_job([test, fit]), r'from = "?regression-')
+        with self.assertRaisesRegex(fa.JobError, "FA-4008"):
+            self.write_next_job([test, fit.job])
+
+    def test_a_trained_result_stands_for_its_planned_job_in_each_key_that_names_a_model(self) -> None:
+        fit = self.study.train("sick", inputs=["arm"], training={"algorithm": "fedavg", "rounds": 1})
+        tests = [{"analysis": "validate", "model": model} for model in (fit, {"from": fit}, {"from": "fit"})]
+        trainings = [{**fit.job, "start_from": start} for start in (fit, fit.name, "fit")]
+
+        for job in tests + trainings:
+            self.assertRegex(self.write_next_job({"next": job, "fit": fit}), r"from = fit\b")
+
+    def write_next_job(self, jobs: object) -> str:
+        dictionary = {"arm": {"type": "category", "values": ["usual", "new"]}, "sick": {"type": "boolean"}}
+        plan = {
+            "name": "trial", "purpose": "A test.", "ends": "2035-12-31", "people": ["ada"], "dataset": "ward",
+            "hospitals": ["a", "b", "c"], "columns": list(dictionary), "jobs": jobs,
+        }
+        file = fa.write_study(plan, tempfile.mkdtemp(dir=self.folder), dictionary)
+        return file.with_name("job-next.conf").read_text()
+
     def test_a_trained_model_predicts(self) -> None:
         job = {"model": {"kind": "logistic-regression"}, "target": "sick", "inputs": ["arm"]}
 

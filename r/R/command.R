@@ -61,7 +61,7 @@ write_json <- function(request) {
 
 # Turns settings into lists, texts and numbers.
 simplify <- function(value) {
-  if (inherits(value, "fa_result")) return(simplify(planned_job(value)))
+  if (inherits(value, "fa_result")) return(list(`$result` = simplify(unclass(value)[c("name", "folder", "job")])))
   if (is.data.frame(value)) refuse("A setting cannot be a data frame. Give the patients to fa_simulation().")
   if (is.language(value)) return(write_expression(value))
   if (is.function(value)) refuse("A setting cannot be a function. Give a text, a number or a list.")

@@ -1,6 +1,7 @@
 # The analyses. Each writes a job, and fa_run() runs it.
 
 fa_run <- function(job, study) {
+  if (inherits(job, "fa_result")) job <- job$job %||% job
   job <- keep(job)
   if (inherits(study, "fa_study")) return(make_result(ask_study(study, "run", job = job), job, study))
   if (!inherits(study, "fa_simulation")) refuse("study must come from fa_simulation(), fa_study() or fa_propose().")

@@ -13,10 +13,6 @@ make_result <- function(answer, job, study) {
     study = study, data = study[["data"]]))
 }
 
-planned_job <- function(result) {
-  result$job %||% refuse("This result comes from a report. Give its job as a list or a file.")
-}
-
 print.fa_result <- function(x, ...) {
   cat(x$text, "\n", sep = "")
   for (warning in x$warnings) writeLines(c("", strwrap(paste("Warning", warning))))

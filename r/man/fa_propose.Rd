@@ -35,7 +35,8 @@ fa_unlock(passphrase, identity = NULL)
   \item{file}{The new Word file with the facts for a data protection impact assessment.}
   \item{patients, hospitals}{How many to make up. \code{hospitals} can also be their names.}
   \item{plan}{A list with all keys of the study, or a file. \code{people} defaults to you. \code{jobs} is a list, whose
-    names become those of the jobs. The result of a simulation stands for its job.}
+    names become those of the jobs. The result of a simulation stands for its job, also where another job
+    takes its model. So a planned \code{fa_validate(fit)} tests the study's own model, and needs \code{fit} in the plan.}
   \item{out}{Each result gets a folder below this one.}
   \item{reason}{Why the study changes. The data officers read it.}
   \item{study}{From \code{\link{fa_study}} or \code{fa_propose}.}

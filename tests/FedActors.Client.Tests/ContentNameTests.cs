@@ -1,5 +1,4 @@
 using FedActors.Client.JobFiles;
-using FedActors.Client.Notebooks;
 using FedActors.Protocol.Studies;
 
 namespace FedActors.Client.Tests;

@@ -101,6 +101,24 @@ test_that("a plan becomes files that the command line reads, and a dossier", {
   expect_error(fa_write_study(plan, folder, dictionary), "exists already")
 })
 
+test_that("a planned validation tests the model of the study, and never that of the simulation", {
+  dictionary <- list(age = list(type = "number", minimum = 0, maximum = 120), died = list(type = "boolean"))
+  read_source <- function(...) {
+    plan <- list(name = "trial", purpose = "A test.", ends = "2035-12-31", people = "ada", dataset = "ward",
+                 hospitals = c("a", "b", "c"), columns = c("age", "died"), jobs = list(...))
+    expect_silent(file <- fa_write_study(plan, tempfile(), dictionary))
+    grep("from", readLines(file.path(dirname(file), "job-test.conf")), value = TRUE)
+  }
+  fit <- fa_glm(died ~ age, binomial, study)
+  test <- suppressWarnings(fa_validate(fit, study))
+
+  expect_match(read_source(test = test, fit = fit), "from = fit\\b")
+  for (model in list(list(from = "fit"), list(from = fit), fit)) {
+    expect_match(read_source(fit = fit, test = list(analysis = "validate", model = model)), "from = fit\\b")
+  }
+  expect_error(read_source(test = test), "FA-4008")
+})
+
 test_that("a training has its metrics, its comparison and the probabilities of its classes", {
   fit <- suppressWarnings(fa_train("smoker", "softmax", study, inputs = c("age", "days")))
 

@@ -87,9 +87,8 @@ public sealed class JobFile
 
     /// <summary>As <see cref="Open"/>, for the next job of a study's plan.</summary>
     /// <param name="study">With the jobs before this one. <c>model.from</c> can name one of them.</param>
-    internal static JobFile OpenPlanned(string path, AnalysisCatalog? catalog, StudyPlan study) =>
-        new(new JobText(JobSource.Read(path).Text, path, []), catalog ?? AnalysisCatalog.BuiltIn, study,
-            isBeingPlanned: true);
+    internal static JobFile OpenPlanned(JobText text, AnalysisCatalog catalog, StudyPlan study) =>
+        new(text, catalog, study, isBeingPlanned: true);
 
     /// <summary>The job as the file says it. Its analysis has not checked it yet.</summary>
     /// <exception cref="FaultException">The keys have faults. The exception holds all of them.</exception>

@@ -13,6 +13,11 @@ namespace FedActors.Client.JobFiles;
 /// <param name="Path">Faults name it, and the job's other files lie beside it.</param>
 public sealed record JobSource(string Text, string Path)
 {
+    internal const string ModelKey = "model.from", StartKey = "start-from";
+
+    /// <summary>The name and the folder of the result that stands for this job; empty if none does.</summary>
+    internal ImmutableArray<string> Aliases { get; init; } = [];
+
     private ImmutableArray<KeyValuePair<string, string>> Overrides { get; init; } = [];
 
     /// <exception cref="FaultException">FA-1001: the file is missing, or cannot be read.</exception>
@@ -44,7 +49,7 @@ public sealed record JobSource(string Text, string Path)
     }
 
     /// <summary>The text of <c>model.from</c>; empty if there is no such key.</summary>
-    public string FindModel() => Parse().Peek("model.from");
+    public string FindModel() => Parse().Peek(ModelKey);
 
     /// <summary>The job's own name; empty if it has none.</summary>
     public string FindName() => Parse().Peek("name");
@@ -54,6 +59,16 @@ public sealed record JobSource(string Text, string Path)
 
     /// <inheritdoc cref="JobFile.Of"/>
     public JobFile Open(StudyPlan? study = null) => JobFile.Of(Text, Path, Overrides, AnalysisCatalog.BuiltIn, study);
+
+    /// <inheritdoc cref="JobFile.OpenPlanned"/>
+    internal JobFile OpenPlanned(StudyPlan study, AnalysisCatalog catalog) =>
+        JobFile.OpenPlanned(Parse(), catalog, study);
+
+    /// <summary>The key by which this job can name the origin of its model.</summary>
+    internal string ChooseOriginKey() => FindModel().Length > 0 ? ModelKey : StartKey;
+
+    /// <summary>The text of that key; empty if the job takes no model.</summary>
+    internal string FindOrigin() => Parse().Peek(ChooseOriginKey());
 
     private JobText Parse() => new(Text, Path, Overrides);
 }

@@ -20,6 +20,9 @@ internal sealed record ModelFolder(FinishedModel Model, ResultClaim? Origin)
     /// <summary>The planned job that will give the model; null if a folder has the model.</summary>
     public string? PlannedJob { get; private init; }
 
+    /// <summary>Whether a folder has the model, and no hospital has signed it.</summary>
+    public bool IsSimulated => PlannedJob is null && Origin is null;
+
     /// <summary>The model of an earlier job of the same plan. So one approval covers a training and its test.</summary>
     /// <param name="model">The section <c>job.model</c>.</param>
     /// <exception cref="FaultException">FA-4008: that job gives no model.</exception>
@@ -46,7 +49,7 @@ internal sealed record ModelFolder(FinishedModel Model, ResultClaim? Origin)
             throw new FaultException(new Fault(JobFaults.NoModelToStartFrom,
                 $"'{folder}' holds no result that can be read.", Locate(model),
                 "Name the folder that 'simulate' or 'job run' wrote. A relative path begins at the job file. In a "
-                + "study's plan, you can also name a job that the plan lists before this one."));
+                + "study's plan, you can also name another job of the plan."));
         }
     }
 

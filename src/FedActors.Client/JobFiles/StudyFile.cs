@@ -21,16 +21,17 @@ public static class StudyFile
 
     /// <summary>Reads the study, and the files of its planned jobs.</summary>
     /// <param name="catalog">Null for the built-in analyses.</param>
+    /// <param name="note">Is told of each job that tests the model of a simulation.</param>
     /// <exception cref="FaultException">A file has faults. The exception holds all faults of that file.</exception>
-    public static StudyPlan Read(string path, AnalysisCatalog? catalog = null)
+    public static StudyPlan Read(string path, AnalysisCatalog? catalog = null, Action<string>? note = null)
     {
         var plan = ReadWithoutJobs(path);
-        foreach (var file in ListJobFiles(path)!)
+        var compiler = new PlanCompiler(plan, catalog ?? AnalysisCatalog.BuiltIn)
         {
-            var job = JobSubmission.Prepare(JobFile.OpenPlanned(file, catalog, plan), plan).Job;
-            plan = plan with { Jobs = plan.Jobs.Add(job) };
-        }
-        return plan;
+            OnSimulatedModel = fault => note?.Invoke(fault.What),
+        };
+        var entries = compiler.Compile([.. ListJobFiles(path)!.Select(JobSource.Read)]);
+        return plan with { Jobs = [.. entries.Select(entry => entry.Job)] };
     }
 
     /// <inheritdoc cref="Read" path="/exception"/>
@@ -92,6 +93,20 @@ public static class StudyFile
             return null;
         var config = Parse(path);
         return config.HasPath(Key) ? ListJobFiles(HoconReader.Of(config, Key, path, [])) : null;
+    }
+
+    /// <summary>The paths of planned jobs, in the order in which they run.</summary>
+    public static IReadOnlyList<string> SortJobFiles(IReadOnlyList<string> paths)
+    {
+        try
+        {
+            return PlanCompiler.Sort([.. paths.Select(JobSource.Read)]).ConvertAll(job => job.Path);
+        }
+        catch (FaultException)
+        {
+            // A faulty job fails when its turn comes, and stops no other.
+            return paths;
+        }
     }
 
     /// <summary>The content of the section <c>study</c>, as <see cref="HoconWriter"/> takes it.</summary>

@@ -99,7 +99,8 @@ public sealed record NotebookRequest
 
     internal static JobSource ReadJob(JsonNode? job) => job switch
     {
-        JsonObject keys => new JobSource(WriteFile("job", keys), HoconReader.Notebook),
+        _ when ResultReference.Find(job) is { } result => result.ReadJob(),
+        JsonObject keys => new JobSource(WriteFile("job", ResultReference.NameModels(keys)), HoconReader.Notebook),
         JsonValue path => JobSource.Read($"{path}"),
         _ => throw Refuse("A job is a file, or has a name for each of its keys."),
     };

@@ -4,6 +4,7 @@ using FedActors.Client.Connection;
 using FedActors.Client.JobFiles;
 using FedActors.Client.Results;
 using FedActors.Client.Signing;
+using FedActors.Learning;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Studies;
 using FedActors.Runtime.Api;
@@ -26,13 +27,14 @@ public sealed class NotebookStudy(HubEndpoint hub, ProgressLog progress)
         var plan = study.Plan;
         var source = NotebookRequest.ReadJob(request.Job);
         var columns = source.Has(DictionaryFile.Key) ? [] : await FetchColumnsAsync(plan, cancel);
-        var submission = await _researcher.PrepareAsync(StudyDraft.Complete(source, columns), study, cancel);
-        var job = StudyDraft.Trim(submission.Job, source, plan);
+        var complete = PlanCompiler.Complete(source, columns);
+        var submission = await _researcher.PrepareAsync(complete, study, cancel);
+        var job = PlanCompiler.Trim(submission.Job, source, plan);
         var named = ContentName.Give(job);
         // An amendment can plan a job that the hub has already. A second run would spend its budget again.
         var wasAsked = job.Terms.Name == ContentName.None
             && study.FindSubmission(named) is { } earlier && study.MayHaveBegun(earlier);
-        job = wasAsked ? named : ContentName.FindPlanned(job, plan) ?? named;
+        job = wasAsked ? named : ContentName.FindPlanned(OutlineModel(job, complete, source, plan), plan) ?? named;
         return (await _researcher.SubmitAsync(study, submission with { Job = job }, source.Path, cancel)).Document;
     }
 
@@ -58,7 +60,9 @@ public sealed class NotebookStudy(HubEndpoint hub, ProgressLog progress)
     /// <exception cref="FaultException">The study or one of its jobs has faults, or the hub refuses it.</exception>
     public async Task<StudyDetails> ProposeAsync(NotebookRequest request, CancellationToken cancel)
     {
-        var plan = request.Study is JsonValue path ? StudyFile.Read($"{path}") : await CompileAsync(request, cancel);
+        var plan = request.Study is JsonValue path
+            ? StudyFile.Read($"{path}", note: progress.Note)
+            : await CompileAsync(request, cancel);
         var signed = request.Reason is { } reason
             ? await _researcher.SignAmendmentAsync(plan, HoconReader.Notebook, reason, cancel)
             : _researcher.Sign(plan);
@@ -77,6 +81,19 @@ public sealed class NotebookStudy(HubEndpoint hub, ProgressLog progress)
     {
         var request = new OperatorRequest.ShowDataset(study.Dataset, string.Join(',', study.Hospitals));
         return hub.Memory!.KeepLabels(study.Name, await FetchColumnsAsync(request, cancel));
+    }
+
+    // A planned test knew only the job of its model. To compare with it, this test must forget that job's result.
+    private static CompiledJob OutlineModel(CompiledJob job, JobSource complete, JobSource source, StudyPlan plan)
+    {
+        if (job.Terms.StartFrom is not { } origin || source.FindModel().Length == 0)
+            return job;
+        var isPlanned = plan.Jobs.Any(planned => planned.Terms.Name == origin);
+        if (!isPlanned || !plan.Jobs.Any(planned => planned.Terms.StartFrom == origin))
+            return job;
+        var linked = complete.Set(JobSource.ModelKey, HoconWriter.WriteText(origin));
+        var file = linked.OpenPlanned(plan, AnalysisCatalog.BuiltIn);
+        return PlanCompiler.Trim(JobSubmission.Prepare(file, plan).Job, source, plan);
     }
 
     private async Task<ImmutableArray<DeclaredColumn>> FetchColumnsAsync(

@@ -42,8 +42,7 @@ public sealed class StudyDraft
     /// <summary>The study with its jobs.</summary>
     /// <param name="columns">The dictionary of the jobs that have none.</param>
     /// <exception cref="FaultException">A job has faults.</exception>
-    public StudyPlan Compile(ImmutableArray<DeclaredColumn> columns) =>
-        WithoutJobs with { Jobs = [.. _jobs.Select(job => Compile(job, columns))] };
+    public StudyPlan Compile(ImmutableArray<DeclaredColumn> columns) => AddJobs(CompileJobs(columns));
 
     /// <summary>Writes the study's file, its dictionary, and a file for each job. The command line reads them.
     /// </summary>
@@ -52,11 +51,12 @@ public sealed class StudyDraft
     /// <exception cref="FaultException">FA-3001: a file exists with another content, or cannot be written.</exception>
     public string WriteFiles(string folder, ImmutableArray<DeclaredColumn> columns, ProgressLog progress)
     {
-        var plan = Compile(columns);
+        var entries = CompileJobs(columns);
+        var plan = AddJobs(entries);
         StudyFile.Check(plan, AnalysisCatalog.BuiltIn);
         var files = new Dictionary<string, string>();
-        foreach (var (source, job) in _jobs.Zip(plan.Jobs))
-            files[$"job-{job.Terms.Name}.conf"] = WriteJob(source, job);
+        foreach (var (source, job) in entries)
+            files[$"job-{job.Terms.Name}.conf"] = WriteJob(source, job, plan);
         files[StudyFileName] = WriteStudy(files.Keys);
         files[DictionaryFile.UsualName] =
             HoconWriter.Write(new JsonObject { [DictionaryFile.Key] = DictionaryFile.Describe(columns) });
@@ -68,26 +68,13 @@ public sealed class StudyDraft
         return path;
     }
 
-    /// <summary>The job with a name and a dictionary, if it lacks them.</summary>
-    internal static JobSource Complete(JobSource job, ImmutableArray<DeclaredColumn> columns)
-    {
-        if (!job.Has("name"))
-            job = job.Rename(ContentName.None);
-        return job.Has(DictionaryFile.Key)
-            ? job
-            : job.Set(DictionaryFile.Key, HoconWriter.WriteValue(DictionaryFile.Describe(columns)));
-    }
-
-    /// <summary>A job with its own dictionary must stay as <c>job run</c> would sign it.</summary>
-    internal static CompiledJob Trim(CompiledJob job, JobSource source, StudyPlan study) =>
-        source.Has(DictionaryFile.Key) ? job : UsedColumns.Keep(job, study);
-
     // An object gives each job its name.
     private static IEnumerable<JobSource> ListJobs(JsonNode? jobs) => jobs switch
     {
         null => [],
         JsonArray list => list.Select(NotebookRequest.ReadJob),
-        JsonObject named => named.Select(job => NotebookRequest.ReadJob(job.Value).Rename(job.Key)),
+        JsonObject named when ResultReference.Find(named) is null =>
+            named.Select(job => NotebookRequest.ReadJob(job.Value).Rename(job.Key)),
         _ => [NotebookRequest.ReadJob(jobs)],
     };
 
@@ -114,18 +101,26 @@ public sealed class StudyDraft
             text => StudyFile.ReadWithoutJobs(HoconFile.Parse(text, SettingsFile.Draft), SettingsFile.Draft));
     }
 
-    private string WriteJob(JobSource source, CompiledJob job)
+    private static string WriteJob(JobSource source, CompiledJob job, StudyPlan plan)
     {
         var keys = source.ListKeys();
         keys["name"] = job.Terms.Name;
         keys[DictionaryFile.Key] = DictionaryFile.Describe(JobContext.Read(job).Dictionary);
         return SettingsFile.Write("job", keys,
-            text => JobSubmission.Prepare(new JobSource(text, SettingsFile.Draft).Open(WithoutJobs), WithoutJobs));
+            text => JobSubmission.Prepare(new JobSource(text, SettingsFile.Draft).Open(plan), plan));
     }
 
-    private CompiledJob Compile(JobSource source, ImmutableArray<DeclaredColumn> columns)
+    private StudyPlan AddJobs(List<PlanCompiler.Entry> entries) =>
+        WithoutJobs with { Jobs = [.. entries.Select(entry => entry.Job)] };
+
+    // A notebook tries each call in a simulation first. So a simulated model in its plan is an oversight.
+    private List<PlanCompiler.Entry> CompileJobs(ImmutableArray<DeclaredColumn> columns)
     {
-        var file = Complete(source, columns).Open(WithoutJobs);
-        return ContentName.Give(Trim(JobSubmission.Prepare(file, WithoutJobs).Job, source, WithoutJobs));
+        var compiler = new PlanCompiler(WithoutJobs, AnalysisCatalog.BuiltIn)
+        {
+            Columns = columns,
+            OnSimulatedModel = fault => throw new FaultException(fault),
+        };
+        return compiler.Compile(_jobs);
     }
 }

@@ -33,7 +33,7 @@ public sealed class Researcher(HubEndpoint hub, ProgressLog progress)
     public OperatorRequest.ProposeStudy SignStudy(string file)
     {
         if (!file.EndsWith(StudyMemory.SignedEnding, StringComparison.Ordinal))
-            return Sign(StudyFile.Read(file));
+            return Sign(StudyFile.Read(file, note: progress.Note));
         try
         {
             var signed = JsonSerializer.Deserialize<SignedStudy>(File.ReadAllText(file), StudyJson.Options);
@@ -52,7 +52,7 @@ public sealed class Researcher(HubEndpoint hub, ProgressLog progress)
     /// <exception cref="FaultException">FA-8130: the file changes nothing.</exception>
     public Task<OperatorRequest.ProposeStudy> SignAmendmentAsync(
         string file, string reason, CancellationToken cancel) =>
-        SignAmendmentAsync(StudyFile.Read(file), file, reason, cancel);
+        SignAmendmentAsync(StudyFile.Read(file, note: progress.Note), file, reason, cancel);
 
     internal async Task<OperatorRequest.ProposeStudy> SignAmendmentAsync(
         StudyPlan plan, string file, string reason, CancellationToken cancel)
@@ -97,6 +97,8 @@ public sealed class Researcher(HubEndpoint hub, ProgressLog progress)
         if (file.QueryNotice is { } notice)
             progress.Note(notice);
         var submission = JobSubmission.Prepare(file, study.Plan, study.Signed.Federation);
+        if (file.Finished is { IsSimulated: true })
+            progress.Note("The job tests the fixed model of a simulation, and no model of this study.");
         if (submission.ShowsModel)
             progress.Note("The job brings a model from this machine. The hub can read it.");
         return submission;
@@ -202,7 +204,7 @@ public sealed class Researcher(HubEndpoint hub, ProgressLog progress)
         {
             await ResultExport.ExportAsync(
                 hub, $"{study.Name}.{earlier}", folder, progress with { Say = _ => { } }, cancel);
-            return source.Set("model.from", JsonSerializer.Serialize(folder)).Open(study);
+            return source.Set(JobSource.ModelKey, JsonSerializer.Serialize(folder)).Open(study);
         }
         catch (FaultException e) when (e.Faults[0].Number == JobFaults.UnknownJob)
         {

@@ -68,7 +68,7 @@ public sealed record RehearsedStudy(string Name, string Purpose, ImmutableArray<
         var dataset = KeyValuePair.Create("job.dataset", JsonValue.Create(plan.Dataset).ToJsonString());
         ImmutableArray<RehearsedJob> jobs =
         [
-            .. files.Select(
+            .. StudyFile.SortJobFiles(files).Select(
                 file => options with { JobFile = file, Overrides = options.Overrides.Add(dataset), Study = plan })
                 .Select(one => RehearsedJob.Load(one, freeBytes, cancel)),
         ];

@@ -23,7 +23,7 @@ public static class StudySimulation
         var planned = ReadPlanned(options, progress);
         var told = new HashSet<string>();
         var outcomes = new List<PlannedOutcome>();
-        foreach (var path in StudyFile.ListJobFiles(options.JobFile)!)
+        foreach (var path in StudyFile.SortJobFiles(StudyFile.ListJobFiles(options.JobFile)!))
         {
             var name = Path.GetFileNameWithoutExtension(path);
             try

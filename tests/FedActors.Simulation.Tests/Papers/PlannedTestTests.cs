@@ -47,6 +47,12 @@ public sealed class PlannedTestTests : IDisposable
         Assert.That(completed.Limits.Columns, Is.SubsetOf(signed.Limits.Columns));
         Assert.That(tested.Warnings.Select(warning => warning.Code), Does.Not.Contain("FA-4116"));
 
+        // A plan that freezes the simulated model says so.
+        var notes = new List<string>();
+        WriteJob("test", "analysis = validate, model.from = out/fit");
+        StudyFile.Read(study, note: notes.Add);
+        Assert.That(notes, Has.One.Contains("'test'"));
+
         // Only a test of other hospitals is external.
         Assert.That(SelectedPatients.WarnOfTrainedPatients(completed.Job, tested), Is.SameAs(tested));
         var atSource = SelectedPatients.WarnOfTrainedPatients(completed.Job, tested.WithSelectedHospitals(["b"]));
@@ -86,6 +92,16 @@ public sealed class PlannedTestTests : IDisposable
         Assert.That(fault.Where, Does.EndWith("job.model.from"));
     }
 
+    [Test]
+    public void Jobs_that_wait_for_each_other_are_refused()
+    {
+        var study = WriteStudy("target = sick, start-from = test");
+
+        var fault = Assert.Throws<FaultException>(() => StudyFile.Read(study))!.Faults[0];
+
+        Assert.That(fault.Number, Is.EqualTo(JobFaults.NoModelToStartFrom));
+    }
+
     private string In(string name) => Path.Combine(_folder.FullName, name);
 
     private JobResult Read(string job) => JobResult.Parse(File.ReadAllBytes(In($"out/{job}/result.json")));
@@ -99,7 +115,7 @@ public sealed class PlannedTestTests : IDisposable
               name = unseen, purpose = "Does the model work elsewhere?", ends = 2099-12-31, people = [researcher]
               hospitals = [a, b, c, d], dataset = ward, columns = [age, sex, sick], variables.old.is = "age >= 70"
               privacy { epsilon = 2, delta = 1e-5 }
-              jobs = [fit.conf, test.conf]
+              jobs = [test.conf, fit.conf]
             }
             """);
         return In("study.conf");

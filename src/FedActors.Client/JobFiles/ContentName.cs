@@ -1,11 +1,10 @@
 using System.Text.Json.Nodes;
-using FedActors.Client.JobFiles;
 using FedActors.Core.Settings;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Studies;
 using FedActors.Tables.Formulas;
 
-namespace FedActors.Client.Notebooks;
+namespace FedActors.Client.JobFiles;
 
 /// <summary>Names a job by what it asks. A job runs once, so the same question then costs nothing a second time.
 /// </summary>

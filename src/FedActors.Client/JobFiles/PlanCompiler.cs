@@ -1,0 +1,103 @@
+using System.Collections.Immutable;
+using FedActors.Learning;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Studies;
+using FedActors.Runtime.Hocon;
+
+namespace FedActors.Client.JobFiles;
+
+/// <summary>Compiles the planned jobs of a study, from files, Python or R. A job can take its model from any other job
+/// of the plan. It names that job, or the result that stands for it.</summary>
+/// <param name="study">Without jobs.</param>
+internal sealed class PlanCompiler(StudyPlan study, AnalysisCatalog catalog)
+{
+    /// <summary>The dictionary for <see cref="Complete"/>; null if each job must be complete.</summary>
+    public ImmutableArray<DeclaredColumn>? Columns { get; init; }
+
+    /// <summary>Is told of each job that tests the model of a simulation, because no planned job gives it.</summary>
+    public Action<Fault>? OnSimulatedModel { get; init; }
+
+    /// <summary>The jobs in the order of <see cref="Sort"/>.</summary>
+    /// <exception cref="FaultException">A job has faults.</exception>
+    public List<Entry> Compile(IReadOnlyList<JobSource> jobs)
+    {
+        var compiled = new OrderedDictionary<JobSource, Entry>(ReferenceEqualityComparer.Instance);
+        foreach (var job in Sort(jobs))
+        {
+            var linked = job;
+            if (FindOrigin(job, jobs) is { } origin)
+                linked = job.Set(job.ChooseOriginKey(), HoconWriter.WriteText(compiled[origin].Job.Terms.Name));
+            var soFar = study with { Jobs = [.. compiled.Values.Select(entry => entry.Job)] };
+            compiled.Add(job, new Entry(linked, CompileNext(linked, soFar)));
+        }
+        return [.. compiled.Values];
+    }
+
+    /// <summary>The jobs as they are listed, except that a job that gives a model precedes those that take it.
+    /// </summary>
+    /// <exception cref="FaultException">A job is not HOCON. FA-4008: jobs wait for each other.</exception>
+    public static List<JobSource> Sort(IReadOnlyList<JobSource> jobs) =>
+        [.. jobs.SelectMany(job => ListLineage(job, jobs)).Distinct<JobSource>(ReferenceEqualityComparer.Instance)];
+
+    /// <summary>The job with a name and a dictionary, if it lacks them.</summary>
+    public static JobSource Complete(JobSource job, ImmutableArray<DeclaredColumn> columns)
+    {
+        if (!job.Has("name"))
+            job = job.Rename(ContentName.None);
+        return job.Has(DictionaryFile.Key)
+            ? job
+            : job.Set(DictionaryFile.Key, HoconWriter.WriteValue(DictionaryFile.Describe(columns)));
+    }
+
+    /// <summary>A job with its own dictionary must stay as <c>job run</c> would sign it.</summary>
+    public static CompiledJob Trim(CompiledJob job, JobSource source, StudyPlan study) =>
+        source.Has(DictionaryFile.Key) ? job : UsedColumns.Keep(job, study);
+
+    // Each job gives its model to the next one, and this job is the last.
+    private static Stack<JobSource> ListLineage(JobSource job, IReadOnlyList<JobSource> jobs)
+    {
+        var lineage = new Stack<JobSource>([job]);
+        while (FindOrigin(lineage.Peek(), jobs) is { } origin)
+        {
+            if (lineage.Contains(origin))
+                throw new FaultException(new Fault(JobFaults.NoModelToStartFrom,
+                    $"Job '{origin.FindName()}' waits for a job that needs its own model.",
+                    $"{origin.Path}: job.{origin.ChooseOriginKey()}", "Remove this key, or name another job."));
+            lineage.Push(origin);
+        }
+        return lineage;
+    }
+
+    // The other job of the plan that gives this job its model.
+    private static JobSource? FindOrigin(JobSource job, IReadOnlyList<JobSource> jobs)
+    {
+        var named = job.FindOrigin();
+        if (named.Length == 0)
+            return null;
+        var others = jobs.Where(other => other != job).ToList();
+        return others.Find(other => other.FindName() == named) ?? others.Find(other => other.Aliases.Contains(named));
+    }
+
+    private CompiledJob CompileNext(JobSource source, StudyPlan soFar)
+    {
+        if (Columns is not { } columns)
+            return Prepare(source, soFar);
+        return ContentName.Give(Trim(Prepare(Complete(source, columns), soFar), source, soFar));
+    }
+
+    private CompiledJob Prepare(JobSource source, StudyPlan soFar)
+    {
+        var file = source.OpenPlanned(soFar, catalog);
+        if (file.Finished is { IsSimulated: true })
+            OnSimulatedModel?.Invoke(new Fault(JobFaults.NoModelToStartFrom,
+                $"Job '{source.FindName()}' would test the fixed model of a simulation, and no model of this study.",
+                $"{source.Path}: job.{JobSource.ModelKey}",
+                "Plan the job that fits the model, and name it in model.from. In Python or R, add the tested result to "
+                    + "the plan's jobs. To test the fixed model on purpose, propose a study file."));
+        return JobSubmission.Prepare(file, soFar).Job;
+    }
+
+    /// <summary>A compiled job of the plan.</summary>
+    /// <param name="Source">It names the job that gives its model by that job's name in the plan.</param>
+    public sealed record Entry(JobSource Source, CompiledJob Job);
+}
