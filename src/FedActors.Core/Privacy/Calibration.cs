@@ -4,6 +4,8 @@
 //            it.
 //  Error:    the accountant has checked the answer itself, and it meets the target. Noise that is smaller by a relative
 //            1e-9 does not.
+//  Repeats:  hospitals must find equal bits, but the accountant's last bits depend on the platform. So the answer lies
+//            on a grid. Two platforms disagree only if the root is within their rounding errors of a grid point.
 
 using FedActors.Core.Faults;
 using FedActors.Core.Numerics;
@@ -18,6 +20,8 @@ namespace FedActors.Core.Privacy;
 /// </summary>
 public static class Calibration
 {
+    private const int GridBits = 30;
+
     /// <summary>The smallest noise multiplier, at least <see cref="PrivacyRange.LeastNoiseMultiplier"/>, and its
     /// epsilon.
     /// </summary>
@@ -43,8 +47,15 @@ public static class Calibration
         if (enough == least)
             return (least, Spent(least));
 
-        var found = BracketedRoot.NotAbove(
+        var root = BracketedRoot.NotAbove(
             noise => Spent(noise).Epsilon - epsilon, Math.Max(least, enough / 2), enough, 1e-9);
+        var spacing = Math.ScaleB(1, Math.ILogB(root) - GridBits);
+        var found = Math.Floor(root / spacing) * spacing;
+        while (found > least && Meets(found))
+            found -= spacing;
+        found += spacing;
+        while (!Meets(found))
+            found += spacing;
         return (found, Spent(found));
     }
 }

@@ -103,8 +103,12 @@ public sealed class NoisyGrid
             rate, L2, GridSensitivity.L1(L2, Dimension), NoiseMultiplier * L2, Shares, Dimension, steps);
 
     /// <summary>The finest grid on which the sampler can draw noise with this multiplier.</summary>
-    public static int BitsFor(double noiseMultiplier) =>
-        (int)Math.Clamp(MostSigmaBits - Math.Ceiling(Math.Log2(Math.Max(1, noiseMultiplier))), 0, MostBits);
+    public static int BitsFor(double noiseMultiplier)
+    {
+        // The binary logarithm, rounded up. Math.Log2 depends on the platform.
+        var noiseBits = Math.ILogB(Math.BitDecrement(Math.Max(1, noiseMultiplier))) + 1;
+        return Math.Clamp(MostSigmaBits - noiseBits, 0, MostBits);
+    }
 
     /// <summary>Rounds a sum to the grid and adds this party's noise.</summary>
     /// <param name="sum">With a bound of at most <see cref="Clip"/>, and the length <see cref="Dimension"/>.

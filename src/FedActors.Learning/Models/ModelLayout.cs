@@ -113,7 +113,8 @@ public sealed record ModelLayout(ImmutableArray<ModelTensor> Tensors, OutcomeKin
         return [.. kinds.SelectMany(kind => kind.Take(MostNamed)).Select(tensor => tensor.Name)];
     }
 
-    /// <summary>The parameters at the start of training.</summary>
+    /// <summary>The parameters at the start of training. They are uniform, because a normal draw needs a logarithm,
+    /// whose last bits depend on the platform.</summary>
     /// <param name="seed">The job's seed.</param>
     public ImmutableArray<double> Start(long seed)
     {
@@ -121,8 +122,9 @@ public sealed record ModelLayout(ImmutableArray<ModelTensor> Tensors, OutcomeKin
         var source = new SplitMix64(unchecked((ulong)seed));
         foreach (var tensor in Tensors.Where(tensor => tensor.StartSpread > 0))
         {
+            var limit = Math.Sqrt(3) * tensor.StartSpread;
             for (var i = 0; i < tensor.Length; i++)
-                parameters[tensor.Offset + i] = tensor.StartSpread * source.NextNormal();
+                parameters[tensor.Offset + i] = limit * (2 * source.NextUniform() - 1);
         }
         return ImmutableCollectionsMarshal.AsImmutableArray(parameters);
     }

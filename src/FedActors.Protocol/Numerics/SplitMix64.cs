@@ -30,7 +30,7 @@ public sealed class SplitMix64(ulong seed)
 
     /// <summary>
     /// Draws a standard normal number. Two uniform numbers u, v give two results: sqrt(-2 log(1-u)) times cos(2πv),
-    /// then times sin(2πv).
+    /// then times sin(2πv). The last bits depend on the platform, so no shared state may use it.
     /// </summary>
     public double NextNormal()
     {

@@ -3,6 +3,7 @@ using FedActors.Statistics.FormulaFits;
 using FedActors.Statistics.NoisyFits;
 using FedActors.Statistics.NoisySums;
 using FedActors.Tables.Formulas;
+using FedActors.Tables.Numerics;
 using FedActors.Tables.Patients;
 
 namespace FedActors.Statistics.Families;
@@ -78,7 +79,7 @@ public sealed record LeastSquares(int Columns, InterceptKind Intercept)
     public override double EstimateDispersion(FinalSums final, double residualDf) =>
         2 * final.Derivatives.Loss / Math.Max(1, residualDf);
 
-    // With precision weights, it lacks a constant.
+    // With precision weights, it lacks a constant. A test subtracts two maxima, which magnifies their last bits.
     public override double ComputeMaximum(FinalSums final, double observations) =>
-        -observations / 2 * (Math.Log(4 * Math.PI * final.Derivatives.Loss / observations) + 1);
+        -observations / 2 * (PortableMath.Log(4 * Math.PI * final.Derivatives.Loss / observations) + 1);
 }

@@ -49,6 +49,8 @@ internal sealed class PlantedTable
 
     public int Rows => _rows.Count;
 
+    public IEnumerable<string> Columns => _rows[0].Keys;
+
     /// <summary>All values, row by row.</summary>
     public string Write() => string.Join('\n', _rows.Select(row => string.Join(',', row.Values)));
 
