@@ -81,8 +81,8 @@ public sealed class EvaluatePredictions(
     {
         var metrics = result.Metrics!;
         result = result.WithMetrics(metrics with { AurocWithinHospitals = pairs.Auroc }).Explain(
-            "The AUROC within hospitals compares only patients of the same hospital. It divides the concordant pairs "
-            + "of all hospitals by their pairs.");
+            "The AUROC within hospitals compares only patients of the same hospital. It is the mean of the "
+            + "hospitals' AUROCs, weighted by their cases.");
         var mixed = (metrics.Auroc ?? metrics.MacroAuroc)!.Value;
         if (double.IsNaN(pairs.Auroc))
             return result.Warn(EvaluationFaults.AurocRewardsHospitals, "No hospital has test patients with different "

@@ -1,6 +1,7 @@
 //  The AUROC within hospitals
-//      Each hospital compares only its own cases with its own non-cases. It adds the concordant pairs, and all pairs,
-//      to the sum. So no figure names a hospital.
+//      Each hospital compares only its own cases with its own non-cases. The figure is the mean of these AUROCs,
+//      weighted by the hospitals' cases. It comes from one sum, so no figure names a hospital.
+//  Weights:  by pairs, a hospital of twice the size would count four times.
 //  Why:      a model that only recognises the hospital has a high mixed AUROC if the hospitals differ in their share of
 //            cases. Within hospitals, that model has 0.5.
 //  Classes:  the mean over the classes or labels that have a pair at some hospital.
@@ -49,9 +50,10 @@ internal sealed class WithinHospitals
             if (!double.IsFinite(ranks.Auroc))
                 continue;
             var at = first + Ratios * output;
-            RatioSums.Add(tally, at, rows, row => CountPartners(row) * FindRightShare(row), CountPartners);
+            RatioSums.Add(tally, at, rows, row => Weigh(row) * FindRightShare(row), Weigh);
 
-            double CountPartners(int row) => rows.IsPositive(row, output) ? ranks.Negatives : ranks.Positives;
+            // The non-cases together weigh as much as the cases. Both give the same AUROC, and both add to its error.
+            double Weigh(int row) => rows.IsPositive(row, output) ? 1 : ranks.Positives / ranks.Negatives;
 
             double FindRightShare(int row) =>
                 ranks.GetPlacement(ranking.FindBin(row, output), rows.IsPositive(row, output));

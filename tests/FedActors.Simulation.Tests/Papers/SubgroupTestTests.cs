@@ -40,12 +40,14 @@ public sealed class SubgroupTestTests
     }
 
     [Test]
-    public async Task The_AUROC_within_hospitals_divides_their_concordant_pairs_by_their_pairs()
+    public async Task The_AUROC_within_hospitals_weights_each_hospital_by_its_cases()
     {
         var result = await RunAsync(Score);
 
-        var pairs = Patients.GroupBy(one => one.Hospital).SelectMany(own => ListPairs(own, one => one.IsSick));
-        Assert.That(result.Metrics!.AurocWithinHospitals, Is.EqualTo(pairs.Average()).Within(1e-12));
+        var weighted = Patients.GroupBy(one => one.Hospital)
+            .Sum(own => own.Count(one => one.IsSick) * ListPairs(own, one => one.IsSick).Average());
+        var cases = Patients.Count(one => one.IsSick);
+        Assert.That(result.Metrics!.AurocWithinHospitals, Is.EqualTo(weighted / cases).Within(1e-12));
         Assert.That(ListCodes(result), Has.None.EqualTo(EvaluationFaults.AurocRewardsHospitals.Code()));
     }
 
