@@ -67,11 +67,11 @@ public sealed class SimulateTests
             .Select(line => JsonDocument.Parse(line).RootElement).ToArray();
         var counted = rounds.Where(round => round.GetProperty("byHospitals").ValueKind == JsonValueKind.Object)
             .ToArray();
-        Assert.That(counted.Select(round => round.GetProperty("round").GetInt32()), Is.EqualTo(new[] { 1, 6, 11 }));
+        Assert.That(counted.Select(round => round.GetProperty("round").GetInt32()), Is.EqualTo(new[] { 6, 11 }));
         foreach (var figures in counted.Select(round => round.GetProperty("byHospitals")))
             Assert.That((figures.GetProperty("hospitals").GetInt32(), figures.GetProperty("n").GetInt32()),
                 Is.EqualTo((5, 200)));
-        // A round evaluates the model that it starts with. Its loss is for the same model, but is summed separately.
+        // A line has the test of the model that its round starts with. Its loss is for the same model.
         var last = counted[^1];
         Assert.That(last.GetProperty("byHospitals").GetProperty("logLoss").GetDouble(),
             Is.EqualTo(last.GetProperty("loss").GetDouble()).Within(1e-3));

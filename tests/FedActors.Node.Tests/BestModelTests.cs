@@ -18,7 +18,7 @@ public sealed class BestModelTests
             """);
         federation.Study.MinimumCount = 1;
         var hub = await federation.StartHubWith("small");
-        federation.Brake.HoldAt(7);
+        federation.Brake.HoldAt(13);
         await StartHospitalsAsync(federation);
         await federation.Brake.WhenHeldAsync();
         foreach (var hospital in SmallFederation.Hospitals)

@@ -246,9 +246,9 @@ public sealed class FederationTests : IAsyncDisposable
         var rounds = await _federation.Study.FetchRoundsAsync("small");
         var kept = SmallFederation.Hospitals
             .SelectMany(hospital => SmallFederation.Rows(hospital).Where((_, row) => row % 2 == 0)).ToArray();
-        var initial = RoundRecord.ListIterations(rounds)[0].FindEvaluation()!;
-        Assert.That((initial.Hospitals, initial.N), Is.EqualTo((3, (long)kept.Length)));
-        Assert.That(initial.LogLoss, Is.EqualTo(Math.Log(2)).Within(1e-3), "the initial model predicts 0.5");
+        var tests = rounds.ListEvaluations();
+        Assert.That(tests.Keys, Is.EquivalentTo([1, 2]));
+        Assert.That((tests[1].Hospitals, tests[1].N), Is.EqualTo((3, (long)kept.Length)));
         Assert.That(RoundRecord.ListIterations(rounds).Select(record => record.TotalWeight),
             Is.All.EqualTo(12), "the other patients are used for training");
     }

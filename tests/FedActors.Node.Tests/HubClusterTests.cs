@@ -65,7 +65,7 @@ public sealed class HubClusterTests : IAsyncDisposable
             Assert.That(_federation.ResultOf("small"), Is.EqualTo(await SmallFederation.Simulated(job)));
             Assert.That(TermOf(server), Is.GreaterThan(term));
             Assert.That(server.Scalar("hub", "SELECT count(*) FROM journal WHERE manifest = 'round-committed/1'"),
-                Is.EqualTo((long)Rounds + SmallFederation.FirstRounds + SmallFederation.FinalRounds));
+                Is.EqualTo(SmallFederation.CountSums(Rounds)));
             foreach (var node in nodes)
                 Assert.That(await node.Health.CheckAsync(default), Is.Empty,
                     "A node that could take over is ready too.");
@@ -208,7 +208,7 @@ public sealed class HubClusterTests : IAsyncDisposable
         Assert.That(_federation.ResultOf("small"), Is.EqualTo(await SmallFederation.Simulated(hub.Job)));
         Assert.That(TermOf(server), Is.GreaterThan(hub.Term));
         Assert.That(server.Scalar("hub", "SELECT count(*) FROM journal WHERE manifest = 'round-committed/1'"),
-            Is.EqualTo((long)Rounds + SmallFederation.FirstRounds + SmallFederation.FinalRounds));
+            Is.EqualTo(SmallFederation.CountSums(Rounds)));
     }
 
     private sealed record LinkedHub(string Job, Link[] Links, List<NodeHost> Nodes) : IAsyncDisposable

@@ -88,7 +88,7 @@ public sealed class InProcessFederationTests
 
         var records = await Run(Perceptron.WithEvaluation(_ => ByHospitals), sites, masks: masks);
 
-        foreach (var record in records)
+        foreach (var record in RoundRecord.ListIterations(records))
         {
             Assert.That(record.Dropped, Is.Empty);
             Assert.That(record.TotalWeight, Is.EqualTo(sites.Sum(site => site.Patients.Rows)));
@@ -104,7 +104,7 @@ public sealed class InProcessFederationTests
         Plans.Small().WithModel(model => model with { Kind = ModelKind.Mlp, Hidden = [5], Activation = Activation.Relu });
 
     [Test]
-    public async Task All_hospitals_evaluate_the_model_with_which_a_round_begins([Values] bool masks)
+    public async Task All_hospitals_test_a_model_in_a_step_of_its_own([Values] bool masks)
     {
         var sites = Plans.Sites();
         var plan = Plans.Small(rounds: 4).WithEvaluation(_ => ByHospitals);
@@ -112,9 +112,8 @@ public sealed class InProcessFederationTests
         var records = await Run(open, sites, masks: masks);
 
         Assert.That(records.Select(record => record.FindEvaluation()?.Hospitals),
-            Is.EqualTo(new int?[] { 5, null, 5, null }));
-        Assert.That(records[0].FindEvaluation()!.Of(Metric.LogLoss), Is.EqualTo(Math.Log(2)).Within(1e-3),
-            "the initial model predicts 0.5");
+            Is.EqualTo(new int?[] { null, null, 5, null, null }));
+        Assert.That(records.Select(record => record.Step), Is.EqualTo(["train", "train", "test", "train", "train"]));
         // The evaluation pools all hospitals, including the one with fewer patients than the minimum.
         var judged = BareRecount(sites, await ModelAfter(sites, round: 2));
         var counted = records[2].FindEvaluation()!;
@@ -125,11 +124,27 @@ public sealed class InProcessFederationTests
     }
 
     [Test]
+    public async Task A_test_that_fails_at_one_hospital_gives_a_warning_instead_of_figures_and_the_training_goes_on()
+    {
+        var hospitals = Plans.Sites().ToDictionary(site => site.Hospital, site => site.ToData());
+        var last = Plans.Sites()[^1];
+        using var unused = new CancellationTokenSource();
+        hospitals[last.Hospital] = new TrainerData(new TwoRounds(last.Patients, unused) { CanTest = false });
+        var plan = Plans.Small(rounds: 2).WithEvaluation(_ => ByHospitals with { Every = 1 });
+
+        var finished = await InProcessFederation.AnalyseAsync(plan.Compile(), hospitals, MadeUpSites.Setup);
+
+        Assert.That(finished.Rounds.ListEvaluations(), Is.Empty);
+        Assert.That(finished.Result.Warnings.Select(one => one.Code),
+            Has.One.EqualTo(AnalysisFaults.MetricIncomplete.Code()));
+    }
+
+    [Test]
     public async Task Evaluation_by_hospitals_changes_no_model()
     {
         var sites = Plans.Sites();
         var plan = Plans.Small(rounds: 3);
-        var counted = await Run(plan.WithEvaluation(_ => ByHospitals), sites, "counted");
+        var counted = RoundRecord.ListIterations(await Run(plan.WithEvaluation(_ => ByHospitals), sites, "counted"));
         var uncounted = await Run(plan, sites, "uncounted");
         Assert.That(counted.Select(record => record.Model), Is.EqualTo(uncounted.Select(record => record.Model)));
     }
@@ -186,8 +201,9 @@ public sealed class InProcessFederationTests
 
         var records = await Run(plan, sites);
 
-        var best = records.MinBy(record => record.FindEvaluation()!.LogLoss)!.Id.Round - 1;
-        Assert.That(records, Has.Length.EqualTo(best + 1 + 3));
+        var best = records.ListEvaluations().MinBy(test => test.Value.LogLoss).Key;
+        records = RoundRecord.ListIterations(records);
+        Assert.That(records, Has.Length.EqualTo(best + 3));
         Assert.That(_finished!.Result.KeptRound, Is.EqualTo(best));
         Assert.That(_finished.Weights.Hash, Is.EqualTo(GlobalModel.Of(FinalWeights.AsSpan()).Hash));
         Assert.That(_finished.Weights.Hash,
@@ -199,9 +215,9 @@ public sealed class InProcessFederationTests
     {
         var plan = Plans.Small(rounds: 4).WithEvaluation(_ => ByHospitals with { Keep = KeptModel.Best });
 
-        var records = await Run(plan, Plans.Sites());
+        var records = RoundRecord.ListIterations(await Run(plan, Plans.Sites()));
 
-        Assert.That((records.Length, _finished!.Result.KeptRound), Is.EqualTo((5, 4)));
+        Assert.That((records.Length, _finished!.Result.KeptRound), Is.EqualTo((4, 4)));
         Assert.That(_finished.Weights.Hash, Is.EqualTo(records[3].Model));
     }
 
@@ -219,11 +235,10 @@ public sealed class InProcessFederationTests
 
         var records = await Run(small, sites);
 
-        // The next round's record evaluates the kept model. It must match a direct evaluation on all patients.
+        // The test of the kept model must match a direct evaluation on all patients.
         var sign = plan.Metric.IsHigherBetter ? 1 : -1;
-        var best = records.MaxBy(record => sign * record.FindEvaluation()!.Of(plan.Metric))!.Id.Round - 1;
+        var (best, counted) = records.ListEvaluations().MaxBy(test => sign * test.Value.Of(plan.Metric));
         Assert.That(_finished!.Result.KeptRound, Is.EqualTo(best));
-        var counted = records[best].FindEvaluation()!;
         Assert.That((counted.Hospitals, counted.N),
             Is.EqualTo((sites.Length, 5 * Math.Round(sites.Sum(site => site.Patients.Rows) / 5.0))));
         var model = ModelCatalog.Create(plan.Model);
@@ -431,7 +446,7 @@ public sealed class InProcessFederationTests
     {
         var model = ModelCatalog.Create(plan.Model);
         var server = NextGlobalModel.For(plan);
-        var code = TrainingCode.Choose(plan, round: 1, sites.Length);
+        var code = TrainingCode.Choose(plan, sites.Length);
         var global = server.Start(GlobalModel.Of(new double[model.Layout.Length]));
         var models = new List<Digest>();
         for (var round = 1; round <= plan.Training.Rounds; round++)
@@ -464,6 +479,8 @@ public sealed class InProcessFederationTests
     {
         private readonly TabularTrainer _trainer = new(patients, validation: patients);
 
+        public bool CanTest { get; init; } = true;
+
         public ValueTask<Readiness> PrepareAsync(ITableModel job, CancellationToken stop) =>
             _trainer.PrepareAsync(job, stop);
 
@@ -478,7 +495,7 @@ public sealed class InProcessFederationTests
         }
 
         public ValueTask<Predictions> PredictAsync(ReadOnlyMemory<byte> model, CancellationToken stop) =>
-            _trainer.PredictAsync(model, stop);
+            CanTest ? _trainer.PredictAsync(model, stop) : throw new FaultException(TabularTrainer.NoProgram("test"));
 
         public ValueTask<Predictions> ValidateAsync(ReadOnlyMemory<byte> model, CancellationToken stop) =>
             _trainer.ValidateAsync(model, stop);

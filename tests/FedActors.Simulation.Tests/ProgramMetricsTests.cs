@@ -16,6 +16,7 @@ namespace FedActors.Simulation.Tests;
 public sealed class ProgramMetricsTests
 {
     private const string Dice = "evaluation.metrics.dice { minimum = 0, maximum = 1, better = higher }\n";
+    private const string Interim = "training.rounds = 2, evaluation.every = 1\n";
     private const string Best = "evaluation { keep = best, validation = 0.5 }\n";
 
     private string _folder = "";
@@ -41,7 +42,7 @@ public sealed class ProgramMetricsTests
             Dice + Best + "training.rounds = 9, evaluation { every = 1, patience = 2, metric = dice }",
             "metrics={'dice': 0.8 - abs(age - 2) / 10 + y / 10}");
 
-        Assert.That((Result.KeptRound, Result.Training!.Rounds), Is.EqualTo((2, 5)));
+        Assert.That((Result.KeptRound, Result.Training!.Rounds), Is.EqualTo((2, 4)));
         var metrics = JsonNode.Parse(File.ReadAllText(PathOf("out", "result.json")))!["metrics"]!;
         Assert.That((double)metrics["dice"]!, Is.EqualTo(0.85).Within(1e-6));
         // 15 values of 0.8 and 15 of 0.9, with t(29) = 2.04523.
@@ -113,9 +114,9 @@ public sealed class ProgramMetricsTests
     [Test]
     public async Task A_number_is_judged_in_the_unit_of_its_column_also_during_the_training()
     {
-        var outcome = await RunAsync("target = volume", "predictions=volume + 0.25, outcomes=volume");
+        var outcome = await RunAsync(Interim + "target = volume", "predictions=volume + 0.25, outcomes=volume");
 
-        Assert.That(new[] { outcome.Rounds[0].ByHospitals!.Rmse, Result.Metrics!.Rmse, outcome.Summary.Federated.Rmse },
+        Assert.That(new[] { outcome.Rounds[1].ByHospitals!.Rmse, Result.Metrics!.Rmse, outcome.Summary.Federated.Rmse },
             Is.All.EqualTo(0.25).Within(1e-4));
     }
 
@@ -123,11 +124,11 @@ public sealed class ProgramMetricsTests
     public async Task Several_classes_are_evaluated()
     {
         // The model calls all of the third class low.
-        var outcome = await RunAsync("target { column = grade, classes = [low, middle, high] }",
+        var outcome = await RunAsync(Interim + "target { column = grade, classes = [low, middle, high] }",
             "predictions=np.eye(3)[[task.classes.index(row['grade']) % 2 for row in test]], "
             + "outcomes=[task.classes.index(row['grade']) for row in test]");
 
-        Assert.That(new[] { outcome.Rounds[0].ByHospitals!.Accuracy, Result.Metrics!.Accuracy },
+        Assert.That(new[] { outcome.Rounds[1].ByHospitals!.Accuracy, Result.Metrics!.Accuracy },
             Is.All.EqualTo(2.0 / 3).Within(1e-9));
         Assert.That(Result.Metrics!.MacroAuroc, Is.EqualTo((0.75 + 1 + 0.5) / 3).Within(1e-9));
     }
@@ -136,10 +137,11 @@ public sealed class ProgramMetricsTests
     public async Task Several_labels_are_evaluated_one_by_one()
     {
         // The model knows the first label, and says no to the second.
-        var outcome = await RunAsync("target = [tumour, oedema]", "predictions=np.c_[0.1 + 0.8 * y, 0.2 + 0 * y], "
+        var outcome = await RunAsync(Interim + "target = [tumour, oedema]",
+            "predictions=np.c_[0.1 + 0.8 * y, 0.2 + 0 * y], "
             + "outcomes=[[int(row[label]) for label in task.classes] for row in test]");
 
-        foreach (var metrics in new[] { outcome.Rounds[0].ByHospitals!, Result.Metrics!, outcome.Summary.Federated })
+        foreach (var metrics in new[] { outcome.Rounds[1].ByHospitals!, Result.Metrics!, outcome.Summary.Federated })
         {
             Assert.That(metrics.MacroAuroc, Is.EqualTo(0.75).Within(1e-9));
             Assert.That(metrics.Accuracy, Is.EqualTo((1 + 0.8) / 2).Within(1e-9));

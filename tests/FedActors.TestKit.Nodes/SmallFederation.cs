@@ -10,6 +10,7 @@ using FedActors.Data;
 using FedActors.Hospital.Records;
 using FedActors.Hub.Cluster;
 using FedActors.Learning.Trainers;
+using FedActors.Learning.Training;
 using FedActors.Node.Configuration;
 using FedActors.Node.Hosting;
 using FedActors.Protocol.Identity;
@@ -60,6 +61,9 @@ public sealed class SmallFederation(params string[] hospitals) : IAsyncDisposabl
             await node.DisposeAsync();
         Office.Dispose();
     }
+
+    /// <summary>All sums of a job without noise. A test follows each fifth round of training but the last.</summary>
+    public static long CountSums(int rounds) => FirstRounds + rounds + (rounds - 1) / 5 + FinalRounds;
 
     /// <summary>Writes the file of a three-round job and returns its path.</summary>
     public string WriteJob(string name = "small", string keys = "")

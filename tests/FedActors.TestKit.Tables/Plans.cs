@@ -75,7 +75,7 @@ public static class Plans
     public static byte[] Encoded(TrainingJob job, GlobalModel start, SampleSite site, int hospitals)
     {
         var model = ModelCatalog.Create(job.Model);
-        var code = TrainingCode.Choose(job, round: 1, hospitals);
+        var code = TrainingCode.Choose(job, hospitals);
         var values = new double[code.Values];
         var outcome = LocalTraining.Run(
             job.Steps, job.Patients, model, start.Parameters, site.Patients,

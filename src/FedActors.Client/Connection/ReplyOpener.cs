@@ -100,9 +100,8 @@ internal sealed class ReplyOpener(HubEndpoint hub)
         if (trained.FindLast(round => $"{round.Model}" == weights) is { } kept && kept != trained[^1])
             details = details with { ModelRound = kept.Iteration, KeepsEarlierModel = true };
 
-        // A round tests the model that it starts from.
-        var tests =
-            rounds.Where(round => round.Iteration <= details.ModelRound + 1).Select(RoundFigures.DescribeEvaluation);
+        var tests = rounds.Where(round => round.FindFigure(RoundFigure.ByHospitals)?.Round <= details.ModelRound)
+            .Select(RoundFigures.DescribeEvaluation);
         return details with { Tested = tests.LastOrDefault(test => test is not null) };
     }
 

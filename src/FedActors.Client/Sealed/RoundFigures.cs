@@ -33,34 +33,27 @@ public static class RoundFigures
         };
     }
 
-    /// <summary>The hospitals' evaluation in a round; null if they made none. They test the model that the round
-    /// starts from.</summary>
+    /// <summary>The hospitals' evaluation in a round; null if they made none.</summary>
     public static string? DescribeEvaluation(RoundRecord record)
     {
         if (FindEvaluation(record) is not { } figure || !double.IsFinite(figure.Value))
             return null;
-        var model = record.Iteration switch
-        {
-            0 => "the final model",
-            1 => "the start model",
-            _ => $"the model of training round {record.Iteration - 1}",
-        };
+        var model = figure.Round == 0 ? "the start model" : $"the model of training round {figure.Round}";
         return $"{PeerText.Safe(figure.Name)} {NumberText.Of(figure.Value, 4)} of {model}";
     }
 
     /// <summary>The loss and the hospitals' test by round of training. A curve without points is left out.</summary>
     public static ImmutableArray<RoundGrid.Curve> ListCurves(IEnumerable<RoundRecord> records)
     {
-        var rounds = records.Where(round => round.Iteration > 0).ToList();
-        var losses = rounds.Where(round => round.Failed == 0)
+        var rounds = records.ToList();
+        var losses = rounds.Where(round => round is { Iteration: > 0, Failed: 0 })
             .Select(round => new RoundGrid.Point(round.Iteration, round.Loss));
         List<RoundGrid.Curve> curves = [Thin("Training loss", losses)];
 
-        // A round tests the model that it starts from.
-        if (rounds.FindAll(round => FindEvaluation(round) is not null) is [var first, ..] tested)
-            curves.Add(Thin(
-                $"{FindEvaluation(first)!.Name} at the hospitals",
-                tested.Select(round => new RoundGrid.Point(round.Iteration - 1, FindEvaluation(round)!.Value))));
+        var tests = rounds.Select(FindEvaluation).OfType<RoundFigure>().ToList();
+        var points = tests.Select(test => new RoundGrid.Point(test.Round, test.Value));
+        if (tests.Count > 0)
+            curves.Add(Thin($"{tests[0].Name} at the hospitals", points));
         return [.. curves.Where(curve => curve.Points.Length > 0)];
     }
 

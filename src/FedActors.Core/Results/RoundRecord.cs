@@ -72,11 +72,12 @@ public sealed record RoundRecord(
 
 /// <summary>One measurement of a round. Only its analysis knows what it means.</summary>
 /// <param name="Key">Says who measured. It is also the key of the details in JSON for people.</param>
+/// <param name="Round">The round of training that gave the measured model; 0 for the start model.</param>
 /// <param name="Name">The name of the main figure, for people.</param>
 /// <param name="Value">The main figure; NaN if it is undefined.</param>
 /// <param name="Details">All figures, as a JSON object.</param>
-public sealed record RoundFigure(string Key, string Name, double Value, string Details)
+public sealed record RoundFigure(string Key, int Round, string Name, double Value, string Details)
 {
-    /// <summary>The key of the hospitals' own test of the model that the round started from.</summary>
+    /// <summary>The key of the hospitals' own test between two rounds of training.</summary>
     public const string ByHospitals = "byHospitals";
 }

@@ -185,7 +185,7 @@ public sealed class AnalysisRun
             state = SpentParts.Add(state, round.Step.Sets, noise.Parts);
 
         var deviation = noise?.ComputeDeviation(round.Code.Parties, sum.Parties) ?? 0;
-        var open = new OpenSum(sum, round.Code) { Noise = deviation };
+        var open = new OpenSum(sum) { Noise = deviation };
         if (round.Step is SumStep step)
             open = open with { Totals = step.ReadTotals(sum) };
         return _analysis.Update(state, open) with { Sums = state.Sums + 1 };

@@ -11,8 +11,7 @@ namespace FedActors.Core.Steps;
 
 /// <summary>The sum of the hospitals' answers to one step.</summary>
 /// <param name="Decoded">The weighted mean of the vectors, with its weight and its counts.</param>
-/// <param name="Code">The code of the sum.</param>
-public sealed record OpenSum(DecodedSum Decoded, FixedPointCode Code)
+public sealed record OpenSum(DecodedSum Decoded)
 {
     /// <summary>For a <see cref="SumStep"/>: one total for each number of the question. Totals with noise need not be
     /// whole or positive.</summary>

@@ -18,8 +18,8 @@ public abstract record Step(string Name)
     /// <summary>For a step that improves the model: its number among such steps, from 1. Else 0.</summary>
     public int Iteration { get; init; }
 
-    /// <summary>For a step that improves the model: that model, with everything that earlier sums have decided.
-    /// </summary>
+    /// <summary>For a step that improves the model, or tests it between two such steps: that model, with everything
+    /// that earlier sums have decided.</summary>
     public IJobModel? Model { get; init; }
 
     /// <summary>The step's noise and privacy cost; null in a job without noise. The hospital charges its ledger before

@@ -76,7 +76,7 @@ internal sealed class EvaluateModel(TrainingJob asSigned, Func<State, TrainingJo
         if (job.Model.IsProgram && (cohort.HeldOut == 0 || sums?.Patients == 0))
             return "No program sent predictions for held-out patients.";
         var patients = sums?.Patients ?? (cohort.HeldOut > 0 ? cohort.HeldOut : cohort.Used);
-        var fewest = FederatedEvaluation.FindFewestPatients(job);
+        var fewest = job.FewestTested;
         return patients < fewest ? $"They have fewer than {fewest:#,0} test patients." : null;
     }
 

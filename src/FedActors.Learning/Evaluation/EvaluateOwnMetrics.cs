@@ -25,7 +25,7 @@ public sealed class EvaluateOwnMetrics(TrainingJob asSigned, Func<State, Trainin
     {
         if (state.Find<OwnMetricTotals>() is not { Failures: 0 } totals)
             return [];
-        return FederatedEvaluation.ReadOwn(job, totals.Counts).RemoveAll(sums => sums.Tested == 0);
+        return MetricSums.Read(job.Evaluation.Metrics, totals.Counts).RemoveAll(sums => sums.Tested == 0);
     }
 
     public Step? NextStep(State state)
@@ -37,7 +37,7 @@ public sealed class EvaluateOwnMetrics(TrainingJob asSigned, Func<State, Trainin
     }
 
     public State Update(State state, OpenSum sum) =>
-        state.With(new OwnMetricTotals(sum.Totals[^1], [.. sum.Totals[..^1].Select(total => (long)total)]));
+        state.With(new OwnMetricTotals(sum.Totals[^1], [.. sum.Totals[..^1]]));
 
     public JobResult Finish(State state, JobResult result)
     {
@@ -48,9 +48,8 @@ public sealed class EvaluateOwnMetrics(TrainingJob asSigned, Func<State, Trainin
             return result.Warn(AnalysisFaults.NotEvaluated,
                 "The hospitals did not compute the job's own metrics for the "
                 + $"final model. {obstacle ?? EvaluateModel.FindObstacle(job, state)}");
-        var fewest = FederatedEvaluation.FindFewestPatients(job);
-        foreach (var sums in FederatedEvaluation.ReadOwn(job, totals.Counts))
-            result = Publish(sums, fewest, result);
+        foreach (var sums in MetricSums.Read(job.Evaluation.Metrics, totals.Counts))
+            result = Publish(sums, job.FewestTested, result);
         if (result.Metrics is not { Own.IsEmpty: false })
             return result;
         return result.Explain("The hospitals' program computed the declared metrics. Each is a mean over the held-out "
@@ -80,7 +79,7 @@ public sealed class EvaluateOwnMetrics(TrainingJob asSigned, Func<State, Trainin
 
     /// <param name="Failures">The hospitals that could not apply the model.</param>
     [StatePart("own-metric-totals")]
-    private sealed record OwnMetricTotals(double Failures, long[] Counts);
+    private sealed record OwnMetricTotals(double Failures, double[] Counts);
 
     // The sums of each metric, then 1 if the hospital could not apply the model.
     private sealed record OwnMetricsQuestion(TrainingJob Job, GlobalModel Weights) : ITableQuestion
@@ -92,12 +91,9 @@ public sealed class EvaluateOwnMetrics(TrainingJob asSigned, Func<State, Trainin
             // A job that only tests a finished model holds nobody out, and tests everybody.
             if ((Job.OnlyEvaluates ? patients.Train : patients.Test).Usable(Job.Model.Form).Count == 0)
                 return;
-            var counts = new long[Length];
             var predictions = await FinalPredictions.GetAsync(patients, Job, Weights, stop);
-            counts[^1] = predictions is null ? 1 : 0;
-            foreach (var (k, sums) in (predictions?.Own ?? []).Index())
-                sums.Write(counts.AsSpan(k * MetricSums.Length));
-            Array.ConvertAll(counts, count => (double)count).CopyTo(answer);
+            answer.Span[Length - 1] = predictions is null ? 1 : 0;
+            MetricSums.Write(predictions?.Own ?? [], answer.Span);
         }
     }
 }

@@ -28,10 +28,11 @@ public sealed record EvaluationPlan
         + "target.", Default = "auto")]
     public string Metric { get; init; } = "auto";
 
-    [Setting("Hospitals also evaluate the model on their own patients, inside the secure sum. A hospital uses its "
-        + "test patients. If it has none, it uses its training patients. They evaluate the models that rounds "
-        + "every + 1, 2 every + 1, ... start from. With keep = best or patience, the validation patients evaluate "
-        + "those. With noise, they test only the final model. off: they evaluate no model.")]
+    [Setting("Hospitals also evaluate the model on their own patients, in secure sums. A hospital uses its "
+        + "test patients. If it has none, it uses its training patients. They evaluate the models of rounds "
+        + "every, 2 every, ... in a step of its own. With keep = best or patience, the validation patients evaluate "
+        + "those. With noise or participation.fraction, they test only the final model. "
+        + "off: they evaluate no model.")]
     public bool ByHospitals { get; init; } = true;
 
     [Setting("Minimum number of patients for showing the hospitals' combined metrics.",
@@ -39,9 +40,7 @@ public sealed record EvaluationPlan
     public int MinimumPatients { get; init; } = UsualMinimumPatients;
 
     [Setting("Final model of the job: last, or best by the metric on the validation patients. Only a model that the "
-        + "hospitals evaluated can be the best. They evaluate the model that a round starts from. So a job with "
-        + "keep = best has one more round, in which the hospitals evaluate the last model. "
-        + "If they have evaluated no trained model, the job keeps the last one.")]
+        + "hospitals evaluated can be the best. If they have evaluated no trained model, the job keeps the last one.")]
     public KeptModel Keep { get; init; } = KeptModel.Last;
 
     [Setting("Number of evaluations by hospitals without a better model after which the job stops. off: never.",

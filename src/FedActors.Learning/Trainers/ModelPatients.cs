@@ -1,3 +1,4 @@
+using FedActors.Core.Steps;
 using FedActors.Core.VectorCodes;
 using FedActors.Statistics.Evaluation;
 using FedActors.Tables.Patients;
@@ -31,4 +32,10 @@ public static class PatientsWithModel
         /// <exception cref="InvalidCastException">These are no <see cref="ModelPatients"/>.</exception>
         public ITrainer Trainer => ((ModelPatients)patients).Trainer;
     }
+}
+
+/// <summary>Patients that a model can be trained on.</summary>
+public interface ITrainingData : IJobData
+{
+    ITrainer Trainer { get; }
 }

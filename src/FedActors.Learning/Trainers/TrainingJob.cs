@@ -103,10 +103,8 @@ public sealed record TrainingJob(
     /// would have none.</summary>
     public bool HospitalsEvaluate => Evaluation.ByHospitals && !HasNoise && !HasSmallRoundTest;
 
-    /// <summary>The last round of training. A job that keeps the best model needs one more round, in which hospitals
-    /// evaluate the last model.</summary>
-    public int LastRound =>
-        Evaluation.Keep == KeptModel.Best && HospitalsEvaluate ? Training.Rounds + 1 : Training.Rounds;
+    /// <summary>The least number of patients behind a published metric.</summary>
+    public int FewestTested => Math.Max(Job.MinimumCount, Evaluation.MinimumPatients);
 
     /// <summary>The metric that the job names, or else its first one. <see cref="Metric.Auto"/> if it has none.
     /// </summary>
@@ -176,10 +174,17 @@ public sealed record TrainingJob(
     /// <inheritdoc/>
     public string Description => Descriptions.GetValue(this, job => job.Describe().ToJsonString());
 
-    /// <summary>Whether hospitals evaluate the model that this round starts from. They evaluate the initial model, the
-    /// model of every <see cref="EvaluationPlan.Every"/>th round, and a last model that could be the best.</summary>
-    public bool HospitalsEvaluateIn(int round) =>
-        HospitalsEvaluate && ((round - 1) % Evaluation.Every == 0 || round == Training.Rounds + 1);
+    /// <summary>Whether a test follows this round of training; 0 stands for the start. The first and the last model
+    /// get one only if the job chooses among its models.</summary>
+    public bool IsTestedAfter(int round)
+    {
+        if (!HospitalsEvaluate || Model.Outcome == OutcomeKind.Nothing && OwnMetrics.IsEmpty)
+            return false;
+        // A test asks all hospitals, which such a job wants to avoid.
+        if (Job.Participation.Fraction < 1)
+            return false;
+        return round == 0 || round == Rounds ? Evaluation.Selects : round % Evaluation.Every == 0;
+    }
 
     /// <summary>The metrics that the job declares, then those of its target.</summary>
     public ImmutableArray<Metric> ListMetrics() =>

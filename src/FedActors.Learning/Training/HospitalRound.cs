@@ -10,10 +10,8 @@ using System.Runtime.InteropServices;
 using FedActors.Core.Noise;
 using FedActors.Core.Steps;
 using FedActors.Core.VectorCodes;
-using FedActors.Learning.Evaluation;
 using FedActors.Learning.Models;
 using FedActors.Learning.Trainers;
-using FedActors.Protocol.Faults;
 
 namespace FedActors.Learning.Training;
 
@@ -49,20 +47,15 @@ internal sealed class HospitalRound(TrainingStep step, StepInput input)
     {
         using var update = new UpdateBuffer(Layout, Code, encoded);
         var result = await TrainAsync(update.Bytes, stop);
-        var counts = new long[Code.Counts];
-        // A program that has crashed or hung would do so again.
-        var mayCount = Code.Counts > 0 && result.Cause is not FaultException;
-        var notCounted = mayCount ? await CountAsync(counts, stop) : null;
 
         // The cap limits the weight of a large hospital. A refusal would reveal its number of patients.
         var details = new UpdateDetails(Code.LimitWeight(result.Patients))
         {
-            HasFailed = result.HasFailed || notCounted is not null,
-            Counts = ImmutableCollectionsMarshal.AsImmutableArray(counts),
+            HasFailed = result.HasFailed,
             Loss = double.IsFinite(result.Loss) ? result.Loss : null,
         };
         new UpdateEncoder(Layout, Code, Model).Encode(Element, update.Bytes.Span, details, encoded.Span);
-        return new StepOutcome(details.HasFailed, result.Cause ?? notCounted);
+        return new StepOutcome(details.HasFailed, result.Cause);
     }
 
     private async ValueTask<StepOutcome> ShareNoiseAsync(
@@ -118,29 +111,6 @@ internal sealed class HospitalRound(TrainingStep step, StepInput input)
 
         update.Span.Clear();
         return failure;
-    }
-
-    // If a hospital cannot evaluate, all its counts are 0, including the count of the hospital itself.
-    private async ValueTask<Exception?> CountAsync(long[] counts, CancellationToken stop)
-    {
-        try
-        {
-            // The test patients must have no say in the choice of a model.
-            var rows = Job.Evaluation.Selects
-                ? await Trainer.ValidateAsync(Model.ParameterBytes(), stop)
-                : await Trainer.PredictAsync(Model.ParameterBytes(), stop);
-            FederatedEvaluation.Count(Job, rows, Code, counts);
-            return null;
-        }
-        catch (OperationCanceledException) when (stop.IsCancellationRequested)
-        {
-            throw;
-        }
-        catch (Exception e)
-        {
-            Array.Clear(counts);
-            return e;
-        }
     }
 
     private bool IsFinite(ReadOnlySpan<byte> update) => Element == ElementType.Float64

@@ -27,7 +27,7 @@ public sealed class TrainableModel(TrainingJob plan)
 
     public ModelFacts Facts { get; } = plan.Facts;
 
-    public TrainingSchedule Schedule => new(plan.Training.Name, plan.LastRound, plan.IsExactFit);
+    public TrainingSchedule Schedule => new(plan.Training.Name, plan.Rounds, plan.IsExactFit);
 
     /// <inheritdoc cref="TrainingJob.Patients"/>
     public long Patients => plan.Patients;
@@ -148,15 +148,16 @@ public sealed class TrainableModel(TrainingJob plan)
         ModelCatalog.Create(plan.Model).Predict(parameters, patients);
 
     /// <summary>Whether the job evaluates the model that this round of training gives.</summary>
-    public bool IsEvaluatedAfter(int round) => round % plan.Evaluation.Every == 0 || round == plan.LastRound;
+    public bool IsEvaluatedAfter(int round) => round % plan.Evaluation.Every == 0 || round == plan.Rounds;
 
     /// <summary>Evaluates the weights of a state, for the record of their round.</summary>
     /// <exception cref="FaultException">The predictions are not finite.</exception>
-    public RoundFigure EvaluateRound(GlobalModel weights, PatientTable patients)
+    public RoundFigure EvaluateRound(int round, GlobalModel weights, PatientTable patients)
     {
         try
         {
-            return Evaluator.Score(Predict(weights.As(Facts.Layout).Parameters, patients)).ToFigure(plan.Metric);
+            var predictions = Predict(weights.As(Facts.Layout).Parameters, patients);
+            return Evaluator.Score(predictions).ToFigure(plan.Metric, round);
         }
         catch (FaultException)
         {

@@ -154,7 +154,7 @@ public static class TrainingCheck
     private static double MeasureRoundingStep(TrainingJob job, RoundRecord round)
     {
         var cohort = round.Included.Length + round.Dropped.Length;
-        var code = TrainingCode.Choose(job, round.Iteration, cohort);
+        var code = TrainingCode.Choose(job, cohort);
         return round.Included.Length / (code.Scale * round.TotalWeight);
     }
 

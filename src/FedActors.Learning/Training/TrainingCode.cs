@@ -1,8 +1,6 @@
 using FedActors.Core.VectorCodes;
-using FedActors.Learning.Evaluation;
 using FedActors.Learning.Trainers;
 using FedActors.Protocol.Faults;
-using FedActors.Statistics.Numerics;
 using FedActors.Tables.Faults;
 
 namespace FedActors.Learning.Training;
@@ -16,10 +14,9 @@ public static class TrainingCode
     // With a coarser scale, rounding would be visible in the result.
     private const int LeastScaleBits = 4;
 
-    /// <param name="round">The round of training, from 1.</param>
     /// <param name="hospitals">Those invited to the round.</param>
     /// <exception cref="ArgumentException">The ring has no room for so many hospitals.</exception>
-    public static FixedPointCode Choose(TrainingJob job, int round, int hospitals)
+    public static FixedPointCode Choose(TrainingJob job, int hospitals)
     {
         // Shared noise uses the grid of the code, and sums are in units of the clip.
         if (job.Privacy.IsDistributed)
@@ -28,9 +25,8 @@ public static class TrainingCode
         var rules = job.SecureAggregation;
         var layout = job.Model.Layout;
         var ringBits = ChooseRingBits(job, hospitals);
-        var counts = job.HospitalsEvaluateIn(round) ? FederatedEvaluation.Counts(job) : 0;
         var usualWeight = ringBits == 32 ? FindUsualWeight(job, hospitals) : null;
-        var code = new FixedPointCode(ringBits, hospitals, rules.WeightCap, rules.Range, layout.Length, counts,
+        var code = new FixedPointCode(ringBits, hospitals, rules.WeightCap, rules.Range, layout.Length, counts: 0,
             RingSpec.MostFractionBits, usualWeight);
         return job.HasNoise ? code : code with { Statistics = layout.Statistics, Tensors = layout.Tensors.Length };
     }
@@ -59,14 +55,10 @@ public static class TrainingCode
     {
         var rules = job.SecureAggregation;
         var noRoom = $"A ring of {ChooseRingBits(job, hospitals)} bits has no room for";
-        if (TryChoose(job, hospitals) is not { ScaleBits: >= LeastScaleBits } code)
+        if (TryChoose(job, hospitals) is not { ScaleBits: >= LeastScaleBits })
             return SettingFault.Describe(InputFaults.NotAllowedTogether, "secure-aggregation.ring-bits",
                 $"{noRoom} {hospitals} hospitals of weight {rules.WeightCap} and range {rules.Range:R}.",
                 "Set ring-bits = 64, or a smaller range or weight-cap.");
-        if (job.HospitalsEvaluate && code.CountCap < Math.Max(rules.WeightCap, SmallDigits.Largest))
-            return SettingFault.Describe(InputFaults.NotAllowedTogether, "evaluation.by-hospitals",
-                $"{noRoom} the evaluation counts of {hospitals} hospitals.",
-                "Set secure-aggregation.ring-bits = 64, a smaller weight-cap, or evaluation.by-hospitals = off.");
         return null;
     }
 
@@ -74,7 +66,7 @@ public static class TrainingCode
     {
         try
         {
-            return Choose(job, round: 1, hospitals);
+            return Choose(job, hospitals);
         }
         catch (ArgumentException)
         {

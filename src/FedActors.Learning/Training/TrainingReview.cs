@@ -24,7 +24,7 @@ public static class TrainingReview
         var included = RoundSummary.CountRounds(iterations);
         var rows = result.Hospitals.Select(name => new ParticipationRow(name, included.GetValueOrDefault(name)));
         result = result.WithTraining(summary)
-            .Add(TraceTraining(job, iterations))
+            .Add(TraceTraining(job, iterations, rounds.ListEvaluations()))
             .Add(ParticipationRow.Table.Write(rows));
 
         foreach (var fault in TrainingCheck.ListWarnings(job, iterations))
@@ -34,22 +34,23 @@ public static class TrainingReview
         return result;
     }
 
-    // A round measures the model that it starts from. All points have the same metric: the first declared one that has
-    // a value, under its own name, or else the first metric of the target.
-    private static ResultCurve TraceTraining(TrainingJob job, ImmutableArray<RoundRecord> rounds)
+    // A round has the loss of the model that it starts from. All points have the same metric: the first declared one
+    // that has a value, under its own name, or else the first metric of the target.
+    private static ResultCurve TraceTraining(
+        TrainingJob job, ImmutableArray<RoundRecord> rounds, Dictionary<int, Metrics> tests)
     {
-        var tests = rounds.Select(round => round.FindEvaluation()).ToList();
         var declared = job.Evaluation.Metrics
-            .FirstOrDefault(metric => tests.Exists(test => test?.FindOwn(metric) is not null));
+            .FirstOrDefault(metric => tests.Values.Any(test => test.FindOwn(metric) is not null));
         var shown = declared ?? Metric.ListFor(job.Model.Outcome).FirstOrDefault(Metric.Auto);
 
         var column = declared?.Name ?? TrainingPoint.FirstMetric;
         var points = new List<TrainingPoint>();
-        foreach (var (round, test) in rounds.Zip(tests))
+        foreach (var (round, loss) in rounds.Select(record => record.Loss).Append(double.NaN).Index())
         {
+            var test = tests.GetValueOrDefault(round);
             var metric = new NamedValue(column, test?.Of(shown) ?? double.NaN);
-            if (double.IsFinite(round.Loss) || test is not null)
-                points.Add(new TrainingPoint(round.Iteration - 1, round.Loss, metric));
+            if (double.IsFinite(loss) || test is not null)
+                points.Add(new TrainingPoint(round, loss, metric));
         }
 
         return TrainingPoint.Curve.Write(points);

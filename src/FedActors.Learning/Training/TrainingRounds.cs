@@ -12,12 +12,13 @@ namespace FedActors.Learning.Training;
 
 /// <summary>
 /// Federated training as an analysis. In each round the hospitals train the model, and the job's strategy turns their
-/// mean update into the next model. If the job keeps the best model, the last round puts that model back.
+/// mean update into the next model. Some rounds are followed by an <see cref="InterimTest"/>. If the job keeps the best
+/// model, the last test puts that model back.
 /// </summary>
 /// <param name="jobIn">The job with its inputs decided. It returns the same object for the same findings.</param>
 public sealed class TrainingRounds(TrainingJob job, Func<State, TrainingJob> jobIn) : IAnalysis
 {
-    public Disclosure Limits => field ??= job.Disclose(job.LastRound) with { Sums = [.. ListSums()] };
+    public Disclosure Limits => field ??= job.Disclose(job.Rounds + CountTests()) with { Sums = [.. ListSums()] };
 
     public VectorLengths Longest
     {
@@ -25,9 +26,9 @@ public sealed class TrainingRounds(TrainingJob job, Func<State, TrainingJob> job
         {
             var weights = CountMostWeights();
             var vectors = 1 + job.Steps.CreateStrategy().FirstState(1).Length;
-            return new VectorLengths
+            return new VectorLengths(CountTests() > 0 ? new InterimTest(job.Widen(), GlobalModel.None).Length : 0)
             {
-                InTraining = weights + (job.HospitalsEvaluate ? FederatedEvaluation.Counts(job.Widen()) : 0),
+                InTraining = weights,
                 WeightBytes = weights * vectors * job.Model.Element.Size(),
             };
         }
@@ -56,40 +57,33 @@ public sealed class TrainingRounds(TrainingJob job, Func<State, TrainingJob> job
 
     public Step? NextStep(State state)
     {
-        if (IsOver(state, state.Sums))
+        var decided = jobIn(state);
+        var trained = CountTrained(state);
+        if (IsTestDue(state))
+        {
+            var test = decided.Ask("test", new InterimTest(decided, state.Weights));
+            return trained > 0 ? test with { Model = decided } : test;
+        }
+        if (IsOver(state, trained))
             return null;
-        var step = new TrainingStep(jobIn(state), state.Sums + 1, state.Weights);
+        var step = new TrainingStep(decided, trained + 1, state.Weights);
         return job.HasNoise ? step with { Sets = TestFollows.ChooseTraining(job, state) } : step;
     }
 
     public State Update(State state, OpenSum sum)
     {
         var decided = jobIn(state);
-        var layout = decided.Model.Layout;
-        var model = state.Weights.As(layout);
-        var next = Advance(decided, model, sum.Decoded);
-        // The hospitals have evaluated the model that the round started from.
-        if (FederatedEvaluation.Of(decided, sum.Decoded.Counts.AsSpan(), sum.Code) is { } metrics)
-        {
-            if (FederatedEvaluation.Show(decided, metrics) is { } shown)
-                state = state with { Figures = [shown.ToFigure(decided.Metric)] };
-            if (decided.Evaluation.Selects)
-                state = Select(decided, state, metrics);
-        }
-        var best = state.Find<ModelSelection>() ?? ModelSelection.None;
-        if (best.IsKept && best.Round == state.Sums)
-            state = state.KeepWeights();
-        if (IsOver(state, state.Sums + 1))
-        {
-            if (best.KeepsBest)
-                next = state.Kept.As(layout);
-            state = state.DropKept();
-        }
+        if (IsTestDue(state))
+            return ReadTest(decided, state, sum);
+        var next = Advance(decided, state.Weights.As(decided.Model.Layout), sum.Decoded);
         return state with { Weights = next, Loss = sum.Decoded.Loss };
     }
 
     public JobResult Finish(State state, JobResult result)
     {
+        if (state.Find<TestsSoFar>() is { Failed: > 0 } tests)
+            result = result.Warn(AnalysisFaults.MetricIncomplete, $"{tests.Failed} of {tests.Count} tests during the "
+                + $"training have no metrics: a hospital could not apply the model. {EvaluateModel.FailureCause}");
         result = WarnOfSelection(state, result).WithWeights(jobIn(state), state.Weights);
         return state.Find<ModelSelection>() is { KeepsBest: true } best ? result.WithKeptRound(best.Round) : result;
     }
@@ -104,12 +98,46 @@ public sealed class TrainingRounds(TrainingJob job, Func<State, TrainingJob> job
         return result with { SecureAggregation = security with { RingBits = ringBits } };
     }
 
-    private static State Select(TrainingJob decided, State state, Metrics metrics)
+    private static int CountTrained(State state) => state.Sums - (state.Find<TestsSoFar>()?.Count ?? 0);
+
+    private int CountTests() => Enumerable.Range(0, job.Rounds + 1).Count(job.IsTestedAfter);
+
+    private bool IsTestDue(State state)
+    {
+        var trained = CountTrained(state);
+        return state.Find<TestsSoFar>()?.LastRound != trained && jobIn(state).IsTestedAfter(trained);
+    }
+
+    private State ReadTest(TrainingJob decided, State state, OpenSum sum)
+    {
+        var round = CountTrained(state);
+        var totals = sum.Totals.AsSpan();
+        var before = state.Find<TestsSoFar>() ?? new TestsSoFar(0, 0, 0);
+        var failed = before.Failed + (InterimTest.HasFailed(totals) ? 1 : 0);
+        state = state.With(new TestsSoFar(before.Count + 1, failed, round));
+        if (new InterimTest(decided, state.Weights).Read(totals, sum.Decoded.Parties) is { } metrics)
+        {
+            // Absent hospitals can leave a small group.
+            var small = new SmallCounts(job.Job.MinimumCount);
+            if (!small.IsSmall(metrics.N))
+                state = state with { Figures = [metrics.RoundCounts(small).ToFigure(decided.Metric, round)] };
+            if (job.Evaluation.Selects)
+                state = Select(decided, state, metrics, round);
+        }
+        if (!IsOver(state, round))
+            return state;
+        if (state.Find<ModelSelection>() is { KeepsBest: true })
+            state = state with { Weights = state.Kept.As(decided.Model.Layout) };
+        return state.DropKept();
+    }
+
+    private static State Select(TrainingJob decided, State state, Metrics metrics, int round)
     {
         var selection = state.Find<ModelSelection>() ?? ModelSelection.None;
         var metric = decided.Metric;
         var cases = metrics.FindOwn(metric)?.Patients ?? metrics.N;
-        return state.With(selection.After(state.Sums, metrics.Of(metric), cases, metric, decided.Evaluation.Keep));
+        var best = selection.After(round, metrics.Of(metric), cases, metric, decided.Evaluation.Keep);
+        return best.IsKept && best.Round == round ? state.With(best).KeepWeights() : state.With(best);
     }
 
     private IEnumerable<string> ListSums()
@@ -123,7 +151,7 @@ public sealed class TrainingRounds(TrainingJob job, Func<State, TrainingJob> job
 
         yield return $"changes of {weights}";
         yield return "the model's mean error on the training patients";
-        if (job.HospitalsEvaluate)
+        if (CountTests() > 0)
             yield return $"counts of {(job.Evaluation.Selects ? "validation" : "test")} patients by outcome and by "
                 + "range of prediction";
     }
@@ -181,5 +209,9 @@ public sealed class TrainingRounds(TrainingJob job, Func<State, TrainingJob> job
     }
 
     private bool IsOver(State state, int rounds) =>
-        rounds >= jobIn(state).LastRound || state.Find<ModelSelection>()?.IsExhausted(job.Evaluation) == true;
+        rounds >= job.Rounds || state.Find<ModelSelection>()?.IsExhausted(job.Evaluation) == true;
+
+    /// <param name="LastRound">The round of training whose model the newest test had.</param>
+    [StatePart("tests-so-far")]
+    private sealed record TestsSoFar(int Count, int Failed, int LastRound);
 }

@@ -1,7 +1,6 @@
 using System.Collections.Immutable;
 using FedActors.Core.Steps;
 using FedActors.Core.VectorCodes;
-using FedActors.Learning.Evaluation;
 using FedActors.Learning.Models;
 using FedActors.Learning.Trainers;
 using FedActors.Protocol.Faults;
@@ -31,10 +30,9 @@ public sealed record TrainingStep : Step
     /// <summary>The model that the round starts from, with the state of its optimiser.</summary>
     public GlobalModel Weights { get; }
 
-    public override int Length =>
-        Job.Model.Layout.Length + (Job.HospitalsEvaluateIn(Iteration) ? FederatedEvaluation.Counts(Job) : 0);
+    public override int Length => Job.Model.Layout.Length;
 
-    public override FixedPointCode ChooseCode(int hospitals) => TrainingCode.Choose(Job, Iteration, hospitals);
+    public override FixedPointCode ChooseCode(int hospitals) => TrainingCode.Choose(Job, hospitals);
 
     public override Fault? FindFault()
     {

@@ -15,7 +15,7 @@ namespace FedActors.Reports.Comparisons;
 /// <param name="Epsilon">The largest epsilon that a hospital has spent so far; 0 if privacy is off.</param>
 /// <param name="LogLoss">The log loss of the new model on the held-out patients, in nats; NaN if it was not
 /// evaluated.</param>
-/// <param name="ByHospitals">The hospitals' own evaluation of the previous round's model, counted in the secure sum.
+/// <param name="ByHospitals">The hospitals' own evaluation of the previous round's model, from the step before.
 /// Null if they did not evaluate.</param>
 public sealed record RoundLine(
     int Round,

@@ -28,7 +28,7 @@ internal sealed class HeldOutEvaluation(IAnalysis inner, Func<ShortForm, Patient
             return next;
         if (!model.IsEvaluatedAfter(step.Iteration))
             return next;
-        var figure = model.EvaluateRound(next.Weights, prepare(model.Facts.Form));
+        var figure = model.EvaluateRound(step.Iteration, next.Weights, prepare(model.Facts.Form));
         return next with { Figures = next.Figures.Add(figure with { Key = Key }) };
     }
 }

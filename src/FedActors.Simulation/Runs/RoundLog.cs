@@ -5,6 +5,7 @@ using FedActors.Protocol.Faults;
 using FedActors.Reports.Comparisons;
 using FedActors.Simulation.Federation;
 using FedActors.Simulation.Patients;
+using FedActors.Statistics.Evaluation;
 
 namespace FedActors.Simulation.Runs;
 
@@ -16,6 +17,7 @@ internal sealed class RoundLog(
     private readonly ResultFolder _results = new(folder.Path);
     private readonly List<RoundLine> _lines = [];
     private long _spentParts;
+    private RoundRecord? _previous;
 
     /// <summary>All committed rounds of training, also those of an earlier run.</summary>
     public IReadOnlyList<RoundLine> Lines => _lines;
@@ -90,8 +92,10 @@ internal sealed class RoundLog(
     private RoundLine? Describe(RoundRecord record)
     {
         _spentParts += (long)record.Id.Attempt * record.BudgetParts;
+        var test = _previous?.FindEvaluation();
+        _previous = record;
         return RoundRecord.ListIterations([record]) is [var trained]
-            ? RunMetrics.LineOf(job, trained, _spentParts)
+            ? RunMetrics.LineOf(job, trained, _spentParts) with { ByHospitals = test }
             : null;
     }
 }

@@ -42,9 +42,8 @@ internal static class RunMetrics
             Hospital = $"{one.Hospital}",
             TrainedOn = one.TrainedOn,
         });
-        // The record of a round holds the hospitals' evaluation of the previous model.
-        var evaluated = records.LastOrDefault(record =>
-            record.FindEvaluation() is not null && record.Id.Round <= (model.Result.KeptRound ?? records.Length) + 1);
+        var modelRound = model.Result.KeptRound ?? records.Length;
+        var tests = model.Rounds.ListEvaluations().Select(test => new HospitalsEvaluation(test.Key, test.Value));
         return new RunSummary(
             job.Run.Job.ShortName, job.Run.Job.Terms.Seed, schedule.Algorithm, hospitals.Length,
             records.Length, file.Weights.Length,
@@ -63,9 +62,9 @@ internal static class RunMetrics
             $"{model.Weights.Hash}",
             new HeldOutSummary(truth.Rows, truth.Labels.Count(1.0)),
             PeakMemoryMb(),
-            model.Result.KeptRound ?? records.Length,
+            modelRound,
             StoppedEarly: !schedule.EndsAtConvergence && records.Length < schedule.LastRound,
-            evaluated is null ? null : new HospitalsEvaluation(evaluated.Id.Round - 1, evaluated.FindEvaluation()!))
+            tests.Where(test => test.Round <= modelRound).MaxBy(test => test.Round))
         {
             Patients = CountAsTrained(PatientsOf(job, file.Form), job, model.Result),
             ModelSha256 = model.Result.ModelSha256!,
@@ -87,8 +86,7 @@ internal static class RunMetrics
             record.Id.Round, record.Id.Attempt, [.. record.Included.Select(hospital => $"{hospital}")], [.. dropped],
             record.Loss, metrics?.Auroc ?? double.NaN, record.BytesUp, record.BytesDown,
             record.Duration.TotalMilliseconds, $"{record.Model}",
-            job.Run.Budget?.ComputeEpsilon(parts) ?? 0, metrics?.LogLoss ?? double.NaN,
-            record.FindEvaluation())
+            job.Run.Budget?.ComputeEpsilon(parts) ?? 0, metrics?.LogLoss ?? double.NaN)
         {
             MacroAuroc = metrics?.MacroAuroc,
             Rmse = metrics?.Rmse,

@@ -30,7 +30,7 @@ public static class EvaluationResults
         public JobResult WithEvaluation(EvaluatedPatients patients) => result.With("evaluation", patients);
     }
 
-    /// <summary>The hospitals' own test of the model that the round started from; null if they made none.</summary>
+    /// <summary>The hospitals' own test in this round; null if they made none.</summary>
     public static Metrics? FindEvaluation(this RoundRecord round)
     {
         if (round.FindFigure(RoundFigure.ByHospitals) is not { } figure)
@@ -38,9 +38,15 @@ public static class EvaluationResults
         return JsonSerializer.Deserialize<Metrics>(figure.Details, MetricsJson.Compact);
     }
 
+    /// <summary>The hospitals' tests, by the round of training that gave the model.</summary>
+    public static Dictionary<int, Metrics> ListEvaluations(this IEnumerable<RoundRecord> rounds) =>
+        rounds.Where(round => round.FindFigure(RoundFigure.ByHospitals) is not null)
+            .ToDictionary(round => round.FindFigure(RoundFigure.ByHospitals)!.Round, round => round.FindEvaluation()!);
+
     /// <summary>The hospitals' own test, for the record of a round.</summary>
     /// <param name="shown">The metric that the job has chosen.</param>
-    public static RoundFigure ToFigure(this Metrics metrics, Metric shown) => new(
-        RoundFigure.ByHospitals, MetricInfo.Of(shown).Name, metrics.Of(shown),
+    /// <param name="round">As <see cref="RoundFigure.Round"/>.</param>
+    public static RoundFigure ToFigure(this Metrics metrics, Metric shown, int round) => new(
+        RoundFigure.ByHospitals, round, MetricInfo.Of(shown).Name, metrics.Of(shown),
         JsonSerializer.Serialize(metrics, MetricsJson.Compact));
 }

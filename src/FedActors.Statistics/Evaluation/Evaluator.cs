@@ -9,7 +9,7 @@ namespace FedActors.Statistics.Evaluation;
 //  The evaluation of predictions
 //      Each metric is a ratio of sums over patients. The AUROC also needs each row's rank among all rows.
 //  In one place:  the rows are ranked exactly. A simulation and a hospital's own page do so.
-//  In a round:    one sum beside the update, with a coarse histogram and without intervals. See RoundEvaluation.
+//  Interim:       one sum between two rounds of training, with the histogram and the ratios. It gives no intervals.
 //  At the end:    two sums. A histogram ranks each row. Then follow the ratios with their variances, and the outcomes
 //                 in groups of similar scores.
 //  With noise:    one sum, to which each patient adds a vector of length at most 1. See NoisyEvaluation.
@@ -57,10 +57,7 @@ public abstract class Evaluator
     {
         if (rows.Truth.Rows == 0)
             throw new ArgumentException("There are no cases to evaluate a model on.", nameof(rows));
-        if (!TensorPrimitives.IsFiniteAll(rows.Answers.Span))
-            throw new FaultException(new Fault(JobFaults.NotFinite, "The model's answers are not finite.", "job.model",
-                "Its weights or inputs are too large. Check the scale of the inputs, and declare placeholders such as "
-                    + "999999 as missing. If a training has diverged, take shorter steps."));
+        RequireFinite(rows);
 
         var evaluator = Create(EvaluationGoal.Describe(rows.Truth) with { Threshold = threshold });
         evaluator.CheckAnswers(rows);
@@ -80,6 +77,27 @@ public abstract class Evaluator
         var tally = CreateTally();
         Measure(rows, histogram, tally);
         return Publish(histogram, tally, result);
+    }
+
+    /// <summary>The shape of the one sum of a test between two rounds of training.</summary>
+    public Tally CreateInterimTally() => Tally.Create(HistogramLength, RatioSums.Length * MetricRatios);
+
+    /// <summary>A hospital's part of that sum.</summary>
+    /// <inheritdoc cref="Estimate" path="/exception"/>
+    public Tally MeasureInterim(Predictions rows)
+    {
+        RequireFinite(rows);
+        var tally = CreateInterimTally();
+        CountScores(rows, tally.Counts);
+        MeasureMetrics(rows, Rank(rows, tally.Counts), tally);
+        return tally;
+    }
+
+    /// <summary>The metrics from the totals of <see cref="MeasureInterim"/>.</summary>
+    public Metrics ReadInterim(ReadOnlySpan<double> totals)
+    {
+        var tally = CreateInterimTally().Read(totals);
+        return ReadRound(tally, ReadRanks(tally.Counts));
     }
 
     internal static double Logit(double probability) => Math.Log(probability / (1 - probability));
@@ -170,6 +188,14 @@ public abstract class Evaluator
            where observed.Patients > 0 && !small.IsSmall(observed.Patients)
            select new ScoreGroup(RatioSums.Read(tally, at).Value, observed),
     ];
+
+    private static void RequireFinite(Predictions rows)
+    {
+        if (!TensorPrimitives.IsFiniteAll(rows.Answers.Span))
+            throw new FaultException(new Fault(JobFaults.NotFinite, "The model's answers are not finite.", "job.model",
+                "Its weights or inputs are too large. Check the scale of the inputs, and declare placeholders such as "
+                    + "999999 as missing. If a training has diverged, take shorter steps."));
+    }
 
     /// <param name="Predicted">The mean prediction.</param>
     /// <param name="Observed">The mean label.</param>

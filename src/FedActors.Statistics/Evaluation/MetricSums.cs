@@ -1,11 +1,12 @@
+using System.Collections.Immutable;
+
 //  The mean of a declared metric, from sums over hospitals
 //      A program gives one value for each held-out patient. Each value is rounded to a billionth of the metric's range.
 //      The hospital adds these whole numbers and their squares, so the sums are exact in any order.
 //  Interval: Student's, for a mean over independent patients, cut to the metric's range.
-//  Layout:   five sums, each as 8 SmallDigits.
+//  Layout:   five sums, each as three digits of 32 bits.
 //  Error:    at most 5e-10 of the range.
 
-using FedActors.Statistics.Numerics;
 using MathNet.Numerics.Distributions;
 
 namespace FedActors.Statistics.Evaluation;
@@ -14,10 +15,10 @@ namespace FedActors.Statistics.Evaluation;
 /// <param name="Tested">The held-out patients.</param>
 public sealed record MetricSums(Metric Metric, long Tested)
 {
-    /// <summary>The counts that <see cref="Write"/> fills.</summary>
+    /// <summary>The counts that <see cref="Write"/> fills for one metric.</summary>
     public const int Length = 5 * Digits;
 
-    private const int Digits = 8;
+    private const int Digits = 3, DigitBits = 32;
     private const long Steps = 1_000_000_000;
 
     // Arithmetic in binary32 can miss the end of a range by this share of it.
@@ -67,20 +68,18 @@ public sealed record MetricSums(Metric Metric, long Tested)
     }
 
     /// <summary>Reads the totals of <see cref="Write"/>.</summary>
-    public static MetricSums Read(Metric metric, ReadOnlySpan<long> counts) => new(metric, (long)Join(counts, 0))
+    public static ImmutableArray<MetricSums> Read(ImmutableArray<Metric> metrics, ReadOnlySpan<double> totals)
     {
-        Patients = (long)Join(counts, 1),
-        Averaged = (long)Join(counts, 2),
-        Sum = Join(counts, 3),
-        Squares = Join(counts, 4),
-    };
+        var numbers = totals[..(Length * metrics.Length)].ToArray().Chunk(Digits).Select(Join);
+        return [.. metrics.Zip(numbers.Chunk(Length / Digits), Restore)];
+    }
 
-    /// <param name="counts">Receives <see cref="Length"/> numbers below 2^12.</param>
-    public void Write(Span<long> counts)
+    /// <summary>Writes one hospital's sums of several metrics for a secure sum.</summary>
+    public static void Write(IEnumerable<MetricSums> metrics, Span<double> answer)
     {
-        Int128[] sums = [Tested, Patients, Averaged, Sum, Squares];
-        for (var k = 0; k < sums.Length; k++)
-            SmallDigits.Write(sums[k], counts.Slice(k * Digits, Digits));
+        var numbers = metrics.SelectMany(
+            IEnumerable<Int128> (one) => [one.Tested, one.Patients, one.Averaged, one.Sum, one.Squares]);
+        numbers.SelectMany(Split).ToArray().CopyTo(answer);
     }
 
     /// <summary>The sums over the patients of both.</summary>
@@ -119,6 +118,18 @@ public sealed record MetricSums(Metric Metric, long Tested)
         return (long)Math.Round(Steps * Math.Clamp(share, 0, 1));
     }
 
-    private static Int128 Join(ReadOnlySpan<long> counts, int sum) =>
-        SmallDigits.Read(counts.Slice(sum * Digits, Digits));
+    private static MetricSums Restore(Metric metric, Int128[] sums) => new(metric, (long)sums[0])
+    {
+        Patients = (long)sums[1],
+        Averaged = (long)sums[2],
+        Sum = sums[3],
+        Squares = sums[4],
+    };
+
+    // The highest digit comes first.
+    private static IEnumerable<double> Split(Int128 number) =>
+        Enumerable.Range(0, Digits).Reverse().Select(place => (double)(number >> DigitBits * place & uint.MaxValue));
+
+    private static Int128 Join(double[] digits) =>
+        digits.Aggregate(Int128.Zero, (number, digit) => (number << DigitBits) + (long)digit);
 }

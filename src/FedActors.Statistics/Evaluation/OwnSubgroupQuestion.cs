@@ -16,10 +16,9 @@ internal sealed class OwnSubgroupQuestion(
         return new TableQuestion(length, async (patients, stop) =>
         {
             var rows = await predict.RepeatAsync(patients, stop);
-            var counts = new long[length];
-            foreach (var (place, sums) in ListSums(rows, patients).Index())
-                sums.Write(counts.AsSpan(place * MetricSums.Length));
-            return Array.ConvertAll(counts, count => (double)count);
+            var counts = new double[length];
+            MetricSums.Write(ListSums(rows, patients), counts);
+            return counts;
         });
     }
 
@@ -27,12 +26,11 @@ internal sealed class OwnSubgroupQuestion(
     public List<MetricSums[]> Read(int variable, double[] totals)
     {
         var first = levels.Take(variable).Sum(own => own.Length);
-        var groups = totals.Select(total => (long)total).Chunk(GroupLength).Skip(first).Take(levels[variable].Length);
+        var groups = totals.Chunk(GroupLength).Skip(first).Take(levels[variable].Length);
         return [.. groups.Select(ReadGroup)];
     }
 
-    private MetricSums[] ReadGroup(long[] counts) =>
-        [.. metrics.Zip(counts.Chunk(MetricSums.Length), (metric, own) => MetricSums.Read(metric, own))];
+    private MetricSums[] ReadGroup(double[] totals) => [.. MetricSums.Read(metrics, totals)];
 
     // Group after group, and in each group metric after metric.
     private IEnumerable<MetricSums> ListSums(Predictions rows, JobPatients patients)

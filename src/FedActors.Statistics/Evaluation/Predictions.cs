@@ -136,15 +136,6 @@ public sealed record Predictions
         }
         return new Predictions(answers, Truth.Select(cases)) { Patients = patients };
     }
-
-    /// <summary>The first cases.</summary>
-    public Predictions Take(int cases)
-    {
-        if (cases == Truth.Rows)
-            return this;
-        var patients = Patients.IsEmpty ? Patients : Patients[..cases];
-        return new Predictions(Answers[..(cases * Outputs)], Truth.Take(cases)) { Patients = patients };
-    }
 }
 
 /// <summary>How the outcomes that a program sent compare with the target's column.</summary>

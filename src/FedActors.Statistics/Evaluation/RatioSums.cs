@@ -19,11 +19,6 @@ internal sealed record RatioSums(double Value, double Error, double Denominator,
     /// <summary>The sum of A.</summary>
     public double Numerator => Denominator == 0 ? 0 : Value * Denominator;
 
-    /// <summary>The reals of the first ratios of a tally that their values and their patients need.</summary>
-    public static IEnumerable<int> ListPlacesWithoutVariance(int ratios) =>
-        Enumerable.Range(0, ratios).SelectMany(
-            ratio => (int[])[ratio * Length, ratio * Length + 1, ratio * Length + 5]);
-
     /// <summary>Adds the share of hits among the rows that count.</summary>
     public static void AddShare(
         Tally tally, int ratio, Predictions rows, Func<int, bool> isHit, Func<int, bool> counts) =>

@@ -128,14 +128,6 @@ public sealed class Outcomes
         T[] Pick<T>(T[] all) => all.Length == 0 ? [] : Array.ConvertAll(rows, row => all[row]);
     }
 
-    /// <summary>The first rows.</summary>
-    public Outcomes Take(int rows)
-    {
-        var labels = _labels[..(Kind == OutcomeKind.Labels ? rows * Classes : rows)];
-        return new Outcomes(
-            Kind, Classes, Unit, labels, [.. _times.Take(rows)], [.. _strata.Take(rows)], [.. _entries.Take(rows)]);
-    }
-
     /// <summary>The outcomes of all tables, one after the other. Strata of different tables stay different: the
     /// patients of two hospitals are not compared.</summary>
     /// <exception cref="ArgumentException">None, or outcomes of different kinds.</exception>

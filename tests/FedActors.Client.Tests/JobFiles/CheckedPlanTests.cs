@@ -83,12 +83,8 @@ public sealed class CheckedPlanTests
     {
         var job = TrainKind.Bind(run.Job);
         var invited = run.Job.Participation.CountInvited(hospitals);
-        for (var round = 1; round < 3; round++)
-        {
-            var code = TrainingCode.Choose(job, round, invited);
-            var update = Enumerable.Repeat(code.Range, code.Values).ToArray();
-            code.Encode(update, code.WeightCap, new byte[code.Bytes], new long[code.Counts]);
-        }
+        var code = TrainingCode.Choose(job, invited);
+        code.Encode(Enumerable.Repeat(code.Range, code.Values).ToArray(), code.WeightCap, new byte[code.Bytes]);
         var training = AnalysisRun.Open(run.Compiled, Plans.OnlyTraining);
         var first = training.PlanRound(training.Start(GlobalModel.None), MadeUpStudy.NameHospitals(invited));
         Assert.That(first.Overflows(), Is.False);

@@ -84,7 +84,7 @@ public sealed class HeldJob
     public async Task EndsWithEachRoundOnceAsync()
     {
         await FinishAsync();
-        Assert.That(CountCommits(), Is.EqualTo(SmallFederation.FirstRounds + Rounds + SmallFederation.FinalRounds));
+        Assert.That(CountCommits(), Is.EqualTo(SmallFederation.CountSums(Rounds)));
     }
 
     /// <summary>Finishes a job without noise. It must have the rounds and the model of a simulation.</summary>

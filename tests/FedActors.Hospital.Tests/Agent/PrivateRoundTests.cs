@@ -160,7 +160,7 @@ public sealed class PrivateRoundTests : IDisposable
         return site with { Privacy = privacy };
     }
 
-    private static FixedPointCode CodeOf(SmallJob plan) => TrainingCode.Choose(plan.Bind(), round: 1, hospitals: 5);
+    private static FixedPointCode CodeOf(SmallJob plan) => TrainingCode.Choose(plan.Bind(), hospitals: 5);
 
     private StepExecutor.Result Run(SmallJob plan, HospitalSite site, int round = 1) =>
         new StepExecutor(site, _log.Add).RunAsync(_study.CreateTask(plan, round)).AsTask().Result;

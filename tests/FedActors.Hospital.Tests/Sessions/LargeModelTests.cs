@@ -2,6 +2,7 @@ using FedActors.Core.Steps;
 using FedActors.Hospital.Sessions;
 using FedActors.Learning.Models;
 using FedActors.Learning.Trainers;
+using FedActors.Learning.Training;
 using FedActors.Protocol.Exchanges;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.SecureSum;

@@ -247,7 +247,7 @@ public sealed class NetworkTrainingTests
 
         public GlobalModel Model { get; private set; }
 
-        public FixedPointCode Code => TrainingCode.Choose(Plan, round: 1, _patients.Length);
+        public FixedPointCode Code => TrainingCode.Choose(Plan, _patients.Length);
 
         public double this[int index] => Model.Parameters[index];
 

@@ -31,17 +31,6 @@ public class TrainingFaultsTests
             Assert.That(job.FindFaults().Select(fault => fault.Where), Is.EqualTo(expected));
     }
 
-    [Test]
-    public void A_job_whose_evaluation_counts_would_overflow_the_ring_is_refused()
-    {
-        var fine = Job.WithSums(sums => sums with { RingBits = 32, Range = 1e-6, WeightCap = 1 << 20 });
-        var untested = fine.WithEvaluation(evaluation => evaluation with { ByHospitals = false });
-
-        Assert.That(fine.FindFaults(hospitals: 8000).Single().Where, Is.EqualTo("job.evaluation.by-hospitals"));
-        Assert.That(fine.WithSums(sums => sums with { RingBits = 64 }).FindFaults(hospitals: 8000), Is.Empty);
-        Assert.That(untested.FindFaults(hospitals: 8000), Is.Empty);
-    }
-
     [TestCase(1, 7, true)]
     [TestCase(0.5, 5, true)]
     [TestCase(0.5, 7, false)]

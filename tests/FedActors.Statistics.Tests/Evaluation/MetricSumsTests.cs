@@ -26,16 +26,16 @@ public sealed class MetricSumsTests
     public void The_counts_of_several_hospitals_add_up_to_the_sums_of_all_patients() =>
         Gen.Double[0, 1].Array[0, 300].Array[1, 6].Sample(hospitals =>
         {
-            var totals = new long[MetricSums.Length];
-            var counts = new long[MetricSums.Length];
+            var totals = new double[MetricSums.Length];
+            var counts = new double[MetricSums.Length];
             foreach (var values in hospitals)
             {
-                MetricSums.AddValues(Dice, values).Write(counts);
-                Assert.That(counts, Is.All.InRange(0, 4095));
+                MetricSums.Write([MetricSums.AddValues(Dice, values)], counts);
+                Assert.That(counts, Is.All.InRange(0.0, uint.MaxValue));
                 totals = [.. totals.Zip(counts, (total, count) => total + count)];
             }
             var pooled = MetricSums.AddValues(Dice, [.. hospitals.SelectMany(values => values)]);
-            Assert.That(MetricSums.Read(Dice, totals), Is.EqualTo(pooled));
+            Assert.That(MetricSums.Read([Dice], totals)[0], Is.EqualTo(pooled));
         });
 
     [Test]
@@ -62,11 +62,11 @@ public sealed class MetricSumsTests
     [Test]
     public void Sums_that_no_patients_can_have_give_no_mean()
     {
-        var counts = new long[MetricSums.Length];
-        MetricSums.AddValues(Dice, [1, 1]).Write(counts);
-        counts[3 * MetricSums.Length / 5]++;
+        var counts = new double[MetricSums.Length];
+        MetricSums.Write([MetricSums.AddValues(Dice, [1, 1])], counts);
+        counts[4 * MetricSums.Length / 5 - 1]++;
 
-        Assert.That(MetricSums.Read(Dice, counts).Estimate(1), Is.Null);
+        Assert.That(MetricSums.Read([Dice], counts)[0].Estimate(1), Is.Null);
     }
 
     [Test]

@@ -1,5 +1,6 @@
 using CsCheck;
 using FedActors.Core.Settings;
+using FedActors.Core.Steps;
 using FedActors.Core.VectorCodes;
 using FedActors.Learning.Evaluation;
 using FedActors.Learning.Models;
@@ -12,17 +13,17 @@ using FedActors.TestKit.Tables;
 
 namespace FedActors.Learning.Tests.Evaluation;
 
-public class FederatedEvaluationTests
+public class InterimTestTests
 {
     private static readonly string[] Models = [.. MadeUpOutcomes.Models];
 
     [Test]
     public void The_figures_of_a_sum_are_those_of_all_patients_within_the_error_that_they_state(
         [ValueSource(nameof(Models))] string name) =>
-        Gen.Select(Gen.Int[1, 40].Array[1, 6], Gen.ULong[1, 1000], Gen.Bool).Sample((sizes, seed, wide) =>
+        Gen.Select(Gen.Int[1, 40].Array[1, 6], Gen.ULong[1, 1000]).Sample((sizes, seed) =>
         {
             var model = MadeUpOutcomes.Model(name, features: 2);
-            var plan = Plan(model.Layout.Outcome, wide ? 64 : 32, minimum: 1);
+            var plan = Plan(model.Layout.Outcome, minimum: 1);
             var parameters = MadeUpOutcomes.Parameters(model, seed);
             PatientTable[] hospitals =
                 [.. sizes.Select((rows, h) => MadeUpOutcomes.Patients(model, rows, 2, seed + (ulong)h))];
@@ -128,56 +129,16 @@ public class FederatedEvaluationTests
     }
 
     [Test]
-    public void The_largest_possible_counts_do_not_overflow_the_ring(
-        [Values(OutcomeKind.Binary, OutcomeKind.Real, OutcomeKind.Class, OutcomeKind.Survival)] OutcomeKind outcome,
-        [Values(3, 49, 1000)] int hospitals, [Values(32, 64)] int bits, [Values(50, 2048)] int cap)
+    public void The_worst_predictions_give_numbers_that_a_sum_can_hold(
+        [Values(OutcomeKind.Binary, OutcomeKind.Real, OutcomeKind.Class, OutcomeKind.Survival)] OutcomeKind outcome) =>
+        Assert.That(FiguresOf(Plan(outcome), PredictWorst(outcome, 5000))!.N, Is.EqualTo(5000));
+
+    [Test]
+    public void Extreme_hazards_give_a_bounded_loss([Values(1, 1000, 1e300)] double hazard)
     {
-        var plan = Plan(outcome, bits, cap: cap);
-        var code = TrainingCode.Choose(plan, round: 1, hospitals);
-        var counts = new long[code.Counts];
-        FederatedEvaluation.Count(plan, PredictWorst(outcome, cap), code, counts);
-        var residues = new byte[code.Bytes];
-        code.Encode(new double[code.Values], cap, residues, counts);
-        var sum = new ModularSum(bits, code.Bytes);
-        for (var i = 0; i < hospitals; i++)
-            sum.Add(residues);
+        var predictions = new Predictions(new[] { 0, hazard }, Outcomes.Survival([2, 1], [1, 1]));
 
-        var decoded = code.Decode(sum.Words.ToArray(), hospitals)!;
-
-        Assert.That(decoded.Counts, Is.EqualTo(counts.Select(count => count * hospitals)));
-        Assert.That(FederatedEvaluation.Of(plan, decoded.Counts.AsSpan(), code)!.N, Is.EqualTo((long)hospitals * cap));
-    }
-
-    [TestCase(5, 4)]
-    [TestCase(6, 4)]
-    [TestCase(9, 8)]
-    [TestCase(10, 10)]
-    public void Caps_that_differ_by_one_do_not_count_one_patient_more(int cap, int counted)
-    {
-        var model = MadeUpOutcomes.Model(Models[0], features: 1);
-        var patients = MadeUpOutcomes.Patients(model, 10, 1, 1);
-
-        var figures = FiguresOf(
-            Plan(model.Layout.Outcome, minimum: 1, cap: cap), model, MadeUpOutcomes.Parameters(model, 1), [patients]);
-
-        Assert.That(figures!.N, Is.EqualTo(counted));
-    }
-
-    // A count that the code refuses would end the hospital's attempt, and so tell the hub something about one patient.
-    [TestCase(1, 35)]
-    [TestCase(1000, 35)]
-    [TestCase(1e300, 35)]
-    public void Extreme_hazards_give_counts_that_can_be_encoded(double weight, double mostLoss)
-    {
-        var plan = Plan(OutcomeKind.Survival, minimum: 1);
-        var code = CodeOf(plan);
-        var patients = new PatientTable(["x"], [0, 1], Outcomes.Survival([2, 1], [1, 1]));
-        var counts = new long[code.Counts];
-
-        FederatedEvaluation.Count(plan, new CoxRegression(1).Predict([weight], patients), code, counts);
-
-        code.Encode(new double[code.Values], patients.Rows, new byte[code.Bytes], counts);
-        Assert.That(FederatedEvaluation.Of(plan, counts, code)!.Of(Metric.PartialLogLoss), Is.InRange(0, mostLoss));
+        Assert.That(FiguresOf(Plan(OutcomeKind.Survival, minimum: 1), predictions)!.PartialLogLoss, Is.InRange(0, 35));
     }
 
     private static Predictions PredictWorst(OutcomeKind outcome, int n)
@@ -195,47 +156,18 @@ public class FederatedEvaluationTests
         };
     }
 
-    [Test]
-    public void Counts_that_contradict_one_another_give_no_figures([ValueSource(nameof(Models))] string name)
+    [TestCase(KeptModel.Last, 15, ExpectedResult = "5 10")]
+    [TestCase(KeptModel.Best, 15, ExpectedResult = "0 5 10 15")]
+    [TestCase(KeptModel.Best, 12, ExpectedResult = "0 5 10 12")]
+    public string Only_a_job_that_chooses_its_model_tests_the_first_and_the_last_one(KeptModel keep, int rounds)
     {
-        var model = MadeUpOutcomes.Model(name, features: 2);
-        var plan = Plan(model.Layout.Outcome, minimum: 1);
-        var (code, counts) = (CodeOf(plan), new long[FederatedEvaluation.Counts(plan)]);
-        FederatedEvaluation.Count(
-            plan, model.Predict(MadeUpOutcomes.Parameters(model, 1), MadeUpOutcomes.Patients(model, 9, 2, 1)), code,
-            counts);
-        Assert.That(FederatedEvaluation.Of(plan, counts, code), Is.Not.Null);
-        for (var at = 0; at < Math.Min(counts.Length, 9); at++)
-        {
-            long[] wrong = [.. counts];
-            wrong[at] = -1;
-            Assert.That(FederatedEvaluation.Of(plan, wrong, code), Is.Null);
-        }
-        // More hospitals than the sum has, and then a first sum or a bin that no patients can give.
-        Assert.That(FederatedEvaluation.Of(plan, [code.Parties + 1, .. counts[1..]], code), Is.Null);
-        var isNumber = model.Layout.Outcome == OutcomeKind.Real;
-        counts[isNumber ? 9 : 6] += isNumber ? -1 : 1000;
-        Assert.That(FederatedEvaluation.Of(plan, counts, code), Is.Null);
-        Assert.That(FederatedEvaluation.Of(plan, new long[counts.Length], code), Is.Null, "all counts are zero");
-        Assert.That(FederatedEvaluation.Of(plan, [], code), Is.Null);
+        var plan = Plan() with { Evaluation = new EvaluationPlan { Keep = keep } };
+        plan = plan with { Training = plan.Training with { Rounds = rounds } };
+        return string.Join(' ', Enumerable.Range(0, rounds + 1).Where(plan.IsTestedAfter));
     }
 
     [Test]
-    public void Hospitals_evaluate_in_round_1_and_after_each_round_in_which_it_falls_due() => Assert.That(
-        Enumerable.Range(1, 11).Where(round => Plan().HospitalsEvaluateIn(round)),
-        Is.EqualTo(new[] { 1, 6, 11 }));
-
-    [Test]
-    public void With_plain_sums_updates_contain_no_evaluation_counts()
-    {
-        var plan = Plan();
-        var off = plan with { Evaluation = plan.Evaluation with { ByHospitals = false } };
-        Assert.That(plan.HospitalsEvaluate);
-        Assert.That(off.HospitalsEvaluate, Is.False);
-        Assert.That(CodeOf(off).Counts, Is.Zero);
-        Assert.That(CodeOf(plan).Counts, Is.EqualTo(FederatedEvaluation.Counts(plan)));
-        Assert.That(TrainingCode.Choose(plan, round: 2, hospitals: 5).Counts, Is.Zero);
-    }
+    public void An_update_contains_no_counts() => Assert.That(TrainingCode.Choose(Plan(), 5).Counts, Is.Zero);
 
     [TestCase(PrivacyMode.PatientLocal)]
     [TestCase(PrivacyMode.PatientDistributed)]
@@ -243,23 +175,7 @@ public class FederatedEvaluationTests
     {
         var plan = Plan() with { Job = Plan().Job.With(new PrivacyPlan(mode, Epsilon: 1)) };
         Assert.That(plan.HospitalsEvaluate, Is.False);
-        Assert.That(Enumerable.Range(1, 20).Any(round => plan.HospitalsEvaluateIn(round)), Is.False);
-        Assert.That(CodeOf(plan).Counts, Is.Zero);
-    }
-
-    [TestCase(KeptModel.Best, 20, ExpectedResult = 21)]
-    [TestCase(KeptModel.Best, 18, ExpectedResult = 19, Description = "although no regular evaluation is due")]
-    [TestCase(KeptModel.Last, 20, ExpectedResult = 20)]
-    public int A_job_that_keeps_the_best_goes_on_until_its_last_model_is_evaluated(KeptModel keep, int rounds)
-    {
-        var plan = Plan();
-        plan = plan with
-        {
-            Training = plan.Training with { Rounds = rounds },
-            Evaluation = plan.Evaluation with { Keep = keep },
-        };
-        Assert.That(plan.HospitalsEvaluateIn(plan.LastRound), Is.EqualTo(keep == KeptModel.Best));
-        return plan.LastRound;
+        Assert.That(Enumerable.Range(1, 20).Any(plan.IsTestedAfter), Is.False);
     }
 
     [TestCase(4, false)]
@@ -273,17 +189,14 @@ public class FederatedEvaluationTests
         {
             Patients = cases.Select(i => i * patients / cases.Count).ToArray(),
         };
-        var counts = new long[CodeOf(plan).Counts];
-        FederatedEvaluation.Count(plan, predictions, CodeOf(plan), counts);
-        var metrics = FederatedEvaluation.Of(plan, counts, CodeOf(plan));
+        var metrics = FiguresOf(plan, predictions);
         Assert.That(metrics?.N, Is.EqualTo(isShown ? 20 : null));
         Assert.That(metrics?.Hospitals, Is.EqualTo(isShown ? 1 : null));
     }
 
     private static TrainingJob Plan(
-        OutcomeKind outcome = OutcomeKind.Binary, int ring = 32, int minimum = 5, int cap = 4096) => new(
-        Plans.Small(patients: 100, weightCap: cap).WithSums(sums => sums with { RingBits = ring, Range = 0.5 })
-            .Bind().Job,
+        OutcomeKind outcome = OutcomeKind.Binary, int minimum = 5) => new(
+        Plans.Small(patients: 100).Bind().Job,
         new ModelPlan(ModelKind.Mlp, ["x"])
         {
             Outcome = outcome,
@@ -292,19 +205,20 @@ public class FederatedEvaluationTests
         SameSteps.Take(20, 1, 0.1, null, 0),
         new EvaluationPlan { MinimumPatients = minimum });
 
-    private static FixedPointCode CodeOf(TrainingJob plan) => TrainingCode.Choose(plan, round: 1, hospitals: 6);
+    private static Metrics? FiguresOf(TrainingJob plan, IModel model, double[] parameters, PatientTable[] hospitals) =>
+        FiguresOf(plan, Array.ConvertAll(hospitals, hospital => model.Predict(parameters, hospital)));
 
-    private static Metrics? FiguresOf(
-        TrainingJob plan, IModel model, double[] parameters, PatientTable[] hospitals)
+    private static Metrics? FiguresOf(TrainingJob plan, params Predictions[] hospitals)
     {
-        var code = CodeOf(plan);
-        var (sum, one) = (new long[code.Counts], new long[code.Counts]);
-        foreach (var hospital in hospitals)
+        var test = new InterimTest(plan, GlobalModel.None);
+        var totals = new double[test.Length];
+        foreach (var predictions in hospitals)
         {
-            FederatedEvaluation.Count(plan, model.Predict(parameters, hospital), code, one);
-            for (var i = 0; i < sum.Length; i++)
-                sum[i] += one[i];
+            var answer = new double[test.Length];
+            test.Count(predictions, answer);
+            Assert.That(answer.All(number => double.IsInteger(number) && number is >= 0 and <= SumStep.LargestNumber));
+            totals = [.. totals.Zip(answer, (total, number) => total + number)];
         }
-        return FederatedEvaluation.Of(plan, sum, code);
+        return test.Read(totals, hospitals.Length);
     }
 }

@@ -1,12 +1,14 @@
 using FedActors.Core.Privacy;
 using FedActors.Core.Steps;
+using FedActors.Learning.Evaluation;
+using FedActors.Learning.Trainers;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Tables.Faults;
 
-namespace FedActors.Learning.Trainers;
+namespace FedActors.Learning.Training;
 
-/// <summary>A hospital that only trains, with the same trainer in every job.</summary>
+/// <summary>A hospital that only trains and tests between rounds, with the same trainer in every job.</summary>
 public sealed class TrainerData(ITrainer trainer) : IHospitalData, ITrainingData
 {
     private static readonly Fault OnlyTrains =
@@ -20,16 +22,10 @@ public sealed class TrainerData(ITrainer trainer) : IHospitalData, ITrainingData
     public Readiness Check(IQuestion question) => new(OnlyTrains, 0);
 
     public ValueTask AnswerAsync(IQuestion question, Memory<double> answer, CancellationToken stop) =>
-        throw new FaultException(OnlyTrains);
+        ((InterimTest)question).AnswerAsync(trainer, answer, stop);
 
     public ValueTask<IPatientVectors> SplitByPatientAsync(IQuestion question, CancellationToken stop) =>
         throw new FaultException(OnlyTrains);
 
     public ValueTask DisposeAsync() => trainer.DisposeAsync();
-}
-
-/// <summary>Patients that a model can be trained on.</summary>
-public interface ITrainingData : IJobData
-{
-    ITrainer Trainer { get; }
 }

@@ -1,0 +1,72 @@
+using FedActors.Core.Steps;
+using FedActors.Core.VectorCodes;
+using FedActors.Learning.Models;
+using FedActors.Learning.Trainers;
+using FedActors.Protocol.Faults;
+using FedActors.Statistics.Evaluation;
+using FedActors.Tables.Inputs;
+using FedActors.Tables.Questions;
+
+namespace FedActors.Learning.Evaluation;
+
+/// <summary>The hospitals test a model between two rounds of training, in one sum. See InterimTest.md.</summary>
+/// <param name="job">With its inputs decided.</param>
+internal sealed class InterimTest(TrainingJob job, GlobalModel weights) : ITableQuestion
+{
+    private const int FailuresAt = 0, PatientsAt = 1, OwnAt = 2;
+
+    // Null for a job without a target.
+    private readonly Evaluator? _evaluator =
+        job.Model.Outcome == OutcomeKind.Nothing ? null : Evaluator.Create(job.Goal);
+
+    public int Length => TallyAt + (_evaluator?.CreateInterimTally().Length ?? 0);
+
+    private int TallyAt => OwnAt + MetricSums.Length * job.Evaluation.Metrics.Length;
+
+    /// <summary>Whether a hospital in the sum could not apply the model.</summary>
+    public static bool HasFailed(ReadOnlySpan<double> totals) => totals[FailuresAt] > 0;
+
+    public ValueTask<Readiness> PrepareAsync(IJobData data) => ((ITrainingData)data).Trainer.PrepareAsync(job, default);
+
+    public ValueTask AnswerAsync(JobPatients patients, Memory<double> answer, CancellationToken stop) =>
+        AnswerAsync(patients.Trainer, answer, stop);
+
+    public async ValueTask AnswerAsync(ITrainer trainer, Memory<double> answer, CancellationToken stop)
+    {
+        var model = weights.As(job.Model.Layout).ParameterBytes();
+        try
+        {
+            // The test patients must have no say in the choice of a model.
+            var rows = job.Evaluation.Selects ? trainer.ValidateAsync(model, stop) : trainer.PredictAsync(model, stop);
+            Count(await rows, answer.Span);
+        }
+        // A failed test must not end a long training.
+        catch (FaultException)
+        {
+            answer.Span.Fill(WideNumbers.Withheld);
+            answer.Span[FailuresAt] = 1;
+        }
+    }
+
+    /// <summary>Counts one hospital's cases, however few. If small hospitals did not count, a sum could hold the
+    /// figures of a single large hospital.</summary>
+    /// <exception cref="FaultException">An answer is not finite.</exception>
+    public void Count(Predictions rows, Span<double> answer)
+    {
+        answer[PatientsAt] = rows.PatientsOf(rows.Truth.Rows);
+        MetricSums.Write(rows.Own, answer[OwnAt..]);
+        if (rows.Truth.Rows > 0)
+            _evaluator?.MeasureInterim(rows).Write(answer[TallyAt..]);
+    }
+
+    /// <summary>The metrics of all hospitals; null if one has failed, or if they have too few patients.</summary>
+    public Metrics? Read(ReadOnlySpan<double> totals, int hospitals)
+    {
+        if (HasFailed(totals))
+            return null;
+        Metrics? metrics = null;
+        if (_evaluator is not null && totals[PatientsAt] >= job.Evaluation.MinimumPatients)
+            metrics = _evaluator.ReadInterim(totals[TallyAt..]) with { Hospitals = hospitals };
+        return Metrics.AddOwn(metrics, MetricSums.Read(job.Evaluation.Metrics, totals[OwnAt..]), job.FewestTested);
+    }
+}
