@@ -243,26 +243,27 @@ public sealed class ReportTests
     }
 
     [Test]
+    public void A_second_test_of_the_simulation_repeats_no_plot_and_no_table()
+    {
+        var view = MadeUpRun.Show(MadeUpRun.Summary);
+
+        var page = Pages.Render(view with { Comparison = view.Comparison! with { Test = MadeUpRun.Result } });
+
+        Assert.That(Regex.Count(page, "<figure|<table"), Is.EqualTo(Regex.Count(Page, "<figure|<table")));
+    }
+
+    [Test]
     public void The_text_compares_only_with_models_that_could_be_made()
     {
-        var none = ComparedMetrics.Of(null, 369, "FA-4060");
+        var none = ComparedMetrics.Fail(369, "FA-4060");
         var summary = MadeUpRun.Summary with
         {
             Ensemble = none,
             Pooled = none with { MaxWeightDifference = double.NaN },
             Alone = AloneSummary.Of([none with { Hospital = "amsterdam", TrainedOn = 40 }]),
         };
-        AssertNoComparison(summary, "The federated model misses 8 of 122 malignant cases and gives 6 false alarms.");
-        AssertNoComparison(
-            summary with
-            {
-                Federated = new ComparedMetrics(new Metrics { Rmse = 1.4, RSquared = 0.1, N = 369 }),
-            },
-            "The federated model has RMSE 1.4.");
-
-        static void AssertNoComparison(RunSummary summary, string sentence) => Assert.That(
-            PageText.Read(Render(summary)),
-            Does.Contain(sentence).And.Not.Contain("The hospitals alone"));
+        Assert.That(PageText.Read(Render(summary)),
+            Does.Contain("No figures for amsterdam alone").And.Not.Contain("largest difference"));
     }
 
     [Test]
@@ -279,7 +280,7 @@ public sealed class ReportTests
     public void The_worst_hospital_has_the_largest_error_and_the_mean_counts_only_hospitals_with_a_model()
     {
         var made = Enumerable.Range(1, 11).Select(i => new ComparedMetrics { Hospital = $"h{i}", Rmse = i, N = 369 });
-        var failed = ComparedMetrics.Of(null, 369, "FA-4060") with { Hospital = "h12" };
+        var failed = ComparedMetrics.Fail(369, "FA-4060") with { Hospital = "h12" };
 
         var rows = AloneSummary.Of([.. made, failed]).ListRows("Mean");
 

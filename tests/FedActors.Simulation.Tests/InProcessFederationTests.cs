@@ -10,7 +10,6 @@ using FedActors.Learning.Training;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Studies;
-using FedActors.Simulation.Comparisons;
 using FedActors.Simulation.Federation;
 using FedActors.Statistics.Evaluation;
 using FedActors.Tables.Faults;
@@ -294,41 +293,12 @@ public sealed class InProcessFederationTests
         Assert.That(fault.What, Does.Contain("Round 1, attempt 1").And.Contain("h03").And.Contain("job.inputs"));
     }
 
-    [Test]
-    public void A_fit_for_comparison_that_has_no_minimum_says_so_and_the_others_are_made()
-    {
-        var sites = Plans.Sites(rows: 80);
-        sites[3] = sites[3] with { Patients = Separate(sites[3].Patients) };
-        var data = new FederatedData(
-            [.. sites.Select(site => new HospitalData(site.Hospital, site.Patients, sites[0].Patients))],
-            sites[0].Patients);
-        var plan = Plans.Small().WithTraining(training => training with { L2 = 0 });
-
-        var baselines = Baselines.Of(data, new(plan.Bind()));
-
-        Assert.That(baselines.Alone.Where(one => one.Metrics is null).Select(one => $"{one.Hospital}"),
-            Is.EqualTo((string[])["h03"]));
-        Assert.That(baselines.Alone[3].Failed, Does.StartWith("FA-4060"));
-        Assert.That((baselines.Ensemble, baselines.EnsembleFailed),
-            Is.EqualTo(((Metrics?)null, "h03 has no model of its own.")));
-        Assert.That((baselines.Pooled is null, baselines.PooledFailed), Is.EqualTo((false, "")));
-    }
-
     // Scales the values so that single precision overflows.
     // The sums of a layer overflow.
     private static PatientTable InAnotherUnit(PatientTable patients)
     {
         var values = patients.Values.ToArray().Select(value => Math.CopySign(double.MaxValue, value));
         return new PatientTable(patients.FeatureNames, [.. values], patients.Labels.ToArray());
-    }
-
-    // Copies the outcome into the last feature.
-    private static PatientTable Separate(PatientTable patients)
-    {
-        var values = patients.Values.ToArray();
-        for (var at = patients.Features - 1; at < values.Length; at += patients.Features)
-            values[at] = patients.Labels[at / patients.Features];
-        return new PatientTable(patients.FeatureNames, values, patients.Labels.ToArray());
     }
 
     private static SmallJob WithTargetFor(ModelKind kind, SmallJob job) => kind switch

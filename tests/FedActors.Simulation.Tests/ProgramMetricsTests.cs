@@ -54,7 +54,7 @@ public sealed class ProgramMetricsTests
     [Test]
     public async Task A_simulation_compares_a_declared_metric_by_hospital_and_shows_the_programs_pictures()
     {
-        var outcome = await RunAsync(Dice, "metrics={'dice': (volume % 3 / 10 + len(rows) / 1000)[::-1]}, "
+        var outcome = await RunAsync(Dice, "metrics={'dice': (volume % 3 / 10 + 0.03)[::-1]}, "
             + "pictures={'<b>worst': b'\\x89PNG'}", compares: true);
 
         var summary = outcome.Summary;

@@ -1,4 +1,3 @@
-using System.Numerics.Tensors;
 using FedActors.Core.Noise;
 using FedActors.Core.Results;
 using FedActors.Core.Settings;
@@ -15,7 +14,7 @@ using FedActors.Tables.Patients;
 namespace FedActors.Learning.Training;
 
 /// <summary>The model of a job that trains, for somebody who has all patients in one place. A simulation uses it to
-/// train the same model outside the federation, and to evaluate it on held-out patients.</summary>
+/// prepare their inputs, and to evaluate the model on held-out patients.</summary>
 public sealed class TrainableModel(TrainingJob plan)
 {
     private const double EvenOdds = 0.5;
@@ -110,37 +109,6 @@ public sealed class TrainableModel(TrainingJob plan)
         List<PatientTable> tables = plan.HasNoise ? [data.Test] : [.. data.Hospitals.Select(one => one.Train)];
         var share = tables.Sum(one => (double)one.Positives) / tables.Sum(one => (double)one.Rows);
         return Metric.ChooseThreshold(share);
-    }
-
-    /// <summary>Trains a model of FedActors on one table, with the objective of the federation.</summary>
-    /// <inheritdoc cref="LocalFit.Run" path="/exception"/>
-    public double[] Train(PatientTable patients) => LocalFit.Run(ModelCatalog.Create(plan.Model), patients, plan);
-
-    /// <summary>Lets one trainer train alone, for as many rounds as the federation.</summary>
-    /// <param name="trainer">Prepared for <see cref="Weights"/>.</param>
-    /// <param name="start">Null if the first weights follow from the seed.</param>
-    public async Task<double[]> TrainAsync(ITrainer trainer, GlobalModel? start, CancellationToken cancel)
-    {
-        var seed = plan.Job.Terms.Seed;
-        var parameters = start?.Parameters.ToArray() ?? [.. Facts.Layout.Start(seed)];
-        var change = new double[parameters.Length];
-        var update = new byte[plan.Bytes];
-        for (var round = 1; round <= plan.Rounds; round++)
-        {
-            var task = new TrainingTask(plan, round, ToBytes(parameters), (ulong)(seed + round));
-            await trainer.TrainAsync(task, update, cancel);
-            plan.Model.Element.Read(update, change);
-            TensorPrimitives.Add(parameters, change, parameters);
-        }
-        return parameters;
-    }
-
-    /// <summary>Parameters as a trainer reads them.</summary>
-    public byte[] ToBytes(ReadOnlySpan<double> parameters)
-    {
-        var bytes = new byte[plan.Bytes];
-        plan.Model.Element.Write(parameters, bytes);
-        return bytes;
     }
 
     /// <summary>Applies a model of FedActors.</summary>

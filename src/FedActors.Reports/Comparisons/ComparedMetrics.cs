@@ -29,12 +29,8 @@ public sealed record ComparedMetrics : EvaluatedMetrics
     [JsonPropertyOrder(-1)]
     public int? TrainedOn { get; init; }
 
-    /// <summary>Beside the federated model: the hospital's own model on the same patients. Else null.</summary>
-    [JsonPropertyOrder(1)]
-    public ComparedMetrics? OwnModel { get; init; }
-
     /// <summary>The largest absolute difference between a weight of the federated and of the pooled model; NaN without
-    /// a pooled model, null for other models.</summary>
+    /// a pooled model of the same scales, null for other models.</summary>
     [JsonPropertyOrder(2)]
     public double? MaxWeightDifference { get; init; }
 
@@ -58,15 +54,9 @@ public sealed record ComparedMetrics : EvaluatedMetrics
         return all is null ? null : all as ComparedMetrics ?? new ComparedMetrics(all);
     }
 
-    /// <param name="metrics">Null if the model could not be made.</param>
+    /// <summary>Stands for a model that could not be made.</summary>
     /// <param name="n">The number of held-out cases.</param>
-    /// <param name="reason">Why the model could not be made.</param>
-    public static ComparedMetrics Of(Metrics? metrics, double n, string reason) => metrics switch
-    {
-        null => new ComparedMetrics { N = n, Failed = reason },
-        ComparedMetrics compared => compared,
-        _ => new ComparedMetrics(metrics),
-    };
+    public static ComparedMetrics Fail(double n, string reason) => new() { N = n, Failed = reason };
 }
 
 /// <summary>The models that hospitals train alone, and the mean of those that could be made.</summary>
@@ -86,10 +76,10 @@ public sealed record AloneSummary(ComparedMetrics Mean, ImmutableArray<ComparedM
     public static AloneSummary Of(ImmutableArray<ComparedMetrics> byHospital)
     {
         ComparedMetrics[] made = [.. byHospital.Where(one => one.Failed is null)];
-        return new AloneSummary(
-            ComparedMetrics.Of(
-                made.Length > 0 ? Metrics.Mean(made) : null, byHospital[0].N, "No hospital has a model of its own."),
-            byHospital);
+        var mean = made.Length > 0
+            ? new ComparedMetrics(Metrics.Mean(made))
+            : ComparedMetrics.Fail(byHospital[0].N, "No hospital has a model of its own.");
+        return new AloneSummary(mean, byHospital);
     }
 
     /// <summary>Each hospital and the mean. Of many hospitals: the worst, the mean and the best.</summary>

@@ -1,30 +1,53 @@
 using System.Collections.Immutable;
-using FedActors.Learning.Models;
+using FedActors.Core.VectorCodes;
 using FedActors.Learning.Trainers;
+using FedActors.Protocol.Faults;
 using FedActors.Reports.Comparisons;
+using FedActors.Simulation.Patients;
 using FedActors.Statistics.Evaluation;
+using FedActors.Tables.Patients;
 
 namespace FedActors.Simulation.Comparisons;
 
-/// <summary>What one model says about a simulation's test patients.</summary>
+/// <summary>What the federated model says about a simulation's test patients.</summary>
 /// <param name="All">For all test patients.</param>
 /// <param name="AtHospital">For the held-out patients of one of <see cref="FederatedData.Hospitals"/>, which must have
 /// some.</param>
 public sealed record Trial(Predictions All, Func<int, Predictions> AtHospital)
 {
+    // Nobody looks at more.
+    private const int MostPictures = 60;
+
     /// <summary>What a hospital's own program drew.</summary>
     public ImmutableArray<DrawnPicture> Pictures { get; init; } = [];
 
-    /// <summary>The trial of answers for <see cref="FederatedData.Test"/>, in its order.</summary>
-    public static Trial Divide(FederatedData data, ReadOnlyMemory<double> answers)
+    /// <summary>Applies a model at one hospital after the other. So the figures of a hospital do not depend on the
+    /// order in which a program reports its patients.</summary>
+    /// <param name="folder">Where a program may work.</param>
+    public static async Task<Trial> RunAsync(
+        SimulatedTraining job, GlobalModel weights, string folder, CancellationToken cancel)
     {
-        var all = data.Test.Pair(answers);
-        // The hospitals' tests come first among all tests, in the order of the hospitals.
-        return new Trial(all, hospital =>
+        var hospitals = job.Data.Hospitals;
+        if (job.Opened.Program is null)
+            return new Trial(Predict(job.Data.Test), hospital => Predict(hospitals[hospital].Test));
+
+        var parts = new SortedDictionary<int, Predictions>();
+        var pictures = new List<DrawnPicture>();
+        foreach (var (site, tests) in job.Data.TestRecords.Index().Where(site => site.Item.Rows.Length > 0))
         {
-            var before = data.Hospitals.Take(hospital).Sum(one => one.Test.Rows);
-            var own = data.Hospitals[hospital].Test;
-            return own.Pair(answers.Slice(before * all.Outputs, own.Rows * all.Outputs));
-        });
+            // The program expects patients to train on too.
+            var own = hospitals.ElementAtOrDefault(site);
+            var work = Path.Combine(folder, site == 0 ? "test" : $"test-{site + 1}");
+            await using var trainer = job.OpenProgram(own ?? hospitals[0], tests, work);
+            if ((await trainer.PrepareAsync(job.Model.Weights, cancel)).Fault is { } fault)
+                throw new FaultException(fault);
+            (parts[site], var drawn) = await trainer.EvaluateAndDrawAsync(weights.ParameterBytes(), cancel);
+            var name = own?.Hospital.ToString() ?? "Other test patients";
+            var shown = drawn.Take(MostPictures - pictures.Count);
+            pictures.AddRange(shown.Select(one => new DrawnPicture(name, one.Caption, one.Image)));
+        }
+        return new Trial(Predictions.Concat([.. parts.Values]), site => parts[site]) { Pictures = [.. pictures] };
+
+        Predictions Predict(PatientTable patients) => job.Model.Predict(weights.Parameters, patients);
     }
 }

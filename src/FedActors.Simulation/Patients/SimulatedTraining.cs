@@ -1,5 +1,6 @@
 using System.Runtime.CompilerServices;
 using FedActors.Core.Steps;
+using FedActors.Data.Programs;
 using FedActors.Learning.Trainers;
 using FedActors.Learning.Training;
 using FedActors.Tables.Inputs;
@@ -22,6 +23,14 @@ public sealed record SimulatedTraining(OpenedJob Opened, AnalysisRun Run, Traina
 
     /// <summary>The hospitals that a round of training invites.</summary>
     public int Invited => Run.Job.Participation.CountInvited(Cohort.Hospitals.Length);
+
+    /// <summary>The job's program with the training patients of one hospital, and with any test patients.</summary>
+    /// <param name="folder">Where it works.</param>
+    public ProgramTrainer OpenProgram(HospitalData own, Records tests, string folder)
+    {
+        var patients = Opened.CreateFolder(Model.Weights, own.TrainRecords!, tests, own.ValidationRecords);
+        return new ProgramTrainer(Opened.Program!, patients, folder, _ => { });
+    }
 
     /// <summary>The training whose missing values are filled as in this form. It is the same instance if that changes
     /// no row.</summary>

@@ -35,7 +35,6 @@ internal sealed class Comparison : IDisposable
     private readonly RoundLog _rounds;
     private readonly double _threshold;
     private SimulatedTraining _job;
-    private IModelEvaluator _evaluator;
     private Task<Baselines>? _others;                                           // null until their training begins
 
     /// <inheritdoc cref="OutputFolder.Open" path="/exception"/>
@@ -49,7 +48,6 @@ internal sealed class Comparison : IDisposable
         Folder = OutputFolder.Open(options.FolderOf(job.Run.Job.ShortName), options.Fresh);
         _results = new ResultFolder(Folder.Path);
         _rounds = new RoundLog(training, job.Notes, Folder, observer);
-        _evaluator = IModelEvaluator.Create(training, _threshold, Folder.Trainers);
     }
 
     /// <summary>The run holds it until the comparison is disposed.</summary>
@@ -76,7 +74,7 @@ internal sealed class Comparison : IDisposable
         // FedActors trains the other models at the same time. A program would compete with itself, for example for a
         // GPU.
         if (Compares && !HasProgram)
-            _others = _evaluator.TrainOthersAsync(cancel);
+            _others = BaselineRuns.StartAsync(_job, _threshold, Folder.Trainers, cancel);
     }
 
     /// <summary>Gives the federation its journal, and the held-out patients for the figures of each round.</summary>
@@ -97,7 +95,6 @@ internal sealed class Comparison : IDisposable
         if (ReferenceEquals(refilled, _job))
             return;
         _job = refilled;
-        _evaluator = IModelEvaluator.Create(refilled, _threshold, Folder.Trainers);
         _others = null;
     }
 
@@ -131,7 +128,7 @@ internal sealed class Comparison : IDisposable
         if (_others is { IsCompleted: false })
             _observer.Note("The model is saved. The models for the comparison are not ready yet.");
 
-        var trial = await _evaluator.EvaluateAsync(model.Weights, cancel);
+        var trial = await Trial.RunAsync(_job, model.Weights, Folder.Trainers, cancel);
 
         // A program may send neither predictions nor metrics. Then there is nothing to compare.
         var isMeasured = trial.All.Truth.Rows > 0 || trial.All.Own.Any(sums => sums.Patients > 0);
@@ -139,7 +136,7 @@ internal sealed class Comparison : IDisposable
         var others = compares ? await TrainOthersAsync(cancel).WaitAsync(cancel) : Baselines.LeftOut(_job.Data);
 
         var summary = RunMetrics.SummaryOf(_job, model, trial, _threshold, finished, others, privacy);
-        var remarks = ListRemarks(summary, result, trial, compares).ToList();
+        var remarks = ListRemarks(summary, result, trial).ToList();
         summary = summary with
         {
             Warnings = [.. result.Warnings.Select(warning => $"{warning}"), .. findings, .. remarks],
@@ -195,10 +192,10 @@ internal sealed class Comparison : IDisposable
             return _others;
         _observer.Note("The model is saved. "
             + $"For the comparison, the program trains {_job.Data.Hospitals.Length + 1} other models.");
-        return _evaluator.TrainOthersAsync(cancel);
+        return BaselineRuns.StartAsync(_job, _threshold, Folder.Trainers, cancel);
     }
 
-    private IEnumerable<string> ListRemarks(RunSummary summary, JobResult result, Trial trial, bool compares)
+    private IEnumerable<string> ListRemarks(RunSummary summary, JobResult result, Trial trial)
     {
         if (trial.All.Truth.Rows > 0 && double.IsNaN(summary.Federated.Main ?? double.NaN))
             yield return $"The {RunMetrics.NameMainMetric(Model)} cannot be computed, "
@@ -207,8 +204,7 @@ internal sealed class Comparison : IDisposable
             yield return "The federated model has also trained on the hospitals' test patients, as it would on real "
                 + "nodes. So its figures here look too good. For a fair test, set evaluation.always-hold-out = on.";
         if (result.KeptRound is { } kept)
-            yield return $"The job keeps the model of round {kept:#,0} of {summary.Rounds:#,0}."
-                + (compares ? " Nobody chose the other models in this way, so the comparison favours it." : "");
+            yield return $"The job keeps the model of round {kept:#,0} of {summary.Rounds:#,0}.";
         if (!trial.All.Undeclared.IsEmpty)
             yield return "The job does not declare these metrics of the program, so they stay at the hospitals: "
                 + $"{PeerText.Safe(string.Join(", ", trial.All.Undeclared))}. Declare them in evaluation.metrics.";

@@ -31,17 +31,12 @@ internal static class RunMetrics
         var schedule = job.Model.Schedule;
         var data = job.Data;
         var records = RoundRecord.ListIterations(model.Rounds);
-        var federated = MetricsOf(data, trial, baselines, threshold);
+        var federated = MetricsOf(data, trial, threshold);
         var truth = trial.All.Truth.Rows > 0 ? trial.All.Truth : data.Test.Outcomes;
-        var difference = baselines.Pooled is null
+        var difference = baselines.PooledParameters.IsEmpty
             ? double.NaN
             : file.Parameters.Zip(baselines.PooledParameters, (a, b) => Math.Abs(a - b)).Max();
         var hospitals = data.Hospitals.Select(hospital => hospital.Hospital).ToArray();
-        var alone = baselines.Alone.Select(one => ComparedMetrics.Of(one.Metrics, federated.N, one.Failed) with
-        {
-            Hospital = $"{one.Hospital}",
-            TrainedOn = one.TrainedOn,
-        });
         var modelRound = model.Result.KeptRound ?? records.Length;
         var tests = model.Rounds.ListEvaluations().Select(test => new HospitalsEvaluation(test.Key, test.Value));
         return new RunSummary(
@@ -49,12 +44,9 @@ internal static class RunMetrics
             records.Length, file.Weights.Length,
             records.Sum(record => record.Duration.TotalSeconds),
             federated,
-            ComparedMetrics.Of(baselines.Pooled, federated.N, baselines.PooledFailed) with
-            {
-                MaxWeightDifference = difference,
-            },
-            AloneSummary.Of([.. alone]),
-            ComparedMetrics.Of(baselines.Ensemble, federated.N, baselines.EnsembleFailed),
+            baselines.Pooled with { MaxWeightDifference = difference },
+            baselines.Alone,
+            baselines.Ensemble,
             model.Result.SecureAggregation!,
             PrivacyOf(job, model.Result, hospitals, privacy) with { Caveat = string.Join(' ', ListCaveats(job)) },
             new TrafficSummary(records.Sum(record => record.BytesUp), records.Sum(record => record.BytesDown)),
@@ -108,21 +100,15 @@ internal static class RunMetrics
             + "patients of both jobs, the two epsilons add up. If that job had no noise, there is no bound for them.");
     }
 
-    private static ComparedMetrics MetricsOf(FederatedData data, Trial trial, Baselines baselines, double threshold)
+    private static ComparedMetrics MetricsOf(FederatedData data, Trial trial, double threshold)
     {
         if (ComparedMetrics.Of(trial.All, threshold) is not { } all)
-            return ComparedMetrics.Of(null, data.Test.Rows, Untested) with { ByHospital = [] };
+            return ComparedMetrics.Fail(data.Test.Rows, Untested) with { ByHospital = [] };
         var byHospital = new List<ComparedMetrics>();
         foreach (var (at, one) in data.Hospitals.Index().Where(one => one.Item.Test.Rows > 0))
         {
-            if (ComparedMetrics.Of(trial.AtHospital(at), threshold) is not { } federated)
-                continue;
-            var alone = baselines.Alone[at].Trial?.AtHospital(at);
-            byHospital.Add(federated with
-            {
-                Hospital = $"{one.Hospital}",
-                OwnModel = alone is null ? null : ComparedMetrics.Of(alone, threshold),
-            });
+            if (ComparedMetrics.Of(trial.AtHospital(at), threshold) is { } federated)
+                byHospital.Add(federated with { Hospital = $"{one.Hospital}" });
         }
         return all with { ByHospital = byHospital };
     }

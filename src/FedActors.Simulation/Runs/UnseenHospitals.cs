@@ -89,7 +89,7 @@ public sealed class UnseenHospitals
                 var fault = e.Faults[0] with { What = $"Without {hospital.Hospital}: {e.Faults[0].What}" };
                 failures.Add(fault);
                 var cases = hospital.Train.Rows + hospital.Test.Rows;
-                var failed = ComparedMetrics.Of(null, cases, $"{fault.Code}: {fault.What}");
+                var failed = ComparedMetrics.Fail(cases, $"{fault.Code}: {fault.What}");
                 unseen.Add(new UnseenHospital($"{hospital.Hospital}", failed, failed, failed));
             }
         }
@@ -121,16 +121,14 @@ public sealed class UnseenHospitals
         var threshold = training.Model.ChooseThreshold(training.Data);
         var model = TrainedModel.Read(finished.Result, finished.Weights.As(training.Model.Facts.Layout));
         var test = HasProgram ? AimProgram(patients, rows) : Aim(training, model, patients);
-        var evaluator = IModelEvaluator.Create(test, threshold, folder);
-        var trial = await evaluator.EvaluateAsync(model.Weights, cancel);
+        var trial = await Trial.RunAsync(test, model.Weights, folder, cancel);
         var federated = ComparedMetrics.Of(trial.All, threshold) ?? throw Refuse(
             "The program sent no predictions and no declared metric.", "docs/trainers.md shows how to send them.");
 
-        var compares = _options.Compares && test.Model.CanTrainAlone;
-        var others = compares ? await evaluator.TrainOthersAsync(cancel) : Baselines.LeftOut(test.Data);
-        var alone = others.Alone.Select(one => ComparedMetrics.Of(one.Metrics, federated.N, one.Failed));
-        var pooled = ComparedMetrics.Of(others.Pooled, federated.N, others.PooledFailed);
-        return new UnseenHospital($"{hospital}", federated, AloneSummary.Of([.. alone]).Mean, pooled);
+        var others = _options.Compares && test.Model.CanTrainAlone
+            ? await BaselineRuns.StartAsync(test, threshold, folder, cancel)
+            : Baselines.LeftOut(test.Data);
+        return new UnseenHospital($"{hospital}", federated, others.Alone.Mean, others.Pooled);
     }
 
     // A patient of the hospital may have records at other hospitals too. They leave with her.

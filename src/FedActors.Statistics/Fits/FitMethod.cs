@@ -98,13 +98,12 @@ public sealed record FitMethod(Likelihood Likelihood)
     };
 
     /// <summary>Fits rows that lie in one place.</summary>
-    /// <param name="until">The first stage that the caller does not need.</param>
     /// <exception cref="FaultException">The rows cannot be fitted.</exception>
-    public Fit Run(PatientTable rows, FitStage until = FitStage.Finished)
+    public Fit Run(PatientTable rows)
     {
         var alone = this with { IsJudged = false };
         var fit = new Fit(FitStage.Moments);
-        while (fit.Stage < until && alone.PlanStep(fit) is { } step)
+        while (alone.PlanStep(fit) is { } step)
         {
             var numbers = step.Sum(rows);
             fit = step.Update(Array.TrueForAll(numbers, double.IsFinite) ? numbers : null);

@@ -217,7 +217,7 @@ public sealed class ResultFolderTests
     [Test]
     public void A_model_that_could_not_be_made_for_comparison_says_why_and_reads_back()
     {
-        var none = ComparedMetrics.Of(null, 369, "FA-4060: why");
+        var none = ComparedMetrics.Fail(369, "FA-4060: why");
         Write(MadeUpRun.Summary with { Ensemble = none, Pooled = none with { MaxWeightDifference = double.NaN } });
 
         Assert.That(Json("summary.json")["ensemble"]!.ToJsonString(),

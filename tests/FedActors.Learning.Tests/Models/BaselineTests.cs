@@ -1,5 +1,4 @@
 using FedActors.Learning.Models;
-using FedActors.Learning.Training;
 using FedActors.Tables.Inputs;
 using FedActors.Tables.Patients;
 
@@ -12,7 +11,7 @@ public sealed class BaselineTests
         [Values("100", "500", "1000")] string time, [Values] bool entersLate)
     {
         var (model, hospitals) = (new CoxRegression(3), ReferencePatients.Hospitals(OutcomeKind.Survival, entersLate: entersLate));
-        var weights = LocalFit.Minimise(model, PatientTable.Concat(hospitals), l2: 0);
+        var weights = OneTableFit.Minimise(model, PatientTable.Concat(hospitals), l2: 0);
         var baseline = BaselineOf(weights, hospitals);
         var expected = ReferencePatients.Of(entersLate ? "baseline with entry" : "baseline", time).Value;
         Assert.That(baseline.At(double.Parse(time)), Is.EqualTo(expected).Within(entersLate ? 10 : 5).Percent);

@@ -156,7 +156,7 @@ public sealed class ExactFitTests
     [TestCase(0.1, false)]
     public async Task One_sum_tells_whether_local_steps_have_reached_the_best_fit(double offset, bool isReached)
     {
-        var weights = LocalFit.Minimise(new LogisticRegression(3), PatientTable.Concat(Sick), l2: 0);
+        var weights = OneTableFit.Minimise(new LogisticRegression(3), PatientTable.Concat(Sick), l2: 0);
         weights[2] += offset;
         var job = PlanJob(Sick, SameSteps.Take(1, 1, 1, null, l2: 0));
 

@@ -5,6 +5,7 @@ using FedActors.Learning.Optimisers;
 using FedActors.Learning.Trainers;
 using FedActors.Learning.Training;
 using FedActors.Simulation.Comparisons;
+using FedActors.Simulation.Federation;
 using FedActors.Statistics.Evaluation;
 using FedActors.Tables.Patients;
 using FedActors.TestKit.Tables;
@@ -31,6 +32,21 @@ internal static class BareFederation
         var (state, _) = DirectFederation.RunAsync(run, [.. hospitals]).GetAwaiter().GetResult();
         return [.. state.Weights.Parameters];
     }
+
+    /// <param name="job">Null for a logistic regression.</param>
+    public static Baselines Compare(FederatedData data, TrainingJob? job = null) =>
+        PlanBaselines(data, job ?? Job(data)).RunAsync(default).GetAwaiter().GetResult();
+
+    /// <summary>The parameters of the baseline that has these patients.</summary>
+    public static double[] FitAlone(PatientTable patients, FederatedData data, TrainingJob job)
+    {
+        var run = PlanBaselines(data, job).TryRunAsync(data.Hospitals[0] with { Train = patients }, default);
+        return [.. DirectRun.Wait(run).Parameters];
+    }
+
+    /// <summary>The parameters of one hospital's baseline.</summary>
+    public static double[] FitAlone(string hospital, FederatedData data, TrainingJob? job = null) =>
+        FitAlone(data.Hospitals.Single(one => $"{one.Hospital}" == hospital).Train, data, job ?? Job(data));
 
     /// <summary>The model after each round.</summary>
     /// <param name="start">The initial model; null for a job's default.</param>
@@ -73,11 +89,11 @@ internal static class BareFederation
     /// <summary>The logistic regression metrics that the reference summaries list, under the same names.</summary>
     public static Dictionary<string, Metrics> Figures(FederatedData data)
     {
-        var baselines = Baselines.Of(data, new(Job(data)));
-        var figures = baselines.Alone.ToDictionary(
-            one => $"LR alone {one.Hospital}", Metrics (one) => one.Metrics!, StringComparer.OrdinalIgnoreCase);
-        figures["LR pooled"] = baselines.Pooled!;
-        figures["LR ensemble-of-alone"] = baselines.Ensemble!;
+        var baselines = Compare(data);
+        var figures = baselines.Alone.ByHospital.ToDictionary(
+            one => $"LR alone {one.Hospital}", Metrics (one) => one, StringComparer.OrdinalIgnoreCase);
+        figures["LR pooled"] = baselines.Pooled;
+        figures["LR ensemble-of-alone"] = baselines.Ensemble;
         figures["LR FedAvg R30E5"] = After(FedAvg(30));
         figures["LR FedAvg R200E5"] = After(FedAvg(200));
         figures["LR FedSGD R1000E1"] = After(FedAvg(1000, localSteps: 1));
@@ -97,4 +113,7 @@ internal static class BareFederation
             Training = FedAvg(1),
         };
     }
+
+    private static BaselineRuns PlanBaselines(FederatedData data, TrainingJob job) =>
+        new(data, new TrainableModel(job with { Model = job.Model.WithPlainForm() }));
 }

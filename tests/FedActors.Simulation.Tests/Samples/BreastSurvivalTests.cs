@@ -2,8 +2,6 @@ using System.Globalization;
 using FedActors.Learning.Algorithms;
 using FedActors.Learning.Models;
 using FedActors.Learning.Trainers;
-using FedActors.Learning.Training;
-using FedActors.Simulation.Comparisons;
 using FedActors.Statistics.Evaluation;
 using FedActors.Tables.Inputs;
 using FedActors.Tables.Patients;
@@ -24,18 +22,17 @@ public class BreastSurvivalTests
     {
         var data = Load();
         var job = Job(data, l2);
-        var baselines = Baselines.Of(data, new(job));
+        var baselines = BareFederation.Compare(data, job);
         var everyone = PatientTable.Concat([.. data.Hospitals.Select(hospital => hospital.Train)]);
         var unstratified = new PatientTable(everyone.FeatureNames, everyone.Values.ToArray(),
             Outcomes.Survival(everyone.Outcomes.Times.ToArray(), everyone.Labels.ToArray()));
         var models = new Dictionary<string, double[]>
         {
-            ["Cox pooled"] = LocalFit.Run(ModelCatalog.Create(job.Model), unstratified, job),
+            ["Cox pooled"] = BareFederation.FitAlone(unstratified, data, job),
             ["Cox fed stratified"] = [.. baselines.PooledParameters],
         };
         for (var k = 0; k < Regions.Length; k++)
-            models[$"Cox alone {k}"] =
-                [.. baselines.Alone.Single(alone => alone.Hospital.ToString() == Regions[k]).Parameters];
+            models[$"Cox alone {k}"] = BareFederation.FitAlone(Regions[k], data, job);
         var rows = SharedFolder.Reference("tcga_cox.csv")
             .Where(row => double.Parse(row[0], CultureInfo.InvariantCulture) == l2).ToArray();
         Assert.That(rows, Has.Length.EqualTo(8));
@@ -61,7 +58,7 @@ public class BreastSurvivalTests
     {
         var data = Load();
         var job = Job(data, 10);
-        var pooled = Baselines.Of(data, new(job)).PooledParameters;
+        var pooled = BareFederation.Compare(data, job).PooledParameters;
         Assert.That(BareFederation.FitExactly(data, job), Is.EqualTo(pooled).Within(1e-8));
     }
 

@@ -1,5 +1,4 @@
 using FedActors.Learning.Trainers;
-using FedActors.Simulation.Comparisons;
 using FedActors.Statistics.Evaluation;
 
 namespace FedActors.Simulation.Tests.Samples;
@@ -25,7 +24,7 @@ public class BreastTumourTests
     [Test]
     public void Hospitals_alone_together_and_pooled_give_the_known_figures()
     {
-        var baselines = Baselines.Of(Data, new(BareFederation.Job(Data)));
+        var baselines = BareFederation.Compare(Data);
         Assert.Multiple(() =>
         {
             foreach (var (hospital, auroc, accuracy, sensitivity, specificity) in new[]
@@ -34,11 +33,11 @@ public class BreastTumourTests
                 ("amsterdam", .9897, .9648, .9262, .9838), ("milan", .9932, .8943, .9918, .8462),
                 ("madrid", .9859, .3442, 1.000, .0202),
             })
-                AssertFigures(hospital, baselines.Alone.Single(a => a.Hospital.ToString() == hospital).Metrics!, auroc,
+                AssertFigures(hospital, baselines.Alone.ByHospital.Single(a => a.Hospital == hospital), auroc,
                     accuracy, sensitivity, specificity);
-            AssertFigures("ensemble", baselines.Ensemble!, .9919, .9648, .9016);
-            AssertFigures("pooled", baselines.Pooled!, .9943, .9702, .9672, .9717);
-            var means = baselines.Alone.Select(a => a.Metrics!).ToArray();
+            AssertFigures("ensemble", baselines.Ensemble, .9919, .9648, .9016);
+            AssertFigures("pooled", baselines.Pooled, .9943, .9702, .9672, .9717);
+            var means = baselines.Alone.ByHospital;
             Assert.That(means.Average(m => m.Auroc), Is.EqualTo(.9889).Within(5.1e-5));
             Assert.That(means.Average(m => m.Accuracy), Is.EqualTo(.7702).Within(5.1e-5));
             Assert.That(means.Average(m => m.Sensitivity), Is.EqualTo(.7705).Within(5.1e-5));
@@ -59,7 +58,7 @@ public class BreastTumourTests
     [Test]
     public void Federated_newton_is_the_pooled_model()
     {
-        var pooled = Baselines.Of(Data, new(BareFederation.Job(Data))).PooledParameters;
+        var pooled = BareFederation.Compare(Data).PooledParameters;
         Assert.That(BareFederation.FitExactly(Data), Is.EqualTo(pooled).Within(1e-8));
     }
 

@@ -1,6 +1,5 @@
 using FedActors.Learning.Trainers;
 using FedActors.Protocol.Numerics;
-using FedActors.Simulation.Comparisons;
 using FedActors.Statistics.Evaluation;
 
 namespace FedActors.Simulation.Tests.Samples;
@@ -31,7 +30,7 @@ public class OtherSplitsTests
     {
         var place = new int[5];
         var data = LoadBiopsies([.. Biopsies.Select(patient => place[patient.Hospital]++ % 3 == 2)]);
-        var baselines = Baselines.Of(data, new(BareFederation.Job(data)));
+        var baselines = BareFederation.Compare(data);
         var rows = SharedFolder.Reference("wdbc_metrics.csv");
         Assert.That(rows, Has.Count.EqualTo(18));
         Assert.Multiple(() =>
@@ -40,7 +39,7 @@ public class OtherSplitsTests
             {
                 double[] model = row[0] == "LR pooled"
                     ? [.. baselines.PooledParameters]
-                    : [.. baselines.Alone.Single(one => row[0] == $"LR alone {one.Hospital}").Parameters];
+                    : BareFederation.FitAlone(row[0]["LR alone ".Length..], data);
                 var patients = row[1] == "POOLED"
                     ? data.Test
                     : data.Hospitals.Single(one => one.Hospital.ToString() == row[1]).Test;

@@ -1,7 +1,5 @@
 using FedActors.Learning.Models;
 using FedActors.Learning.Trainers;
-using FedActors.Learning.Training;
-using FedActors.Simulation.Comparisons;
 using FedActors.Statistics.Evaluation;
 using FedActors.Tables.Patients;
 using MathNet.Numerics.Statistics;
@@ -20,9 +18,9 @@ public class PerceptronTests
     public void On_stroke_the_federated_perceptron_matches_the_pooled_one_and_beats_training_alone()
     {
         var (data, job) = Stroke(1);
-        var baselines = Baselines.Of(data, new(job));
-        var pooled = baselines.Pooled!.Of(Metric.Auroc);
-        var alone = baselines.Alone.Average(one => one.Metrics!.Of(Metric.Auroc));
+        var baselines = BareFederation.Compare(data, job);
+        var pooled = baselines.Pooled.Of(Metric.Auroc);
+        var alone = baselines.Alone.ByHospital.Average(one => one.Of(Metric.Auroc));
         Assert.Multiple(() =>
         {
             Assert.That(Federated(data, job), Is.GreaterThanOrEqualTo(pooled - .010));
@@ -48,10 +46,10 @@ public class PerceptronTests
     {
         var data = load();
         var job = Job(data, 1);
-        var baselines = Baselines.Of(data, new(job));
+        var baselines = BareFederation.Compare(data, job);
         var federated = Federated(data, job);
-        Assert.That(federated, Is.GreaterThanOrEqualTo(baselines.Pooled!.Of(Metric.Auroc) - .010));
-        Assert.That(baselines.Alone.Average(one => one.Metrics!.Of(Metric.Auroc)), Is.LessThan(federated - .02));
+        Assert.That(federated, Is.GreaterThanOrEqualTo(baselines.Pooled.Of(Metric.Auroc) - .010));
+        Assert.That(baselines.Alone.ByHospital.Average(one => one.Of(Metric.Auroc)), Is.LessThan(federated - .02));
     }
 
     [Test]
@@ -115,8 +113,7 @@ public class PerceptronTests
         var mean = Enumerable.Range(1, 5).Average(seed =>
         {
             var job = Job(data, seed);
-            var fit = LocalFit.Run(
-                ModelCatalog.Create(job.Model), train, job with { Training = BareFederation.FedAvg(rounds) });
+            var fit = BareFederation.FitAlone(train, data, job with { Training = BareFederation.FedAvg(rounds) });
             return Evaluator.Score(ModelCatalog.Create(job.Model).Predict(fit, data.Test)).Of(Metric.Auroc);
         });
         Assert.That(mean, Is.EqualTo(expected).Within(.012));

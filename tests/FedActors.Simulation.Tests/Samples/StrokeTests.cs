@@ -1,5 +1,4 @@
 using FedActors.Learning.Trainers;
-using FedActors.Simulation.Comparisons;
 using FedActors.Statistics.Evaluation;
 using FedActors.Tables.Patients;
 
@@ -46,7 +45,7 @@ public class StrokeTests
     {
         var data = Load();
         var reference = SharedFolder.Reference("ist5k_d14_weights.csv");
-        var pooled = Baselines.Of(data, new(BareFederation.Job(data))).PooledParameters;
+        var pooled = BareFederation.Compare(data).PooledParameters;
         Assert.That(pooled, Is.EqualTo(reference.Select(row => SharedFolder.Number(row[1]))).Within(1e-8));
         Assert.That(BareFederation.FitExactly(data), Is.EqualTo(pooled).Within(1e-8));
     }
@@ -64,7 +63,7 @@ public class StrokeTests
     public void Every_figure_of_logistic_models_is_the_reference_figure()
     {
         var (data, others) = (Load(), Others());
-        var baselines = Baselines.Of(data, new(BareFederation.Job(data)));
+        var baselines = BareFederation.Compare(data);
         var models = new Dictionary<string, double[]>
         {
             ["LR pooled (= federated IRLS)"] = [.. baselines.PooledParameters],
@@ -72,8 +71,7 @@ public class StrokeTests
             ["LR FedSGD R1000E1"] = BareFederation.Rounds(data, BareFederation.FedAvg(1000, localSteps: 1)).Last(),
         };
         foreach (var (reference, name) in Networks)
-            models[$"LR alone {reference}"] =
-                [.. baselines.Alone.Single(alone => alone.Hospital.ToString() == name).Parameters];
+            models[$"LR alone {reference}"] = BareFederation.FitAlone(name, data);
         var checkedRows = 0;
         foreach (var row in SharedFolder.Reference("ist5k_d14_metrics.csv").Where(row => models.ContainsKey(row[0])))
         {
@@ -89,7 +87,7 @@ public class StrokeTests
     public void The_mean_of_local_probabilities_is_the_reference_ensemble()
     {
         var data = Load();
-        var ensemble = Baselines.Of(data, new(BareFederation.Job(data))).Ensemble!;
+        var ensemble = BareFederation.Compare(data).Ensemble;
         var row = SharedFolder.Reference("summary_ist5k_d14.csv")
             .Single(row => row[0] == "ist5k-d14-golden" && row[1] == "LR ensemble-of-alone" && row[2] == "POOLED");
         Assert.That(Math.Round(ensemble.Of(Metric.Auroc), 5), Is.EqualTo(SharedFolder.Number(row[3])));
@@ -103,13 +101,13 @@ public class StrokeTests
             var data = SampleData.StrokeHospitals(seed);
             var others = SampleData.OfNoHospital(SampleData.StrokeHospitals(seed, hasOthers: true));
             Assert.That((data.Hospitals.Length, others.Rows), Is.EqualTo((49, 11257)));
-            var baselines = Baselines.Of(data, new(BareFederation.Job(data)));
+            var baselines = BareFederation.Compare(data);
             var fedAvg = BareFederation.Rounds(data, BareFederation.FedAvg(200)).Last();
             var fedSgd = BareFederation.Rounds(data, BareFederation.FedAvg(1000, localSteps: 1)).Last();
             double[] pooled = [.. baselines.PooledParameters];
             return new Dictionary<(string, string), double[]>
             {
-                [("LR pooled", "POOLED")] = Figures(baselines.Pooled!),
+                [("LR pooled", "POOLED")] = Figures(baselines.Pooled),
                 [("LR pooled", "EXTERNAL(417 small hospitals)")] =
                 Figures(BareFederation.Judge(pooled, others)),
                 [("LR FedAvg R200E5", "POOLED")] = Figures(BareFederation.Judge(fedAvg, data.Test)),
@@ -118,10 +116,10 @@ public class StrokeTests
                 [("LR FedSGD R1000E1", "POOLED")] = Figures(BareFederation.Judge(fedSgd, data.Test)),
                 [("LR FedSGD R1000E1", "EXTERNAL(417 small hospitals)")] =
                 Figures(BareFederation.Judge(fedSgd, others)),
-                [("LR alone (mean over 49)", "POOLED")] = Mean(baselines.Alone.Select(alone => Figures(alone.Metrics!))),
-                [("LR alone (mean over 49)", "EXTERNAL(417 small hospitals)")] = Mean(baselines.Alone.Select(alone =>
-                    Figures(BareFederation.Judge([.. alone.Parameters], others)))),
-                [("ensemble", "POOLED")] = Figures(baselines.Ensemble!),
+                [("LR alone (mean over 49)", "POOLED")] = Mean(baselines.Alone.ByHospital.Select(Figures)),
+                [("LR alone (mean over 49)", "EXTERNAL(417 small hospitals)")] = Mean(data.Hospitals.Select(one =>
+                    Figures(BareFederation.Judge(BareFederation.FitAlone($"{one.Hospital}", data), others)))),
+                [("ensemble", "POOLED")] = Figures(baselines.Ensemble),
             };
         }).ToArray();
         var rows = SharedFolder.Reference("summary_ist49_d14.csv").Where(row => seeds[0].ContainsKey((row[1], row[2])))

@@ -1,10 +1,10 @@
 using FedActors.Core.Results;
 using FedActors.Learning.Export;
 using FedActors.Learning.Models;
-using FedActors.Learning.Training;
+using FedActors.Simulation.Comparisons;
+using FedActors.Simulation.Federation;
 using FedActors.Simulation.Patients;
 using FedActors.Statistics.Evaluation;
-using FedActors.Tables.Patients;
 
 namespace FedActors.Simulation.Tests.TuningFree;
 
@@ -23,9 +23,8 @@ internal sealed class NoisyFederation : NoisyRun
     /// <summary>The exact fit of all training patients, on the same test patients.</summary>
     public Predictions PredictPooled()
     {
-        var pooled = PatientTable.Concat([.. _job.Data.Hospitals.Select(one => one.Train)]);
-        var model = ModelCatalog.Create(_job.Plan.Model);
-        return model.Predict(LocalFit.Run(model, pooled, _job.Plan), _job.Data.Test);
+        var baselines = new BaselineRuns(_job.Data, _job.Training!.Model);
+        return DirectRun.Wait(baselines.TryRunAsync(baselines.Pool(), default)).Rows!;
     }
 
     public async Task<Outcome> TrainAsync(ulong seed)

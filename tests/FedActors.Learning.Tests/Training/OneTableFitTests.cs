@@ -7,14 +7,14 @@ using FedActors.Tables.Patients;
 
 namespace FedActors.Learning.Tests.Training;
 
-public class LocalFitTests
+public class OneTableFitTests
 {
     [Test]
     public void The_gradient_of_the_whole_objective_is_zero_where_the_fit_ends(
         [Values(0.0, 0.01, 1.0, 100.0)] double l2)
     {
         var (model, patients) = (new LogisticRegression(4), MadeUpPatients.Of(120, 4));
-        var parameters = LocalFit.Minimise(model, patients, l2);
+        var parameters = OneTableFit.Minimise(model, patients, l2);
         var gradient = new double[5];
         model.LossAndGradient(parameters, PatientBatch.All(patients), gradient);
         Assert.That(gradient.Select((g, k) => 120 * g + (k < 4 ? l2 * parameters[k] : 0)),
@@ -43,7 +43,7 @@ public class LocalFitTests
             {
                 var method =
                     new FitMethod(weights.Likelihood) { L2 = l2, Scaled = ColumnScales.Keep(4), MostInSearch = 100 };
-                return method.Run(weights.Tabulate(patients), until: FitStage.Errors).Search!;
+                return method.Run(weights.Tabulate(patients)).Search!;
             }
         }
 
@@ -64,7 +64,7 @@ public class LocalFitTests
                 .Select(x => x * (source.NextUniform() switch { < 0.7 => 1, < 0.9 => 20, _ => 500 })).ToArray();
             var gradient = new double[Features + 1];
             var table = new PatientTable(patients.FeatureNames, scaled, patients.Labels.ToArray());
-            var parameters = LocalFit.Minimise(model, table, 1);
+            var parameters = OneTableFit.Minimise(model, table, 1);
             model.LossAndGradient(parameters, PatientBatch.All(table), gradient);
             Assert.That(gradient.Select((g, k) => Rows * g + (k < Features ? parameters[k] : 0)),
                 Is.All.EqualTo(0).Within(1e-7), $"seed {seed}");

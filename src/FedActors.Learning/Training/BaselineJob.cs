@@ -1,0 +1,93 @@
+using System.Numerics.Tensors;
+using FedActors.Core.Settings;
+using FedActors.Core.Steps;
+using FedActors.Learning.Algorithms;
+using FedActors.Learning.Models;
+using FedActors.Learning.Trainers;
+using FedActors.Protocol.Studies;
+using FedActors.Statistics.Fits;
+using FedActors.Tables.Patients;
+
+namespace FedActors.Learning.Training;
+
+/// <summary>
+/// A job as one hospital would run it alone: without differential privacy, without rules for small counts, and without
+/// a minimum of patients. It has the inputs that the federation has decided. A regression gets its exact fit.
+/// </summary>
+public sealed class BaselineJob
+{
+    private readonly TrainingJob _job;
+    private readonly CompiledJob _compiled;
+    private AnalysisRun? _exactFit;                                             // the same for all patients
+
+    /// <param name="federated">With its inputs decided.</param>
+    public BaselineJob(TrainingJob federated)
+    {
+        var settings = federated.Job.Settings with
+        {
+            Privacy = new JobSettings().Privacy,
+            MinimumCount = 1,
+            SecureAggregation = federated.SecureAggregation with { RingBits = 64 },
+        };
+        var context = new JobContext(federated.Job.Terms with { StartFrom = null, Weights = null }, settings);
+        var evaluation = federated.Evaluation with { ByHospitals = federated.Evaluation.Selects, MinimumPatients = 1 };
+        _job = new TrainingJob(context, federated.Model, ChooseAlgorithm(federated), evaluation);
+        _compiled = context.Compile();
+        HasOwnScales = federated.IsDpAuto;
+    }
+
+    /// <summary>The model as a trainer gets it.</summary>
+    public ITableModel Model => _job;
+
+    /// <summary>Whether each baseline standardises its inputs. <c>dp-auto</c> has only their declared ranges.</summary>
+    public bool HasOwnScales { get; }
+
+    /// <summary>The steps of the analysis <c>train</c> that give the weights.</summary>
+    /// <param name="rows">The number of training rows.</param>
+    public AnalysisRun Open(int rows)
+    {
+        if (_job.IsExactFit)
+            return _exactFit ??= AnalysisRun.Open(_compiled, _ => new TrainedRegression(_job, _ => _job));
+        return AnalysisRun.Open(_compiled, _ => TrainingRounds.Alone(_job with { Patients = rows }));
+    }
+
+    /// <summary>FedActors' own trainer of these patients. It tests on all test patients of the simulation.</summary>
+    public ITrainer CreateTrainer(HospitalData own, FederatedData all)
+    {
+        if (_job is { IsExactFit: false, Evaluation.Selects: true })
+            return new TabularTrainer(new HospitalRecords(own.Hospital, own.TrainRecords!, Records.All(all.TestRecords))
+            {
+                Validation = own.ValidationRecords!,
+            });
+        if (!HasOwnScales)
+            return new TabularTrainer(own.Train, all.Test);
+        var (centres, scales) = MeasureColumns(own.Train);
+        return new TabularTrainer(Standardise(own.Train), Standardise(all.Test));
+
+        PatientTable Standardise(PatientTable rows) => rows.Rescale(centres, scales, weights: null, offsets: null);
+    }
+
+    private static TrainingAlgorithm ChooseAlgorithm(TrainingJob federated)
+    {
+        if (!ModelTraits.Of(federated.Model.Kind).HasHessian)
+            return federated.Training;
+
+        // dp-auto has no penalty to share. This one is a prior that gives a score the deviation 2.
+        var penalty = federated.IsDpAuto ? federated.Model.Features.Length / 4.0 : federated.Training.Penalty;
+        return new Newton { L2 = penalty, Rounds = 10 * Newton.UsualRounds };
+    }
+
+    // A constant input must become exactly 0. The fit would refuse the rounding error of its mean as too small.
+    private static ColumnScales MeasureColumns(PatientTable rows)
+    {
+        var found = ColumnScales.Keep(rows.Features);
+        foreach (var column in Enumerable.Range(0, rows.Features))
+        {
+            double[] values = [.. Enumerable.Range(0, rows.Rows).Select(row => rows.Row(row)[column])];
+            var isConstant = values.Min() == values.Max();
+            found.Centres[column] = isConstant ? values[0] : values.Average();
+            found.Scales[column] = isConstant ? 1 : TensorPrimitives.StdDev<double>(values);
+        }
+        return found;
+    }
+}

@@ -1,0 +1,126 @@
+using System.Collections.Immutable;
+using System.Numerics.Tensors;
+using FedActors.Core.Results;
+using FedActors.Core.VectorCodes;
+using FedActors.Learning.Models;
+using FedActors.Learning.Trainers;
+using FedActors.Learning.Training;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
+using FedActors.Reports.Comparisons;
+using FedActors.Simulation.Federation;
+using FedActors.Simulation.Patients;
+using FedActors.Statistics.Evaluation;
+using FedActors.Statistics.Fits;
+using FedActors.Tables.Patients;
+
+namespace FedActors.Simulation.Comparisons;
+
+/// <summary>Runs a <see cref="BaselineJob"/> at each hospital alone, and at one hospital that has all patients. Each
+/// model is tested on all test patients. For survival, the pooled fit is stratified by hospital.</summary>
+/// <param name="threshold">For a binary outcome: the probability from which a case counts as positive.</param>
+public sealed class BaselineRuns(FederatedData data, TrainableModel model, double threshold = 0.5)
+{
+    private readonly BaselineJob _job = new(model.Plan);
+
+    private GlobalModel Start { get; init; } = GlobalModel.None;
+
+    // Null if FedActors trains the model itself.
+    private Func<HospitalData, ITrainer>? OpenProgram { get; init; }
+
+    /// <summary>Begins the runs of a simulated job.</summary>
+    /// <param name="folder">Where a program may work.</param>
+    public static Task<Baselines> StartAsync(
+        SimulatedTraining job, double threshold, string folder, CancellationToken cancel)
+    {
+        var runs = new BaselineRuns(job.Data, job.Model, threshold)
+        {
+            Start = job.Opened.Start ?? GlobalModel.None,
+            OpenProgram = job.Opened.Program is null ? null : Open,
+        };
+        return runs.RunAsync(cancel);
+
+        ITrainer Open(HospitalData own) => job.OpenProgram(
+            own, Records.All(job.Data.TestRecords), Path.Combine(folder, $"compare-{own.Hospital.FileName}"));
+    }
+
+    /// <summary>Trains and tests all models. If a run gives no model, its metrics say why.</summary>
+    public async Task<Baselines> RunAsync(CancellationToken cancel)
+    {
+        // The pooled run takes the longest, so it starts first.
+        HospitalData[] hospitals = [Pool(), .. data.Hospitals];
+        var models = new Tested[hospitals.Length];
+        var next = -1;
+
+        // In the thread pool, the runs would hold up the federation. Programs would compete, for example for a GPU.
+        var threads = Enumerable.Range(0, OpenProgram is null ? Environment.ProcessorCount : 1);
+        await Task.WhenAll(threads.Select(
+            _ => Task.Factory.StartNew(Work, cancel, TaskCreationOptions.LongRunning, TaskScheduler.Default)));
+        var alone = data.Hospitals.Zip(models[1..], (hospital, own) => Baselines.Label(hospital, own.Metrics));
+        return new Baselines(models[0].Metrics, AloneSummary.Of([.. alone]), Average(models[1..]))
+        {
+            PooledParameters = _job.HasOwnScales ? [] : models[0].Parameters,
+        };
+
+        void Work()
+        {
+            while (Interlocked.Increment(ref next) is var at && at < models.Length)
+                models[at] = DirectRun.Wait(TryRunAsync(hospitals[at], cancel));
+        }
+    }
+
+    internal HospitalData Pool() =>
+        new(new HospitalId("all"), PatientTable.Concat([.. data.Hospitals.Select(one => one.Train)]), data.Test)
+        {
+            TrainRecords = Records.All(data.Hospitals.Select(one => one.TrainRecords!)),
+            ValidationRecords = Records.All(data.Hospitals.Select(one => one.ValidationRecords!)),
+        };
+
+    internal async ValueTask<Tested> TryRunAsync(HospitalData own, CancellationToken cancel)
+    {
+        try
+        {
+            await using var trainer = OpenProgram?.Invoke(own) ?? _job.CreateTrainer(own, data);
+            var run = _job.Open(own.Train.Rows);
+            var patients = new ModelPatients(own.TrainRecords!, own.TestRecords!, trainer);
+            var state = DirectRun.Run(run, Start, new() { [own.Hospital] = patients }, cancel);
+            if (run.Finish(state, rounds: [], members: []).Warnings.FirstOrDefault(DeniesFit) is { } warning)
+                return new Tested(Fail($"{warning}"));
+
+            var weights = state.Weights.As(model.Facts.Layout);
+            await trainer.PrepareAsync(_job.Model, cancel);
+            var rows = await trainer.PredictAsync(weights.ParameterBytes(), cancel);
+            var metrics = ComparedMetrics.Of(rows, threshold) ?? Fail("The program measured nothing for this model.");
+            return new Tested(metrics, rows) { Parameters = [.. weights.Parameters] };
+        }
+        catch (FaultException e)
+        {
+            return new Tested(Fail($"{e.Faults[0].Code}: {e.Faults[0].What}"));
+        }
+    }
+
+    private static bool DeniesFit(JobResult.Warning warning) =>
+        warning.Code == RegressionFaults.Separation.Code() || warning.Code == RegressionFaults.NotConverged.Code();
+
+    // As the mean of the metrics does, it leaves out a hospital without a model.
+    private ComparedMetrics Average(Tested[] alone)
+    {
+        var all = alone.Select(one => one.Rows).OfType<Predictions>().ToList();
+        if (all.Count == 0)
+            return Fail("No hospital has a model of its own.");
+        if (all.Exists(rows => rows.Truth.Rows != data.Test.Rows || rows.Match != OutcomeMatch.SameRows))
+            return Fail("The program did not send a prediction and the outcome of patients.csv, row by row.");
+        var mean = new double[all[0].Answers.Length];
+        foreach (var rows in all)
+            TensorPrimitives.Add(mean, rows.Answers.Span, mean);
+        TensorPrimitives.Divide(mean, all.Count, mean);
+        return ComparedMetrics.Of(data.Test.Pair(mean), threshold)!;
+    }
+
+    private ComparedMetrics Fail(string reason) => ComparedMetrics.Fail(data.Test.Rows, reason);
+
+    internal sealed record Tested(ComparedMetrics Metrics, Predictions? Rows = null)
+    {
+        public ImmutableArray<double> Parameters { get; init; } = [];
+    }
+}

@@ -1,0 +1,55 @@
+using System.Collections.Immutable;
+using FedActors.Core.Steps;
+using FedActors.Core.VectorCodes;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
+
+namespace FedActors.Simulation.Federation;
+
+/// <summary>Runs an analysis without noise on patients of this process. It has the steps and the integer sums of a
+/// federation, but no actors, masks or policies.</summary>
+internal static class DirectRun
+{
+    /// <summary>Blocks until the analysis is finished, and returns its last state.</summary>
+    /// <param name="start">As in <see cref="AnalysisRun.Start"/>.</param>
+    /// <exception cref="FaultException">A hospital cannot answer, or a sum ends the job.</exception>
+    public static State Run(
+        AnalysisRun run, GlobalModel start, Dictionary<HospitalId, IJobData> hospitals, CancellationToken cancel)
+    {
+        ImmutableArray<HospitalId> roster = [.. hospitals.Keys.Order()];
+        var state = run.Start(start);
+        while (run.NextStep(state) is not null)
+        {
+            var round = run.PlanRound(state, roster);
+            state = run.Update(round, Add(round, hospitals, cancel));
+        }
+        return state;
+    }
+
+    /// <summary>Blocks until a hospital has answered. Tables in memory answer at once.</summary>
+    public static T Wait<T>(ValueTask<T> answer) => answer.AsTask().GetAwaiter().GetResult();
+
+    private static DecodedSum Add(RoundTask round, Dictionary<HospitalId, IJobData> hospitals, CancellationToken cancel)
+    {
+        var sum = new ModularSum(round.Code.RingBits, round.Code.Bytes);
+        var faults = new Fault?[hospitals.Count];
+        var options = new ParallelOptions { MaxDegreeOfParallelism = hospitals.Count, CancellationToken = cancel };
+        Parallel.For(0, faults.Length, options, at => faults[at] = Answer(round.Participants[at]));
+        if (faults.OfType<Fault>().FirstOrDefault() is { } first)
+            throw new FaultException(first);
+        return round.Code.Decode(sum.Words.ToArray(), hospitals.Count)!;
+
+        Fault? Answer(HospitalId hospital)
+        {
+            var readiness = Wait(round.Step.PrepareAsync(hospitals[hospital]));
+            if (readiness.Fault is { } fault)
+                return fault;
+            var vector = new byte[round.Code.Bytes];
+            var input = new StepInput(hospital, hospitals[hospital], round.Code, readiness.Patients);
+            var outcome = Wait(round.Step.AnswerAsync(input, vector, cancel));
+            lock (sum)
+                sum.Add(vector);
+            return (outcome.Cause as FaultException)?.Faults[0];
+        }
+    }
+}
