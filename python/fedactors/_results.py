@@ -232,10 +232,13 @@ class Result:
         return columns[name].rename(None)
 
     def predict_proba(self, frame: Optional[pd.DataFrame] = None) -> pd.DataFrame:
-        """As ``predict``, but with a column for the probability of each class or label of a trained model."""
+        """As ``predict``, but with a column for the probability of each class or label of a trained model.
+
+        A Cox model has a column for each of its job's ``times``, with the risk of the event until then.
+        """
         columns = self._predict(frame).filter(regex="^p:")
         if columns.columns.empty:
-            raise ValueError("This model has no classes. For a yes or no, predict() gives the probability.")
+            raise ValueError("This model has no classes or times. For a yes or no, predict() gives the probability.")
         return columns.rename(columns=lambda name: name[len("p:"):])
 
     def summary(self) -> Summary:

@@ -58,10 +58,12 @@ class Analyses(ABC):
     ) -> Result:
         """Trains a model that predicts ``target``, and tests it on held-out patients.
 
+        :param target: A column, or a formula such as ``"died ~ arm * age"``.
         :param model: A kind such as ``softmax`` or ``cox``, or the job's whole section ``model``.
         """
         section = {"kind": model} if isinstance(model, str) else model
-        return self._ask({"analysis": "train", "model": section, "target": target}, keys)
+        key = "formula" if isinstance(target, str) and "~" in target else "target"
+        return self._ask({"analysis": "train", "model": section, key: target}, keys)
 
     def validate(self, model: Union[Result, Mapping[str, Any], None] = None, **keys: Any) -> Result:
         """Tests the model of a result. Or give ``target`` and ``prediction`` to test a score."""

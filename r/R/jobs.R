@@ -42,7 +42,8 @@ fa_table_one <- function(inputs = NULL, study, by = NULL, ..., subset) {
 
 fa_train <- function(target, model = "logistic-regression", study, ..., subset) {
   if (is.character(model)) model <- list(kind = model)
-  ask(study, list(...), analysis = "train", model = model, target = target, where = read_column(substitute(subset)))
+  outcome <- if (inherits(target, "formula")) list(formula = target) else list(target = target)
+  ask(study, c(outcome, list(...)), analysis = "train", model = model, where = read_column(substitute(subset)))
 }
 
 fa_validate <- function(model = NULL, study, ..., subset) {

@@ -78,7 +78,7 @@ predict.fa_result <- function(object, newdata = object$data, type = c("link", "r
 
 list_probabilities <- function(columns, patients) {
   columns <- columns[startsWith(names(columns), "p:")]
-  if (length(columns) == 0) refuse("This model has no classes. For a yes or no, use type = \"response\".")
+  if (length(columns) == 0) refuse("This model has no classes or times. For a yes or no, use type = \"response\".")
   matrix(unlist(columns), ncol = length(columns), dimnames = list(patients, substring(names(columns), 3)))
 }
 

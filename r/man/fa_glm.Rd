@@ -34,7 +34,7 @@ fa_run(job, study)
   \item{times}{The times at which the curves are printed. Without them, the job chooses its own.}
   \item{inputs}{The names of the columns, or a formula such as \code{~ age + sex | arm}. Default: all columns.}
   \item{by}{The column whose values are the groups.}
-  \item{target}{The column that the model learns to predict.}
+  \item{target}{The column that the model learns to predict, or a formula.}
   \item{model}{For \code{fa_train}: a kind such as \code{"softmax"}, or the job's whole section \code{model} as a list.
     For \code{fa_validate}: the result whose model is tested. Or give \code{target} and \code{prediction} to test a score.}
   \item{job}{A list with the keys of a job, or the path of a job file.}

@@ -38,8 +38,9 @@ What needs the patients' rows, such as \code{residuals} or \code{fitted}, gives 
   \item{level}{Must be 0.95.}
   \item{newdata}{The new patients. Default: those of the simulation.}
   \item{type}{\code{"link"} or \code{"lp"} for the linear predictor. \code{"response"} or \code{"risk"} for the mean, or
-    for the relative hazard. A trained model has no linear predictor. For classes, \code{"response"} is the most probable
-    one, and \code{"probs"} gives a matrix with the probability of each.}
+    for the relative hazard. A trained model has no linear predictor, unless it is a Cox model. For classes, \code{"response"} is the most probable
+    one, and \code{"probs"} gives a matrix with the probability of each. For a Cox model, it has the risk until each of its
+    \code{times}.}
   \item{which}{The number or the name of a figure, such as \code{"calibration"}.}
   \item{row.names, optional}{As in \code{\link{as.data.frame}}.}
   \item{table}{The name of one of the result's tables. Default: the coefficients, or else its main table.}

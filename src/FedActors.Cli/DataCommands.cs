@@ -97,7 +97,7 @@ internal static class DataCommands
         var command = new CommandWithExample(
             "predict",
             "Applies a trained model to new patients. Repeats their table with one more column, prediction: "
-            + "the probability, the number, the class, or the risk until the model's horizon.",
+            + "the probability, the number, the class, or the risk until the last of the model's times.",
             "fedactors predict out/breast-tumour --data new.csv --out answers.csv")
         { result, data, query, output, report };
         command.SetAction((parsed, cancel) =>
@@ -122,10 +122,10 @@ internal static class DataCommands
             if (path is not null)
             {
                 patients.WriteCsv(path);
-                terminal.ProgressText.WriteLine($"{patients.Table.Rows:#,0} predictions are in {path}.");
+                terminal.ProgressText.WriteLine($"{patients.Table.Rows:#,0} rows and their predictions are in {path}.");
             }
             if (parsed.GetValue(json))
-                terminal.OutputText.WriteLine(Document(model, patients.Numbers, patients.ListAnswers()));
+                terminal.OutputText.WriteLine(Document(model, patients));
             else if (path is null)
                 patients.WriteCsv(terminal.OutputText);
             return Task.CompletedTask;
@@ -133,15 +133,16 @@ internal static class DataCommands
         return command;
     }
 
-    private static string Document(TrainedModel model, double[] numbers, object?[] answers)
+    private static string Document(TrainedModel model, NewPatients patients)
     {
         var classes = model.Facts.Outcome == OutcomeKind.Class ? model.Facts.Classes.ToArray() : null;
         return JsonSerializer.Serialize(new
         {
-            Predictions = answers,
+            Predictions = patients.ListAnswers(),
             Classes = classes,
-            Probabilities = classes is null ? null : numbers.Chunk(classes.Length),
-            model.Baseline?.Horizon,
+            Probabilities = classes is null ? null : patients.Numbers.Chunk(classes.Length),
+            Horizon = model.Baseline?.Times.Max(),
+            Times = model.Baseline is null ? null : patients.Risks,
         }, ResultJson.Indented);
     }
 
@@ -154,8 +155,7 @@ internal static class DataCommands
 
     public static Argument<string> Result() => new("RESULT")
     {
-        Description = "The folder of a training, of an adapted model, or of a logistic or linear regression. Or a "
-            + "model.json.",
+        Description = "The folder of a training, of an adapted model, or of a regression. Or a model.json.",
     };
 
     public static Option<string?> Query() => Optional<string?>("--query", "SQL",

@@ -4,7 +4,6 @@ using FedActors.Learning.Trainers;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Studies;
 using FedActors.Tables.Formulas;
-using FedActors.Tables.Inputs;
 
 namespace FedActors.Data;
 
@@ -42,9 +41,9 @@ public static class JobColumns
         // Only the inputs of an earlier or a finished model do not follow from the dictionary.
         if (job.Model is not ITableModel { Facts: { Program: null } model })
             return used;
-        var (inputs, target) = model.Form;
-        if (inputs.FirstOrDefault(input => !DeclaredInputs.Follows(input, Find(input.Column))) is { } other)
-            throw Refuse(other.Column, "type, range or values");
+        var target = model.Design.Target;
+        if (model.Design.Columns.FirstOrDefault(own => !model.Design.Follows(own, Find(own.Name))) is { } other)
+            throw Refuse(other.Name, "type, range or values");
         if (target.Columns.Any(column => Find(column).Type == ColumnType.File)
             || target.Classes.Any(name => !Find(target.Name).Values.Contains(name)))
             throw Refuse(target.Name, "type or values");

@@ -10,10 +10,10 @@ using FedActors.Protocol.Identity;
 using FedActors.Statistics.Describe;
 using FedActors.Statistics.Regression;
 using FedActors.Statistics.Survival;
+using FedActors.Tables.Designs;
 using FedActors.Tables.Faults;
 using FedActors.Tables.Formulas;
 using FedActors.Tables.Groups;
-using FedActors.Tables.Inputs;
 
 namespace FedActors.Learning;
 
@@ -38,8 +38,8 @@ public sealed class AnalysisCatalog
     /// <summary>The inputs and the target that a job lists, before it has a dictionary. Null if its analysis finds its
     /// columns elsewhere.</summary>
     /// <exception cref="FaultException">The job's settings do not fit together.</exception>
-    public ShortForm? FindShortForm(JobContext job) =>
-        (Find(job.Settings.Analysis)?.ReadOwnSettings(job) as IShortFormSettings)?.ToShortForm();
+    public ListedColumns? FindListed(JobContext job) =>
+        (Find(job.Settings.Analysis)?.ReadOwnSettings(job) as IListsColumns)?.ListColumns();
 
     /// <summary>The catalogue with one more analysis.</summary>
     /// <exception cref="ArgumentException">Another analysis has its name.</exception>

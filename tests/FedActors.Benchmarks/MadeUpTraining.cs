@@ -17,7 +17,11 @@ internal sealed record MadeUpTraining(int Features, long Patients, FedAvg Traini
 {
     public const string Dataset = "made-up";
 
-    public static AnalysisFactory Analyses { get; } = job => TrainingRounds.Alone(TrainKind.Bind(job));
+    public static AnalysisFactory Analyses { get; } = context =>
+    {
+        var job = TrainKind.Bind(context);
+        return TrainingRounds.Alone(job.With(job.Model.Design.WithoutScaling()));
+    };
 
     public ModelSettings Model { get; init; } = new();
 
@@ -52,14 +56,14 @@ internal sealed record MadeUpTraining(int Features, long Patients, FedAvg Traini
         {
             Dataset = Dataset,
             Patients = Patients,
-            Dictionary = [new DeclaredColumn("x*", ColumnType.Number), target],
+            Dictionary = [new DeclaredColumn("x*", ColumnType.Number) { Minimum = -1.5, Maximum = 1.5 }, target],
             SecureAggregation = new SecureAggregationPlan { RingBits = 32, WeightCap = WeightCap },
             Privacy = Privacy,
         };
         var train = new TrainSettings
         {
             Model = Model,
-            Inputs = [.. NameFeatures(Features).Select(name => new InputSettings(name) { Centre = 0, Scale = 1 })],
+            Inputs = [.. NameFeatures(Features)],
             Target = new TargetSettings { Column = "y", Classes = classes },
             Training = Training,
             Evaluation = new EvaluationPlan { ByHospitals = false },

@@ -149,7 +149,7 @@ internal sealed record NodeRoundBench(int Hospitals, int Parameters, int Rounds)
     {
         var width = Math.Max(1, (int)(Math.Sqrt(Parameters + 51 * 51) - 51));
         return $$"""
-            inputs { {{string.Join(", ", inputs.Select(name => $"{name} {{ centre = 0, scale = 1 }}"))}} }
+            inputs = [{{string.Join(", ", inputs)}}]
             {{(Parameters <= MostInputs + 1 ? "" : $"model {{ kind = mlp, hidden = [{width}, {width}] }}")}}
             training { local-steps = 1, learning-rate = 0.01 }
             """;

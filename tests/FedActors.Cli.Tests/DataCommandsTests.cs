@@ -128,11 +128,13 @@ public sealed class DataCommandsTests
     public void A_prediction_for_a_row_that_the_training_would_leave_out_gets_a_note()
     {
         WritePatients("patients.csv");
-        Run("data", "describe", "--write", In("job.conf"), "--target", "died", "--query", $"SELECT age, died FROM '{In("patients.csv")}'");
-        Run("simulate", In("job.conf"), "--out", In("out"), "--rounds", "3", "--no-comparison",
-            "--set", "job.inputs={ age.missing = drop }");
+        File.WriteAllText(In("job.conf"), """
+            job { name = age, formula = "died ~ age"
+              data.query = "SELECT 'h' || row_number() OVER () % 3 AS hospital, age, died FROM 'patients.csv'" }
+            """);
+        Run("simulate", In("job.conf"), "--out", In("out"), "--no-comparison");
         Assert.That(Run("predict", In("out"), "--query", "FROM (VALUES (50), (NULL)) t(age)"),
-            Does.Contain("Rows without a value in 'age': 1."));
+            Does.Contain("Rows with no value in 'age': 1."));
     }
 
     [Test]
@@ -143,9 +145,9 @@ public sealed class DataCommandsTests
               data.query = "SELECT 'h' || range % 3 AS hospital, range % 7 AS x, range / 4 AS days, range % 2 AS died FROM range(400)" }
             """);
         string Simulate(int horizon) => Fedactors.RunHere(
-            "simulate", In("job.conf"), "--out", In("out"), "--no-comparison", "--set", $"job.evaluation.horizon={horizon}").Error;
-        Assert.That(Simulate(1825), Does.Contain("risk until time 90 instead"));
-        Assert.That(Simulate(28), Does.Not.Contain("instead"));
+            "simulate", In("job.conf"), "--out", In("out"), "--no-comparison", "--set", $"job.times=[{horizon}]").Error;
+        Assert.That(Simulate(1825), Does.Contain("no risk from time 1825 on"));
+        Assert.That(Simulate(28), Does.Not.Contain("no risk"));
         Assert.That(Run("predict", In("out"), "--query", "SELECT 1 AS x"), Does.Contain("until 'days' is 28."));
     }
 
@@ -211,7 +213,7 @@ public sealed class DataCommandsTests
     {
         WritePatients("patients.csv");
         Run("data", "describe", In("patients.csv"), "--write", In("job.conf"), "--target", "died");
-        Assert.That(Fedactors.RunHere("simulate", In("job.conf"), "--out", In("out"), "--set", "job.evaluation.horizon=5").Error,
+        Assert.That(Fedactors.RunHere("simulate", In("job.conf"), "--out", In("out"), "--set", "job.times=[5]").Error,
             Does.Contain("Only cox predicts a risk until a time"));
     }
 

@@ -66,7 +66,7 @@ public sealed class OperatorCommandsTests
                 job {
                   name = small, patients = 24
                   target = y
-                  inputs { x { centre = 2, scale = 4 } }
+                  inputs { x {} }
                   dataset = ward, {{SmallFederation.Dictionary}}
                   data.query = "FROM 'secret.csv' WHERE x > 5"
                 }
@@ -125,7 +125,7 @@ public sealed class OperatorCommandsTests
 
         var view = await hub.Scheduler.Ask<SchedulerProtocol.View>(new SchedulerProtocol.ViewWanted(), TimeSpan.FromSeconds(30));
         var training = TrainKind.Bind(JobContext.Read(view.Jobs[0].Job.Signed.Job));
-        Assert.That(training.Model.Form.Inputs.Single().Column, Is.EqualTo("größe (m.)"));
+        Assert.That(training.Model.Design.Inputs.Single(), Is.EqualTo("größe (m.)"));
     }
 
     [Test]

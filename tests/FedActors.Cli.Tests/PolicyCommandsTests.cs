@@ -50,7 +50,7 @@ public sealed class PolicyCommandsTests
     {
         const string Data = """
             patients = 200
-            inputs { x { centre = 0, scale = 1 } }
+            inputs { x {} }
             data { query = "SELECT *, ward AS hospital FROM 'not-sent.csv'" }
             """;
         Assert.That(

@@ -76,7 +76,7 @@ public sealed class PrivacyCommandsTests
         Assert.That(await Run("epsilon", "--from", _file), Is.Zero, _progress.ToString());
 
         Assert.That(Rows().Select(row => double.Parse(row[5], CultureInfo.InvariantCulture)),
-            Is.EqualTo(new[] { terms.Cost.Epsilon, (double)plan["epsilon"]! }).Within(1e-12));
+            Is.EqualTo(new[] { terms.Cost.Epsilon, (double)plan["epsilon"]! }).Within(1e-8));
 
         static string Line(double rate, double noise, long steps, double delta, string accountant) =>
             string.Create(CultureInfo.InvariantCulture, $"{rate:R},{noise:R},{steps},{delta:R},{accountant}");

@@ -12,6 +12,7 @@ using FedActors.Protocol.Identity;
 using FedActors.Protocol.Studies;
 using FedActors.Simulation.Rehearsals;
 using FedActors.Tables.Inputs;
+using FedActors.TestKit.Tables;
 
 namespace FedActors.Cli.Tests;
 
@@ -258,8 +259,7 @@ public sealed class ResultCommandsTests
     private static TrainingJob PlanModel()
     {
         var plan = Plans.Small(1, name: "fit").Bind();
-        var inputs = plan.Model.Features.Select(column =>
-            new InputPlan(column) { Kind = ColumnKind.Number, Centre = 0, Scale = 1 });
-        return plan.With(new ShortForm([.. inputs], new TargetPlan { Column = "ill", Kind = OutcomeKind.Binary }));
+        var inputs = plan.Model.Features.Select(column => PlainInput.Number(column));
+        return plan.With(PlainForm.Create([.. inputs], new TargetPlan { Column = "ill", Kind = OutcomeKind.Binary }));
     }
 }

@@ -100,6 +100,8 @@ public sealed class StudyTests
     public void A_finished_study_gives_the_same_table_again(string kind, string target)
     {
         string[] options = ["--set", $"job.model.kind={kind}", "--set", $"job.target={target}", "--folds", "2"];
+        if (kind == "cox")
+            options = [.. options, "--set", "job.training={ algorithm = newton, rounds = 30 }"];
         var first = Rows(options).ToJsonString();
         Assert.That(Rows(options).ToJsonString(), Is.EqualTo(first));
     }
@@ -146,18 +148,10 @@ public sealed class StudyTests
     [Test]
     public void Epsilon_says_that_it_does_not_cover_the_model_that_the_job_started_from()
     {
-        string[] scaled = ["--set", "job.inputs={ age { centre = 20, scale = 12 } }"];
+        string[] scaled = ["--set", "job.inputs=[age]"];
         Simulate(scaled);
         var (_, output, error) = Further([.. scaled, "--set", "job.privacy={ mode = patient-local, epsilon = 1 }"]);
         Assert.That(output, Does.Contain("Epsilon does not cover the model of 'out'"), error);
-    }
-
-    [Test]
-    public void A_job_with_noise_does_not_start_from_a_model_whose_scales_follow_from_the_patients()
-    {
-        Simulate();
-        Assert.That(Further("--set", "job.privacy={ mode = patient-local, epsilon = 1 }").Error,
-            Does.Contain("FA-4008").And.Contain("another scaling"));
     }
 
     [Test]

@@ -8,7 +8,7 @@ using FedActors.Learning.Validation;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Studies;
-using FedActors.Tables.Inputs;
+using FedActors.Tables.Designs;
 using FedActors.TestKit.Tables;
 
 namespace FedActors.Learning.Tests;
@@ -22,7 +22,7 @@ public sealed class HandWrittenJobTests
 
     private static readonly SmallJob Open = Honest with
     {
-        Train = Honest.Train with { Inputs = [new InputSettings("x0"), new InputSettings("stage")] },
+        Train = Honest.Train with { Inputs = ["x0", "stage"] },
     };
 
     private static readonly Digest Weights = Digest.Of("weights"u8);
@@ -51,16 +51,10 @@ public sealed class HandWrittenJobTests
         "FA-1004 job.model.sha256")]
     [TestCase("model", """{"kind":"external","trainer":"t","tensors":["w 1"],"settings":["a=/etc/passwd"]}""",
         "FA-1004 job.model.settings")]
-    [TestCase("inputs", """[{"column":"x0","minimum":97}]""", "FA-1003 job.inputs.minimum")]
-    [TestCase("inputs", """[{"column":"x0","fill":1e300}]""", "FA-1003 job.inputs.fill")]
-    [TestCase("inputs", """[{"column":"stage","values":["a","rare"]}]""", "FA-1003 job.inputs.values")]
-    [TestCase("inputs", """[{"column":"stage","needs-counts":false}]""", "FA-1003 job.inputs.needs-counts")]
-    [TestCase("inputs", """[{"column":"x0","scale":0}]""", "FA-1005 job.inputs.x0")]
-    [TestCase("inputs", """[{"column":"x0","transform":9}]""", "FA-1004 job.inputs[0].transform")]
     [TestCase("inputs", """[null]""", "FA-1004 job.inputs")]
-    [TestCase("inputs", """[{"column":"secret"}]""", "FA-2071 job.inputs")]
-    [TestCase("inputs", """[{"column":"x0"},{"column":"X0"}]""", "FA-1009 job.inputs")]
-    [TestCase("inputs", """[{"column":"y"}]""", "FA-1009 job.inputs")]
+    [TestCase("inputs", """["secret"]""", "FA-2071 job.inputs")]
+    [TestCase("inputs", """["x0","X0"]""", "FA-1009 job.inputs")]
+    [TestCase("inputs", """["y"]""", "FA-1009 job.inputs")]
     [TestCase("target", """{"column":"y","kind":"real"}""", "FA-1003 job.target.kind")]
     [TestCase("target", """{"column":"y","time":"x0"}""", "FA-1008 job.target")]
     [TestCase("target", """{"classes":["a","b","c"]}""", "FA-1006 job.target.column")]
@@ -69,7 +63,7 @@ public sealed class HandWrittenJobTests
     [TestCase("target", """{"column":"stage"}""", "FA-2005 job.target")]
     [TestCase("target", """{"labels":["y","z"]}""", "FA-1041 job.model.kind")]
     [TestCase("target", """{}""", "FA-1006 job.target")]
-    [TestCase("evaluation", """{"horizon":0}""", "FA-1005 job.evaluation.horizon")]
+    [TestCase("times", "[30]", "FA-1008 job.times")]
     [TestCase("evaluation", """{"held-out":1}""", "FA-1005 job.evaluation.held-out")]
     [TestCase("evaluation", """{"minimum-patients":0}""", "FA-1005 job.evaluation.minimum-patients")]
     [TestCase("evaluation", """{"metric":"dice"}""", "FA-1040 job.evaluation.metric")]
@@ -124,7 +118,7 @@ public sealed class HandWrittenJobTests
     [Test]
     public void An_exact_fit_inherits_nothing()
     {
-        var job = Inheriting(Decide(input => input)).WithTraining(plan => plan.As(Algorithm.Newton));
+        var job = Inheriting(Decide(design => design)).WithTraining(plan => plan.As(Algorithm.Newton));
 
         Assert.That(Name(job), Is.EqualTo("FA-1008 job.start-from"));
     }
@@ -149,18 +143,18 @@ public sealed class HandWrittenJobTests
     [Test]
     public void A_job_inherits_the_scales_of_the_earlier_model()
     {
-        var job = Inheriting(Decide(input => input)).Bind();
+        var job = Inheriting(Decide(design => design)).Bind();
 
         Assert.That(job.IsDecided);
-        Assert.That(job.Model.Form.Inputs[0].Centre, Is.EqualTo(60));
+        Assert.That(job.Model.Design.Features[0].Centre, Is.EqualTo(60));
     }
 
     private static IEnumerable<TestCaseData> ForgedInputs() =>
     [
-        new(Decide(input => input with { Column = "x1" })) { TestName = "The hub cannot name another column" },
-        new(Decide(input => input with { Missing = MissingRule.Drop })) { TestName = "The hub cannot drop rows" },
-        new(Decide(input => input with { Values = ["rare"] })) { TestName = "The hub cannot add a value" },
-        new(Decide(input => input with { Scale = null })) { TestName = "The hub cannot leave a scale open" },
+        new(Decide(design => design with { Inputs = ["x1", "stage"], Columns = [new("x1", ColumnType.Number), design.Columns[1]] })) { TestName = "The hub cannot name another column" },
+        new(Decide(design => design with { Formula = "y ~ x0 + stage" })) { TestName = "The hub cannot drop rows" },
+        new(Decide(design => design with { Features = [] })) { TestName = "The hub cannot leave a scale open" },
+        new(Decide(design => design with { Columns = [design.Columns[0], design.Columns[1] with { Values = ["a", "b", "rare"] }] })) { TestName = "The hub cannot add a value" },
         new("[") { TestName = "The hub cannot send a damaged description" },
         new("") { TestName = "The hub cannot send weights without their inputs" },
     ];
@@ -172,7 +166,7 @@ public sealed class HandWrittenJobTests
     [Test]
     public void The_hub_cannot_replace_the_inputs_that_a_job_has_decided()
     {
-        var job = Honest.StartingFrom("earlier") with { Start = Inheriting(Honest.Bind().Description).Start };
+        var job = Honest.StartingFrom("earlier") with { Start = Inheriting(Decide(design => design)).Start };
 
         Assert.That(Name(job), Is.EqualTo("FA-8116 job.start-from"));
     }
@@ -184,28 +178,27 @@ public sealed class HandWrittenJobTests
     [TestCase("target", """{"column":"y","kind":"class","classes":["a",null]}""", "FA-4008 job.model.from")]
     [TestCase("target", """{"kind":"labels","classes":["y","z"]}""", "FA-1041 job.model.kind")]
     [TestCase("target", """{"column":"y","kind":9}""", "FA-4008 job.model.from")]
-    [TestCase("columns", """[{"column":"x0","kind":9}]""", "FA-4008 job.model.from")]
-    [TestCase("columns", """[{"column":"x0","kind":"number"}]""", "FA-4008 job.model.from")]
-    [TestCase("columns", """[{"column":null,"kind":"number","centre":0,"scale":1}]""", "FA-4008 job.model.from")]
-    [TestCase("columns", """[{"column":"y","kind":"number","centre":0,"scale":1}]""", "FA-1009 job.inputs")]
+    [TestCase("columns", """[{"name":"x0","type":9}]""", "FA-4008 job.model.from")]
+    [TestCase("features", """[{"name":"x0"}]""", "FA-4008 job.model.from")]
+    [TestCase("columns", """[{"name":null,"type":"number"}]""", "FA-4008 job.model.from")]
+    [TestCase("target", """{"column":"x0","kind":"binary"}""", "FA-1009 job.inputs")]
     [TestCase("columns", "7", "FA-4008 job.model.from")]
     [TestCase("kind", "7", "FA-4008 job.model.from")]
     public void A_finished_model_that_could_fail_for_some_patients_is_refused(string key, string value, string? fault)
     {
         var description = Honest.Bind().Describe();
-        description[key] = JsonNode.Parse(value);
+        (key == "kind" ? description : description["design"]!)[key] = JsonNode.Parse(value);
         var own = new ValidateSettings { Model = new() { Description = description.ToJsonString() } };
         var terms = Honest.WithWeights(Weights).Terms;
 
         Assert.That(FindFault(ValidateKind.Key, SettingsJson.Write(own), terms), Is.EqualTo(fault));
     }
 
-    private static string Decide(Func<InputPlan, InputPlan> changeNumber)
+    private static string Decide(Func<ModelDesign, ModelDesign> change)
     {
         var job = Open.Bind();
-        var (inputs, target) = job.Model.Form;
-        var number = changeNumber(inputs[0] with { Centre = 60, Scale = 10 });
-        return job.With(new ShortForm([number, inputs[1] with { NeedsCounts = false }], target)).Description;
+        var design = job.Model.Design;
+        return job.With(change(design with { Features = design.Features.SetItem(0, new Feature("x0", 60, 10)) })).Description;
     }
 
     private static SmallJob Inheriting(string description) =>

@@ -13,7 +13,7 @@ public sealed class BestModelTests
         await using var federation = new SmallFederation();
         // Such steps overshoot, so later models are worse than an early one.
         federation.WriteJob(keys: """
-            training { rounds = 12, learning-rate = 10 }, secure-aggregation.range = 16, inputs.x.scale = 1, minimum-count = 1
+            training { rounds = 12, learning-rate = 10 }, secure-aggregation.range = 16, minimum-count = 1
             evaluation { every = 1, keep = best, metric = log-loss, minimum-patients = 1, validation = 0.4 }
             """);
         federation.Study.MinimumCount = 1;

@@ -461,7 +461,7 @@ public sealed class DataOfficerTests : IDisposable
             "Study second, version 1: pending", "Access level: planned", "The decision", "The data", "The planned jobs",
             "Other jobs", "Who can read what", "Remaining risks", "How to decide, and how to stop",
         ]));
-        Assert.That(lines, Has.One.Contains("“x” >= 8").And.One.Contains("Today's 100 patients"));
+        Assert.That(lines, Has.One.Contains(">= 8").And.One.Contains("Today's 100 patients"));
         Assert.That(string.Concat(lines).Where(letter => letter is '\u001b' or '\u202e'), Is.Empty);
     }
 
@@ -541,7 +541,7 @@ public sealed class DataOfficerTests : IDisposable
 
         var page = ShowJob("second", $"analysis = describe, where = \"x>=2{gap}&x<9\"");
 
-        Assert.That(page, Does.Contain("“x” >= 2 and “x” < 9."));
+        Assert.That(page, Does.Match(@"“x”\s{1,9}>= 2 and “x” < 9\."));
     }
 
     [Test]

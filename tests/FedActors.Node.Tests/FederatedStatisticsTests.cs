@@ -7,7 +7,6 @@ using FedActors.Hub.Api;
 using FedActors.Hub.Faults;
 using FedActors.Hub.Scheduling;
 using FedActors.Learning.Export;
-using FedActors.Learning.Models;
 using FedActors.Learning.Trainers;
 using FedActors.Learning.Training;
 using FedActors.Node.Hosting;
@@ -17,6 +16,7 @@ using FedActors.Simulation.Federation;
 using FedActors.Simulation.Patients;
 using FedActors.Simulation.Rehearsals;
 using FedActors.Statistics.Describe;
+using FedActors.Statistics.Evaluation;
 
 namespace FedActors.Node.Tests;
 
@@ -30,9 +30,9 @@ public sealed class FederatedStatisticsTests : IAsyncDisposable
         "x, if(nr < 4, NULL, nr) AS dose, if(nr % 2 = 0, 'f', 'm') AS sex, 30 * nr + 10 AS days";
 
     private const string Declared = "dictionary { x.maximum = 20, dose { type = number, unit = mg }, "
-        + "sex { type = category, values = [f, m] }, days.type = number }";
+        + "sex { type = category, values = [f, m] }, days { type = number, step = 10 } }";
     private const string Open =
-        "patients = 0, inputs { x { centre = auto, scale = auto }, dose {}, sex {} }";
+        "patients = 0, inputs { x {}, dose {}, sex {} }";
 
     private readonly SmallFederation _federation = new();
 
@@ -48,7 +48,7 @@ public sealed class FederatedStatisticsTests : IAsyncDisposable
         Assert.That((await EndOf(hub)).Stage, Is.EqualTo(JobStage.Done));
 
         var simulated = SimulatedJob.Load(OptionsOf(job), CancellationToken.None);
-        Assert.That(string.Join(", ", simulated.Plan.Model.Features), Is.EqualTo("dose, dose missing, sex=m, x"));
+        Assert.That(string.Join(", ", simulated.Plan.Model.Features), Is.EqualTo("dose, is.na(dose), sexm, x"));
         Assert.That(_federation.ResultOf("small"), Is.EqualTo((await SimulateAsync(job)).Result.WeightsSha256));
 
         var further = _federation.WriteJob("further", $"{Open}, {Declared}, start-from = small, training.rounds = 2");
@@ -68,7 +68,7 @@ public sealed class FederatedStatisticsTests : IAsyncDisposable
         await _federation.StopAsync("hub");
         Assert.That((await EndOf(await _federation.StartHubWith("small"))).Stage, Is.EqualTo(JobStage.Done));
 
-        var expected = (await SimulateAsync(job)).State!.Find<Baseline>()!;
+        var expected = BaselineHazard.Read((await SimulateAsync(job)).Result.Model!["baseline"])!;
         Assert.That(expected.CumulativeHazard[^1], Is.Positive);
         var model = TrainedModel.Read(
             _federation.ReadResult("small")!, await _federation.Study.FetchWeightsAsync("small"));
@@ -93,7 +93,7 @@ public sealed class FederatedStatisticsTests : IAsyncDisposable
 
     private string WriteSurvivalJob()
     {
-        var job = WriteJob("model.kind = cox");
+        var job = WriteJob("model.kind = cox, training { algorithm = newton, rounds = 30 }, times = [200]");
         File.WriteAllText(job, File.ReadAllText(job)
             .Replace("target = y", "target { time = days, event = y }", StringComparison.Ordinal));
         return job;

@@ -22,7 +22,7 @@ public sealed class FinishedModelOnNodesTests : StudyFixture
         var released = CountReleases("paris");
 
         // A forger also corrects the hash in the result.
-        trained.Model!["columns"]![0]!["scale"] = -4;
+        trained.Model!["design"]!["features"]![0]!["scale"] = -4;
         var forged = ModelHash.Of(ModelJson.Read(trained.Model), Digest.Parse(trained.WeightsSha256!));
         await File.WriteAllBytesAsync(In("fit/result.json"), (trained with { ModelSha256 = $"{forged}" }).ToBytes());
         var (exit, _, error) = Fedactors.RunHere(

@@ -12,6 +12,7 @@ using FedActors.Statistics.Evaluation;
 using FedActors.Statistics.Numerics;
 using FedActors.Tables.Inputs;
 using FedActors.Tables.Patients;
+using FedActors.TestKit.Tables;
 
 namespace FedActors.TestKit;
 
@@ -69,9 +70,9 @@ public static class MadeUpRun
     public static ImmutableArray<RoundLine> Rounds { get; } = [.. Enumerable.Range(1, 60).Select(Round)];
 
     public static TrainedModel Model { get; } = Seal(
-        new ModelPlan(ModelKind.LogisticRegression, []).With(new ShortForm(
+        new ModelPlan(ModelKind.LogisticRegression, []).With(PlainForm.Create(
             [.. Enumerable.Range(0, 30).Select(i =>
-                new InputPlan($"feature {i}") { Kind = ColumnKind.Number, Centre = i + 0.5, Scale = 2.5 })],
+                PlainInput.Number($"feature {i}", i + 0.5, 2.5))],
             new TargetPlan { Column = "malignant", Kind = OutcomeKind.Binary })),
         GlobalModel.Of([.. Enumerable.Range(0, 31).Select(i => Math.Sin(i) / 3)]));
 

@@ -1,7 +1,10 @@
 using FedActors.Core.Privacy;
+using FedActors.Protocol.Studies;
 using FedActors.Reports.TableOne;
+using FedActors.Tables.Designs;
 using FedActors.Tables.Inputs;
 using FedActors.Tables.Patients;
+using FedActors.TestKit.Tables;
 
 namespace FedActors.Reports.Tests;
 
@@ -19,11 +22,11 @@ public sealed class PatientsTests
             new Column("stage", [0, 1, 2, 0, 1, 2, 0], ["I", "II", "III"]),
         ], 7);
 
-    private static readonly ShortForm Preparation = new(
+    private static readonly ModelDesign Preparation = PlainForm.Create(
         [
-            new InputPlan("age") { Kind = ColumnKind.Number, Unit = "years", Centre = 60, Scale = 10, Fill = 60 },
-            new InputPlan("sex") { Kind = ColumnKind.Category, Values = ["F", "M"] },
-            new InputPlan("stage") { Kind = ColumnKind.Category, Values = ["I", "II", "III"] },
+            new PlainInput(new DeclaredColumn("age", ColumnType.Number) { Unit = "years" }, 60, 10, Fill: 60),
+            PlainInput.Category("sex", "F", "M"),
+            PlainInput.Category("stage", "I", "II", "III"),
         ], new TargetPlan { Column = "sick", Kind = OutcomeKind.Binary });
 
     private static readonly Cohort Cohort =

@@ -28,11 +28,8 @@ public sealed class DeclaredDataTests : IDisposable
         Assert.That(Math.Exp(model.Parameters[0]), Is.EqualTo(0.25).Within(1e-5));
     }
 
-    [TestCase("1 AS x", "inputs = [treated, x]", "FA-2075", "the same value")]
-    [TestCase("NULL::int AS x", "inputs = [treated, x]", "FA-2075", "has no value")]
     [TestCase("'ward ' || range AS x", "inputs = [treated, x]", "FA-2075", "different words")]
-    [TestCase("nullif(old, 0) AS x", "inputs { \"*\" { missing = drop } }", "FA-2075", "job.where")]
-    [TestCase("1 AS x", "inputs { treated {}, old { minimum = 1, missing = drop } }", "FA-10", "job.where")]
+    [TestCase("1 AS x", "inputs { treated {}, old { missing = drop } }", "FA-1003", "missing")]
     [TestCase("if(range = 7, '<5', (5 + range % 97)::text) AS x", "", "FA-2070", "To take the limit as the value")]
     [TestCase("'3,' || (100 + range % 97) AS x", "", "FA-2070", "Say what a comma means")]
     [TestCase("range AS x", "where = \"x < 4\"", "FA-2076", "selects fewer than 5")]
@@ -54,7 +51,7 @@ public sealed class DeclaredDataTests : IDisposable
         var options = Write($"{Trial}, 1 + range % 7 // 3 AS grade",
             "dictionary { y.type = boolean, grade { type = category, values = [2, 3, 4, 1] } }");
 
-        Assert.That(SimulatedJob.Load(options, default).Plan.Model.Features, Is.EqualTo(["grade=3", "grade=1"]));
+        Assert.That(SimulatedJob.Load(options, default).Plan.Model.Features, Is.EqualTo(["grade3", "grade1"]));
     }
 
     // One in five untreated patients dies, and has -1 instead of 20 days.

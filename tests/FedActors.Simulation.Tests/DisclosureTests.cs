@@ -7,7 +7,6 @@ using FedActors.Core.Studies;
 using FedActors.Data;
 using FedActors.Learning;
 using FedActors.Learning.Export;
-using FedActors.Learning.Training;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Studies;
 using FedActors.Simulation.Patients;
@@ -15,9 +14,6 @@ using FedActors.Simulation.Runs;
 using FedActors.Statistics.Describe;
 using FedActors.Statistics.Evaluation;
 using FedActors.Tables.Faults;
-using FedActors.Tables.Groups;
-using FedActors.Tables.Inputs;
-using FedActors.Tables.Patients;
 
 namespace FedActors.Simulation.Tests;
 
@@ -50,7 +46,7 @@ public sealed class DisclosureTests : IDisposable
     }
 
     // The third audit's whole-table comes first: its one step carried all rows.
-    [TestCase("model { kind = mlp, hidden = [4000], activation = relu }, inputs.age { centre = 30, scale = 15 }\n"
+    [TestCase("model { kind = mlp, hidden = [4000], activation = relu }, inputs.age {}\n"
         + "training { rounds = 1, local-steps = 1, learning-rate = 10, l2 = 0 }")]
     [TestCase("inputs = [age], training { algorithm = fedavg, rounds = 1 }")]
     [TestCase("inputs = [age], training { algorithm = fedadam, rounds = 1 }")]
@@ -103,8 +99,7 @@ public sealed class DisclosureTests : IDisposable
     public void A_filter_for_one_patient_ends_the_job_after_the_count(string job) =>
         AssertEndsAfterCount($"{job}, where = \"age > 96\"", "selects fewer than 5");
 
-    [TestCase("inputs { crea {}, x.missing = drop }", "can use fewer than 5")]
-    [TestCase("inputs { crea {}, age { transform = log }, x { missing = drop, transform = log } }", "can use fewer")]
+    [TestCase("inputs = [crea], by = x", "can use fewer than 5")]
     public void No_other_way_leads_to_one_patient(string keys, string cause)
     {
         _hospitals.X = "if(range = 201, 7, NULL)";
@@ -217,14 +212,14 @@ public sealed class DisclosureTests : IDisposable
         _hospitals.X = "if(range = 201, 0.5, range % 2)";
         _hospitals.DeclaredX = "type = number, minimum = 0, maximum = 1";
 
-        var end = Fail("target = x, inputs { age { centre = 60, scale = 20 } }");
+        var end = Fail("target = x, inputs { age {} }");
 
         Assert.That(end.Message, Does.StartWith("FA-2005").And.Not.Contains("refused"));
         Assert.That(_hospitals.Answers, Has.Count.EqualTo(3));
     }
 
     [TestCase("inputs = [age]", 1, TestName = "A rare outcome ends a job with open inputs")]
-    [TestCase("patients = 480, inputs { age { centre = 60, scale = 20 } }", 1,
+    [TestCase("patients = 480, inputs { age {} }", 1,
         TestName = "A rare outcome ends a decided job")]
     [TestCase("inputs = [age]", 9, TestName = "A rare outcome ends a job although its patients have many rows")]
     public void A_rare_outcome_ends_the_job(string keys, int visits)
@@ -249,10 +244,9 @@ public sealed class DisclosureTests : IDisposable
     }
 
     [TestCase("RARE", Boolean, "inputs = [age, x]")]
-    [TestCase("NOT (RARE)", Boolean, "inputs { age { centre = 60, scale = 20 }, x { centre = 0, scale = 1 } }")]
+    [TestCase("NOT (RARE)", Boolean, "inputs { age {}, x {} }")]
     [TestCase("if(RARE, 737, 0)", "type = number", "inputs = [age, x]")]
     [TestCase("if(RARE, range, NULL)", "type = number", "inputs = [age, x]")]
-    [TestCase("if(RARE, 'rare', 'usual')", "type = category, values = [usual, rare]", "inputs = [age, x]")]
     public async Task A_model_does_not_depend_on_who_has_a_rare_input(string x, string declared, string inputs)
     {
         _hospitals.DeclaredX = declared;
@@ -265,14 +259,14 @@ public sealed class DisclosureTests : IDisposable
         var other = await _hospitals.RunAsync($"{Train}, {inputs}");
 
         Assert.That(other.ToBytes(), Is.EqualTo(result.ToBytes()));
-        Assert.That(AddUpAnswers()[1..], Is.EqualTo(totals[1..]));
+        Assert.That(AddUpAnswers()[2..], Is.EqualTo(totals[2..]), "The first two sums only count patients.");
         var warning = result.Warnings.Single(one => one.Code == AnalysisFaults.InputsChanged.Code()).Text;
         Assert.That(warning, Does.Contain("'x' is left out of the model."));
         Assert.That(simulated.Notes, Has.Member(warning));
     }
 
     [Test]
-    public async Task A_model_joins_a_rare_value_and_has_no_input_for_an_empty_one_or_for_few_gaps()
+    public async Task A_model_has_no_input_for_a_rare_value_an_empty_one_or_for_few_gaps()
     {
         _hospitals.X = "CASE WHEN range < 3 THEN 'rare' WHEN range < 17 THEN NULL WHEN range % "
             + "2 = 0 THEN 'b' ELSE 'c' END";
@@ -280,32 +274,7 @@ public sealed class DisclosureTests : IDisposable
 
         var result = await _hospitals.RunAsync($"{Train}, inputs = [x], minimum-count = 15");
 
-        // The rare value joins b, and so the reference.
-        Assert.That(TrainedModel.ReadPlan(result).Features, Is.EqualTo(["x=c"]));
-        Assert.That(result.Joined.Single().Values, Has.Length.EqualTo(2).And.Contain("rare"));
-    }
-
-    [Test]
-    public void A_job_that_continues_a_model_keeps_all_its_inputs_but_no_small_group_reaches_them()
-    {
-        var job = TrainKind.Bind(Read($"{Train}, inputs = [x]")).Inputs;
-        job = job with { Job = job.Job with { Terms = job.Job.Terms with { StartFrom = "earlier" } } };
-        var number = new InputPlan("x") { Kind = ColumnKind.Number, Centre = 0, Scale = 1 };
-        var stage =
-            new InputPlan("stage") { Kind = ColumnKind.Category, Values = ["I", "II", "III"], MarksMissing = true };
-        var sizes = new GroupSizes(600, 0, 600, 600)
-        {
-            Inputs = [new ColumnSizes(number, 0, 0, [597, 3]), new ColumnSizes(stage, 2, 0, [3, 400, 195])],
-        };
-        var rows = MadeUpColumns.RecordsOf(
-            4, new Column("x", [1, 0, 0, 0]), MadeUpColumns.Words("stage", ["I", "II", "III", null]));
-
-        var form = new ShortFormRule(job, sizes).Apply().Form;
-
-        var table = form.TabulateInputs(rows);
-        Assert.That(table.FeatureNames, Is.EqualTo(["x", "stage=II", "stage=III", "stage missing"]));
-        Assert.That(table.Values.ToArray().Chunk(4),
-            Is.EqualTo((double[][])[[0, 0, 1, 0], [0, 1, 0, 0], [0, 0, 1, 0], [0, 0, 0, 0]]));
+        Assert.That(TrainedModel.ReadPlan(result).Features, Is.EqualTo(["xc"]));
     }
 
     [Test]
@@ -438,7 +407,6 @@ public sealed class DisclosureTests : IDisposable
         Assert.That(simulated.Faults[0].Number, Is.EqualTo(atHospitals.Faults[0].Number));
         Assert.That(atHospitals.Faults[0].What, Does.EndWith(simulated.Faults[0].What));
         Assert.That((atHospitals.ExitCode, simulated.ExitCode), Is.EqualTo((ExitCode.Refused, ExitCode.Refused)));
-        Assert.That(_hospitals.Answers.Select(answer => answer.Question),
-            Is.EqualTo(Enumerable.Repeat(nameof(GroupSizesQuestion), 3)));
+        Assert.That(_hospitals.Answers, Has.Count.EqualTo(3), "Each hospital has answered only the count.");
     }
 }

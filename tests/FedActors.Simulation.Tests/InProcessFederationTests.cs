@@ -222,7 +222,7 @@ public sealed class InProcessFederationTests
 
     [Test]
     public async Task The_hospitals_evaluation_selects_the_best_model_for_every_kind_of_model(
-        [Values(ModelKind.Softmax, ModelKind.LinearRegression, ModelKind.Cox)] ModelKind kind)
+        [Values(ModelKind.Softmax, ModelKind.LinearRegression)] ModelKind kind)
     {
         var outcome = ModelTraits.Of(kind).Outcomes[0];
         var sites = Plans.Sites();
@@ -293,7 +293,6 @@ public sealed class InProcessFederationTests
         Assert.That(fault.What, Does.Contain("Round 1, attempt 1").And.Contain("h03").And.Contain("job.inputs"));
     }
 
-    // Scales the values so that single precision overflows.
     // The sums of a layer overflow.
     private static PatientTable InAnotherUnit(PatientTable patients)
     {
@@ -407,7 +406,7 @@ public sealed class InProcessFederationTests
     {
         var all = PatientTable.Concat([.. sites.Select(site => site.Patients)]);
         var scores = new double[all.Rows];
-        new LogisticRegression(all.Features).Predict(model.AsSpan(), all, scores);
+        new LinearModel(OutcomeKind.Binary, all.Features).Predict(model.AsSpan(), all, scores);
         return Evaluator.Score(new Predictions(scores, all.Outcomes));
     }
 

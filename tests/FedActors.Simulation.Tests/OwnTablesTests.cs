@@ -28,7 +28,7 @@ public sealed class OwnTablesTests
     public void An_empty_cell_is_filled()
     {
         var job = Load(Flaw.EmptyCell, Files);
-        Assert.That(job.Plan.Model.Features, Is.EqualTo(new[] { "AGE", "SEX=M", "CRP" }));
+        Assert.That(job.Plan.Model.Features, Is.EqualTo(new[] { "AGE", "SEXM", "CRP" }));
         Assert.That((job.Cohort.Patients, job.Data.LeftOut.Length), Is.EqualTo((240, 0)));
         Assert.That(job.Notes, Has.Length.EqualTo(1).And.Some.Match("'PID'.*name"), "the column of ids is no input");
     }
@@ -43,8 +43,8 @@ public sealed class OwnTablesTests
         }, default);
 
         Assert.That(drafted.Notes, Has.Some.StartsWith("In 'CRP', a group of values lies far from the rest"));
-        Assert.That(drafted.Plan.Model.Form.Inputs[^1].Scale, Is.GreaterThan(1000));
-        Assert.That(declared.Plan.Model.Form.Inputs.Single().Scale, Is.InRange(1, 100));
+        Assert.That(drafted.Plan.Model.Design.Features[^1].Scale, Is.GreaterThan(1000));
+        Assert.That(declared.Plan.Model.Design.Features.Single().Scale, Is.InRange(1, 100));
     }
 
     [Test]
@@ -61,8 +61,8 @@ public sealed class OwnTablesTests
     public void A_file_with_semicolons_and_decimal_commas_is_read_like_the_others(string option)
     {
         var job = Load(Flaw.Semicolons, Files.Replace(")", $"{option})"));
-        Assert.That(job.Plan.Model.Features, Is.EqualTo(new[] { "AGE", "SEX=M", "CRP" }));
-        Assert.That(job.Plan.Model.Form.Inputs.Single(input => input.Column == "CRP").Scale,
+        Assert.That(job.Plan.Model.Features, Is.EqualTo(new[] { "AGE", "SEXM", "CRP" }));
+        Assert.That(job.Plan.Model.Design.Features.Single(input => input.Name == "CRP").Scale,
             Is.InRange(1, 100));
         Assert.That(job.Cohort.Patients, Is.EqualTo(240));
     }
@@ -80,7 +80,7 @@ public sealed class OwnTablesTests
     public void A_column_of_dates_is_left_out_with_a_note()
     {
         var job = Load(Flaw.EmptyCell, Files, "DATE '2020-01-01' + AGE::int % 3 AS day");
-        Assert.That(job.Plan.Model.Features, Is.EqualTo(new[] { "AGE", "SEX=M", "CRP" }));
+        Assert.That(job.Plan.Model.Features, Is.EqualTo(new[] { "AGE", "SEXM", "CRP" }));
         Assert.That(job.Notes, Has.Some.StartsWith("'day' holds dates"));
     }
 
@@ -107,7 +107,7 @@ public sealed class OwnTablesTests
 
     [TestCase("if(range % 13 = 0, 9, range % 2)", "far from the rest")]
     [TestCase("if(range % 2 = 0, 'M', if(hospital = 'h1', 'W', 'F'))", "At h1, 'x' has a value that no other hospital has")]
-    [TestCase("if(range < 4, 'IV', if(range % 2 = 0, 'I', 'II'))", "'IV' count as one, 'other'")]
+    [TestCase("if(range < 4, 'IV', if(range % 2 = 0, 'I', 'II'))", "'IV' of 'x'. So these patients are left out")]
     public void A_column_that_would_mislead_the_model_is_named_before_round_1(string column, string says) =>
         Assert.That(SimulatedJob.Load(MadeUp($"range % 5 = 0 AS died, range % 7 AS age, {column} AS x"), default).Notes,
             Has.Some.Contain(says));
@@ -233,11 +233,6 @@ public sealed class OwnTablesTests
         Assert.That(job.Notes, Has.Some.StartsWith(note));
     }
 
-    [TestCase("transform", "log", "that are 0 or less: 20.")]
-    public void Numbers_that_the_job_makes_missing_are_counted(string key, string value, string note) => Assert.That(
-        SimulatedJob.Load(MadeUp("range % 47 AS age, hash(range) % 3 = 0 AS died") with { Overrides = [new($"job.inputs.age.{key}", value)] },
-            default).Notes, Has.Some.StartsWith($"Values of 'age' {note}"));
-
     [Test]
     public void A_question_mark_in_the_target_leaves_its_patient_out() => Assert.That(
         SimulatedJob.Load(MadeUp("range % 47 AS age, if(range < 2, '?', (hash(range) % 2)::text) AS died"), default).LeftOut,
@@ -254,7 +249,7 @@ public sealed class OwnTablesTests
     [Test]
     public void Records_without_a_target_are_counted_although_their_patients_stay() => Assert.That(
         SimulatedJob.Load(MadeUp("range % 47 AS age, if(range % 9 = 0, NULL, range % 5 = 0) AS died", "range // 9"), default).Notes,
-        Has.Some.Contains("Records without a usable value in 'died': 100."));
+        Has.Some.Contains("Records without a usable value in the target or in a term: 100."));
 
     [Test]
     public async Task Patients_with_equal_risks_stay_in_one_group_of_the_survival_plot()

@@ -12,15 +12,9 @@ public sealed class SavedResultsTests
     private const string Hospitals =
         "SELECT parse_filename(filename, true) AS hospital, AGE, SEX, CRP, DIED = 'yes' AS died FROM read_csv('*.csv', filename = true)";
 
-    private const string Scaled = "inputs { AGE { centre = 60, scale = 12 }, CRP { centre = 20, scale = 20 }, SEX {} }";
-
     // At cork, exactly the old patients die. So cork cannot fit the model alone.
     private const string WithOld = $"SELECT *, if(hospital = 'cork', died, AGE > 60) AS old FROM ({Hospitals})";
     private const string Newton = "training { algorithm = newton, l2 = 0 }\ninputs { SEX {}, \"*\" {} }";
-
-    private const string Pima =
-        "SELECT * EXCLUDE (n), 'h' || n % 3 AS hospital FROM (SELECT row_number() OVER () AS n, * FROM read_csv('pima.csv', "
-            + "header = false, names = ['preg', 'glucose', 'bp', 'skin', 'insulin', 'bmi', 'pedigree', 'age', 'died']))";
 
     private string _folder = "";
 
@@ -53,14 +47,7 @@ public sealed class SavedResultsTests
         Assert.That(report, Does.Exist);
     }
 
-    [TestCase("inputs { \"*\" { centre = 0, scale = 1 } }")]
-    [TestCase("inputs { \"*\" { centre = 0, scale = 1 } }\nsecure-aggregation.range = 1000")]
-    [Category(Needs.SharedData)]
-    public async Task Training_on_unscaled_real_patients_is_reported_as_diverging_at_any_range(string keys) =>
-        AssertDiverged(await Run(SharedFolder.Path("cases/first-hour"), Pima, keys));
-
-    [TestCase(Flaw.Placeholders, Scaled)]
-    [TestCase(Flaw.Placeholders, Scaled
+    [TestCase(Flaw.OwnCategory, "training { algorithm = fedavg, learning-rate = 1000000 }"
         + "\nsecure-aggregation { range = 100000, ring-bits = 64 }")]
     [TestCase(Flaw.OwnCategory, "training { algorithm = fedavg, learning-rate = 1000000 }")]
     public async Task Diverging_training_is_reported_at_any_range(Flaw flaw, string keys) =>

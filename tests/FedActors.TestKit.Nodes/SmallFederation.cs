@@ -1,24 +1,19 @@
-using System.Collections.Immutable;
 using System.Data;
 using Akka.Actor;
 using FedActors.Client.JobFiles;
 using FedActors.Core.Privacy;
 using FedActors.Core.Results;
-using FedActors.Core.Settings;
 using FedActors.Core.Steps;
 using FedActors.Data;
 using FedActors.Hospital.Records;
 using FedActors.Hub.Cluster;
 using FedActors.Learning.Trainers;
-using FedActors.Learning.Training;
 using FedActors.Node.Configuration;
 using FedActors.Node.Hosting;
 using FedActors.Protocol.Identity;
-using FedActors.Protocol.Studies;
 using FedActors.Runtime.Hocon;
 using FedActors.Simulation.Federation;
 using FedActors.Simulation.Rehearsals;
-using FedActors.Tables.Groups;
 using FedActors.Tables.Patients;
 
 namespace FedActors.TestKit;
@@ -32,8 +27,8 @@ public sealed class SmallFederation(params string[] hospitals) : IAsyncDisposabl
 {
     public static readonly string[] Hospitals = ["berlin", "madrid", "paris"];
 
-    /// <summary>The round before the training of a job without noise. It counts the patients in each group.</summary>
-    public const int FirstRounds = 1;
+    /// <summary>The rounds before the training of a job without noise: groups and prepare.</summary>
+    public const int FirstRounds = 2;
 
     /// <summary>The rounds after the training of a job without noise: check, patients, and evaluate twice.</summary>
     public const int FinalRounds = 4;
@@ -80,7 +75,7 @@ public sealed class SmallFederation(params string[] hospitals) : IAsyncDisposabl
           target = y
           dataset = ward
           {{Dictionary}}
-          inputs { x { centre = 2, scale = 4 } }
+          inputs { x {} }
           {{ChooseTraining(keys)}}
           {{keys}}
         }
@@ -243,20 +238,10 @@ public sealed class SmallFederation(params string[] hospitals) : IAsyncDisposabl
 
     /// <summary>SHA-256 of the model that the simulation trains with this job.</summary>
     /// <param name="names">The hospitals; null for the default three.</param>
-    public static Task<string> Simulated(string job, string[]? names = null) => Simulated(
-        JobFile.Open(job, []).Compile(),
-        [.. (names ?? Hospitals).Select(name => KeyValuePair.Create(new HospitalId(name), (ITrainer)TrainerOf(name)))]);
-
-    /// <summary>SHA-256 of the model that these trainers train in a simulation.</summary>
-    public static async Task<string> Simulated(
-        CompiledJob job, ImmutableArray<KeyValuePair<HospitalId, ITrainer>> trainers)
+    public static async Task<string> Simulated(string job, string[]? names = null)
     {
-        var hospitals = trainers.ToDictionary(pair => pair.Key, IHospitalData (pair) => new TrainerData(pair.Value));
-        // The hospitals would decline a job of another revision.
-        var limits = new Disclosure(MostRounds: 0) { Revision = JobContext.Read(job).Settings.Revision };
-        var revision = new Publication(limits, (_, result) => result);
-        var setup = new FederationSetup { Analyses = context => new Sequence(Plans.OnlyTraining(context), revision) };
-        return $"{(await InProcessFederation.AnalyseAsync(job, hospitals, setup)).Weights.Hash}";
+        var hospitals = (names ?? Hospitals).ToDictionary(name => new HospitalId(name), IHospitalData (name) => Open(name));
+        return $"{(await InProcessFederation.AnalyseAsync(JobFile.Open(job, []).Compile(), hospitals)).Weights.Hash}";
     }
 
     private JobBrake AttachBrake()
@@ -268,7 +253,7 @@ public sealed class SmallFederation(params string[] hospitals) : IAsyncDisposabl
     }
 
     // The same patients in the same order as at the hospital's node.
-    private static TabularTrainer TrainerOf(string hospital)
+    private static ModelPatients Open(string hospital)
     {
         var rows = Rows(hospital);
         var table = new Table(
@@ -278,7 +263,7 @@ public sealed class SmallFederation(params string[] hospitals) : IAsyncDisposabl
             new Column("held_out", new double[rows.Length]),
         ], rows.Length);
         var own = Cohort.Of(table, new HospitalId(hospital), new KeyedHoldout([]), "").Hospitals[0];
-        return new TabularTrainer(own.Train, own.Test);
+        return new ModelPatients(own.Train, own.Test, new TabularTrainer(own));
     }
 
     public async Task StopAsync(string site)

@@ -16,10 +16,10 @@ public static class MadeUpOutcomes
 
     public static IModel Model(string name, int features) => name switch
     {
-        "logistic" => new LogisticRegression(features),
-        "linear" => new LinearRegression(features),
-        "softmax" => new SoftmaxRegression(features, 3),
-        "cox" => new CoxRegression(features),
+        "logistic" => new LinearModel(OutcomeKind.Binary, features),
+        "linear" => new LinearModel(OutcomeKind.Real, features),
+        "softmax" => new LinearModel(OutcomeKind.Class, features, 3),
+        "cox" => new LinearModel(OutcomeKind.Survival, features),
         "mlp binary tanh" => new MultilayerPerceptron(features, [5, 3], Activation.Tanh, OutcomeKind.Binary),
         "mlp class relu" => new MultilayerPerceptron(features, [7], Activation.Relu, OutcomeKind.Class, 3),
         _ => new MultilayerPerceptron(features, [4], Activation.Tanh, OutcomeKind.Real),

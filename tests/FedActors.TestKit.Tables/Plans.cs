@@ -19,10 +19,21 @@ public static class Plans
     private static readonly FurtherKeys Tuned =
         new(ServerLearningRate: 0.3, Momentum: 0.5, Beta1: 0.6, Beta2: 0.9, Tau: 0.01, ProximalMu: 0.2);
 
-    /// <summary>Runs only the rounds of training, for a job that leaves nothing open.</summary>
-    public static AnalysisFactory OnlyTraining { get; } = job => TrainingRounds.Alone(TrainKind.Bind(job));
+    /// <summary>Runs only the rounds of training, on unscaled inputs.</summary>
+    public static AnalysisFactory OnlyTraining { get; } = job => TrainingRounds.Alone(BindUnscaled(job));
 
-    /// <summary>A logistic regression of y on x0, x1 and so on. It leaves nothing open, and no hospital evaluates.
+    /// <summary>The job as if its first sums had found that its inputs need no scaling.</summary>
+    public static TrainingJob BindUnscaled(JobContext job)
+    {
+        var signed = TrainKind.Bind(job with { Start = JobStart.None, Terms = job.Terms with { Weights = null } });
+        if (signed.IsDecided || job.Start.Inherited.Contains("design", StringComparison.Ordinal))
+            return TrainKind.Bind(job);
+        var design = signed.Model.Design;
+        var unscaled = design.WithoutScaling();
+        return signed.With(design.Target.IsDecided ? unscaled with { Target = design.Target } : unscaled) with { Job = job };
+    }
+
+    /// <summary>A logistic regression of y on x0, x1 and so on. No hospital evaluates.
     /// </summary>
     public static SmallJob Small(
         int rounds = 3, int features = 4, long patients = 60, int minimum = 3, TimeSpan? deadline = null,
@@ -39,7 +50,8 @@ public static class Plans
             Attempts = attempts,
         };
         var inputs = Enumerable.Range(0, features).Select(i => $"x{i}").ToList();
-        var numbers = inputs.Select(input => new DeclaredColumn(input, ColumnType.Number));
+        // With noise, this range has the centre 0 and the scale 1.
+        var numbers = inputs.Select(name => new DeclaredColumn(name, ColumnType.Number) { Minimum = -1.5, Maximum = 1.5 });
         var settings = new JobSettings
         {
             Dataset = "small",
@@ -49,7 +61,7 @@ public static class Plans
         };
         var train = new TrainSettings
         {
-            Inputs = [.. inputs.Select(input => new InputSettings(input) { Centre = 0, Scale = 1 })],
+            Inputs = [.. inputs],
             Target = new TargetSettings { Column = "y" },
             Training =
                 SameSteps.Take(rounds, localSteps: 2, learningRate: 0.5, batchSize, l2: 1).As(algorithm, Tuned),

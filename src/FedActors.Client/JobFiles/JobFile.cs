@@ -107,7 +107,7 @@ public sealed class JobFile
     public AnalysisRun? CheckWithoutTable()
     {
         var job = Read();
-        var takesAll = NameInFaults(() => _catalog.FindShortForm(job))?.TakesAllColumns == true;
+        var takesAll = NameInFaults(() => _catalog.FindListed(job))?.TakesAllColumns == true;
         var needsTable = job.Dictionary.IsEmpty || takesAll && job.Dictionary.Any(entry => entry.IsPattern);
         if (!needsTable && TryCheck(job, _study?.NameHospitals() ?? []) is { } run)
             return run;

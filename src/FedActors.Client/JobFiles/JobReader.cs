@@ -96,8 +96,9 @@ internal sealed class JobReader(JobText text, AnalysisCatalog catalog, List<Faul
     {
         try
         {
-            var variables =
-                UsedVariables.List(job, catalog, [.. study?.Variables ?? [], .. Own.Finished?.Model.Variables ?? []]);
+            var tested = Own.Finished?.Model;
+            var variables = UsedVariables.List(job, catalog, [.. study?.Variables ?? [], .. tested?.Variables ?? []],
+                tested?.Facts?.Design.ListColumns() ?? []);
             return job with { Settings = job.Settings with { Variables = variables } };
         }
         // The job's analysis reports this fault.

@@ -23,9 +23,7 @@ internal sealed class OwnSettingsReader
     public OwnSettingsReader(SettingReader records)
     {
         _records = records;
-        var columns = new InputSection(records);
-        records.ByHand[typeof(ImmutableArray<InputSettings>)] = (job, key) => columns.ReadInputs(job, key);
-        records.ByHand[typeof(TargetSettings)] = (job, key) => columns.ReadTarget(job, key);
+        records.ByHand[typeof(TargetSettings)] = new TargetSection(records).ReadTarget;
         records.ByHand[typeof(ImmutableArray<Metric>)] = (evaluation, key) => ReadMetrics(evaluation.Section(key));
         records.ByHand[typeof(ImmutableArray<NamedContrast>)] = (job, key) => ReadContrasts(job.Section(key));
         records.Complete = (record, section) => record switch

@@ -188,6 +188,8 @@ internal sealed class SettingReader
         var setting = field.Setting!;
         var declared = field.Property.PropertyType;
         var type = Nullable.GetUnderlyingType(declared) ?? declared;
+        if (setting.MayBeSection && section.HasSection(key))
+            return ReadNames(section.Section(key));
         if (setting.Only.Length > 0)
             return ReadOneOf(section, key, setting);
         if (ListChoices(key) is [_, ..] choices)
@@ -197,6 +199,13 @@ internal sealed class SettingReader
         if (type.IsGenericType && type.GetGenericTypeDefinition() == typeof(ImmutableArray<>))
             return ReadList(section, key, type.GenericTypeArguments[0], setting);
         return ReadSingle(section, key, type, setting);
+    }
+
+    // Any key below a name is unknown.
+    private ImmutableArray<string> ReadNames(HoconReader names)
+    {
+        _sections.AddRange(names.Keys.Select(name => names.Section(name)));
+        return [.. names.Keys];
     }
 
     private static int ReadOneOf(HoconReader section, string key, SettingAttribute setting)

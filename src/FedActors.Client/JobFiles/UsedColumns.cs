@@ -16,8 +16,8 @@ public static class UsedColumns
     {
         var job = JobContext.Read(compiled);
         var used = List(compiled);
-        if (AnalysisCatalog.BuiltIn.FindShortForm(job) is { TakesAllColumns: true } wanted)
-            used = used.Where(column => study.Covers(column) || wanted.ListColumns().Contains(column));
+        if (AnalysisCatalog.BuiltIn.FindListed(job) is { TakesAllColumns: true } wanted)
+            used = used.Where(column => study.Covers(column) || wanted.Names.Contains(column));
         var mentioned = job.Settings.Variables.Select(variable => variable.Is).Append(job.Where)
             .SelectMany(ExpressionText.ListNames);
         var columns = used.Concat(mentioned).Distinct(StringComparer.OrdinalIgnoreCase);

@@ -14,12 +14,13 @@ namespace FedActors.Client.JobFiles;
 internal static partial class UsedVariables
 {
     /// <param name="inherited">Those of the study, and of the model that the job tests.</param>
+    /// <param name="tested">The columns of that model.</param>
     public static ImmutableArray<Definition> List(
-        JobContext job, AnalysisCatalog catalog, IEnumerable<Definition> inherited)
+        JobContext job, AnalysisCatalog catalog, IEnumerable<Definition> inherited, IEnumerable<string> tested)
     {
         var own = job.Settings.Variables.AddRange(ListUnnamed(job, catalog));
         var texts = ListTexts(job.Settings.Own).Append(job.Where).Concat(own.Select(variable => variable.Is));
-        var names = texts.SelectMany(text => ExpressionText.ListNames(text).Append(text))
+        var names = texts.SelectMany(text => ExpressionText.ListNames(text).Append(text)).Concat(tested)
             .ToHashSet(StringComparer.OrdinalIgnoreCase);
         var used = new List<Definition>();
 
@@ -36,7 +37,7 @@ internal static partial class UsedVariables
     private static IEnumerable<Definition> ListUnnamed(JobContext job, AnalysisCatalog catalog)
     {
         var dictionary = new DataDictionary(job.Dictionary);
-        var listed = catalog.FindShortForm(job)?.ListColumns() ?? [];
+        var listed = catalog.FindListed(job)?.Names ?? [];
         return listed.Where(name => Call().IsMatch(name) && dictionary.Find(name) is null)
             .Where(name => !job.Dictionary.IsEmpty || name.StartsWith("I(", StringComparison.Ordinal))
             .Select(name => new Definition(name, name));

@@ -4,15 +4,11 @@ using FedActors.Client.Results;
 using FedActors.Core.Dictionaries;
 using FedActors.Core.Results;
 using FedActors.Data.Drafting;
-using FedActors.Data.Queries;
-using FedActors.Learning.Export;
 using FedActors.Learning.Models;
 using FedActors.Protocol.Faults;
+using FedActors.Protocol.Numerics;
 using FedActors.Protocol.Studies;
-using FedActors.Statistics.Regression;
-using FedActors.Tables.Formulas;
 using FedActors.Tables.Inputs;
-using FedActors.Tables.Patients;
 
 namespace FedActors.Client.Notebooks;
 
@@ -37,7 +33,8 @@ public static class NotebookPatients
     }
 
     /// <summary>The column <c>response</c>, with one prediction for each row. A regression also gives <c>link</c>.
-    /// A model of classes or labels gives the probability of each, in a column such as <c>p:AML</c>.</summary>
+    /// A model of classes or labels gives the probability of each, in a column such as <c>p:AML</c>. A Cox model
+    /// gives the risk until each of its times, in a column such as <c>p:60</c>.</summary>
     /// <param name="request">Its folder holds a result.</param>
     /// <exception cref="FaultException">FA-4008: the result predicts nothing. Or the patients do not fit it.
     /// </exception>
@@ -50,24 +47,30 @@ public static class NotebookPatients
         if (!File.Exists(file))
             throw Refuse("The result's folder is gone.", folder, "Repeat the call that gave the result.");
         var result = JobResult.Parse(File.ReadAllBytes(file));
-        if (result.Predictor is { } predictor)
-            return Predict(predictor, KeptVariables.Of(result), frame, progress);
-        if (result.WeightsSha256 is null)
-            throw Refuse("This result predicts nothing for new patients.", folder,
-                "A training predicts. So does a gaussian, binomial, count or Cox regression that has converged and "
-                    + "shows all its coefficients. It has no random intercept, and only a Cox model may have "
-                    + "strata(hospital).");
-        var model = TrainedModel.Read(folder);
+        var model = ResultFolder.ReadModel(folder);
         if (model.Facts.Program is not null)
         {
             var numbers = await new ProgramPredictor(request, model, result.Hospitals).PredictAsync(cancel);
             return [.. ListColumns(model.Facts, numbers)];
         }
         var patients = new NewPatients(model, frame.ToSource(), [], readsTarget: false, cancel);
-        foreach (var note in patients.Notes)
+        // The notebook has shown the warnings of a regression. Of any Cox model, its users expect a relative hazard.
+        var isRegression = result.WeightsSha256 is null || model.Facts.Outcome == OutcomeKind.Survival;
+        foreach (var note in isRegression ? patients.Doubts : patients.Notes)
             progress.Note(note);
-        return [.. ListColumns(model.Facts, patients.Numbers)];
+        if (model.Facts.Outcome == OutcomeKind.Class)
+            return [.. ListColumns(model.Facts, patients.Numbers)];
+        var response = new NotebookColumn("response", patients.ListAnswers());
+        if (!isRegression)
+            return [response];
+        var link = model.PredictLink(patients.Table);
+        if (model.Facts.Outcome == OutcomeKind.Survival)
+            response = new NotebookColumn("response", [.. link.Select(object (score) => Math.Exp(score))]);
+        return [new("link", [.. link.Cast<object>()]), response, .. patients.Risks.Select(ToColumn)];
     }
+
+    private static NotebookColumn ToColumn(RisksUntil risks) =>
+        new($"p:{NumberText.Of(risks.Time)}", [.. risks.Risks.Cast<object>()]);
 
     private static IEnumerable<NotebookColumn> ListColumns(ModelFacts model, double[] numbers)
     {
@@ -78,24 +81,6 @@ public static class NotebookPatients
             var probabilities = numbers.Chunk(model.Classes.Length).Select(object (own) => own[k]);
             yield return new NotebookColumn($"p:{name}", [.. probabilities]);
         }
-    }
-
-    private static List<NotebookColumn> Predict(
-        LinearPredictor predictor, KeptVariables variables, DataFrame frame, ProgressLog progress)
-    {
-        var needed = predictor.ListNeeded(variables);
-        var table = frame.ToTable();
-        table = table with { Columns = table.Columns.RemoveAll(column => !IsRead(column.Name)) };
-        if (TableRules.FindMissing(needed.Entries.Select(column => column.Name), table) is { } missing)
-            throw new FaultException(missing with { Where = "the new patients", Fix = "Add it to the data frame." });
-
-        table = NewPatients.CheckWithoutRanges(table, needed, frame.ToSource());
-        foreach (var note in table.Notes)
-            progress.Note(note);
-        var (link, response) = predictor.Predict(table, variables);
-        return [new("link", [.. link.Cast<object>()]), new("response", [.. response.Cast<object>()])];
-
-        bool IsRead(string column) => needed.Find(column) is not null || EncodedColumns.IsMark(column);
     }
 
     private static object? ReadCell(string cell, DeclaredColumn? column)

@@ -30,7 +30,7 @@ internal sealed class ProgramPredictor(NotebookRequest request, TrainedModel mod
 {
     private const string LoadYourself = "Or load model.safetensors in your script.";
 
-    private TargetPlan Target => model.Form.Target;
+    private TargetPlan Target => model.Design.Target;
 
     /// <returns>As <see cref="TrainedModel.Predict"/>.</returns>
     /// <exception cref="FaultException">FA-4050: the job names no program, or that gives no predictions. Or the program
@@ -44,7 +44,7 @@ internal sealed class ProgramPredictor(NotebookRequest request, TrainedModel mod
             throw Refuse("Only its program can apply this model, and the job does not say how to start it.",
                 "Run the job with the key data.trainer.");
         var run = file.Check(AddDictionary(file.ReadWithVersion(program)), hospitals);
-        var job = TrainableModel.Find(run.Model)!.Adopt(model.Form).Weights;
+        var job = TrainableModel.Find(run.Model)!.Adopt(model.Design).Weights;
         var source = request.RequireFrame().ToSource();
         var patients = ReadPatients(run, job.WithheldColumns, source);
 
@@ -86,15 +86,16 @@ internal sealed class ProgramPredictor(NotebookRequest request, TrainedModel mod
     // A new patient may lie outside the range of the training, and need not pass the job's filter.
     private Records ReadPatients(AnalysisRun run, IEnumerable<string> withheld, PatientSource source)
     {
-        var inputs = model.Form.Inputs.Select(input => input.Column).ToList();
+        var inputs = model.Design.Inputs;
         var sources = model.Variables.ListSources(inputs).Entries.Select(column => column.Name);
         var listed = inputs.Concat(sources).ToHashSet(StringComparer.OrdinalIgnoreCase);
         var unread = Target.Columns.Concat(withheld).ToHashSet(StringComparer.OrdinalIgnoreCase);
         if (!listed.Contains(StudyPlan.HospitalColumn))
             unread.Add(StudyPlan.HospitalColumn);
+        var takesAll = model.Design.Listed.TakesAllColumns;
         var needed = new DataDictionary(JobColumns.ListUsed(run).Entries
             .Where(column => !unread.Contains(column.Name))
-            .Where(one => model.Form.TakesAllColumns || one.Type == ColumnType.File || listed.Contains(one.Name))
+            .Where(one => takesAll || one.Type == ColumnType.File || listed.Contains(one.Name))
             .Select(column => column with { Minimum = null, Maximum = null }));
 
         var table = source.Frame!.ToTable();

@@ -11,10 +11,15 @@ using FedActors.Protocol.Faults;
 using FedActors.Protocol.Numerics;
 using FedActors.Protocol.Studies;
 using FedActors.Statistics.Evaluation;
+using FedActors.Tables.Designs;
+using FedActors.Tables.Formulas;
 using FedActors.Tables.Inputs;
 using FedActors.Tables.Patients;
 
 namespace FedActors.Client.Results;
+
+/// <summary>The risk of each row until one time. NaN if the model has no answer.</summary>
+public sealed record RisksUntil(double Time, double[] Risks);
 
 /// <summary>A trained model, applied to a person's own table.</summary>
 public sealed class NewPatients
@@ -36,32 +41,37 @@ public sealed class NewPatients
         _model = model;
         _files = files;
         _cancel = cancel;
-        var inputs = model.Form.Inputs;
-        _needed = new(inputs.Select(input => input.Column), StringComparer.OrdinalIgnoreCase);
+        var inputs = model.Design.Columns;
+        _needed = new(inputs.Select(input => input.Name), StringComparer.OrdinalIgnoreCase);
         if (readsTarget)
-            _needed.UnionWith(model.Form.Target.Columns);
+            _needed.UnionWith(model.Design.Target.Columns);
 
-        var sources = model.Variables.ListSources(_needed);
+        // An expression needs its columns as they were declared. A plain input is read more leniently.
+        var computed = model.Design.FillsMissing
+            ? new KeptVariables(model.Design.Variables, inputs).ListSources(model.Design.Inputs).Entries
+            : inputs;
+        var ofTarget = model.Variables.ListSources(_needed).Entries;
+        var sources = new DataDictionary(computed.UnionBy(ofTarget, column => column.Name));
         _needed.UnionWith(sources.Entries.Select(column => column.Name));
 
         var table = Read(source);
         if (new EncoderCheck(table).FindFaults(model.Facts.Encoders, source).ToList() is [_, ..] foreign)
             throw new FaultException(foreign);
         // A column with F alone looks like false, and one with 1 alone like a number.
-        var categories = inputs.Where(input => input.Kind == ColumnKind.Category)
-            .Select(input => input.Column)
-            .Concat(sources.Entries.Where(column => column.Type == ColumnType.Category).Select(column => column.Name));
-        var misread = categories.Select(table.Find).OfType<Column>().Where(column => !column.IsText)
+        var categories = inputs.Concat(ofTarget).Where(one => one.Type == ColumnType.Category).Select(one => one.Name);
+        var misread = categories.Distinct().Select(table.Find).OfType<Column>().Where(column => !column.IsText)
             .Select(column => column.Name).ToList();
         if (misread.Count > 0 && AreRead("read_csv"))
             table = ReadWith($"types = {TableFiles.WriteAsText(misread)}");
-        if (inputs.Any(RegressionModel.IsScore))
+        if (TableRules.FindMissing(sources.Entries.Select(column => column.Name), table) is { } missing)
+            throw new FaultException(missing with { Where = "the new patients" });
+        if (!sources.Entries.IsEmpty)
             table = AddVariables(table, CheckWithoutRanges(table, sources, source));
-        else if (!sources.Entries.IsEmpty)
-            table = AddVariables(table, new DictionaryCheck(table, source).Apply(sources));
         Table = model.Known(table);
         Numbers = model.Predict(Table);
-        Notes = [.. model.Notes, .. table.Notes, .. ListAdvice(table), .. ListDoubts()];
+        Risks = model.Baseline is { } baseline ? SplitRisks(baseline, Numbers) : [];
+        Doubts = [.. table.Notes, .. ListDoubts()];
+        Notes = [.. model.Notes, .. ListAdvice(table), .. Doubts];
     }
 
     /// <summary>With values as the model knows them.</summary>
@@ -70,11 +80,24 @@ public sealed class NewPatients
     /// <summary>As <see cref="TrainedModel.Predict"/> gives them.</summary>
     public double[] Numbers { get; }
 
+    /// <summary>Empty unless a Cox model predicts risks.</summary>
+    public List<RisksUntil> Risks { get; }
+
     /// <summary>What the person should know, one sentence each.</summary>
     public ImmutableArray<string> Notes { get; }
 
-    /// <summary>For each row: the number, or the name of the class. Null if the model has no answer.</summary>
-    public object?[] ListAnswers() => ListAnswers(_model.Facts, Numbers);
+    /// <summary>Those of the <see cref="Notes"/> that concern single rows.</summary>
+    public ImmutableArray<string> Doubts { get; }
+
+    /// <summary>For each row: the number, or the name of the class. Null if the model has no answer.
+    /// Of several risks, this is the one until the last time.</summary>
+    public object?[] ListAnswers() => ListAnswers(_model.Facts, Risks is [.., var last] ? last.Risks : Numbers);
+
+    private static List<RisksUntil> SplitRisks(BaselineHazard baseline, IEnumerable<double> risks)
+    {
+        var rows = risks.Chunk(baseline.Times.Length).ToList();
+        return [.. baseline.Times.Select((time, k) => new RisksUntil(time, [.. rows.Select(row => row[k])]))];
+    }
 
     /// <summary>As <see cref="ListAnswers()"/>, for any <see cref="Numbers"/> of this model.</summary>
     internal static object?[] ListAnswers(ModelFacts model, double[] numbers)
@@ -82,10 +105,11 @@ public sealed class NewPatients
         if (model.Outcome != OutcomeKind.Class)
             return [.. numbers.Select(answer => double.IsNaN(answer) ? null : (object)answer)];
         var classes = model.Classes;
-        return [.. numbers.Chunk(classes.Length).Select(own => classes[Predictions.FindMostProbable(own)])];
+        return [.. numbers.Chunk(classes.Length)
+            .Select(own => own.Any(double.IsNaN) ? null : classes[Predictions.FindMostProbable(own)])];
     }
 
-    /// <summary>Repeats the person's table with one more column.</summary>
+    /// <summary>Repeats the person's table with one more column. Several times add a column for each.</summary>
     public void WriteCsv(TextWriter writer) => WriteCsv(writer, ReadAsWritten());
 
     /// <summary>As <see cref="WriteCsv(TextWriter)"/>. The file may be the table's own.</summary>
@@ -97,10 +121,10 @@ public sealed class NewPatients
         WriteCsv(file, table);
     }
 
-    /// <summary>Checks the columns of a regression. A formula holds beyond the range of its patients, although nothing
+    /// <summary>Checks the columns of expressions. A formula holds beyond the range of its patients, although nothing
     /// has tested it there. So such values only give one of the table's notes.</summary>
     /// <exception cref="FaultException">A value breaks another part of its declaration.</exception>
-    internal static Table CheckWithoutRanges(Table table, DataDictionary needed, PatientSource source)
+    private static Table CheckWithoutRanges(Table table, DataDictionary needed, PatientSource source)
     {
         var unbounded = new DataDictionary(needed.Entries.Select(one => one with { Minimum = null, Maximum = null }));
         table = new DictionaryCheck(table, source).Apply(unbounded);
@@ -128,24 +152,27 @@ public sealed class NewPatients
     private void WriteCsv(TextWriter writer, Table table)
     {
         using var csv = CsvWriter.Create(writer, new CsvWriterOptions { NewLine = "\n" }, leaveOpen: true);
-        var answers = ListAnswers();
+        var added = new OrderedDictionary<string, object?[]>(StringComparer.OrdinalIgnoreCase);
+        foreach (var (time, risks) in Risks.Count > 1 ? Risks : [])
+            added[$"risk_{NumberText.Of(time)}"] = ListAnswers(_model.Facts, risks);
+        added[AnswerColumn] = ListAnswers();
         // The table can be the result of an earlier prediction.
-        var columns = table.Columns.RemoveAll(one => one.Name.Equals(AnswerColumn, StringComparison.OrdinalIgnoreCase));
-        csv.WriteRecord(columns.Select(column => column.Name).Append(AnswerColumn).ToArray());
+        var columns = table.Columns.RemoveAll(one => added.ContainsKey(one.Name));
+        csv.WriteRecord(columns.Select(column => column.Name).Concat(added.Keys).ToArray());
         for (var row = 0; row < table.Rows; row++)
         {
-            var answer = Convert.ToString(answers[row], CultureInfo.InvariantCulture)!;
-            csv.WriteRecord(columns.Select(column => column.Text(row) ?? "").Append(answer).ToArray());
+            var answers = added.Values.Select(own => Convert.ToString(own[row], CultureInfo.InvariantCulture)!);
+            csv.WriteRecord(columns.Select(column => column.Text(row) ?? "").Concat(answers).ToArray());
         }
     }
 
     private IEnumerable<string> ListAdvice(Table table)
     {
-        var form = _model.Form;
+        var design = _model.Design;
         if (_model.Baseline is { } baseline)
-            yield return $"A prediction is the risk of the event until '{form.Target.Time}' is "
-                + $"{NumberText.Of(baseline.Horizon)}.";
-        foreach (var column in form.Inputs.Select(input => table.Find(input.Column)).OfType<Column>())
+            yield return $"A prediction is the risk of the event until '{design.Target.Time}' is "
+                + $"{NumberText.Of(baseline.Times.Max())}.";
+        foreach (var column in design.Columns.Select(input => table.Find(input.Name)).OfType<Column>())
         {
             if (ColumnChecks.PointsAdvice(column, table) is { } advice)
                 yield return $"'{column.Name}': {advice}";
@@ -154,18 +181,8 @@ public sealed class NewPatients
 
     private IEnumerable<string> ListDoubts()
     {
-        var form = _model.Form;
         int[] rows = [.. Enumerable.Range(0, Table.Rows)];
-        var records = new Records(Table, rows, rows);
-        return
-        [
-            .. ColumnChecks.WordsAmongNumbers(form, records),
-            .. ColumnChecks.OutOfRange(form, Table),
-            .. ColumnChecks.FarFromModel(form, records),
-            .. ColumnChecks.RowsThatTrainingDrops(form, Table),
-            .. ColumnChecks.UnusualCells(form, records),
-            .. ColumnChecks.UnknownWords(form, records),
-        ];
+        return new InputNotes(_model.Design, new Records(Table, rows, rows)).ListForNewPatients();
     }
 
     // Reads the table again as text, so that the output repeats each value unchanged.

@@ -5,6 +5,7 @@ using FedActors.Client.Faults;
 using FedActors.Core.Results;
 using FedActors.Core.VectorCodes;
 using FedActors.Learning.Export;
+using FedActors.Learning.Training;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Studies;
 using FedActors.Reports;
@@ -15,6 +16,7 @@ using FedActors.Reports.Papers;
 using FedActors.Reports.Sections;
 using FedActors.Statistics.Describe;
 using FedActors.Statistics.Evaluation;
+using FedActors.Statistics.Regression;
 using FedActors.Tables.Patients;
 
 namespace FedActors.Client.Results;
@@ -39,14 +41,17 @@ public sealed class ResultFolder(string path)
 
     /// <summary>Reads the model of a training, of an adaptation or of a regression.</summary>
     /// <param name="path">A folder, or its <c>model.json</c>.</param>
-    /// <exception cref="FaultException">FA-4008: there is no such model. FA-3007: the result is damaged.</exception>
+    /// <exception cref="FaultException">FA-4008: there is no such model.</exception>
     public static TrainedModel ReadModel(string path)
     {
         var folder = new ResultFolder(path);
         if (File.Exists(folder.Locate("model.json")) || !File.Exists(folder.Locate("result.json")))
             return TrainedModel.Read(path);
-        var result = folder.Read("result.json", text => JobResult.Parse(Encoding.UTF8.GetBytes(text)));
-        return result.WeightsSha256 is null ? RegressionModel.Read(result, path) : TrainedModel.Read(path);
+        throw new FaultException(new Fault(JobFaults.NoModelToStartFrom,
+            "This result predicts nothing for new patients.", path,
+            "A training predicts. So does a gaussian, binomial, multinomial, count or Cox regression that has "
+                + "converged and shows all its coefficients. It has no random intercept, and only a Cox model may "
+                + "have strata(hospital)."));
     }
 
     /// <summary>Writes the trained model and its rounds. This happens before the comparison.</summary>
@@ -68,7 +73,8 @@ public sealed class ResultFolder(string path)
             Write("model.onnx", OnnxFile.Of(model));
     }
 
-    /// <summary>Writes <c>result.json</c>, each of its tables as CSV, and each of its figures as SVG.</summary>
+    /// <summary>Writes <c>result.json</c>, its tables as CSV, its figures as SVG, and the model of a regression.
+    /// </summary>
     /// <exception cref="FaultException">FA-3001: a file could not be written. FA-3003: a table would replace a file
     /// that is not from a result.</exception>
     public void WriteResult(JobResult result)
@@ -89,6 +95,8 @@ public sealed class ResultFolder(string path)
             Write(name, Encoding.UTF8.GetBytes(CsvTables.Write(table)));
         foreach (var figure in Figures.List(result))
             Write(NameFile(figure), Encoding.UTF8.GetBytes(Pages.Render(figure)));
+        if (RegressionModel.Find(result) is { } model)
+            WriteModel(model);
     }
 
     /// <summary>Writes all files of a federation's result. They follow from the arguments alone, so the
@@ -255,7 +263,7 @@ public sealed class ResultFolder(string path)
             var result = JobResult.Parse(File.ReadAllBytes(Locate("result.json")));
             var files = CsvTables.List(result).Where(Holds).Select(CsvTables.NameFile).ToList();
             files.AddRange(Figures.List(result).Select(NameFile));
-            if (withModel && result.WeightsSha256 is not null)
+            if (withModel && (result.WeightsSha256 is not null || result.Predictor is not null))
                 files.AddRange(ModelFiles);
             return files;
         }

@@ -13,13 +13,13 @@ using FedActors.Data.Queries;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Numerics;
 using FedActors.Protocol.Studies;
-using FedActors.Tables.Inputs;
+using FedActors.Tables.Designs;
 using FedActors.Tables.Patients;
 
 namespace FedActors.Data.Programs;
 
 /// <summary>Makes up a table with the columns of a job. No value comes from a patient.</summary>
-internal sealed class MadeUpPatients(TrainerProgram program, DataDictionary dictionary, ShortForm form)
+internal sealed class MadeUpPatients(TrainerProgram program, DataDictionary dictionary, ModelDesign design)
 {
     /// <summary>The first patients have one row, and every value. Patient <c>Plain + k</c> differs from patient
     /// <c>k</c> only in her outcome.</summary>
@@ -107,8 +107,7 @@ internal sealed class MadeUpPatients(TrainerProgram program, DataDictionary dict
     {
         var declared = dictionary.Find(name)!;
         var type = declared.Type;
-        var isTarget = form.Target.Columns.Contains(name, StringComparer.OrdinalIgnoreCase);
-        var isNeeded = form.Needed.Contains(name, StringComparer.OrdinalIgnoreCase);
+        var isTarget = design.Target.Columns.Contains(name, StringComparer.OrdinalIgnoreCase);
         if (type is ColumnType.Number or ColumnType.Boolean)
             return new Column(name, Array.ConvertAll(rows, Draw)) { Declared = type };
         if (type != ColumnType.File)
@@ -120,7 +119,7 @@ internal sealed class MadeUpPatients(TrainerProgram program, DataDictionary dict
             Declared = type,
         };
 
-        bool IsGap(Row row) => !isNeeded && DrawGap(number, row);
+        bool IsGap(Row row) => !isTarget && DrawGap(number, row);
 
         int ChooseWord(Row row) => IsGap(row) ? -1 : Choose(row, declared.Values.Length);
 

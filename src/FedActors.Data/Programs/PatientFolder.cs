@@ -16,8 +16,8 @@ using FedActors.Learning.Models;
 using FedActors.Learning.Trainers;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
+using FedActors.Tables.Designs;
 using FedActors.Tables.Faults;
-using FedActors.Tables.Groups;
 using FedActors.Tables.Patients;
 
 namespace FedActors.Data.Programs;
@@ -220,10 +220,10 @@ public sealed class PatientFolder
     /// <exception cref="FaultException">FA-4010: the query does not return the target.</exception>
     public PatientFolder Of(ModelFacts model, bool isPrivate)
     {
-        var form = model.Form;
-        if (TableRules.FindMismatch(form, _train.Table, isPrivate) is { } misfit)
+        var design = model.Design;
+        if (TableRules.FindMissing(design.ListColumns(), _train.Table) is { } misfit)
             throw new FaultException(misfit);
-        return Change(records => records.Usable(form));
+        return Change(records => records.Usable(design));
     }
 
     private PatientFolder Change(Func<Records, Records> change) =>
@@ -238,7 +238,7 @@ public sealed class PatientFolder
 
     /// <inheritdoc cref="ColumnChecks.WithoutTarget"/>
     internal string? WithoutTarget(ModelFacts model) =>
-        ColumnChecks.WithoutTarget(model.Form.Target, _train.Table, MayQuote);
+        ColumnChecks.WithoutTarget(model.Design.Target, _train.Table, MayQuote);
 
     /// <summary>The patients of a task that trains or validates. The validation patients are its held-out rows.
     /// </summary>
@@ -378,7 +378,7 @@ public sealed class PatientFolder
                 ? end
                 : null;
         }
-        catch (IOException)                                         // the file is gone, or its links form a circle
+        catch (IOException)                                         // the file is gone, or its links design a circle
         {
             return null;
         }

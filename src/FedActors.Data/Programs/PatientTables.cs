@@ -28,7 +28,7 @@ internal sealed class PatientTables(string folder)
     public WrittenTable Write(ProgramTask task, PatientFolder patients)
     {
         var name = task.Kind == TaskKind.Training ? ProgramProcess.Data : ProgramProcess.TestData;
-        var outcomes = task.Job.Model.Form.Target.Columns;
+        var outcomes = task.Job.Model.Design.Target.Columns;
         var chosen = task.Kind == TaskKind.Control ? patients.Shuffle(outcomes) : patients;
         var content = chosen.WriteTo(Path.Combine(folder, name));
         var owner = File.ReadAllText(OwnerFile);

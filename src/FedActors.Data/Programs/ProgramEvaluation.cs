@@ -9,7 +9,7 @@ using System.Runtime.InteropServices;
 using FedActors.Core.VectorCodes;
 using FedActors.Learning.Export;
 using FedActors.Statistics.Evaluation;
-using FedActors.Tables.Groups;
+using FedActors.Tables.Designs;
 using FedActors.Tables.Inputs;
 using FedActors.Tables.Patients;
 
@@ -24,7 +24,7 @@ internal sealed class ProgramEvaluation(ProgramJob job, Records heldOut)
     // A program may read the target in binary32.
     private const double OutcomeSlack = 1e-4;
 
-    private readonly TargetPlan _target = job.Model.Form.Target;
+    private readonly TargetPlan _target = job.Model.Design.Target;
     private readonly int _rows = heldOut.Rows.Length;
     private readonly int _outputs = Math.Max(1, job.Model.Classes.Length);
 

@@ -199,7 +199,7 @@ public sealed class ProgramTrainer : IPatientGradients
 
     private async Task<Fault?> TestWithMadeUpPatientsAsync(ReadOnlyMemory<double> weights, CancellationToken stop)
     {
-        var madeUp = new MadeUpPatients(Choice.Program, new DataDictionary(Job.Dictionary), Job.Model.Form);
+        var madeUp = new MadeUpPatients(Choice.Program, new DataDictionary(Job.Dictionary), Job.Model.Design);
         var columns = _all.Training.Table.Columns.Select(column => column.Name);
         var check = new IndependenceCheck(Tasks, Job, Choice.Faults, madeUp.Create(columns));
         var fault = await check.RunAsync(weights, stop);

@@ -73,9 +73,9 @@ internal sealed class StartWeights(long nominalPatients, SessionCall call)
         var asSigned = Open(JobStart.None, checksHospitals: false);
         if (asSigned.Heir!.Inherit(earlier.Result) is not { } inherited)
             throw Refuse(new Fault(JobFaults.NoModelToStartFrom,
-                $"Job '{Terms.EarlierJob}' has no model, or one with other layers, other inputs or another scaling.",
+                $"Job '{Terms.EarlierJob}' has no model, or one with other layers or other inputs.",
                 "job.start-from",
-                "Both jobs need the same model, target and inputs, with the same centres and scales."));
+                "Both jobs need the same model, target and inputs."));
         var run = Open(new JobStart(asSigned.Model is null ? null : earlier.Parameters, inherited, nominalPatients));
         return Load(run) ?? Begin(run, run.Model?.ReadParameters(earlier.ReadWeights(call)) ?? GlobalModel.None);
     }

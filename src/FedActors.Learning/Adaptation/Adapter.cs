@@ -1,8 +1,10 @@
+using FedActors.Core.Results;
 using FedActors.Core.VectorCodes;
 using FedActors.Learning.Export;
 using FedActors.Learning.Models;
 using FedActors.Protocol.Faults;
 using FedActors.Statistics.Evaluation;
+using FedActors.Statistics.Regression;
 using FedActors.Tables.Inputs;
 using FedActors.Tables.Patients;
 
@@ -32,10 +34,9 @@ public sealed class Adapter
         _model = model;
         _patients = patients;
         _head = new ModelHead(model);
-        _features = _head.Tabulate(patients.Tabulate(model.Form));
-        var ownForm = model.Form with { Inputs = model.Form.Inputs.RemoveAll(RegressionModel.IsScore) };
-        _ownPlan = ModelHead.PlanRegression(ownForm) with { Encoders = model.Model.Encoders };
-        _ownInputs = patients.Tabulate(ownForm);
+        _ownInputs = patients.Tabulate(model.Design);
+        _features = _head.Tabulate(_ownInputs);
+        _ownPlan = ModelPlan.PlanRegression(model.Design) with { Encoders = model.Model.Encoders };
     }
 
     private Outcomes Truth => _features.Outcomes;
@@ -49,12 +50,15 @@ public sealed class Adapter
     /// </exception>
     public static AdaptedModel Adapt(TrainedModel model, Table table)
     {
-        var patients = new OwnPatients(model.Form, table);
+        if (model.Design.Target.HasLogLink)
+            throw new FaultException(new Fault(JobFaults.NoModelToStartFrom, "A model of counts cannot be adapted.",
+                model.Job, "Name a training, or a gaussian, binomial, multinomial or Cox regression."));
+        var patients = new OwnPatients(model.Design, table);
         if (patients.Count < FewestPatients)
             throw Refuse($"Only {patients.Count} patients have the outcome and all inputs that the model needs.");
         var adapter = new Adapter(model, patients);
         if (adapter.HasOneOutcome())
-            throw Refuse($"All patients have the same value in '{model.Form.Target.Name}'.");
+            throw Refuse($"All patients have the same value in '{model.Design.Target.Name}'.");
         return adapter.Run();
     }
 
@@ -141,7 +145,7 @@ public sealed class Adapter
     // A threshold that followed the federation's share of positives now follows the hospital's. Any other one stays.
     private double ChooseThreshold()
     {
-        if (_model.Threshold is { } chosen && chosen != _model.Form.Target.Share)
+        if (_model.Threshold is { } chosen && chosen != _model.Design.Target.Share)
             return chosen;
         return Metric.ChooseThreshold(ShareOfPositives);
     }
@@ -149,6 +153,7 @@ public sealed class Adapter
     private TrainedModel Finish(string name, ModelPlan plan, double[] parameters)
     {
         var weights = GlobalModel.Of(parameters, element: plan.Element);
+        plan = plan with { Baseline = EstimateBaseline(plan, parameters) };
         return _model with
         {
             Job = $"{_model.Job}-{name}-without-noise",
@@ -156,19 +161,20 @@ public sealed class Adapter
             Weights = weights,
             Sha256 = $"{ModelHash.Of(plan, weights.Hash)}",
             Threshold = Truth.Kind == OutcomeKind.Binary ? ChooseThreshold() : null,
-            Baseline = Truth.Kind == OutcomeKind.Survival ? EstimateBaseline(plan, parameters) : null,
-            WantedHorizon = _model.Baseline?.Horizon,
             Warning = AdaptationSummary.HoldsPatients,
         };
     }
 
     // The model stays at the hospital, so its baseline hides no small count.
-    private Baseline EstimateBaseline(ModelPlan plan, double[] weights)
+    private BaselineHazard? EstimateBaseline(ModelPlan plan, double[] weights)
     {
-        var question = new BaselineQuestion(plan.Form, [.. weights]) { Wanted = _model.Baseline?.Horizon };
-        var sums = new double[question.Length];
-        question.Count(_patients.Tabulate(plan.Form), sums);
-        return question.Read(sums);
+        if (_model.Baseline is not { Times: var times })
+            return null;
+        var rows = _patients.Tabulate(plan.Design);
+        double[] scores = [.. Enumerable.Range(0, rows.Rows).Select(row => rows.Score(row, weights))];
+        var centre = scores.Average();
+        return BaselineSums.Compute(rows, Array.ConvertAll(scores, score => score - centre), times, isBreslow: false)
+            .Estimate(times, centre, new SmallCounts(1));
     }
 
     private IEnumerable<string> ListNotes()
@@ -183,15 +189,15 @@ public sealed class Adapter
                 yield return $"Patients with {name}: only {count}. So the comparison and the recommendation are "
                     + "largely chance, and the fitted risks are uncertain. Add patients.";
         }
-        if (Truth.Kind == OutcomeKind.Survival)
+        if (_model.Baseline is not null)
             yield return "The comparison judges how the models rank patients, not their absolute risks. The adapted "
-                + "and the own model have this hospital's baseline hazard.";
+                + "and the own model have this hospital's baseline hazard, at the times that its follow-up reaches.";
         yield return "If the federated model has learnt from these patients, it and the adapted model look too good.";
     }
 
     private IEnumerable<(int Label, string Name)> NameOutcomes()
     {
-        var target = _model.Form.Target;
+        var target = _model.Design.Target;
         return Truth.Kind switch
         {
             OutcomeKind.Binary => [(1, $"'{target.Name}'"), (0, $"no '{target.Name}'")],

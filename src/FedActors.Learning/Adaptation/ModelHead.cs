@@ -1,8 +1,6 @@
 using System.Numerics.Tensors;
 using FedActors.Learning.Export;
 using FedActors.Learning.Models;
-using FedActors.Protocol.Faults;
-using FedActors.Tables.Inputs;
 using FedActors.Tables.Patients;
 
 namespace FedActors.Learning.Adaptation;
@@ -20,7 +18,7 @@ internal sealed class ModelHead
         _model = model.Model;
         _parameters = [.. model.Parameters];
         var features = IsLayer ? LastLayer.Shape[0] : _model.Features.Length;
-        Plan = PlanRegression(_model.Form) with { Features = [.. Enumerable.Repeat("feature", features)] };
+        Plan = ModelPlan.PlanRegression(_model.Design) with { Features = [.. Enumerable.Repeat("feature", features)] };
     }
 
     /// <summary>The head as a regression on the features of <see cref="Tabulate"/>.</summary>
@@ -32,10 +30,6 @@ internal sealed class ModelHead
     private bool IsLayer => _model.Kind == ModelKind.Mlp;
 
     private ModelTensor LastLayer => _model.Layout.Tensors[^2];
-
-    /// <summary>The built-in regression of these inputs and this target.</summary>
-    public static ModelPlan PlanRegression(ShortForm form) =>
-        new ModelPlan(EnumText.Parse<ModelKind>(ModelFacts.NameRegression(form.Target.Kind!.Value)), []).With(form);
 
     /// <summary>The features that the head reads: the inputs, or the last hidden neurons.</summary>
     public PatientTable Tabulate(PatientTable inputs)

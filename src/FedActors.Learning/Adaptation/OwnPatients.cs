@@ -1,6 +1,6 @@
 using System.Globalization;
 using FedActors.Protocol.Faults;
-using FedActors.Tables.Groups;
+using FedActors.Tables.Designs;
 using FedActors.Tables.Inputs;
 using FedActors.Tables.Patients;
 
@@ -15,9 +15,9 @@ internal sealed class OwnPatients
     private readonly Records _records;
 
     /// <exception cref="FaultException">The table lacks the target, or a row does not say whose it is.</exception>
-    public OwnPatients(ShortForm form, Table table)
+    public OwnPatients(ModelDesign design, Table table)
     {
-        if (TableRules.FindMissing(form.Target.Columns, table) is { } missing)
+        if (TableRules.FindMissing(design.Target.Columns, table) is { } missing)
             throw new FaultException(missing with
             {
                 Where = Where,
@@ -27,7 +27,7 @@ internal sealed class OwnPatients
         int[] patientOf = [.. Enumerable.Range(0, table.Rows).Select(row => roles.PatientColumn?.Code(row) ?? row)];
         int[] rows = [.. Enumerable.Range(0, table.Rows).OrderBy(row => patientOf[row])];
         var leftOut = new SortedDictionary<string, int>(StringComparer.Ordinal);
-        _records = Records.Of(ReadAnswers(form.Target, table), rows, patientOf).Usable(form, leftOut);
+        _records = Records.Of(ReadAnswers(design.Target, table), rows, patientOf).Usable(design, leftOut);
 
         Notes = [.. leftOut.Select(reason => $"Patients who are left out, with {reason.Key}: {reason.Value:#,0}.")];
         if (roles.PatientColumn is null)
@@ -48,7 +48,7 @@ internal sealed class OwnPatients
     public List<string> Notes { get; }
 
     /// <exception cref="FaultException">FA-2004, FA-2005: a value of the target cannot be used.</exception>
-    public PatientTable Tabulate(ShortForm form) => form.Tabulate(_records, Where);
+    public PatientTable Tabulate(ModelDesign design) => design.Tabulate(_records, Where);
 
     // An outcome of yes or no may be written in words.
     private static Table ReadAnswers(TargetPlan target, Table table)

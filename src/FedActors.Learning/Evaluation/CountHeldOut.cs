@@ -3,7 +3,7 @@ using FedActors.Core.Results;
 using FedActors.Core.Steps;
 using FedActors.Learning.Trainers;
 using FedActors.Statistics.Evaluation;
-using FedActors.Tables.Groups;
+using FedActors.Tables.Designs;
 using FedActors.Tables.Inputs;
 using FedActors.Tables.Patients;
 using FedActors.Tables.Questions;
@@ -47,19 +47,19 @@ public sealed class CountHeldOut(TrainingJob job) : IAnalysis
     private ValueTask<IPatientVectors> Split(JobPatients patients, CancellationToken stop)
     {
         var canTest = patients.Trainer is not IPatientGradients { CanPredict: false };
-        var rows = canTest ? patients.Test.Usable(job.Model.Form, onlyLearnable: true).FirstRows : [];
+        var rows = canTest ? patients.Test.Usable(job.Model.Design, onlyLearnable: true).FirstRows : [];
         var findOutcome = BindOutcome(patients);
         return new(new PatientVectors(rows.Length, (patient, counts) => counts[findOutcome(rows[patient])] = 1));
     }
 
     private Func<int, int> BindOutcome(JobPatients patients)
     {
-        var target = job.Model.Form.Target;
+        var target = job.Model.Design.Target;
         if (Outcomes == 1 || patients.Test.Table.Find(target.Column) is not { } column)
             return _ => 0;
         if (job.Model.Outcome == OutcomeKind.Binary)
             return row => column.Number(row) == 1 ? 1 : 0;
-        var classes = target.AsInput().ReadLevels(column);
+        var classes = column.ReadLevels(target.Classes);
         return row => (int)classes.ReadRow(row);
     }
 }

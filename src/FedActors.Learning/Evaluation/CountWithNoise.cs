@@ -2,8 +2,7 @@ using FedActors.Core.Privacy;
 using FedActors.Core.Results;
 using FedActors.Core.Steps;
 using FedActors.Learning.Trainers;
-using FedActors.Tables.Groups;
-using FedActors.Tables.Patients;
+using FedActors.Tables.Designs;
 using FedActors.Tables.Questions;
 
 namespace FedActors.Learning.Evaluation;
@@ -70,10 +69,9 @@ public sealed class CountWithNoise(TrainingJob job) : IAnalysis
     {
         if (!CountsMissing)
             return _ => false;
-        var form = job.Model.Form;
-        var rows = patients.Train.Usable(form, onlyLearnable: true).FirstRows;
-        var filled = form.Inputs.Where(input => input.IsFilled)
-            .Select(input => (Input: input, Column: patients.Train.Table.Find(input.Column)!)).ToList();
-        return patient => filled.Exists(one => one.Input.IsMissing(one.Column, rows[patient]));
+        var design = job.Model.Design;
+        var rows = patients.Train.Usable(design, onlyLearnable: true).FirstRows;
+        var filled = design.Matrix.Filled.ConvertAll(input => input.Value.Bind(patients.Train.Table));
+        return patient => filled.Exists(read => double.IsNaN(read(rows[patient])));
     }
 }

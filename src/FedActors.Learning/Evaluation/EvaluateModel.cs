@@ -1,9 +1,8 @@
 using FedActors.Core.Results;
 using FedActors.Core.Steps;
-using FedActors.Learning.Models;
 using FedActors.Learning.Trainers;
 using FedActors.Statistics.Evaluation;
-using FedActors.Tables.Faults;
+using FedActors.Statistics.Regression;
 using FedActors.Tables.Groups;
 
 namespace FedActors.Learning.Evaluation;
@@ -51,16 +50,13 @@ internal sealed class EvaluateModel(TrainingJob asSigned, Func<State, TrainingJo
     /// <inheritdoc cref="FindObstacle(TrainingJob)"/>
     public static string? FindObstacle(TrainingJob job, State state)
     {
-        if (state.Find<AllowedGroups>() is not { HasSmallTest: true })
+        if (state.Find<PreparedInputs>() is not { HasSmallTest: true })
             return FindObstacle(job);
         return $"They have fewer than {job.Job.MinimumCount} test patients. Hold out more patients, or none.";
     }
 
-    private JobResult WarnOfModel(State state, JobResult result)
+    private static JobResult WarnOfModel(State state, JobResult result)
     {
-        var horizon = jobIn(state).Evaluation.Horizon;
-        if (state.Find<Baseline>() is { } baseline && horizon > baseline.Horizon)
-            result = result.Warn(AnalysisFaults.ModelDoubtful, baseline.ExplainShorterHorizon(horizon.Value));
         if (result.Metrics is not { } metrics)
             return result;
         return MetricWarnings.WarnOfBias(result, metrics, state.Find<EvaluationSums>()!.Patients);
@@ -89,6 +85,7 @@ internal sealed class EvaluateModel(TrainingJob asSigned, Func<State, TrainingJo
         {
             Outcome = cohort.Outcome,
             Threshold = cohort.Threshold,
+            Baseline = state.Find<BaselineSums>()?.Estimate(job.Times, 0, new SmallCounts(job.Job.MinimumCount)),
         };
         return new EvaluatedModel(FinalPredictions.CreatePredictor(job, state.Weights, isHeldOut), goal)
         {

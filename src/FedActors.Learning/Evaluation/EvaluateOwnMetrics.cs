@@ -5,8 +5,8 @@ using FedActors.Core.VectorCodes;
 using FedActors.Learning.Trainers;
 using FedActors.Protocol.Numerics;
 using FedActors.Statistics.Evaluation;
+using FedActors.Tables.Designs;
 using FedActors.Tables.Faults;
-using FedActors.Tables.Groups;
 using FedActors.Tables.Questions;
 
 namespace FedActors.Learning.Evaluation;
@@ -89,7 +89,7 @@ public sealed class EvaluateOwnMetrics(TrainingJob asSigned, Func<State, Trainin
         public async ValueTask AnswerAsync(JobPatients patients, Memory<double> answer, CancellationToken stop)
         {
             // A job that only tests a finished model holds nobody out, and tests everybody.
-            if ((Job.OnlyEvaluates ? patients.Train : patients.Test).Usable(Job.Model.Form).Count == 0)
+            if ((Job.OnlyEvaluates ? patients.Train : patients.Test).Usable(Job.Model.Design).Count == 0)
                 return;
             var predictions = await FinalPredictions.GetAsync(patients, Job, Weights, stop);
             answer.Span[Length - 1] = predictions is null ? 1 : 0;

@@ -5,6 +5,7 @@ using FedActors.Learning.Trainers;
 using FedActors.Statistics.Evaluation;
 using FedActors.Statistics.NoisySums;
 using FedActors.Statistics.Numerics;
+using FedActors.Tables.Designs;
 using FedActors.Tables.Faults;
 using FedActors.Tables.Groups;
 using FedActors.Tables.Inputs;
@@ -116,7 +117,7 @@ public sealed class EvaluateWithNoise(TrainingJob job)
     {
         var predict = FinalPredictions.CreatePredictor(Fills.Complete(job, state), state.Weights, usesHeldOut: true);
         // Without held-out patients, a trainer would predict its training patients.
-        var hasAny = patients.Test.Usable(job.Model.Form, onlyLearnable: true).Count > 0;
+        var hasAny = patients.Test.Usable(job.Model.Design, onlyLearnable: true).Count > 0;
         return test.Split(hasAny ? await predict(patients, stop) : null, patients.Test.Table).AverageByPatient();
     }
 

@@ -5,7 +5,7 @@ using FedActors.Learning.Trainers;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Statistics.Evaluation;
-using FedActors.Tables.Groups;
+using FedActors.Tables.Designs;
 using FedActors.Tables.Patients;
 using FedActors.Tables.Questions;
 
@@ -24,7 +24,7 @@ internal static class FinalPredictions
             var tested = usesHeldOut ? patients.Test : patients.Train;
             // With noise, a model that cannot predict must fail whether or not the job selects anybody.
             var maySkip = usesHeldOut || !job.HasNoise;
-            if (maySkip && tested.Usable(job.Model.Form).Count == 0)
+            if (maySkip && tested.Usable(job.Model.Design).Count == 0)
                 return new ValueTask<Predictions?>(new Predictions(default, Outcomes.None(0)));
             return GetAsync(patients, job, weights, stop);
         };
@@ -50,8 +50,8 @@ internal static class FinalPredictions
     // The same rows as a TabularTrainer predicts. In a simulation, it has only their numbers.
     private static Records ListTested(JobPatients patients, TrainingJob job)
     {
-        var heldOut = patients.Test.Usable(job.Model.Form, onlyLearnable: true);
-        return heldOut.Count > 0 ? heldOut : patients.Train.Usable(job.Model.Form, onlyLearnable: true);
+        var heldOut = patients.Test.Usable(job.Model.Design, onlyLearnable: true);
+        return heldOut.Count > 0 ? heldOut : patients.Train.Usable(job.Model.Design, onlyLearnable: true);
     }
 
     private static async ValueTask<Predictions?> PredictAsync(

@@ -1,8 +1,9 @@
 using FedActors.Core.Steps;
 using FedActors.Learning.Trainers;
+using FedActors.Protocol.Studies;
 using FedActors.Statistics.Describe;
 using FedActors.Statistics.Evaluation;
-using FedActors.Tables.Groups;
+using FedActors.Tables.Designs;
 using FedActors.Tables.Inputs;
 using FedActors.Tables.Patients;
 using FedActors.Tables.Questions;
@@ -19,17 +20,16 @@ internal sealed class PatientTableQuestion : ITableQuestion
 
     private const int FilledAt = 4;
 
-    private readonly ShortForm _form;
+    private readonly ModelDesign _design;
     private readonly bool _isOfProgram;
 
-    /// <inheritdoc cref="FilledValues(TrainingJob, TrainingJob)"/>
-    public PatientTableQuestion(TrainingJob job, TrainingJob decided)
+    public PatientTableQuestion(TrainingJob decided)
     {
-        _form = decided.Model.Form;
+        _design = decided.Model.Design;
         _isOfProgram = decided.Model.IsProgram;
         HasEvents = decided.Model.Outcome is OutcomeKind.Binary or OutcomeKind.Survival;
         Table = new TableCounts(ListColumns(), by: null);
-        Filled = new FilledValues(job, decided);
+        Filled = new FilledValues(decided.Model);
     }
 
     /// <summary>Its counts follow the tally. Its first column is the outcome, or the time of survival.</summary>
@@ -40,20 +40,20 @@ internal sealed class PatientTableQuestion : ITableQuestion
 
     public bool HasEvents { get; }
 
-    public int InputsLeftOut => Math.Max(0, _form.Inputs.Length - MostInputs);
+    public int InputsLeftOut => Math.Max(0, _design.Columns.Length - MostInputs);
 
     public int Length => CreateTally().Length + Table.Length;
 
     // Sums of distances from the centre lose fewer digits.
-    private double Centre => _form.Target.Centre ?? 0;
+    private double Centre => _design.Target.Centre ?? 0;
 
     /// <summary>The most <see cref="Length"/>. If sums remove inputs, later ones with more values enter the table.
     /// </summary>
     public static long MeasureLongest(TrainingJob job)
     {
-        var later = job.Model.IsProgram ? [] : job.Model.Form.Inputs.Skip(MostInputs);
+        var later = job.Model.IsProgram ? [] : job.Model.Design.Columns.Skip(MostInputs);
         var ofLater = later.Sum(input => input.Values.Length + 1L + MomentSums.Length);
-        return new PatientTableQuestion(job, job).Length + ofLater;
+        return new PatientTableQuestion(job).Length + ofLater;
     }
 
     public Tally CreateTally() => Tally.Create(FilledAt + Filled.Length, reals: 2);
@@ -75,15 +75,15 @@ internal sealed class PatientTableQuestion : ITableQuestion
     public ValueTask AnswerAsync(JobPatients patients, Memory<double> answer, CancellationToken stop)
     {
         var tally = CreateTally();
-        var used = patients.Train.Usable(_form);
-        var heldOut = patients.Test.Usable(_form);
+        var used = patients.Train.Usable(_design);
+        var heldOut = patients.Test.Usable(_design);
         tally.Counts[UsedAt] = used.Count;
         tally.Counts[HeldOutAt] = heldOut.Count;
         tally.Counts[RowsAt] = used.Rows.Length;
-        if (HasEvents && used.Table.Find(_form.Target.Name) is { } outcome)
+        if (HasEvents && used.Table.Find(_design.Target.Name) is { } outcome)
             tally.Counts[EventRowsAt] = used.Rows.Count(row => outcome.Number(row) == 1);
         if (Table.Columns is [{ IsCategory: false } first, ..])
-            AddOutcomes(ValueReader.ReadNumbers(used.Table.Find(first.Input.Column)!).Read(used), tally);
+            AddOutcomes(ValueReader.ReadNumbers(used.Table.Find(first.Input.Name)!).Read(used), tally);
         Filled.Count(Records.All([used, heldOut]), tally.Counts.AsSpan(^Filled.Length));
         tally.Write(answer.Span);
         Table.Count(used).CopyTo(answer[tally.Length..]);
@@ -100,23 +100,23 @@ internal sealed class PatientTableQuestion : ITableQuestion
     }
 
     private IEnumerable<string> ListNeededColumns() =>
-        _isOfProgram ? _form.Target.Columns : _form.ListColumns();
+        _isOfProgram ? _design.Target.Columns : _design.ListColumns();
 
-    private IEnumerable<InputPlan> ListColumns()
+    private IEnumerable<DeclaredColumn> ListColumns()
     {
-        var target = _form.Target;
+        var target = _design.Target;
         if (target.Time.Length > 0)
-            yield return new InputPlan(target.Time);
+            yield return new DeclaredColumn(target.Time, ColumnType.Number);
         foreach (var label in target.Kind == OutcomeKind.Labels ? target.Columns : [])
-            yield return new InputPlan(label);
+            yield return new DeclaredColumn(label, ColumnType.Number);
         if (target.Kind == OutcomeKind.Class)
             yield return target.AsInput();
         else if (target.Name.Length > 0)
-            yield return new InputPlan(target.Name);
+            yield return new DeclaredColumn(target.Name, ColumnType.Number);
         // Only a program knows what its columns mean.
         if (_isOfProgram)
             yield break;
-        foreach (var input in _form.Inputs.Take(MostInputs).Where(input => !input.IsIgnored))
+        foreach (var input in _design.Columns.Take(MostInputs))
             yield return input;
     }
 }

@@ -18,7 +18,7 @@ public sealed class TabulatePatients(TrainingJob job, Func<State, TrainingJob> j
 
     public Disclosure Limits { get; } = new(MostRounds: 1)
     {
-        Sums = [CountGroups.Sums, InputStatistics.Sums, "counts of hospitals that filled in values"],
+        Sums = [CountCohort.Sums, MomentSums.Sums, "counts of hospitals that filled in values"],
     };
 
     public VectorLengths Longest => new(PatientTableQuestion.MeasureLongest(job));
@@ -31,7 +31,7 @@ public sealed class TabulatePatients(TrainingJob job, Func<State, TrainingJob> j
         var question = Ask(state);
         var tally = question.CreateTally().Read(sum.Totals.AsSpan());
         var outcome = question.ReadOutcome(tally);
-        if (decided.Model.Form.Target is { Kind: OutcomeKind.Real, Centre: { } centre, Scale: { } scale })
+        if (decided.Model.Design.Target is { Kind: OutcomeKind.Real, Centre: { } centre, Scale: { } scale })
             outcome = new Spread((outcome.Mean - centre) / scale, outcome.Deviation / scale);
         var share = tally.Counts[PatientTableQuestion.EventRowsAt] / tally.Counts[PatientTableQuestion.RowsAt];
         var threshold = decided.Evaluation.Threshold ?? Metric.ChooseThreshold(share);
@@ -65,7 +65,7 @@ public sealed class TabulatePatients(TrainingJob job, Func<State, TrainingJob> j
     }
 
     private PatientTableQuestion Ask(State state) =>
-        _questions.GetValue(jobIn(state), decided => new(job, decided));
+        _questions.GetValue(jobIn(state), decided => new(decided));
 }
 
 /// <summary>The finding of <see cref="TabulatePatients"/>.</summary>

@@ -7,9 +7,10 @@ using FedActors.Learning.Models;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Studies;
+using FedActors.Statistics.Evaluation;
+using FedActors.Tables.Designs;
 using FedActors.Tables.Faults;
 using FedActors.Tables.Formulas;
-using FedActors.Tables.Groups;
 using FedActors.Tables.Inputs;
 using FedActors.Tables.Patients;
 
@@ -24,7 +25,7 @@ namespace FedActors.Learning.Export;
 /// <param name="Sha256">The <see cref="ModelHash"/>, as text.</param>
 public sealed record TrainedModel(string Job, ModelPlan Model, GlobalModel Weights, string Sha256)
 {
-    private const string Schema = "fedactors.model/2";
+    private const string Schema = "fedactors.model/3";
     private const string WeightsFile = "model.safetensors";
 
     // The weights of a larger model, and of any model of a program, are only in model.safetensors.
@@ -37,42 +38,31 @@ public sealed record TrainedModel(string Job, ModelPlan Model, GlobalModel Weigh
         Encoder = System.Text.Encodings.Web.JavaScriptEncoder.UnsafeRelaxedJsonEscaping,
     };
 
-    /// <summary>Null for a model that predicts no time.</summary>
-    public Baseline? Baseline { get; init; }
+    /// <summary>Null unless a Cox model predicts risks.</summary>
+    public BaselineHazard? Baseline => Model.Baseline;
 
     /// <summary>The probability from which a case counts as positive; null if the model has no single
     /// probability.</summary>
     public double? Threshold { get; init; }
 
-    /// <summary>The horizon that the job asked for; null if it left the choice open.</summary>
-    public double? WantedHorizon { get; init; }
-
     /// <summary>The result's warnings about the model, such as FA-4030; null if there are none.</summary>
     public string? Warning { get; init; }
 
-    /// <summary>How to derive the inputs and the target that are variables.</summary>
+    /// <summary>How to derive the target, and a program's inputs, if they are variables.</summary>
     public KeptVariables Variables { get; init; } = KeptVariables.None;
 
     /// <summary>Why the model does not predict what its users expect; null if it does.</summary>
-    public string? Caveat
-    {
-        get
-        {
-            if (Model.Outcome == OutcomeKind.Survival && Baseline is null)
-                return "This model has no baseline hazard, so it predicts relative hazards instead of risks. "
-                    + "A job computes the baseline in its last rounds, unless it has noise.";
-            if (WantedHorizon > Baseline?.Horizon)
-                return Baseline.ExplainShorterHorizon(WantedHorizon.Value);
-            return null;
-        }
-    }
+    public string? Caveat => Model.Outcome == OutcomeKind.Survival && Baseline is null
+        ? "This model has no baseline hazard, so it predicts relative hazards. For risks, its job needs times that "
+            + "the follow-up reaches, such as times = [365, 1825]."
+        : null;
 
     /// <summary>Everything that a user of the model should read: the warning and the caveat.</summary>
     public IEnumerable<string> Notes => new[] { Warning, Caveat }.OfType<string>();
 
     public ModelFacts Facts => Model.ToFacts();
 
-    public ShortForm Form => Model.Form;
+    public ModelDesign Design => Model.Design;
 
     /// <summary>A copy of the weights as doubles. For a network, use <see cref="Weights"/>.</summary>
     public ImmutableArray<double> Parameters => [.. Weights.Parameters];
@@ -87,15 +77,11 @@ public sealed record TrainedModel(string Job, ModelPlan Model, GlobalModel Weigh
             ["job"] = Job,
             ["kind"] = EnumText.Of(Model.Kind),
             ["formula"] = Formula,
-            ["preparation"] = isExternal ? "" : "number: (value - centre) / scale, with fill for a missing value; "
-                + "with transform log, of the logarithm. A value in missingCodes, or a number without a logarithm, "
-                + "is missing. category: one input for each value but the first, "
-                + "1 if the column has it, else 0. A value in joined stands for its members. With isIgnored, all "
-                + "inputs of a column are 0; with ignoresMarker, the one that marks a missing value is. "
-                + "The inputs stand in the order of the columns.",
+            ["preparation"] = isExternal ? "" : "The inputs are the features of the design: the columns of R's "
+                + "model.matrix, each as (value - centre) / scale. A design without a formula adds its inputs. Then "
+                + "fill stands for a missing number, and an unknown level counts as missing.",
             ["inputs"] = new JsonArray([.. Model.Features.Select(feature => JsonValue.Create(feature))]),
-            ["columns"] = Form.WriteInputs(),
-            ["target"] = Form.WriteTarget(),
+            ["design"] = DesignJson.Write(Design),
             ["tensors"] = new JsonArray([.. Model.Layout.Tensors.Select(tensor => new JsonObject
             {
                 ["name"] = tensor.Name,
@@ -109,12 +95,8 @@ public sealed record TrainedModel(string Job, ModelPlan Model, GlobalModel Weigh
             file[KeptVariables.Key] = Variables.ToJson();
         if (Threshold is { } threshold)
             file["threshold"] = threshold;
-        if (WantedHorizon is { } wanted)
-            file["wantedHorizon"] = wanted;
         if (Warning is not null)
             file["warning"] = Warning;
-        if (Baseline is { } baseline)
-            file["baseline"] = baseline.ToJson();
         return JsonSerializer.SerializeToUtf8Bytes(file, Json);
     }
 
@@ -143,7 +125,7 @@ public sealed record TrainedModel(string Job, ModelPlan Model, GlobalModel Weigh
         // A warning about the test of a model says nothing about its predictions.
         string[] aboutTests = [AnalysisFaults.MetricsTooGood.Code(), AnalysisFaults.NotEvaluated.Code()];
         var model = Read(() => json, file: "", weights) with { Variables = KeptVariables.Of(result) };
-        var warnings = result.Warnings.RemoveAll(one => aboutTests.Contains(one.Code) || one.Text == model.Caveat);
+        var warnings = result.Warnings.RemoveAll(one => aboutTests.Contains(one.Code));
         return warnings.IsEmpty ? model : model with { Warning = string.Join(' ', warnings) };
     }
 
@@ -167,14 +149,9 @@ public sealed record TrainedModel(string Job, ModelPlan Model, GlobalModel Weigh
             weights ??= HasWeightsInJson(model) ? ReadValues(json, model) : ReadWeightsBeside(file).Weights;
             var trained = new TrainedModel((string)json["job"]!, model, weights, (string)json["modelSha256"]!)
             {
-                Threshold = (double?)json["threshold"] ?? model.Form.Target.Share,
-                WantedHorizon = (double?)json["wantedHorizon"],
+                Threshold = (double?)json["threshold"] ?? model.Design.Target.Share,
                 Warning = (string?)json["warning"],
                 Variables = KeptVariables.Read(json[KeptVariables.Key]),
-                Baseline = json["baseline"] is { } baseline
-                    ? new Baseline([.. Numbers<double>(baseline["times"])],
-                        [.. Numbers<double>(baseline["cumulativeHazard"])], (double)baseline["horizon"]!)
-                    : null,
             };
             var fits = weights.Length == model.Layout.Length && weights.Element == model.Layout.Element;
             return fits ? trained : throw new FormatException();
@@ -218,7 +195,7 @@ public sealed record TrainedModel(string Job, ModelPlan Model, GlobalModel Weigh
     /// training may have written m for M, 1.0 for 1, or 1 for yes.</summary>
     public Table Known(Table table)
     {
-        var inputs = Form.Inputs.ToDictionary(input => input.Column, StringComparer.OrdinalIgnoreCase);
+        var inputs = Design.Columns.ToDictionary(input => input.Name, StringComparer.OrdinalIgnoreCase);
         return table with { Columns = [.. table.Columns.Select(Translate)] };
 
         Column Translate(Column column)
@@ -226,41 +203,63 @@ public sealed record TrainedModel(string Job, ModelPlan Model, GlobalModel Weigh
             if (!inputs.TryGetValue(column.Name, out var input))
                 return column;
             if (column.IsText)
-                return column.With(word => input.MissingCodes.Contains(word) ? null : KnownWord(input, word));
-            var isGap = MissingCodes.FindGaps(column, input.MissingCodes);
+                return column.With(word => input.Missing.Contains(word) ? null : KnownWord(input, word));
+            var isGap = MissingCodes.FindGaps(column, input.Missing);
             var numbers = Enumerable.Range(0, table.Rows).Select(row => isGap(row) ? double.NaN : column.Number(row));
-            return input.MissingCodes.IsEmpty ? column : new Column(column.Name, [.. numbers]);
+            return input.Missing.IsEmpty ? column : new Column(column.Name, [.. numbers]);
         }
     }
 
-    private static string KnownWord(InputPlan input, string word)
+    private static string KnownWord(DeclaredColumn input, string word)
     {
-        if (input.Kind != ColumnKind.Category)
+        if (input.Type != ColumnType.Category)
             return Table.AnswerOf(word) switch { 1 => "1", 0 => "0", _ => word };
-        if (input.Words.Contains(word))
+        if (input.Values.Contains(word))
             return word;
-        string[] similar = [.. input.Words.Where(value => value.Equals(word, StringComparison.OrdinalIgnoreCase)
+        string[] similar = [.. input.Values.Where(value => value.Equals(word, StringComparison.OrdinalIgnoreCase)
             || value == word + ".0" || value + ".0" == word)];
         return similar is [var known] ? known : word;
     }
 
     /// <summary>
-    /// The prediction for each row of a table: the probability, the number, or the risk until the baseline's horizon.
-    /// For classes, the probability of each class, row after row.
+    /// The prediction for each row of a table: the probability, the number, or the relative hazard.
+    /// For classes, the probability of each class, row after row. With a baseline, the risk until each of its times.
     /// </summary>
     /// <exception cref="FaultException">FA-4010: the table lacks a column that the model needs. FA-4050: only a program
     /// can apply this model.</exception>
     public double[] Predict(Table table)
     {
+        var answers = Apply(table, ModelCatalog.Create);
+        return Model.Outcome switch
+        {
+            OutcomeKind.Survival when Baseline is { } baseline => [.. answers.SelectMany(baseline.PredictRisks)],
+            OutcomeKind.Survival => Array.ConvertAll(answers, Math.Exp),
+            OutcomeKind.Real when Design.Target.HasLogLink => Array.ConvertAll(answers, Math.Exp),
+            OutcomeKind.Real => Array.ConvertAll(answers, z => Design.Target.Centre!.Value + Model.Unit * z),
+            _ => answers,
+        };
+    }
+
+    /// <summary>The linear predictor of each row, for a regression without classes, or any Cox model.</summary>
+    /// <inheritdoc cref="Predict" path="/exception"/>
+    public double[] PredictLink(Table table)
+    {
+        var withoutLink = Model.Outcome == OutcomeKind.Binary ? OutcomeKind.Real : Model.Outcome;
+        var scores = Apply(table, plan => new LinearModel(withoutLink, plan.Features.Length));
+        var centre = Model.Outcome == OutcomeKind.Survival ? Design.PredictAtCentres(Parameters) : 0;
+        return Array.ConvertAll(scores, score => centre + score);
+    }
+
+    // A row that lacks a value of a formula gets NaN.
+    private double[] Apply(Table table, Func<ModelPlan, IModel> create)
+    {
         if (Model.Kind == ModelKind.External)
             throw new FaultException(new Fault(
                 AnalysisFaults.TrainerMissing, $"Only the program '{Model.Trainer}' can apply this model.",
                 "model.json", "Load model.safetensors in that program."));
-        // The new patients have no target.
-        var form = Form with { Target = new TargetPlan() };
-        if (TableRules.FindMissing(form.Inputs.Select(input => input.Column), table) is { } missing)
+        if (TableRules.FindMissing(Design.Columns.Select(input => input.Name), table) is { } missing)
             throw new FaultException(missing);
-        if (TableRules.FindMismatch(form, table) is { } misfit)
+        if (TableRules.FindMismatch(Design.Columns, new TargetPlan(), table) is { } misfit)
             throw new FaultException(misfit with
             {
                 Where = "the new patients",
@@ -270,40 +269,29 @@ public sealed record TrainedModel(string Job, ModelPlan Model, GlobalModel Weigh
             });
         int[] rows = [.. Enumerable.Range(0, table.Rows)];
         RequireKnownHospitals(table, rows);
-        var patients = form.TabulateInputs(new Records(table, rows, rows));
-        var answers = new double[table.Rows * Model.Layout.Outputs];
-        ModelCatalog.Create(Model).Predict(Weights.Parameters, patients, answers);
-        var target = Form.Target;
-        for (var i = 0; i < answers.Length; i++)
-            answers[i] = Model.Outcome switch
-            {
-                OutcomeKind.Real => target.Centre!.Value + target.Scale!.Value * answers[i],
-                OutcomeKind.Survival when Baseline is { } baseline =>
-                    1 - Math.Exp(-baseline.At(baseline.Horizon) * Math.Exp(answers[i])),
-                OutcomeKind.Survival => Math.Exp(answers[i]),
-                OutcomeKind.Binary or OutcomeKind.Class => answers[i],
-                _ => throw new InvalidOperationException($"Unknown kind of outcome: {Model.Outcome}."),
-            };
-        // Nothing can stand in for the whole score of a regression.
-        foreach (var score in Form.Inputs.Where(RegressionModel.IsScore))
-        {
-            foreach (var row in rows.Where(table.Find(score.Column)!.IsMissing))
-                answers[row] = double.NaN;
-        }
+        var records = Design.Matrix.Predictable.Keep(new Records(table, rows, rows));
+        var outputs = Model.Layout.Outputs;
+        var found = new double[records.Rows.Length * outputs];
+        create(Model).Predict(Weights.Parameters, Design.TabulateInputs(records), found);
+        double[] answers = [.. Enumerable.Repeat(double.NaN, table.Rows * outputs)];
+        foreach (var (row, own) in records.Rows.Zip(found.Chunk(outputs)))
+            own.CopyTo(answers, row * outputs);
         return answers;
     }
 
     // Any other unknown value counts as the reference. But another hospital's risk would be a guess.
     private void RequireKnownHospitals(Table table, int[] rows)
     {
-        if (Form.Inputs.FirstOrDefault(input => StudyPlan.IsHospital(input.Column)) is not { } input)
+        var input = Design.Columns.FirstOrDefault(one => StudyPlan.IsHospital(one.Name));
+        if (!Design.FillsMissing || input is null)
             return;
-        var levels = table.Find(input.Column)!.ReadLevels(input.Words);
+        var known = Design.ListValues(input);
+        var levels = table.Find(input.Name)!.ReadLevels(known);
         var unknown = rows.Select(levels.ReadRow).Count(level => !(level >= 0));
         if (unknown > 0)
             throw new FaultException(new Fault(AnalysisFaults.ValueNotAllowed,
                 $"The model has a term for each of its hospitals, and {unknown:#,0} rows name none of them.",
-                "the new patients", $"Give only patients of: {string.Join(", ", input.Words)}. For other hospitals, "
+                "the new patients", $"Give only patients of: {string.Join(", ", known)}. For other hospitals, "
                     + "train without the input hospital."));
     }
 
@@ -313,5 +301,5 @@ public sealed record TrainedModel(string Job, ModelPlan Model, GlobalModel Weigh
 
     private string Formula => Model.Kind == ModelKind.External
         ? $"the program {Model.Trainer} knows what the tensors in model.safetensors mean"
-        : ModelCatalog.Create(Model).Formula;
+        : ModelCatalog.Create(Model).Formula + (Design.Target.HasLogLink ? "; the prediction is exp(number)" : "");
 }

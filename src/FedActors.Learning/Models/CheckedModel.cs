@@ -4,17 +4,31 @@ using FedActors.Tables.Patients;
 namespace FedActors.Learning.Models;
 
 /// <summary>The base of all models. It checks the arguments, so that a model only has to compute.</summary>
-/// <param name="features">At least 1.</param>
-public abstract class CheckedModel(int features, ModelLayout layout) : IModel
+public abstract class CheckedModel : IModel
 {
+    // The scores of a row can lie on the stack.
+    private const int MostClasses = 1_000;
+
+    private protected CheckedModel(int features, ModelLayout layout)
+    {
+        ArgumentOutOfRangeException.ThrowIfLessThan(features, 1);
+        if (layout is { Outcome: OutcomeKind.Class, Outputs: < 2 or > MostClasses })
+            throw new ArgumentException(
+                $"The number of classes must be 2 to {MostClasses}, not {layout.Outputs}.", nameof(layout));
+        Features = features;
+        Layout = layout;
+        Output = new OutputLayer(layout.Outcome);
+    }
+
     /// <inheritdoc />
-    public ModelLayout Layout { get; } = layout;
+    public ModelLayout Layout { get; }
 
     /// <inheritdoc />
     public abstract string Formula { get; }
 
-    internal int Features { get; } = features >= 1 ? features
-        : throw new ArgumentOutOfRangeException(nameof(features), features, "A model needs at least 1 feature.");
+    internal int Features { get; }
+
+    private protected OutputLayer Output { get; }
 
     /// <inheritdoc />
     public abstract string Export(OnnxGraph graph, ReadOnlySpan<double> parameters, string inputs);

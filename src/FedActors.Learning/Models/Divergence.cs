@@ -5,12 +5,11 @@ namespace FedActors.Learning.Models;
 /// <summary>The advice for training that diverged.</summary>
 public static class Divergence
 {
-    /// <summary>The learning rate is the last check. If the inputs are not scaled, a lower rate only hides the warning,
+    /// <summary>The learning rate is the last check. If the data are wrong, a lower rate only hides the warning,
     /// and the model stays bad.</summary>
     public const string Checks = "Check in this order: "
-        + "1. Does the job give centre and scale of its inputs? Leave them out, and the hospitals compute them. "
-        + "2. Do the data contain placeholder values such as 999999? Declare them as missing in the dictionary. "
-        + "3. If the data are right, divide job.training.learning-rate by 10. "
+        + "1. Do the data contain placeholder values such as 999999? Declare them as missing in the dictionary. "
+        + "2. If the data are right, divide job.training.learning-rate by 10. "
         + "Many inputs that resemble each other need short steps.";
 
     /// <summary>The advice for a program of the hospitals. The job's learning rate does not reach it.</summary>

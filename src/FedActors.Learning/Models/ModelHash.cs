@@ -6,7 +6,7 @@ namespace FedActors.Learning.Models;
 
 /// <summary>
 /// Identifies a model by its weights and their meaning: the kind and the layers, each input with its declaration and
-/// its preparation, and the target. The same weights with another scale are another model.
+/// its preparation, the target, and a baseline hazard. The same weights with another scale are another model.
 /// </summary>
 public static class ModelHash
 {

@@ -5,7 +5,8 @@ using FedActors.Core.Dictionaries;
 using FedActors.Core.VectorCodes;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Settings;
-using FedActors.Tables.Inputs;
+using FedActors.Statistics.Evaluation;
+using FedActors.Tables.Designs;
 
 namespace FedActors.Learning.Models;
 
@@ -18,8 +19,7 @@ public static class ModelJson
         var description = new JsonObject
         {
             ["kind"] = EnumText.Of(model.Kind),
-            ["columns"] = model.Form.WriteInputs(),
-            ["target"] = model.Form.WriteTarget(),
+            ["design"] = DesignJson.Write(model.Design),
         };
         WriteKeysOfKind(model, description);
         if (model.IsProgram)
@@ -34,6 +34,8 @@ public static class ModelJson
     {
         if (!model.Encoders.IsEmpty)
             file["encoders"] = JsonSerializer.SerializeToNode(model.Encoders, JsonSerializerOptions.Web);
+        if (model.Baseline is { } baseline)
+            file["baseline"] = baseline.ToJson();
 
         if (model.Kind == ModelKind.Mlp)
         {
@@ -59,9 +61,10 @@ public static class ModelJson
     {
         try
         {
-            var form = ShortForm.Read(description["columns"], description["target"]);
+            var design = DesignJson.Read(description["design"]);
             var encoders = description["encoders"]?.AsArray().Select(ReadEncoder) ?? [];
-            return ReadSettings(description).ToPlan().With(form) with { Encoders = [.. encoders] };
+            var model = ReadSettings(description).ToPlan().With(design);
+            return model with { Encoders = [.. encoders], Baseline = BaselineHazard.Read(description["baseline"]) };
         }
         catch (Exception e) when (e is FormatException or InvalidOperationException or ArgumentException)
         {

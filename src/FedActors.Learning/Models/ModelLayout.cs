@@ -34,15 +34,19 @@ public sealed record ModelLayout(ImmutableArray<ModelTensor> Tensors, OutcomeKin
     /// <summary>How many of these numbers are running statistics.</summary>
     public int Statistics => Tensors.Where(tensor => tensor.IsStatistic).Sum(tensor => tensor.Length);
 
-    /// <summary>The layout of a linear model: one tensor of weights and one of biases.</summary>
-    /// <param name="biases">The number of outputs, or 0 for a model without biases.</param>
-    public static ModelLayout Linear(ImmutableArray<int> weights, string biasName, int biases, OutcomeKind outcome)
+    /// <summary>The layout of a linear model: one tensor of weights, and one of biases unless it is a Cox model.
+    /// </summary>
+    /// <param name="classes">Counts only for <see cref="OutcomeKind.Class"/>.</param>
+    public static ModelLayout Linear(OutcomeKind outcome, int features, int classes)
     {
-        var length = weights.Aggregate(1, (product, size) => checked(product * size));
-        var first = new ModelTensor("weights", 0, weights, length, IsRegularized: true);
+        var hasClasses = outcome == OutcomeKind.Class;
+        var outputs = hasClasses ? classes : 1;
+        var length = checked(outputs * features);
+        var weights =
+            new ModelTensor("weights", 0, hasClasses ? [classes, features] : [features], length, IsRegularized: true);
+        var biases = new ModelTensor(hasClasses ? "biases" : "bias", length, [outputs], outputs, IsRegularized: false);
         return new ModelLayout(
-            biases == 0 ? [first] : [first, new ModelTensor(biasName, length, [biases], biases, IsRegularized: false)],
-            outcome, Math.Max(1, biases));
+            outcome == OutcomeKind.Survival ? [weights] : [weights, biases], outcome, Math.Max(1, outputs));
     }
 
     /// <summary>The layout of a dense network. Each layer has weights [inputs, outputs] and biases.</summary>

@@ -3,6 +3,8 @@ using System.Runtime.CompilerServices;
 using FedActors.Core.Dictionaries;
 using FedActors.Core.VectorCodes;
 using FedActors.Protocol.Faults;
+using FedActors.Statistics.Evaluation;
+using FedActors.Tables.Designs;
 using FedActors.Tables.Inputs;
 
 namespace FedActors.Learning.Models;
@@ -61,7 +63,7 @@ public sealed record ModelPlan(ModelKind Kind, ImmutableArray<string> Features)
     public double Unit { get; init; } = 1;
 
     /// <summary>How the columns of the patients' table become inputs and target. <see cref="With"/> sets it.</summary>
-    public ShortForm Form { get; private init; } = ShortForm.None;
+    public ModelDesign Design { get; private init; } = ModelDesign.None;
 
     /// <summary>The image encoders whose numbers the job reads. They are the model's first layers.</summary>
     public ImmutableArray<EncodedColumns> Encoders { get; init; } = [];
@@ -86,7 +88,7 @@ public sealed record ModelPlan(ModelKind Kind, ImmutableArray<string> Features)
 
     /// <summary>Whether the plan leaves nothing open about the model's inputs and target. A program of the hospitals
     /// prepares its inputs itself.</summary>
-    public bool IsDecided => IsProgram || Form.IsDecided;
+    public bool IsDecided => IsProgram || Design.IsDecided;
 
     /// <summary>The names of BatchNorm's running statistics in PyTorch and in Keras.</summary>
     public static ImmutableArray<string> UsualStatistics { get; } =
@@ -110,39 +112,41 @@ public sealed record ModelPlan(ModelKind Kind, ImmutableArray<string> Features)
 
     private ModelLayout OfKind() => Kind switch
     {
-        ModelKind.LogisticRegression => ModelLayout.Linear([Features.Length], "bias", 1, OutcomeKind.Binary),
-        ModelKind.LinearRegression => ModelLayout.Linear([Features.Length], "bias", 1, OutcomeKind.Real),
-        ModelKind.Softmax => ModelLayout.Linear(
-            [Classes.Length, Features.Length], "biases", Classes.Length, OutcomeKind.Class),
         ModelKind.Mlp => ModelLayout.Dense([Features.Length, .. Hidden, Math.Max(1, Classes.Length)], Outcome),
-        ModelKind.Cox => ModelLayout.Linear([Features.Length], "bias", 0, OutcomeKind.Survival),
         ModelKind.External => ModelLayout.Of(Tensors, Outcome, Math.Max(1, Classes.Length)),
-        _ => throw new ArgumentOutOfRangeException(nameof(Kind), Kind, "Unknown kind of model."),
+        _ => ModelLayout.Linear(ModelTraits.Of(Kind).Outcomes.Single(), Features.Length, Classes.Length),
     };
+
+    /// <summary>The built-in regression of this design.</summary>
+    public static ModelPlan PlanRegression(ModelDesign design) =>
+        new ModelPlan(EnumText.Parse<ModelKind>(ModelFacts.NameRegression(design.Target.Kind!.Value)), []).With(design);
 
     /// <summary>What the other projects may know of this model.</summary>
     /// <inheritdoc cref="Layout" path="/exception"/>
-    public ModelFacts ToFacts() => new(EnumText.Of(Kind), Form, Outcome, Layout)
+    public ModelFacts ToFacts() => new(EnumText.Of(Kind), Design, Outcome, Layout)
     {
         Program = IsProgram ? new NamedProgram(Trainer, Program, Settings) : null,
         Encoders = Encoders,
     };
 
+    /// <summary>Null unless a finished Cox model predicts risks.</summary>
+    public BaselineHazard? Baseline { get; init; }
+
     /// <summary>The model with these inputs and this target.</summary>
-    public ModelPlan With(ShortForm form) => this with
+    public ModelPlan With(ModelDesign design) => this with
     {
-        Form = form,
-        Features = [.. form.Inputs.SelectMany(input => input.Inputs)],
-        Outcome = form.Target.Kind ?? Outcome,
-        Classes = form.Target.Classes,
-        Unit = form.Target.Scale ?? 1,
+        Design = design,
+        Features = [.. design.Features.Select(feature => feature.Name)],
+        Outcome = design.Target.Kind ?? Outcome,
+        Classes = design.Target.Classes,
+        Unit = design.Target.Scale ?? 1,
     };
 
     /// <summary>Whether the weights of one model can be used in the other.</summary>
     public bool HasWeightsOf(ModelPlan other) =>
         (Kind, Outcome, Activation) == (other.Kind, other.Outcome, other.Activation)
         && Features.SequenceEqual(other.Features) && Classes.SequenceEqual(other.Classes)
-        && Hidden.SequenceEqual(other.Hidden) && Form.IsSameAs(other.Form)
+        && Hidden.SequenceEqual(other.Hidden) && Design.IsSameAs(other.Design)
         && Tensors.SequenceEqual(other.Tensors) && HasEncodersOf(other);
 
     /// <summary>Whether each encoded column of this model has the same encoder in the other, if that reads it.

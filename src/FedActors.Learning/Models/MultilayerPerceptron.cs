@@ -18,8 +18,6 @@ namespace FedActors.Learning.Models;
 /// <summary>A network of dense layers.</summary>
 public sealed class MultilayerPerceptron : CheckedModel, IPerPatientModel
 {
-    private const int MostOutputs = 1_000;
-
     private readonly Layer[] _layers;
     private readonly Activation _activation;
 
@@ -36,9 +34,6 @@ public sealed class MultilayerPerceptron : CheckedModel, IPerPatientModel
             throw new ArgumentException("A perceptron does not learn times of survival.", nameof(outcome));
         if (hidden.Any(size => size < 1))
             throw new ArgumentException("A hidden layer has at least one neuron.", nameof(hidden));
-        if (outcome == OutcomeKind.Class && classes is < 2 or > MostOutputs)
-            throw new ArgumentException(
-                $"The number of classes must be 2 to {MostOutputs}, not {classes}.", nameof(classes));
         _activation = activation;
         ImmutableArray<int> sizes = [features, .. hidden, Layout.Outputs];
         _layers = new Layer[sizes.Length - 1];
@@ -53,13 +48,7 @@ public sealed class MultilayerPerceptron : CheckedModel, IPerPatientModel
     /// <inheritdoc />
     public override string Formula =>
         $"a = {EnumText.Of(_activation)}(biases + a * weights), layer by layer from a = input, the last layer without "
-            + $"{EnumText.Of(_activation)}; then " + Layout.Outcome switch
-            {
-                OutcomeKind.Class => "probability of class k = exp(a_k) / sum of exp(a)",
-                OutcomeKind.Real => "number = centre + scale * a, with those of the target",
-                OutcomeKind.Binary => "probability = 1 / (1 + exp(-a))",
-                _ => throw new InvalidOperationException($"Unknown kind of outcome: {Layout.Outcome}."),
-            };
+            + $"{EnumText.Of(_activation)}; then, with z = a, {Output.Formula}";
 
     /// <inheritdoc />
     public override string Export(OnnxGraph graph, ReadOnlySpan<double> parameters, string inputs)
@@ -77,13 +66,7 @@ public sealed class MultilayerPerceptron : CheckedModel, IPerPatientModel
             if (k + 2 < tensors.Length)
                 values = graph.Add($"{_activation}", values);        // ONNX uses the same names
         }
-        return Layout.Outcome switch
-        {
-            OutcomeKind.Binary => graph.Add("Sigmoid", values),
-            OutcomeKind.Class => graph.Add("Softmax", values),
-            OutcomeKind.Real => values,
-            _ => throw new InvalidOperationException($"Unknown kind of outcome: {Layout.Outcome}."),
-        };
+        return Output.Export(graph, values);
     }
 
     /// <inheritdoc />
@@ -112,10 +95,7 @@ public sealed class MultilayerPerceptron : CheckedModel, IPerPatientModel
         for (var row = 0; row < patients.Rows; row++)
         {
             Forward(parameters, patients.Row(row), neurons);
-            if (Layout.Outcome == OutcomeKind.Class)
-                StableMath.Softmax(scores);
-            else if (Layout.Outcome == OutcomeKind.Binary)
-                scores[0] = 1 / (1 + Math.Exp(-scores[0]));
+            Output.Predict(scores);
             scores.CopyTo(answers[(row * scores.Length)..]);
         }
     }
@@ -131,7 +111,7 @@ public sealed class MultilayerPerceptron : CheckedModel, IPerPatientModel
         {
             var row = batch.RowAt(i);
             Forward(parameters, batch.Patients.Row(row), neurons);
-            loss += LossAndResidual(neurons[^1], batch.Patients.Labels[row]);
+            loss += Output.Differentiate(neurons[^1], batch.Patients.Labels[row]);
             if (gradient.IsEmpty)
                 continue;
             TensorPrimitives.Divide(neurons[^1], batch.Count, neurons[^1]);
@@ -191,28 +171,6 @@ public sealed class MultilayerPerceptron : CheckedModel, IPerPatientModel
         if (_activation == Activation.Tanh)
             return 1 - output * output;
         return output > 0 ? 1 : 0;
-    }
-
-    // Replaces scores by residuals and returns the loss.
-    private double LossAndResidual(Span<double> scores, double label)
-    {
-        switch (Layout.Outcome)
-        {
-            case OutcomeKind.Class:
-                var score = scores[(int)label];
-                var loss = StableMath.Softmax(scores) - score;
-                scores[(int)label] -= 1;
-                return loss;
-            case OutcomeKind.Real:
-                scores[0] -= label;
-                return scores[0] * scores[0] / 2;
-            case OutcomeKind.Binary:
-                var z = scores[0];
-                scores[0] = 1 / (1 + Math.Exp(-z)) - label;
-                return StableMath.LogOnePlusExp(z) - label * z;
-            default:
-                throw new InvalidOperationException($"Unknown kind of outcome: {Layout.Outcome}.");
-        }
     }
 
     /// <param name="Offset">Where the layer's weights begin among the parameters.</param>

@@ -36,9 +36,6 @@ public readonly ref struct PatientBatch
     /// <summary>The table of the rows.</summary>
     public PatientTable Patients { get; }
 
-    /// <summary>Whether the batch is the whole table, in its order.</summary>
-    public bool IsAll => _isRange && Count == Patients.Rows;
-
     /// <summary>The number of rows in the batch.</summary>
     public int Count { get; }
 

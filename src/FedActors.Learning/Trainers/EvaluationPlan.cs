@@ -57,10 +57,6 @@ public sealed record EvaluationPlan
     [Setting("The report gives the sensitivity at this specificity.", Minimum = 0.01, Maximum = 0.999)]
     public double Specificity { get; init; } = EvaluationGoal.UsualSpecificity;
 
-    [Setting("cox: the model predicts the risk of an event until this time, in the unit of the target's time. auto: a "
-        + "round number near the median time of observation.", Minimum = 0.01, Maximum = 9e7, Word = "auto")]
-    public double? Horizon { get; init; }
-
     [Setting("Share of each hospital's patients that only tests the model. If the patients have a column held_out, "
         + "that column decides instead. 0: all patients train, whatever that column says.", Maximum = 0.9)]
     public double HeldOut { get; init; } = KeyedHoldout.UsualShare;

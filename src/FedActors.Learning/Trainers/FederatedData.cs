@@ -1,9 +1,8 @@
 using System.Collections.Immutable;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
+using FedActors.Tables.Designs;
 using FedActors.Tables.Faults;
-using FedActors.Tables.Groups;
-using FedActors.Tables.Inputs;
 using FedActors.Tables.Patients;
 
 namespace FedActors.Learning.Trainers;
@@ -41,7 +40,7 @@ public sealed record FederatedData(ImmutableArray<HospitalData> Hospitals, Patie
     /// <summary>The outcome of the preparation for a simulation.</summary>
     /// <param name="where">The query, for faults.</param>
     /// <exception cref="FaultException">FA-20nn: the patients cannot be trained on.</exception>
-    public static FederatedData Of(Cohort cohort, ShortForm form, string where)
+    public static FederatedData Of(Cohort cohort, ModelDesign design, string where)
     {
         var leftOut = cohort.Hospitals.Where(one => one.Excluded > 0)
             .Select(one => new PatientsLeftOut($"{one.Hospital}", one.Excluded, "where")).ToList();
@@ -52,8 +51,8 @@ public sealed record FederatedData(ImmutableArray<HospitalData> Hospitals, Patie
             Validation = Usable(one.Validation, $"{one.Hospital}"),
         }).OrderBy(one => one.Train.Rows.Length == 0).ToList();
         ImmutableArray<Records> tested = [.. hospitals.Select(one => one.Test), Usable(cohort.OfNoHospital, "")];
-        var trains = form.KeepDecided().Tabulate(hospitals.ConvertAll(one => one.Train), where);
-        var tests = form.KeepDecided().Tabulate(tested, where);
+        var trains = design.Tabulate(hospitals.ConvertAll(one => one.Train), where);
+        var tests = design.Tabulate(tested, where);
         var training = hospitals.Select((one, h) => new HospitalData(one.Hospital, trains[h], tests[h])
         {
             TrainRecords = one.Train,
@@ -79,7 +78,7 @@ public sealed record FederatedData(ImmutableArray<HospitalData> Hospitals, Patie
         Records Usable(Records records, string hospital)
         {
             var reasons = new SortedDictionary<string, int>(StringComparer.Ordinal);
-            var usable = records.Usable(form, reasons);
+            var usable = records.Usable(design, reasons);
             leftOut.AddRange(reasons.Select(pair => new PatientsLeftOut(hospital, pair.Value, pair.Key)));
             return usable;
         }

@@ -4,7 +4,7 @@ using FedActors.Core.Steps;
 namespace FedActors.Learning.Trainers;
 
 /// <summary>The finding of dp-auto that says which numbers stand for missing ones.</summary>
-/// <param name="Values">One for each input, after its transform and before its scaling.</param>
+/// <param name="Values">One for each feature, before its scaling.</param>
 [StatePart("fills")]
 internal sealed record Fills(double[] Values)
 {
@@ -17,8 +17,8 @@ internal sealed record Fills(double[] Values)
 
     private TrainingJob AddTo(TrainingJob job)
     {
-        var form = job.Model.Form;
-        var inputs = form.Inputs.Zip(Values, (input, fill) => input with { Fill = fill });
-        return job.With(form with { Inputs = [.. inputs] });
+        var design = job.Model.Design;
+        var features = design.Features.Zip(Values, (feature, fill) => feature with { Fill = fill });
+        return job.With(design with { Features = [.. features] });
     }
 }

@@ -9,7 +9,7 @@ namespace FedActors.Learning.Trainers;
 
 /// <summary>What a job takes from an earlier one beside its weights. <see cref="JobStart.Inherited"/> has it as text.
 /// </summary>
-/// <param name="Model">The description of a model, or the expression of a score. Empty if the job needs none.</param>
+/// <param name="Model">The description of a model, or a score. Empty if the job needs none.</param>
 /// <param name="Patients">Those who trained that model; null if nothing says who they are.</param>
 public sealed record Inheritance(string Model, SelectedPatients? Patients)
 {

@@ -5,8 +5,6 @@
 //  0 and 1:  such inputs vary little, and resemble the bias. A logistic regression would need thousands of steps for
 //            them. So it takes the step of a model whose inputs are (x - share) times up to 2, and converts the
 //            step back. The minimum stays the same. If such a step could overshoot, the model takes the usual one.
-//            Cox regression has no bias, and a shift of an input does not change it. So it only takes longer steps,
-//            and only with full batches.
 //  Rare:     the curvature for the bias is about p (1 - p), where p is the share of the outcome. So a logistic
 //            regression moves its bias in longer steps for a rare outcome. The weights keep the usual steps: a few
 //            patients at high risk can give them a far larger curvature, and longer steps then oscillate.
@@ -18,7 +16,6 @@
 using System.Numerics.Tensors;
 using FedActors.Learning.Algorithms;
 using FedActors.Learning.Models;
-using FedActors.Tables.Inputs;
 using FedActors.Tables.Patients;
 
 namespace FedActors.Learning.Trainers;
@@ -31,8 +28,7 @@ public static class LocalStep
     /// <param name="start">The parameters at the start of the round. Only FedProx reads them.</param>
     /// <param name="parameters">Changed in place.</param>
     /// <param name="gradient">As long as the parameters; overwritten.</param>
-    /// <param name="shares">For logistic and Cox regression: <see cref="PatientTable.Shares"/>. Else
-    /// empty.</param>
+    /// <param name="shares">For logistic regression: <see cref="PatientTable.Shares"/>. Else empty.</param>
     /// <param name="speedUp">From <see cref="SpeedUp"/>, or 1.</param>
     public static void Take(
         LocalSgd plan, long totalPatients, ModelLayout layout, ReadOnlySpan<double> start,
@@ -54,8 +50,7 @@ public static class LocalStep
         }
         var ofBias = gradient[^1];
         if (!shares.IsEmpty)
-            Centre(gradient, shares, hasBias: layout.Outcome != OutcomeKind.Survival, plan.LearningRate,
-                decay + plan.Pull);
+            Centre(gradient, shares, plan.LearningRate, decay + plan.Pull);
         if (speedUp > 1)
             gradient[^1] += (speedUp - 1) * ofBias;
         TensorPrimitives.MultiplyAdd(gradient, -plan.LearningRate, parameters, parameters);
@@ -96,21 +91,18 @@ public static class LocalStep
         Math.Ceiling(rate * curvature / 1.8) is > 1 and <= 64 and var parts ? (int)parts : 1;
 
     private static void Centre(
-        Span<double> gradient, ReadOnlySpan<(int Feature, double Share)> shares, bool hasBias, double rate,
-        double penalty)
+        Span<double> gradient, ReadOnlySpan<(int Feature, double Share)> shares, double rate, double penalty)
     {
         // The largest curvature that these inputs can have: if all are copies of each other.
         var curvature = penalty;
         foreach (var (_, share) in shares)
-            curvature += hasBias ? share * (1 - share) / 4 + penalty * share * share : share * (1 - share);
-        // In Cox regression, an input that is rare overall can be frequent at one hospital.
-        var gain = Math.Min(4, 1 / (rate * (hasBias ? curvature : Math.Max(curvature, 0.5))));
-        var ofBias = hasBias ? gradient[^1] : 0;
+            curvature += share * (1 - share) / 4 + penalty * share * share;
+        var gain = Math.Min(4, 1 / (rate * curvature));
+        var ofBias = gradient[^1];
         foreach (var (feature, share) in gain >= 1 ? shares : [])
         {
             gradient[feature] = gain * (gradient[feature] - share * ofBias);
-            if (hasBias)
-                gradient[^1] -= share * gradient[feature];
+            gradient[^1] -= share * gradient[feature];
         }
     }
 }

@@ -10,6 +10,7 @@
 using System.Numerics.Tensors;
 using FedActors.Learning.Algorithms;
 using FedActors.Learning.Models;
+using FedActors.Tables.Inputs;
 using FedActors.Tables.Patients;
 
 namespace FedActors.Learning.Trainers;
@@ -115,14 +116,13 @@ public static class LocalTraining
         var incomingLoss = double.NaN;
         // The output buffer holds gradients until the end. This saves one vector, which matters for large models.
         var gradient = update;
-        // LocalStep centres the 0/1 inputs of a regression.
-        var isCentred = model is LogisticRegression || model is CoxRegression && plan.Batch is null;
+        // LocalStep centres the 0/1 inputs of a logistic regression.
+        var isCentred = model is LinearModel { Layout.Outcome: OutcomeKind.Binary };
         var shares = isCentred ? patients.Shares.AsSpan() : [];
-        var speedUp = LocalStep.SpeedUp(
-            plan, parameters, shares, isCentred && model is LogisticRegression ? patients.OutcomeShare : null);
+        var speedUp = LocalStep.SpeedUp(plan, parameters, shares, isCentred ? patients.OutcomeShare : null);
         if (!batches.IsFull)
             incomingLoss = model.Loss(parameters, PatientBatch.All(patients));
-        var parts = model is LinearRegression && plan.LocalSteps > 1
+        var parts = model is LinearModel { Layout.Outcome: OutcomeKind.Real } && plan.LocalSteps > 1
             ? LocalStep.Parts(plan.LearningRate, patients.LargestCurvature)
             : 1;
         if (parts > 1)

@@ -4,6 +4,7 @@ using FedActors.Learning.Models;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Statistics.Evaluation;
+using FedActors.Tables.Designs;
 using FedActors.Tables.Faults;
 using FedActors.Tables.Inputs;
 
@@ -23,7 +24,7 @@ public static class ModelRules
         // The other rules need a layout, and an outcome that the model can learn.
         if ((CheckOutcome(job.Model) ?? CheckStatistics(job.Model.Statistics) ?? CheckSize(job.Model)) is { } first)
             return [first];
-        return CheckColumns(job.Model.Form)
+        return CheckColumns(job.Model.Design)
             .Concat(CheckProgram(job.Model))
             .Concat(CheckDeclaredMetrics(job))
             .Concat(CheckEvaluation(job));
@@ -62,7 +63,7 @@ public static class ModelRules
 
     private static bool HasColumnsOfOutcome(ModelPlan model)
     {
-        var target = model.Form.Target;
+        var target = model.Design.Target;
         var needsColumn = model.Outcome is OutcomeKind.Binary or OutcomeKind.Class or OutcomeKind.Real;
         if (needsColumn != target.Column.Length > 0)
             return false;
@@ -107,9 +108,9 @@ public static class ModelRules
     }
 
     // A hospital reads each column in one way. With two ways, one patient's word could change how others are read.
-    private static IEnumerable<Fault> CheckColumns(ShortForm form)
+    private static IEnumerable<Fault> CheckColumns(ModelDesign design)
     {
-        var columns = form.Inputs.Select(input => input.Column).Concat(form.Target.Columns);
+        var columns = design.Inputs.Concat(design.Target.Columns);
         foreach (var (column, uses) in columns.CountBy(column => column, StringComparer.OrdinalIgnoreCase))
         {
             if (uses > 1)
@@ -163,8 +164,8 @@ public static class ModelRules
         var named = job.Evaluation.Metric;
         if (named != Metric.Auto.Name && named != job.Metric.Name)
             yield return RefuseMetric(job);
-        if (job.Evaluation.Horizon is not null && job.Model.Kind != ModelKind.Cox)
-            yield return SettingFault.Describe(InputFaults.NotAllowedTogether, "evaluation.horizon",
+        if (!job.Times.IsEmpty && job.Model.Kind != ModelKind.Cox)
+            yield return SettingFault.Describe(InputFaults.NotAllowedTogether, "times",
                 $"Only cox predicts a risk until a time. The model is {EnumText.Of(job.Model.Kind)}.",
                 "Remove the key, or set model.kind = cox.");
         var hasTest = job.Evaluation.ByHospitals && !job.ListMetrics().IsEmpty;

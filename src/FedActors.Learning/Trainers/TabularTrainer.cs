@@ -7,8 +7,8 @@ using FedActors.Core.VectorCodes;
 using FedActors.Learning.Models;
 using FedActors.Protocol.Faults;
 using FedActors.Statistics.Evaluation;
+using FedActors.Tables.Designs;
 using FedActors.Tables.Faults;
-using FedActors.Tables.Groups;
 using FedActors.Tables.Inputs;
 using FedActors.Tables.Patients;
 
@@ -30,7 +30,7 @@ public sealed class TabularTrainer : IPatientGradients
     private PatientTable _table = null!;
     private PatientTable? _heldOut;
     private PatientTable? _validation;
-    private ShortForm? _preparedFor;
+    private ModelDesign? _preparedFor;
     private bool _preparedWithNoise;
     private SortedDictionary<string, int> _leftOut = [];                        // patients, by reason
     private IModel? _model;
@@ -85,7 +85,7 @@ public sealed class TabularTrainer : IPatientGradients
         var misfit = Misfit(job.Model, job.HasNoise);
         // Before its charge, a job with noise has no rows. Public numbers stand in for them.
         if (job.HasNoise && _records is not null)
-            misfit ??= CheckWidth(job.Model.Form, Math.Min(job.Patients, job.SecureAggregation.WeightCap));
+            misfit ??= CheckWidth(job.Model.Design, Math.Min(job.Patients, job.SecureAggregation.WeightCap));
         if (misfit is not null)
             return new Readiness(misfit, 0);
         _model = ModelCatalog.Create(job.Model);
@@ -108,18 +108,17 @@ public sealed class TabularTrainer : IPatientGradients
 
     // Doubts about the prepared table, for the hospital's own log.
     private IEnumerable<string> Advise(ModelPlan model) =>
-        _query is null || _records!.Table.Rows == 0 ? [] : NotesOn(model.Form);
+        _query is null || _records!.Table.Rows == 0 ? [] : NotesOn(model.Design);
 
-    private IEnumerable<string> NotesOn(ShortForm form) =>
+    private IEnumerable<string> NotesOn(ModelDesign design) =>
         new[]
             {
-                ColumnChecks.WithoutTarget(form.Target, _records!.Table, mayQuote: false),
-                ColumnChecks.CensoredEvent(form.Target, _query!),
+                ColumnChecks.WithoutTarget(design.Target, _records!.Table, mayQuote: false),
+                ColumnChecks.CensoredEvent(design.Target, _query!),
             }.OfType<string>()
             .Concat(_leftOut.Select(one => $"Patients who are left out: {one.Value:#,0}. The reason: {one.Key}."))
-            .Concat(ColumnChecks.OutOfRange(form, _records!.Table))
-            .Concat(ColumnChecks.UnknownWords(form, _records!))
-            .Concat(ColumnChecks.ListSuspicions(form, _records!));
+            .Concat(new InputNotes(design, _records!.Usable(design)).ListUnknownWords())
+            .Concat(ColumnChecks.ListSuspicions(design.Columns, design.Target, _records!));
 
     /// <summary>The refusal of a job whose program this hospital does not have.</summary>
     public static Fault NoProgram(string name) => new(AnalysisFaults.HospitalUnfit,
@@ -132,41 +131,41 @@ public sealed class TabularTrainer : IPatientGradients
             return NoProgram(plan.Trainer);
         if (_records is null)
             return CheckPreparedTable(plan);
-        if (_preparedFor?.IsSameAs(plan.Form) == true && _preparedWithNoise == isPrivate)
+        if (_preparedFor?.IsSameAs(plan.Design) == true && _preparedWithNoise == isPrivate)
             return null;
-        var form = plan.Form;
-        if (!form.IsDecided)
+        var design = plan.Design;
+        if (!design.IsDecided)
             return new Fault(AnalysisFaults.HospitalUnfit,
                 "The job does not say how to prepare its inputs.", "job.inputs",
                 "A sum must decide the inputs before the first round.");
-        if (TableRules.FindMismatch(form, _records.Table, isPrivate) is { } misfit)
+        if (TableRules.FindMismatch(design.Columns, design.Target, _records.Table, isPrivate) is { } misfit)
             return misfit;
-        if (CheckWidth(form, _records.Table.Rows) is { } tooWide)
+        if (CheckWidth(design, _records.Table.Rows) is { } tooWide)
             return tooWide;
         var leftOut = new SortedDictionary<string, int>(StringComparer.Ordinal);
-        var usable = _records.Usable(form, leftOut, onlyLearnable: true);
+        var usable = _records.Usable(design, leftOut, onlyLearnable: true);
         // If this fails halfway, the tables belong to no job.
         _preparedFor = null;
         try
         {
-            _table = form.Tabulate(usable, "the hospital's query");
-            _heldOut = Tabulate(_testRecords, form, leftOut);
-            _validation = Tabulate(_validationRecords, form, leftOut);
+            _table = design.Tabulate(usable, "the hospital's query");
+            _heldOut = Tabulate(_testRecords, design, leftOut);
+            _validation = Tabulate(_validationRecords, design, leftOut);
         }
         catch (FaultException e)
         {
             return e.Faults[0] with { Number = AnalysisFaults.HospitalUnfit };
         }
-        _preparedFor = form;
+        _preparedFor = design;
         _preparedWithNoise = isPrivate;
         _leftOut = leftOut;
         return null;
     }
 
     // Null if no record is usable.
-    private static PatientTable? Tabulate(Records? records, ShortForm form, IDictionary<string, int> leftOut) =>
-        records?.Usable(form, leftOut, onlyLearnable: true) is { Rows.Length: > 0 } usable
-            ? form.Tabulate(usable, "the hospital's query")
+    private static PatientTable? Tabulate(Records? records, ModelDesign design, IDictionary<string, int> leftOut) =>
+        records?.Usable(design, leftOut, onlyLearnable: true) is { Rows.Length: > 0 } usable
+            ? design.Tabulate(usable, "the hospital's query")
             : null;
 
     private Fault? CheckPreparedTable(ModelPlan plan)
@@ -179,10 +178,10 @@ public sealed class TabularTrainer : IPatientGradients
     }
 
     // Counts all rows, rounded up. If only the job's rows counted, a lack of memory would tell the hub their number.
-    private static Fault? CheckWidth(ShortForm form, long rows)
+    private static Fault? CheckWidth(ModelDesign design, long rows)
     {
         // A row also needs memory for the prediction of each class.
-        var width = form.Inputs.Sum(one => (long)one.Inputs.Length) + form.Target.Classes.Length;
+        var width = (long)design.Features.Length + design.Target.Classes.Length;
         var numbers = BitOperations.RoundUpToPowerOf2((uint)rows) * width;
         if (numbers <= Math.Min(1 << 30, GC.GetGCMemoryInfo().TotalAvailableMemoryBytes / (3 * sizeof(double))))
             return null;

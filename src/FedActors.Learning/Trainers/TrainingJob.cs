@@ -13,8 +13,8 @@ using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Studies;
 using FedActors.Statistics.Evaluation;
+using FedActors.Tables.Designs;
 using FedActors.Tables.Formulas;
-using FedActors.Tables.Groups;
 using FedActors.Tables.Inputs;
 
 namespace FedActors.Learning.Trainers;
@@ -46,6 +46,9 @@ public sealed record TrainingJob(
 
     /// <summary>The number that the hospitals compare with their policies.</summary>
     public long Persons => DistinctPatients > 0 ? DistinctPatients : Patients;
+
+    /// <summary>The times until which a Cox model predicts risks.</summary>
+    public ImmutableArray<double> Times { get; init; } = [];
 
     public PrivacyPlan Privacy => Job.Privacy;
 
@@ -120,13 +123,25 @@ public sealed record TrainingJob(
 
     /// <summary>What the model's predictions are about. Only sums know the threshold, and where the outcomes lie.
     /// </summary>
-    public EvaluationGoal Goal => new(Model.Form.Target with { Kind = Model.Outcome, Classes = Model.Classes })
+    public EvaluationGoal Goal => new(Model.Design.Target with { Kind = Model.Outcome, Classes = Model.Classes })
     {
         Specificity = Evaluation.Specificity,
     };
 
-    /// <summary>The columns that the job reads.</summary>
-    public JobInputs Inputs => new(Job, Model.Form, Model.IsProgram ? InputUse.Program : InputUse.Model);
+    /// <summary>The columns and variables that the job reads. A program also gets all files.</summary>
+    public Disclosure Reached
+    {
+        get
+        {
+            var reached = ReachedColumns.Disclose(Job, Model.Design.ListColumns());
+            if (!Model.IsProgram)
+                return reached;
+            var further = Job.Dictionary
+                .Where(one => one.Type == ColumnType.File || Model.Design.Listed.TakesAllColumns);
+            var columns = reached.Columns.Union(further.Select(one => one.Name), StringComparer.OrdinalIgnoreCase);
+            return reached with { Columns = [.. columns] };
+        }
+    }
 
     /// <summary>The subgroups of the final test. Each call binds them anew.</summary>
     /// <exception cref="FaultException">A subgroup has a fault.</exception>
@@ -134,8 +149,8 @@ public sealed record TrainingJob(
     {
         get
         {
-            var target = Model.Form.Target;
-            var outcome = Job.Columns.AddSources(new ShortForm([], target).ListColumns());
+            var target = Model.Design.Target;
+            var outcome = Job.Columns.AddSources(target.Columns);
             return new(Evaluation.Subgroups, OnlyEvaluates ? "subgroups" : "evaluation.subgroups", Job, outcome);
         }
     }
@@ -147,7 +162,7 @@ public sealed record TrainingJob(
         {
             if (Evaluation.Subgroups.IsEmpty)
                 return [];
-            var reached = ReachedColumns.List(Inputs).Select(name => new DeclaredColumn(name, ColumnType.Number));
+            var reached = Reached.Columns.Select(name => new DeclaredColumn(name, ColumnType.Number));
             var given = new DataDictionary(reached);
             return Subgroups.Columns.RemoveAll(column => given.Find(column) is not null);
         }
@@ -191,22 +206,20 @@ public sealed record TrainingJob(
         [.. Evaluation.Metrics.Concat(Metric.ListFor(Model.Outcome)).DistinctBy(metric => metric.Name)];
 
     /// <summary>The job with these decided inputs, and with a learning rate that suits them.</summary>
-    public TrainingJob With(ShortForm form)
+    public TrainingJob With(ModelDesign design)
     {
-        var model = Model.With(form);
+        var model = Model.With(design);
         return this with { Model = model, Training = Training.Suit(model) };
     }
 
-    /// <summary>The job with the most features and the longest test that sums can decide: each input marks its missing
-    /// values, and an open target is yes or no.</summary>
+    /// <summary>The job with the most features that sums can decide: each input marks its missing values.
+    /// </summary>
     public TrainingJob Widen()
     {
-        var (inputs, target) = Model.Form;
-        if (IsDecided || inputs.IsEmpty)
+        if (IsDecided || Model.Design.Columns.IsEmpty)
             return this;
-        var marked = inputs.Select(input => input with { MarksMissing = true });
-        var widest = new ShortForm([.. marked], target with { Kind = target.Kind ?? OutcomeKind.Binary });
-        return this with { Model = Model.With(widest) };
+        var widest = Model.Design with { Marked = [.. Model.Design.Inputs.Select(Syntax.QuoteName)] };
+        return this with { Model = Model.With(widest.WithoutScaling()) };
     }
 
     /// <summary>A copy of the weights of a state. Before the training, these are the job's first weights.</summary>
@@ -229,11 +242,10 @@ public sealed record TrainingJob(
     /// <summary>The declared range of a numeric target, in the units of the model; null if it has none.</summary>
     public (double Low, double High)? FindTargetRange()
     {
-        var target = Model.Form.Target;
+        var target = Model.Design.Target;
         if (Job.Columns.Find(target.Column) is not { } declared)
             return null;
-        if (PublicConstants.FindMinimum(declared) is not { } low
-            || PublicConstants.FindMaximum(declared) is not { } high)
+        if (Expression.Read(declared).Range is not { IsBounded: true, Low: var low, High: var high })
             return null;
         var centre = target.Centre ?? 0;
         return ((low - centre) / Model.Unit, (high - centre) / Model.Unit);
@@ -270,8 +282,6 @@ public sealed record TrainingJob(
         var description = ModelJson.Describe(Model);
         if (Model.Outcome == OutcomeKind.Binary && Evaluation.Threshold is { } threshold)
             description["threshold"] = threshold;
-        if (Evaluation.Horizon is { } horizon)
-            description["wantedHorizon"] = horizon;
         return description;
     }
 
@@ -290,6 +300,17 @@ public sealed record TrainingJob(
     /// <inheritdoc/>
     public string? Inherit(JobResult earlier) => Inheritance.Write(InheritModel(earlier), earlier);
 
+    /// <summary>Whether the job can take the levels and scales of an earlier model, whose weights fit only these. With
+    /// noise, the features must stay the same, because the signed job has planned its noise for them.</summary>
+    public bool CanAdopt(ModelDesign earlier)
+    {
+        if (!earlier.IsDecided || Model.IsProgram)
+            return false;
+        if (!IsDecided)
+            return earlier.Completes(Model.Design);
+        return earlier.Completes(Model.Design.Reopen()) && Model.With(earlier).Features.SequenceEqual(Model.Features);
+    }
+
     // Does not print all properties, because the layout of an untrusted job can be too large.
     public override string ToString() => $"{Job}";
 
@@ -298,23 +319,10 @@ public sealed record TrainingJob(
         if (earlier is not { WeightsSha256: not null, Model: { } description })
             return null;
         var trained = ModelJson.Read(description);
-        if (IsDecided)
-            return RestoreFills(trained).HasWeightsOf(Model) ? "" : null;
-
-        // Weights fit only the inputs that they were trained on.
-        var fits = trained.Form.Completes(Model.Form)
-            && trained.HasWeightsOf(Model.With(trained.Form));
+        if (IsDecided && trained.HasWeightsOf(Model))
+            return "";
+        var fits = CanAdopt(trained.Design) && trained.HasWeightsOf(Model.With(trained.Design));
         return fits ? ModelJson.Describe(trained).ToJsonString() : null;
-    }
-
-    // dp-auto finds its fills anew, so those of an earlier model do not matter.
-    private ModelPlan RestoreFills(ModelPlan trained)
-    {
-        var form = trained.Form;
-        if (!IsDpAuto || form.Inputs.Length != Model.Form.Inputs.Length)
-            return trained;
-        var inputs = form.Inputs.Zip(Model.Form.Inputs, (input, own) => input with { Fill = own.Fill });
-        return trained.With(form with { Inputs = [.. inputs] });
     }
 
     private string DescribeWork()

@@ -36,6 +36,9 @@ public static class PlanRules
             yield return Conflict(Key,
                 $"newton needs second derivatives, which {EnumText.Of(job.Model.Kind)} does not support.",
                 "Use fedavg, or choose another model.");
+        if (job is { Model.Kind: ModelKind.Cox, IsExactFit: false, HasNoise: false })
+            yield return Conflict(Key, $"A Cox model is always fitted exactly, and {job.Training.Name} cannot do that.",
+                "Set training.algorithm = newton, and remove the keys of gradient steps.");
         if (job.IsExactFit && (job.Job.Terms.StartFrom is not null || job.Job.Terms.Weights is not null))
             yield return Conflict("start-from", "newton finds the exact fit, and starts from no earlier model.",
                 "Remove it, or set training.algorithm = fedavg.");

@@ -1,77 +1,82 @@
+using System.Collections.Immutable;
 using System.Runtime.CompilerServices;
-using FedActors.Core.Results;
 using FedActors.Core.Steps;
 using FedActors.Learning.Trainers;
-using FedActors.Statistics.Describe;
-using FedActors.Tables.Faults;
+using FedActors.Tables.Checks;
+using FedActors.Tables.Designs;
+using FedActors.Tables.Formulas;
 using FedActors.Tables.Groups;
+using FedActors.Tables.Patients;
 
 namespace FedActors.Learning.Training;
 
 /// <summary>
-/// One sum decides the scales that a training leaves open, and counts its patients if the job does not give their
-/// number. It follows <see cref="CountGroups"/>. Later parts get the completed job from <see cref="JobIn"/>.
+/// The first sums of a training without noise. As in a regression, they count the patients, keep small groups out of
+/// the formula, and check the data. Later parts get the completed job from <see cref="JobIn"/>.
 /// </summary>
-public sealed class PrepareInputs(TrainingJob job) : IAnalysis
+public sealed class PrepareInputs(TrainingJob job)
 {
-    private readonly bool _isNeeded = !job.IsDecided;
-    private readonly ConditionalWeakTable<AllowedGroups, TrainingJob> _allowed = [];
     private readonly ConditionalWeakTable<PreparedInputs, TrainingJob> _completed = [];
 
-    public Disclosure Limits => new(_isNeeded ? 1 : 0) { Sums = _isNeeded ? [InputStatistics.Sums] : [] };
-
-    public VectorLengths Longest => _isNeeded ? new(InputStatistics.Before(job.Inputs).Length) : default;
+    private ModelDesign Asked => job.Model.Design;
 
     /// <summary>The job with its inputs decided. The same findings give the same object.</summary>
-    public TrainingJob JobIn(State state)
-    {
-        if (!_isNeeded)
-            return FindAllowed(state);
-        return _completed.GetValue(state.Find<PreparedInputs>()!, found => Complete(FindAllowed(state), found));
-    }
+    public TrainingJob JobIn(State state) => _completed.GetValue(state.Find<PreparedInputs>()!, Complete);
 
-    public Step? NextStep(State state)
+    /// <param name="checksData">Whether the hospitals also compare their data.</param>
+    public IAnalysis Compose(bool checksData = true) => new Replanning(changes =>
     {
-        if (!_isNeeded || state.Sums > 0)
-            return null;
-        var allowed = FindAllowed(state);
-        return allowed.Ask("prepare", InputStatistics.Before(allowed.Inputs));
-    }
-
-    public State Update(State state, OpenSum sum)
-    {
-        var allowed = FindAllowed(state);
-        var found = InputStatistics.Complete(allowed.Inputs, sum.Totals.AsSpan());
-        // Only now is the length of an update known.
-        SettingFault.ThrowIfAny(ModelRules.FindFaults(Complete(allowed, found)));
-        return state.With(found);
-    }
-
-    public JobResult Finish(State state, JobResult result)
-    {
-        foreach (var note in state.Find<PreparedInputs>()?.Notes ?? [])
-            result = result.Warn(AnalysisFaults.InputsChanged, note);
-        return result;
-    }
-
-    private static TrainingJob Complete(TrainingJob allowed, PreparedInputs found) =>
-        allowed.With(found.Form) with
+        // Earlier weights need all their terms, and a program has none.
+        var formula = job.IsDecided ? null : Asked.Bind(job.Job.Columns).Change(changes);
+        var cohort = new CountCohort(job.Job, SelectRows(formula), ListChecked(), job.IsExactFit)
         {
-            Patients = allowed.Patients > 0 ? allowed.Patients : found.Rows,
-            DistinctPatients = found.Patients < found.Rows ? found.Patients : 0,
+            ImputesValues = Asked.FillsMissing,
+            FurtherColumns = job.Model.IsProgram ? Asked.Target.Columns : [.. Asked.ListColumns()],
         };
+        var scaling = new ScaleFeatures(job, cohort, formula);
+        return new CountedJob(cohort, checksData ? [new CheckHospitals(job.Job, cohort), scaling] : [scaling]);
+    });
 
-    // The job without its small groups.
-    private TrainingJob FindAllowed(State state) => _allowed.GetValue(state.Find<AllowedGroups>()!, Restrict);
-
-    private TrainingJob Restrict(AllowedGroups groups)
+    private Selection SelectRows(Formula? formula)
     {
-        var allowed = job with { Model = job.Model.With(groups.Form) };
-        if (job.Evaluation.Selects ? groups.HasSmallValidation : groups.HasSmallTest)
-            allowed = allowed with { HasSmallRoundTest = true };
-        if (job.Patients > 0 || _isNeeded)
-            return allowed;
-        var distinct = groups.Cohort < groups.Rows ? groups.Cohort : 0;
-        return allowed with { Patients = groups.Rows, DistinctPatients = distinct };
+        var target = Asked.Target;
+        var dictionary = job.Job.Columns;
+        // The design has limited the groups of a formula. Those of inputs are no more than their declarations.
+        var selection = target.SelectRows(new Selection { MostCells = int.MaxValue }, dictionary);
+        foreach (var name in target.Time.Length > 0 ? [target.Event] : target.Columns)
+        {
+            var outcome = new Variable(Expression.Read(dictionary.Find(name)!));
+            selection.Count(new Grouping("target", outcome) { Role = GroupRole.Outcome });
+        }
+        // A hospital's own program may understand any value.
+        if (!job.Model.IsProgram)
+        {
+            var fault = InputValues.DescribeUnlearnable(target.Kind!.Value, target.Name, "");
+            selection.Refuse(target.TestLearnable().Test(holds => holds == 0), "target", fault.What, fault.Fix);
+        }
+        if (formula is null)
+            return Asked.Matrix.SelectRows(selection);
+        if (Asked.FillsMissing)
+            selection.CountTerms(formula);
+        else
+            selection.Need(formula);
+        return selection;
     }
+
+    // The warnings about a model's data name its columns in the order of a regression: filter, outcome, inputs.
+    private ImmutableArray<string> ListChecked()
+    {
+        if (job.Model.IsProgram)
+            return job.Reached.Columns;
+        string?[] outcome = [Asked.Target.Start, Asked.Target.Time, Asked.Target.Name];
+        var names = outcome.OfType<string>().Where(name => name.Length > 0).Concat(Asked.ListColumns());
+        return ReachedColumns.Disclose(job.Job, names).Columns;
+    }
+
+    private TrainingJob Complete(PreparedInputs found) => job.With(found.Design ?? Asked) with
+    {
+        Patients = job.Patients > 0 ? job.Patients : found.Rows,
+        DistinctPatients = found.Patients < found.Rows ? found.Patients : 0,
+        HasSmallRoundTest = job.Evaluation.Selects ? found.HasSmallValidation : found.HasSmallTest,
+    };
 }

@@ -4,7 +4,6 @@ using FedActors.Learning.Algorithms;
 using FedActors.Learning.Evaluation;
 using FedActors.Learning.Models;
 using FedActors.Learning.Trainers;
-using FedActors.Tables.Checks;
 using FedActors.Tables.Groups;
 using FedActors.Tables.Inputs;
 
@@ -54,20 +53,20 @@ public sealed class TrainKind : AnalysisKind<TrainSettings>
 
     private static IEnumerable<IAnalysis> ListParts(TrainingJob job, int patientsPerCoefficient)
     {
-        var groups = new CountGroups(job.Inputs);
-        yield return groups;
+        yield return new Publication(job.Reached, (_, result) => result);
         var subgroups = job.Subgroups;
         yield return new Publication(
             subgroups.Limits, (_, result) => subgroups.AddLabels(result).WithHeldOutShare(job.Evaluation.HeldOut));
         // Exact sums would reveal more than the epsilon of a job with noise says.
         yield return job.HasNoise
             ? new Sequence(ListPartsWithNoise(job))
-            : new Sequence(ListExactParts(job, groups, patientsPerCoefficient));
+            : new Sequence(ListExactParts(job, patientsPerCoefficient));
     }
 
     private static IEnumerable<IAnalysis> ListPartsWithNoise(TrainingJob job)
     {
-        yield return new Publication(new Disclosure(0), (_, result) => result.WithModel(job));
+        yield return new Publication(
+            new Disclosure(0), (_, result) => CountCohort.AddFilter(job.Job, result).WithModel(job));
         yield return new CountHeldOut(job);
         yield return new CountWithNoise(job);
         yield return job.IsDpAuto ? DpAutoTraining.Compose(job) : TrainingRounds.Alone(job);
@@ -77,12 +76,10 @@ public sealed class TrainKind : AnalysisKind<TrainSettings>
         yield return new EvaluateWithNoise(job).Compose();
     }
 
-    private static IEnumerable<IAnalysis> ListExactParts(
-        TrainingJob job, CountGroups groups, int patientsPerCoefficient)
+    private static IEnumerable<IAnalysis> ListExactParts(TrainingJob job, int patientsPerCoefficient)
     {
-        yield return new CheckHospitals(job.Job, groups.Cohort) { CohortIn = groups.FindCohort };
         var inputs = new PrepareInputs(job);
-        yield return inputs;
+        yield return inputs.Compose();
         // With its inputs and its target, the model of the result can be applied.
         yield return new Publication(new Disclosure(0), (state, result) => result.WithModel(inputs.JobIn(state)));
         if (!job.IsExactFit)
@@ -103,8 +100,6 @@ public sealed class TrainKind : AnalysisKind<TrainSettings>
 
     private static IEnumerable<IAnalysis> ListExactEvaluations(TrainingJob job, Func<State, TrainingJob> jobIn)
     {
-        if (job.Model.Kind == ModelKind.Cox)
-            yield return new CoxBaseline(jobIn);
         yield return new TabulatePatients(job, jobIn);
 
         var hasOwnMetrics = !job.Evaluation.Metrics.IsEmpty;

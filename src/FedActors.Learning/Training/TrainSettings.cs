@@ -5,14 +5,14 @@ using FedActors.Learning.Trainers;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Settings;
 using FedActors.Statistics.Fits;
+using FedActors.Tables.Designs;
 using FedActors.Tables.Faults;
-using FedActors.Tables.Formulas;
 using FedActors.Tables.Inputs;
 
 namespace FedActors.Learning.Training;
 
 /// <summary>The keys of <c>analysis = train</c>.</summary>
-public sealed record TrainSettings : IShortFormSettings
+public sealed record TrainSettings : IListsColumns
 {
     [Setting("An exact fit ends unless all hospitals together have this many patients for each coefficient. A hospital "
         + "refuses a number below the patients-per-coefficient of its policy.", Minimum = 1, Maximum = 1_000_000)]
@@ -20,29 +20,37 @@ public sealed record TrainSettings : IShortFormSettings
 
     public ModelSettings Model { get; init; } = new();
 
-    [Setting("The inputs and the target as a formula. It takes the same patients as a regression: those with every "
-        + "value. Each term is one column, variable or expression. Give either this, or inputs and target.",
-        Example = "\"died ~ arm + age + log(crp)\"", IsExpression = true)]
+    [Setting("The model, as in a regression. It takes the same patients: those with every value. Give either this, or "
+        + "inputs and target.",
+        Example = "\"died ~ arm * age + log(crp)\"", IsExpression = true)]
     public string? Formula { get; init; }
 
-    /// <summary>Empty: all declared columns but the target.</summary>
-    public ImmutableArray<InputSettings> Inputs { get; init; } = [];
+    [Setting("The columns and variables that the model adds. Their missing values are filled. Left out, or \"*\": all "
+        + "declared columns but the target.", Example = "[age, sex]", MayBeSection = true)]
+    public ImmutableArray<string> Inputs { get; init; } = [];
 
     public TargetSettings Target { get; init; } = new();
+
+    [Setting("cox: the model predicts the risk of the event until each of these times, as a regression does. Left out, "
+        + "it predicts relative hazards.", Example = "[365, 1825]")]
+    public ImmutableArray<double> Times { get; init; } = [];
 
     public TrainingAlgorithm Training { get; init; } = new FedAvg();
 
     public EvaluationPlan Evaluation { get; init; } = new();
 
-    public ShortForm ToShortForm()
+    public ListedColumns ListColumns()
     {
         if (Formula is null)
-            return new ShortForm([.. Inputs.Select(input => input.ToPlan())], Target.ToPlan(FindUsualOutcome()));
+            return new ListedColumns(Inputs, Target.ToPlan(FindUsualOutcome()));
         if (!Inputs.IsEmpty || !Target.IsEmpty)
             throw SettingFault.Refuse(InputFaults.NotAllowedTogether, "formula",
                 "The job has a formula, and also inputs or a target.", "Remove the formula, or the other keys.");
-        var terms = AdditiveFormula.Parse(Formula, "formula");
-        return (this with { Formula = null, Inputs = terms.Inputs, Target = terms.Target }).ToShortForm();
+        if (Model.Kind == ModelKind.External)
+            throw SettingFault.Refuse(InputFaults.NotAllowedTogether, "formula",
+                "A program gets columns, and computes its terms itself.", "Write inputs and target instead.");
+        var listed = (this with { Formula = null, Target = ListedColumns.ReadTarget(Formula) }).ListColumns();
+        return listed with { Formula = Formula };
     }
 
     // Null if the model has a choice. The dictionary then decides.

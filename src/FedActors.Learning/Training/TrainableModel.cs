@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using FedActors.Core.Noise;
 using FedActors.Core.Results;
 using FedActors.Core.Settings;
@@ -7,7 +8,7 @@ using FedActors.Learning.Models;
 using FedActors.Learning.Trainers;
 using FedActors.Protocol.Faults;
 using FedActors.Statistics.Evaluation;
-using FedActors.Tables.Groups;
+using FedActors.Tables.Designs;
 using FedActors.Tables.Inputs;
 using FedActors.Tables.Patients;
 
@@ -44,14 +45,14 @@ public sealed class TrainableModel(TrainingJob plan)
     /// use them.</summary>
     public bool NeedsOtherPatients => plan.Model.IsProgram || plan.Evaluation.Selects;
 
+    /// <summary>The times at which a Cox model predicts risks.</summary>
+    public ImmutableArray<double> Times => plan.Times;
+
     /// <summary>The specificity at which a report gives the sensitivity.</summary>
     public double Specificity => plan.Evaluation.Specificity;
 
     /// <inheritdoc cref="TrainingJob.Subgroups"/>
     public TestSubgroups Subgroups => plan.Subgroups;
-
-    /// <summary>The time until which the job wants risks; null if it leaves that open.</summary>
-    public double? Horizon => plan.Evaluation.Horizon;
 
     /// <summary>Null unless the job trains these weights.</summary>
     public static TrainableModel? Find(IJobModel? model) =>
@@ -64,7 +65,8 @@ public sealed class TrainableModel(TrainingJob plan)
         own = own with
         {
             Training = own.Training with { Rounds = 0 },
-            Evaluation = own.Evaluation with { Horizon = null, Threshold = null, Specificity = 0 },
+            Times = [],
+            Evaluation = own.Evaluation with { Threshold = null, Specificity = 0 },
         };
         return job with { Settings = job.Settings.WithOwn(own) };
     }
@@ -74,7 +76,7 @@ public sealed class TrainableModel(TrainingJob plan)
     public TrainableModel DecideInputs(Func<IAnalysis, State> run)
     {
         var inputs = new PrepareInputs(plan);
-        var state = run(new Sequence(new CountGroups(plan.Inputs), inputs));
+        var state = run(new Sequence(inputs.Compose(checksData: false)));
         return new TrainableModel(inputs.JobIn(state));
     }
 
@@ -82,18 +84,19 @@ public sealed class TrainableModel(TrainingJob plan)
     public TrainableModel MoveTo(JobContext job) => new(plan with { Job = job });
 
     /// <summary>The same model with the inputs and the target that its finished job has decided.</summary>
-    public TrainableModel Adopt(ShortForm decided) => new(plan.With(decided));
+    public TrainableModel Adopt(ModelDesign decided) => new(plan.With(decided));
 
     /// <summary>The same model with its number of <see cref="Patients"/>.</summary>
     public TrainableModel Count(long patients) => new(plan with { Patients = patients });
 
     /// <summary>The model with the filled values that <c>dp-auto</c> has found during its run. Null if those change
     /// no row of this table, or if the algorithm finds none.</summary>
-    public TrainableModel? Refill(ShortForm found, Table table)
+    public TrainableModel? Refill(ModelDesign found, Table table)
     {
         if (!plan.IsDpAuto || plan.Model.IsProgram)
             return null;
-        var fillsAny = found.Inputs.Any(input => input.IsFilled && input.IsEverMissing(table));
+        var rows = Enumerable.Range(0, table.Rows);
+        var fillsAny = found.Matrix.Filled.Any(input => rows.Select(input.Value.Bind(table)).Any(double.IsNaN));
         return fillsAny ? new TrainableModel(plan.With(found)) : null;
     }
 

@@ -1,11 +1,14 @@
 using System.Runtime.CompilerServices;
+using FedActors.Core.Dictionaries;
 using FedActors.Learning.Models;
 using FedActors.Learning.Trainers;
+using FedActors.Protocol.Studies;
 using FedActors.Statistics.Families;
 using FedActors.Statistics.Fits;
 using FedActors.Statistics.FormulaFits;
+using FedActors.Tables.Designs;
 using FedActors.Tables.Formulas;
-using FedActors.Tables.Groups;
+using FedActors.Tables.Inputs;
 using FedActors.Tables.Patients;
 using FedActors.Tables.Questions;
 
@@ -23,21 +26,22 @@ internal sealed class TrainedFormula
     private TrainedFormula(TrainingJob job)
     {
         _plan = job.Model;
-        Weights = new RegressionWeights(_plan.Layout, _plan.Form.Target);
-        var formula = CompiledForm.Of(_plan.Form).Formula;
+        Weights = new RegressionWeights(_plan.Layout, _plan.Design.Target);
+        var formula = AddResponse(_plan.Design);
         Model = new FormulaModel(formula, Weights.Family.Bind(formula, new FamilyKeys()))
         {
             Errors = StandardErrors.Automatic,
             L2 = job.Training.Penalty,
         };
 
-        // The sums before have removed the levels without patients.
-        Design = Model.WidestDesign;
-        var scalings = Design.Columns.Select(column => column.Factors.FirstOrDefault()?.Variable.Scaling).ToList();
+        Design = Model.Form.CreateDesign(formula, _plan.Design.Matrix.ListLevels);
+        var scalings = _plan.Design.Features;
+        if (Design.HasIntercept)
+            scalings = scalings.Insert(0, new Feature(DesignColumn.Intercept));
         Method = Model.CreateMethod(Design) with
         {
             Scaled = new ColumnScales(
-                [.. scalings.Select(one => one?.Centre ?? 0)], [.. scalings.Select(one => one?.Scale ?? 1)]),
+                [.. scalings.Select(one => one.Centre)], [.. scalings.Select(one => one.Scale)]),
             MostInSearch = job.Training.Rounds,
 
             // Honest gradient steps can diverge, and they have revealed more than any point could.
@@ -62,6 +66,29 @@ internal sealed class TrainedFormula
     {
         Check = patients => FindTrainer(patients).CheckTable(_plan, givesAdvice),
     };
+
+    // A family binds the outcome. The hospitals have its columns, also if they are variables.
+    private static Formula AddResponse(ModelDesign design)
+    {
+        var target = design.Target;
+        var formula = design.Matrix.Formula;
+        var columns = target.Columns.Select(name => target.Kind switch
+        {
+            OutcomeKind.Class => target.AsInput(),
+            OutcomeKind.Binary or OutcomeKind.Survival when name == target.Name => new(name, ColumnType.Boolean),
+            _ => new DeclaredColumn(name, ColumnType.Number),
+        });
+        string?[] parts = [target.Start, target.Time, target.Event];
+        var response = target.Kind == OutcomeKind.Survival
+            ? Syntax.Call(Syntax.Name("Surv").Token, [.. parts.OfType<string>().Select(Syntax.Name)])
+            : Syntax.Name(target.Name);
+        var entries = columns.UnionBy(formula.Binder.Dictionary.Entries, column => column.Name);
+        return formula with
+        {
+            Response = response,
+            Binder = new Binder(formula.Binder.Source, new DataDictionary(entries)),
+        };
+    }
 
     // The trainer keeps the prepared table from one round to the next.
     private static TabularTrainer FindTrainer(JobPatients patients) =>

@@ -39,7 +39,7 @@ public sealed class TrainedRegression : IAnalysis
         _jobIn = jobIn;
         var mostSums = SumsOfCheck;
         if (job.IsExactFit)
-            mostSums = (PlanMethod(job.Model) with { MostInSearch = job.Training.Rounds }).MostSums;
+            mostSums = (PlanMethod(job.Widen().Model) with { MostInSearch = job.Training.Rounds }).MostSums;
 
         // Gradient steps have given their advice already.
         _fitting = new FitModel(
@@ -79,7 +79,7 @@ public sealed class TrainedRegression : IAnalysis
             return _fitting.Keep(before, AdoptWeights(before));
         if (Limits.PatientsPerCoefficient is { } least)
         {
-            var patients = before.Find<AllowedGroups>()!.Cohort;
+            var patients = before.Find<PreparedInputs>()!.Patients;
             CoefficientRule.Check(FormulaIn(before).Method.Parameters, patients, least, "job.inputs");
         }
         return Keep(before, new double[_jobIn(before).Model.Layout.Length]);
@@ -131,7 +131,7 @@ public sealed class TrainedRegression : IAnalysis
         var report = new FormulaReport(formula.Model, finished, ListRemedies(fit.Search!))
         {
             HasSeveralRows = fit.Counts is { Overlapping: > 0 },
-            RareGroup = state.Find<AllowedGroups>()?.RareColumn,
+            RareGroup = state.Find<PreparedInputs>()?.RareGroup,
         };
         result = report.AddTerms(result);
         if (!IsExact && finished.Estimates.HasErrors && formula.Model.Survival is null)
@@ -142,11 +142,21 @@ public sealed class TrainedRegression : IAnalysis
     public JobResult Review(State state, JobResult result, IReadOnlyList<RoundRecord> rounds) =>
         IsExact ? TrainingReview.AddTo(result, _jobIn(state), rounds) : result;
 
-    /// <summary>The checks of a regression that follow an exact fit.</summary>
+    /// <summary>The checks of a regression that follow an exact fit, and a Cox model's baseline.</summary>
     internal IEnumerable<IAnalysis> ListChecks()
     {
         const string Advice = "fit the model with analysis = regression, and add strata(hospital) to its formula";
         yield return new CheckIntercepts(_job.Job, ReadFit, () => Advice) { Longest = default };
+        if (_job.Times.IsEmpty)
+            yield break;
+        var baseline = new EstimateBaseline(_job.Job, _job.Times, ReadCoxFit);
+        yield return baseline;
+        yield return new Publication(new Disclosure(0), (state, result) =>
+        {
+            var decided = _jobIn(state);
+            var finished = decided with { Model = decided.Model with { Baseline = baseline.Read(state) } };
+            return result.WithModel(finished).WithWeights(finished, state.Weights);
+        });
 
         CheckedFit ReadFit(State state)
         {
@@ -167,21 +177,31 @@ public sealed class TrainedRegression : IAnalysis
 
     // As long as the method of the model's formula, which only sums can decide.
     private static FitMethod PlanMethod(ModelPlan model) =>
-        new(new RegressionWeights(model.Layout, model.Form.Target).Likelihood) { Errors = StandardErrors.Automatic };
+        new(new RegressionWeights(model.Layout, model.Design.Target).Likelihood) { Errors = StandardErrors.Automatic };
 
     // A wide fit has no Hessian. But it gets one if sums remove enough inputs. Room for that would make each round of
     // a very wide fit hundreds of times as long. So such a fit ends if it loses most of its inputs.
-    private IEnumerable<FitMethod> ListLongestMethods(ModelPlan widest)
+    private static IEnumerable<FitMethod> ListLongestMethods(ModelPlan widest)
     {
         const int Most = Derivatives.MostForHessian;
         var method = PlanMethod(widest);
         yield return method;
-        if (method.Parameters <= Most || PlanMethod(_job.Model).Parameters > 2 * Most)
+        if (method.Parameters <= Most || method.Parameters > 4 * Most)
             yield break;
         var narrow = method.Likelihood with { Columns = Most };
         if (narrow is MultinomialLikelihood classes)
             narrow = classes with { Classes = [0, 1] };
         yield return method with { Likelihood = narrow };
+    }
+
+    private CoxFit ReadCoxFit(State state)
+    {
+        var decided = _jobIn(state);
+        var weights = decided.ReadWeights(state.Weights);
+        return new CoxFit(_fitting.ReadInput(state)!, _fitting.Read(state), weights, Centre: 0)
+        {
+            CentreOfRows = decided.Model.Design.PredictAtCentres(weights),
+        };
     }
 
     private TrainedFormula FormulaIn(State state) => TrainedFormula.Of(_jobIn(state));

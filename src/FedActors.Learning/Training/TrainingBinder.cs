@@ -6,10 +6,10 @@ using FedActors.Learning.Models;
 using FedActors.Learning.Trainers;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Studies;
+using FedActors.Statistics.Evaluation;
+using FedActors.Tables.Designs;
 using FedActors.Tables.Faults;
 using FedActors.Tables.Formulas;
-using FedActors.Tables.Groups;
-using FedActors.Tables.Inputs;
 
 namespace FedActors.Learning.Training;
 
@@ -22,16 +22,18 @@ internal static class TrainingBinder
     {
         var dictionary = context.Columns;
         var job = Read(settings, context);
-        var declared = DeclaredInputs.Bind(job.Model.Form, dictionary, job.Inputs.Use);
+        var declared = Declare(job.Model, dictionary);
         job = job with { Model = job.Model.With(declared) };
-        SettingFault.ThrowIfAny(ModelRules.FindFaults(job));
+        SettingFault.ThrowIfAny(ModelRules.FindFaults(job.Widen()));
+        if (!job.Times.IsEmpty)
+            BaselineHazard.CheckTimes(job.Times, Expression.Read(dictionary.Find(declared.Target.Time)!), dictionary);
         job = job with { Model = job.Model with { Encoders = ListEncoders(job) } };
 
         if (job.HasNoise && !job.Model.IsProgram)
-            job = AddConstants(job, new PublicConstants(dictionary));
+            job = AddConstants(job);
         job = Inherit(job);
         if (job.IsDecided)
-            job = job.With(job.Model.Form);
+            job = job.With(job.Model.Design);
         SettingFault.ThrowIfAny(PlanRules.FindFaults(job));
         return job;
     }
@@ -41,7 +43,7 @@ internal static class TrainingBinder
     public static TrainingJob Outline(TrainSettings settings, JobContext context)
     {
         var job = Read(settings, context);
-        var hasOutcome = job.Model.Form.Target.Kind is not null;
+        var hasOutcome = job.Model.Design.Target.Kind is not null;
         var faults = PlanRules.FindFaults(job);
         SettingFault.ThrowIfAny(faults.Where(fault => hasOutcome || fault.Number != TrainerFaults.MetricNotOfModel));
         return job;
@@ -49,36 +51,84 @@ internal static class TrainingBinder
 
     private static TrainingJob Read(TrainSettings settings, JobContext context)
     {
-        var model = settings.Model.ToPlan().With(settings.ToShortForm());
+        var (inputs, target, formula) = settings.ListColumns();
+        var model = settings.Model.ToPlan().With(new ModelDesign(target) { Inputs = inputs, Formula = formula });
 
         // Results lead with the chosen metric.
         var evaluation = settings.Evaluation;
         var metrics = evaluation.Metrics.OrderBy(metric => metric.Name != evaluation.Metric);
-        var job = new TrainingJob(context, model, settings.Training, evaluation with { Metrics = [.. metrics] });
-        // A job that scales all its inputs itself gets the learning rate of inputs with a deviation of 1.
-        return model.IsDecided ? job.With(model.Form) : job;
+        var job = new TrainingJob(context, model, settings.Training, evaluation with { Metrics = [.. metrics] })
+        {
+            Times = settings.Times,
+        };
+        return model.IsDecided ? job.With(model.Design) : job;
+    }
+
+    private static ModelDesign Declare(ModelPlan model, DataDictionary dictionary)
+    {
+        var listed = model.Design.Listed;
+        var target = model.IsProgram
+            ? DeclaredTarget.BindProgram(listed.Target, dictionary)
+            : DeclaredTarget.Bind(listed.Target, dictionary);
+        if (listed.TakesAllColumns && dictionary.AddSources(target.Columns).Except(target.Columns).Any())
+            throw SettingFault.Refuse(InputFaults.MissingKey, "inputs",
+                "The target is a variable, and the columns that it reads would become inputs.", "List the inputs.");
+        var design = model.Design with { Target = target };
+        // A program prepares its inputs itself.
+        if (model.IsProgram)
+        {
+            var columns = listed.DeclareNamed(dictionary)
+                .Select(column => new DeclaredColumn(column.Name, column.Type) { Unit = column.Unit });
+            return design with { Columns = [.. columns] };
+        }
+
+        design = design.FillsMissing
+            ? design with { Inputs = [.. listed.Declare(dictionary).Select(column => column.Name)] }
+            : design with { Formula = RequirePlainTerms(design.Bind(dictionary), model.Kind).Text };
+        design = design.Declare(dictionary);
+        if (design.Columns.IsEmpty)
+            throw new FaultException(new Fault(AnalysisFaults.MissingColumn,
+                "No column is left to be an input of the model.", "job.inputs",
+                "Declare measurements beside the target."));
+        return design;
+    }
+
+    // A trained model has one intercept for all hospitals, and a weight for each term.
+    private static Formula RequirePlainTerms(Formula formula, ModelKind kind)
+    {
+        var unfit = formula switch
+        {
+            { HasRandomIntercept: true } => Formula.RandomIntercept,
+            { Offsets.IsEmpty: false } => "offset()",
+            { Strata.IsEmpty: false } => "strata()",
+            { HasHospitalStrata: true } when kind != ModelKind.Cox => "strata(hospital)",
+            { HasIntercept: false } when kind != ModelKind.Cox => "0 or - 1",
+            _ => null,
+        };
+        return unfit is null ? formula : throw formula.Refuse(
+            $"The formula of a training cannot have {unfit}.", "Remove it, or set analysis = regression.");
     }
 
     private static ImmutableArray<EncodedColumns> ListEncoders(TrainingJob job)
     {
         if (job.Job.Dictionary.All(column => column.Encoder is null))
             return [];
-        var reached = ReachedColumns.List(job.Inputs);
+        var reached = job.Reached.Columns;
         return EncodedColumns.List(reached.Select(job.Job.Columns.Find).OfType<DeclaredColumn>());
     }
 
-    private static TrainingJob AddConstants(TrainingJob job, PublicConstants constants)
+    private static TrainingJob AddConstants(TrainingJob job)
     {
-        var scaled = constants.Scale(job.Model.Form);
+        var scaled = PublicConstants.Scale(job.Model.Design, job.Job.Columns);
         var model = job.Model.With(scaled);
         if (job.IsDpAuto)
             return job with { Model = model };
         // Skewed values lie at one end of their range. They need shorter steps than values around their mean.
-        var squaredLength = Math.Max(model.Features.Length, constants.BoundSquaredLength(scaled));
+        var squaredLength = Math.Max(model.Features.Length, 1 + PublicConstants.BoundSquaredLength(scaled));
         job = job with { Model = model, Training = job.Training.Suit(model, squaredLength) };
         if (!job.Privacy.DerivesClip)
             return job;
-        return job with { Job = job.Job.With(job.Privacy with { Clip = constants.ChooseClip(scaled) }) };
+        return job with { Job = job.Job.With(job.Privacy with { Clip = PublicConstants.ChooseClip(scaled) }) };
     }
 
     // Weights fit only the inputs that they were trained on. So an earlier job also gives its centres and scales.
@@ -92,19 +142,20 @@ internal static class TrainingBinder
             return job;
         }
 
-        if (job.IsDecided)
-            throw Inheritance.Refuse("The job has inherited inputs, but has decided its own.");
         var earlier = ReadInherited(inherited);
-        if (!earlier.IsDecided || !earlier.Completes(job.Model.Form))
+        if (!job.CanAdopt(earlier))
             throw Inheritance.Refuse("The inputs of the earlier model are not those that the job asks for.");
+        // dp-auto finds its fills anew, and begins at the centres.
+        if (job.IsDpAuto)
+            earlier = earlier with { Features = [.. earlier.Features.Select(one => one with { Fill = one.Centre })] };
         return job with { Model = job.Model.With(earlier) };
     }
 
-    private static ShortForm ReadInherited(string description)
+    private static ModelDesign ReadInherited(string description)
     {
         try
         {
-            return ModelJson.Parse(description).Form;
+            return ModelJson.Parse(description).Design;
         }
         catch (JsonException)
         {

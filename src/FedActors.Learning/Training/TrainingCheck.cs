@@ -108,7 +108,7 @@ public static class TrainingCheck
         if (rounds.Count < FewestRounds || shortened <= rounds.Count / 2)
             return null;
         return new Fault(TrainingFaults.UpdatesShortened, what, "job.training",
-            $"{Divergence.Checks} 4. Only if all three are right, raise job.secure-aggregation.range.");
+            $"{Divergence.Checks} 3. Only if both are right, raise job.secure-aggregation.range.");
     }
 
     private static Fault? CheckStatistics(TrainingJob job, IReadOnlyList<RoundRecord> rounds)

@@ -2,6 +2,7 @@ using FedActors.Core.Results;
 using FedActors.Learning.Models;
 using FedActors.Learning.Trainers;
 using FedActors.Protocol.Identity;
+using FedActors.Statistics.Evaluation;
 
 namespace FedActors.Learning.Training;
 
@@ -24,8 +25,8 @@ public static class TrainingResults
         /// <summary>The model that the job has trained; null if it has none.</summary>
         public ModelFacts? ModelFacts => result.Model is { } model ? ModelJson.Read(model).ToFacts() : null;
 
-        /// <summary>The time until which a model of survival predicts risks; null for other results.</summary>
-        public double? Horizon => (double?)result.Model?["baseline"]?["horizon"];
+        /// <summary>The last time until which a model of survival predicts risks; null for other results.</summary>
+        public double? Horizon => BaselineHazard.Read(result.Model?["baseline"])?.Times[^1];
 
         /// <summary>A hospital can count its patients, and then miss every step of the training.</summary>
         public int CountTrainingHospitals()

@@ -32,23 +32,23 @@ public sealed class WantedTraining(JobContext job)
         return job.HasNoise ? job.WithOwn(_settings with { Evaluation = evaluation }) : job;
     }
 
-    /// <summary>What a job takes from an earlier model. If it leaves the scales of its inputs open, it gets those of
-    /// that model.</summary>
+    /// <summary>What a job takes from an earlier model: its weights, and the scales of its inputs.</summary>
     /// <param name="declared">The job with its dictionary.</param>
     /// <param name="weights">As <see cref="TakeWeights"/> gives them.</param>
     /// <param name="result">Of the earlier job; null if only its model is there.</param>
     /// <exception cref="FaultException">FA-4008: the job decides its inputs otherwise.</exception>
     public static JobStart Inherit(JobContext declared, TrainedModel earlier, GlobalModel weights, JobResult? result)
     {
-        var model = TrainKind.Bind(declared).Model;
+        var bound = TrainKind.Bind(declared);
+        var model = bound.Model;
         if (!earlier.Model.HasEncodersOf(model))
             throw Refuse("The model to start from was trained on the numbers of another encoder.",
                 "Encode the images as its model.json says under encoders, and declare that encoder.");
-        if (model.IsDecided && !model.IsProgram && !model.Form.IsSameAs(earlier.Form))
-            throw Refuse("The model to start from has other inputs, or another scaling of them.",
-                "Give both jobs the same job.inputs, each with centre and scale. With noise, the dictionary decides "
-                    + "what a job leaves open.");
-        var inherited = model.IsDecided ? "" : ModelJson.Describe(earlier.Model).ToJsonString();
+        if (!model.IsProgram && !bound.CanAdopt(earlier.Design))
+            throw Refuse("The model to start from has other inputs, or other levels of them.",
+                "Give both jobs the same inputs or formula, and the same dictionary. With noise, the model needs all "
+                    + "declared levels, and marks the missing values of the columns that declare a code for them.");
+        var inherited = model.IsProgram ? "" : ModelJson.Describe(earlier.Model).ToJsonString();
         return new JobStart(weights.Hash, Inheritance.Write(inherited, result)!, NominalPatients: 0);
     }
 
@@ -56,18 +56,18 @@ public sealed class WantedTraining(JobContext job)
     /// <exception cref="FaultException">FA-4008: the model has another kind, target or input.</exception>
     public GlobalModel TakeWeights(TrainedModel earlier)
     {
-        var wanted = _settings.ToShortForm();
+        var wanted = _settings.ListColumns();
         var model = _settings.Model.ToPlan();
         var isSameKind = earlier.Model.Kind == model.Kind && earlier.Model.Hidden.SequenceEqual(model.Hidden);
-        if (!isSameKind || earlier.Form.Target.Name != wanted.Target.Name)
+        if (!isSameKind || earlier.Design.Target.Name != wanted.Target.Name)
             throw Refuse("The model to start from is of another kind, or has another target.",
                 "Give both jobs the same job.model and job.target.");
 
         // Weights fit only the inputs that they were trained on.
-        var listed = wanted.Inputs.Select(input => input.Column).ToHashSet(StringComparer.OrdinalIgnoreCase);
-        var other = earlier.Form.Inputs.FirstOrDefault(input => !listed.Contains(input.Column));
+        var listed = wanted.Inputs.ToHashSet(StringComparer.OrdinalIgnoreCase);
+        var other = earlier.Design.Inputs.FirstOrDefault(input => !listed.Contains(input));
         if (!wanted.TakesAllColumns && other is not null)
-            throw Refuse($"The model to start from has the input '{other.Column}', which this job does not list.",
+            throw Refuse($"The model to start from has the input '{other}', which this job does not list.",
                 "Give both jobs the same job.inputs.");
         if (earlier.Weights.Element == model.Element)
             return earlier.Weights;

@@ -5,9 +5,8 @@ using FedActors.Learning.Evaluation;
 using FedActors.Learning.Trainers;
 using FedActors.Protocol.Faults;
 using FedActors.Statistics.Evaluation;
-using FedActors.Tables.Groups;
-using FedActors.Tables.Inputs;
-using FedActors.Tables.Patients;
+using FedActors.Tables.Designs;
+using FedActors.Tables.Formulas;
 using FedActors.Tables.Questions;
 
 namespace FedActors.Learning.TuningFree;
@@ -31,14 +30,14 @@ internal sealed class CountMissing(TrainingJob job) : IAnalysis
 
     public VectorLengths Longest => new(Inputs.Length);
 
-    private InputPlan[] Inputs => field ??= [.. job.Model.Form.Inputs.Where(input => input.IsFilled)];
+    private Variable[] Inputs => field ??= job.Model.Design.Columns.IsEmpty ? [] : [.. job.Model.Design.Matrix.Filled];
 
     private double Weight => 1 / Math.Sqrt(Inputs.Length);
 
     /// <summary>The share of the patients with a value in this column.</summary>
-    public static double ReadKnown(State state, InputPlan input)
+    public static double ReadKnown(State state, Variable input)
     {
-        var column = state.Find<MissingShares>()?.Columns.FirstOrDefault(column => column.Column == input.Column);
+        var column = state.Find<MissingShares>()?.Columns.FirstOrDefault(one => one.Column == input.Value.Column?.Name);
         return Math.Max(LeastKnown, 1 - (column?.Share ?? 0));
     }
 
@@ -54,8 +53,8 @@ internal sealed class CountMissing(TrainingJob job) : IAnalysis
     {
         var means = state.Find<NoisyCounts>()!.Divide(sum);
         var clear = Inputs.Zip(means.Values).Where(one => one.Second > 2 * means.Noise);
-        return state.With(
-            new MissingShares([.. clear.Select(one => new MissingShare(one.First.Column, one.Second / Weight))]));
+        var shares = clear.Select(one => new MissingShare(one.First.Value.Column!.Name, one.Second / Weight));
+        return state.With(new MissingShares([.. shares]));
     }
 
     public JobResult Finish(State state, JobResult result)
@@ -72,12 +71,12 @@ internal sealed class CountMissing(TrainingJob job) : IAnalysis
 
     private PatientVectors Split(JobPatients patients)
     {
-        var records = patients.Train.Usable(job.Model.Form, onlyLearnable: true);
-        var columns = Array.ConvertAll(Inputs, input => records.Table.Find(input.Column)!);
+        var records = patients.Train.Usable(job.Model.Design, onlyLearnable: true);
+        var columns = Array.ConvertAll(Inputs, input => input.Value.Bind(records.Table));
         return new RowVectors(records.Patients, (record, vector) =>
         {
             for (var k = 0; k < columns.Length; k++)
-                vector[k] += Inputs[k].IsMissing(columns[k], records.Rows[record]) ? Weight : 0;
+                vector[k] += double.IsNaN(columns[k](records.Rows[record])) ? Weight : 0;
         }).AverageByPatient();
     }
 

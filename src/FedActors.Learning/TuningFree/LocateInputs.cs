@@ -4,7 +4,7 @@ using FedActors.Core.Results;
 using FedActors.Core.Steps;
 using FedActors.Learning.Evaluation;
 using FedActors.Learning.Trainers;
-using FedActors.Tables.Formulas;
+using FedActors.Tables.Designs;
 using FedActors.Tables.Inputs;
 using FedActors.Tables.Questions;
 
@@ -14,6 +14,8 @@ namespace FedActors.Learning.TuningFree;
 /// </summary>
 internal sealed class LocateInputs(TrainingJob job) : IAnalysis
 {
+    private const double Reach = PublicConstants.Reach;
+
     // For each kind of sum: the length of the noise that it aims at, and the largest share of the budget.
     private static readonly SumAim Mean = new(Precision: 0.3, TrainingBudget.LargestShare);
     private static readonly SumAim Radius = new(Precision: 0.04, LargestShare: 0.02);
@@ -31,15 +33,16 @@ internal sealed class LocateInputs(TrainingJob job) : IAnalysis
 
     public State Start(State before)
     {
-        var form = job.Model.Form;
-        var canWiden = Spreads.IsAffordable(job, before, job.Model.Features.Length) && form.Inputs.Length > 1;
-        bool[] mayWiden = [.. form.Inputs.SelectMany(ListNumbers).Select(isNumber => isNumber && canWiden)];
-        var constants = new PublicConstants(job.Job.Columns);
-        var inputs = Location.Begin(Spread(constants.ChooseGain), constants.BoundLength(form), mayWiden) with
+        var design = job.Model.Design;
+        var columns = design.Matrix.Design.Columns;
+        var canWiden = Spreads.IsAffordable(job, before, columns.Length) && columns.Length > 1 + design.Marked.Length;
+        // A rare indicator has a small spread too. But widening it would only make its few patients' rows long.
+        bool[] mayWiden = [.. columns.Select(column => canWiden && !column.IsIndicator)];
+        var inputs = Location.Begin(Math.Sqrt(PublicConstants.BoundSquaredLength(design)), mayWiden) with
         {
-            Known = Spread(input => CountMissing.ReadKnown(before, input)),
+            Known = [.. columns.Select(column => CountMissing.ReadKnown(before, column.Factors[0].Variable))],
         };
-        var target = HasNumericTarget ? Location.Begin([1], PublicConstants.Reach, [false]) : null;
+        var target = HasNumericTarget ? Location.Begin(Reach, [false]) : null;
         return before.With(new Locations(inputs, target));
     }
 
@@ -71,41 +74,19 @@ internal sealed class LocateInputs(TrainingJob job) : IAnalysis
 
     public JobResult Finish(State state, JobResult result) => result;
 
-    // One number for each feature: that of its input for the first feature of a number, and else 1.
-    private double[] Spread(Func<InputPlan, double> measure) =>
-    [
-        .. job.Model.Form.Inputs.SelectMany(input =>
-            input.Inputs.Select((_, index) => index == 0 && input.Kind == ColumnKind.Number ? measure(input) : 1)),
-    ];
-
     // A missing number moves with the centre.
     private State Refill(State state, Location before, Location after)
     {
-        if (before.Stage != LocationStage.Mean)
+        var design = job.Model.Design;
+        if (before.Stage != LocationStage.Mean || !design.FillsMissing)
             return state;
-        var fills = new List<double>();
-        var feature = 0;
-        foreach (var input in job.Model.Form.Inputs)
-        {
-            fills.Add(input.IsFilled ? Fill(input, after.Centre[feature]) : input.Fill);
-            feature += input.Inputs.Length;
-        }
-        return state.With(new Fills([.. fills]));
-    }
+        return state.With(new Fills([.. design.Features.Select(Fill)]));
 
-    // Noise can move a mean out of the declared range. A transformed number has another range.
-    private double Fill(InputPlan input, double centre)
-    {
-        var fill = input.Centre!.Value + input.Scale!.Value * centre;
-        if (input.Transform != Transform.None || job.Job.Columns.Find(input.Column) is not { } declared)
-            return fill;
-        var least = PublicConstants.FindMinimum(declared) ?? double.NegativeInfinity;
-        return Math.Min(Math.Max(fill, least), PublicConstants.FindMaximum(declared) ?? double.PositiveInfinity);
+        // Noise can move a mean out of the declared range.
+        double Fill(Feature feature, int k) => design.Matrix.Design.Columns[k].IsIndicator
+            ? Math.Clamp(after.Centre[k], 0, 1)
+            : feature.Centre + feature.Scale * Math.Clamp(after.Centre[k], -Reach, Reach);
     }
-
-    // A rare indicator has a small spread too. But widening it would only make its few patients' rows long.
-    private static IEnumerable<bool> ListNumbers(InputPlan input) =>
-        input.Inputs.Select((_, index) => index == 0 && input is { Kind: ColumnKind.Number, IsBoolean: false });
 
     // A patient counts with the mean of her rows.
     private static PatientVectors Split(JobPatients patients, Locations found)

@@ -56,12 +56,11 @@ internal sealed record Location(double[] Centre, double[] Gains, bool[] MayWiden
     private double Bound =>
         Stage == LocationStage.Radius ? Math.Min(2 * Radius, Math.Max(Reach, Radius)) : Reach * Radius;
 
-    /// <summary>Nothing is known but how far each column reaches from 0.</summary>
-    /// <param name="longestRow">The longest length of a row whose columns are multiplied by their gains.</param>
-    public static Location Begin(double[] gains, double longestRow, bool[] mayWiden) =>
-        new(new double[gains.Length], Array.ConvertAll(gains, gain => gain / longestRow), mayWiden)
+    /// <summary>Nothing is known but the longest length of a row.</summary>
+    public static Location Begin(double longestRow, bool[] mayWiden) =>
+        new(new double[mayWiden.Length], Array.ConvertAll(mayWiden, _ => 1 / longestRow), mayWiden)
         {
-            Known = Array.ConvertAll(gains, _ => 1.0),
+            Known = Array.ConvertAll(mayWiden, _ => 1.0),
         };
 
     /// <summary>Writes what a patient with this row adds to the next sum, before the clip.</summary>

@@ -23,22 +23,25 @@ internal sealed class Calibration
     private const double SmallestRisk = 1e-9;
 
     private readonly CountCohort _cohort;
-    private readonly GlmLikelihood _likelihood;
+    private readonly Likelihood _likelihood;
     private readonly TargetPlan _target;
     private readonly Func<State, EvaluatedModel> _modelIn;
     private readonly FitModel _intercept;
     private readonly FitModel _slope;
 
-    /// <param name="outcome">Binary or Real.</param>
+    /// <param name="outcome">Binary, Real or Survival. A Cox model has only a slope.</param>
     /// <param name="target">Turns a model's numbers back into the units of the column.</param>
     public Calibration(
         JobContext job, CountCohort cohort, OutcomeKind outcome, TargetPlan target, Func<State, EvaluatedModel> modelIn)
     {
         _cohort = cohort;
         IsBinary = outcome == OutcomeKind.Binary;
-        _likelihood = IsBinary
-            ? new GlmLikelihood(new BinomialDistribution(), Columns: 1, InterceptKind.FirstColumn)
-            : new LeastSquares(Columns: 1, InterceptKind.FirstColumn);
+        _likelihood = outcome switch
+        {
+            OutcomeKind.Binary => new GlmLikelihood(new BinomialDistribution(), Columns: 1, InterceptKind.FirstColumn),
+            OutcomeKind.Survival => new CoxLikelihood(Columns: 1, IsBreslow: false),
+            _ => new LeastSquares(Columns: 1, InterceptKind.FirstColumn),
+        };
         _target = target;
         _modelIn = modelIn;
         var mostSums = new FitMethod(_likelihood).MostSums;
@@ -48,14 +51,18 @@ internal sealed class Calibration
 
     private bool IsBinary { get; }
 
+    private bool IsSurvival => _likelihood is CoxLikelihood;
+
     public IEnumerable<IAnalysis> ListParts() => [_intercept, _slope, new Publication(new Disclosure(0), Publish)];
 
     private FitInput? CreateInput(State state, bool hasSlope)
     {
-        if (state.Find<EvaluationSums>() is not { Failures: 0, Patients: > 0 })
+        if (state.Find<EvaluationSums>() is not { Failures: 0, Patients: > 0 } || IsSurvival && !hasSlope)
             return null;
         var counts = _cohort.Read(state);
-        var method = new FitMethod(_likelihood with { Columns = hasSlope ? 2 : 1 })
+        if (IsSurvival && counts.WithEvent == 0)
+            return null;
+        var method = new FitMethod(_likelihood with { Columns = hasSlope && !IsSurvival ? 2 : 1 })
         {
             Errors = counts.HasSeveralRows ? StandardErrors.Cluster : StandardErrors.Model,
         };
@@ -65,12 +72,17 @@ internal sealed class Calibration
 
     private PatientTable Tabulate(Predictions rows, bool hasSlope)
     {
+        var patients = rows.Patients.IsEmpty ? null : rows.Patients.ToArray();
+        if (IsSurvival)
+        {
+            var truth = rows.Truth.Rows > 0 ? rows.Truth : Outcomes.Survival([], []);
+            return new PatientTable(["slope"], rows.Answers.ToArray(), truth, patients);
+        }
         var scores = Array.ConvertAll(rows.Answers.ToArray(), answer => IsBinary
-            ? _likelihood.Distribution.Link(Math.Clamp(answer, SmallestRisk, 1 - SmallestRisk))
+            ? new BinomialDistribution().Link(Math.Clamp(answer, SmallestRisk, 1 - SmallestRisk))
             : Unscale(answer));
         var outcomes = Outcomes.Real(
             Array.ConvertAll(rows.Truth.Labels.ToArray(), label => IsBinary ? label : Unscale(label)));
-        var patients = rows.Patients.IsEmpty ? null : rows.Patients.ToArray();
         if (hasSlope)
             return new PatientTable(
                 ["intercept", "slope"], [.. scores.SelectMany(score => (double[])[1, score])], outcomes, patients);
@@ -83,14 +95,19 @@ internal sealed class Calibration
     {
         if (result.Metrics is not { } metrics)
             return result;
-        var intercept = new Estimates(CreateInput(state, hasSlope: false)!.Method, _intercept.Read(state));
+        if (CreateInput(state, hasSlope: false) is { Method: var method })
+            result = result.AddTerm(new Estimates(method, _intercept.Read(state)).Publish(0, "calibrationIntercept"))
+                .AddLabel("calibrationIntercept", "Calibration intercept");
         var slope = new Estimates(CreateInput(state, hasSlope: true)!.Method, _slope.Read(state));
         // A test of "slope = 0" would mislead: the ideal is 1.
-        result = result.AddTerm(intercept.Publish(0, "calibrationIntercept"))
-            .AddTerm(slope.Publish(1, "calibrationSlope") with { P = null });
+        result = result.AddTerm(slope.Publish(slope.Method.Columns - 1, "calibrationSlope") with { P = null })
+            .AddLabel("calibrationSlope", "Calibration slope");
         if (result.Terms.Any(term => term.StandardError is null))
             result = result.Warn(AnalysisFaults.EstimateMissing, "The calibration has no finite fit. The prediction is "
                 + "the same for all patients, or it tells the outcomes apart perfectly.");
+        if (IsSurvival)
+            return result.Explain("The calibration slope comes from a Cox regression on the linear predictor, "
+                + "stratified by hospital.");
         if (!IsBinary)
             return result.Explain("The calibration intercept is the mean of observed minus predicted. The calibration "
                 + "slope comes from a linear regression of the outcome on the prediction.");

@@ -16,6 +16,10 @@ namespace FedActors.Learning.Validation;
 /// <summary>The model of a regression or of a training, as a later job evaluates it.</summary>
 public sealed class FinishedModel
 {
+    private const string WhatPredicts = "Name a training, or a gaussian, binomial, multinomial, count or Cox "
+        + "regression that shows all its coefficients. Strata, a random intercept and the effects of a job with noise "
+        + "give no prediction.";
+
     private readonly Score? _score;
     private readonly string? _description;
     private readonly ModelPlan? _model;
@@ -29,9 +33,7 @@ public sealed class FinishedModel
         if (_score is not null)
             return;
         if (result.Model is not { } description)
-            throw Refuse("The result has no model that predicts for other patients.",
-                "Name a training, or a regression that shows all its coefficients. Models of survival, strata and "
-                    + "the effects of a job with noise give no prediction.");
+            throw Refuse("The result has no model that predicts for other patients.", WhatPredicts);
         using var file = openWeights();
         var (layout, numbers) = Safetensors.ReadAll(file);
         Weights = GlobalModel.Own(numbers, Digest.Of(numbers), layout.Length, layout.Element);
@@ -55,7 +57,7 @@ public sealed class FinishedModel
             return;
         }
         var model = TrainKind.Bind(planned).Model;
-        _model = model.With(model.Form.Reopen());
+        _model = model.With(model.Design.Reopen());
         _description = ModelJson.Describe(_model).ToJsonString();
     }
 
@@ -78,11 +80,17 @@ public sealed class FinishedModel
             return settings with { Model = settings.Model with { Description = _description } };
         if (settings.Prediction is not null)
             throw Refuse("The job names both a prediction and a model.", "Remove one of them.");
+        // The unit of another time is unknown, and a log hazard is no risk.
+        var isSurvival = ExpressionText.ListArguments(score.Target, "Surv").Length > 0;
+        if (isSurvival && settings.Target is { } target && ExpressionText.Normalise(target) != score.Target)
+            throw Refuse($"The model predicts {score.Target}, but the job names another target.", "Remove job.target.");
         return settings with
         {
             Target = settings.Target ?? score.Target,
             Prediction = score.Prediction,
             PredictionColumns = [.. score.Columns],
+            Baseline = score.Baseline,
+            Classes = score.Classes,
         };
     }
 
@@ -90,29 +98,21 @@ public sealed class FinishedModel
     /// <param name="origin">The name of the job that made the model, within the same study.</param>
     public JobContext Conceal(JobContext job, string origin)
     {
-        var own = new ValidateKind().ReadSettings(job) with { Prediction = null };
+        var own = new ValidateKind().ReadSettings(job) with { Prediction = null, Baseline = null };
         if (_model is not null)
         {
-            var outline = ModelJson.Describe(_model.With(_model.Form.WithoutNumbers()));
+            var outline = ModelJson.Describe(_model.With(_model.Design.Reopen()) with { Baseline = null });
             own = own with { Model = own.Model with { Description = outline.ToJsonString() } };
         }
         var terms = job.Terms with { StartFrom = origin, Weights = null };
         return job with { Terms = terms, Settings = job.Settings.WithOwn(own) };
     }
 
-    // The prediction only names the columns and variables of the formula.
     private static Score OutlineScore(JobContext planned)
     {
-        var isRegression = planned.Settings.Analysis == RegressionKind.Key;
-        var formula = isRegression ? new RegressionKind().ReadSettings(planned).Formula : "";
-        if (formula.Split('~', 2) is not [var target, var terms] || ExpressionText.ListNames(target).Contains("Surv"))
-            throw Refuse($"The job '{planned.ShortName}' gives no model that predicts for other patients.",
-                "Name a training, or a regression whose outcome is no survival time.");
-        var dictionary = planned.Columns;
-        var names = ExpressionText.ListNames(formula).Where(name => dictionary.Find(name) is not null);
-        var declared = planned.DeclareColumns();
-        var columns = dictionary.AddSources(names).Where(name => declared.Find(name) is not null);
-        return Score.Declare(target.Trim(), terms, columns, planned);
+        var score = planned.Settings.Analysis == RegressionKind.Key ? new RegressionKind().OutlineScore(planned) : null;
+        return score ?? throw Refuse(
+            $"The job '{planned.ShortName}' gives no model that predicts for other patients.", WhatPredicts);
     }
 
     private static FaultException Refuse(string what, string fix) =>

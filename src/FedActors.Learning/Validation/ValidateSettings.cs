@@ -18,12 +18,13 @@ public sealed record ValidateSettings
     public static readonly ImmutableArray<double> UsualThresholds =
         [0.01, 0.02, .. Enumerable.Range(1, 19).Select(k => k / 20.0)];
 
-    [Setting("The outcome: a column or an expression. A model from model.from brings its own.", Example = "died",
-        IsExpression = true)]
+    [Setting("The outcome: a column, an expression, or Surv(time, event). A model from model.from brings its own.",
+        Example = "died", IsExpression = true)]
     public string? Target { get; init; }
 
-    [Setting("A column or an expression: a risk if the target is yes or no, and else a number. Give either this or "
-        + "model.from.", Example = "\"plogis(-5 + 0.04 * age)\"", IsExpression = true)]
+    [Setting("A column or an expression: a risk if the target is yes or no, a log relative hazard if it is Surv(), "
+        + "and else a number. Give either this or model.from.",
+        Example = "\"plogis(-5 + 0.04 * age)\"", IsExpression = true)]
     public string? Prediction { get; init; }
 
     [Setting("The risks at which the result gives the net benefit, with up to three decimals. Left out: 0.01, "
@@ -37,6 +38,12 @@ public sealed record ValidateSettings
     /// <summary>What the columns meant to the regression that <c>model.from</c> names: its
     /// <see cref="Score.Columns"/>.</summary>
     public ImmutableArray<ColumnMeaning> PredictionColumns { get; init; } = [];
+
+    /// <summary>The <see cref="Score.Baseline"/> of that regression.</summary>
+    public BaselineHazard? Baseline { get; init; }
+
+    /// <summary>The <see cref="Score.Classes"/> of that regression.</summary>
+    public ImmutableArray<string>? Classes { get; init; }
 
     public FinishedModelSettings Model { get; init; } = new();
 

@@ -12,6 +12,7 @@ using FedActors.Protocol.Faults;
 using FedActors.Protocol.Studies;
 using FedActors.Statistics.Evaluation;
 using FedActors.Statistics.NoisySums;
+using FedActors.Tables.Designs;
 using FedActors.Tables.Faults;
 using FedActors.Tables.Formulas;
 using FedActors.Tables.Groups;
@@ -26,7 +27,7 @@ internal sealed class ValidatedModel : IValidated, IHeir
 
     private readonly ModelPlan _described;
     private readonly TrainingJob _job;
-    private readonly ShortForm _form;
+    private readonly ModelDesign _design;
     private readonly DataDictionary _dictionary;
     private readonly string _identity;
 
@@ -34,7 +35,7 @@ internal sealed class ValidatedModel : IValidated, IHeir
     {
         _described = ReadModel(settings.Model, Inheritance.Read(job).Model);
         _job = ReadJob(settings, job, _described);
-        _form = _job.Model.Form;
+        _design = _job.Model.Design;
         _dictionary = job.Columns;
         _identity = job.StartWeights is { } weights
             ? $"SHA-256 {_job.Identify(weights)}"
@@ -48,19 +49,21 @@ internal sealed class ValidatedModel : IValidated, IHeir
             throw SettingFault.Refuse(InputFaults.MissingKey, "evaluation.metrics", "The model has no target.",
                 "Declare the metrics that its program sends, as in the job that trained it.");
 
-        foreach (var input in _form.Inputs)
+        foreach (var input in _design.Columns)
             RequireSameMeaning(input);
         if (Target is { Unit: { } unit, Columns: [var measured, ..] })
             RequireSameUnit(measured, unit);
         foreach (var encoded in _job.Model.Encoders)
             RequireSameEncoder(encoded);
+        if (_described.Baseline is { } baseline)
+            BaselineHazard.CheckTimes(baseline.Times, Read(Target.Time), _dictionary);
     }
 
     public OutcomeKind Outcome => _job.Model.Outcome;
 
     public TrainingJob Finished => _job;
 
-    public EvaluationGoal Goal => _job.Goal;
+    public EvaluationGoal Goal => _job.Goal with { Baseline = _described.Baseline };
 
     public TestSubgroups Subgroups => _job.Subgroups;
 
@@ -70,13 +73,13 @@ internal sealed class ValidatedModel : IValidated, IHeir
 
     public Disclosure Limits => _job.Disclose(mostRounds: 0) with
     {
-        Columns = ReachedColumns.List(_job.Inputs),
-        Variables = ReachedColumns.ListVariables(_job.Inputs),
+        Columns = _job.Reached.Columns,
+        Variables = _job.Reached.Variables,
         Noise = [],
         Work = [$"tests a finished model ({NameKind()})", $"Model: {_identity}"],
     };
 
-    private TargetPlan Target => _form.Target;
+    private TargetPlan Target => _design.Target;
 
     public IEnumerable<Fault> FindFaults(int hospitals) => ModelRules.CheckVersion(_job.Model);
 
@@ -86,10 +89,10 @@ internal sealed class ValidatedModel : IValidated, IHeir
         if (earlier is not { WeightsSha256: not null, Model: { } description })
             return null;
         var trained = ModelJson.Read(description);
-        var form = trained.Form;
-        var hasForm = form.WithoutNumbers().IsSameAs(_described.Form) || form.Completes(_described.Form);
-        var isSame = hasForm && trained.Trainer == _described.Trainer
-            && trained.HasWeightsOf(_described.With(form));
+        var design = trained.Design;
+        var hasDesign = design.Completes(_described.Design);
+        var isSame = hasDesign && trained.Trainer == _described.Trainer
+            && trained.HasWeightsOf(_described.With(design));
         return isSame ? Inheritance.Write(description.ToJsonString(), earlier) : null;
     }
 
@@ -101,12 +104,7 @@ internal sealed class ValidatedModel : IValidated, IHeir
                 Target.Start is { } start ? Read(start) : null, Read(Target.Time), Read(Target.Event)));
         else
             AddTarget(selection);
-        foreach (var input in _form.Inputs.Where(input => input.Missing == MissingRule.Drop))
-        {
-            selection.Need(Key, Read(input.Column));
-            if (input.Transform == Transform.Log)
-                selection.Keep($"'{input.Column}' has no logarithm", Read(input.Column).Test(value => value > 0));
-        }
+        _design.Matrix.SelectRows(selection);
     }
 
     public Predictor CreatePredictor(State state, Selection selection) =>
@@ -123,11 +121,16 @@ internal sealed class ValidatedModel : IValidated, IHeir
 
     public JobResult Finish(State state, JobResult result)
     {
-        var inputs = _form.Inputs.Where(input => input.Kind == ColumnKind.Category);
-        foreach (var input in inputs.Where(input => Declare(input.Column).Values.Except(input.Words).Any()))
+        var matrix = _design.Matrix;
+        foreach (var input in _design.FillsMissing && !_job.Model.IsProgram ? matrix.Asked.Variables : [])
+        {
+            var own = input.Value.Column!;
+            if (!(_dictionary.Find(own.Name) ?? own).Values.Except(_design.ListValues(own)).Any())
+                continue;
+            var substitute = matrix.IsMarked(input) ? "missing" : $"'{matrix.NameReference(input)}'";
             result = result.Warn(AnalysisFaults.InputsChanged,
-                $"The model does not know all values of '{input.Column}'. "
-                + $"The others count as {(input.MarksMissing ? "missing" : $"'{input.Values[0]}'")}.", input.Column);
+                $"The model does not know all values of '{own.Name}'. The others count as {substitute}.", own.Name);
+        }
         result = result.WithTestedModel(_job.Identify(_job.ReadParameters(state.Weights).Hash));
         return result.Explain($"We tested a finished model ({NameKind()}, {_identity}) without "
             + "training it. Missing inputs were treated as in its training. If it was trained on these patients, "
@@ -139,7 +142,7 @@ internal sealed class ValidatedModel : IValidated, IHeir
     {
         // Until a hospital has added the earlier job's model, a stand-in reaches the same columns.
         if (job is { Terms.StartFrom: not null, Start.Inherited: "" })
-            model = model.With(model.Form.Assume());
+            model = model.IsProgram ? model : model.With(model.Design.WithoutScaling());
         if (!model.IsDecided)
             throw RefuseDamage();
         var test = settings.Evaluation;
@@ -159,8 +162,8 @@ internal sealed class ValidatedModel : IValidated, IHeir
     {
         try
         {
-            var model = ModelJson.Parse(inherited.Length > 0 ? inherited : settings.Description!);
-            return model with { Program = settings.Sha256, Settings = settings.Settings };
+            var description = inherited.Length > 0 ? inherited : settings.Description!;
+            return ModelJson.Parse(description) with { Program = settings.Sha256, Settings = settings.Settings };
         }
         catch (JsonException)
         {
@@ -198,21 +201,18 @@ internal sealed class ValidatedModel : IValidated, IHeir
     };
 
     // The model finds the values of a category by their names, so their order does not matter.
-    private void RequireSameMeaning(InputPlan input)
+    private void RequireSameMeaning(DeclaredColumn input)
     {
         if (_job.Model.Kind == ModelKind.External)
         {
-            RequireSameUnit(input.Column, input.Unit);
+            RequireSameUnit(input.Name, input.Unit);
             return;
         }
-        var type = input switch
-        {
-            { Kind: ColumnKind.Category } => ColumnType.Category,
-            { IsBoolean: true } => ColumnType.Boolean,
-            _ => ColumnType.Number,
-        };
-        var declared = Declare(input.Column);
-        ColumnMeaning.Of(declared with { Type = type, Unit = input.Unit }).RequireSame(declared);
+        var declared = Declare(input.Name);
+        // An input fills a new value, with a warning. A comparison would silently be false for it.
+        var takesValues = _design.Inputs.Contains(input.Name) || !declared.Values.Except(input.Values).Any();
+        var values = takesValues ? declared.Values : input.Values;
+        ColumnMeaning.Of(declared with { Type = input.Type, Unit = input.Unit, Values = values }).RequireSame(declared);
     }
 
     private void RequireSameUnit(string column, string unit)

@@ -1,11 +1,13 @@
 using System.Collections.Immutable;
 using FedActors.Core.Dictionaries;
+using FedActors.Core.Numerics;
 using FedActors.Core.Results;
 using FedActors.Core.Settings;
 using FedActors.Core.Steps;
 using FedActors.Learning.Trainers;
 using FedActors.Protocol.Faults;
 using FedActors.Statistics.Evaluation;
+using FedActors.Statistics.Families;
 using FedActors.Statistics.NoisySums;
 using FedActors.Statistics.Regression;
 using FedActors.Tables.Faults;
@@ -20,15 +22,25 @@ namespace FedActors.Learning.Validation;
 internal sealed class ValidatedScore : IValidated, IHeir
 {
     private readonly JobContext _job;
+    private readonly string _targetName;
+
+    // For survival: the event.
     private readonly Expression _target;
-    private readonly Expression _prediction;
+    private readonly SurvivalOutcome? _survival;
+    private readonly BaselineHazard? _baseline;
+    private readonly ImmutableArray<string> _classes;
+    private readonly string _text;
+
+    // One for each class but the first, and else only one.
+    private readonly Expression[] _predictions;
     private readonly ImmutableArray<ColumnMeaning> _columns;
 
     public ValidatedScore(ValidateSettings settings, JobContext job)
     {
         _job = job;
         _columns = settings.PredictionColumns;
-        if (ChoosePrediction(settings, job) is not { } prediction)
+        settings = AddEarlierScore(settings, job);
+        if (settings.Prediction is not { } prediction)
             throw SettingFault.Refuse(InputFaults.MissingKey, "prediction", "Nothing says what to validate.",
                 "Write prediction = \"plogis(-5 + 0.04 * age)\", or model.from = RESULT-FOLDER.");
         if (settings.Target is not { } target)
@@ -39,12 +51,24 @@ internal sealed class ValidatedScore : IValidated, IHeir
 
         var dictionary = job.Columns;
         RequireSameMeaning(settings.PredictionColumns, dictionary);
-        _target = ExpressionText.Read(target, "target", dictionary);
-        _prediction = ExpressionText.Read(prediction, "prediction", dictionary);
-        Subgroups = new TestSubgroups(settings.Subgroups, ValidateSettings.SubgroupsKey, job, _target.Columns);
-        if (_prediction.Kind == ValueKind.Category)
-            throw SettingFault.Forbid("prediction", $"'{_prediction.Name}' is a category, and no risk or number");
-        if (_target is { Kind: ValueKind.Category, Levels.Length: not 2 })
+        if (ExpressionText.ListArguments(target, "Surv").Length > 0)
+            _survival = CoxFamily.BindOneEvent(Formula.Parse($"{target} ~ 1", "target", dictionary));
+        _classes = settings.Classes ?? [];
+        _target = _classes.IsEmpty
+            ? _survival?.Event ?? ExpressionText.Read(target, "target", dictionary)
+            : ExpressionText.ReadCategory(target, "target", dictionary);
+        _targetName = _survival is null ? _target.Name : ExpressionText.Normalise(target);
+        _baseline = settings.Baseline;
+        CheckBaseline();
+        var parts = _classes.IsEmpty ? [prediction] : ExpressionText.ListArguments(prediction, Score.Several);
+        if (!_classes.IsEmpty && (_classes.Length < 2 || parts.Length != _classes.Length - 1))
+            throw RefuseDamage();
+        _predictions = Array.ConvertAll(parts, part => ExpressionText.Read(part, "prediction", dictionary));
+        _text = _classes.IsEmpty ? _predictions[0].Name : ExpressionText.Normalise(prediction);
+        Subgroups = new TestSubgroups(settings.Subgroups, ValidateSettings.SubgroupsKey, job, TargetColumns);
+        if (_predictions.Any(part => part.Kind == ValueKind.Category))
+            throw SettingFault.Forbid("prediction", $"'{_text}' is a category, and no risk or number");
+        if (_classes.IsEmpty && _target is { Kind: ValueKind.Category, Levels.Length: not 2 })
             throw SettingFault.Refuse(AnalysisFaults.ValueNotAllowed, "target", $"'{_target.Name}' has not two values.",
                 $"Say which value is predicted: target = \"{_target.Name} == 'VALUE'\".");
     }
@@ -53,36 +77,50 @@ internal sealed class ValidatedScore : IValidated, IHeir
 
     public IHeir Heir => this;
 
-    public OutcomeKind Outcome => _target is { Kind: ValueKind.Number, Column: not { Minimum: 0, Maximum: 1, Step: 1 } }
-        ? OutcomeKind.Real
-        : OutcomeKind.Binary;
+    public OutcomeKind Outcome => _target switch
+    {
+        _ when _survival is not null => OutcomeKind.Survival,
+        _ when !_classes.IsEmpty => OutcomeKind.Class,
+        { Kind: ValueKind.Number, Column: not { Minimum: 0, Maximum: 1, Step: 1 } } => OutcomeKind.Real,
+        _ => OutcomeKind.Binary,
+    };
 
-    public EvaluationGoal Goal => new(new TargetPlan { Kind = Outcome });
+    public EvaluationGoal Goal => new(new TargetPlan { Kind = Outcome, Classes = _classes }) { Baseline = _baseline };
 
     public TestSubgroups Subgroups { get; }
 
     public Disclosure Limits => new(MostRounds: 0) { Work = ["tests a prediction"] };
 
+    private IEnumerable<string> TargetColumns => (_survival?.Values ?? [_target]).SelectMany(value => value.Columns);
+
     public string? Inherit(JobResult earlier)
     {
         var declared = _columns.Select(column => column.Name).ToHashSet();
         return earlier.Score is { } score && score.Columns.All(column => declared.Contains(column.Name))
-            ? Inheritance.Write(score.Prediction, earlier)
+            ? Inheritance.Write(SettingsJson.Write(score), earlier)
             : null;
     }
 
     public void AddTo(Selection selection)
     {
-        selection.Need("target", _target);
+        if (_survival is null)
+            selection.Need("target", _target);
+        else
+            selection.Need("target", _survival);
         selection.Outcome = _target;
-        selection.Need("prediction", _prediction with { Reason = "no prediction" });
-        selection.Count(new Grouping("target", new Variable(_target)) { Role = GroupRole.Outcome });
+        selection.Need("prediction", _predictions.Select(part => part with { Reason = "no prediction" }));
+        if (_survival is null)
+            selection.Count(new Grouping("target", new Variable(_target)) { Role = GroupRole.Outcome });
+        if (Outcome == OutcomeKind.Class)
+            selection.Refuse(_target.Test(level => FindClass(level) < 0), "target",
+                $"The target '{_target.Name}' has values that the model does not know.",
+                "Leave them out with job.where.");
         if (Outcome != OutcomeKind.Binary)
             return;
         selection.Event = _target;
         selection.Refuse(_target.Test(value => value is not (0 or 1)), "target",
             $"The target '{_target.Name}' has other values than 0 and 1.", "Correct the dictionary.");
-        selection.Refuse(_prediction.Test(risk => risk is < 0 or > 1), "prediction",
+        selection.Refuse(_predictions[0].Test(risk => risk is < 0 or > 1), "prediction",
             "The target is yes or no, but some predictions are not between 0 and 1.",
             "Give a risk. Write plogis(...) around a linear predictor, and divide a percentage by 100.");
     }
@@ -90,15 +128,13 @@ internal sealed class ValidatedScore : IValidated, IHeir
     public Predictor CreatePredictor(State state, Selection selection) => (patients, _) =>
     {
         var records = selection.Apply(patients);
-        var labels = _target.Evaluate(records);
-        var truth = Outcome == OutcomeKind.Binary ? Outcomes.Binary(labels) : Outcomes.Real(labels);
-        var rows = new Predictions(_prediction.Evaluate(records), truth);
+        var rows = new Predictions(Predict(records), ReadOutcomes(records));
         return new(rows with { Patients = records.Patients, TableRows = records.Rows });
     };
 
     public ValueRange RequireRanges()
     {
-        if (Outcome == OutcomeKind.Binary && !_prediction.Range.IsWithin(ValueRange.YesOrNo))
+        if (Outcome == OutcomeKind.Binary && !_predictions[0].Range.IsWithin(ValueRange.YesOrNo))
             throw SettingFault.Refuse(AnalysisFaults.ValueNotAllowed, "prediction",
                 "The target is yes or no, but the dictionary allows predictions that are not between 0 and 1.",
                 "Write plogis(...) around a linear predictor, or declare the column's range.");
@@ -107,22 +143,69 @@ internal sealed class ValidatedScore : IValidated, IHeir
 
     public JobResult Finish(State state, JobResult result)
     {
-        var target = _target is { Column.Values: [_, var yes] } ? $"{_target.Name} = {yes}" : _target.Name;
-        var score = Score.Declare(_target.Name, _prediction.Name, _target.Columns.Concat(_prediction.Columns), _job);
-        return result.WithScore(score).Explain(
-            $"We tested a fixed prediction of {target}, without refitting it: {_prediction.Name}. If the prediction "
+        var target = Outcome == OutcomeKind.Binary && _target is { Column.Values: [_, var yes] }
+            ? $"{_targetName} = {yes}"
+            : _targetName;
+        var columns = TargetColumns.Concat(_predictions.SelectMany(part => part.Columns));
+        var score = Score.Declare(_targetName, _text, columns, _job);
+        return result.WithScore(score with { Baseline = _baseline, Classes = _classes.IsEmpty ? null : _classes })
+            .Explain(
+            $"We tested a fixed prediction of {target}, without refitting it: {_text}. If the prediction "
             + "was derived from these patients, the figures are too good.");
     }
 
     // Before a hospital has added the earlier job's score, a stand-in reaches the same columns.
-    private static string? ChoosePrediction(ValidateSettings settings, JobContext job)
+    private static ValidateSettings AddEarlierScore(ValidateSettings settings, JobContext job)
     {
         if (job.Terms.StartFrom is null || settings.PredictionColumns.IsEmpty)
-            return settings.Prediction;
+            return settings;
         if (job.Start.Inherited.Length > 0)
-            return Inheritance.Read(job).Model;
+        {
+            var score = SettingsJson.Read<Score>(Inheritance.Read(job).Model);
+            return settings with { Prediction = score.Prediction, Baseline = score.Baseline, Classes = score.Classes };
+        }
         var terms = settings.PredictionColumns.Select(column => $"is.na({Syntax.QuoteName(column.Name)})");
-        return $"plogis({string.Join(" + ", terms)})";
+        var standIn = $"plogis({string.Join(" + ", terms)})";
+        if (settings.Classes is { } classes)
+            standIn = $"{Score.Several}({string.Join(", ", classes.Skip(1).Select(_ => standIn))})";
+        return settings with { Prediction = standIn };
+    }
+
+    private static FaultException RefuseDamage() => SettingFault.Refuse(JobFaults.NoModelToStartFrom, "model.from",
+        "The description of the model is damaged.", "Name the folder of a result.");
+
+    private double FindClass(double level) => level < 0 ? -1 : _classes.IndexOf(_target.Levels[(int)level]);
+
+    private double[] Predict(Records records)
+    {
+        var parts = Array.ConvertAll(_predictions, part => part.Evaluate(records));
+        if (_classes.IsEmpty)
+            return parts[0];
+        return [.. Enumerable.Range(0, records.Rows.Length).SelectMany(row =>
+        {
+            double[] scores = [0, .. parts.Select(part => part[row])];
+            StableMath.Softmax(scores);
+            return scores;
+        })];
+    }
+
+    private void CheckBaseline()
+    {
+        if (_baseline is null)
+            return;
+        if (_survival is null || !_baseline.IsWellFormed())
+            throw RefuseDamage();
+        BaselineHazard.CheckTimes(_baseline.Times, _survival.Time, _job.Columns);
+    }
+
+    private Outcomes ReadOutcomes(Records records)
+    {
+        var labels = _target.Evaluate(records);
+        if (_survival is var (start, time, _))
+            return Outcomes.Survival(time.Evaluate(records), labels, strata: null, start?.Evaluate(records));
+        if (!_classes.IsEmpty)
+            return Outcomes.Class(Array.ConvertAll(labels, FindClass), _classes.Length);
+        return Outcome == OutcomeKind.Binary ? Outcomes.Binary(labels) : Outcomes.Real(labels);
     }
 
     // An undeclared column is no fault here, because the job may name another target.

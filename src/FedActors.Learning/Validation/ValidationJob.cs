@@ -68,7 +68,7 @@ internal sealed class ValidationJob
             };
         }
 
-        if (_validated.Outcome is OutcomeKind.Binary or OutcomeKind.Real)
+        if (_validated.Outcome is OutcomeKind.Binary or OutcomeKind.Real or OutcomeKind.Survival)
             yield return new Sequence(
                 new Calibration(_job, cohort, _validated.Outcome, _validated.Goal.Target, CreateModel).ListParts());
         if (_validated.Finished is { Evaluation.Metrics.IsEmpty: false } finished)

@@ -65,4 +65,7 @@ public sealed class SettingAttribute(string meaning) : Attribute
             return Only.Contains((int)number);
         return number >= Minimum && number <= Maximum;
     }
+
+    /// <summary>Whether a file may write this list of names as a section: <c>inputs { age {}, sex {} }</c>.</summary>
+    public bool MayBeSection { get; init; }
 }

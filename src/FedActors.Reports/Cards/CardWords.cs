@@ -15,7 +15,7 @@ internal sealed class CardWords(ModelCardView card)
 
     private ModelFacts Model => card.Report.Model!;
 
-    private TargetPlan Target => Model.Form.Target;
+    private TargetPlan Target => Model.Design.Target;
 
     private string TargetName => $"“{Result.Label(Target.Name)}”";
 
@@ -54,9 +54,9 @@ internal sealed class CardWords(ModelCardView card)
     public TextTable TabulateInputs()
     {
         var encoded = Model.Encoders.SelectMany(one => one.Columns).ToHashSet(StringComparer.OrdinalIgnoreCase);
-        var inputs = Model.Form.Inputs
-            .Where(input => input.Column != InputPlan.AllColumns && !encoded.Contains(input.Column))
-            .Select(string[] (input) => [NameInput(input.Column), DescribeValues(input)]);
+        var inputs = Model.Design.Columns
+            .Where(input => !encoded.Contains(input.Name))
+            .Select(string[] (input) => [NameInput(input.Name), DescribeValues(input)]);
         var images = Model.Encoders.Select(string[] (one) =>
             [one.NameColumns(), $"{ResultText.Plural(one.Columns.Length, "number")} of an image, from the encoder"]);
         return new TextTable("predictors", "Predictors", ["Input", "Unit or values"], [.. inputs, .. images]);
@@ -75,7 +75,7 @@ internal sealed class CardWords(ModelCardView card)
         if (Model.Outcome is not (OutcomeKind.Real or OutcomeKind.Nothing))
             yield return "The predictions reflect how frequent the outcome was in the training. Check their "
                 + "calibration before you use them in another population.";
-        if (Model.Form.Inputs.Any(input => StudyPlan.IsHospital(input.Column)))
+        if (Model.Design.Columns.Any(input => StudyPlan.IsHospital(input.Name)))
             yield return "The hospital is an input, so the model predicts only for the hospitals that trained it.";
         if (Result.SmallCounts.Minimum > 1)
             yield return Result.SmallCounts.Explanation;
@@ -102,13 +102,11 @@ internal sealed class CardWords(ModelCardView card)
     private string NameInput(string column) =>
         Result.Label(column) == column ? column : $"{Result.Label(column)} ({column})";
 
-    private string DescribeValues(InputPlan input)
+    private string DescribeValues(DeclaredColumn input)
     {
-        if (input.IsIgnored)
-            return "not used, because it has a small group";
-        if (input.Kind == ColumnKind.Category)
-            return string.Join(", ", input.Words.Select(value => Result.NameValue(input.Column, value)));
-        if (input.IsBoolean)
+        if (input.Type == ColumnType.Category)
+            return string.Join(", ", Model.Design.ListValues(input).Select(one => Result.NameValue(input.Name, one)));
+        if (input.Type == ColumnType.Boolean)
             return "yes or no";
         return input.Unit.Length > 0 ? input.Unit : "no unit is declared";
     }

@@ -1,6 +1,7 @@
 using FedActors.Core.Results;
 using FedActors.Learning.Models;
 using FedActors.Learning.Training;
+using FedActors.Protocol.Numerics;
 using FedActors.Reports.Plots;
 using FedActors.Reports.Wording;
 using FedActors.Statistics.Evaluation;
@@ -19,7 +20,7 @@ internal static class EvaluationFigures
     {
         Figure?[] figures =
             [DrawRoc(result), DrawCalibration(result), DrawNetBenefit(result), DrawRiskGroups(result, model)];
-        return figures.OfType<Figure>();
+        return figures.OfType<Figure>().Concat(DrawRiskCalibration(result));
     }
 
     private static Chart? DrawRoc(JobResult result)
@@ -44,13 +45,22 @@ internal static class EvaluationFigures
     {
         if (CalibrationPoint.Curve.Read(result) is not [_, ..] groups)
             return null;
+        return DrawCalibration("calibration", "Predicted", groups, isRisk: result.Metrics?.ObservedRisk is not null);
+    }
+
+    private static IEnumerable<Chart> DrawRiskCalibration(JobResult result) =>
+        from row in RiskCalibrationRow.Table.Read(result)
+        where row.Group != RiskCalibrationRow.Everybody
+        group new CalibrationPoint(row.Predicted, row.Observed, row.Low, row.High) by NumberText.Of(row.Time) into time
+        select DrawCalibration($"calibration-{time.Key}", $"Predicted until time {time.Key}", [.. time], isRisk: true);
+
+    private static Chart DrawCalibration(string name, string axis, IReadOnlyList<CalibrationPoint> groups, bool isRisk)
+    {
         var values = groups.SelectMany(group => (double[])[group.Predicted, group.Observed, group.Low, group.High]);
-        var x = result.Metrics?.ObservedRisk is null
-            ? Axis.Around("Predicted", values)
-            : Axis.Around("Predicted", values.Append(0), 0, 1, isShare: true);
-        return new Chart("calibration", "Each dot is a group of patients with similar predictions, with its 95 % "
+        var x = isRisk ? Axis.Around(axis, values.Append(0), 0, 1, isShare: true) : Axis.Around(axis, values);
+        return new Chart(name, "Each dot is a group of patients with similar predictions, with its 95 % "
             + "interval. On the dashed line, predictions are right on average.", x, x with { Name = "Observed" },
-                [DrawDiagonal(x)])
+            [DrawDiagonal(x)])
         {
             Dots = [.. groups.Select(at => new Dot(at.Predicted, at.Observed, new Interval(at.Low, at.High)))],
         };
@@ -84,8 +94,8 @@ internal static class EvaluationFigures
             .Where(group => group.Points.Count > 0).ToList();
         if (groups.Count == 0)
             return null;
-        var time = (model ?? result.ModelFacts)?.Form.Target.Time ?? "Time";
-        var x = Axis.Between(time, 0, groups.Min(group => group.Points[^1].Time));
+        var time = (model ?? result.ModelFacts)?.Design.Target.Time ?? "Time";
+        var x = Axis.Between(time, 0, groups.Max(group => group.Points[^1].Time));
         var y = Axis.Between("Without the event", 0, 1, isShare: true);
         const string Caption = "Kaplan-Meier curves of the patients in thirds by their predicted risk. Equal risks "
             + "stay in one group. The further the lines are apart, the better the model tells high risk from low risk.";

@@ -10,7 +10,31 @@ internal static class EvaluationTables
     public static IEnumerable<TextTable> List(JobResult result, CaseWords words)
     {
         TextTable[] tables = [WriteThresholds(result, words), WriteLabels(result), WriteConfusion(result)];
+        // A validation shows its risks among its main tables.
+        if (result.Model is not null && WriteRisks(result) is { } risks)
+            tables = [.. tables, risks];
         return PerformanceTables.List(result).Concat(tables).Where(table => !table.Rows.IsEmpty);
+    }
+
+    /// <summary>Null unless the result has tested the risks of a Cox model.</summary>
+    public static TextTable? WriteRisks(JobResult result)
+    {
+        if (!RiskCalibrationRow.Table.IsIn(result))
+            return null;
+        var rows = RiskCalibrationRow.Table.Read(result).Select(string[] (row) =>
+        [
+            row.Group == RiskCalibrationRow.Everybody ? "All" : $"{ResultText.Capital(row.Group)} third",
+            ResultText.Short(row.Time, 6), result.WriteCount(row.Patients), WritePercent(row.Predicted),
+            ResultText.WithInterval(row.Observed, new(row.Low, row.High), WritePercent),
+            ResultText.Ratio(row.ObservedOverExpected),
+        ]);
+        string[] head = ["Predicted risk", "Time", "Patients", "Predicted, %", "Observed, % (95 % CI)", "O/E"];
+        return new TextTable("risks", "Predicted and observed risks", [.. head], [.. rows])
+        {
+            Note = result.ExplainCounts("The risk of the event until each time. O/E: observed over expected."),
+        };
+
+        static string WritePercent(double risk) => ResultText.Fixed(100 * risk, 1);
     }
 
     private static TextTable WriteThresholds(JobResult result, CaseWords words)

@@ -1,6 +1,5 @@
 using FedActors.Core.Results;
 using FedActors.Protocol.Identity;
-using FedActors.Reports.Wording;
 
 namespace FedActors.Reports.Papers;
 

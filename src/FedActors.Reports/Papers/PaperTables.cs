@@ -46,7 +46,8 @@ public static class PaperTables
         LogRankRow.Table.Name, BalanceRow.Table.Name, ArmSizeRow.Table.Name, HeterogeneityRow.Table.Name,
         HospitalEstimateRow.Table.Name, StatisticRow.Fit.Name, StatisticRow.Validation.Name, NoiseRow.Table.Name,
         ThresholdRow.Table.Name, LabelRow.Table.Name, ConfusionRow.Table.Name, PatientsRow.Table.Name,
-        ArmRow.Table.Name, MedianRow.Table.Name, PerformanceRow.Table.Name,
+        ArmRow.Table.Name, MedianRow.Table.Name, PerformanceRow.Table.Name, BaselineRow.Table.Name,
+        RiskCalibrationRow.Table.Name,
     ];
 
     /// <summary>The tables for a manuscript. The main answer comes first. Empty for a trained model, because its
@@ -62,10 +63,10 @@ public static class PaperTables
         var isValidation = result.Formula is null;
         TextTable?[] tables =
         [
-            isValidation ? metrics : null,
+            isValidation ? metrics : null, EvaluationTables.WriteRisks(result),
             OutcomeTable.Write(result),
             effects.TabulateArms(), effects.TabulateSubgroups(), WriteTerms(result), effects.TabulateContrasts(),
-            WriteMissing(result), WriteCurves(result), WriteMedians(result),
+            WriteMissing(result), WriteCurves(result), WriteMedians(result), WriteBaseline(result),
             .. result.Tables.Where(table => !Presented.Contains(table.Name)).Select(WritePlainly),
             WriteTests(result), WriteLogRank(result), isValidation ? null : metrics,
             WriteBalance(result), WriteHeterogeneity(result), WriteFit(result),
@@ -95,7 +96,9 @@ public static class PaperTables
         return new TextTable(
             "calibration-table", "Calibration", ["", EffectText.Name(result)], [.. table.Rows.Select(row => row[..2])])
         {
-            Note = "A prediction is well calibrated if its intercept is near 0 and its slope is near 1.",
+            Note = result.Metrics?.CIndex is null
+                ? "A prediction is well calibrated if its intercept is near 0 and its slope is near 1."
+                : "The slope should be near 1. Below 1, the predicted hazard ratios are too extreme.",
         };
     }
 
@@ -198,7 +201,12 @@ public static class PaperTables
         if (metrics.RSquared is { } explained)
             rows.Add(["R²", ResultText.Score(explained)]);
         var place = result.SelectedHospitals is { } selected ? $" at {ResultText.Enumerate(selected)}" : "";
-        var title = result.Formula is null ? $"Performance{place}" : "Performance at a hospital that was left out";
+        var title = result switch
+        {
+            { Formula: null } => $"Performance{place}",
+            { Evaluation: null } => "Apparent performance, on the patients of the fit",
+            _ => "Performance at a hospital that was left out",
+        };
         return new TextTable("performance", title, ["Metric", "Value (95 % CI)"], [.. rows]);
     }
 
@@ -241,6 +249,11 @@ public static class PaperTables
 
         static string Spell(double time) => double.IsNaN(time) ? ResultText.None : ResultText.Short(time, digits: 4);
     }
+
+    private static TextTable? WriteBaseline(JobResult result) => Write(
+        result, BaselineRow.Table, "Baseline survival", ["Time", "Baseline survival", "Centre"],
+        row => [ResultText.Short(row.Time, 6), ResultText.Short(row.Survival, 4), ResultText.Short(row.Centre, 6)],
+        "A patient’s risk is 1 − baseline survival ^ exp(linear predictor − centre).");
 
     private static TextTable? WriteLogRank(JobResult result) => Write(
         result, LogRankRow.Table, "Observed and expected events",

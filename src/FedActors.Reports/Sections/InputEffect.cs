@@ -1,6 +1,7 @@
 using FedActors.Core.Results;
 using FedActors.Reports.Wording;
-using FedActors.Tables.Inputs;
+using FedActors.Tables.Designs;
+using FedActors.Tables.Formulas;
 
 namespace FedActors.Reports.Sections;
 
@@ -14,35 +15,34 @@ public sealed record InputEffect(JobResult.Term Term, string Name, string Per, d
     public double Unit { get; private init; } = 1;
 
     /// <summary>The terms without intercepts. A model of classes has all inputs for each class.</summary>
-    public static List<InputEffect> List(JobResult result, ShortForm form)
+    public static List<InputEffect> List(JobResult result, ModelDesign design)
     {
-        var inputs = form.Inputs.SelectMany(column => column.Inputs.Select(name => (column, name))).ToList();
+        var inputs = design.Features;
         var terms = result.Terms.Where(term => !term.Name.EndsWith("(Intercept)", StringComparison.Ordinal));
         var effects = new List<InputEffect>();
         foreach (var (k, term) in terms.Index())
         {
-            var (column, name) = inputs[k % inputs.Count];
-            var effect = Describe(term, column, name);
-            if (form.Target.Classes is [_, .. var compared])
-                effect = effect with { Name = $"{compared[k / inputs.Count]}: {effect.Name}" };
+            var place = k % inputs.Length;
+            var effect = Describe(term, design, design.Matrix.Design.Columns[place], inputs[place]);
+            if (design.Target.Classes is [_, .. var compared])
+                effect = effect with { Name = $"{compared[k / inputs.Length]}: {effect.Name}" };
             effects.Add(effect);
         }
         return effects;
     }
 
-    private static InputEffect Describe(JobResult.Term term, InputPlan column, string input)
+    private static InputEffect Describe(JobResult.Term term, ModelDesign design, DesignColumn column, Feature feature)
     {
-        if (column.MarksMissing && input == column.Inputs[^1])
-            return new InputEffect(term, input, "missing instead of known");
-        if (column.Kind == ColumnKind.Category)
-            return new InputEffect(term, input.Replace("=", " = "), $"instead of {column.Values[0]}");
-        var step = Math.Abs(column.Scale ?? 1);
-        if (column.Transform == Transform.Log)
-            return new InputEffect(
-                term, input, "2.718 times the value", step, $"{ResultText.Short(Math.Exp(step))} times");
-        if (step == 1 && !column.Shares.IsEmpty)
+        if (column.Factors is not [{ Variable: { Spline: null } variable } factor])
+            return new InputEffect(term, column.Name, "a part of an interaction or a spline", feature.Scale);
+        var input = variable.Value.Column?.Name ?? variable.Name;
+        if (variable.HasLevels)
+            return new InputEffect(term, $"{input} = {variable.Value.Levels[factor.Index]}",
+                $"instead of {design.Matrix.NameReference(variable)}");
+        if (column.IsIndicator || feature.Share is not null)
             return new InputEffect(term, input, "yes instead of no");
-        var unit = column.Unit.Length > 0 ? $" ({column.Unit})" : "";
+        var step = feature.Scale;
+        var unit = variable.Value.Column is { Unit: not "" and var declared } ? $" ({declared})" : "";
         var change = step < 0.2 ? Math.Pow(10, Math.Round(Math.Log10(step))) : 1;
         var per = $"{ResultText.Short(change)} more{unit}";
         return new InputEffect(term, input, per, step, $"{ResultText.Short(step)} more") { Unit = change };

@@ -4,6 +4,7 @@ using FedActors.Reports.Comparisons;
 using FedActors.Reports.Plots;
 using FedActors.Reports.Wording;
 using FedActors.Statistics.Evaluation;
+using FedActors.Tables.Designs;
 using FedActors.Tables.Inputs;
 using Microsoft.AspNetCore.Components;
 
@@ -29,7 +30,7 @@ public abstract class ReportSection : ComponentBase
     /// <summary>Only for the sections that need a <see cref="ReportView.Model"/>.</summary>
     protected ModelFacts Model => View.Model!;
 
-    protected ShortForm Form => Model.Form;
+    protected ModelDesign Design => Model.Design;
 
     protected OutcomeKind Outcome => View.Model?.Outcome ?? Result.Metrics?.Outcome ?? OutcomeKind.Nothing;
 

@@ -92,6 +92,7 @@ internal sealed class ChangedSettings(ColumnLabels labels)
         Enum name => EnumText.Of(name),
         TimeSpan time => string.Create(CultureInfo.InvariantCulture, $"{time.TotalSeconds}s"),
         string { Length: > 0 } text when field?.Setting?.IsExpression == true => labels.Write(text),
+        string unit when field?.Key == "unit" => WriteText(unit),
         string text => labels.Quote(text) ?? WriteText(text),
         IEnumerable items => $"[{string.Join(", ", items.Cast<object>().Select(item => Write(item, field: null)))}]",
         _ when IsRecord(value) => WriteRecord(value),
@@ -105,10 +106,6 @@ internal sealed class ChangedSettings(ColumnLabels labels)
         return isWord ? text : JsonSerializer.Serialize(text, Plain);
     }
 
-    // An input without settings of its own is only its column.
-    private string WriteRecord(object record) => ListChanged(record).ToList() switch
-    {
-        [{ Name: "column" } only] => only.Text,
-        var all => $"{{{string.Join(", ", all.Select(setting => $"{setting.Name} = {setting.Text}"))}}}",
-    };
+    private string WriteRecord(object record) =>
+        $"{{{string.Join(", ", ListChanged(record).Select(setting => $"{setting.Name} = {setting.Text}"))}}}";
 }

@@ -1,6 +1,7 @@
 using System.Globalization;
+using FedActors.Protocol.Studies;
 using FedActors.Reports.Wording;
-using FedActors.Tables.Groups;
+using FedActors.Tables.Designs;
 using FedActors.Tables.Inputs;
 using FedActors.Tables.Patients;
 
@@ -19,42 +20,41 @@ public sealed class HospitalsTable
 
     /// <summary>Describes the records that train or test the model. With many hospitals, only all together.</summary>
     /// <param name="target">What the target's column tells, in words; empty for the column's name.</param>
-    public static TextTable Write(Cohort cohort, ShortForm form, string target)
+    public static TextTable Write(Cohort cohort, ModelDesign design, string target)
     {
-        var groups = ListGroups(cohort, form);
+        var groups = ListGroups(cohort, design);
         var table = new HospitalsTable([.. groups.Select(group => cohort.Together(group.Parts))]);
-        var kind = form.Target.Kind == OutcomeKind.Class ? ColumnKind.Category : ColumnKind.Number;
-        foreach (var column in form.Target.Columns)
+        var kind = design.Target.Kind == OutcomeKind.Class ? ColumnType.Category : ColumnType.Number;
+        foreach (var column in design.Target.Columns)
         {
-            var hasWords = column == form.Target.Name && target.Length > 0;
-            table.Add(new InputPlan(column) { Kind = kind }, hasWords ? target : column);
+            var hasWords = column == design.Target.Name && target.Length > 0;
+            table.Add(new DeclaredColumn(column, kind), hasWords ? target : column);
         }
-        foreach (var input in form.Inputs.Take(MostInputs))
-            table.Add(input, input.Column);
+        foreach (var input in design.Columns.Take(MostInputs))
+            table.Add(input, input.Name);
         var note = $"Only a simulation has this table. Its counts are exact. {TableOneRows.Legend}";
-        if (form.Inputs.Length > MostInputs)
-            note += $" Columns that are not in this table: {ResultText.Count(form.Inputs.Length - MostInputs)}.";
+        if (design.Columns.Length > MostInputs)
+            note += $" Columns that are not in this table: {ResultText.Count(design.Columns.Length - MostInputs)}.";
         var heads = groups.Zip(table._groups, (group, records) => table._rows.NameGroup(group.Name, records.Count));
         return table._rows.ToTable("hospitals-patients", "Table 1, by hospital", heads) with { Note = note };
     }
 
-    private static List<Group> ListGroups(Cohort cohort, ShortForm form)
+    private static List<Group> ListGroups(Cohort cohort, ModelDesign design)
     {
         var hospitals = cohort.Hospitals
             .Select(one => new Group(
-                $"{one.Hospital}", [one.Train.Usable(form), one.Validation.Usable(form), one.Test.Usable(form)]))
-            .Append(new Group("test only", [cohort.OfNoHospital.Usable(form)]))
+                $"{one.Hospital}", [one.Train.Usable(design), one.Validation.Usable(design), one.Test.Usable(design)]))
+            .Append(new Group("test only", [cohort.OfNoHospital.Usable(design)]))
             .Where(group => group.Parts.Any(records => records.Rows.Length > 0)).ToList();
         var all = new Group("all", [.. hospitals.SelectMany(group => group.Parts)]);
         return hospitals.Count <= MostHospitals + 1 ? [all, .. hospitals] : [all];
     }
 
-    private void Add(InputPlan input, string name)
+    private void Add(DeclaredColumn input, string name)
     {
         var table = _groups[0].Table;
-        var column = table.Find(input.Column)!;
-        var plain = input with { Transform = Transform.None };
-        var isCategory = input.Kind == ColumnKind.Category;
+        var column = table.Find(input.Name)!;
+        var isCategory = input.Type == ColumnType.Category;
         var known = Array.ConvertAll(_groups, records => CountPatients(records, HasValue));
         if (isCategory)
             AddCategory(name, column, known);
@@ -66,7 +66,7 @@ public sealed class HospitalsTable
         if (missing.Any(count => count > 0))
             _rows.AddMissing(missing);
 
-        double ReadNumber(int row) => plain.ReadNumber(column, row);
+        double ReadNumber(int row) => column.Number(row);
 
         bool HasValue(int row) => isCategory ? !column.IsMissing(row) : !double.IsNaN(ReadNumber(row));
 

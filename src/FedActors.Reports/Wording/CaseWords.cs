@@ -24,8 +24,8 @@ public sealed record CaseWords(string Positive, string Plural, string Case)
         {
             null => Neutral,
             { Outcome: OutcomeKind.Survival } => NeutralSurvival,
-            { Outcome: OutcomeKind.Binary } => NameCases(label(model.Form.Target.Name)),
-            _ => Neutral with { Positive = label(model.Form.Target.Name) },
+            { Outcome: OutcomeKind.Binary } => NameCases(label(model.Design.Target.Name)),
+            _ => Neutral with { Positive = label(model.Design.Target.Name) },
         };
         return new CaseWords(
             Or(story.Positive, neutral.Positive), Or(story.Plural, neutral.Plural), Or(story.Case, neutral.Case));

@@ -2,7 +2,7 @@ using FedActors.Core.Steps;
 using FedActors.Core.VectorCodes;
 using FedActors.Learning;
 using FedActors.Protocol.SecureSum;
-using FedActors.Tables.Inputs;
+using FedActors.Tables.Designs;
 using FedActors.Tables.Patients;
 
 namespace FedActors.Simulation.Federation;
@@ -26,7 +26,7 @@ public sealed record FederationSetup
     public GlobalModel? Start { get; init; }
 
     /// <summary>Held-out patients on which the simulation tests the models of a training; null for no test.</summary>
-    public Func<ShortForm, PatientTable>? Judged { get; init; }
+    public Func<ModelDesign, PatientTable>? Judged { get; init; }
 
     /// <summary>Whether the hospitals mask and sign. Null: as <see cref="UsesMasks"/> says.</summary>
     public bool? Masks { get; init; }

@@ -3,7 +3,7 @@ using FedActors.Core.Results;
 using FedActors.Core.Steps;
 using FedActors.Learning.Training;
 using FedActors.Statistics.Evaluation;
-using FedActors.Tables.Inputs;
+using FedActors.Tables.Designs;
 using FedActors.Tables.Patients;
 
 namespace FedActors.Simulation.Federation;
@@ -11,7 +11,7 @@ namespace FedActors.Simulation.Federation;
 /// <summary>Tests the models of a training on held-out patients, which only a simulation may see. The metrics become a
 /// figure of the round. So the job's history keeps them, and a resumed run still has them.</summary>
 /// <param name="prepare">Gives the patients as inputs of a model.</param>
-internal sealed class HeldOutEvaluation(IAnalysis inner, Func<ShortForm, PatientTable> prepare)
+internal sealed class HeldOutEvaluation(IAnalysis inner, Func<ModelDesign, PatientTable> prepare)
     : ForwardingAnalysis(inner)
 {
     private const string Key = "heldOut";
@@ -28,7 +28,7 @@ internal sealed class HeldOutEvaluation(IAnalysis inner, Func<ShortForm, Patient
             return next;
         if (!model.IsEvaluatedAfter(step.Iteration))
             return next;
-        var figure = model.EvaluateRound(step.Iteration, next.Weights, prepare(model.Facts.Form));
+        var figure = model.EvaluateRound(step.Iteration, next.Weights, prepare(model.Facts.Design));
         return next with { Figures = next.Figures.Add(figure with { Key = Key }) };
     }
 }

@@ -7,7 +7,7 @@ using FedActors.Protocol.Faults;
 using FedActors.Reports;
 using FedActors.Reports.Comparisons;
 using FedActors.Statistics.Evaluation;
-using FedActors.Tables.Groups;
+using FedActors.Tables.Designs;
 using FedActors.Tables.Patients;
 
 namespace FedActors.Simulation.Images;
@@ -23,7 +23,7 @@ public static class ImagePage
     public static string Render(
         TrainedModel model, Table table, double[] answers, ImmutableArray<string> folders, CancellationToken cancel)
     {
-        var known = model.Form with { Inputs = [] };
+        var known = new ModelDesign(model.Design.Target);
         var outputs = answers.Length / table.Rows;
         if (known.Target.Columns.Append(PatientSource.FileColumn)
             .FirstOrDefault(name => table.Find(name) is null) is { } missing)

@@ -77,7 +77,7 @@ internal sealed class JobOpener(JobFile file, SimulationOptions options)
         var kept = all.Keep(program is null ? run.Job.DeclareColumns() : JobColumns.ListUsed(run));
         var cohort = dataset.Select(records => records, all)
             .Select(RowFilter.Parse(run.Job).Apply, kept.AddVariables(run)).SetAside(run.Limits.Validation);
-        if (program is null && AnalysisCatalog.BuiltIn.FindShortForm(job) is not null)
+        if (program is null && AnalysisCatalog.BuiltIn.FindListed(job) is not null)
             NoteOwnWords(cohort, run.Limits.Columns.RemoveAll(StudyPlan.IsHospital));
         return new OpenedJob(file, run, source, cohort, [.. _notes])
         {

@@ -10,6 +10,7 @@ using FedActors.Learning.Training;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Numerics;
 using FedActors.Protocol.Studies;
+using FedActors.Tables.Designs;
 using FedActors.Tables.Faults;
 using FedActors.Tables.Formulas;
 using FedActors.Tables.Inputs;
@@ -38,18 +39,18 @@ internal sealed class SimulatedColumns
     public SimulatedColumns(JobFile file, JobContext job, Table table, PatientSource source)
     {
         _job = job.WithHospitals(table.Find(PatientRoles.Hospital)?.Words ?? []);
-        var listed = file.NameInFaults(() => AnalysisCatalog.BuiltIn.FindShortForm(job));
+        var listed = file.NameInFaults(() => AnalysisCatalog.BuiltIn.FindListed(job));
         _listsInputs = listed is not null;
         _runsProgram = file.FindProgram() is not null;
-        Wanted = listed ?? file.FinishedModel?.Form ?? new ShortForm([], new TargetPlan());
+        Wanted = listed ?? ListColumns(file.FinishedModel?.Design ?? ModelDesign.None);
         _where = source.Where;
         _frame = source.Frame;
         _changes = new DraftChanges(file);
-        _named = new(Wanted.ListColumns().Except([InputPlan.AllColumns]), StringComparer.OrdinalIgnoreCase);
+        _named = new(Wanted.Names, StringComparer.OrdinalIgnoreCase);
         _named.ExceptWith(job.Settings.Variables.Select(variable => variable.Name));
         var subgroups = file.Trains ? new WantedTraining(job).Subgroups : [];
         var read = job.Settings.Variables.Select(variable => variable.Is).Concat(subgroups)
-            .SelectMany(ExpressionText.ListNames).Concat(subgroups);
+            .Append(Wanted.Formula ?? "").SelectMany(ExpressionText.ListNames).Concat(subgroups);
         _named.UnionWith(read.Where(name => table.Find(name) is not null && !PatientRoles.IsRole(name)));
         if (IsDrafted && _runsProgram)
             table = DeclareFiles(table, source);
@@ -58,6 +59,8 @@ internal sealed class SimulatedColumns
         var dictionary = IsDrafted ? _changes.Apply(Draft(table)) : new DataDictionary(job.Dictionary);
         _dictionary = dictionary.Expand(table.Columns.Select(column => column.Name));
         _named.UnionWith(file.NameInFaults(() => RowFilter.Parse(WithDictionary()).Columns));
+        if (Wanted.Formula is { } formula)
+            file.NameInFaults(() => Formula.Parse(formula, "formula", WithDictionary().Columns));
         if (!_listsInputs)
             _named.UnionWith(ListReached(file));
 
@@ -72,7 +75,7 @@ internal sealed class SimulatedColumns
     }
 
     /// <summary>The inputs and the target that the job lists; none if its analysis finds them elsewhere.</summary>
-    public ShortForm Wanted { get; }
+    public ListedColumns Wanted { get; }
 
     /// <summary>The checked table.</summary>
     public Table Table { get; }
@@ -96,13 +99,14 @@ internal sealed class SimulatedColumns
         foreach (var (column, why) in trains ? Suspect(cohort, [.. free.Intersect(wanted)]) : [])
         {
             var remedy = IsGuessed(column.Name)
-                ? $"It is not an input. To use it all the same, add it: inputs {{ \"*\" {{}}, \"{column.Name}\" {{}} }}"
+                ? $"It is not an input. To use it all the same, add it: inputs = [\"*\", \"{column.Name}\"]"
                 : "To leave it out, list the job's inputs";
             notes.Add($"'{column.Name}' {why}. {remedy}.");
             if (IsGuessed(column.Name))
                 wanted.Remove(column);
         }
-        if (trains && _job.Settings.Variables.IsEmpty && !_named.Contains(StudyPlan.HospitalColumn)
+        if (trains && Wanted.Formula is null && _job.Settings.Variables.IsEmpty
+            && !_named.Contains(StudyPlan.HospitalColumn)
             && wanted.Count(column => !column.NamesFiles) == Wanted.Target.Columns.Length)
             throw new FaultException(new Fault(AnalysisFaults.MissingColumn,
                 string.Join(' ', notes.Skip(before).Prepend("No column is left to be an input of the model.")), _where,
@@ -121,6 +125,9 @@ internal sealed class SimulatedColumns
                 + "patients. Epsilon does not cover them. For a real study, agree on a public dictionary.");
         return draft;
     }
+
+    private static ListedColumns ListColumns(ModelDesign model) =>
+        new([.. model.Columns.Select(column => column.Name)], model.Target);
 
     private bool IsGuessed(string column) => IsDrafted && !_changes.Declares(column);
 

@@ -8,7 +8,7 @@ using FedActors.Learning.Trainers;
 using FedActors.Learning.Training;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
-using FedActors.Tables.Groups;
+using FedActors.Tables.Designs;
 using FedActors.Tables.Patients;
 
 namespace FedActors.Simulation.Patients;
@@ -73,13 +73,14 @@ public sealed record SimulatedJob(OpenedJob Opened, ImmutableArray<string> Notes
     {
         if (Opened.Program is not { } program || Run.Model is not ITableModel model)
             return CreateTrainers();
-        var form = model.Facts.Form;
+        var design = model.Facts.Design;
         return Cohort.Hospitals.ToDictionary(one => one.Hospital, CreateTrainer);
 
         ITrainer CreateTrainer(HospitalRecords own)
         {
             var patients =
-                Opened.CreateFolder(model, own.Train.Usable(form), own.Test.Usable(form), own.Validation.Usable(form));
+                Opened.CreateFolder(
+                    model, own.Train.Usable(design), own.Test.Usable(design), own.Validation.Usable(design));
             var work = Path.Combine(folder, own.Hospital.FileName);
             return new ProgramTrainer(program, patients, work, log) { Failed = failed };
         }

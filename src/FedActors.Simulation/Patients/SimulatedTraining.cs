@@ -3,7 +3,7 @@ using FedActors.Core.Steps;
 using FedActors.Data.Programs;
 using FedActors.Learning.Trainers;
 using FedActors.Learning.Training;
-using FedActors.Tables.Inputs;
+using FedActors.Tables.Designs;
 using FedActors.Tables.Patients;
 
 namespace FedActors.Simulation.Patients;
@@ -13,7 +13,7 @@ namespace FedActors.Simulation.Patients;
 /// <param name="Model">With everything decided that the job leaves open.</param>
 public sealed record SimulatedTraining(OpenedJob Opened, AnalysisRun Run, TrainableModel Model, FederatedData Data)
 {
-    private static readonly ConditionalWeakTable<ShortForm, SimulatedTraining> Refilled = [];
+    private static readonly ConditionalWeakTable<ModelDesign, SimulatedTraining> Refilled = [];
 
     /// <summary>How many patients take no part, and why; empty if all take part.</summary>
     public string LeftOut { get; init; } = "";
@@ -34,14 +34,14 @@ public sealed record SimulatedTraining(OpenedJob Opened, AnalysisRun Run, Traina
 
     /// <summary>The training whose missing values are filled as in this form. It is the same instance if that changes
     /// no row.</summary>
-    public SimulatedTraining Refill(ShortForm form)
+    public SimulatedTraining Refill(ModelDesign design)
     {
-        if (Model.Refill(form, Cohort.Table) is not { } model)
+        if (Model.Refill(design, Cohort.Table) is not { } model)
             return this;
-        return Refilled.GetValue(form, _ => this with
+        return Refilled.GetValue(design, _ => this with
         {
             Model = model,
-            Data = FederatedData.Of(Cohort, form, Opened.Source.Where) with { LeftOut = Data.LeftOut },
+            Data = FederatedData.Of(Cohort, design, Opened.Source.Where) with { LeftOut = Data.LeftOut },
         });
     }
 }

@@ -5,9 +5,8 @@ using FedActors.Learning.Trainers;
 using FedActors.Learning.Training;
 using FedActors.Protocol.Faults;
 using FedActors.Tables.Checks;
+using FedActors.Tables.Designs;
 using FedActors.Tables.Faults;
-using FedActors.Tables.Groups;
-using FedActors.Tables.Inputs;
 using FedActors.Tables.Patients;
 
 namespace FedActors.Simulation.Patients;
@@ -35,8 +34,8 @@ internal sealed class TrainingSetup(OpenedJob opened, SimulationOptions options,
     {
         if (!opened.Job.HasNoise)
             model = opened.File.NameInFaults(() => model.DecideInputs(sums => InputDecision.Run(sums, opened, notes)));
-        var form = model.Facts.Form;
-        var data = PrepareData(form);
+        var design = model.Facts.Design;
+        var data = PrepareData(design);
 
         var patients = CountPatients(data);
         var roomy = MakeRoom(data, model);
@@ -50,8 +49,11 @@ internal sealed class TrainingSetup(OpenedJob opened, SimulationOptions options,
             model = TrainableModel.Find(run.Model)!;
         else
             model = model.MoveTo(run.Job);
-        NoteDoubts(run, form, data);
-        return new SimulatedTraining(roomy, run, model.Count(patients), data) { LeftOut = DescribeLeftOut(data, form) };
+        NoteDoubts(run, design, data);
+        return new SimulatedTraining(roomy, run, model.Count(patients), data)
+        {
+            LeftOut = DescribeLeftOut(data, design),
+        };
     }
 
     private static string ListByHospital(IGrouping<string, PatientsLeftOut> reason)
@@ -61,9 +63,9 @@ internal sealed class TrainingSetup(OpenedJob opened, SimulationOptions options,
         return $"{reason.Key} ({ShortList.Of([.. counts], MostNamed)})";
     }
 
-    private FederatedData PrepareData(ShortForm form)
+    private FederatedData PrepareData(ModelDesign design)
     {
-        var data = FederatedData.Of(Cohort, form, opened.Source.Where);
+        var data = FederatedData.Of(Cohort, design, opened.Source.Where);
         if (data.TestsOnTraining && options.Fold is not null)
             throw new FaultException(new Fault(AnalysisFaults.EmptyHospital,
                 "No patient is held out, so nothing can test the models.", opened.Source.Where, "Choose fewer folds."));
@@ -111,19 +113,19 @@ internal sealed class TrainingSetup(OpenedJob opened, SimulationOptions options,
         return opened with { Run = opened.File.Check(roomy) };
     }
 
-    private void NoteDoubts(AnalysisRun run, ShortForm form, FederatedData data)
+    private void NoteDoubts(AnalysisRun run, ModelDesign design, FederatedData data)
     {
-        notes.AddRange(FindCopies(form).Take(MostCopies));
+        notes.AddRange(FindCopies(design).Take(MostCopies));
         if (run.Job.HasNoise)
             notes.AddRange(CheckAlone(run));
         int[] trained = [.. Cohort.Hospitals.SelectMany(one => one.Train.Rows)];
-        notes.AddRange(ColumnChecks.UnknownWords(form, new Records(Cohort.Table, trained, trained)));
-        notes.AddRange(ColumnChecks.OutOfRange(form, Cohort.Table));
+        notes.AddRange(new InputNotes(design, new Records(Cohort.Table, trained, trained).Usable(design))
+            .ListUnknownWords());
         var idle = opened.Roster.Except(data.Hospitals.Select(one => one.Hospital)).ToList();
         if (idle.Count > 0)
             notes.Add(HospitalChecks.ExplainIdle(idle, "left out"));
         if (CountUnusedRecords(data) is > 0 and var records)
-            notes.Add($"Records without a usable value in '{string.Join("' or '", form.Needed)}': "
+            notes.Add($"Records without a usable value in the target or in a term: "
                 + $"{records:#,0}. They are left out. A patient with other records still counts.");
     }
 
@@ -138,13 +140,13 @@ internal sealed class TrainingSetup(OpenedJob opened, SimulationOptions options,
         return all - data.Hospitals.Sum(one => one.Train.Rows) - validated - tested;
     }
 
-    private IEnumerable<string> FindCopies(ShortForm form) =>
+    private IEnumerable<string> FindCopies(ModelDesign design) =>
         from hospital in Cohort.Hospitals
-        from input in form.Inputs
+        from input in design.Columns
         let own = hospital.Train
-        let why = ColumnChecks.NearCopy(own.Table.Find(input.Column)!, form.Target, own.Table, own.Rows)
+        let why = ColumnChecks.NearCopy(own.Table.Find(input.Name)!, design.Target, own.Table, own.Rows)
         where why is not null
-        group (Name: $"{hospital.Hospital}", Why: why) by input.Column into same
+        group (Name: $"{hospital.Hospital}", Why: why) by input.Name into same
         let hospitals = ShortList.Of([.. same.Select(one => one.Name)])
         select $"{hospitals}: '{same.Key}' {same.First().Why}. If so, leave the column out.";
 
@@ -156,12 +158,12 @@ internal sealed class TrainingSetup(OpenedJob opened, SimulationOptions options,
         return findings.List();
     }
 
-    private string DescribeLeftOut(FederatedData data, ShortForm form)
+    private string DescribeLeftOut(FederatedData data, ModelDesign design)
     {
         if (data.LeftOut.IsEmpty)
             return "";
         // A patient of several hospitals counts once.
-        var usable = Cohort.OfHospitals.Append(Cohort.OfNoHospital).Select(records => records.Usable(form));
+        var usable = Cohort.OfHospitals.Append(Cohort.OfNoHospital).Select(records => records.Usable(design));
         var leftOut = Cohort.Patients - Cohort.PatientsOf(usable);
         if (leftOut == 0)
             return "";

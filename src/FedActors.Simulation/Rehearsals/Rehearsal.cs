@@ -10,7 +10,6 @@ using FedActors.Reports.Wording;
 using FedActors.Runtime.Api;
 using FedActors.Runtime.Commands;
 using FedActors.Runtime.Logs;
-using FedActors.Runtime.Transport;
 using FedActors.Simulation.Faults;
 
 namespace FedActors.Simulation.Rehearsals;

@@ -81,7 +81,7 @@ public sealed class RehearsedJob
     private RehearsalMemory EstimateMemory()
     {
         var table = Opened.Dataset.Table;
-        var inputs = Model?.Facts.Form.Inputs.Sum(input => input.Inputs.Length) ?? 0;
+        var inputs = Model?.Facts.Design.Features.Length ?? 0;
         var columns = Math.Max(table.Columns.Length, inputs);
         var updateLength = Model?.Facts.Layout.Length ?? 0;
         return new(Hospitals.Length, (long)table.Rows * columns, updateLength, HasProgram: Opened.Program is not null);

@@ -81,7 +81,7 @@ internal sealed class Comparison : IDisposable
     public FederationSetup AddTo(FederationSetup setup) => setup with
     {
         Storage = SimulationStorage.In(Folder.Path),
-        Judged = HasProgram ? null : form => _job.Refill(form).Data.Test,
+        Judged = HasProgram ? null : design => _job.Refill(design).Data.Test,
     };
 
     public void Follow(FederationNews news) => _rounds.Follow(news);
@@ -91,7 +91,7 @@ internal sealed class Comparison : IDisposable
     /// <summary>Gives all models of the comparison the filled values of the federated one.</summary>
     public void AdoptFills(JobResult result)
     {
-        var refilled = _job.Refill(result.ModelFacts!.Form);
+        var refilled = _job.Refill(result.ModelFacts!.Design);
         if (ReferenceEquals(refilled, _job))
             return;
         _job = refilled;
@@ -218,7 +218,7 @@ internal sealed class Comparison : IDisposable
             summary, [.. _rounds.Lines], [.. _job.Data.Hospitals.Select(CountPatients)], WriteCommand())
         {
             Pictures = trial.Pictures,
-            PatientsByHospital = HospitalsTable.Write(_job.Cohort, model.Form, plural),
+            PatientsByHospital = HospitalsTable.Write(_job.Cohort, model.Design, plural),
         };
         if (trial.All.Truth.Rows == 0)
             return view;

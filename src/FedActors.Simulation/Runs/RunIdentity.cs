@@ -5,7 +5,7 @@ using FedActors.Learning.Training;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Studies;
 using FedActors.Simulation.Patients;
-using FedActors.Tables.Groups;
+using FedActors.Tables.Designs;
 using FedActors.Tables.Patients;
 
 namespace FedActors.Simulation.Runs;
@@ -34,8 +34,7 @@ internal sealed class RunIdentity
         using var hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
         double[] settings = [threshold, job.Model.Specificity, .. job.Data.Hospitals.Select(one => one.Test.Rows)];
         hash.AppendData(MemoryMarshal.AsBytes(settings.AsSpan()));
-        if (job.Model.Horizon is { } horizon)
-            hash.AppendData(BitConverter.GetBytes(horizon));
+        hash.AppendData(MemoryMarshal.AsBytes(job.Model.Times.AsSpan()));
         Append(hash, job.Data.Test);
         return $"{new Digest(hash.GetHashAndReset())}";
     }
@@ -58,17 +57,17 @@ internal sealed class RunIdentity
             AppendOthers(hash, job, hospital);
         }
         // Prepared inputs stay the same if all values of a column are doubled. Their scale does not.
-        var form = job.Model.Facts.Form;
-        hash.AppendData(Encoding.UTF8.GetBytes(form.WriteInputs().ToJsonString() + form.WriteTarget().ToJsonString()));
+        var design = job.Model.Facts.Design;
+        hash.AppendData(Encoding.UTF8.GetBytes(DesignJson.Write(design).ToJsonString()));
         return new Digest(hash.GetHashAndReset());
     }
 
     // Validation patients and the columns of subgroups are in none of the model's tables.
     private static void AppendOthers(IncrementalHash hash, SimulatedTraining job, HospitalRecords hospital)
     {
-        var form = job.Model.Facts.Form;
-        if (hospital.Validation.Usable(form) is { Count: > 0 } validation)
-            Append(hash, form.KeepDecided().Tabulate(validation, job.Opened.Source.Where));
+        var design = job.Model.Facts.Design;
+        if (hospital.Validation.Usable(design) is { Count: > 0 } validation)
+            Append(hash, design.Tabulate(validation, job.Opened.Source.Where));
         foreach (var variable in job.Model.Subgroups.Variables)
         {
             var levels = variable.Value.Evaluate(Records.All([hospital.Train, hospital.Test]));

@@ -10,7 +10,7 @@ using FedActors.Simulation.Comparisons;
 using FedActors.Simulation.Federation;
 using FedActors.Simulation.Patients;
 using FedActors.Statistics.Evaluation;
-using FedActors.Tables.Groups;
+using FedActors.Tables.Designs;
 using FedActors.Tables.Inputs;
 
 namespace FedActors.Simulation.Runs;
@@ -58,7 +58,7 @@ internal static class RunMetrics
             StoppedEarly: !schedule.EndsAtConvergence && records.Length < schedule.LastRound,
             tests.Where(test => test.Round <= modelRound).MaxBy(test => test.Round))
         {
-            Patients = CountAsTrained(PatientsOf(job, file.Form), job, model.Result),
+            Patients = CountAsTrained(PatientsOf(job, file.Design), job, model.Result),
             ModelSha256 = model.Result.ModelSha256!,
             Threshold = job.Model.Facts.Outcome == OutcomeKind.Binary ? threshold : null,
             AtSpecificity = federated.Auroc >= 0
@@ -117,25 +117,25 @@ internal static class RunMetrics
     private static PatientsSummary CountAsTrained(PatientsSummary patients, SimulatedTraining job, JobResult result)
     {
         var cohort = job.Cohort;
-        var form = result.ModelFacts!.Form;
-        var tested = cohort.PatientsOf([.. cohort.Hospitals.Select(one => one.Test.Usable(form))]);
+        var design = result.ModelFacts!.Design;
+        var tested = cohort.PatientsOf([.. cohort.Hospitals.Select(one => one.Test.Usable(design))]);
         if (!result.AllHaveTrained || tested == 0)
             return patients;
         return patients with { Trained = patients.Trained + tested, HeldOut = 0 };
     }
 
-    private static PatientsSummary PatientsOf(SimulatedTraining job, ShortForm form)
+    private static PatientsSummary PatientsOf(SimulatedTraining job, ModelDesign design)
     {
         var cohort = job.Cohort;
         return new PatientsSummary(
             cohort.Patients, cohort.Table.Rows,
-            cohort.PatientsOf([.. cohort.Hospitals.Select(one => one.Train.Usable(form))]),
-            cohort.PatientsOf([cohort.OfNoHospital.Usable(form),
-                .. cohort.Hospitals.Select(one => one.Test.Usable(form))]),
+            cohort.PatientsOf([.. cohort.Hospitals.Select(one => one.Train.Usable(design))]),
+            cohort.PatientsOf([cohort.OfNoHospital.Usable(design),
+                .. cohort.Hospitals.Select(one => one.Test.Usable(design))]),
             [.. job.Data.LeftOut.GroupBy(one => (one.Hospital, one.Reason)).Select(group =>
                 new PatientsLeftOut(group.Key.Hospital, group.Sum(one => one.Patients), group.Key.Reason))])
         {
-            Validation = cohort.PatientsOf([.. cohort.Hospitals.Select(one => one.Validation.Usable(form))]),
+            Validation = cohort.PatientsOf([.. cohort.Hospitals.Select(one => one.Validation.Usable(design))]),
         };
     }
 

@@ -48,6 +48,9 @@ public static class RunRemarks
         var explained = isBinary ? federated.Own.Select(own => own.Metric) : ComparisonColumns.MetricsOf(federated);
         foreach (var figure in explained.Select(MetricInfo.Of))
             yield return $"{figure.Name}: {figure.Meaning}";
+        if (federated.CIndex is not null)
+            yield return "This comparison pools the held-out patients. The result's own C-index compares only patients "
+                + "of the same hospital.";
         if (isBinary)
             yield return "AUROC: 1 means that every positive case ranks above every negative case; 0.5 means chance. "
                 + "The other metrics count a probability of at least "

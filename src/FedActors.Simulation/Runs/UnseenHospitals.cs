@@ -18,9 +18,9 @@ using FedActors.Reports.Sections;
 using FedActors.Simulation.Comparisons;
 using FedActors.Simulation.Federation;
 using FedActors.Simulation.Patients;
+using FedActors.Tables.Designs;
 using FedActors.Tables.Faults;
 using FedActors.Tables.Formulas;
-using FedActors.Tables.Groups;
 using FedActors.Tables.Patients;
 
 namespace FedActors.Simulation.Runs;
@@ -54,7 +54,7 @@ public sealed class UnseenHospitals
         if (_whole.Run.Job.Terms.StartFrom is { } earlier)
             throw Refuse($"The job starts from the model of '{earlier}', which may have seen every hospital.",
                 "Leave out start-from, or the option.");
-        if (_whole.Model.Facts.Form.Inputs.Any(input => ReadsHospital(input.Column)))
+        if (_whole.Model.Facts.Design.Columns.Any(input => ReadsHospital(input.Name)))
             throw Refuse("The hospital is an input of the model, so the model cannot predict for another one.",
                 "Leave out that input, or the option.");
         if (_whole.Data.Hospitals.Length < 2)
@@ -117,7 +117,7 @@ public sealed class UnseenHospitals
         var fold = SimulatedJob.Load(options, cancel);
         var finished = await _train(fold, options, cancel);
 
-        var training = fold.Training!.Refill(finished.Result.ModelFacts!.Form);
+        var training = fold.Training!.Refill(finished.Result.ModelFacts!.Design);
         var threshold = training.Model.ChooseThreshold(training.Data);
         var model = TrainedModel.Read(finished.Result, finished.Weights.As(training.Model.Facts.Layout));
         var test = HasProgram ? AimProgram(patients, rows) : Aim(training, model, patients);
@@ -176,25 +176,25 @@ public sealed class UnseenHospitals
     private SimulatedTraining Aim(SimulatedTraining fold, TrainedModel model, Records patients)
     {
         var table = model.Known(Cohort.Table);
-        if (TableRules.FindMismatch(model.Form, table) is { } mismatch)
+        if (TableRules.FindMismatch(model.Design.Columns, model.Design.Target, table) is { } mismatch)
             throw new FaultException(mismatch with { Fix = "Give the job a dictionary." });
-        var usable = (patients with { Table = table }).Usable(model.Form);
+        var usable = (patients with { Table = table }).Usable(model.Design);
         if (usable.Rows.Length == 0)
             throw new FaultException(new Fault(AnalysisFaults.EmptyHospital,
                 "No patient of that hospital has all values that the model needs.", Option, "Check its inputs."));
-        var test = model.Form.Tabulate(usable, _whole.Opened.Source.Where);
+        var test = model.Design.Tabulate(usable, _whole.Opened.Source.Where);
         return fold with { Data = new FederatedData(fold.Data.Hospitals, test) { TestRecords = [usable] } };
     }
 
     // A program prepares its inputs itself, and takes all its patients from one table.
     private SimulatedTraining AimProgram(Records patients, int[] otherRows)
     {
-        var form = _whole.Model.Facts.Form;
-        var usable = patients.Usable(form);
+        var design = _whole.Model.Facts.Design;
+        var usable = patients.Usable(design);
         var others = _whole.Data.Hospitals
             .Select(one => one with { TrainRecords = one.TrainRecords!.Where(IsOther) })
             .Where(one => one.TrainRecords!.Rows.Length > 0);
-        var test = form.Tabulate(usable, _whole.Opened.Source.Where);
+        var test = design.Tabulate(usable, _whole.Opened.Source.Where);
         return _whole with { Data = new FederatedData([.. others], test) { TestRecords = [usable] } };
 
         bool IsOther(int row) => Array.BinarySearch(otherRows, row) >= 0;

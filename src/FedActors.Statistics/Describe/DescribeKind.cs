@@ -2,9 +2,8 @@ using FedActors.Core.Settings;
 using FedActors.Core.Steps;
 using FedActors.Protocol.Faults;
 using FedActors.Tables.Checks;
+using FedActors.Tables.Designs;
 using FedActors.Tables.Formulas;
-using FedActors.Tables.Groups;
-using FedActors.Tables.Inputs;
 
 namespace FedActors.Statistics.Describe;
 
@@ -23,11 +22,11 @@ public sealed class DescribeKind : AnalysisKind<DescribeSettings>
 
     /// <summary>The columns that a job describes, with their declarations.</summary>
     /// <exception cref="FaultException">The settings do not fit together, or do not fit the dictionary.</exception>
-    public static JobInputs Bind(DescribeSettings settings, JobContext job)
+    public static DescribedColumns Bind(DescribeSettings settings, JobContext job)
     {
-        var dictionary = job.Columns;
-        var declared = DeclaredInputs.Bind(settings.ToShortForm(), dictionary, InputUse.Description);
-        return new JobInputs(job, declared, InputUse.Description);
+        var listed = settings.ListColumns();
+        var target = DeclaredTarget.Bind(listed.Target, job.Columns) with { Kind = listed.Target.Kind };
+        return new DescribedColumns(job, listed.Declare(job.Columns), target);
     }
 
     protected override IAnalysis Create(DescribeSettings settings, JobContext job)
@@ -35,8 +34,7 @@ public sealed class DescribeKind : AnalysisKind<DescribeSettings>
         var inputs = Bind(settings, job);
         if (job.HasNoise)
             return new NoisyDescription(inputs).Compose();
-        var groups = new CountGroups(inputs);
-        var cohort = groups.Cohort;
-        return new Sequence(groups, new CheckHospitals(job, cohort), new DescribePatients(inputs, cohort));
+        var description = new DescribePatients(inputs);
+        return new Sequence(description.Cohort, new CheckHospitals(job, description.Cohort), description);
     }
 }

@@ -1,6 +1,8 @@
 using System.Collections.Immutable;
 using FedActors.Core.Results;
 using FedActors.Core.Steps;
+using FedActors.Protocol.Studies;
+using FedActors.Tables.Designs;
 using FedActors.Tables.Faults;
 using FedActors.Tables.Groups;
 using FedActors.Tables.Inputs;
@@ -13,21 +15,29 @@ namespace FedActors.Statistics.Describe;
 /// The analysis <c>describe</c>. The first sum gives counts, means and deviations. The second counts patients in ranges
 /// that follow from them. The third gives the moments and the quartiles of each group.
 /// </summary>
-internal sealed class DescribePatients(JobInputs inputs, CountCohort cohort) : IAnalysis
+internal sealed class DescribePatients(DescribedColumns inputs) : IAnalysis
 {
     /// <inheritdoc cref="Disclosure.Work"/>
     internal const string Work = "describes the patients in a table";
 
-    public Disclosure Limits => new(MostRounds: 3)
+    /// <summary>The first sum of the job. It must come before this part.</summary>
+    public CountCohort Cohort { get; } = new(inputs.Job, SelectRows(inputs), inputs.Reached.Columns)
     {
+        ImputesValues = true,
+        FurtherColumns = inputs.Names,
+    };
+
+    public Disclosure Limits => field ??= inputs.Reached with
+    {
+        MostRounds = 3,
         Work = [Work],
-        Sums = [InputStatistics.Sums, "counts of patients for each value or range of a column, also by outcome"],
-        MostCells = PublishedStatistics.CountMostCells(inputs.Form),
+        Sums = [MomentSums.Sums, "counts of patients for each value or range of a column, also by outcome"],
+        MostCells = PublishedStatistics.CountMostCells(inputs),
         IsExact = true,
     };
 
     public VectorLengths Longest =>
-        new(Math.Max(MeasureLongest(divides: false), MeasureLongest(MayDivide(inputs.Form.Target))));
+        new(Math.Max(MeasureLongest(divides: false), MeasureLongest(MayDivide(inputs.Target))));
 
     public Step? NextStep(State state)
     {
@@ -54,11 +64,11 @@ internal sealed class DescribePatients(JobInputs inputs, CountCohort cohort) : I
         var quantiles = PlanQuantiles(state);
         var histograms = quantiles.ReadHistograms(ReadTotals(state, sum: 1));
         var refined = TableQuantiles.ReadQuartiles(histograms, ReadTotals(state, sum: 2));
-        var counts = cohort.Read(state);
+        var counts = Cohort.Read(state);
         var statistics = quantiles.Describe(refined) with
         {
             LeftOut = (long)(counts.Candidates - counts.Used),
-            Needed = [.. inputs.Form.Needed],
+            Needed = [.. inputs.Target.Columns],
         };
         return PublishedStatistics.Add(statistics, refined, WarnOfUngrouped(result, counts));
     }
@@ -66,41 +76,47 @@ internal sealed class DescribePatients(JobInputs inputs, CountCohort cohort) : I
     // The groups of a table add up to its total, so a patient without a group is in neither.
     private JobResult WarnOfUngrouped(JobResult result, CohortCounts counts)
     {
-        var by = inputs.Form.Target.Column;
-        if (!counts.Losses.Any(loss => loss.Patients > 0 && loss.Rule.Reason == CompiledForm.DescribeNoTarget(by)))
+        var by = inputs.Target.Column;
+        if (!counts.Losses.Any(loss => loss.Patients > 0 && loss.Rule.Reason == TargetRows.DescribeMissing(by)))
             return result;
         return result.Warn(AnalysisFaults.InputsChanged, $"Some patients have no value in '{by}'. They are left out "
             + "of the whole table, also of its column for all patients. To describe them too, run the job without by "
             + "or target.", by);
     }
 
-    // A target that does not divide the patients into groups is described like an input.
-    private static TableCounts PlanTable(ShortForm form, bool divides)
+    // The further count tells whether a number has other values than 0 and 1.
+    private static Selection SelectRows(DescribedColumns inputs)
     {
-        if (form.Target.Column.Length == 0)
-            return new TableCounts(form.Inputs, by: null);
-        var target = form.Target.AsInput();
-        return divides
-            ? new TableCounts(form.Inputs, target)
-            : new TableCounts([target, .. form.Inputs], by: null);
+        var by = inputs.Target.AsInput();
+        var selection = inputs.SelectRows();
+        selection.Further = new FurtherCounts(1, used => [ColumnSizes.Read(by, ColumnSizes.Count(by, used)).Others]);
+        return selection;
     }
 
-    private static bool MayDivide(TargetPlan target) => target.AsInput().Kind != ColumnKind.Category
+    // A target that does not divide the patients into groups is described like an input.
+    private TableCounts PlanTable(bool divides)
+    {
+        if (inputs.Target.Column.Length == 0)
+            return new TableCounts(inputs.Inputs, by: null);
+        var target = inputs.Target.AsInput();
+        return divides
+            ? new TableCounts(inputs.Inputs, target)
+            : new TableCounts([target, .. inputs.Inputs], by: null);
+    }
+
+    private static bool MayDivide(TargetPlan target) => target.AsInput().Type != ColumnType.Category
         || target.Classes.Length >= 2 && target.Classes.Length <= PatientStatistics.FindMostClasses(target.Column);
 
     // Empty for a sum that had nothing to ask.
     private static ImmutableArray<double> ReadTotals(State state, int sum) =>
         state.Find<Sums>()!.Totals.Skip(sum).FirstOrDefault([]);
 
-    private TableCounts PlanTable(State state)
-    {
-        var allowed = state.Find<AllowedGroups>()!;
-        return PlanTable(allowed.Form, allowed.OutcomeMakesGroups && MayDivide(inputs.Form.Target));
-    }
+    private TableCounts PlanTable(State state) =>
+        PlanTable(divides: Cohort.Read(state).Further is [0] && MayDivide(inputs.Target));
 
     private long MeasureLongest(bool divides)
     {
-        var table = PlanTable(inputs.Form, divides);
+        var table = PlanTable(divides);
         return Math.Max(table.Length, TableQuantiles.MeasureLongest(table));
     }
 
@@ -114,8 +130,8 @@ internal sealed class DescribePatients(JobInputs inputs, CountCohort cohort) : I
     {
         if (length == 0)
             return null;
-        var question = TableQuestion.AskForCounts(length, patients => count(cohort.Selection.Apply(patients)));
-        return new SumStep(name, inputs.Job, question with { Columns = [.. inputs.Form.ListColumns()] });
+        var question = TableQuestion.AskForCounts(length, patients => count(Cohort.Selection.Apply(patients)));
+        return new SumStep(name, inputs.Job, question with { Columns = inputs.Names });
     }
 
     [StatePart("described-sums")]

@@ -1,16 +1,18 @@
 using System.Collections.Immutable;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Settings;
+using FedActors.Tables.Designs;
 using FedActors.Tables.Faults;
 using FedActors.Tables.Inputs;
 
 namespace FedActors.Statistics.Describe;
 
 /// <summary>The keys of <c>analysis = describe</c>.</summary>
-public sealed record DescribeSettings : IShortFormSettings
+public sealed record DescribeSettings : IListsColumns
 {
-    /// <summary>Empty: all declared columns.</summary>
-    public ImmutableArray<InputSettings> Inputs { get; init; } = [];
+    [Setting("The columns and variables to describe. Left out, or \"*\": all declared columns but the target.",
+        Example = "[age, sex]", MayBeSection = true)]
+    public ImmutableArray<string> Inputs { get; init; } = [];
 
     [Setting("The column that divides the patients into groups: a boolean, a category with up to eight values, or "
         + "hospital. Give either this or target.", Example = "arm")]
@@ -19,12 +21,7 @@ public sealed record DescribeSettings : IShortFormSettings
     /// <summary>As in a training. A time and an event are refused.</summary>
     public TargetSettings Target { get; init; } = new();
 
-    public ShortForm ToShortForm()
-    {
-        // Readers of statistics want the measurement, not its logarithm.
-        var inputs = Inputs.Select(input => input.ToPlan() with { Transform = Transform.None });
-        return new ShortForm([.. inputs], ReadTarget());
-    }
+    public ListedColumns ListColumns() => new(Inputs, ReadTarget());
 
     private static TargetPlan RefuseSurvival(TargetPlan target) => target.Time.Length == 0
         ? target

@@ -7,6 +7,9 @@ namespace FedActors.Statistics.Describe;
 /// <summary>The sum of some numbers and the sum of their squares, as a part of an answer.</summary>
 public static class MomentSums
 {
+    /// <inheritdoc cref="Core.Steps.Disclosure.Sums"/>
+    public const string Sums = "sums and sums of squares of each column";
+
     // Each hospital rounds its sum of squares. That changes the variance by at most this.
     private static readonly double RoundingError = Math.ScaleB(1, -WideNumbers.FractionBits);
 

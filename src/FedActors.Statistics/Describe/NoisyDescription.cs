@@ -7,7 +7,6 @@ using FedActors.Statistics.NoisySums;
 using FedActors.Tables.Faults;
 using FedActors.Tables.Formulas;
 using FedActors.Tables.Groups;
-using FedActors.Tables.Inputs;
 using FedActors.Tables.Questions;
 
 namespace FedActors.Statistics.Describe;
@@ -29,15 +28,15 @@ internal sealed class NoisyDescription
     private readonly NoisyCohort _cohort;
 
     /// <exception cref="FaultException">A number has no range, or the target makes no groups.</exception>
-    public NoisyDescription(JobInputs inputs)
+    public NoisyDescription(DescribedColumns inputs)
     {
-        var (listed, target) = inputs.Form;
+        var (_, listed, target) = inputs;
         var dictionary = inputs.Job.Columns;
-        _columns = [.. listed.Select(input => Bind(dictionary, input.Column))];
+        _columns = [.. listed.Select(input => Bind(dictionary, input.Name))];
         if (_columns.IsEmpty)
             throw SettingFault.Refuse(InputFaults.MissingKey, "inputs", "The job describes no column.", "List one.");
-        _variables = ReachedColumns.ListVariables(inputs);
-        var selection = CompiledForm.Select(inputs);
+        _variables = inputs.Reached.Variables;
+        var selection = inputs.SelectRows();
         selection.Event = null;
         if (target.Column.Length > 0)
         {
@@ -45,7 +44,7 @@ internal sealed class NoisyDescription
             selection.Need("by", _by.Value);
         }
         var budget = RepeatedSum.PlanBudget(inputs.Job);
-        _cohort = new NoisyCohort(inputs.Job, selection, budget, MeasureNeed, ReachedColumns.List(inputs));
+        _cohort = new NoisyCohort(inputs.Job, selection, budget, MeasureNeed, inputs.Reached.Columns);
     }
 
     private int Groups => _by?.Levels.Length ?? 1;

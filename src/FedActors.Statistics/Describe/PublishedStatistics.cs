@@ -1,7 +1,7 @@
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using FedActors.Core.Results;
-using FedActors.Tables.Inputs;
+using FedActors.Protocol.Studies;
 
 namespace FedActors.Statistics.Describe;
 
@@ -33,10 +33,10 @@ public static class PublishedStatistics
     public static PatientStatistics Read(JobResult result) => result.Description.Deserialize<PatientStatistics>(Json)!;
 
     /// <summary>The most numbers in the table of these columns, whatever the patients are.</summary>
-    internal static long CountMostCells(ShortForm form)
+    internal static long CountMostCells(DescribedColumns table)
     {
-        var target = form.Target;
-        var rows = 1 + form.Inputs.Sum(CountMostRows);
+        var target = table.Target;
+        var rows = 1 + table.Inputs.Sum(CountMostRows);
         if (target.Column.Length == 0)
             return rows;
         // A target that does not divide the patients is described like an input.
@@ -77,8 +77,8 @@ public static class PublishedStatistics
     }
 
     // A number has five statistics. Each column also has a row for its missing values.
-    private static long CountMostRows(InputPlan input) =>
-        1 + (input.Kind == ColumnKind.Category ? input.Values.Length : 5);
+    private static long CountMostRows(DeclaredColumn input) =>
+        1 + (input.Type == ColumnType.Category ? input.Values.Length : 5);
 
     private sealed class CountOrNull : JsonConverter<long>
     {

@@ -1,24 +1,27 @@
 using System.Collections.Immutable;
+using FedActors.Protocol.Studies;
 using FedActors.Tables.Groups;
-using FedActors.Tables.Inputs;
 using FedActors.Tables.Patients;
 
 namespace FedActors.Statistics.Describe;
 
 /// <summary>One column of a Table 1, or the column that divides its patients. Each patient counts once: for each level
 /// that she has, and with the mean of her numbers.</summary>
-public sealed record TableColumn(InputPlan Input)
+public sealed record TableColumn(DeclaredColumn Input)
 {
     /// <summary>The levels of a number.</summary>
     public const int Yes = 1, Other = 2;
 
-    public bool IsCategory => Input.Kind == ColumnKind.Category;
+    public bool IsCategory => Input.Type == ColumnType.Category;
 
     /// <summary>Whether it can have a mean that is more than a share.</summary>
-    public bool IsNumber => !IsCategory && !Input.IsBoolean;
+    public bool IsNumber => Input.Type == ColumnType.Number;
 
     /// <summary>The last level holds all values that the others do not name.</summary>
-    public ImmutableArray<string> Levels => IsCategory ? Input.Values.Add(Input.Others) : ["no", "yes", "other"];
+    public ImmutableArray<string> Levels => IsCategory ? Input.Values.Add(Others) : ["no", "yes", "other"];
+
+    // Many tables have a value "other" of their own.
+    private string Others => Input.Values.Contains("other", StringComparer.OrdinalIgnoreCase) ? "rare values" : "other";
 
     /// <summary>The patients with any value, and then those with each level.</summary>
     public double[] CountLevels(Records records)
@@ -44,7 +47,7 @@ public sealed record TableColumn(InputPlan Input)
     /// <summary>One number for each patient who has a value.</summary>
     public double[] ListMeans(Records records)
     {
-        var values = ValueReader.ReadNumbers(records.Table.Find(Input.Column)!).Read(records);
+        var values = ValueReader.ReadNumbers(records.Table.Find(Input.Name)!).Read(records);
         if (!records.HasSeveralRows)
             return Array.FindAll(values, double.IsFinite);
         var known = records.Patients.Zip(values).Where(record => double.IsFinite(record.Second));
@@ -57,9 +60,9 @@ public sealed record TableColumn(InputPlan Input)
     /// <summary>The level of each record; -1 for a missing value.</summary>
     internal int[] ListLevels(Records records)
     {
-        var column = records.Table.Find(Input.Column)!;
+        var column = records.Table.Find(Input.Name)!;
         if (IsCategory)
-            return Array.ConvertAll(Input.ReadLevels(column).Read(records), PlaceWord);
+            return Array.ConvertAll(column.ReadLevels(Input.Values).Read(records), PlaceWord);
         return Array.ConvertAll(ValueReader.ReadNumbers(column).Read(records), PlaceNumber);
     }
 

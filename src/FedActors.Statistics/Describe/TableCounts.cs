@@ -1,14 +1,13 @@
 using System.Collections.Immutable;
-using FedActors.Tables.Inputs;
+using FedActors.Protocol.Studies;
 using FedActors.Tables.Patients;
 
 namespace FedActors.Statistics.Describe;
 
 /// <summary>The one sum that gives a Table 1 without its quartiles, for a description and for a training. A line of
 /// the table is a group of patients, or all of them.</summary>
-/// <param name="inputs">No transform applies: readers want the measurement.</param>
 /// <param name="by">Divides the patients; null for a table without groups.</param>
-public sealed class TableCounts(IEnumerable<InputPlan> inputs, InputPlan? by)
+public sealed class TableCounts(IEnumerable<DeclaredColumn> inputs, DeclaredColumn? by)
 {
     // The hospitals with patients, the records, and then the patients of each line.
     private const int RecordsAt = 1, LinesAt = 2;
@@ -62,7 +61,7 @@ public sealed class TableCounts(IEnumerable<InputPlan> inputs, InputPlan? by)
         }
         return new PatientStatistics((int)totals[0], patients[^1], (long)totals[RecordsAt], [.. groups], [.. columns])
         {
-            Target = by?.Column ?? "",
+            Target = by?.Name ?? "",
             GroupsOverlap = groups.Sum(group => group.Patients) > patients[^1],
         };
     }
@@ -91,7 +90,7 @@ public sealed class TableCounts(IEnumerable<InputPlan> inputs, InputPlan? by)
         var (known, levels) = lines[^1];
         var byGroup = lines[..groups];
         var described = new ColumnDescription(
-            column.Input.Column, column.Input.Unit, known, patients - known, double.NaN, double.NaN, [], [], [])
+            column.Input.Name, column.Input.Unit, known, patients - known, double.NaN, double.NaN, [], [], [])
         {
             KnownByTarget = [.. byGroup.Select(line => line.Known)],
         };

@@ -6,6 +6,7 @@
 //            Therneau, Watson, "The concordance statistic and the Cox model", Mayo Clinic 2015.
 //  Size:     O(n log n).
 
+using FedActors.Statistics.Numerics;
 using FedActors.Tables.Patients;
 
 namespace FedActors.Statistics.Evaluation;
@@ -14,12 +15,15 @@ namespace FedActors.Statistics.Evaluation;
 public sealed class Concordance
 {
     private readonly int[] _ranks;
+    private readonly double[] _weights;
     private readonly RankCounts _atRisk;
     private readonly RankCounts _events;
 
     /// <param name="hazards">Those of the first rows. Further outcomes are ignored.</param>
-    public Concordance(ReadOnlySpan<double> hazards, Outcomes truth)
+    /// <param name="weights">A pair counts with the product of its two weights. Null if each counts once.</param>
+    public Concordance(ReadOnlySpan<double> hazards, Outcomes truth, double[]? weights = null)
     {
+        _weights = weights ?? [.. Enumerable.Repeat(1.0, hazards.Length)];
         _ranks = Ranks.ListPlaces(hazards);
         _atRisk = new RankCounts(hazards.Length);
         _events = new RankCounts(hazards.Length);
@@ -37,6 +41,15 @@ public sealed class Concordance
     /// <summary>The row is at risk after this time.</summary>
     public static double GetEntry(Outcomes truth, int row) =>
         truth.Entries.IsEmpty ? double.NegativeInfinity : truth.Entries[row];
+
+    /// <summary>The C-index with its interval.</summary>
+    /// <param name="pairs">The ratio of <see cref="Right"/> to <see cref="Pairs"/>.</param>
+    internal static EvaluatedMetrics ReadMetrics(double rows, RatioSums pairs, double patientsWithEvent)
+    {
+        // A pair counts for both rows, which doubles the error.
+        var interval = Interval.OfPairs(pairs.Value, 2 * pairs.Error, patientsWithEvent);
+        return new EvaluatedMetrics { N = rows, CIndex = pairs.Value, CIndexInterval = interval };
+    }
 
     private void Sweep(Outcomes truth)
     {
@@ -58,14 +71,15 @@ public sealed class Concordance
 
     private void CompareEvent(int row)
     {
-        Right[row] += _atRisk.CountBelow(_ranks[row]);
-        Pairs[row] += _atRisk.Total;
-        _events.Add(_ranks[row], 1);
+        Right[row] += _weights[row] * _atRisk.CountBelow(_ranks[row]);
+        Pairs[row] += _weights[row] * _atRisk.Total;
+        _events.Add(_ranks[row], _weights[row]);
     }
 
     // A row meets the events that are counted when it leaves the set, except those counted when it joined.
-    private void ChangeRiskSet(int row, int change)
+    private void ChangeRiskSet(int row, int sign)
     {
+        var change = sign * _weights[row];
         _atRisk.Add(_ranks[row], change);
         Right[row] -= change * (_events.Total - _events.CountBelow(_ranks[row]));
         Pairs[row] -= change * _events.Total;
@@ -73,11 +87,11 @@ public sealed class Concordance
 
     private sealed class RankCounts(int ranks)
     {
-        private readonly int[] _tree = new int[ranks + 1];
+        private readonly double[] _tree = new double[ranks + 1];
 
-        public int Total => CountFirst(_tree.Length - 1);
+        public double Total => CountFirst(_tree.Length - 1);
 
-        public void Add(int rank, int change)
+        public void Add(int rank, double change)
         {
             for (var node = rank + 1; node < _tree.Length; node += node & -node)
                 _tree[node] += change;
@@ -86,9 +100,9 @@ public sealed class Concordance
         // Ties count half.
         public double CountBelow(int rank) => (CountFirst(rank) + CountFirst(rank + 1)) / 2.0;
 
-        private int CountFirst(int length)
+        private double CountFirst(int length)
         {
-            var count = 0;
+            var count = 0.0;
             for (var node = length; node > 0; node -= node & -node)
                 count += _tree[node];
             return count;

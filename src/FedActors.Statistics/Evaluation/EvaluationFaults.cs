@@ -8,7 +8,7 @@ public static class EvaluationFaults
     /// <summary>A warning in a result. Some patients have no value for an input, or a value without a logarithm. The
     /// model took the mean of a number, or the reference of a category. The table of patients counts the empty
     /// values.</summary>
-    /// <remedy>For a study of effects, compare with a job whose inputs have <c>missing = drop</c>.</remedy>
+    /// <remedy>For a study of effects, compare with a formula, which takes complete cases.</remedy>
     public static readonly FaultNumber ValuesFilledIn = new(4094, ExitCode.Done);
 
     /// <summary>A warning in a result. The AUROC over all hospitals exceeds the AUROC within hospitals by more than

@@ -22,8 +22,12 @@ public sealed record EvaluationGoal(TargetPlan Target)
     /// <summary>Of the labels as the model sees them, or of the times of survival. It places the bins.</summary>
     public Spread Outcome { get; init; } = new(Mean: 0, Deviation: 1);
 
-    /// <summary>For yes or no: where the logits of the predictions lie. Null suits a calibrated model.</summary>
+    /// <summary>Where the logits of the risks lie, or the logs of the relative hazards. Null suits a calibrated or
+    /// centred model.</summary>
     public Spread? Logits { get; init; }
+
+    /// <summary>For survival: gives the risks to test. Null if the model only ranks patients.</summary>
+    public BaselineHazard? Baseline { get; init; }
 
     /// <summary>The goal for outcomes that lie in one place. Their classes get numbers as names.</summary>
     public static EvaluationGoal Describe(Outcomes truth)

@@ -40,10 +40,11 @@ public sealed record EvaluationQuestion(Predictor Predict, Evaluator Evaluator, 
     /// <param name="decisions">As in <see cref="EvaluationGoal.Decisions"/>.</param>
     public static VectorLengths MeasureLongest(TargetPlan target, params ImmutableArray<double> decisions)
     {
-        // The histogram of yes or no is longer than each sum for numbers or for survival.
-        var hasClasses = target.Kind is OutcomeKind.Class or OutcomeKind.Labels;
-        var evaluated = hasClasses ? target : new TargetPlan();
-        var evaluator = Evaluator.Create(new EvaluationGoal(evaluated) { Decisions = decisions });
+        // The histogram of yes or no is longer than each sum for numbers.
+        var isDecided = target.Kind is OutcomeKind.Class or OutcomeKind.Labels or OutcomeKind.Survival;
+        var evaluated = isDecided ? target : new TargetPlan();
+        var longest = new BaselineHazard([.. new double[BaselineHazard.MostTimes]], CumulativeHazard: [], Centre: 0);
+        var evaluator = Evaluator.Create(new EvaluationGoal(evaluated) { Decisions = decisions, Baseline = longest });
         var histogram = Tally.Create(evaluator.HistogramLength, 0);
         var measures = evaluator.CreateTally().Length + CreateTallyByOutput(evaluator).Length;
         return new VectorLengths(TallyAt + Math.Max(histogram.Length, measures));

@@ -37,6 +37,18 @@ public sealed record CalibrationPoint(double Predicted, double Observed, double 
     public static CurveSchema<CalibrationPoint> Curve { get; } = new("calibration");
 }
 
+/// <summary>The risk of the event until a time. The interval is that of the observed risk.</summary>
+/// <param name="Group"><see cref="Everybody"/>, or a third by predicted risk: low, middle or high.</param>
+public sealed record RiskCalibrationRow(
+    string Group, double Time, PublishedCount Patients, double Predicted, double Observed, double Low, double High,
+    double ObservedOverExpected)
+{
+    /// <summary>The group of all tested patients.</summary>
+    public const string Everybody = "all";
+
+    public static TableSchema<RiskCalibrationRow> Table { get; } = new("risk-calibration");
+}
+
 /// <summary>A point of the decision curve.</summary>
 public sealed record NetBenefitPoint(double Threshold, double NetBenefit, double TreatAll)
 {

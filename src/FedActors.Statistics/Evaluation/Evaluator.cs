@@ -41,7 +41,7 @@ public abstract class Evaluator
         OutcomeKind.Class => new ClassEvaluator(goal),
         OutcomeKind.Labels => new LabelEvaluator(goal.Target.Classes),
         OutcomeKind.Real => new NumberEvaluator(goal),
-        OutcomeKind.Survival => new SurvivalEvaluator(goal.Outcome),
+        OutcomeKind.Survival => new SurvivalEvaluator(goal),
         _ => throw new ArgumentException("This outcome has no predictions.", nameof(goal)),
     };
 

@@ -10,7 +10,7 @@ using FedActors.Tables.Questions;
 namespace FedActors.Statistics.Evaluation;
 
 /// <summary>Where outcomes and predictions lie.</summary>
-/// <param name="Logits">Of the predicted risks. It has a meaning only if the outcome is yes or no.</param>
+/// <param name="Logits">Of the predicted risks, or the logs of the relative hazards. Other outcomes have none.</param>
 [StatePart("outcome-ranges")]
 public sealed record OutcomeRanges(Spread Outcome, Spread Logits);
 
@@ -56,6 +56,8 @@ public sealed class MeasureOutcome(JobContext job, Func<State, Predictor> predic
         var values = (truth.Kind == OutcomeKind.Survival ? truth.Times : truth.Labels).ToArray();
         var risks = truth.Kind == OutcomeKind.Binary ? rows!.Answers.ToArray() : [];
         var logits = Array.ConvertAll(risks, risk => Math.Clamp(Evaluator.Logit(risk), -LargestLogit, LargestLogit));
+        if (truth.Kind == OutcomeKind.Survival)
+            logits = rows!.Answers.ToArray();
         return [values.Length, values.Sum(), values.Sum(x => x * x), logits.Sum(), logits.Sum(x => x * x)];
     }
 }

@@ -1,12 +1,11 @@
 using FedActors.Core.Results;
-using FedActors.Statistics.Numerics;
 using FedActors.Tables.Patients;
 
 namespace FedActors.Statistics.Evaluation;
 
-/// <summary>Evaluates relative hazards: the C-index, and a Kaplan-Meier curve for each third of the risks.</summary>
-/// <param name="times">Of the times of observation. They decide the grid of the curves.</param>
-internal sealed class SurvivalEvaluator(Spread times) : Evaluator
+/// <summary>Evaluates relative hazards: the C-index, and a Kaplan-Meier curve for each third of the risks. With a
+/// baseline, it also compares predicted and observed risks.</summary>
+internal sealed class SurvivalEvaluator(EvaluationGoal goal) : Evaluator
 {
     private const int Pairs = 0, Events = 1, Loss = 2;
 
@@ -16,17 +15,21 @@ internal sealed class SurvivalEvaluator(Spread times) : Evaluator
 
     private static readonly string[] Thirds = ["low", "middle", "high"];
 
+    private readonly RiskCalibration? _calibration =
+        goal.Baseline is { } baseline ? new RiskCalibration(baseline, Thirds, first: Loss + 1) : null;
+
     internal override int HistogramLength => Bins;
 
     internal override int MetricRatios => Loss + 1;
 
     // For each third and each step of time: the rows at risk, and their events.
-    internal override Tally CreateTally() => Tally.Create(2 * Steps * Thirds.Length, MetricRatios * RatioSums.Length);
+    internal override Tally CreateTally() =>
+        Tally.Create(2 * Steps * Thirds.Length, (MetricRatios + (_calibration?.Ratios ?? 0)) * RatioSums.Length);
 
     internal override void CountScores(Predictions rows, double[] histogram)
     {
         foreach (var hazard in rows.Answers.Span)
-            histogram[FindBin(hazard)]++;
+            histogram[FindHazardBin(hazard)]++;
     }
 
     internal override void Measure(Predictions rows, double[] histogram, Tally tally)
@@ -34,10 +37,11 @@ internal sealed class SurvivalEvaluator(Spread times) : Evaluator
         var truth = rows.Truth;
         MeasureMetrics(rows, Ranking.None, tally);
         var thirds = Divide(histogram, Thirds.Length);
+        _calibration?.Measure(rows, FindThird, tally);
         var width = ChooseWidth();
         for (var row = 0; row < truth.Rows; row++)
         {
-            var counts = tally.Counts.AsSpan(2 * Steps * thirds[FindBin(rows.Answers.Span[row])], 2 * Steps);
+            var counts = tally.Counts.AsSpan(2 * Steps * FindThird(row), 2 * Steps);
             var first = RoundUp(Concordance.GetEntry(truth, row));
             var last = Math.Max(0, RoundUp(truth.Times[row]) - 1);
             if (truth.Labels[row] == 1 && last < Steps)
@@ -48,6 +52,8 @@ internal sealed class SurvivalEvaluator(Spread times) : Evaluator
             for (var step = first; step <= last && step < Steps; step++)
                 counts[step]++;
         }
+
+        int FindThird(int row) => thirds[FindHazardBin(rows.Answers.Span[row])];
 
         int RoundUp(double time) => (int)Math.Clamp(Math.Ceiling(time / width - 1e-9), 0, Steps + 1);
     }
@@ -62,6 +68,7 @@ internal sealed class SurvivalEvaluator(Spread times) : Evaluator
             result = result.Add(RiskGroupPoint.GetCurve(third).Write(points));
         }
         result = result.WithMetrics(ReadMetrics(tally, []));
+        result = _calibration?.Publish(tally, RatioSums.Read(tally, Loss).Patients, result) ?? result;
         return result.Explain("The C-index compares patients of the same hospital. "
             + $"The survival curves round times up to multiples of {ChooseWidth():G3}.");
     }
@@ -81,10 +88,7 @@ internal sealed class SurvivalEvaluator(Spread times) : Evaluator
     internal override EvaluatedMetrics ReadMetrics(Tally tally, Ranks[] ranks)
     {
         var rows = (long)RatioSums.Read(tally, Loss).Denominator;
-        var pairs = RatioSums.Read(tally, Pairs);
-        // A pair counts for both rows, which doubles the error.
-        var interval = Interval.OfPairs(pairs.Value, 2 * pairs.Error, RatioSums.Read(tally, Events).Patients);
-        return new EvaluatedMetrics { N = rows, CIndex = pairs.Value, CIndexInterval = interval };
+        return Concordance.ReadMetrics(rows, RatioSums.Read(tally, Pairs), RatioSums.Read(tally, Events).Patients);
     }
 
     internal override EvaluatedMetrics AddCounts(EvaluatedMetrics metrics, Tally tally) =>
@@ -94,6 +98,8 @@ internal sealed class SurvivalEvaluator(Spread times) : Evaluator
         AddCounts(
             ReadMetrics(tally, ranks), tally).ToPlain() with
         { PartialLogLoss = RatioSums.Read(tally, Loss).Value };
+
+    private int FindHazardBin(double score) => FindBin(score - (goal.Logits?.Mean ?? 0));
 
     // Minus the log partial likelihood.
     private static double MeasureLoss(Predictions rows) =>
@@ -124,7 +130,7 @@ internal sealed class SurvivalEvaluator(Spread times) : Evaluator
     // The smallest round width with which the grid covers nearly all times.
     private double ChooseWidth()
     {
-        var least = (times.Mean + 2 * times.Deviation) / Steps;
+        var least = (goal.Outcome.Mean + 2 * goal.Outcome.Deviation) / Steps;
         for (var power = 1L; power < 1e18; power *= 10)
         {
             foreach (var digit in (int[])[1, 2, 5])

@@ -43,7 +43,8 @@ public class CoxForm(Formula formula, SurvivalOutcome outcome, bool isBreslow) :
     public override string? InverseLink => "exp";
 
     public override ModelOptions Options => ModelOptions.Usual | ModelOptions.Strata | ModelOptions.HospitalStrata
-        | ModelOptions.Ties | ModelOptions.Imputation | ModelOptions.ByHospital | ModelOptions.Penalty;
+        | ModelOptions.Ties | ModelOptions.Imputation | ModelOptions.ByHospital | ModelOptions.Penalty
+        | ModelOptions.Times | ModelOptions.Prognosis;
 
     public override Likelihood CreateLikelihood(Design design) => new CoxLikelihood(design.Columns.Length, isBreslow);
 

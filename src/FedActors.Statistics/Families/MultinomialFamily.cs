@@ -25,6 +25,7 @@ public sealed class MultinomialFamily : RegressionFamily
 public sealed class MultinomialForm(Formula formula) : ClassForm(formula, isOrdered: false)
 {
     public override string Title => "a multinomial logistic regression";
+    public override string? InverseLink => Formula.HasHospitalStrata ? null : "softmax";
 
     public override ModelOptions Options => ModelOptions.Weights | ModelOptions.ModelErrors | ModelOptions.RobustErrors
         | ModelOptions.LikelihoodRatios | ModelOptions.Penalty | ModelOptions.HospitalStrata;
@@ -81,21 +82,27 @@ public sealed record MultinomialLikelihood(int Columns, InterceptKind Intercept,
     /// <summary>The chance of each class.</summary>
     public double[] Predict(ReadOnlySpan<double> inputs, double[] point)
     {
-        var chances = new double[Classes.Length];
-        for (var k = 1; k < chances.Length; k++)
-            chances[k] = Score(inputs, k, point);
-        var largest = chances.Max();
-        for (var k = 0; k < chances.Length; k++)
-            chances[k] = Math.Exp(chances[k] - largest);
-        TensorPrimitives.Divide(chances, chances.Sum(), chances);
+        var chances = Score(inputs, point);
+        StableMath.Softmax(chances);
         return chances;
+    }
+
+    /// <summary>Returns the loss of one row, and replaces the score of each class with its chance.</summary>
+    /// <param name="own">The place of the row's true class.</param>
+    public static double Evaluate(Span<double> scores, int own)
+    {
+        var score = scores[own];
+        var loss = StableMath.Softmax(scores) - score;
+        // Near separation, that difference loses its digits.
+        return scores[own] > 0.5 ? StableMath.Log1p(AddOthers(scores, own) / scores[own]) : loss;
     }
 
     protected override double AddRow(PatientTable rows, int row, double[] point, double[] gradient, double[] hessian)
     {
         var inputs = rows.Row(row);
-        var chances = Predict(inputs, point);
+        var chances = Score(inputs, point);
         var own = Classes.IndexOf((int)rows.Labels[row]);
+        var loss = Evaluate(chances, own);
         var weight = rows.GetWeight(row);
         for (var k = 1; k < chances.Length; k++)
         {
@@ -108,13 +115,21 @@ public sealed record MultinomialLikelihood(int Columns, InterceptKind Intercept,
             else
                 AddBlocks(inputs, weight * chances[k], k, others, chances, hessian);
         }
-        return weight * StableMath.Log1p(AddOthers(chances, own) / chances[own]);
+        return weight * loss;
+    }
+
+    private double[] Score(ReadOnlySpan<double> inputs, double[] point)
+    {
+        var scores = new double[Classes.Length];
+        for (var k = 1; k < scores.Length; k++)
+            scores[k] = Score(inputs, k, point);
+        return scores;
     }
 
     private double Score(ReadOnlySpan<double> inputs, int place, double[] point) =>
         place <= 0 ? 0 : EightLanes.Dot(inputs, point.AsSpan((place - 1) * Columns, Columns));
 
-    private static double AddOthers(double[] chances, int own)
+    private static double AddOthers(ReadOnlySpan<double> chances, int own)
     {
         var sum = 0.0;
         for (var k = 0; k < chances.Length; k++)

@@ -206,6 +206,5 @@ public sealed class Minimiser(Objective objective, int mostSums)
     /// <summary>FA-4063.</summary>
     public static FaultException RefuseScale(string size) => new(new Fault(AnalysisFaults.ScaleUnusable,
         $"After scaling, an input or the target is too {size} for an exact sum.", "job.inputs",
-        "Remove centre and scale from the job, so that the hospitals compute them. In a formula, use other units, "
-            + "as in I(count / 1e9), and check the offset."));
+        "Use other units, as in I(count / 1e9). Check the offset, and any centre and scale of the target."));
 }

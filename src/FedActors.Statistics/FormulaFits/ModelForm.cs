@@ -3,6 +3,7 @@ using FedActors.Core.Results;
 using FedActors.Core.Steps;
 using FedActors.Protocol.Faults;
 using FedActors.Statistics.Fits;
+using FedActors.Tables.Designs;
 using FedActors.Tables.Formulas;
 using FedActors.Tables.Groups;
 using FedActors.Tables.Patients;
@@ -84,7 +85,7 @@ public abstract class ModelForm(Formula formula)
     protected Formula Formula => formula;
 
     // A job's other model only weighs the rows.
-    private bool IsMain => Formula.Key is "formula" or CompiledForm.Key;
+    private bool IsMain => Formula.Key is "formula" or ModelDesign.InputsKey;
 
     public bool Allows(ModelOptions option) => Options.HasFlag(option);
 

@@ -42,6 +42,9 @@ public enum ModelOptions
     Quadrature = 1 << 18,
     Reml = 1 << 19,
 
+    /// <summary>A C-index, and risks at the job's times. It needs one row of a Cox model for each record.</summary>
+    Prognosis = 1 << 20,
+
     /// <summary>What any <see cref="RowLikelihood"/> can do, if it heeds the weights and offsets of its rows.</summary>
     Usual = Offsets | Weights | ModelErrors | RobustErrors | Subgroups | LikelihoodRatios,
 }

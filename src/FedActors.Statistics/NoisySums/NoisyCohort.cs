@@ -129,7 +129,7 @@ public sealed class NoisyCohort : IAnalysis
             ? "Patients with more than one row were left out."
             : $"A patient with up to {MostRows} rows counted once, with the mean of her rows. Patients with more were "
                 + "left out. The intervals allow for any correlation between the rows of a patient.";
-        result = CountGroups.AddFilter(Job, result.Explain(DescribeGuarantee())).Explain(rows);
+        result = CountCohort.AddFilter(Job, result.Explain(DescribeGuarantee())).Explain(rows);
         result = result.Explain("With noise, the checks of the data do not run. The hospitals have not compared their "
             + "columns, and nothing has checked whether the hospital is a confounder, or the unit of an exposure.");
         return Selection.RowRules.Count == 0

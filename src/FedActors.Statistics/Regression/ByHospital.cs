@@ -21,7 +21,7 @@ internal sealed class ByHospital(FormulaFit main, int patientsPerCoefficient) : 
     public Disclosure Limits { get; } = new(MostRounds: 2)
     {
         Sums =
-            [CountGroups.Sums, "this hospital's own coefficients and their errors, which are published under its name"],
+            [CountCohort.Sums, "this hospital's own coefficients and their errors, which are published under its name"],
         ShowsHospitals = true,
     };
 

@@ -14,7 +14,7 @@ internal static class OptionRules
     private static readonly Option[] All =
     [
         new("times", ModelOptions.Times, job => !job.Times.IsEmpty,
-            "only family = piecewise-exponential has intervals"),
+            "only family = cox or piecewise-exponential has times"),
         new("ties", ModelOptions.Ties, job => job.Ties != TieMethod.Efron, "only a Cox model has tied times"),
         new("firth", ModelOptions.Firth, job => job.Firth,
             $"it needs family = binomial, and no strata(hospital) or {Formula.RandomIntercept}"),
@@ -68,6 +68,10 @@ internal static class OptionRules
         if (model is { Weights: WeightKind.Frequency, Errors: not StandardErrors.Model }
             && model.Formula.HasHospitalStrata)
             Forbid(["effects"], "frequency weights, robust errors and strata(hospital) together");
+        if (!job.Times.IsEmpty && model.Formula.Strata is [var stratum, ..])
+            throw SettingFault.Refuse(InputFaults.NotAllowedTogether, "times",
+                $"Risks need one baseline hazard, but each value of '{stratum.Name}' has its own.",
+                $"Remove times. Or write {stratum.Name} as a term, without strata().");
         if (job.L2 > 0 && model.Form.Intercept == InterceptKind.None)
             throw SettingFault.Forbid("l2", "the formula has no intercept, so its columns cannot be standardised");
 

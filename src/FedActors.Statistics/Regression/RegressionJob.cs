@@ -1,8 +1,10 @@
+using FedActors.Core.Numerics;
 using FedActors.Core.Results;
 using FedActors.Core.Settings;
 using FedActors.Core.Steps;
 using FedActors.Protocol.Faults;
 using FedActors.Statistics.Effects;
+using FedActors.Statistics.Evaluation;
 using FedActors.Statistics.Families;
 using FedActors.Statistics.Fits;
 using FedActors.Statistics.FormulaFits;
@@ -59,6 +61,11 @@ internal sealed class RegressionJob
             (state, records) => _propensity?.Compute(state, records) ?? Plan.Weights?.Evaluate(records));
         if (imputation is not null)
             Imputation = new MultipleImputation(imputation, Main, settings.PatientsPerCoefficient);
+        if (IsPrognostic && !settings.Times.IsEmpty)
+        {
+            BaselineHazard.CheckTimes(settings.Times, Plan.Model.Survival!.Time, job.Columns);
+            Baseline = new EstimateBaseline(job, settings.Times, ReadCoxFit);
+        }
     }
 
     public JobContext Job { get; }
@@ -76,6 +83,9 @@ internal sealed class RegressionJob
     /// <summary>Null if the job uses complete cases.</summary>
     public MultipleImputation? Imputation { get; }
 
+    /// <summary>Null unless a Cox model has times.</summary>
+    public EstimateBaseline? Baseline { get; }
+
     public RegressionAdvice Advice
     {
         get
@@ -91,6 +101,8 @@ internal sealed class RegressionJob
     public bool HasWeights => Plan.Weights is not null || Plan.Propensity is not null;
 
     private IEnumerable<FormulaModel> Models => Plan.Propensity is null ? [Plan.Model] : [Plan.Model, Plan.Propensity];
+
+    private bool IsPrognostic => Plan.Model.Form.Allows(ModelOptions.Prognosis);
 
     private bool HasLostTreatment => _asked?._treatment is { } asked
         && !Plan.Model.Formula.Variables.Any(one => one.Name == asked.Variable.Name && !Plan.IsConstant(one));
@@ -113,6 +125,7 @@ internal sealed class RegressionJob
             new Publication(limits, (state, result) => new RegressionReport(this, state).AddTo(result)),
             .. ListEffects(),
             new Publication(new Disclosure(0), (state, result) => _sums.AddTo(result, ReadCoefficients(state))),
+            .. ListPrognosis(),
             .. ListChecks(),
         ]);
     }
@@ -155,6 +168,18 @@ internal sealed class RegressionJob
             yield return new Sequence(_subgroups.ListParts(Main, testsLikelihood));
     }
 
+    private IEnumerable<IAnalysis> ListPrognosis()
+    {
+        if (!IsPrognostic)
+            yield break;
+        yield return new MeasureConcordance(Job, Cohort, ReadCoxFit);
+        if (Baseline is not null)
+            yield return Baseline;
+        if (Imputation is not null)
+            yield return new Publication(new Disclosure(0), (_, result) => result.Explain(
+                "The C-index and any baseline hazard apply the pooled coefficients to the first imputation."));
+    }
+
     private IEnumerable<IAnalysis> ListChecks()
     {
         yield return new CheckIntercepts(Job, ReadFit, Advice.CompareWithinHospitals)
@@ -173,6 +198,16 @@ internal sealed class RegressionJob
         var coefficients = Plan.Model.ListCoefficients(Main.CreateDesign(state));
         var (input, fit) = Imputation?.ReadFirst(state) ?? (Main.CreateInput(state), Main.Fitting.Read(state));
         return new CheckedFit(input, fit, coefficients);
+    }
+
+    private CoxFit? ReadCoxFit(State state)
+    {
+        var (input, fit, _) = ReadFit(state);
+        if ((Imputation?.ChooseFit(state) ?? fit) is not { Final: not null, Search.Status: FitStatus.Converged })
+            return null;
+        // An aliased column adds nothing.
+        var values = Array.ConvertAll(ReadCoefficients(state).Values, value => double.IsNaN(value) ? 0 : value);
+        return new CoxFit(input, fit, values, EightLanes.Dot(values, fit.Moments!.Centres) + fit.Moments.MeanOffset);
     }
 
     private void Check(RegressionSettings other)

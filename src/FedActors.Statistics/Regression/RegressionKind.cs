@@ -1,7 +1,9 @@
 using System.Collections.Immutable;
 using FedActors.Core.Settings;
 using FedActors.Core.Steps;
+using FedActors.Protocol.Faults;
 using FedActors.Statistics.Families;
+using FedActors.Tables.Formulas;
 using FedActors.Tables.Groups;
 
 namespace FedActors.Statistics.Regression;
@@ -31,6 +33,21 @@ public sealed class RegressionKind : AnalysisKind<RegressionSettings>
     private FamilyCatalog Families => _families ?? FamilyCatalog.BuiltIn;
 
     public override ImmutableArray<string> ListChoices(string key) => key == "family" ? Families.Names : [];
+
+    /// <summary>The <see cref="Score"/> that a planned job will give. Its prediction only names the terms. Null if
+    /// the job gives none.</summary>
+    /// <exception cref="FaultException">The settings have a fault.</exception>
+    public Score? OutlineScore(JobContext job)
+    {
+        var settings = ReadSettings(job);
+        var model = new RegressionPlan(settings, Families.Find(settings.Family), job.Columns, ModelChanges.None).Model;
+        if (model is not { Form.InverseLink: not null, Formula: { Strata.IsEmpty: true } formula })
+            return null;
+        var terms = string.Join(" + ", formula.Inputs.Select(input => input.Name));
+        var read = (model.Survival?.Values ?? [model.Outcome]).Concat(formula.Inputs);
+        var score = Score.Declare($"{formula.Response}", terms, read.SelectMany(value => value.Columns), job);
+        return score with { Classes = model.Form is ClassForm ? model.Outcome.Levels : null };
+    }
 
     protected override JobContext AddDefaults(RegressionSettings settings, JobContext job, Func<string, bool> isGiven)
     {

@@ -29,8 +29,9 @@ public sealed record RegressionSettings(
     [Setting("The model, as R writes it. Required.", Example = "\"died ~ arm + age\"", IsExpression = true)]
     string Formula)
 {
-    [Setting("piecewise-exponential: the ends of the intervals with a hazard of their own, the smallest first. "
-        + "Follow-up ends at the last one. They are multiples of the column's step.", Example = "[7, 30, 90]")]
+    [Setting("cox: the model predicts the risk of the event until each of these times. piecewise-exponential: the "
+        + "ends of the intervals with a hazard of their own. Follow-up ends at the last one. The smallest time comes "
+        + "first, and each is a multiple of the column's step.", Example = "[7, 30, 90]")]
     public ImmutableArray<double> Times { get; init; } = [];
 
     [Setting("The term of the treatment. The result then has each arm's mean outcome, and its difference and ratio to "

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using FedActors.Core.Results;
 using FedActors.Core.Settings;
 using FedActors.Protocol.Numerics;
+using FedActors.Statistics.Families;
 using FedActors.Statistics.FormulaFits;
 using FedActors.Tables.Formulas;
 
@@ -11,8 +12,8 @@ namespace FedActors.Statistics.Regression;
 /// </summary>
 internal static class ScoreText
 {
-    /// <summary>The result with its <see cref="LinearPredictor"/>. A model of a mean also gets its <see cref="Score"/>.
-    /// </summary>
+    /// <summary>The result with its <see cref="FittedRegression"/>. A model that compares any two patients of a
+    /// hospital also gets its <see cref="Score"/>.</summary>
     /// <param name="values">The coefficient of each column; null if it has none.</param>
     /// <param name="levelsOf">The levels of a category that have a place in the design.</param>
     public static JobResult AddTo(
@@ -21,26 +22,40 @@ internal static class ScoreText
     {
         if (model.Form.InverseLink is not { } inverse)
             return result;
-        var summands = design.Columns.Index().Where(column => values[column.Index] is not null)
-            .Select(column => column.Item.Factors.Select(factor => factor.Code)
-                .Prepend(NumberText.Of(values[column.Index]!.Value)))
-            .Select(factors => string.Join(" * ", factors))
-            .Concat(model.Formula.Offsets.Select(offset => $"({offset.Name})"));
-        var sum = string.Join(" + ", summands.DefaultIfEmpty("0"));
+        if (FittedRegression.Create(model, design, values, job) is { } fitted)
+            result = result.WithPredictor(fitted);
+        if (!model.Formula.Strata.IsEmpty)
+            return result;
+
         var known = model.Formula.Variables
             .Where(variable => CanHaveUnknownLevel(variable, levelsOf))
             .Select(variable => Design.WriteMembership(variable, levelsOf(variable))).ToList();
-        var inputs = model.Formula.Inputs.SelectMany(value => value.Columns).Distinct().ToList();
-        var declared = inputs.Select(name => job.Columns.Find(name)!);
-        result = result.WithPredictor(new LinearPredictor(Restrict(sum), inverse, [.. declared]));
-        if (model.Survival is not null)
-            return result;
-        var prediction = Restrict(inverse.Length > 0 ? $"{inverse}({sum})" : sum);
-        return result.WithScore(
-            Score.Declare(model.Outcome.Name, prediction, model.Outcome.Columns.Concat(inputs), job));
+        var sums = values.Chunk(design.Columns.Length).Select(block => WriteSum(model, design, block)).ToList();
+        var prediction = model.Form switch
+        {
+            ClassForm => $"{Score.Several}({string.Join(", ", sums.Select(Restrict))})",
+            { Survival: not null } or { InverseLink: "" } => Restrict(sums[0]),
+            _ => Restrict($"{inverse}({sums[0]})"),
+        };
+        var read = (model.Survival?.Values ?? [model.Outcome]).Concat(model.Formula.Inputs);
+        var score = Score.Declare($"{model.Formula.Response}", prediction, read.SelectMany(one => one.Columns), job);
+        return result.WithScore(score with { Classes = model.Form is ClassForm ? NameClasses(model, design) : null });
 
         // A level that no patient had must not pass for the reference.
         string Restrict(string value) => known.Count == 0 ? value : $"ifelse({string.Join(" & ", known)}, {value}, NA)";
+    }
+
+    /// <summary>The classes of a multinomial model, with the reference first.</summary>
+    public static ImmutableArray<string> NameClasses(FormulaModel model, Design design) =>
+        [.. design.ListLevels(new Variable(model.Outcome)).Select(level => model.Outcome.Levels[level])];
+
+    private static string WriteSum(FormulaModel model, Design design, double?[] values)
+    {
+        var summands = design.Columns.Zip(values).Where(column => column.Second is not null)
+            .Select(one => one.First.Factors.Select(factor => factor.Code).Prepend(NumberText.Of(one.Second!.Value)))
+            .Select(factors => string.Join(" * ", factors))
+            .Concat(model.Formula.Offsets.Select(offset => $"({offset.Name})"));
+        return string.Join(" + ", summands.DefaultIfEmpty("0"));
     }
 
     // The levels of factor(number) follow from the declared range, and other patients may have a wider one.

@@ -26,9 +26,6 @@ public sealed class CheckHospitals(JobContext job, CountCohort cohort) : IAnalys
         ],
     };
 
-    /// <summary>Gives the job's last count, if the job can replace the first one with a smaller one.</summary>
-    public Func<State, CountCohort> CohortIn { get; init; } = _ => cohort;
-
     public VectorLengths Longest => DataComparison.MeasureLongest(cohort.Selection);
 
     public Step? NextStep(State state)
@@ -64,17 +61,16 @@ public sealed class CheckHospitals(JobContext job, CountCohort cohort) : IAnalys
     }
 
     private bool HasEnoughData(State state) =>
-        !CohortIn(state).Selection.Watched.IsEmpty && CohortIn(state).Read(state).Used >= CheckedColumn.EnoughPatients;
+        !cohort.Selection.Watched.IsEmpty && cohort.Read(state).Used >= CheckedColumn.EnoughPatients;
 
     // Both sums use the same comparison, because it keeps a hospital's moments.
     private DataComparison Plan(State state)
     {
-        var last = CohortIn(state);
-        var totals = last.Read(state);
+        var totals = cohort.Read(state);
         lock (_planning)
         {
             if (_plan is null || !_plan.Totals.IsSame(totals))
-                _plan = new DataComparison(last.Selection, totals, job.MinimumCount);
+                _plan = new DataComparison(cohort.Selection, totals, job.MinimumCount);
             return _plan;
         }
     }

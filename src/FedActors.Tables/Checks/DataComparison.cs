@@ -2,8 +2,8 @@ using System.Runtime.CompilerServices;
 using FedActors.Core.Results;
 using FedActors.Core.Steps;
 using FedActors.Protocol.Faults;
+using FedActors.Protocol.Studies;
 using FedActors.Tables.Groups;
-using FedActors.Tables.Inputs;
 using FedActors.Tables.Patients;
 using FedActors.Tables.Questions;
 
@@ -57,7 +57,7 @@ internal sealed class DataComparison
     public static VectorLengths MeasureLongest(Selection selection)
     {
         var columns = selection.Watched;
-        var profiles = columns.Count(column => column.Kind != ColumnKind.Category) * (long)NumberProfile.Length;
+        var profiles = columns.Count(column => column.Type != ColumnType.Category) * (long)NumberProfile.Length;
         var features = columns.Sum(column => Math.Max(1L, column.Values.Length));
         var relations = Correlation.Length * OutcomeRelations.CountMostOutcomes(selection) * features;
         return VectorLengths.OfReals(profiles + relations + EventTimes.MeasureLongest(selection))

@@ -67,8 +67,8 @@ public static class AnalysisFaults
     public static readonly FaultNumber HospitalUnfit = new(4010, ExitCode.BadInput);
 
     /// <summary>A warning in a result. A sum showed that a column, a value or some patients cannot be used, most often
-    /// because they are fewer than the study's <c>minimum-count</c>. The job has left them out. Only a training
-    /// joins small levels instead. The text says how the model or the table has changed.</summary>
+    /// because they are fewer than the study's <c>minimum-count</c>. The job has left them out.
+    /// The text says how the model or the table has changed.</summary>
     /// <remedy>Check that the result still answers your question, and report the change in your paper.</remedy>
     public static readonly FaultNumber InputsChanged = new(4034, ExitCode.Done);
 
@@ -81,7 +81,7 @@ public static class AnalysisFaults
 
     /// <summary>After scaling, the squares of an input or of the target add up to more than 2e39 or less than 4e-21. An
     /// exact sum cannot hold such a number, so the job ends.</summary>
-    /// <remedy>Remove <c>centre</c> and <c>scale</c> from the job. The hospitals then compute them.</remedy>
+    /// <remedy>Use other units for the column. Remove <c>centre</c> and <c>scale</c> from the target.</remedy>
     public static readonly FaultNumber ScaleUnusable = new(4063, ExitCode.BadInput);
 
     /// <summary>Patients have several rows in a Cox regression, but the job names no entry time. If the rows are
@@ -113,7 +113,7 @@ public static class AnalysisFaults
     /// was better than the first one. Or the whole interval of the AUROC lies below 0.5, which points to a swapped
     /// outcome or sign.</summary>
     /// <remedy>Train more rounds, and check whether the held-out patients differ from the others. With noise, raise
-    /// <c>privacy.epsilon</c>. For a time, choose an earlier <c>evaluation.horizon</c>.</remedy>
+    /// <c>privacy.epsilon</c>.</remedy>
     public static readonly FaultNumber ModelDoubtful = new(4083, ExitCode.Done);
 
     /// <summary>A warning in a result. The patients are too few for the noise, or it keeps running statistics at
@@ -121,7 +121,7 @@ public static class AnalysisFaults
     /// <remedy>Compare other settings with <c>fedactors privacy plan</c>. See [privacy.md](privacy.md).</remedy>
     public static readonly FaultNumber NoiseCaveat = new(4084, ExitCode.Done);
 
-    /// <summary>A warning in a result. Some rows have no target, no value for an input with <c>missing = drop</c>, or
+    /// <summary>A warning in a result. Some rows have no target, no value for a term of the formula, or
     /// no valid time: it is below 0, or not after its start. Their patients have other rows, so they do not count as
     /// left out.</summary>
     /// <remedy>Correct the rows in the query. For an event on the day of the start, add half a day to the

@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
 using FedActors.Protocol.Studies;
-using FedActors.Tables.Inputs;
 using FedActors.Tables.Patients;
 
 namespace FedActors.Tables.Formulas;
@@ -9,14 +8,12 @@ namespace FedActors.Tables.Formulas;
 /// </summary>
 /// <param name="Value">For a spline: its input.</param>
 internal sealed record DerivedColumn(Definition Definition, Expression Value, NaturalSpline? Spline)
-    : VariableColumn(Definition, ChooseType(Value))
+    : DeclaredColumn(Definition.Name, ChooseType(Value))
 {
     // A range has the precision of a float, and must not cut a value off.
     private const double Margin = 1e-6;
     private const double LargestExact = 1 << 24;
     private const double Largest = 1e17;
-
-    public override bool IsSpline => Spline is not null;
 
     public static DerivedColumn Declare(Definition definition, Variable variable)
     {

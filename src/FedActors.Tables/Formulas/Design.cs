@@ -2,7 +2,7 @@
 //      A number is one column, and a spline has several. A category has one column for each level but the first
 //      (treatment contrasts). It has one for every level if no earlier term holds the rest of its term, or if it is
 //      the first category of a model without an intercept. In a product, the first variable changes fastest.
-//  Missing:  a number with a Scaling gets its filled value. A category counts as its reference.
+//  Missing:  the columns of a number are NaN. A category counts as its reference.
 //  Source:   Chambers, Hastie, "Statistical Models in S", 1992, ch. 2.4.
 
 using System.Collections.Immutable;
@@ -39,6 +39,9 @@ public sealed record DesignColumn(FormulaTerm? Term, ImmutableArray<DesignFactor
     public const string Intercept = "(Intercept)";
 
     public string Name => Term is null ? Intercept : string.Join(':', Factors.Select(factor => factor.Name));
+
+    /// <summary>Whether it is 0 or 1 by its declarations.</summary>
+    public bool IsIndicator => Factors.All(factor => factor.Variable.HasLevels || factor.Variable.Value.IsYesOrNo);
 }
 
 /// <summary>One value for a variable, such as the same treatment for all patients.</summary>
@@ -94,14 +97,13 @@ public sealed class Design
     {
         var value = variable.Value;
         var isText = value.Column is not null || value.HasArithmetic || value.IsOwn;
-        var names = levels.SelectMany(level => value.ListMembers(level))
+        var names = levels.Select(level => value.Levels[level])
             .Select(member => isText ? Syntax.QuoteText(member) : member);
         var column = isText ? value.Name : Syntax.QuoteName(value.Columns[0]);
         return names.ToList() is [var only] ? $"{column} == {only}" : $"{column} %in% c({string.Join(", ", names)})";
     }
 
     /// <summary>All columns of these records, row after row.</summary>
-    /// <param name="records">They have a value in every variable that fills none.</param>
     /// <param name="assigned">A value that every record gets instead of its own; null for none.</param>
     public double[] Evaluate(Records records, Assignment? assigned = null)
     {
@@ -111,7 +113,9 @@ public sealed class Design
     }
 
     /// <summary>As <see cref="Evaluate"/>, into a given matrix.</summary>
-    public void Write(Records records, ArraySegment<double> matrix, Assignment? assigned = null)
+    /// <param name="finish">Changes each row while the processor still has it in its cache.</param>
+    public void Write(
+        Records records, ArraySegment<double> matrix, Assignment? assigned = null, Action<Span<double>>? finish = null)
     {
         var width = Columns.Length;
         var ordered = records.InTableOrder;
@@ -128,6 +132,8 @@ public sealed class Design
             {
                 var count = Math.Min(ValueReader.RowsAtOnce, end - first);
                 WriteRows(variables, ordered.Rows.AsSpan(first, count), ordered.Places.AsSpan(first, count), matrix);
+                foreach (var place in ordered.Places.AsSpan(first, count))
+                    finish?.Invoke(matrix.AsSpan(place * width, width));
             }
             return variables;
         }
@@ -177,10 +183,9 @@ public sealed class Design
     private static void Multiply(Variable variable, double value, Use[] uses, Span<double> cells)
     {
         var basis = variable.Spline?.Evaluate(value);
-        var scaled = variable.Scaling?.Apply(value) ?? value;
         foreach (var use in uses)
         {
-            var number = basis?[use.Factor.Index] ?? scaled;
+            var number = basis?[use.Factor.Index] ?? value;
             if (variable.HasLevels)
                 number = value == use.Factor.Index ? 1 : 0;
             cells[use.Column] = Math.Clamp(cells[use.Column] * number, -Largest, Largest);

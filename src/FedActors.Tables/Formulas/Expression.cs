@@ -37,9 +37,6 @@ public sealed record Expression(ValueKind Kind, Func<Table, ValueReader> Open)
     /// <summary>The names of the values of a category or a condition; else empty.</summary>
     public ImmutableArray<string> Levels { get; init; } = [];
 
-    /// <summary>What each of the <see cref="Levels"/> stands for, if small ones were joined; else empty.</summary>
-    public ImmutableArray<JoinedLevel> Joined { get; init; } = [];
-
     /// <summary>Whether its levels follow each other, as ranges of a number and the classes of an ordinal outcome do.
     /// So do levels that are all numbers, unless they name hospitals.</summary>
     public bool IsOrdered
@@ -152,25 +149,6 @@ public sealed record Expression(ValueKind Kind, Func<Table, ValueReader> Open)
         return levels with { Name = Name, Levels = [.. values.Select(value => NumberText.Of(value))] };
     }
 
-    /// <summary>The same category with other levels.</summary>
-    public Expression Join(ImmutableArray<JoinedLevel> levels)
-    {
-        var places = new double[Levels.Length];
-        foreach (var (place, level) in levels.Index())
-        {
-            foreach (var before in level.Places)
-                places[before] = place;
-        }
-        var joined = Combine(Kind, level => level[0] >= 0 ? places[(int)level[0]] : level[0], this);
-        return this with
-        {
-            Open = joined.Open,
-            Levels = [.. levels.Select(level => level.Name)],
-            Joined = levels,
-            IsOrdered = IsOrdered,
-        };
-    }
-
     /// <summary>A category with only these of its levels, in this order. Any other level becomes missing.</summary>
     public Expression KeepLevels(ImmutableArray<string> names)
     {
@@ -178,9 +156,6 @@ public sealed record Expression(ValueKind Kind, Func<Table, ValueReader> Open)
         var kept = Combine(ValueKind.Category, level => level[0] >= 0 ? places[(int)level[0]] : level[0], this);
         return this with { Kind = ValueKind.Category, Open = kept.Open, Levels = names };
     }
-
-    /// <summary>The original values that a level stands for.</summary>
-    public ImmutableArray<string> ListMembers(int level) => Joined.IsEmpty ? [Levels[level]] : Joined[level].Members;
 
     /// <summary>A condition on this value. It is missing where the value is.</summary>
     public Expression Test(Func<double, bool> holds) => Combine(ValueKind.Condition, values =>

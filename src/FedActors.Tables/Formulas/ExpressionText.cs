@@ -9,6 +9,19 @@ public static class ExpressionText
 {
     private const string Example = "Write a column, or an expression such as plogis(0.04 * age - 5).";
 
+    /// <inheritdoc cref="Normalise" path="/exception"/>
+    public static Syntax Parse(string text) => Parser.Read(new Source(text, "variables", Example));
+
+    /// <summary>The arguments of a text such as <c>Surv(days, died)</c>. Empty unless it calls this function.</summary>
+    /// <inheritdoc cref="Normalise" path="/exception"/>
+    public static string[] ListArguments(string text, string function)
+    {
+        if (ListNames(text).FirstOrDefault() != function)
+            return [];
+        var call = Parse(text);
+        return call.Calls(function) ? [.. call.Arguments.Select(argument => $"{argument}")] : [];
+    }
+
     /// <summary>The text as R writes it. Spaces and other layout cannot hide a part of it.</summary>
     /// <exception cref="FaultException">FA-1070: the text cannot be parsed.</exception>
     public static string Normalise(string text) => $"{Parse(text)}";
@@ -67,6 +80,4 @@ public static class ExpressionText
         "~" => "explained by",
         _ => null,
     };
-
-    private static Syntax Parse(string text) => Parser.Read(new Source(text, "variables", Example));
 }

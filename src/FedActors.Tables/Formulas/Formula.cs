@@ -63,6 +63,33 @@ public sealed record Formula(Binder Binder, Syntax Response, ImmutableArray<Form
         };
     }
 
+    /// <summary>The formula that adds these columns and variables. It passes no parser, so it can have thousands.
+    /// </summary>
+    /// <exception cref="FaultException">FA-2071: one is not declared.</exception>
+    public static Formula Add(IEnumerable<string> names, string key, DataDictionary dictionary)
+    {
+        const string Text = "target ~ .";
+        var variables = names.Select(name => new Variable(Expression.Read(dictionary.Require(name, $"job.{key}"))));
+        var binder = new Binder(new Source(Text, key, "Correct the inputs or the target."), dictionary);
+        return new Formula(binder, Syntax.Name("target"), [.. variables.Select(one => new FormulaTerm([one]))])
+        {
+            Text = Text,
+            HasIntercept = true,
+            Offsets = [],
+            Strata = [],
+            HasHospitalStrata = false,
+            HasRandomIntercept = false,
+        };
+    }
+
+    /// <summary>The names on the right side of the parsed text. <c>strata(hospital)</c> reads no column.</summary>
+    public IEnumerable<string> ListNames()
+    {
+        var readsHospital = Inputs.Any(input => input.Columns.Any(StudyPlan.IsHospital));
+        var names = Parser.Read(Binder.Source).Arguments[1].ListNames();
+        return names.Where(name => readsHospital || !HasHospitalStrata || !StudyPlan.IsHospital(name));
+    }
+
     /// <summary>The formula with its reference hospital, and without the terms that are left out.</summary>
     public Formula Change(ModelChanges changes)
     {

@@ -29,6 +29,9 @@ public sealed class NaturalSpline
 
     public double[] InnerKnots { get; }
 
+    /// <summary>The inner knots and both ends, ascending.</summary>
+    public double[] AllKnots => [_knots[0], .. InnerKnots, _knots[^1]];
+
     /// <summary>The number of basis functions.</summary>
     public int Columns => InnerKnots.Length + 1;
 

@@ -35,11 +35,17 @@ public sealed partial record Syntax(Token Token)
         Height = 1 + arguments.Select(argument => argument.Height).DefaultIfEmpty().Max(),
     };
 
+    /// <summary>The name of a column or a variable.</summary>
+    public static Syntax Name(string name) => new(new Token(TokenKind.Name, name, At: 0));
+
     /// <summary>A column's name as R writes it in a formula.</summary>
     public static string QuoteName(string name) => PlainName().IsMatch(name) ? name : $"`{name}`";
 
     /// <summary>A value of a category as a constant.</summary>
     public static string QuoteText(string text) => text.Contains('"') ? $"'{text}'" : $"\"{text}\"";
+
+    /// <summary>The names in it, without those of functions and arguments.</summary>
+    public IEnumerable<string> ListNames() => IsName ? [Token.Text] : Arguments.SelectMany(one => one.ListNames());
 
     public bool Calls(string function) => IsCall && Token.Text == function;
 

@@ -12,9 +12,6 @@ public sealed record Variable(Expression Value, NaturalSpline? Spline = null)
     /// <summary>Its first place in the formula, from 0.</summary>
     public int At { get; init; }
 
-    /// <summary>Null if a number enters the design matrix as it is, and every row needs a value.</summary>
-    public Scaling? Scaling { get; init; }
-
     public bool HasLevels => !Value.Levels.IsEmpty;
 }
 

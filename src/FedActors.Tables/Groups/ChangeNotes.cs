@@ -1,16 +1,12 @@
-using System.Collections.Immutable;
 using FedActors.Protocol.Faults;
-using FedActors.Tables.Formulas;
 
 namespace FedActors.Tables.Groups;
 
-/// <summary>Words the warnings about small groups, for formulas and for the inputs of a training.</summary>
+/// <summary>Words the warnings about small groups.</summary>
 internal static class ChangeNotes
 {
-    public const string Model = "the model";
-
     /// <summary>What a key of the job makes, for readers.</summary>
-    public static string NamePlace(string key) => key == "formula" ? Model : $"job.{key}";
+    public static string NamePlace(string key) => key is "formula" or "inputs" ? "the model" : $"job.{key}";
 
     /// <param name="cells">The small groups of the grouping.</param>
     public static string DescribeSmall(Grouping grouping, IReadOnlyList<int> cells, int minimum)
@@ -26,14 +22,6 @@ internal static class ChangeNotes
             var all => $"one of the combinations of '{string.Join("' and '", all.Select(one => one.Name))}'",
         };
         return $"Fewer than {minimum} patients have {groups}.";
-    }
-
-    public static string DescribeJoin(string category, ImmutableArray<JoinedLevel> levels)
-    {
-        var joined = $"So {Model} has fewer levels of '{category}'. {LevelJoin.Explain(levels)}";
-        if (levels[0].Places is [0])
-            return joined;
-        return $"{joined} Every comparison with the first level now means '{levels[0].Name}'.";
     }
 
     public static string DescribeLeftOut(string place, string term) => $"So '{term}' is left out of {place}.";

@@ -19,7 +19,7 @@ public sealed record RuleLoss(
 /// <param name="EmptyHospitals">Those that have candidates, but no value.</param>
 public sealed record WatchedCounts(ColumnSizes Used, double Given, double EmptyHospitals)
 {
-    public string Name => Used.Input.Column;
+    public string Name => Used.Input.Name;
 }
 
 /// <summary>The counts of a <see cref="Selection"/>, at one hospital or at all. Every job without noise begins with
@@ -247,9 +247,10 @@ public sealed class CohortCounts(Selection selection, double[] numbers)
     private static double[] CountWatched(Selection selection, int place, Records candidates, Records used)
     {
         var column = selection.Watched[place];
-        var groups = selection.CountSizes(column, used, ValueRange.YesOrNo);
-        var given = ColumnSizes.Read(column, selection.CountSizes(column, candidates, ValueRange.YesOrNo).Span).Known;
-        return [given, given == 0 && candidates.Count > 0 ? 1 : 0, .. groups.Span];
+        var groups = ColumnSizes.Count(column, used);
+        var hasLosses = used.Rows.Length < candidates.Rows.Length;
+        var given = ColumnSizes.Read(column, hasLosses ? ColumnSizes.Count(column, candidates) : groups).Known;
+        return [given, given == 0 && candidates.Count > 0 ? 1 : 0, .. groups];
     }
 
     private static double CountUncomputable(Records records, Expression expression)

@@ -1,7 +1,6 @@
 using System.Collections.Immutable;
 using System.Runtime.CompilerServices;
-using FedActors.Tables.Formulas;
-using FedActors.Tables.Inputs;
+using FedActors.Protocol.Studies;
 using FedActors.Tables.Patients;
 
 namespace FedActors.Tables.Groups;
@@ -12,7 +11,7 @@ namespace FedActors.Tables.Groups;
 /// <param name="Levels">The patients of each value of a category. A number has two levels: not 1, and not 0. For yes
 /// and no, these are its two sides. For other numbers, they show if only a few patients have a value, or differ from 0.
 /// </param>
-public sealed record ColumnSizes(InputPlan Input, long Missing, long Others, ImmutableArray<long> Levels)
+public sealed record ColumnSizes(DeclaredColumn Input, long Missing, long Others, ImmutableArray<long> Levels)
 {
     public const int No = 0, Yes = 1;
 
@@ -21,14 +20,14 @@ public sealed record ColumnSizes(InputPlan Input, long Missing, long Others, Imm
     /// <summary>Patients with a value in a row.</summary>
     public long Known { get; init; }
 
-    public bool IsCategory => Input.Kind == ColumnKind.Category;
+    public bool IsCategory => Input.Type == ColumnType.Category;
 
     /// <summary>The length of <see cref="Count"/>.</summary>
-    public static int Measure(InputPlan input) =>
-        LevelsAt + (input.Kind == ColumnKind.Category ? input.Values.Length : 2);
+    public static int Measure(DeclaredColumn input) =>
+        LevelsAt + (input.Type == ColumnType.Category ? input.Values.Length : 2);
 
     /// <summary>Reads <see cref="Count"/>, or a sum of such counts. Further numbers may follow them.</summary>
-    public static ColumnSizes Read(InputPlan input, ReadOnlySpan<double> counts)
+    public static ColumnSizes Read(DeclaredColumn input, ReadOnlySpan<double> counts)
     {
         ImmutableArray<long> levels = [.. counts[LevelsAt..Measure(input)].ToArray().Select(count => (long)count)];
         return new ColumnSizes(input, (long)counts[MissingAt], (long)counts[OthersAt], levels)
@@ -38,15 +37,13 @@ public sealed record ColumnSizes(InputPlan Input, long Missing, long Others, Imm
     }
 
     /// <summary>One hospital's counts.</summary>
-    /// <param name="sides">The two values that take the places of 0 and 1 in the <see cref="Levels"/> of a number.
-    /// </param>
-    public static double[] Count(InputPlan input, Records records, ValueRange? sides = null)
+    public static double[] Count(DeclaredColumn input, Records records)
     {
         var groups = new PatientCounter(Measure(input));
         // A pattern also declares columns that the query does not return.
-        if (records.Table.Find(input.Column) is not { } column)
+        if (records.Table.Find(input.Name) is not { } column)
             return groups.Counts;
-        if (input.Kind == ColumnKind.Category)
+        if (input.Type == ColumnType.Category)
         {
             AddWords(groups, input, column, records);
             return groups.Counts;
@@ -56,15 +53,15 @@ public sealed record ColumnSizes(InputPlan Input, long Missing, long Others, Imm
         for (var first = 0; first < rows.Length; first += buffer.Length)
         {
             var numbers = buffer[..Math.Min(buffer.Length, rows.Length - first)];
-            input.ReadNumbers(column, rows.AsSpan(first, numbers.Length), numbers);
-            AddNumbers(groups, numbers, sides ?? ValueRange.YesOrNo, records.Patients.AsSpan(first));
+            column.Numbers(rows.AsSpan(first, numbers.Length), numbers);
+            AddNumbers(groups, numbers, records.Patients.AsSpan(first));
         }
         return groups.Counts;
     }
 
-    private static void AddWords(PatientCounter groups, InputPlan input, Column column, Records records)
+    private static void AddWords(PatientCounter groups, DeclaredColumn input, Column column, Records records)
     {
-        var levels = input.Words.Zip(input.ListLevelsOfWords()).DistinctBy(word => word.First).ToDictionary();
+        var levels = input.Values.Index().DistinctBy(word => word.Item).ToDictionary(one => one.Item, one => one.Index);
         int[] ofWords = [.. column.Words.Select(FindLevel)];
         var rows = records.RowsToCount;
         for (var i = 0; i < rows.Length; i++)
@@ -83,15 +80,14 @@ public sealed record ColumnSizes(InputPlan Input, long Missing, long Others, Imm
         int FindLevel(string word) => levels.GetValueOrDefault(word, -1);
     }
 
-    private static void AddNumbers(
-        PatientCounter groups, ReadOnlySpan<double> numbers, ValueRange sides, ReadOnlySpan<int> patients)
+    private static void AddNumbers(PatientCounter groups, ReadOnlySpan<double> numbers, ReadOnlySpan<int> patients)
     {
         for (var i = 0; i < numbers.Length; i++)
-            AddNumber(groups, numbers[i], sides, patients[i]);
+            AddNumber(groups, numbers[i], patients[i]);
     }
 
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    private static void AddNumber(PatientCounter groups, double number, ValueRange sides, int patient)
+    private static void AddNumber(PatientCounter groups, double number, int patient)
     {
         if (double.IsNaN(number))
         {
@@ -99,9 +95,9 @@ public sealed record ColumnSizes(InputPlan Input, long Missing, long Others, Imm
             return;
         }
         groups.Add(KnownAt, patient);
-        if (number != sides.High)
+        if (number != 1)
             groups.Add(LevelsAt + No, patient);
-        if (number != sides.Low)
+        if (number != 0)
             groups.Add(LevelsAt + Yes, patient);
         if (number is not (0 or 1))
             groups.Add(OthersAt, patient);

@@ -12,17 +12,20 @@ namespace FedActors.Tables.Groups;
 
 /// <summary>
 /// The first part of every job without noise. One sum only counts patients and hospitals, and the result says whose
-/// data it holds. <see cref="Replanning"/> repeats it until no group of a formula is small. A training or a
-/// description has no formula, so <see cref="CountGroups"/> extends this part.
+/// data it holds. <see cref="Replanning"/> repeats it until no group of a formula is small.
 /// </summary>
 public sealed class CountCohort : IAnalysis
 {
+    /// <inheritdoc cref="Disclosure.Sums"/>
+    public const string Sums = "counts of patients in each group";
+
     private readonly JobContext _job;
     private readonly ImmutableArray<string> _filtered;
 
     /// <param name="selection">With all its rules and groups.</param>
     /// <param name="reached">The columns whose data the hospitals compare. Null: those of filter and selection.</param>
-    public CountCohort(JobContext job, Selection selection, ImmutableArray<string>? reached = null)
+    /// <param name="isExact">False if hospitals may miss later sums, as in rounds of gradient steps.</param>
+    public CountCohort(JobContext job, Selection selection, ImmutableArray<string>? reached = null, bool isExact = true)
     {
         _job = job;
         _filtered = RowFilter.Parse(job).Columns;
@@ -30,8 +33,8 @@ public sealed class CountCohort : IAnalysis
         Limits = new Disclosure(MostRounds: 1)
         {
             Columns = [.. _filtered.Union(selection.Columns)],
-            Sums = [CountGroups.Sums],
-            IsExact = true,
+            Sums = [Sums],
+            IsExact = isExact,
         };
         selection.Watch(job.Columns, reached ?? Limits.Columns);
     }
@@ -46,6 +49,9 @@ public sealed class CountCohort : IAnalysis
     /// </summary>
     public bool ImputesValues { get; init; }
 
+    /// <summary>The columns that a hospital needs beside those of the selection's values.</summary>
+    public ImmutableArray<string> FurtherColumns { get; init; } = [];
+
     /// <summary>Further rules about the totals. They throw a <see cref="FaultException"/> to end the job.</summary>
     public Action<CohortCounts> Check { get; init; } = _ => { };
 
@@ -57,7 +63,7 @@ public sealed class CountCohort : IAnalysis
         if (state.Sums > 0)
             return null;
         var question = TableQuestion.AskForCounts(CohortCounts.Measure(Selection), Selection.CountPatients);
-        return new SumStep("groups", _job, question with { Columns = Selection.Columns });
+        return new SumStep("groups", _job, question with { Columns = Selection.Columns.AddRange(FurtherColumns) });
     }
 
     public State Update(State state, OpenSum sum)
@@ -84,7 +90,7 @@ public sealed class CountCohort : IAnalysis
 
     /// <summary>The state with the <see cref="CohortCounts"/> at the beginning of these totals.</summary>
     /// <exception cref="FaultException">FA-6016: too few hospitals gave a used patient.</exception>
-    public State Keep(State state, ImmutableArray<double> totals)
+    private State Keep(State state, ImmutableArray<double> totals)
     {
         state = state.With(new CohortTotals(totals[..CohortCounts.Measure(Selection)]));
         var counts = Read(state);
@@ -97,6 +103,16 @@ public sealed class CountCohort : IAnalysis
         return remaining.AddTo(state, _job);
     }
 
+    /// <summary>The result with the job's filter, if it has one.</summary>
+    public static JobResult AddFilter(JobContext job, JobResult result)
+    {
+        if (job.Where.Length == 0)
+            return result;
+        var filter = RowFilter.Parse(job).Text;
+        var label = job.Settings.Population is { Label: not "" and var own } ? $"{own}: " : "";
+        return result.Explain($"Patients were selected by: {label}{filter}.") with { Where = job.Where };
+    }
+
     public JobResult Finish(State state, JobResult result)
     {
         var counts = Read(state);
@@ -107,7 +123,7 @@ public sealed class CountCohort : IAnalysis
             + "Each hospital sent sums over its patients, and only their totals were used.");
         if (_job.MinimumCount > 1)
             result = result.Explain($"{result.SmallCounts.Explanation} Estimates and tests use the exact counts.");
-        result = CountGroups.AddFilter(_job, result);
+        result = AddFilter(_job, result);
         var expected = RowFilter.Parse(_job).SelectHospitals(result.Hospitals)?.Length ?? counts.Hospitals;
         if (state.Find<RemainingHospitals>() is { } remaining && remaining.Hospitals < expected)
             result = result.Warn(AnalysisFaults.HospitalWithoutPatients, $"Only {remaining.Hospitals} of "
@@ -123,7 +139,8 @@ public sealed class CountCohort : IAnalysis
     private static string ListReasons(CohortCounts counts)
     {
         var reasons = counts.Losses.Where(loss => loss.Patients > 0).Select(loss => loss.Rule.Reason).ToList();
-        return reasons.Count == 0 ? "" : $"Others are left out: {string.Join("; ", reasons)}.";
+        var heldOut = counts.HeldOut > 0 ? "Held-out patients do not count. " : "";
+        return reasons.Count == 0 ? heldOut.TrimEnd() : $"{heldOut}Others are left out: {string.Join("; ", reasons)}.";
     }
 
     private State Admit(State state, OpenSum sum)

@@ -1,4 +1,3 @@
-using System.Collections.Concurrent;
 using System.Collections.Immutable;
 using System.Runtime.CompilerServices;
 using FedActors.Core.Dictionaries;
@@ -7,7 +6,6 @@ using FedActors.Protocol.Faults;
 using FedActors.Protocol.Studies;
 using FedActors.Tables.Faults;
 using FedActors.Tables.Formulas;
-using FedActors.Tables.Inputs;
 using FedActors.Tables.Patients;
 using FedActors.Tables.Questions;
 
@@ -51,7 +49,6 @@ public sealed class Selection
     private readonly ConditionalWeakTable<Records, JudgedRows> _judged = [];
     private readonly ConditionalWeakTable<JobPatients, Records> _withHeldOut = [];
     private readonly ConditionalWeakTable<JobPatients, double[]> _counts = [];
-    private readonly ConditionalWeakTable<Records, ConcurrentDictionary<SizesKey, double[]>> _sizes = [];
 
     private RowRule? _hospitalRule;
     private int _leastAtHospital;
@@ -103,9 +100,8 @@ public sealed class Selection
     /// <summary>Whether held-out patients count like all others, as in a description.</summary>
     public bool UsesHeldOut { get; init; }
 
-    /// <summary>Every column of values that the job reads, as the dictionary declares it and without any transform.
-    /// </summary>
-    public ImmutableArray<InputPlan> Watched { get; private set; } = [];
+    /// <summary>Every column of values that the job reads, as the dictionary declares it.</summary>
+    public ImmutableArray<DeclaredColumn> Watched { get; private set; } = [];
 
     public ImmutableArray<string> Columns => [.. _read.SelectMany(value => value.Columns).Distinct()];
 
@@ -140,8 +136,14 @@ public sealed class Selection
     /// <summary>Needs the right side of a formula, and counts the groups of each of its terms.</summary>
     public void Need(Formula formula)
     {
-        var key = formula.Binder.Source.Key;
-        Need(key, formula.Inputs);
+        Need(formula.Key, formula.Inputs);
+        CountTerms(formula);
+    }
+
+    /// <summary>Counts the groups of each term. A row stays without their values.</summary>
+    public void CountTerms(Formula formula)
+    {
+        var key = formula.Key;
         foreach (var variable in formula.Variables)
             CountPredictor(new Grouping(key, variable), formula.Changes);
         foreach (var term in formula.Terms.Where(term => term.Variables.Length > 1))
@@ -160,8 +162,13 @@ public sealed class Selection
         }
         Count(grouping with { Role = GroupRole.Levels });
         var small = changes.ListLeftOut(LeftOutLevels.WholeJob, value.Name);
-        if (small.Count == 0)
-            return;
+        if (small.Count > 0)
+            LeaveOutLevels(value, small);
+    }
+
+    /// <summary>Leaves out the rows that have one of these small levels of a category.</summary>
+    public void LeaveOutLevels(Expression value, IReadOnlyList<string> small)
+    {
         var places = small.Select(double (name) => value.Levels.IndexOf(name)).ToHashSet();
         var isKept = Expression.Combine(ValueKind.Condition, level => places.Contains(level[0]) ? 0 : 1, value);
         Keep($"a small level of '{value.Name}' ({ShortList.Quote(small)})", isKept);
@@ -197,7 +204,8 @@ public sealed class Selection
         _rowRules.Add(new RowRule($"'{start.Name}' is not before '{time.Name}'", isAtRisk, Warns: true));
     }
 
-    public void Keep(string reason, Expression condition) => _rowRules.Add(new RowRule(reason, condition));
+    public void Keep(string reason, Expression condition, bool warns = false) =>
+        _rowRules.Add(new RowRule(reason, condition, warns));
 
     /// <summary>Leaves out the patients of each hospital at which the other rules keep only a small group.</summary>
     public void LeaveOutSmallHospitals(int minimum)
@@ -218,11 +226,7 @@ public sealed class Selection
         .. columns.Select(dictionary.Find).OfType<DeclaredColumn>().DistinctBy(column => column.Name)
             .Where(column => column is { Type: not ColumnType.File, IsPattern: false })
             .Where(column => !StudyPlan.IsHospital(column.Name))
-            .Select(column => new InputPlan(column.Name)
-            {
-                Kind = column.Type == ColumnType.Category ? ColumnKind.Category : ColumnKind.Number,
-                Values = column.Values.Length <= MostWatchedLevels ? column.Values : [],
-            }),
+            .Select(column => column.Values.Length <= MostWatchedLevels ? column : column with { Values = [] }),
     ];
 
     public void Refuse(Expression isWrong, string key, string what, string fix) => _valueRules.Add(
@@ -298,14 +302,6 @@ public sealed class Selection
     /// <inheritdoc cref="JudgedRows.Reasons"/>
     internal int[]? ListReasons(Records records) => Judge(records).Reasons;
 
-    /// <summary>The <see cref="ColumnSizes"/> of some records, before or after the rules. Each is counted once.
-    /// </summary>
-    internal ReadOnlyMemory<double> CountSizes(InputPlan input, Records records, ValueRange sides)
-    {
-        var sizes = _sizes.GetValue(records, _ => []);
-        return sizes.GetOrAdd(SizesKey.Describe(input, sides), _ => ColumnSizes.Count(input, records, sides));
-    }
-
     private JudgedRows Judge(Records records) => _judged.GetValue(records, all =>
     {
         var judged = JudgedRows.Judge(all, _rowRules);
@@ -322,18 +318,5 @@ public sealed class Selection
 
         static double HasValueOrIsMissing(double[] parts) =>
             !double.IsNaN(parts[0]) || Array.FindIndex(parts, startIndex: 1, double.IsNaN) > 0 ? 1 : double.NaN;
-    }
-
-    // All that decides the counts of a column.
-    private sealed record SizesKey(string Column, Transform Transform, ValueRange? Sides, string Levels)
-    {
-        public static SizesKey Describe(InputPlan input, ValueRange sides)
-        {
-            if (input.Kind != ColumnKind.Category)
-                return new SizesKey(input.Column, input.Transform, sides, Levels: "");
-            // The length in front of each word keeps two lists of words apart.
-            var words = input.Words.Zip(input.ListLevelsOfWords(), (word, level) => $"{level} {word.Length} {word}");
-            return new SizesKey(input.Column, Transform.None, Sides: null, string.Concat(words));
-        }
     }
 }

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Text.Json.Serialization;
+using FedActors.Protocol.Studies;
 
 namespace FedActors.Tables.Inputs;
 
@@ -24,6 +25,9 @@ public sealed record TargetPlan
 
     public double? Scale { get; init; }
 
+    /// <summary>Whether the model gives the logarithm of the expected number, as one of counts does.</summary>
+    public bool HasLogLink { get; init; }
+
     /// <summary>A target of yes and no: the share of positive training records, to two digits. Null if no statistics
     /// ran, or if the job has noise.</summary>
     public double? Share { get; init; }
@@ -47,11 +51,8 @@ public sealed record TargetPlan
     };
 
     /// <summary>The <see cref="Column"/>, for sums that treat it like an input.</summary>
-    public InputPlan AsInput() => new(Column)
-    {
-        Kind = Classes.IsEmpty ? ColumnKind.Number : ColumnKind.Category,
-        Values = Classes,
-    };
+    public DeclaredColumn AsInput() =>
+        new(Column, Classes.IsEmpty ? ColumnType.Number : ColumnType.Category) { Values = Classes };
 
     /// <summary>Whether the job's statistics have nothing left to decide.</summary>
     [JsonIgnore]

@@ -10,6 +10,7 @@
 
 using System.Text.RegularExpressions;
 using FedActors.Protocol.Faults;
+using FedActors.Protocol.Studies;
 using FedActors.Tables.Faults;
 using FedActors.Tables.Inputs;
 using MathNet.Numerics.Statistics;
@@ -66,16 +67,17 @@ public static partial class ColumnChecks
 
     /// <summary>Inputs that seem to repeat the target or to number the patients, one sentence each.</summary>
     /// <param name="records">The hospital's training records.</param>
-    public static IEnumerable<string> ListSuspicions(ShortForm form, Records records)
+    public static IEnumerable<string> ListSuspicions(
+        IEnumerable<DeclaredColumn> inputs, TargetPlan target, Records records)
     {
         var rows = records.InTableOrder.Rows;
         var firstRows = records.FirstRows;
-        return from input in form.Inputs
-               let column = records.Table.Find(input.Column)!
-               let why = Suspicion(column, form.Target, records.Table, rows, firstRows)
-                   ?? NearCopy(column, form.Target, records.Table, rows)
+        return from input in inputs
+               let column = records.Table.Find(input.Name)!
+               let why = Suspicion(column, target, records.Table, rows, firstRows)
+                   ?? NearCopy(column, target, records.Table, rows)
                where why is not null
-               select $"'{input.Column}' {why}. Ask the researchers whether the job needs it.";
+               select $"'{input.Name}' {why}. Ask the researchers whether the job needs it.";
     }
 
     /// <summary>Whether a word stands for a missing value in a column of numbers. Elsewhere, a dash can mean no.
@@ -297,94 +299,20 @@ public static partial class ColumnChecks
     }
 
     /// <summary>Which columns of numbers have values that are not numbers, one sentence each.</summary>
-    public static IEnumerable<string> WordsAmongNumbers(ShortForm form, Records records)
+    public static IEnumerable<string> WordsAmongNumbers(IEnumerable<DeclaredColumn> inputs, Records records)
     {
-        foreach (var input in form.Inputs.Where(input => input.Kind == ColumnKind.Number))
+        foreach (var input in inputs.Where(input => input.Type != ColumnType.Category))
         {
-            var column = records.Table.Find(input.Column)!;
+            var column = records.Table.Find(input.Name)!;
             var words = !column.IsText ? 0 : records.Rows.Count(row =>
                 !column.IsMissing(row) && double.IsNaN(column.Number(row)));
             var limit = $"ltrim({Sql.Name(column.Name)}, '<>= ')";
             if (words > 0)
-                yield return $"Words in '{input.Column}': {words:#,0}. "
+                yield return $"Words in '{input.Name}': {words:#,0}. "
                     + "The job needs numbers, so they count as missing."
                     + (!column.Words.Any(word => word is ['<' or '>', ..]) ? ""
                         : " Some begin with < or >. To take the limit as the value, write: " + Sql.Replacing(
                             column.Name, $"TRY_CAST({limit} AS DOUBLE)") + ".");
-        }
-    }
-
-    /// <summary>One sentence for each input with missing = drop that some rows lack.</summary>
-    public static IEnumerable<string> RowsThatTrainingDrops(ShortForm form, Table table)
-    {
-        foreach (var input in form.Inputs.Where(input => input.Missing == MissingRule.Drop))
-        {
-            var column = table.Find(input.Column)!;
-            var rows = Enumerable.Range(0, table.Rows).Count(row => input.IsMissing(column, row));
-            if (rows > 0)
-                yield return $"Rows without a value in '{input.Column}': {rows:#,0}. The training left such rows out, "
-                    + "so nobody has tested the answers for them.";
-        }
-    }
-
-    /// <summary>Which columns have numbers that the job's logarithm makes missing, one sentence each.</summary>
-    public static IEnumerable<string> OutOfRange(ShortForm form, Table table)
-    {
-        foreach (var input in form.Inputs.Where(input => input.Transform == Transform.Log))
-        {
-            var column = table.Find(input.Column)!;
-            var notPositive = Enumerable.Range(0, table.Rows).Count(row => column.Number(row) <= 0);
-            if (notPositive > 0)
-                yield return $"Values of '{input.Column}' that are 0 or less: {notPositive:#,0}. They have no "
-                    + "logarithm, so they count as missing. To keep a 0, add a small number in the query.";
-        }
-    }
-
-    /// <summary>For new patients: numbers far from those that the model has learnt from, one sentence each.</summary>
-    public static IEnumerable<string> FarFromModel(ShortForm form, Records records)
-    {
-        const int Deviations = 10;
-        foreach (var input in form.Inputs.Where(input => input.Kind == ColumnKind.Number))
-        {
-            var column = records.Table.Find(input.Column)!;
-            var far = records.Rows.Select(row => input.ReadNumber(column, row)).Count(IsFar);
-            if (far > 0)
-                yield return $"Values of '{input.Column}' that lie far from those of the training: {far:#,0}. They "
-                    + "count as they are. Check their unit. If they mean unknown, make them NULL with --query.";
-
-            bool IsFar(double value) => input.Shares.IsEmpty
-                ? Math.Abs((value - input.Centre!.Value) / input.Scale!.Value) > Deviations
-                : value is < 0 or > 1;
-        }
-    }
-
-    /// <summary>For new patients: cells that the model accepts, but probably misreads. One sentence each.</summary>
-    public static IEnumerable<string> UnusualCells(ShortForm form, Records records)
-    {
-        foreach (var input in form.Inputs.Where(input => input.Missing == MissingRule.Mean))
-        {
-            var column = records.Table.Find(input.Column)!;
-            var empty = records.Rows.Count(column.IsMissing);
-            if (input.Kind == ColumnKind.Number && empty > 0 && !input.MarksMissing)
-                yield return $"Empty cells in '{input.Column}': {empty:#,0}. The model has no mark for them. "
-                    + $"They count as the mean.{(input.Shares.IsEmpty ? "" : $" {TickAdvice(input.Column)}")}";
-            else if (input.MarksMissing && empty == records.Rows.Length && empty >= Enough)
-                yield return $"'{input.Column}' is empty in every row.";
-        }
-    }
-
-    /// <summary>Which columns of words have values that the model has never seen, one sentence each.</summary>
-    public static IEnumerable<string> UnknownWords(ShortForm form, Records records)
-    {
-        foreach (var input in form.Inputs.Where(input => input.Kind == ColumnKind.Category))
-        {
-            var column = records.Table.Find(input.Column)!;
-            if (!input.MarksMissing && records.Rows.Count(column.IsMissing) is > 0 and var empty)
-                yield return $"Empty cells in '{input.Column}': {empty:#,0}. They count as '{input.Values[0]}'.";
-            if (input.ReadLevels(column).Read(records).Count(
-                level => level == InputValues.NoLevel) is > 0 and var unknown)
-                yield return $"Words in '{input.Column}' that the model does not know: {unknown:#,0}. They count as "
-                    + (input.MarksMissing ? "missing." : $"'{input.Values[0]}'.");
         }
     }
 

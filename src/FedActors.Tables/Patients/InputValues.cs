@@ -28,43 +28,6 @@ public static class InputValues
             double.IsNaN(number[0]) ? double.NaN : ofNumbers.GetValueOrDefault(number[0], NoLevel);
     }
 
-    /// <summary>Reads the place of a row's level among the input's values; NaN if it is missing, or
-    /// <see cref="NoLevel"/>.</summary>
-    public static ValueReader ReadLevels(this InputPlan input, Column column)
-    {
-        var words = column.ReadLevels(input.Words);
-        if (input.Joined.IsEmpty)
-            return words;
-        var levels = input.ListLevelsOfWords();
-        return ValueReader.Combine(word => word[0] >= 0 ? levels[(int)word[0]] : word[0], [words]);
-    }
-
-    /// <summary>The number of a row after the transform; NaN if it is missing, or outside the input's range.</summary>
-    public static double ReadNumber(this InputPlan input, Column column, int row) =>
-        ApplyTransform(input, column.Number(row));
-
-    /// <summary>The numbers of some rows, as <see cref="ReadNumber"/> gives them.</summary>
-    /// <param name="into">As long as <paramref name="rows"/>; overwritten.</param>
-    public static void ReadNumbers(this InputPlan input, Column column, ReadOnlySpan<int> rows, Span<double> into)
-    {
-        column.Numbers(rows, into);
-        if (input.Transform == Transform.None)
-            return;
-        foreach (ref var value in into)
-            value = ApplyTransform(input, value);
-    }
-
-    /// <summary>Whether a row has no value that this input can use.</summary>
-    public static bool IsMissing(this InputPlan input, Column column, int row) =>
-        column.IsMissing(row) || input.Kind == ColumnKind.Number && double.IsNaN(input.ReadNumber(column, row));
-
-    /// <summary>Whether some row of the table has no value for this input.</summary>
-    public static bool IsEverMissing(this InputPlan input, Table table)
-    {
-        var column = table.Find(input.Column)!;
-        return Enumerable.Range(0, table.Rows).Any(row => input.IsMissing(column, row));
-    }
-
     /// <summary>Whether a model can learn from the target of this row. It is not missing.</summary>
     public static bool IsLearnable(this TargetPlan target, Column column, int row) => target.Kind switch
     {
@@ -91,13 +54,6 @@ public static class InputValues
             $"Write a condition in the query: {Sql.Replacing(column, $"{Sql.Name(column)} = VALUE")}."),
         _ => throw new ArgumentOutOfRangeException(nameof(kind), kind, "A model cannot learn this kind of target."),
     };
-
-    private static double ApplyTransform(InputPlan input, double value)
-    {
-        if (input.Transform == Transform.None)
-            return value;
-        return value > 0 ? Math.Log(value) : double.NaN;
-    }
 
     private static Dictionary<T, double> ListPlaces<T>(IEnumerable<T> values) where T : notnull =>
         values.Index().DistinctBy(value => value.Item).ToDictionary(value => value.Item, value => (double)value.Index);

@@ -10,7 +10,6 @@ public sealed class Outcomes
     private readonly double[] _entries;
     private readonly int[] _strata;
     private readonly int[] _riskOrder;
-    private readonly int[] _riskRank;
 
     private Outcomes(
         OutcomeKind kind, int classes, double unit, double[] labels, double[] times, int[] strata,
@@ -23,7 +22,8 @@ public sealed class Outcomes
         _labels = labels;
         _times = times;
         _strata = strata;
-        (_riskOrder, _riskRank) = kind == OutcomeKind.Survival ? RiskOrderOf(times, strata) : ([], []);
+        _riskOrder =
+            [.. Enumerable.Range(0, times.Length).OrderBy(row => strata[row]).ThenByDescending(row => times[row])];
     }
 
     /// <param name="labels">0 or 1. Owned from now on.</param>
@@ -115,9 +115,6 @@ public sealed class Outcomes
     /// <summary>Survival only: the rows by stratum, and within a stratum the longest time first.</summary>
     public ReadOnlySpan<int> RiskOrder => _riskOrder;
 
-    /// <summary>Survival only: the index of each row in <see cref="RiskOrder"/>.</summary>
-    public ReadOnlySpan<int> RiskRank => _riskRank;
-
     /// <summary>These rows, in this order.</summary>
     public Outcomes Select(int[] rows)
     {
@@ -151,14 +148,4 @@ public sealed class Outcomes
     private static double[] Bits(double[] labels, string name) => Array.TrueForAll(labels, label => label is 0 or 1)
         ? labels
         : throw new ArgumentException("A label is neither 0 nor 1.", name);
-
-    private static (int[] Order, int[] Rank) RiskOrderOf(double[] times, int[] strata)
-    {
-        int[] order =
-            [.. Enumerable.Range(0, times.Length).OrderBy(row => strata[row]).ThenByDescending(row => times[row])];
-        var rank = new int[order.Length];
-        for (var i = 0; i < order.Length; i++)
-            rank[order[i]] = i;
-        return (order, rank);
-    }
 }

@@ -1,5 +1,7 @@
+using System.Collections.Immutable;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Numerics;
+using FedActors.Protocol.Studies;
 using FedActors.Tables.Faults;
 using FedActors.Tables.Inputs;
 
@@ -31,31 +33,31 @@ public static class TableRules
     /// <summary>Why the table does not suit these inputs and this target; null if it does.</summary>
     /// <param name="isPrivate">Whether the job has noise. The answer then depends on the names only, because it leaves
     /// the hospital, and the values of one patient can change the kind of a column.</param>
-    public static Fault? FindMismatch(ShortForm form, Table table, bool isPrivate = false)
+    public static Fault? FindMismatch(
+        ImmutableArray<DeclaredColumn> inputs, TargetPlan target, Table table, bool isPrivate = false)
     {
-        if (FindMissing(form.ListColumns(), table) is { } missing)
+        if (FindMissing(inputs.Select(input => input.Name).Concat(target.Columns), table) is { } missing)
             return missing;
         if (isPrivate)
             return null;
-        return form.Inputs.Select(
-            input => CheckKind(input, table.Find(input.Column)!)).OfType<Fault>().FirstOrDefault();
+        return inputs.Select(input => CheckKind(input, table.Find(input.Name)!)).OfType<Fault>().FirstOrDefault();
     }
 
-    private static Fault? CheckKind(InputPlan input, Column column)
+    private static Fault? CheckKind(DeclaredColumn input, Column column)
     {
         const string SameKind = "Let the query of every hospital return the same kind of value.";
-        if (input.Kind == ColumnKind.Number && HasOnlyWords(column))
-            return Refuse($"'{input.Column}' is a number in the job and a word here.", SameKind);
-        if (input.Kind != ColumnKind.Category || column.IsText)
+        if (input.Type is ColumnType.Number or ColumnType.Boolean && HasOnlyWords(column))
+            return Refuse($"'{input.Name}' is a number in the job and a word here.", SameKind);
+        if (input.Type != ColumnType.Category || column.IsText)
             return null;
 
-        var asText = $"read_csv('FILE', types = {{'{input.Column}': 'VARCHAR'}})";
-        var numbers = input.Words.Select(Column.NumberOf).Where(number => !double.IsNaN(number)).ToList();
+        var asText = $"read_csv('FILE', types = {{'{input.Name}': 'VARCHAR'}})";
+        var numbers = input.Values.Select(Column.NumberOf).Where(number => !double.IsNaN(number)).ToList();
         if (numbers.Distinct().Count() < numbers.Count)
-            return Refuse($"'{input.Column}' is read as numbers here, so two of the job's values would be one.",
+            return Refuse($"'{input.Name}' is read as numbers here, so two of the job's values would be one.",
                 $"Read it as text: {asText}.");
         if (numbers.Count == 0)
-            return Refuse($"'{input.Column}' is a word in the job and a number here.",
+            return Refuse($"'{input.Name}' is a word in the job and a number here.",
                 $"{SameKind} Words such as F can be read as false: {asText}.");
         return null;
     }

@@ -80,12 +80,11 @@ public sealed class JobResultTests
         Assert.That($"{text}", Does.Contain("are rounded"));
     }
 
-    [TestCase("i % 47", "inputs.x.transform = log", "FA-4094: Values of 0 or less in 'x'")]
     [TestCase("if(i = 7, NULL, i % 47)", "", "FA-4094: Missing values of 'x' were replaced by the mean")]
     [TestCase("if(i < 4, NULL, if(i % 7 < 5, 'a', 'b'))", "", "FA-4094: Missing values of 'x' count as the reference")]
     [TestCase("if(i < 6, 999, i % 47)", "", "FA-4086: At 3 hospitals, 'x' has values that lie far from the rest")]
     [TestCase("(30 + i % 47) * if(i % 3 = 0, 12, 1)", "", "FA-4108: At one hospital, 'x' lies far")]
-    [TestCase("300 + i % 47", "inputs.x.centre = 0", null)]
+    [TestCase("300 + i % 47", "", null)]
     public void Filled_in_and_doubtful_values_reach_the_result(string column, string settings, string? says)
     {
         using var job = Write($"SELECT 'h' || i % 3 AS hospital, {column} AS x, i % 2 = 0 AS sick FROM range(300) t(i)",
@@ -125,7 +124,7 @@ public sealed class JobResultTests
     public void The_warning_about_lost_patients_names_only_the_columns_with_gaps()
     {
         using var job = Write("SELECT 'h' || i % 3 AS hospital, if(i < 20, NULL, i % 47) AS age, i % 2 = 0 AS sick "
-            + "FROM range(300) t(i)", "inputs.age.missing = drop");
+            + "FROM range(300) t(i)", outcome: "formula = \"sick ~ age\"");
 
         Assert.That(Simulate(job).Warnings.Single(one => one.Code == "FA-4034").Text,
             Is.EqualTo("The training left out some patients: no value in 'age'."));
@@ -310,10 +309,10 @@ public sealed class JobResultTests
         Assert.That(File.ReadAllText(job.PathOf("patients.csv")), Is.EqualTo(before));
     }
 
-    private static MadeUpJob Write(string query, string settings = "")
+    private static MadeUpJob Write(string query, string settings = "", string outcome = "target = sick")
     {
         var job = new MadeUpJob();
-        File.WriteAllText(job.JobFile, $"job {{ name = trial, target = sick, data.query = \"{query}\"\n{settings}\n}}");
+        File.WriteAllText(job.JobFile, $"job {{ name = trial, {outcome}, data.query = \"{query}\"\n{settings}\n}}");
         return job;
     }
 

@@ -33,7 +33,7 @@ public sealed class CheckedPlanTests
     private const string Columns = """
         target = dead
         dataset = ward, dictionary { age.type = number, dead.type = boolean }
-        inputs { age { centre = 50, scale = 10 } }
+        inputs { age {} }
         """;
 
     [TestCase("secure-aggregation { ring-bits = 64, range = 1e-6 }")]

@@ -66,7 +66,7 @@ public sealed class DefaultTests
     [TestCase(Mixed, "REML = on")]
     [TestCase(Glmm, "nAGQ = 11")]
     [TestCase(Train + ", model.kind = mlp", "model.hidden = [16]")]
-    [TestCase(Train, "inputs = null, inputs { age { transform = none, missing = mean, centre = auto } }")]
+    [TestCase(Train, "inputs = null, inputs { age {} }")]
     [TestCase(Train, "target = null, target = died")]
     [TestCase(Validate, "thresholds = [0.01, 0.02, 0.05, 0.1, 0.15, 0.2, 0.25, 0.3, 0.35, 0.4, 0.45, 0.5, 0.55, 0.6, "
         + "0.65, 0.7, 0.75, 0.8, 0.85, 0.9, 0.95]")]

@@ -87,12 +87,12 @@ public sealed class JobFileTests
     {
         var job = Read("""
             name = small, training { rounds = 7 }, participation { minimum = 4 }
-            inputs { "a }, b" { missing = drop }, c {} }
+            inputs { "a }, b" {}, c {} }
             """);
 
         var train = new TrainKind().ReadSettings(job);
         Assert.That((train.Training.Rounds, job.Participation.Minimum), Is.EqualTo((7, 4)));
-        Assert.That(train.Inputs.Select(input => input.Column), Is.EqualTo(new[] { "a }, b", "c" }));
+        Assert.That(train.Inputs, Is.EqualTo(new[] { "a }, b", "c" }));
     }
 
     [TestCase("privacy.profiles.patient-local { }", "FA-1003", "profiles")]
@@ -249,11 +249,11 @@ public sealed class JobFileTests
 
     [TestCase("job.inputs", "{age{}}", new[] { "age" })]
     [TestCase("job.inputs", "[age]", new[] { "age" })]
-    [TestCase("job.inputs.age.centre", "0", new[] { "age", "wbc" })]
+    [TestCase("job.inputs.age", "{}", new[] { "age", "wbc" })]
     public void New_inputs_on_the_command_line_replace_those_of_the_file(string key, string value, string[] inputs)
     {
         var train = ReadOwn("name = small, inputs { age {}, wbc {} }", KeyValuePair.Create(key, value));
-        Assert.That(train.Inputs.Select(input => input.Column), Is.EquivalentTo(inputs));
+        Assert.That(train.Inputs, Is.EquivalentTo(inputs));
     }
 
     private JobFile Open(string body, params KeyValuePair<string, string>[] overrides)

@@ -3,7 +3,6 @@ using FedActors.Learning;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Settings;
 using FedActors.Protocol.Studies;
-using FedActors.Tables.Inputs;
 
 namespace FedActors.Client.Tests.JobFiles;
 
@@ -23,7 +22,7 @@ public sealed class JobSettingsTests
     [Test]
     public void The_meaning_of_a_setting_names_all_its_values()
     {
-        Type[] general = [typeof(JobTerms), typeof(JobSettings), typeof(InputSettings)];
+        Type[] general = [typeof(JobTerms), typeof(JobSettings)];
         var unnamed =
             from record in general.Concat(AnalysisCatalog.BuiltIn.Kinds.Select(kind => kind.SettingsType))
             from one in ListFields(record)

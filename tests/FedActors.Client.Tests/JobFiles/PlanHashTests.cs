@@ -4,7 +4,6 @@ using FedActors.Protocol.Identity;
 using FedActors.Protocol.Settings;
 using FedActors.Protocol.Studies;
 using FedActors.Statistics.Evaluation;
-using FedActors.Tables.Inputs;
 
 namespace FedActors.Client.Tests.JobFiles;
 
@@ -48,9 +47,9 @@ public sealed class PlanHashTests
         Enum name => Enum.GetValues(type).Cast<Enum>().First(other => !other.Equals(name)),
         TimeSpan time => time + TimeSpan.FromTicks(1),
         ImmutableArray<string> texts => texts.Add(""),
-        ImmutableArray<InputSettings> inputs => inputs.Add(new InputSettings("other")),
         ImmutableArray<DeclaredColumn> columns => columns.Add(new DeclaredColumn("x", ColumnType.Number)),
         ImmutableArray<Definition> variables => variables.Add(new Definition("old", "x > 1")),
+        ImmutableArray<double> times => times.Add(77),
         ImmutableArray<Metric> metrics => metrics.Add(Metric.Auroc),
         ImmutableArray<HospitalId> hospitals => hospitals.Add(new HospitalId("other")),
         _ when type == typeof(ImmutableArray<int>) => ImmutableArray.Create(77),

@@ -67,7 +67,7 @@ internal static class ReferenceFile
             foreach (var line in Wrap(setting.Meaning + choices, depth))
                 yield return line;
             // A key that applies to only some models or columns is commented out. Other jobs would reject it.
-            var isComment = setting.Example is not null || setting.OnlyFor is not null || declared is InputSettings;
+            var isComment = setting.Example is not null || setting.OnlyFor is not null;
             var value = setting.Default ?? setting.Example ?? Write(field.Property.GetValue(declared), setting);
             yield return $"{(isComment ? "# " : "")}{field.Key} = {value}";
         }
@@ -81,11 +81,6 @@ internal static class ReferenceFile
     private static IEnumerable<string> ListSection(SettingField field, int depth)
     {
         var type = field.Property.PropertyType;
-        if (type == typeof(ImmutableArray<InputSettings>))
-        {
-            var keys = Enclose("# inputs { age", ListKeys(typeof(InputSettings), depth + 1), "# } }");
-            return ["", .. Wrap(ReferenceTexts.Inputs, depth), .. keys];
-        }
         if (type == typeof(TargetSettings))
         {
             var keys = Enclose("# target", ListKeys(type, depth + 1), "# }");

@@ -14,11 +14,6 @@ internal static class ReferenceTexts
         # tests/FedActors.Client.Tests/JobFiles/ReferenceTexts.cs. After a change, run: dotnet cake --target=Reference
         """;
 
-    public const string Inputs = "The columns that the job uses: inputs = [age, sex]. Left out: all declared columns "
-        + "but the target. A section says how to prepare a column. What it leaves open follows from a secure sum over "
-        + "all hospitals, or with noise from the dictionary. The name \"*\" stands for all columns without a section "
-        + "of their own.";
-
     public const string Target = "The column that a model learns to predict, or that divides a description: target = "
         + "outcome. A section can say more. cox needs a section with time and event. A program of the hospitals needs "
         + "no target, and can have a list of labels: target = [tumour, oedema].";

@@ -187,11 +187,11 @@ public sealed class ResultFolderTests
         var model = Json("model.json");
         Assert.That(Keys(model), Is.EqualTo((string[])
         [
-            "schema", "job", "kind", "formula", "preparation", "inputs", "columns", "target", "tensors", "modelSha256",
+            "schema", "job", "kind", "formula", "preparation", "inputs", "design", "tensors", "modelSha256",
             "threshold",
         ]));
-        Assert.That((string?)model["inputs"]![29], Is.EqualTo("feature 29"));
-        Assert.That(((string?)model["columns"]![3]!["column"], (double?)model["columns"]![3]!["centre"]),
+        Assert.That((string?)model["inputs"]![29], Is.EqualTo("`feature 29`"));
+        Assert.That(((string?)model["design"]!["columns"]![3]!["name"], (double?)model["design"]!["features"]![3]!["centre"]),
             Is.EqualTo(("feature 3", 3.5)));
         Assert.That(TrainedModel.Read(_folder).Parameters, Is.EqualTo(MadeUpRun.Model.Parameters));
     }

@@ -16,7 +16,7 @@ public sealed class RoundFiguresTests
         [
             Record(3) with
             {
-                Loss = 4.25, Failed = 1, Iteration = 2,
+                Loss = 4.25, Failed = 1, Iteration = 2, TotalWeight = 1813,
                 Figures = [new RoundFigure(RoundFigure.ByHospitals, 1, "AUROC", 0.8125, """{"auroc":0.8125,"n":60}""")],
             },
         ]);

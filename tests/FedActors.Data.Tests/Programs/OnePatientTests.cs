@@ -9,7 +9,6 @@ using FedActors.Learning.Trainers;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Studies;
-using FedActors.Tables.Inputs;
 using FedActors.Tables.Questions;
 
 namespace FedActors.Data.Tests.Programs;
@@ -129,7 +128,7 @@ public sealed class OnePatientTests : IDisposable
         _job = _job with
         {
             Settings = _job.Settings with { Variables = [.. variables] },
-            Train = _job.Train with { Inputs = [.. inputs.Select(name => new InputSettings(name))] },
+            Train = _job.Train with { Inputs = [.. inputs] },
         };
 
         // A gap would expose the mean too. A job can leave out such rows.
@@ -269,7 +268,7 @@ public sealed class OnePatientTests : IDisposable
         _job = _job with
         {
             Settings = _job.Settings with { Variables = [.. variables] },
-            Train = _job.Train with { Inputs = [.. inputs.Select(name => new InputSettings(name))] },
+            Train = _job.Train with { Inputs = [.. inputs] },
         };
         await using var node = Start();
 

@@ -6,6 +6,7 @@ using FedActors.Data.Queries;
 using FedActors.Learning.Models;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Studies;
+using FedActors.Tables.Designs;
 using FedActors.Tables.Faults;
 using FedActors.Tables.Inputs;
 using FedActors.Tables.Patients;
@@ -197,7 +198,7 @@ public sealed class PatientFolderTests
     }
 
     private static ModelFacts ScriptFor(string target) =>
-        Script.With(new ShortForm([], new TargetPlan { Column = target, Kind = OutcomeKind.Binary })).ToFacts();
+        Script.With(new ModelDesign(new TargetPlan { Column = target, Kind = OutcomeKind.Binary })).ToFacts();
 
     private static ModelPlan Script => new(ModelKind.External, []) { Trainer = "script" };
 

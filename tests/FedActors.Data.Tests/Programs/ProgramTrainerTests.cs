@@ -11,6 +11,7 @@ using FedActors.Data.Programs;
 using FedActors.Learning.Models;
 using FedActors.Learning.Trainers;
 using FedActors.Protocol.Faults;
+using FedActors.Tables.Designs;
 using FedActors.Tables.Faults;
 using FedActors.Tables.Inputs;
 using FedActors.Tables.Patients;
@@ -119,7 +120,7 @@ public sealed class ProgramTrainerTests
     public async Task A_program_predicts_with_the_model_that_it_received(CancellationToken stop)
     {
         await using var trainer = Trainer([Python, "trainer.py", "predicts"]);
-        var form = new ShortForm([], new TargetPlan { Column = "sick", Kind = OutcomeKind.Binary });
+        var form = new ModelDesign(new TargetPlan { Column = "sick", Kind = OutcomeKind.Binary });
         var script = new ModelPlan(ModelKind.External, []) { Tensors = ["weight 3", "bias 1"] };
         var job = Plan with { Model = script.With(form) };
         await trainer.PrepareAsync(job, stop);

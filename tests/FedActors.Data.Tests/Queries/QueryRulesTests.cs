@@ -3,9 +3,10 @@ using FedActors.Data.Queries;
 using FedActors.Learning.Trainers;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Studies;
-using FedActors.Tables.Groups;
+using FedActors.Tables.Designs;
 using FedActors.Tables.Inputs;
 using FedActors.Tables.Patients;
+using FedActors.TestKit.Tables;
 
 namespace FedActors.Data.Tests.Queries;
 
@@ -242,11 +243,11 @@ public sealed class QueryRulesTests
     [TestCase("an event without a time")]
     public async Task With_noise_a_hospital_answers_alike_whether_or_not_it_has_a_patient(string trap)
     {
-        var old = new InputPlan("age") { Kind = ColumnKind.Number, Centre = 0, Scale = 1, Missing = MissingRule.Drop };
-        var stage = new InputPlan("stage") { Kind = ColumnKind.Category, Values = ["1", "9"], Missing = MissingRule.Drop };
+        var old = PlainInput.Number("age", 0, 1);
+        var stage = PlainInput.Category("stage", "1", "9");
         var form = trap == "an unlisted value"
-            ? new ShortForm([old, stage], new TargetPlan { Column = "y", Kind = OutcomeKind.Binary })
-            : new ShortForm([old], new TargetPlan { Event = "stage", Kind = OutcomeKind.Binary });
+            ? PlainForm.Create([old, stage], new TargetPlan { Column = "y", Kind = OutcomeKind.Binary })
+            : PlainForm.Create([old], new TargetPlan { Event = "stage", Kind = OutcomeKind.Binary });
         var job = PrivatePlans.Of(2).Bind();
         job = job with { Model = job.Model.With(form) };
         async Task<Fault?> AnswerWith(double age)
@@ -264,8 +265,8 @@ public sealed class QueryRulesTests
     [TestCase(97, 0)]
     public void No_centre_and_no_scale_of_a_job_let_a_patient_cause_a_refusal(double centre, double scale)
     {
-        var form = new ShortForm(
-            [new InputPlan("x") { Kind = ColumnKind.Number, Centre = centre, Scale = scale }],
+        var form = PlainForm.Create(
+            [PlainInput.Number("x", centre, scale)],
             new TargetPlan { Column = "y", Kind = OutcomeKind.Real, Centre = centre, Scale = 1e-300 });
         var records = new Records(new Table([new Column("x", [0, 97]), new Column("y", [0, 1e15])], 2), [0, 1], [0, 1]);
 
@@ -277,8 +278,8 @@ public sealed class QueryRulesTests
     [Test]
     public void With_noise_a_number_is_the_same_category_whether_or_not_another_patient_has_a_word()
     {
-        var form = new ShortForm(
-            [new InputPlan("x") { Kind = ColumnKind.Category, Values = ["1.0", "2.0"], Missing = MissingRule.Drop }],
+        var form = PlainForm.Create(
+            [PlainInput.Category("x", "1.0", "2.0")],
             new TargetPlan { Column = "y", Kind = OutcomeKind.Binary });
         var declared = new DeclaredColumn("x", ColumnType.Category) { Values = ["1.0", "2.0"], Missing = ["unknown"] };
         Table Check(Column x) => new DictionaryCheck(new([x, new Column("y", [0, 1, 0])], 3), new("", "")).Apply(new(declared));

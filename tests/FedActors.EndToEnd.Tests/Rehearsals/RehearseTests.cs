@@ -56,7 +56,7 @@ public sealed class RehearseTests
     public void A_table_with_gaps_categories_and_repeated_rows_gives_the_simulated_model()
     {
         using var job = new MadeUpJob("""
-            model.kind = mlp, training.batch-size = 8, inputs { sex {}, "*" { centre = 40, scale = 20 } }
+            model.kind = mlp, training.batch-size = 8, inputs { sex {}, "*" {} }
             data.query = "SELECT hospital, sex, age, sick FROM 'patients.csv'"
             """);
 

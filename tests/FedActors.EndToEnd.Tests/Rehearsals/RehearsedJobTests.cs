@@ -19,14 +19,10 @@ namespace FedActors.EndToEnd.Tests.Rehearsals;
 public sealed class RehearsedJobTests
 {
     [Test]
-    public void The_hub_gets_every_input_with_its_settings_in_the_order_of_the_table()
+    public void The_hub_gets_every_input_in_the_order_of_the_table()
     {
-        using var job = new MadeUpJob("""inputs { age { missing = drop }, crp { transform = log }, "*" { missing = drop } }""");
-
-        var inputs = ReadAtHub(job.Options).Model.Form.Inputs;
-
-        Assert.That(inputs.Select(input => $"{input.Column} {input.Transform} {input.Missing}"),
-            Is.EqualTo(["sex None Drop", "crp Log Mean", "age None Drop", "days None Drop"]));
+        using var job = new MadeUpJob("""inputs = [age, crp, "*"]""");
+        Assert.That(ReadAtHub(job.Options).Model.Design.Inputs, Is.EqualTo(["sex", "crp", "age", "days"]));
     }
 
     [Test]

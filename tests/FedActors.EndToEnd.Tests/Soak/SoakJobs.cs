@@ -22,7 +22,7 @@ internal sealed class SoakJobs(ProcessFederation federation)
 
     private const string Noisy = "noisy";
 
-    private const string Model = "target = y, inputs.x { centre = 5, scale = 3 }";
+    private const string Model = "target = y, inputs = [x]";
 
     private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(10);
 

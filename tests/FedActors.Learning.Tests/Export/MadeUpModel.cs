@@ -2,8 +2,11 @@ using FedActors.Core.VectorCodes;
 using FedActors.Learning.Export;
 using FedActors.Learning.Models;
 using FedActors.Protocol.Numerics;
+using FedActors.Protocol.Studies;
+using FedActors.Statistics.Evaluation;
 using FedActors.Tables.Inputs;
 using FedActors.Tables.Patients;
+using FedActors.TestKit.Tables;
 
 namespace FedActors.Learning.Tests.Export;
 
@@ -13,18 +16,14 @@ internal static class MadeUpModel
     public static readonly string[] Names =
         ["logistic", "linear", "softmax", "cox", "cox without a baseline", "mlp binary", "mlp class relu", "mlp real"];
 
-    private static readonly InputPlan[] Inputs =
+    private static readonly PlainInput[] Inputs =
     [
-        new("Alter (Jahre)") { Kind = ColumnKind.Number, Centre = 61.5, Scale = 12.25, Fill = 61.5 },
-        new("crp")
-        {
-            Kind = ColumnKind.Number, Transform = Transform.Log, MissingCodes = ["500"], Centre = 1.5, Scale = 0.7,
-            Fill = 1.4, MarksMissing = true,
-        },
-        new("sex") { Kind = ColumnKind.Category, Values = ["F", "M"] },
-        new("ward") { Kind = ColumnKind.Category, Values = ["A", "B", "C"], MarksMissing = true },
-        new("grade") { Kind = ColumnKind.Category, Values = ["1", "2", "3"], MarksMissing = true },
-        new("site") { Kind = ColumnKind.Category, Values = ["left", "right"] },
+        PlainInput.Number("Alter (Jahre)", 61.5, 12.25, fill: 61.5),
+        new(new DeclaredColumn("crp", ColumnType.Number) { Missing = ["500"] }, 150, 170, Fill: 140) { IsMarked = true },
+        PlainInput.Category("sex", "F", "M"),
+        PlainInput.Category("ward", "A", "B", "C") with { IsMarked = true },
+        PlainInput.Category("grade", "1", "2", "3") with { IsMarked = true },
+        PlainInput.Category("site", "left", "right"),
     ];
 
     public static TrainedModel Of(string name)
@@ -51,11 +50,11 @@ internal static class MadeUpModel
         {
             Hidden = kind == ModelKind.Mlp ? [5, 3] : [],
             Activation = name.Contains("relu") ? Activation.Relu : Activation.Tanh,
-        }.With(new ShortForm([.. Inputs], target));
+            Baseline = name == "cox" ? new BaselineHazard([10, 365, 700], [0.01, 0.2, 0.5], Centre: 0.3) : null,
+        }.With(PlainForm.Create([.. Inputs], target));
         var weights = GlobalModel.Of(MadeUpPatients.Normals(new SplitMix64(5), plan.Layout.Length));
         return new TrainedModel("made-up", plan, weights, $"{ModelHash.Of(plan, weights.As(plan.Layout).ParametersHash)}")
         {
-            Baseline = name == "cox" ? new Baseline([10, 365, 700], [0.01, 0.2, 0.5], 400) : null,
             Threshold = outcome == OutcomeKind.Binary ? 0.35 : null,
         };
     }

@@ -49,7 +49,7 @@ public sealed class SafetensorsTests
     [Test]
     public void The_order_in_the_file_does_not_matter()
     {
-        var model = ModelLayout.Linear([2], "bias", 1, OutcomeKind.Binary);
+        var model = ModelLayout.Linear(OutcomeKind.Binary, features: 2, classes: 2);
         var turned = new ModelLayout([model.Tensors[1] with { Offset = 0 }, model.Tensors[0] with { Offset = 1 }],
             OutcomeKind.Binary, 1);
         var (numbers, read) = (Enumerable.Range(0, 24).Select(i => (byte)i).ToArray(), new byte[24]);

@@ -3,8 +3,10 @@ using FedActors.Core.VectorCodes;
 using FedActors.Learning.Export;
 using FedActors.Learning.Models;
 using FedActors.Protocol.Faults;
+using FedActors.Statistics.Evaluation;
 using FedActors.Tables.Inputs;
 using FedActors.Tables.Patients;
+using FedActors.TestKit.Tables;
 
 namespace FedActors.Learning.Tests.Export;
 
@@ -30,10 +32,20 @@ public class TrainedModelTests
     }
 
     [Test]
+    public void A_model_with_a_changed_baseline_is_refused()
+    {
+        var json = JsonNode.Parse(MadeUpModel.Of("cox").ToJson())!;
+        json["baseline"]!["times"]![0] = 11;
+        File.WriteAllText(Path.Combine(_folder, "model.json"), json.ToJsonString());
+
+        Assert.That(() => TrainedModel.Read(_folder), Throws.TypeOf<FaultException>().With.Message.Contain("changed"));
+    }
+
+    [Test]
     public void A_model_with_a_changed_scale_is_refused()
     {
         var json = JsonNode.Parse(MadeUpModel.Of(MadeUpModel.Names.First()).ToJson())!;
-        json["columns"]![0]!["scale"] = -1;
+        json["design"]!["features"]![0]!["scale"] = -1;
         File.WriteAllText(Path.Combine(_folder, "model.json"), json.ToJsonString());
 
         Assert.That(() => TrainedModel.Read(_folder), Throws.TypeOf<FaultException>().With.Message.Contain("changed"));
@@ -59,10 +71,10 @@ public class TrainedModelTests
         var formulas = Enum.GetValues<ModelKind>().Select(kind =>
         {
             var outcome = ModelTraits.Of(kind).Outcomes[0];
-            var form = new ShortForm(
-                [new InputPlan("age") { Kind = ColumnKind.Number, Centre = 60, Scale = 10 }],
+            var design = PlainForm.Create(
+                [PlainInput.Number("age", 60, 10)],
                 new TargetPlan { Column = "stage", Kind = outcome, Classes = outcome == OutcomeKind.Class ? ["early", "late"] : [] });
-            var plan = new ModelPlan(kind, []).With(form);
+            var plan = new ModelPlan(kind, []).With(design);
             var model = new TrainedModel("small", plan, GlobalModel.Of(plan.Layout.Start(1).AsSpan()), "");
             return (string?)JsonNode.Parse(model.ToJson())!["formula"];
         });
@@ -80,26 +92,24 @@ public class TrainedModelTests
     }
 
     [Test]
-    public void A_survival_model_predicts_the_risk_up_to_the_baselines_horizon()
+    public void A_survival_model_predicts_the_risk_until_each_time_of_its_baseline()
     {
         var target = new TargetPlan { Time = "days", Event = "died", Kind = OutcomeKind.Survival };
-        var plan = new ModelPlan(ModelKind.Cox, []).With((Logistic.Form with { Target = target }));
-        var model = new TrainedModel("job", plan, GlobalModel.Of([0.5]), "")
-        {
-            Baseline = new Baseline([10, 100], [0.1, 0.3], 55),
-        };
+        var plan = new ModelPlan(ModelKind.Cox, []).With((Logistic.Design with { Target = target }));
+        var baseline = new BaselineHazard([10, 100], [0.1, 0.3], Centre: 1);
+        var model = new TrainedModel("job", plan with { Baseline = baseline }, GlobalModel.Of([0.5]), "");
         Assert.That(model.Predict(new Table([new Column("age", [80])], 1)),
-            Is.EqualTo(new[] { 1 - Math.Exp(-0.2 * Math.Exp(1)) }).Within(1e-15));
+            Is.EqualTo(new[] { 1 - Math.Exp(-0.1), 1 - Math.Exp(-0.3) }).Within(1e-15));
     }
 
     [Test]
     public void Words_that_the_training_wrote_in_another_way_are_known()
     {
-        var form = new ShortForm([
-            new InputPlan("dose") { Kind = ColumnKind.Category, Values = ["0.5", "1.0", "2.0"] },
-            new InputPlan("sex") { Kind = ColumnKind.Category, Values = ["F", "M", "m"] },
-            new InputPlan("ward") { Kind = ColumnKind.Category, Values = ["icu", "surgery"] }], new TargetPlan { Column = "died" });
-        var plan = new ModelPlan(ModelKind.LogisticRegression, []).With(form);
+        var design = PlainForm.Create([
+            PlainInput.Category("dose", "0.5", "1.0", "2.0"),
+            PlainInput.Category("sex", "F", "M", "m"),
+            PlainInput.Category("ward", "icu", "surgery")], new TargetPlan { Column = "died" });
+        var plan = new ModelPlan(ModelKind.LogisticRegression, []).With(design);
         var model = new TrainedModel("job", plan, GlobalModel.None, "");
         var table = model.Known(new Table([
             MadeUpColumns.Words("dose", "1", "2.0"), MadeUpColumns.Words("sex", "m", "f"), MadeUpColumns.Words("ward", "ICU", "other")], 2));
@@ -118,8 +128,8 @@ public class TrainedModelTests
     [TestCase("{}")]
     [TestCase("[1]")]
     [TestCase("""{ "schema": "fedactors.model/1" }""")]
-    [TestCase("""{ "schema": "fedactors.model/2" }""")]
-    [TestCase("""{ "schema": "fedactors.model/2", "kind": "cox", "columns": [], "target": {}, "tensors": [], "job": 1 }""")]
+    [TestCase("""{ "schema": "fedactors.model/3" }""")]
+    [TestCase("""{ "schema": "fedactors.model/3", "kind": "cox", "columns": [], "target": {}, "tensors": [], "job": 1 }""")]
     public void A_file_that_is_no_model_is_refused(string? text)
     {
         if (text is not null)
@@ -128,7 +138,7 @@ public class TrainedModelTests
         Assert.That(fault.Number, Is.EqualTo(JobFaults.NoModelToStartFrom));
     }
 
-    private static ModelPlan Logistic => new ModelPlan(ModelKind.LogisticRegression, []).With(new ShortForm(
-        [new InputPlan("age") { Kind = ColumnKind.Number, Centre = 60, Scale = 10, Fill = 65 }],
+    private static ModelPlan Logistic => new ModelPlan(ModelKind.LogisticRegression, []).With(PlainForm.Create(
+        [PlainInput.Number("age", 60, 10, fill: 65)],
         new TargetPlan { Column = "ill", Kind = OutcomeKind.Binary }));
 }

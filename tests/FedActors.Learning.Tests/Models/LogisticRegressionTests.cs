@@ -1,5 +1,6 @@
 using FedActors.Learning.Models;
 using FedActors.Protocol.Numerics;
+using FedActors.Tables.Inputs;
 using FedActors.Tables.Patients;
 
 namespace FedActors.Learning.Tests.Models;
@@ -19,7 +20,7 @@ public class LogisticRegressionTests
         var chosen = all ? [.. Enumerable.Range(0, rows)]
             : Enumerable.Range(0, rows + 3).Select(_ => (int)(source.NextUniform() * rows)).ToArray();
         var batch = all ? PatientBatch.All(patients) : PatientBatch.Of(patients, chosen);
-        var model = new LogisticRegression(features);
+        var model = new LinearModel(OutcomeKind.Binary, features);
         var parameters = MadeUpPatients.Normals(source, features + 1);
         var (loss, gradient) = Plain(parameters, patients, chosen);
 
@@ -40,7 +41,7 @@ public class LogisticRegressionTests
         [ValueSource(nameof(Widths))] int features)
     {
         var patients = MadeUpPatients.Of(70, features);
-        var model = new LogisticRegression(features);
+        var model = new LinearModel(OutcomeKind.Binary, features);
         var parameters = MadeUpPatients.Normals(new SplitMix64(4), features + 1);
         var probabilities = new double[70];
         model.Predict(parameters, patients, probabilities);
@@ -58,21 +59,21 @@ public class LogisticRegressionTests
     public void The_loss_of_an_extremely_wrong_score_equals_the_score()
     {
         var patients = new PatientTable(["x"], [1, 1], [0, 1]);
-        var loss = new LogisticRegression(1).Loss([1000, 0], PatientBatch.All(patients));
+        var loss = new LinearModel(OutcomeKind.Binary, 1).Loss([1000, 0], PatientBatch.All(patients));
         Assert.That(loss, Is.EqualTo(500));
     }
 
     [Test]
     public void Arguments_of_the_wrong_size_are_refused()
     {
-        var (model, patients) = (new LogisticRegression(3), MadeUpPatients.Of(5, 3));
-        Assert.That(() => new LogisticRegression(0), Throws.InstanceOf<ArgumentException>());
+        var (model, patients) = (new LinearModel(OutcomeKind.Binary, 3), MadeUpPatients.Of(5, 3));
+        Assert.That(() => new LinearModel(OutcomeKind.Binary, 0), Throws.InstanceOf<ArgumentException>());
         Assert.That(() => model.Loss(new double[3], PatientBatch.All(patients)), Throws.ArgumentException);
         Assert.That(() => model.Loss(new double[4], PatientBatch.All(MadeUpPatients.Of(5, 2))),
             Throws.ArgumentException);
         Assert.That(() => model.Loss(new double[4], PatientBatch.Of(patients, [])), Throws.ArgumentException);
         Assert.That(() => model.Loss(new double[4], PatientBatch.Of(patients, [5])),
-            Throws.InstanceOf<IndexOutOfRangeException>());
+            Throws.InstanceOf<ArgumentException>());
         Assert.That(() => model.LossAndGradient(new double[4], PatientBatch.All(patients), new double[3]),
             Throws.ArgumentException);
         Assert.That(() => model.Predict(new double[4], patients, new double[4]), Throws.ArgumentException);
@@ -81,7 +82,7 @@ public class LogisticRegressionTests
     [Test]
     public void Tensors_cover_all_parameters_and_the_bias_is_not_regularized()
     {
-        var views = new LogisticRegression(5).Layout.Tensors;
+        var views = new LinearModel(OutcomeKind.Binary, 5).Layout.Tensors;
         Assert.That(views.Select(view => (view.Name, view.Offset, view.Length, view.IsRegularized)),
             Is.EqualTo(new[] { ("weights", 0, 5, true), ("bias", 5, 1, false) }));
     }

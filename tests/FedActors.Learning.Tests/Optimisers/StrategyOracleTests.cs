@@ -21,7 +21,7 @@ public class StrategyOracleTests
     private const double LocalRate = 0.3;
     private const double L2 = 2;
 
-    private static readonly LogisticRegression Model = new(Features);
+    private static readonly LinearModel Model = new(OutcomeKind.Binary, Features);
     private static readonly PatientTable[] Hospitals =
         [MadeUpPatients.Of(31, Features, 1), MadeUpPatients.Of(12, Features, 2), MadeUpPatients.Of(57, Features, 3)];
 

@@ -3,6 +3,7 @@ using FedActors.Learning.Models;
 using FedActors.Learning.Trainers;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Numerics;
+using FedActors.Tables.Inputs;
 using FedActors.Tables.Patients;
 using FedActors.TestKit.Tables;
 
@@ -12,7 +13,7 @@ public class LocalTrainingTests
 {
     private const int Features = 5;
 
-    private static readonly LogisticRegression Model = new(Features);
+    private static readonly LinearModel Model = new(OutcomeKind.Binary, Features);
     private static readonly PatientTable Patients = MadeUpPatients.Of(23, Features);
 
     [Test]
@@ -43,7 +44,7 @@ public class LocalTrainingTests
         // Age and weight at a children's hospital, scaled with the statistics of adults.
         var values = MadeUpPatients.Normals(new SplitMix64(7), 40).Select(value => value / 4 - 4).ToArray();
         var children = new PatientTable(["age", "weight"], values, Outcomes.Real([.. values.Chunk(2).Select(row => row[0])]));
-        var (update, model) = (new double[3], new LinearRegression(2));
+        var (update, model) = (new double[3], new LinearModel(OutcomeKind.Real, 2));
 
         var outcome =
             LocalTraining.Run(SameSteps.Take(1, localSteps: 5, learningRate: 0.5, batch, l2: 1).AsLocal(algorithm),
@@ -101,7 +102,7 @@ public class LocalTrainingTests
         var first = new double[Features + 1];
         var second = new double[Features + 1];
         LocalTraining.Run(plan, 100, Model, new double[Features + 1], Patients, 3, first, scratch);
-        LocalTraining.Run(plan, 100, new LogisticRegression(9), new double[10], MadeUpPatients.Of(50, 9), 4,
+        LocalTraining.Run(plan, 100, new LinearModel(OutcomeKind.Binary, 9), new double[10], MadeUpPatients.Of(50, 9), 4,
             new double[10], scratch);
         LocalTraining.Run(plan, 100, Model, new double[Features + 1], Patients, 3, second, scratch);
         Assert.That(second, Is.EqualTo(first));
@@ -129,7 +130,7 @@ public class LocalTrainingTests
     {
         // Each step makes the weights some 1e30 times larger.
         var plan = SameSteps.Take(1, localSteps: 37, learningRate: 1e30, batch, l2: 1).AsLocal(algorithm);
-        var (update, model) = (new double[Features + 1], new LinearRegression(Features));
+        var (update, model) = (new double[Features + 1], new LinearModel(OutcomeKind.Real, Features));
 
         var ended = LocalTraining.RunToLastFinite(
             plan, 100, model, new double[Features + 1], Numbers, 3, update, new TrainingScratch());

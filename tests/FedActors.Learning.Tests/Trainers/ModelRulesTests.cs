@@ -35,16 +35,15 @@ public class ModelRulesTests
     [Test]
     public void Weights_fit_only_a_model_whose_inputs_have_the_same_meaning()
     {
-        var job = Plans.Small(features: 1);
-        var scaled = job with { Train = job.Train with { Inputs = [job.Train.Inputs[0] with { Scale = 12 }] } };
-
+        var design = Job.Model.Design;
+        var scaled = Job.With(design with { Features = [design.Features[0] with { Scale = 12 }] });
         var earlier =
             new JobResult("earlier", "train", []) { Model = ModelJson.Describe(Job.Model), WeightsSha256 = "any" };
 
-        Assert.That(job.Bind().Inherit(earlier), Is.Not.Null);
-        Assert.That(scaled.Bind().Inherit(earlier), Is.Null);
-        Assert.That(scaled.Bind().Identify(default), Is.Not.EqualTo(Job.Identify(default)));
-        Assert.That(scaled.Bind().Hash, Is.Not.EqualTo(Job.Hash));
+        Assert.That(Job.Inherit(earlier), Is.Not.Null);
+        Assert.That(scaled.Inherit(earlier), Does.Contain("design"), "It takes the earlier scale.");
+        Assert.That(Plans.Small(features: 2).Bind().Inherit(earlier), Is.Null);
+        Assert.That(scaled.Identify(default), Is.Not.EqualTo(Job.Identify(default)));
     }
 
     private static TrainingJob PlanJob(ModelKind kind, OutcomeKind outcome)
@@ -58,6 +57,6 @@ public class ModelRulesTests
             _ => new TargetPlan { Column = "y" },
         };
         var model = new ModelPlan(kind, []) { Trainer = "chest", Tensors = ["weight 1"] };
-        return Job with { Model = model.With(Job.Model.Form with { Target = target with { Kind = outcome } }) };
+        return Job with { Model = model.With(Job.Model.Design with { Target = target with { Kind = outcome } }) };
     }
 }

@@ -156,7 +156,7 @@ public sealed class ExactFitTests
     [TestCase(0.1, false)]
     public async Task One_sum_tells_whether_local_steps_have_reached_the_best_fit(double offset, bool isReached)
     {
-        var weights = OneTableFit.Minimise(new LogisticRegression(3), PatientTable.Concat(Sick), l2: 0);
+        var weights = OneTableFit.Minimise(new LinearModel(OutcomeKind.Binary, 3), PatientTable.Concat(Sick), l2: 0);
         weights[2] += offset;
         var job = PlanJob(Sick, SameSteps.Take(1, 1, 1, null, l2: 0));
 
@@ -243,7 +243,7 @@ public sealed class ExactFitTests
         };
         model = model.WithPlainForm();
         if (!hospitals[0].Outcomes.Entries.IsEmpty)
-            model = model.With(model.Form with { Target = model.Form.Target with { Start = "entry" } });
+            model = model.With(model.Design with { Target = model.Design.Target with { Start = "entry" } });
         return Plans.Small(patients: 0).Bind() with { Model = model, Training = training };
     }
 

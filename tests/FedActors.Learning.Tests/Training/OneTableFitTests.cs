@@ -13,7 +13,7 @@ public class OneTableFitTests
     public void The_gradient_of_the_whole_objective_is_zero_where_the_fit_ends(
         [Values(0.0, 0.01, 1.0, 100.0)] double l2)
     {
-        var (model, patients) = (new LogisticRegression(4), MadeUpPatients.Of(120, 4));
+        var (model, patients) = (new LinearModel(OutcomeKind.Binary, 4), MadeUpPatients.Of(120, 4));
         var parameters = OneTableFit.Minimise(model, patients, l2);
         var gradient = new double[5];
         model.LossAndGradient(parameters, PatientBatch.All(patients), gradient);
@@ -25,7 +25,7 @@ public class OneTableFitTests
     [Test]
     public void Small_tables_are_called_separated_exactly_if_their_weights_have_no_limit()
     {
-        var weights = new RegressionWeights(new LogisticRegression(3).Layout, new TargetPlan());
+        var weights = new RegressionWeights(new LinearModel(OutcomeKind.Binary, 3).Layout, new TargetPlan());
         var wrong = new List<string>();
         for (var seed = 1UL; seed <= 300; seed++)
         {
@@ -55,7 +55,7 @@ public class OneTableFitTests
     {
         // Undamped, about one in six of these overshoots into a singular system.
         const int Rows = 20, Features = 10;
-        var model = new LogisticRegression(Features);
+        var model = new LinearModel(OutcomeKind.Binary, Features);
         for (var seed = 1UL; seed <= 200; seed++)
         {
             var source = new SplitMix64(seed);

@@ -5,6 +5,7 @@ using FedActors.Learning.Models;
 using FedActors.Learning.Trainers;
 using FedActors.Protocol.Numerics;
 using FedActors.Statistics.Evaluation;
+using FedActors.Tables.Inputs;
 using FedActors.Tables.Patients;
 
 namespace FedActors.Learning.Tests.Training;
@@ -30,7 +31,7 @@ public sealed class PrivacyAttackTests
     [Test]
     public void Without_privacy_a_patient_can_be_reconstructed_from_an_update()
     {
-        var model = new LogisticRegression(Features);
+        var model = new LinearModel(OutcomeKind.Binary, Features);
         var training = PrivatePlans.Of(Features, l2: 0, learningRate: 1, steps: 1).Bind().Training;
         for (var trial = 0UL; trial < 40; trial++)
         {
@@ -72,7 +73,7 @@ public sealed class PrivacyAttackTests
     {
         const int Patients = 500, Wide = 300, Sets = 6;
         const double Loose = 1;
-        var model = new LogisticRegression(Wide);
+        var model = new LinearModel(OutcomeKind.Binary, Wide);
         var noise = Calibration.Noise(RdpAccountant.Integer, Loose, Delta, rate: 1, steps: 30).NoiseMultiplier;
         var plan = PrivatePlans.Of(Wide, noise: noise, l2: 0, learningRate: 4, steps: 30, patients: Patients).Bind();
         var grid = new NoisyGrid(
@@ -101,7 +102,7 @@ public sealed class PrivacyAttackTests
     private static double Picked(double noise)
     {
         const int Known = 49;
-        var (model, scratch) = (new LogisticRegression(Features), new TrainingScratch());
+        var (model, scratch) = (new LinearModel(OutcomeKind.Binary, Features), new TrainingScratch());
         var plan = PrivatePlans.Of(Features, noise: noise, l2: 0, learningRate: 1, steps: 1).Bind();
         var grid = new NoisyGrid(
             Features + 1, plan.Privacy.Clip, noise, 1, NoisyGrid.BitsFor(noise), plan.SecureAggregation.WeightCap);
@@ -136,7 +137,7 @@ public sealed class PrivacyAttackTests
     }
 
     private static double Advantage(
-        LogisticRegression model, double[] parameters, PatientTable members, PatientTable strangers)
+        LinearModel model, double[] parameters, PatientTable members, PatientTable strangers)
     {
         double[] Losses(PatientTable patients) =>
             [.. Enumerable.Range(0, patients.Rows)

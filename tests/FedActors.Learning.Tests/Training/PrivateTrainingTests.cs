@@ -22,7 +22,7 @@ public sealed class PrivateTrainingTests
         {
             var clip = Math.Pow(10, logClip);
             var plan = PrivatePlans.Of(features, clip: clip, noise: 50, weightCap: 64).Bind();
-            var (model, grid) = (new LogisticRegression(features), new NoisyGrid(features + 1, clip, 50, 1, bits, 64));
+            var (model, grid) = (new LinearModel(OutcomeKind.Binary, features), new NoisyGrid(features + 1, clip, 50, 1, bits, 64));
             var patients = Joined(units, features, seed);
             var parameters = MadeUpPatients.Normals(new SplitMix64(seed + 1), features + 1);
             var with = Released(plan, grid, model, parameters, patients);
@@ -34,7 +34,7 @@ public sealed class PrivateTrainingTests
     public void An_empty_hospital_releases_noise_and_nothing_else()
     {
         var plan = PrivatePlans.Of(3, weightCap: 64).Bind();
-        var (model, grid) = (new LogisticRegression(3), Grid(plan, 3));
+        var (model, grid) = (new LinearModel(OutcomeKind.Binary, 3), Grid(plan, 3));
         var noise = new long[4];
         grid.Release(new ClippedSum(new double[4], 0), 1, new SeededSource(Seed), noise);
         Assert.That(Released(plan, grid, model, new double[4], new PatientTable(["a", "b", "c"], [], [])),
@@ -45,7 +45,7 @@ public sealed class PrivateTrainingTests
     public void An_empty_sample_releases_only_noise()
     {
         var plan = PrivatePlans.Of(3, rate: 1e-12, weightCap: 64).Bind();
-        var (model, grid, source) = (new LogisticRegression(3), Grid(plan, 3), new SeededSource(Seed));
+        var (model, grid, source) = (new LinearModel(OutcomeKind.Binary, 3), Grid(plan, 3), new SeededSource(Seed));
         var (noise, released) = (new long[4], new long[4]);
         // Sampling comes before the noise, so consume the same number of random words from an identical source.
         using var twin = grid.Open(new SeededSource(Seed));
@@ -63,7 +63,7 @@ public sealed class PrivateTrainingTests
     public void A_diverged_model_still_releases_a_bounded_sum(double weight)
     {
         var plan = PrivatePlans.Of(3, weightCap: 64).Bind();
-        var (model, grid) = (new LogisticRegression(3), Grid(plan, 3));
+        var (model, grid) = (new LinearModel(OutcomeKind.Binary, 3), Grid(plan, 3));
         var noise = new long[4];
         grid.Release(new ClippedSum(new double[4], 0), 1, new SeededSource(Seed), noise);
         var sum = Released(plan, grid, model, [weight, weight, -weight, weight], MadeUpPatients.Of(20, 3))
@@ -76,7 +76,7 @@ public sealed class PrivateTrainingTests
     {
         const double Rate = 0.4;
         var plan = PrivatePlans.Of(4, rate: Rate, steps: 1, l2: 0, learningRate: 0.25).Bind();
-        var (model, grid, patients) = (new LogisticRegression(4), Grid(plan, 4), MadeUpPatients.Of(30, 4));
+        var (model, grid, patients) = (new LinearModel(OutcomeKind.Binary, 4), Grid(plan, 4), MadeUpPatients.Of(30, 4));
         var parameters = MadeUpPatients.Normals(new SplitMix64(2), 5);
         var (released, values) = (new long[5], new double[5]);
         Releases.Release(plan, grid, model, parameters, patients, new SeededSource(Seed), released);
@@ -98,7 +98,7 @@ public sealed class PrivateTrainingTests
     public void One_patient_moves_the_weighted_sum_by_at_most_the_clip_at_any_hospital_weight(int weight)
     {
         var plan = PrivatePlans.Of(4, steps: 1, l2: 0, learningRate: 1, clip: 0.7).Bind();
-        var (model, grid, patients) = (new LogisticRegression(4), Grid(plan, 4), MadeUpPatients.Of(30, 4));
+        var (model, grid, patients) = (new LinearModel(OutcomeKind.Binary, 4), Grid(plan, 4), MadeUpPatients.Of(30, 4));
         var furthest = Enumerable.Range(0, 30).Max(patient =>
             Math.Sqrt(Weighted(patients).Zip(Weighted(Without(patients, patient)), (a, b) => (a - b) * (a - b)).Sum()));
         Assert.That(furthest, Is.EqualTo(plan.Privacy.Clip).Within(1e-5), "whole patients are clipped here");
@@ -121,7 +121,7 @@ public sealed class PrivateTrainingTests
             {
                 Training = ((FedAvg)plan.Steps).As(Algorithm.FedProx, new FurtherKeys(ProximalMu: pull)),
             };
-        var (model, grid, patients) = (new LogisticRegression(4), Grid(plan, 4), MadeUpPatients.Of(30, 4));
+        var (model, grid, patients) = (new LinearModel(OutcomeKind.Binary, 4), Grid(plan, 4), MadeUpPatients.Of(30, 4));
         var parameters = MadeUpPatients.Normals(new SplitMix64(2), 5);
         var (local, released, values) = (parameters.ToArray(), new long[5], new double[5]);
         using var noise = grid.Open(new SeededSource(Seed));
@@ -179,7 +179,7 @@ public sealed class PrivateTrainingTests
     public void The_same_round_computed_twice_with_the_systems_generator_is_never_the_same_release()
     {
         var plan = PrivatePlans.Of(4, rate: 0.5).Bind();
-        var (model, grid, patients) = (new LogisticRegression(4), Grid(plan, 4), MadeUpPatients.Of(30, 4));
+        var (model, grid, patients) = (new LinearModel(OutcomeKind.Binary, 4), Grid(plan, 4), MadeUpPatients.Of(30, 4));
         var first = Update();
         Assert.That(Update(), Is.Not.EqualTo(first));
 
@@ -197,7 +197,7 @@ public sealed class PrivateTrainingTests
         var plan = PrivatePlans.Of(2, steps: 40, learningRate: 1e6, l2: 1e12, patients: 1).Bind();
         double[] update = [1, 1, 1];
         Releases.Local(
-            plan, Grid(plan, 2), new LogisticRegression(2), new double[3], MadeUpPatients.Of(10, 2), 10,
+            plan, Grid(plan, 2), new LinearModel(OutcomeKind.Binary, 2), new double[3], MadeUpPatients.Of(10, 2), 10,
             new SeededSource(Seed), update);
         Assert.That(update, Is.All.Zero);
     }
@@ -207,7 +207,7 @@ public sealed class PrivateTrainingTests
             plan.SecureAggregation.WeightCap);
 
     private static long[] Released(
-        TrainingJob plan, NoisyGrid grid, LogisticRegression model, double[] parameters, PatientTable patients)
+        TrainingJob plan, NoisyGrid grid, LinearModel model, double[] parameters, PatientTable patients)
     {
         var released = new long[model.Layout.Length];
         Releases.Release(plan, grid, model, parameters, patients, new SeededSource(Seed), released);

@@ -45,7 +45,7 @@ public sealed class TrainingCheckTests
         var fault = Of(Rounds(RanAway[name], shortened: 1))!;
 
         Assert.That(fault.Number, Is.EqualTo(TrainingFaults.TrainingRanAway));
-        Assert.That(fault.Fix, Does.Match("scale.*999999.*learning-rate").And.Not.Contain("range"));
+        Assert.That(fault.Fix, Does.Match("999999.*learning-rate").And.Not.Contain("range"));
     }
 
     [TestCaseSource(nameof(NamesOfHealthy))]
@@ -74,7 +74,7 @@ public sealed class TrainingCheckTests
         Assert.That(fault.Number, Is.EqualTo(TrainingFaults.UpdatesShortened));
         Assert.That(fault.What, Does.EndWith("Beyond the range: 'bias'."));
         Assert.That(fault.Fix,
-            Does.Match("scale.*999999.*learning-rate.*Only if.*raise job.secure-aggregation.range"));
+            Does.Match("999999.*learning-rate.*Only if.*raise job.secure-aggregation.range"));
         Assert.That(Of([.. Rounds(falling[..3], shortened: 1), .. Rounds(falling[3..])]), Is.Null,
             "Shortening in the first rounds alone gives no warning.");
     }

@@ -1,11 +1,8 @@
-using System.Text.Json;
-using System.Text.Json.Nodes;
 using FedActors.Client.JobFiles;
 using FedActors.Core.Steps;
 using FedActors.Data;
 using FedActors.Hospital.Records;
 using FedActors.Hospital.Setup;
-using FedActors.Learning;
 using FedActors.Learning.Trainers;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
@@ -111,18 +108,6 @@ public sealed class DatasetTests : IDisposable
     [TestCase("inputs = [sex], dictionary.age.step = 1, where = \"age == 83\"", "FA-2072")]
     public void A_job_must_declare_its_columns_as_the_hospital_does(string keys, string code) =>
         Assert.That(Refusal(Start(), keys), Does.StartWith(code));
-
-    [Test]
-    public void A_hand_written_job_cannot_narrow_a_range_behind_the_dictionary()
-    {
-        var job = Job("inputs = [age]").Job;
-        var own = JsonNode.Parse(job.Settings.Own.GetRawText())!;
-        own["inputs"]![0]!["minimum"] = 83;
-        var forged = job with { Settings = job.Settings with { Own = JsonSerializer.SerializeToElement(own) } };
-
-        Assert.That(() => AnalysisRun.Open(forged.Compile(), AnalysisCatalog.BuiltIn.Create),
-            Throws.TypeOf<FaultException>().With.Message.StartsWith("FA-1003"));
-    }
 
     [TestCase("inputs = [age]", "age died")]
     [TestCase(Program + ", patients = 100", "age sex died")]

@@ -54,9 +54,9 @@ public sealed class OperatorPaletteTests : IAsyncDisposable
             told.Add(reply);
 
         Assert.That(told.Select(reply => reply.Text), Has.Exactly(3).Contains("3 hospitals in, 0 out, step train"));
-        // One round counts the groups. Four follow the training: check, patients, and evaluate twice.
+        // Two rounds prepare the inputs. Four follow the training: check, patients, and evaluate twice.
         Assert.That(told[^1].Text, Does.StartWith("Job study.small: done"));
-        Assert.That((await One(hub, "rounds list")).Document.ReadJson()["rounds"]!.AsArray(), Has.Count.EqualTo(8));
+        Assert.That((await One(hub, "rounds list")).Document.ReadJson()["rounds"]!.AsArray(), Has.Count.EqualTo(9));
         var shown = (await One(hub, "job show", "small")).Document.ReadJson();
         Assert.That(shown["stage"]!.GetValue<string>(), Is.EqualTo("done"));
         Assert.That(shown["weightsSha256"]!.GetValue<string>(), Is.EqualTo(_federation.ResultOf("small")));
@@ -70,9 +70,9 @@ public sealed class OperatorPaletteTests : IAsyncDisposable
             Is.EqualTo("off"));
 
         var audit = (await One(hub, "audit verify")).Document.ReadJson();
-        Assert.That((audit["verified"]!.GetValue<bool>(), audit["rounds"]!.GetValue<int>()), Is.EqualTo((true, 8)));
+        Assert.That((audit["verified"]!.GetValue<bool>(), audit["rounds"]!.GetValue<int>()), Is.EqualTo((true, 9)));
         var link = audit["link"]!.GetValue<string>();
-        Assert.That((await One(hub, "audit verify", null, ("link", link))).Text, Does.Contain("up to round 8"));
+        Assert.That((await One(hub, "audit verify", null, ("link", link))).Text, Does.Contain("up to round 9"));
         Assert.That(await Refusal(() => One(hub, "audit verify", null, ("link", new string('0', 64)))),
             Is.EqualTo(HubFaults.JournalAltered));
 
@@ -81,7 +81,7 @@ public sealed class OperatorPaletteTests : IAsyncDisposable
             if (reply.Text.Contains("is committed", StringComparison.Ordinal))
                 break;
         Assert.That((await One(hub, "audit verify", null, ("link", link))).Text,
-            Does.Contain("Job study.later: all").And.Contain("job study.small is unchanged up to round 8"));
+            Does.Contain("Job study.later: all").And.Contain("job study.small is unchanged up to round 9"));
         Assert.That((await One(hub, "rounds list")).Text, Does.StartWith("This is job study.later."));
 
         Assert.That(Change("UPDATE journal SET message = CAST(replace(message, 'madrid', 'munich') AS BLOB) "
@@ -95,7 +95,7 @@ public sealed class OperatorPaletteTests : IAsyncDisposable
         await _federation.DisposeAsync();
         _federation = new SmallFederation([.. SmallFederation.Hospitals, "rome"]);
         var file = _federation.WriteJob(
-            keys: "inputs.x.scale = auto, training.rounds = 10, participation { deadline = 3s, attempts = 1000 }");
+            keys: "training.rounds = 10, participation { deadline = 3s, attempts = 1000 }");
         _federation.Brake.HoldAt(5);
         var hub = await StartHub("patience = 5s");
         foreach (var hospital in SmallFederation.Hospitals)
@@ -246,7 +246,7 @@ public sealed class OperatorPaletteTests : IAsyncDisposable
         }
 
         Assert.That((await One(hub, "hospitals show", "paris")).Document
-            .ReadJson()["included"]!.GetValue<int>(), Is.EqualTo(8));
+            .ReadJson()["included"]!.GetValue<int>(), Is.EqualTo(9));
         Assert.That((await One(hub, "hospitals resume", "paris")).Document
             .ReadJson()["new"]!.GetValue<bool>(), Is.False);
         Assert.That(await Refusal(() => One(hub, "hospitals suspend", "rome")),

@@ -16,7 +16,7 @@ public sealed class HospitalDiffersTests
     [
         Everything,
         $"target = died, inputs = [{Inputs}]",
-        "target = died, inputs { age {}, crp.transform = log }",
+        "formula = \"died ~ age + log(crp)\"",
         $"analysis = describe, by = died, inputs = [{Inputs}]",
         "analysis = regression, family = cox, formula = \"Surv(days, died) ~ age + crp\"",
         "analysis = survival, formula = \"Surv(days, died) ~ drug\", times = [30, 90], where = \"!is.na(crp)\"",
@@ -270,7 +270,7 @@ public sealed class HospitalDiffersTests
     }
 
     [TestCase($"{Logistic}, formula = \"died ~ age + log(crp)\"")]
-    [TestCase("target = died, inputs { age {}, crp.missing = drop }")]
+    [TestCase("formula = \"died ~ age + crp\"")]
     [TestCase("analysis = describe, by = died, inputs = [age], where = \"!is.na(crp)\"")]
     [TestCase("analysis = validate, target = died, prediction = \"plogis(age / 100 + crp / 100)\"")]
     public void A_job_ends_and_names_the_column_if_too_few_hospitals_are_left(string job)

@@ -223,7 +223,7 @@ internal sealed record Scenario(
         if (job.Settings.Analysis != TrainKind.Key)
             return AnalysisCatalog.BuiltIn.Create(job);
         // A later job can only start from a result that describes its model.
-        var description = new Publication(new Disclosure(0), (_, result) => result.WithModel(TrainKind.Bind(job)));
+        var description = new Publication(new Disclosure(0), (_, result) => result.WithModel(Plans.BindUnscaled(job)));
         return new Sequence(Plans.OnlyTraining(job), description);
     }
 

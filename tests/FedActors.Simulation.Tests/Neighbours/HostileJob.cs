@@ -144,9 +144,9 @@ internal sealed class HostileJob
         "training.rounds" or "training.local-steps" => ["1", "3"],
         "evaluation.metric" => ["log-loss", "rmse"],
         "model.hidden" => ["[]", "[17, 2]"],
+        "inputs" => ["[v, g, crea]"],
         "times" => ["[1]", "[2, 500, 2000]"],
         "formula" when Analysis == "survival" => [Quote(_draw.DrawCurves())],
-        "formula" when Analysis == "train" => [Quote("died ~ v + g + log(crea)")],
         "formula" => [Quote($"died ~ {_draw.DrawTerms()}")],
         "subgroups" or "evaluation.subgroups" => ["[g]", "[hospital, sex, g]"],
         "effects" or "by" => ["g"],
@@ -247,14 +247,14 @@ internal sealed class HostileJob
     {
         SetSometimes("model.kind", "mlp");
         var kind = Set("model.kind", "logistic-regression", "softmax", "linear-regression");
+        if (kind == "logistic-regression" && !_keys.Keys.Any(key => key.StartsWith("target", StringComparison.Ordinal) || key == "inputs"))
+            SetSometimes("formula", Quote($"died ~ {_draw.DrawTerms()}"));
         if (!_keys.ContainsKey("formula"))
             Set("target.column", ListTargets(kind));
         if (!_keys.ContainsKey("formula"))
         {
             AddInputs("v", "g", "crea");
             SetSometimes("inputs.hospital", "{}");
-            SetSometimes("inputs.crea.transform", "log");
-            SetSometimes("inputs.crea.missing", "drop");
         }
         SetSometimes("evaluation.held-out", "0.3");
         SetSometimes("evaluation.always-hold-out", "on");

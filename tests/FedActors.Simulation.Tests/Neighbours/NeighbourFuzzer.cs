@@ -70,7 +70,7 @@ internal sealed class NeighbourFuzzer(HonestProgram? program = null)
         if (own.Model.Description is { } description)
         {
             var model = ModelJson.Parse(description);
-            var outline = ModelJson.Describe(model.With(model.Form.WithoutNumbers()));
+            var outline = ModelJson.Describe(model.With(model.Design.Reopen()));
             own = own with { Model = own.Model with { Description = outline.ToJsonString() } };
         }
         var terms = job.Terms with { StartFrom = Earlier, Weights = null };

@@ -68,7 +68,7 @@ public sealed class AddedOutputTests
 
         Assert.That(ListFigures(added), Is.EqualTo(ListFigures(plain)));
         if (plain.Metrics is { } metrics)
-            Assert.That(added.Metrics!.Auroc, Is.EqualTo(metrics.Auroc).And.Positive);
+            Assert.That(added.Metrics!.Main, Is.EqualTo(metrics.Main).And.Positive);
     }
 
     [TestCase(Logistic)]

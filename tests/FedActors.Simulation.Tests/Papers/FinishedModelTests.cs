@@ -1,7 +1,13 @@
+using System.Text.Json.Nodes;
+using FedActors.Client.Results;
 using FedActors.Core.Results;
+using FedActors.Data.Drafting;
+using FedActors.Learning.Export;
 using FedActors.Protocol.Faults;
 using FedActors.Statistics.Evaluation;
+using FedActors.Statistics.Regression;
 using FedActors.Tables.Faults;
+using FedActors.Tables.Patients;
 
 namespace FedActors.Simulation.Tests.Papers;
 
@@ -52,15 +58,16 @@ public sealed class FinishedModelTests : IDisposable
         Assert.That(tested.Warnings.Single().Code, Is.EqualTo(AnalysisFaults.RowsLeftOut.Code()));
     }
 
-    [TestCase("model { kind = mlp, numbers = float32 }, target = sick, training.rounds = 3")]
-    [TestCase("model.kind = linear-regression, target = sbp")]
-    [TestCase("model.kind = softmax, target = sex")]
-    [TestCase("model.kind = cox, target { time = days, event = died }")]
+    [TestCase("model { kind = mlp, numbers = float32 }, training.rounds = 3", "sick")]
+    [TestCase("model.kind = linear-regression", "log(sbp)")]
+    [TestCase("model.kind = softmax", "sex")]
+    [TestCase("model.kind = cox", "Surv(days, died == 1)")]
     [Category("Slow")]
-    public async Task A_trained_model_gets_the_metric_that_its_training_found_on_the_same_patients(string keys)
+    public async Task A_trained_model_gets_the_metric_that_its_training_found_on_the_same_patients(
+        string keys, string outcome)
     {
         var trained = Run(
-            "fit", $"{keys}, inputs {{ age {{}}, arm {{}}, crp.missing = drop }}, evaluation.held-out = 0");
+            "fit", $"{keys}, formula = \"{outcome} ~ age * arm + log(crp)\", evaluation.held-out = 0");
 
         var tested = await ValidateAsync();
 
@@ -69,15 +76,127 @@ public sealed class FinishedModelTests : IDisposable
         Assert.That(tested.Steps.Select(step => step.Name), Has.None.EqualTo("train").Or.EqualTo("fit"));
     }
 
+    [TestCase("binomial", "logistic-regression", "sick", "")]
+    [TestCase("gaussian", "linear-regression", "sbp", "")]
+    [TestCase("multinomial", "softmax", "arm", "")]
+    [TestCase("cox", "cox", "Surv(days, died)", "times = [100, 300]")]
+    [Category("Slow")]
+    public async Task A_regression_and_a_training_predict_validate_and_export_alike(
+        string family, string kind, string outcome, string keys)
+    {
+        keys = $"formula = \"{outcome} ~ sex * ns(age, knots = 70, Boundary.knots = c(50, 85)) + log(crp)\"\n{keys}";
+        Run("fit", $"analysis = regression, family = {family}, {keys}");
+        Run("trained", $"model.kind = {kind}, training.l2 = 0, evaluation.held-out = 0, {keys}");
+
+        var ofRegression = await ValidateAsync();
+        var ofTraining = await ValidateWithAsync($"model.from = \"{_folder.FullName.Replace('\\', '/')}/trained\"");
+
+        Assert.That(ofTraining.Patients!.Used, Is.EqualTo(ofRegression.Patients!.Used));
+        Assert.That(ofTraining.Metrics!.Main, Is.EqualTo(ofRegression.Metrics!.Main).Within(1e-4));
+        Assert.That(Predict("trained"), Is.EqualTo(Predict("fit")).Within(1e-5).And.Some.Positive.And.Some.NaN);
+        Assert.That(Path.Combine(_folder.FullName, "fit", "model.onnx"), Does.Exist);
+    }
+
+    // The numbers come from prognosis.R.
+    [TestCase("analysis = regression, family = cox")]
+    [TestCase("model.kind = cox, training.l2 = 0, evaluation.held-out = 0")]
+    [Category("Slow")]
+    public async Task The_risks_of_a_Cox_model_and_their_calibration_at_another_hospital_equal_R(string keys)
+    {
+        var fitted = Run("fit", $"{keys}, formula = \"Surv(days, died) ~ age + arm\", times = [100, 300], "
+            + "where = \"hospital != 'a'\"");
+
+        var tested = await ValidateWithAsync("where = \"hospital == 'a'\"");
+
+        var all = RiskCalibrationRow.Table.Read(tested).Where(row => row.Group == "all").ToList();
+        double?[] found =
+        [
+            fitted.Metrics!.CIndex, .. Predict("fit")[..2], tested.Metrics!.CIndex, tested.Terms.Single().Estimate,
+            .. all.Select(row => row.Predicted), .. all.Select(row => row.Observed),
+        ];
+        Assert.That(found, Is.EqualTo(
+            [0.6553902, 0.6446377, 0.9471526, 0.6651522, 1.1619443, 0.6077594, 0.8958993, 0.4978292, 0.843003]).Within(1e-6));
+    }
+
+    [TestCase("age + strata(sex)", "", 0.6330396)]
+    [TestCase("age", "weights = sbp, weights-are = sampling", 0.6310431)]
+    public async Task The_C_index_of_a_regression_heeds_strata_and_weights_as_R_does(
+        string terms, string keys, double expected)
+    {
+        var fitted = await Paper.RunAsync(
+            $"analysis = regression, family = cox, formula = \"Surv(days, died) ~ {terms}\"\n{keys}");
+
+        Assert.That(fitted.Metrics!.CIndex, Is.EqualTo(expected).Within(1e-6));
+    }
+
     [Test]
-    public void Changed_weights_and_a_Cox_regression_are_refused()
+    public async Task A_time_that_some_or_all_hospitals_do_not_reach_gets_a_warning()
+    {
+        var fitted = await Paper.RunAsync(
+            "analysis = regression, family = cox, formula = \"Surv(days, died) ~ age\", times = [100, 300, 90000]",
+            "FROM 'ward.csv' WHERE hospital != 'a' OR days < 200");
+
+        Assert.That(fitted.Score!.Baseline!.Times, Is.EqualTo([100, 300]));
+        Assert.That(fitted.Score!.Baseline!.CumulativeHazard, Is.Ordered.And.Unique);
+        Assert.That(string.Concat(fitted.Warnings), Does.Contain("before time 300").And.Contain("from time 90000"));
+    }
+
+    [Test]
+    public void The_published_baseline_of_a_training_fits_its_published_terms()
+    {
+        const string Model = "formula = \"Surv(days, died) ~ age + arm\", times = [100]";
+        var fitted = BaselineRow.Table.Read(Run("fit", $"analysis = regression, family = cox, {Model}")).Single();
+        var trained = BaselineRow.Table.Read(
+            Run("trained", $"model.kind = cox, training.l2 = 0, evaluation.held-out = 0, {Model}")).Single();
+
+        Assert.That(Math.Log(trained.CumulativeHazard) - trained.Centre,
+            Is.EqualTo(Math.Log(fitted.CumulativeHazard) - fitted.Centre).Within(1e-6));
+    }
+
+    [Test]
+    public async Task A_hospital_whose_patients_enter_late_does_not_lower_the_baseline()
+    {
+        const string Job = "analysis = regression, family = cox, formula = \"Surv(joined, days, died) ~ age\", times = [100]";
+        const string Query = "SELECT *, if(hospital = 'a', 100, 0) AS joined FROM 'ward.csv' WHERE days > joined";
+
+        var all = await Paper.RunAsync(Job, Query);
+        var others = await Paper.RunAsync($"{Job}, where = \"hospital != 'a'\"", Query);
+
+        Assert.That(all.Score!.Baseline!.CumulativeHazard[0],
+            Is.EqualTo(others.Score!.Baseline!.CumulativeHazard[0]).Within(8).Percent);
+        Assert.That(string.Concat(all.Warnings), Does.Contain("begins late"));
+    }
+
+    [Test]
+    public async Task The_description_of_a_model_cannot_hide_a_filter()
+    {
+        var trained = Run("fit", "formula = \"sick ~ arm\", evaluation.held-out = 0");
+        trained.Model!["design"]!["categories"]![0]!["small"] = new JsonArray("B");
+        await File.WriteAllBytesAsync(Path.Combine(_folder.FullName, "fit", "result.json"), trained.ToBytes());
+
+        Assert.That((await ValidateAsync()).Patients!.Used, Is.EqualTo(trained.Patients!.Used));
+    }
+
+    [Test]
+    public void A_comparison_gives_no_prediction_for_an_undeclared_word()
+    {
+        Run("fit", $"{Logistic}, formula = \"sick ~ I(sex == 'M')\"");
+        var model = TrainedModel.Read(Path.Combine(_folder.FullName, "fit"));
+
+        var risks = model.Predict(new Table([MadeUpColumns.Words("sex", ["M", "male"])], 2));
+
+        Assert.That(risks.Select(double.IsNaN), Is.EqualTo([false, true]));
+    }
+
+    [Test]
+    public void Changed_weights_and_a_stratified_Cox_regression_are_refused()
     {
         Run("fit", "target = sick, inputs = [age]");
         var weights = Path.Combine(_folder.FullName, "fit", "model.safetensors");
         File.WriteAllBytes(weights, [.. File.ReadAllBytes(weights)[..^1], 0]);
         Assert.That(ValidateAsync, Throws.InstanceOf<FaultException>().With.Message.Contains("was changed"));
 
-        Run("cox", "analysis = regression, family = cox, formula = \"Surv(days, died) ~ age\"");
+        Run("cox", "analysis = regression, family = cox, formula = \"Surv(days, died) ~ age + strata(sex)\"");
         Assert.That(
             () => Paper.RunAsync($"analysis = validate, model.from = \"{_folder.FullName.Replace('\\', '/')}/cox\""),
             Throws.InstanceOf<FaultException>().With.Message.Contains("no model that predicts"));
@@ -89,7 +208,7 @@ public sealed class FinishedModelTests : IDisposable
         var trained = Run("fit", "target = sick, inputs = [age], training { algorithm = fedadam, rounds = 2 }");
         Assert.That((await ValidateAsync()).Methods, Has.Some.Contain($"SHA-256 {trained.ModelSha256}"));
 
-        var age = trained.Model!["columns"]![0]!;
+        var age = trained.Model!["design"]!["features"]![0]!;
         age["scale"] = -(double)age["scale"]!;
         await File.WriteAllBytesAsync(Path.Combine(_folder.FullName, "fit", "result.json"), trained.ToBytes());
 
@@ -101,6 +220,7 @@ public sealed class FinishedModelTests : IDisposable
     [TestCase($"{Logistic}, formula = \"sick ~ age\"", "age.unit = months", "'age'")]
     [TestCase($"{Logistic}, formula = \"sick ~ smokes\"", "smokes { type = number, minimum = 0, maximum = 9 }",
         "'smokes'")]
+    [TestCase("formula = \"sick ~ I(sex == 'M')\"", "sex.values = [F, M, male]", "'sex'")]
     [TestCase("target = sick, inputs = [age]", "age.unit = months", "'age'")]
     [TestCase("target = sick, inputs = [smokes]", "smokes { type = number, minimum = 0, maximum = 9 }", "'smokes'")]
     [TestCase("model.kind = linear-regression, target = age, inputs = [sex]", "age.unit = months", "'age'")]
@@ -159,6 +279,13 @@ public sealed class FinishedModelTests : IDisposable
 
         Assert.That(trained.Terms.Select(term => term.Name), Has.Exactly(3).StartsWith("hospital"));
         Assert.That((await ValidateAsync()).Metrics!.Main, Is.EqualTo(trained.Metrics!.Main).Within(1e-3));
+    }
+
+    private double[] Predict(string name)
+    {
+        string[] files = [Path.Combine(Paper.Folder, "ward.csv")];
+        var model = ResultFolder.ReadModel(Path.Combine(_folder.FullName, name));
+        return new NewPatients(model, TableFiles.ChooseSource(files, null), files, readsTarget: true, default).Numbers;
     }
 
     private Task<JobResult> ValidateAsync() => ValidateWithAsync("");

@@ -44,7 +44,7 @@ public sealed class PaperRulesTests
         Assert.That(result.Warnings.Select(one => $"{one}"), Has.Exactly(warnings).Contain("AUROC lies below 0.5"));
     }
 
-    [TestCase($"{Logistic}, formula = \"sick ~ age\", times = [7]", "only family = piecewise-exponential")]
+    [TestCase($"{Logistic}, formula = \"sick ~ age\", times = [7]", "only family = cox or piecewise-exponential")]
     [TestCase(
         $"{Logistic}, formula = \"sick ~ age\", patients-per-coefficient = 301", "fewer than 301 patients for each")]
     [TestCase($"{Logistic}, formula = \"grade ~ age\"", "other values than 0 and 1")]

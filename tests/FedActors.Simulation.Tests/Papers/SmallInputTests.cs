@@ -43,15 +43,15 @@ public sealed class SmallInputTests
     }
 
     [Test]
-    public async Task The_model_predicts_the_same_for_all_values_of_a_joined_level()
+    public async Task A_small_level_has_no_weight_and_a_new_patient_with_it_counts_as_the_reference()
     {
         var plan = TrainedModel.ReadPlan(await RunAsync("target = sick, inputs = [grade]"));
         var model = new TrainedModel("job", plan, GlobalModel.Of([1, 2, 0]), Sha256: "");
 
         var risks = model.Predict(new Table([MadeUpColumns.Words("grade", ["1", "2", "3", "4"])], 4));
 
-        Assert.That(plan.Features, Is.EqualTo(["grade=2", "grade=3 to 4"]));
-        Assert.That(risks.Select(risk => Math.Log(risk / (1 - risk))), Is.EqualTo([0, 1, 2, 2]).Within(1e-9));
+        Assert.That(plan.Features, Is.EqualTo(["grade2", "grade3"]));
+        Assert.That(risks.Select(risk => Math.Log(risk / (1 - risk))), Is.EqualTo([0, 1, 2, 0]).Within(1e-9));
     }
 
     [TestCase("formula = \"sick ~ flag\"")]
@@ -62,7 +62,7 @@ public sealed class SmallInputTests
         var result = await RunAsync(keys);
 
         Assert.That(string.Concat(result.Warnings), Does.Contain("No input is left"));
-        Assert.That(PatientsRow.Table.Read(result).Select(row => row.Column), Has.No.Member("flag"));
+        Assert.That(TrainedModel.ReadPlan(result).Features, Has.No.Member("flag"));
     }
 
     private static Task<JobResult> RunAsync(string keys) => Paper.RunAsync($"{keys}, {Declared}", Ward);

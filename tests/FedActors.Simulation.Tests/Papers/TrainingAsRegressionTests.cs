@@ -1,11 +1,10 @@
-using System.Text;
 using FedActors.Core.Results;
+using FedActors.Learning.Export;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Numerics;
 using FedActors.Statistics.Evaluation;
 using FedActors.Statistics.Fits;
 using FedActors.Tables.Faults;
-using FedActors.Tables.Groups;
 
 namespace FedActors.Simulation.Tests.Papers;
 
@@ -58,7 +57,7 @@ public sealed class TrainingAsRegressionTests
     [TestCase("logistic-regression", "binomial", "sick ~ stage")]
     [TestCase("logistic-regression", "binomial", "sick ~ age + flag + stage")]
     [TestCase("cox", "cox", "Surv(days, sick) ~ age + stage")]
-    public async Task A_training_still_joins_small_levels(string kind, string family, string formula)
+    public async Task A_training_treats_small_groups_as_a_regression_does(string kind, string family, string formula)
     {
         const string Query = "SELECT hospital, age, days, if(n <= 33, n IN (1, 5, 6), sick = 1) AS sick, "
             + "if(n > 560, NULL, n % 250 = 0) AS flag, "
@@ -68,12 +67,11 @@ public sealed class TrainingAsRegressionTests
         var trained = await Paper.RunAsync($"model.kind = {kind}, formula = \"{formula}\", evaluation.held-out = 0, "
             + "training { algorithm = newton, l2 = 0 }", Query);
         var fitted = await Paper.RunAsync(
-            $"analysis = regression, family = {family}, formula = \"{formula}\"", Query.Replace("'IV'", "'III'"));
+            $"analysis = regression, family = {family}, formula = \"{formula}\"", Query);
 
         Assert.That(trained.Terms.Select(term => term.Estimate),
             Is.EqualTo(fitted.Terms.Select(term => term.Estimate)).Within(1e-6));
-        Assert.That(trained.Patients!.Used, Is.EqualTo(600));
-        Assert.That(trained.Joined.Single().Values, Is.EqualTo(["III", "IV"]));
+        Assert.That(trained.Patients!.Used, Is.EqualTo(597));
         Assert.That(string.Concat(trained.Warnings), Does.Contain(SmallCounts.Remedies));
     }
 
@@ -82,17 +80,30 @@ public sealed class TrainingAsRegressionTests
     [TestCase("softmax", "target = arm", "arm", "")]
     [TestCase("cox", "target { time = days, event = died }", "Surv(days, died)", "")]
     [TestCase("logistic-regression", "target = sick", "sick", "training { algorithm = fedavg, rounds = 5 }")]
-    public async Task A_short_form_and_its_formula_give_the_same_result_json(
+    public async Task Inputs_and_their_formula_give_the_same_weights(
         string kind, string target, string outcome, string keys)
     {
-        const string Inputs = "inputs { age { transform = log, missing = drop }, sex.missing = drop }";
+        const string Inputs = "inputs = [age, sex]";
 
-        var ofShortForm = await Paper.RunAsync($"model.kind = {kind}, {target}, {Inputs}, {keys}");
-        var ofFormula = await Paper.RunAsync($"model.kind = {kind}, formula = \"{outcome} ~ log(age) + sex\", {keys}");
+        var ofInputs = await Paper.RunAsync($"model.kind = {kind}, {target}, {Inputs}, {keys}");
+        var ofFormula = await Paper.RunAsync($"model.kind = {kind}, formula = \"{outcome} ~ age + sex\", {keys}");
 
-        Assert.That(ofShortForm.Model, Is.Not.Null);
-        Assert.That(Encoding.UTF8.GetString(ofFormula.ToBytes()),
-            Is.EqualTo(Encoding.UTF8.GetString(ofShortForm.ToBytes())));
+        Assert.That(ofFormula.WeightsSha256, Is.EqualTo(ofInputs.WeightsSha256).And.Not.Null);
+    }
+
+    [TestCase("")]
+    [TestCase("training { algorithm = fedavg, rounds = 3 }")]
+    [TestCase("privacy { mode = patient-local, epsilon = 3 }")]
+    [TestCase("privacy { mode = patient-local, epsilon = 3 }, model.kind = mlp, training.rounds = 2")]
+    public async Task Interactions_and_splines_train_with_and_without_noise(string keys)
+    {
+        const string Formula =
+            "formula = \"sick ~ arm * log(crp) + sex * ns(age, knots = 70, Boundary.knots = c(50, 85))\"";
+
+        var trained = await Paper.RunAsync($"{Formula}\n{keys}");
+        var fitted = await Paper.RunAsync($"analysis = regression, family = binomial, {Formula}");
+
+        Assert.That(TrainedModel.ReadPlan(trained).Features, Is.EqualTo(fitted.Terms.Skip(1).Select(one => one.Name)));
     }
 
     // A training has no key errors. It clusters them by itself.

@@ -50,10 +50,10 @@ public sealed class WrittenFormulaTests
     }
 
     [Test]
-    public async Task A_training_with_a_dot_gets_its_target()
+    public async Task A_training_with_a_dot_gets_the_written_formula()
     {
         const string Keys = "model.kind = logistic-regression, evaluation.held-out = 0";
-        Assert.That(Refuse($"{Keys}, formula = \"died ~ .\""), Does.Contain("write target = died."));
+        Assert.That(Refuse($"{Keys}, formula = \"died ~ .\""), Does.StartWith("Write: died ~ person + age"));
 
         Assert.That((await Paper.RunAsync($"{Keys}, target = died", Query)).WeightsSha256, Is.Not.Null);
     }

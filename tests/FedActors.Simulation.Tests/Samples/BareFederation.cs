@@ -7,6 +7,7 @@ using FedActors.Learning.Training;
 using FedActors.Simulation.Comparisons;
 using FedActors.Simulation.Federation;
 using FedActors.Statistics.Evaluation;
+using FedActors.Tables.Inputs;
 using FedActors.Tables.Patients;
 using FedActors.TestKit.Tables;
 
@@ -24,7 +25,7 @@ internal static class BareFederation
     {
         job ??= Job(data);
         job = job with { Training = new Newton { Rounds = 12, L2 = job.Training.Penalty } };
-        if (job.Model.Form.Inputs.IsEmpty)
+        if (job.Model.Design.Inputs.IsEmpty)
             job = job with { Model = job.Model.WithPlainForm() };
         var hospitals = data.Hospitals.Select(one =>
             new ModelPatients(one.TrainRecords!, one.TestRecords!, new TabularTrainer(one.Train)));
@@ -55,7 +56,7 @@ internal static class BareFederation
         FederatedData data, LocalSgd plan, IModel? other = null, long seed = 1, double[]? start = null,
         Func<int, IAggregationStrategy>? server = null)
     {
-        var model = other ?? new LogisticRegression(data.Test.Features);
+        var model = other ?? new LinearModel(OutcomeKind.Binary, data.Test.Features);
         long patients = data.Hospitals.Sum(hospital => hospital.Train.Rows);
         var planned = plan.CreateStrategy();
         server ??= _ => planned;
@@ -84,7 +85,7 @@ internal static class BareFederation
     }
 
     public static Metrics Judge(double[] parameters, PatientTable patients) =>
-        Evaluator.Score(new LogisticRegression(patients.Features).Predict(parameters, patients));
+        Evaluator.Score(new LinearModel(OutcomeKind.Binary, patients.Features).Predict(parameters, patients));
 
     /// <summary>The logistic regression metrics that the reference summaries list, under the same names.</summary>
     public static Dictionary<string, Metrics> Figures(FederatedData data)

@@ -7,6 +7,8 @@ using FedActors.Protocol.Faults;
 using FedActors.Protocol.Numerics;
 using FedActors.Tables.Inputs;
 using FedActors.Tables.Patients;
+using FedActors.TestKit.Tables;
+using static FedActors.TestKit.Tables.PlainInput;
 
 namespace FedActors.Simulation.Tests.Samples;
 
@@ -24,14 +26,14 @@ public static class SampleData
 
     private const string DeadAtTwoWeeks = "ID14 = 1";
 
-    private static readonly InputPlan[] Heart =
+    private static readonly PlainInput[] Heart =
     [
         Number("age", 55, 10), Number("sex"), Number("trestbps", 130, 20), Number("chol", 220, 100), Number("fbs"),
         Number("thalach", 140, 25), Number("exang"), Number("oldpeak", 1), Category("cp", "1", "2", "3", "4"),
         Category("restecg", "0", "1", "2"),
     ];
 
-    private static readonly InputPlan[] Stroke =
+    private static readonly PlainInput[] Stroke =
     [
         Number("AGE", 70, 12), Number("RDELAY", 20, 12), Number("RSBP", 160, 28), Category("SEX", "F", "M"),
         Category("RCONSC", "F", "D", "U"), Category("RSLEEP", "N", "Y"), Category("RATRIAL", "N", "Y", "pilot"),
@@ -78,7 +80,7 @@ public static class SampleData
     /// <param name="inputs">Null for the usual ones.</param>
     public static FederatedData StrokeNetworks(
         string dead = DeadAtTwoWeeks, Func<string, string>? change = null, string? folder = null,
-            InputPlan[]? inputs = null) =>
+            PlainInput[]? inputs = null) =>
         Load("stroke", "ist", new TargetPlan { Column = "dead", Kind = OutcomeKind.Binary }, _ => inputs ?? Stroke,
             query => (change?.Invoke(query) ?? query).Replace(DeadAtTwoWeeks, dead), folder);
 
@@ -142,7 +144,7 @@ public static class SampleData
     public static Table Table(string sample) => PatientQuery.Read(SourceOf(sample, "", ""), PatientRoles.IsName);
 
     /// <summary>Scales each measurement so that its minimum is -1 and its maximum is 1.</summary>
-    public static IEnumerable<InputPlan> ByRange(Table table) => table.Columns
+    public static IEnumerable<PlainInput> ByRange(Table table) => table.Columns
         .Where(column => !PatientRoles.IsRole(column.Name) && column.Name is not ("malignant" or "line"))
         .Select(column =>
         {
@@ -151,18 +153,12 @@ public static class SampleData
             return Number(column.Name, values.Min() + half, half);
         });
 
-    public static InputPlan Number(string column, double centre = 0, double scale = 1) =>
-        new(column) { Kind = ColumnKind.Number, Centre = centre, Scale = scale };
-
-    private static InputPlan Category(string column, params string[] values) =>
-        new(column) { Kind = ColumnKind.Category, Values = [.. values] };
-
     private static Table Read(string query, string folder) =>
         PatientQuery.Read(new PatientSource(query, "a test") { Folders = [folder], MayQuote = true },
             PatientRoles.IsName);
 
     private static FederatedData Load(
-        string sample, string data, TargetPlan target, Func<Table, IEnumerable<InputPlan>> inputs,
+        string sample, string data, TargetPlan target, Func<Table, IEnumerable<PlainInput>> inputs,
         Func<string, string>? change = null, string? folder = null, string queryFile = "")
     {
         var source = SourceOf(sample, data, queryFile);
@@ -179,7 +175,7 @@ public static class SampleData
                 Hospitals = [.. cohort.Hospitals.Select(one =>
                     one with { Train = Sorted(one.Train), Test = Sorted(one.Test) })],
             };
-        return FederatedData.Of(cohort, new ShortForm([.. inputs(table)], target), source.Where);
+        return FederatedData.Of(cohort, PlainForm.Create([.. inputs(table)], target), source.Where);
 
         // Restores the file's order, because some reference numbers depend on it.
         Records Sorted(Records records) => records with { Rows = [.. records.Rows.OrderBy(line!.Number)] };

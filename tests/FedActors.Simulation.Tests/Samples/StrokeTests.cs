@@ -1,6 +1,7 @@
 using FedActors.Learning.Trainers;
 using FedActors.Statistics.Evaluation;
 using FedActors.Tables.Patients;
+using FedActors.TestKit.Tables;
 
 namespace FedActors.Simulation.Tests.Samples;
 
@@ -27,7 +28,7 @@ public class StrokeTests
         // The number of the row in the file, from 0, is the only input.
         var data = SampleData.StrokeNetworks(
             change: query => query.Replace("SELECT\n  hospital,", "SELECT\n  line, hospital,"),
-            inputs: [SampleData.Number("line", centre: 1)]);
+            inputs: [PlainInput.Number("line", centre: 1)]);
         foreach (var row in SharedFolder.Reference("ist5k_d14_check.csv"))
         {
             var hospital = Of(data, row[0]);

@@ -5,7 +5,6 @@ using FedActors.Core.Results;
 using FedActors.Protocol.Faults;
 using FedActors.Reports.Papers;
 using FedActors.Tables.Faults;
-using FedActors.Tables.Groups;
 
 namespace FedActors.Simulation.Tests.SmallGroups;
 
@@ -54,7 +53,7 @@ internal static partial class SmallCountFuzzer
 
         var exact = ListNumbers(JobResult.Parse(await Imitate(job, table, result).RunAsync(table, minimum: 1)));
         var shown = ListNumbers(result);
-        var lost = exact.Keys.Except(shown.Keys).Where(name => !MayBeAbsent().IsMatch(name) && result.Joined is []);
+        var lost = exact.Keys.Except(shown.Keys).Where(name => !MayBeAbsent().IsMatch(name));
         var wrong = shown.Where(one => !IsRight(one.Key, one.Value, exact, result.Patients!.Used))
             .Select(one => $"{one.Key} is {one.Value}, and {exact.GetValueOrDefault(one.Key, double.NaN)} exactly");
         return wrong.Concat(lost.Select(name => $"{name} is lost")).Concat(ListWrittenCounts(result)).FirstOrDefault();
@@ -70,8 +69,6 @@ internal static partial class SmallCountFuzzer
             table.Remove("hospital", "yard");
         foreach (Match level in Regex.Matches(text, @"in these levels of '(\w+)': '(\w+)'"))
             table.Thin(0, level.Groups[1].Value, level.Groups[2].Value.Replace("TRUE", "1"), PlantedTable.Missing);
-        foreach (var joined in result.Joined)
-            table.Thin(0, joined.Variable, joined.Values[1], joined.Values[0]);
 
         var keys = job.Keys;
         if (job.Analysis == "regression")

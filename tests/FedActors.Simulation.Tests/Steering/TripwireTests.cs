@@ -98,7 +98,7 @@ public sealed class TripwireTests
         "propensity balance")]
     [TestCase($"{Newton}, target = died", "errors intercepts")]
     [TestCase($"{Newton}, target = stage, model.kind = softmax", "errors intercepts")]
-    [TestCase($"{Newton}, target {{ event = died, time = days }}, model.kind = cox", "errors baseline")]
+    [TestCase($"{Newton}, target {{ event = died, time = days }}, model.kind = cox, times = [100]", "errors baseline")]
     public async Task The_sums_after_a_fit_are_withheld_although_the_flag_was_removed(string keys, string steps)
     {
         var job = new SteeredJob(keys, SelectPatients(patients: 900));

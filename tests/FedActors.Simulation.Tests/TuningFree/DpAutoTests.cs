@@ -103,17 +103,9 @@ public sealed class DpAutoTests
 
         var trained = await Open("logistic-regression", "died", 1, $"data.query=\"{Query}\"").TrainAsync(seed: 4);
 
-        Assert.That(TrainedModel.ReadPlan(trained.Result).Form.Inputs[1].Fill, Is.EqualTo(5).Within(1));
+        Assert.That(TrainedModel.ReadPlan(trained.Result).Design.Features[1].Fill, Is.EqualTo(5).Within(1));
         Assert.That(trained.Metrics.Auroc, Is.GreaterThan(0.78));
         Assert.That(trained.Codes, Is.EqualTo(["FA-4094"]));
-    }
-
-    [Test]
-    public async Task A_scale_of_the_job_does_no_harm()
-    {
-        var federation = Open("logistic-regression", "died", 1, "inputs={ age { centre = 0, scale = 0.1 }, crp {} }");
-
-        Assert.That((await federation.TrainAsync(seed: 5)).Metrics.Auroc, Is.GreaterThan(0.8));
     }
 
     [Test]

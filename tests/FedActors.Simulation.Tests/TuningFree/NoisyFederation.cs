@@ -31,7 +31,7 @@ internal sealed class NoisyFederation : NoisyRun
     {
         var (result, state, rounds) = await RunAsync(seed);
         var weights = state.Weights.As(_job.Plan.Model.Layout).Parameters;
-        var patients = _job.Training!.Refill(TrainedModel.ReadPlan(result).Form).Data.Test;
+        var patients = _job.Training!.Refill(TrainedModel.ReadPlan(result).Design).Data.Test;
         return new Outcome(result, ModelCatalog.Create(_job.Plan.Model).Predict(weights, patients), rounds);
     }
 

@@ -28,7 +28,6 @@ public class PatientTableTests
     {
         var outcomes = Outcomes.Survival([3, 9, 5, 9, 1], [1, 0, 1, 1, 0], [1, 0, 1, 0, 1]);
         Assert.That(outcomes.RiskOrder.ToArray(), Is.EqualTo(new[] { 1, 3, 2, 0, 4 }));
-        Assert.That(outcomes.RiskRank.ToArray(), Is.EqualTo(new[] { 3, 0, 2, 1, 4 }));
     }
 
     [Test]

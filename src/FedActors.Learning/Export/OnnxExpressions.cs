@@ -1,0 +1,164 @@
+using System.Collections.Immutable;
+using FedActors.Learning.Models;
+using FedActors.Protocol.Studies;
+using FedActors.Tables.Formulas;
+using FedActors.Tables.Numerics;
+using FedActors.Tables.Patients;
+
+namespace FedActors.Learning.Export;
+
+/// <summary>Adds expressions to an ONNX graph. Each gives the values that <see cref="Binder"/> gives: a category is
+/// the number of its level, and NaN is missing. The binder has checked them.</summary>
+internal sealed class OnnxExpressions(OnnxGraph graph, Binder binder, ImmutableArray<Definition> variables)
+{
+    private static readonly Dictionary<string, string> Arithmetic = new()
+    {
+        ["+"] = "Add",
+        ["-"] = "Sub",
+        ["*"] = "Mul",
+        ["/"] = "Div",
+        ["^"] = "Pow",
+        ["log"] = "Log",
+        ["sqrt"] = "Sqrt",
+        ["exp"] = "Exp",
+        ["abs"] = "Abs",
+        ["plogis"] = "Sigmoid",
+    };
+
+    private readonly Dictionary<string, string> _added = [];
+
+    private string Missing => graph.Constant(double.NaN);
+
+    /// <summary>The graph's name for the values. A spline gives those of its input.</summary>
+    public string Add(Syntax syntax)
+    {
+        syntax = syntax with { Label = "" };
+        if (syntax.IsName && binder.Dictionary.Find(syntax.Token.Text) is { } declared)
+            syntax = Syntax.Name(declared.Name);
+        if (!_added.TryGetValue($"{syntax}", out var name))
+            _added[$"{syntax}"] = name = syntax.IsCall ? AddCall(syntax) : AddLeaf(syntax);
+        return name;
+    }
+
+    /// <summary>1 where a value equals a number, and else 0.</summary>
+    public string AddIsEqual(string value, double number) => graph.ToDouble(Apply("Equal", value, number));
+
+    /// <summary>The place of a value among some numbers; NaN if it has none.</summary>
+    public string AddPlace(string value, IEnumerable<double> numbers) => numbers.Index().Aggregate(
+        KeepMissing(Missing, value),
+        (other, one) => graph.Add("Where", Apply("Equal", value, one.Item), graph.Constant(one.Index), other));
+
+    /// <summary>A result that is NaN wherever a value is not finite.</summary>
+    public string KeepMissing(string result, string value) => graph.Add("Add", result, graph.Add("Sub", value, value));
+
+    /// <summary>One column of a spline: a cubic between two knots, and a straight line beyond the ends.</summary>
+    public string AddSpline(string value, NaturalSpline spline, int column)
+    {
+        var knots = spline.AllKnots;
+        var width = knots[^1] - knots[0];
+        var result = Interpolate(knots[0] - width, knots[0], degree: 1);
+        foreach (var (from, to) in knots.Zip(knots.Skip(1)))
+            result = graph.Add("Where", Apply("Greater", value, from), Interpolate(from, to, degree: 3), result);
+        var last = Interpolate(knots[^1], knots[^1] + width, degree: 1);
+        return graph.Add("Where", Apply("Greater", value, knots[^1]), last, result);
+
+        // Newton's form, by divided differences.
+        string Interpolate(double from, double to, int degree)
+        {
+            double[] points = [.. Enumerable.Range(0, degree + 1).Select(k => from + (to - from) * k / degree)];
+            var differences = Array.ConvertAll(points, point => spline.Evaluate(point)[column]);
+            for (var order = 1; order <= degree; order++)
+            {
+                for (var k = degree; k >= order; k--)
+                    differences[k] = (differences[k] - differences[k - 1]) / (points[k] - points[k - order]);
+            }
+            var sum = graph.Constant(differences[degree]);
+            for (var k = degree - 1; k >= 0; k--)
+                sum = Apply("Add", graph.Add("Mul", sum, Apply("Sub", value, points[k])), differences[k]);
+            return sum;
+        }
+    }
+
+    private string Apply(string operation, string value, double number) =>
+        graph.Add(operation, value, graph.Constant(number));
+
+    private string AddLeaf(Syntax leaf)
+    {
+        if (!leaf.IsName || binder.Dictionary.Find(leaf.Token.Text) is not { } column)
+            return graph.Constant(binder.Bind(leaf).Range.Low);
+        if (variables.FirstOrDefault(variable => variable.HasName(column.Name)) is { } definition)
+            return Add(ExpressionText.Parse(definition.Is));
+        if (column.Type != ColumnType.Category)
+            return column.Missing.Select(Column.NumberOf).Where(double.IsFinite).Aggregate(
+                graph.Input(column.Name, OnnxGraph.Doubles),
+                (value, code) => graph.Add("Where", Apply("Equal", value, code), Missing, value));
+
+        var words = graph.HasWord(graph.Input(column.Name, OnnxGraph.Strings), column.Values);
+        double[] numbers = [.. column.Values.Select((_, level) => level + 1.0)];
+        var number = graph.Add("MatMul", words, graph.Constant(numbers, numbers.Length, 1));
+        return graph.Add("Where", Apply("Equal", number, 0), Missing, Apply("Sub", number, 1));
+    }
+
+    private string AddCall(Syntax call) => (call.Token.Text, call.Arguments) switch
+    {
+        ("(" or "I" or "+", [var only]) => Add(only),
+        ("ns", [var input, ..]) => Add(input),
+        ("[", [var spline, var column]) =>
+            AddSpline(Add(spline), binder.BindTerm(spline).Spline!, (int)binder.Bind(column).Range.Low - 1),
+        ("ifelse", _) => AddChoice(call, binder.Bind(call).Levels),
+        ("is.na", [var only]) => graph.ToDouble(graph.Add("IsNaN", Add(only))),
+        ("!", [var only]) => graph.Add("Sub", graph.Constant(1), Add(only)),
+        ("&", [var left, var right]) => AddLogic(Add(left), Add(right), decisive: 0),
+        ("|", [var left, var right]) => AddLogic(Add(left), Add(right), decisive: 1),
+        _ when binder.Bind(call).Kind == ValueKind.Number => AddArithmetic(call),
+        _ => AddSteps(call),
+    };
+
+    private string AddArithmetic(Syntax call)
+    {
+        string[] parts = [.. call.Arguments.Select(Add)];
+        var result = (call.Token.Text, parts) switch
+        {
+            ("-", [var x]) => graph.Add("Neg", x),
+            ("log2", [var x]) => Apply("Div", graph.Add("Log", x), PortableMath.Log(2)),
+            ("log10", [var x]) => Apply("Div", graph.Add("Log", x), PortableMath.Log(10)),
+            ("qlogis", [var p]) => graph.Add("Log", graph.Add("Div", p, graph.Add("Sub", graph.Constant(1), p))),
+            ("pmin", _) => parts.Aggregate(graph.Add("Min", parts), KeepMissing),
+            ("pmax", _) => parts.Aggregate(graph.Add("Max", parts), KeepMissing),
+            var (function, _) => graph.Add(Arithmetic[function], parts),
+        };
+        return KeepMissing(result, result);
+    }
+
+    private string AddChoice(Syntax syntax, ImmutableArray<string> levels)
+    {
+        if (syntax.Token.Kind == TokenKind.Text)
+            return graph.Constant(levels.IndexOf(syntax.Token.Text));
+        if (!syntax.Calls("ifelse"))
+            return Add(syntax);
+        var condition = Add(syntax.Arguments[0]);
+        var branches = syntax.Arguments[1..].Select(branch => AddChoice(branch, levels));
+        return KeepMissing(graph.Add("Where", [Apply("Equal", condition, 1), .. branches]), condition);
+    }
+
+    // One side with the decisive value decides, even if the other side is missing.
+    private string AddLogic(string left, string right, double decisive)
+    {
+        var isDecided = graph.Add("Or", Apply("Equal", left, decisive), Apply("Equal", right, decisive));
+        return graph.Add("Where", isDecided, graph.Constant(decisive), KeepMissing(left, right));
+    }
+
+    private string AddSteps(Syntax call)
+    {
+        var steps = new StepFunction(call, binder);
+        var value = Add(steps.Input);
+        var result = graph.Constant(steps.Evaluate(Math.BitDecrement(steps.Breaks[0])));
+        foreach (var at in steps.Breaks)
+        {
+            result = graph.Add("Where", Apply("Equal", value, at), graph.Constant(steps.Evaluate(at)), result);
+            var above = graph.Constant(steps.Evaluate(Math.BitIncrement(at)));
+            result = graph.Add("Where", Apply("Greater", value, at), above, result);
+        }
+        return graph.Add("Where", graph.Add("IsNaN", value), graph.Constant(steps.Evaluate(double.NaN)), result);
+    }
+}

@@ -1,0 +1,170 @@
+//  What the sum before the training decides
+//      A column of the design matrix gets its mean as centre, and its standard deviation as scale. A column of 0 and 1
+//      stays as it is.
+//  Inputs:   the mean stands for a missing number, and a further term marks it if enough patients have one. A constant
+//            input is left out. A formula keeps its terms, and its fit reports a constant one as aliased.
+
+using System.Runtime.CompilerServices;
+using FedActors.Core.Settings;
+using FedActors.Protocol.Faults;
+using FedActors.Statistics.Describe;
+using FedActors.Statistics.Evaluation;
+using FedActors.Tables.Designs;
+using FedActors.Tables.Faults;
+using FedActors.Tables.Formulas;
+using FedActors.Tables.Inputs;
+using FedActors.Tables.Patients;
+
+namespace FedActors.Learning.Training;
+
+/// <summary>The sums over the columns of a design matrix and over its target, and what follows from them.</summary>
+/// <param name="open">With its terms and levels, but without markers and features.</param>
+internal sealed class FeatureMoments(ModelDesign open)
+{
+    // A term marks the missing values of an input only if at least this many patients have one.
+    private const int EnoughMissing = 10;
+
+    // A hospital computes this many cells of the matrix at once.
+    private const int CellsAtOnce = 1 << 21;
+
+    private readonly Design _design = open.Matrix.Design;
+    private readonly Variable[] _inputs = open.FillsMissing ? [.. open.Matrix.Asked.Variables] : [];
+
+    /// <summary>The patients who lack each input, then the sums of each column, and then those of the target.</summary>
+    public int Length => _inputs.Length + (_design.Columns.Length + 1) * ColumnSums.Length;
+
+    /// <summary>One hospital's numbers.</summary>
+    public double[] Sum(Records records)
+    {
+        var width = _design.Columns.Length;
+        var sums = new ColumnSums[width + 1];
+        foreach (var rows in records.InTableOrder.Rows.Chunk(1 + CellsAtOnce / width))
+            ColumnSums.Add(_design.Evaluate(new Records(records.Table, rows, rows)), sums.AsSpan(..width));
+        var unscaled = open.Target with { Centre = 0, Scale = 1 };
+        ColumnSums.Add(unscaled.ReadOutcomes(records, "job.target").Labels, sums.AsSpan(width));
+        var lacking = _inputs.Select(one => records.Keep(Array.ConvertAll(one.Value.Evaluate(records), double.IsNaN)));
+        return [.. lacking.Select(missing => missing.Count), .. sums.SelectMany(column => column.ToNumbers())];
+    }
+
+    /// <summary>The decided design.</summary>
+    /// <param name="notes">Receives one for each input that is left out.</param>
+    /// <exception cref="FaultException">FA-2005, FA-2012: the target or all inputs have only one value.</exception>
+    public ModelDesign Decide(double[] totals, JobContext job, List<ChangeNote> notes)
+    {
+        var summaries = totals[_inputs.Length..].Chunk(ColumnSums.Length).Select(ColumnSums.Read).ToList();
+        var columns = _design.Columns.Zip(summaries).ToLookup(one => one.First.Term!.Name, one => one.Second);
+        var design = open with { Target = DecideTarget(summaries[^1]) };
+        foreach (var (input, missing) in _inputs.Zip(totals))
+        {
+            var name = input.Value.Column!.Name;
+            // A category that has lost small levels stays, because it still selects the patients.
+            var selects = open.Categories.Any(category => category.Name == input.Name && !category.Small.IsEmpty);
+            if (!selects && columns[input.Name].All(column => column.IsConstant))
+            {
+                notes.Add(new ChangeNote(ExplainConstant(name, missing, summaries[^1].Known), [name]));
+                design = design with { Inputs = design.Inputs.Remove(name) };
+            }
+            else if (missing >= Math.Max(EnoughMissing, job.MinimumCount))
+            {
+                design = design with { Marked = design.Marked.Add(input.Name) };
+            }
+        }
+        if (notes.Count > 0 && design.Inputs.IsEmpty)
+            throw new FaultException(new Fault(DescribeFaults.ConstantColumn,
+                $"No column can be an input of the model. {notes[0].Text}", "job.inputs",
+                "Check the query. It needs columns with different values beside the target."));
+
+        design = design.Declare(job.Columns);
+        var features = design.Matrix.Design.Columns.GroupBy(column => column.Term!.Name).SelectMany(
+            term => term.Select((column, k) => Scale(column.Name, columns[term.Key].ElementAtOrDefault(k))));
+        return design with { Features = [.. features] };
+    }
+
+    // A marker has no summary.
+    private static Feature Scale(string name, ColumnSummary? column) => column switch
+    {
+        null => new Feature(name),
+        { IsBinary: true } => new Feature(name) { Fill = column.Mean, Share = Math.Round(column.Mean, 2) },
+        { IsConstant: true } => new Feature(name) { Fill = column.Mean },
+        _ => new Feature(name, column.Mean, column.Deviation) { Fill = column.Mean },
+    };
+
+    private static string ExplainConstant(string input, double missing, long rows)
+    {
+        if (missing >= rows)
+            return $"'{input}' has no value in the rows that have a target. It is not an input. If the values of a "
+                + "patient are in several rows, let the query make one row of them: SELECT id AS patient, max(age) AS "
+                + "age, max(died) AS died FROM ... GROUP BY id.";
+        if (missing >= EnoughMissing)
+            return $"'{input}' has one value for some patients, and is empty for the others. It is not an input. "
+                + ColumnChecks.TickAdvice(input);
+        return $"'{input}' has the same value for all patients. It is not an input.";
+    }
+
+    private TargetPlan DecideTarget(ColumnSummary labels)
+    {
+        var target = open.Target;
+        if (target.Kind == OutcomeKind.Survival ? labels.Mean == 0 : labels.Deviation == 0)
+            throw new FaultException(new Fault(AnalysisFaults.OneClassOnly,
+                $"The target '{target.Name}' has the same value for all patients.", "job.target",
+                "Check the condition in the query that makes the target."));
+        return target.Kind switch
+        {
+            OutcomeKind.Binary => target with { Share = Metric.ChooseThreshold(labels.Mean) },
+            OutcomeKind.Real =>
+                target with { Centre = target.Centre ?? labels.Mean, Scale = target.Scale ?? labels.Deviation },
+            _ => target,
+        };
+    }
+
+    /// <param name="Known">The rows with a value.</param>
+    /// <param name="IsBinary">Whether all values are 0 or 1.</param>
+    private sealed record ColumnSummary(long Known, bool IsBinary, double Mean, double Deviation)
+    {
+        // Numbers that differ by less than this share of their size are the same number with rounding errors.
+        public bool IsConstant => Deviation <= 1e-13 * Math.Abs(Mean);
+    }
+
+    private struct ColumnSums
+    {
+        private const int MomentsAt = 2;
+
+        private long _known;
+        private long _notBinary;
+        private LongSum _sum;
+        private LongSum _squares;
+
+        public static int Length => MomentsAt + MomentSums.Length;
+
+        // Code that is compiled ahead has no instruction for a fused multiply-add.
+        [MethodImpl(MethodImplOptions.AggressiveOptimization)]
+        public static void Add(ReadOnlySpan<double> matrix, Span<ColumnSums> columns)
+        {
+            for (var at = 0; at < matrix.Length; at++)
+            {
+                var value = matrix[at];
+                if (double.IsNaN(value))
+                    continue;
+                ref var column = ref columns[at % columns.Length];
+                column._known++;
+                column._notBinary += value is 0 or 1 ? 0 : 1;
+                column._sum.Add(value);
+                column._squares.AddSquare(value);
+            }
+        }
+
+        public static ColumnSummary Read(double[] totals)
+        {
+            var known = (long)totals[0];
+            var (mean, variance) = known == 0 ? (0, 0) : MomentSums.Read(known, totals.AsSpan(MomentsAt));
+            return new ColumnSummary(known, IsBinary: totals[1] == 0, mean, Math.Sqrt(variance));
+        }
+
+        public readonly double[] ToNumbers()
+        {
+            var moments = new double[MomentSums.Length];
+            MomentSums.Write(_sum, _squares, moments);
+            return [_known, _notBinary, .. moments];
+        }
+    }
+}

@@ -1,0 +1,26 @@
+using FedActors.Statistics.Fits;
+using FedActors.Tables.Patients;
+using FedActors.Tables.Questions;
+
+namespace FedActors.Statistics.Regression;
+
+/// <summary>A finished Cox model with its rows, whether a regression or a training has fitted it.</summary>
+/// <param name="Coefficients">One for each column of the input's rows.</param>
+/// <param name="Centre">A typical linear predictor.</param>
+public sealed record CoxFit(FitInput Input, Fit Fit, double[] Coefficients, double Centre)
+{
+    /// <summary>If the rows are centred: what that has taken from the linear predictor of the published terms.
+    /// </summary>
+    public double CentreOfRows { get; init; }
+
+    /// <summary>Runs at a hospital: its rows, and their linear predictors minus the centre.</summary>
+    /// <inheritdoc cref="FitMethod.Prepare" path="/exception"/>
+    public async ValueTask<(PatientTable Rows, double[] Scores)> ScoreAsync(
+        JobPatients patients, CancellationToken stop)
+    {
+        var rows = await Input.Read(patients, stop);
+        // Sums have chosen the coefficients, so the tripwire judges them first.
+        _ = Input.Method.Prepare(rows, Fit, Fit.Search!.Point);
+        return (rows, [.. Enumerable.Range(0, rows.Rows).Select(row => rows.Score(row, Coefficients) - Centre)]);
+    }
+}

@@ -1,0 +1,90 @@
+using System.Collections.Immutable;
+using System.Text.Json.Nodes;
+using FedActors.Core.Dictionaries;
+using FedActors.Core.Settings;
+using FedActors.Protocol.Studies;
+using FedActors.Statistics.Families;
+using FedActors.Statistics.FormulaFits;
+using FedActors.Tables.Designs;
+using FedActors.Tables.Formulas;
+using FedActors.Tables.Inputs;
+
+namespace FedActors.Statistics.Regression;
+
+/// <summary>The model of a regression, in the terms that a training uses too. It is the key <c>predictor</c> of
+/// <c>result.json</c>.</summary>
+/// <param name="Design">As <see cref="DesignJson"/> writes it. Nothing is scaled or filled.</param>
+/// <param name="Coefficients">The intercept unless it is a Cox model, and then one for each feature. A multinomial
+/// model has these for each class but the first.</param>
+/// <param name="Outcome">The <see cref="KeptVariables"/> that compute the columns of the target.</param>
+/// <param name="Encoders">The image encoders whose numbers the terms read.</param>
+public sealed record FittedRegression(
+    JsonNode Design, double[] Coefficients, JsonNode Outcome, ImmutableArray<EncodedColumns> Encoders)
+{
+    /// <summary>Null if no model has the family's link.</summary>
+    /// <param name="values">In the order of the result; null for an aliased column.</param>
+    internal static FittedRegression? Create(
+        FormulaModel model, Design fitted, IReadOnlyList<double?> values, JobContext job)
+    {
+        var dictionary = job.Columns;
+        var variables = job.Settings.Variables;
+        if (PlanTarget(model, fitted, Define) is not { } target)
+            return null;
+        var asked = new ModelDesign(target) { Formula = ExpressionText.Normalise(model.Formula.Binder.Source.Text) };
+        var design = asked.Restrict(model.Formula, fitted.ListLevels).WithoutScaling();
+
+        var coefficients = new List<double>();
+        var hasBias = model.Survival is null;
+        foreach (var block in values.Select(value => value ?? 0).Chunk(fitted.Columns.Length))
+        {
+            double[] own = hasBias && !fitted.HasIntercept ? [0, .. block] : block;
+            // The further features are offsets, or the zeros of a model without terms.
+            var further = design.Features.Length + (hasBias ? 1 : 0) - own.Length;
+            coefficients.AddRange(own.Concat(Enumerable.Repeat(1.0, further)));
+        }
+
+        var declared = job.DeclareColumns();
+        var sources = variables.SelectMany(variable => ExpressionText.ListNames(variable.Is)).Select(declared.Find);
+        var outcome = new KeptVariables(variables, [.. sources.OfType<DeclaredColumn>().DistinctBy(one => one.Name)]);
+        var encoders = EncodedColumns.List(design.Columns.Select(column => dictionary.Find(column.Name)!));
+        return new FittedRegression(DesignJson.Write(design), [.. coefficients], outcome.ToJson(), encoders);
+
+        string Define(string role, string expression)
+        {
+            if (ExpressionText.Parse(expression) is { IsName: true } name)
+                return name.Token.Text;
+            variables = variables.Add(new Definition($"{role} of the regression", expression));
+            return variables[^1].Name;
+        }
+    }
+
+    // A part of the target that is no column becomes a variable.
+    private static TargetPlan? PlanTarget(FormulaModel model, Design fitted, Func<string, string, string> define)
+    {
+        if (model.Survival is var (start, time, status))
+            return new TargetPlan
+            {
+                Kind = OutcomeKind.Survival,
+                Start = start is null ? null : define("entry", start.Name),
+                Time = define("time", time.Name),
+                Event = define("event", status.Name),
+            };
+        var outcome = model.Outcome;
+        if (model.Form is ClassForm)
+            return new TargetPlan
+            {
+                Kind = OutcomeKind.Class,
+                Column = define("outcome", outcome.Name),
+                Classes = ScoreText.NameClasses(model, fitted),
+            };
+        var text = outcome.Column is { Values: [_, var yes] } ? $"{outcome.Name} == {Syntax.QuoteText(yes)}" : null;
+        var target = new TargetPlan { Kind = OutcomeKind.Real, Column = define("outcome", text ?? outcome.Name) };
+        return model.Form.InverseLink switch
+        {
+            "" => target,
+            "exp" => target with { HasLogLink = true },
+            "plogis" => target with { Kind = OutcomeKind.Binary },
+            _ => null,
+        };
+    }
+}

@@ -1,0 +1,60 @@
+using System.Collections;
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using System.Text.Json.Serialization;
+using System.Text.Json.Serialization.Metadata;
+using FedActors.Protocol.Faults;
+
+namespace FedActors.Tables.Designs;
+
+/// <summary>Writes and reads a <see cref="ModelDesign"/>, without its empty parts.</summary>
+public static class DesignJson
+{
+    private static readonly JsonSerializerOptions Options = new()
+    {
+        PropertyNamingPolicy = JsonNamingPolicy.CamelCase,
+        DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull,
+        IgnoreReadOnlyProperties = true,
+        RespectRequiredConstructorParameters = true,
+        Converters = { new JsonStringEnumConverter(JsonNamingPolicy.KebabCaseLower, allowIntegerValues: false) },
+        TypeInfoResolver = new DefaultJsonTypeInfoResolver { Modifiers = { LeaveOutEmptyValues } },
+    };
+
+    /// <summary>The key <c>design</c> of a model.</summary>
+    public static JsonNode Write(ModelDesign design) => JsonSerializer.SerializeToNode(Finish(design), Options)!;
+
+    /// <summary>Reads JSON that a stranger may have written.</summary>
+    /// <exception cref="JsonException">It has another form, or its features do not fit its terms.</exception>
+    public static ModelDesign Read(JsonNode? json)
+    {
+        if (HasNull(json))
+            throw new JsonException("A part of the design is missing.");
+        var design = Finish(json.Deserialize<ModelDesign>(Options)!);
+        try
+        {
+            var fits = design.Features.IsEmpty || design.Features.Length == design.Matrix.Design.Columns.Length;
+            return fits ? design : throw new JsonException("The features do not fit the terms.");
+        }
+        catch (FaultException e)
+        {
+            throw new JsonException("The terms do not fit their columns.", e);
+        }
+    }
+
+    // Small levels select patients. A finished model selects none, whatever its file says.
+    private static ModelDesign Finish(ModelDesign design) =>
+        design with { Categories = [.. design.Categories.Select(one => one with { Small = [] })] };
+
+    private static bool HasNull(JsonNode? json) => json switch
+    {
+        JsonArray list => list.Any(HasNull),
+        JsonObject section => section.Any(entry => HasNull(entry.Value)),
+        _ => json is null,
+    };
+
+    private static void LeaveOutEmptyValues(JsonTypeInfo type)
+    {
+        foreach (var property in type.Properties.Where(property => property is { IsRequired: false, Set: not null }))
+            property.ShouldSerialize = (_, value) => value is not (null or "" or false or ICollection { Count: 0 });
+    }
+}

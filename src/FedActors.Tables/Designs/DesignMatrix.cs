@@ -1,0 +1,149 @@
+using System.Collections.Immutable;
+using FedActors.Core.Dictionaries;
+using FedActors.Protocol.Studies;
+using FedActors.Tables.Formulas;
+using FedActors.Tables.Groups;
+using FedActors.Tables.Patients;
+
+namespace FedActors.Tables.Designs;
+
+/// <summary>The bound terms of a <see cref="ModelDesign"/>. They give a model its rows.</summary>
+public sealed class DesignMatrix
+{
+    // A model needs one feature, also if small groups have taken all its terms.
+    private static readonly Variable Placeholder =
+        new(Expression.Combine(ValueKind.Boolean, _ => 0) with { Name = "(none)" });
+
+    private readonly ModelDesign _design;
+    private readonly ILookup<string, CategoryLevels> _categories;
+
+    internal DesignMatrix(ModelDesign design)
+    {
+        _design = design;
+        _categories = design.Categories.ToLookup(category => category.Name);
+    }
+
+    /// <summary>The terms that the job has asked for, without those that it has lost.</summary>
+    public Formula Asked =>
+        field ??= _design.Bind(JobVariables.Declare(_design.Variables, new DataDictionary(_design.Columns)));
+
+    /// <summary>With the markers of missing values. An offset is a last term here, whose weight is 1.</summary>
+    public Formula Formula => field ??= AddTerms();
+
+    /// <summary>Has one column for each feature. A model has its own bias, so there is no intercept.</summary>
+    public Design Design => field ??= CreateDesign(Formula);
+
+    /// <summary>Whether the only feature is 0 for every patient.</summary>
+    public bool HasNoTerms => Formula.Variables.Contains(Placeholder);
+
+    /// <summary>The variables whose missing values are replaced by their feature's fill.</summary>
+    public List<Variable> Filled =>
+        field ??= [.. Asked.Variables.Where(variable => _design.FillsMissing && !variable.HasLevels)];
+
+    /// <summary>The rows for which the model has a prediction.</summary>
+    public Selection Predictable => field ??= NeedDeclaredValues(NeedTerms(new Selection()));
+
+    /// <summary>The rows that train or test the model.</summary>
+    public Selection Usable => field ??= SelectRows(_design.Target.SelectRows(new Selection()));
+
+    /// <summary>Those of <see cref="Usable"/> whose target a model can learn.</summary>
+    public Selection Learnable => field ??= SelectRows(_design.Target.SelectLearnable());
+
+    /// <summary>The name of the term that marks the missing values of an input.</summary>
+    public static string NameMarker(Variable input) => $"is.na({input.Name})";
+
+    /// <summary>Whether a further term marks the missing values of an input.</summary>
+    public bool IsMarked(Variable input) => _design.Marked.Contains(input.Name);
+
+    /// <summary>The places of a category's levels in the model, with the reference first.</summary>
+    public ImmutableArray<int> ListLevels(Variable variable)
+    {
+        var declared = variable.Value.Levels;
+        var names = _categories[variable.Name].FirstOrDefault()?.Levels ?? declared;
+        return [.. names.Select(name => declared.IndexOf(name)).Where(level => level >= 0)];
+    }
+
+    /// <summary>The name of a category's reference; empty if no patient had a value.</summary>
+    public string NameReference(Variable category) =>
+        ListLevels(category) is [var first, ..] ? category.Value.Levels[first] : "";
+
+    /// <summary>Is 1 if a variable is missing, or has a level that the model does not know. Else it is 0.</summary>
+    public Expression TestUnknown(Variable variable)
+    {
+        var levels = ListLevels(variable).Select(double (level) => level).ToHashSet();
+        return Expression.Combine(ValueKind.Boolean, value => IsKnown(value[0]) ? 0 : 1, variable.Value);
+
+        bool IsKnown(double value) => variable.HasLevels ? levels.Contains(value) : !double.IsNaN(value);
+    }
+
+    /// <summary>Adds the rules of the terms for the rows that train or test the model.</summary>
+    public Selection SelectRows(Selection selection)
+    {
+        foreach (var category in _design.Categories.Where(category => !category.Small.IsEmpty))
+        {
+            if (Asked.Variables.FirstOrDefault(variable => variable.Name == category.Name) is { } found)
+                selection.LeaveOutLevels(found.Value, category.Small);
+        }
+        return NeedTerms(selection);
+    }
+
+    /// <summary>The rows of a model: the design matrix, filled and scaled.</summary>
+    /// <param name="values">Receives the matrix. Owned by the table from now on.</param>
+    public PatientTable Tabulate(Records records, Outcomes outcomes, ArraySegment<double> values)
+    {
+        var features = _design.Features;
+        if (!features.IsEmpty)
+            Design.Write(records, values, finish: Scale);
+        var shares = features.Index().Where(one => one.Item.Share is not null);
+        var patients = records.HasSeveralRows ? records.Patients : null;
+        return new PatientTable([.. features.Select(feature => feature.Name)], outcomes, values, patients)
+        {
+            Shares = [.. shares.Select(one => (one.Index, one.Item.Share!.Value))],
+            OutcomeShare = _design.Target.Share,
+        };
+
+        void Scale(Span<double> row)
+        {
+            for (var k = 0; k < row.Length; k++)
+                row[k] = features[k].Apply(row[k]);
+        }
+    }
+
+    private Selection NeedTerms(Selection selection)
+    {
+        if (_design.FillsMissing)
+            return selection;
+        selection.Need(Asked.Key, Asked.Variables.Select(variable => variable.Value).Concat(Asked.Offsets));
+        foreach (var category in Asked.Variables.Where(variable => variable.Value.Kind == ValueKind.Category))
+            selection.Keep($"a value of '{category.Name}' that the model does not know",
+                TestUnknown(category).Test(isUnknown => isUnknown == 0), warns: true);
+        return selection;
+    }
+
+    // No dictionary has checked new patients. A comparison would be false for a word in another spelling.
+    private Selection NeedDeclaredValues(Selection selection)
+    {
+        var categories = _design.Columns.Where(column => column.Type == ColumnType.Category);
+        foreach (var column in categories.ExceptBy(_design.Inputs, column => column.Name))
+            selection.Keep($"an undeclared value of '{column.Name}'", Expression.Combine(
+                ValueKind.Condition, level => level[0] == Expression.NoLevel ? 0 : 1, Expression.Read(column)));
+        return selection;
+    }
+
+    private Design CreateDesign(Formula formula) =>
+        new(formula, hasOtherIntercept: formula.HasIntercept || _design.Target.Time.Length > 0, ListLevels);
+
+    private Formula AddTerms()
+    {
+        var terms = new List<FormulaTerm>();
+        foreach (var term in Asked.Terms)
+        {
+            terms.Add(term);
+            if (term.Variables is [var input] && IsMarked(input))
+                terms.Add(new FormulaTerm([new Variable(TestUnknown(input) with { Name = NameMarker(input) })]));
+        }
+        terms.AddRange(Asked.Offsets.Select(offset => new FormulaTerm([new Variable(offset with { Levels = [] })])));
+        var formula = Asked with { Terms = [.. terms], Offsets = [] };
+        return CreateDesign(formula).Columns.IsEmpty ? formula with { Terms = [new([Placeholder])] } : formula;
+    }
+}

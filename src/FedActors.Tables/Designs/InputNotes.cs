@@ -1,0 +1,62 @@
+using FedActors.Tables.Formulas;
+using FedActors.Tables.Patients;
+
+namespace FedActors.Tables.Designs;
+
+/// <summary>Tells the owner of a table which of its cells a model reads otherwise than she may expect. Each note is
+/// one sentence.</summary>
+/// <param name="design">Decided.</param>
+public sealed class InputNotes(ModelDesign design, Records records)
+{
+    private const int FarDeviations = 10, EnoughRows = 20;
+
+    private DesignMatrix Matrix => design.Matrix;
+
+    /// <summary>The categories with empty cells or unknown words that the model fills.</summary>
+    public IEnumerable<string> ListUnknownWords()
+    {
+        if (!design.FillsMissing || design.Features.IsEmpty)
+            yield break;
+        foreach (var input in Matrix.Asked.Variables.Where(variable => variable.HasLevels))
+        {
+            var name = input.Value.Column!.Name;
+            var substitute = Matrix.IsMarked(input) ? "missing" : $"'{Matrix.NameReference(input)}'";
+            var empty = input.Value.Evaluate(records).Count(double.IsNaN);
+            if (empty > 0 && !Matrix.IsMarked(input))
+                yield return $"Empty cells in '{name}': {empty:#,0}. They count as {substitute}.";
+            if (Matrix.TestUnknown(input).Evaluate(records).Sum() - empty is > 0 and var unknown)
+                yield return
+                    $"Words in '{name}' that the model does not know: {unknown:#,0}. They count as {substitute}.";
+        }
+    }
+
+    /// <summary>All notes for a prediction.</summary>
+    public IEnumerable<string> ListForNewPatients() =>
+    [
+        .. ColumnChecks.WordsAmongNumbers(design.Columns, records),
+        .. Matrix.Predictable.CountLeftOut(records)
+            .Select(reason => $"Rows with {reason.Key}: {reason.Value:#,0}. They get no prediction."),
+        .. Matrix.Filled.SelectMany(DescribeNumber),
+        .. ListUnknownWords(),
+    ];
+
+    private IEnumerable<string> DescribeNumber(Variable input)
+    {
+        var name = input.Value.Column!.Name;
+        var feature = design.Features.First(one => one.Name == input.Name);
+        var values = input.Value.Evaluate(records);
+        if (values.Count(IsFar) is > 0 and var far)
+            yield return $"Values of '{name}' that lie far from those of the training: {far:#,0}. They "
+                + "count as they are. Check their unit. If they mean unknown, make them NULL with --query.";
+
+        var empty = values.Count(double.IsNaN);
+        if (empty > 0 && !Matrix.IsMarked(input))
+            yield return $"Empty cells in '{name}': {empty:#,0}. The model has no mark for them. "
+                + $"They count as the mean.{(feature.Share is null ? "" : $" {ColumnChecks.TickAdvice(name)}")}";
+        else if (empty == values.Length && empty >= EnoughRows)
+            yield return $"'{name}' is empty in every row.";
+
+        bool IsFar(double value) =>
+            feature.Share is null ? Math.Abs(feature.Apply(value)) > FarDeviations : value is < 0 or > 1;
+    }
+}

@@ -1,0 +1,66 @@
+using FedActors.Core.Dictionaries;
+using FedActors.Protocol.Studies;
+using FedActors.Tables.Formulas;
+using FedActors.Tables.Groups;
+using FedActors.Tables.Inputs;
+using FedActors.Tables.Patients;
+
+namespace FedActors.Tables.Designs;
+
+/// <summary>Selects the rows that have a job's target.</summary>
+public static class TargetRows
+{
+    /// <summary>The <see cref="RowRule.Reason"/> for the rows that lack a column of the target.</summary>
+    public static string DescribeMissing(string column) => $"no value in the target '{column}'";
+
+    /// <summary>Adds the rules for the rows that have the target.</summary>
+    public static Selection SelectRows(this TargetPlan target, Selection selection)
+    {
+        foreach (var name in target.Columns)
+            selection.Keep(DescribeMissing(name), Test(name, (column, row) => !column.IsMissing(row)));
+        if (target.Time.Length > 0)
+            selection.KeepAtRisk(target.Start is { } start ? ReadNumber(start) : null, ReadNumber(target.Time));
+        return selection;
+    }
+
+    /// <summary>Also tells the first sum and the checks of the data what the job's outcome is.</summary>
+    public static Selection SelectRows(this TargetPlan target, Selection selection, DataDictionary dictionary)
+    {
+        selection.Outcome = ReadDeclared(dictionary, target.Name);
+        selection.Time = ReadDeclared(dictionary, target.Time);
+        if (target.Name.Length > 0)
+            selection.Event = Test(target.Name, (column, row) => column.Number(row) == 1);
+        return target.SelectRows(selection);
+    }
+
+    /// <summary>Is true if a model can learn the target of a row.</summary>
+    public static Expression TestLearnable(this TargetPlan target) => Test(target.Columns[^1], target.IsLearnable);
+
+    internal static Selection SelectLearnable(this TargetPlan target)
+    {
+        var selection = target.SelectRows(new Selection());
+        if (target.Columns is [.., var last])
+            selection.Keep($"another value in the target '{last}'", target.TestLearnable());
+        return selection;
+    }
+
+    private static Expression? ReadDeclared(DataDictionary dictionary, string name)
+    {
+        if (name.Length == 0 || dictionary.Find(name) is not { Type: not ColumnType.File } column)
+            return null;
+        return Expression.Read(column);
+    }
+
+    private static Expression ReadNumber(string name) => Expression.Read(new DeclaredColumn(name, ColumnType.Number));
+
+    private static Expression Test(string name, Func<Column, int, bool> holds)
+    {
+        return new Expression(ValueKind.Condition, Open) { Columns = [name] };
+
+        ValueReader Open(Table table)
+        {
+            var column = table.Find(name)!;
+            return ValueReader.ReadEach(row => holds(column, row) ? 1 : 0);
+        }
+    }
+}
