@@ -367,7 +367,8 @@ public sealed class SimulateTests
     private async Task<Fedactors.RunningProcess> HoldAfterAsync(int trainingRound, params string[] command)
     {
         var brake = new JobBrake(Out("brake"));
-        brake.HoldAt(SumsBeforeTraining + trainingRound + 1);
+        var tests = trainingRound / 5;
+        brake.HoldAt(SumsBeforeTraining + trainingRound + tests + 1);
         var run = Fedactors.Start(brake, command);
         await brake.WhenHeldAsync();
         return run;
