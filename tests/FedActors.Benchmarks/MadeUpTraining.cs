@@ -17,11 +17,7 @@ internal sealed record MadeUpTraining(int Features, long Patients, FedAvg Traini
 {
     public const string Dataset = "made-up";
 
-    public static AnalysisFactory Analyses { get; } = context =>
-    {
-        var job = TrainKind.Bind(context);
-        return TrainingRounds.Alone(job.With(job.Model.Design.WithoutScaling()));
-    };
+    public static AnalysisFactory Analyses { get; } = context => TrainingRounds.Alone(BindUnscaled(context));
 
     public ModelSettings Model { get; init; } = new();
 
@@ -44,7 +40,7 @@ internal sealed record MadeUpTraining(int Features, long Patients, FedAvg Traini
 
     public static IHospitalData ToData(PatientTable patients) => new TrainerData(new TabularTrainer(patients));
 
-    public TrainingJob Bind() => TrainKind.Bind(JobContext.Read(Compile()));
+    public TrainingJob Bind() => BindUnscaled(JobContext.Read(Compile()));
 
     public CompiledJob Compile()
     {
@@ -72,5 +68,11 @@ internal sealed record MadeUpTraining(int Features, long Patients, FedAvg Traini
         var cohort = new ParticipationRules { Minimum = Minimum, Deadline = deadline, Attempts = 1 };
         var terms = new JobTerms("bench", cohort) { PhaseDeadline = deadline };
         return new JobContext(terms, settings.WithOwn(train)).Compile();
+    }
+
+    private static TrainingJob BindUnscaled(JobContext context)
+    {
+        var job = TrainKind.Bind(context);
+        return job.With(job.Model.Design.WithoutScaling());
     }
 }
