@@ -9,7 +9,7 @@ namespace FedActors.Statistics.Regression;
 /// <param name="Centre">A typical linear predictor.</param>
 public sealed record CoxFit(FitInput Input, Fit Fit, double[] Coefficients, double Centre)
 {
-    /// <summary>If the rows are centred: what that has taken from the linear predictor of the published terms.
+    /// <summary>The uncentred linear predictor at the centres of the columns. 0 if the rows are not centred.
     /// </summary>
     public double CentreOfRows { get; init; }
 

@@ -150,7 +150,8 @@ public sealed record ModelDesign(TargetPlan Target)
         Target = Target.Kind == OutcomeKind.Real ? Target with { Centre = 0, Scale = 1 } : Target,
     };
 
-    /// <summary>What centring takes from the linear predictor of a model that has no intercept.</summary>
+    /// <summary>A Cox model's uncentred linear predictor for a patient whose features are at their centres.
+    /// </summary>
     /// <param name="weights">One for each scaled feature.</param>
     public double PredictAtCentres(IEnumerable<double> weights) =>
         Features.Zip(weights, (feature, weight) => weight * feature.Centre / feature.Scale).Sum();

@@ -8,7 +8,7 @@ namespace FedActors.Tables.Designs;
 /// </summary>
 public static class ModelRows
 {
-    /// <summary>The records that have every value that the form needs.</summary>
+    /// <summary>The records that have every value that the design needs.</summary>
     /// <param name="leftOut">Receives the patients without any usable record, by reason.</param>
     /// <param name="onlyLearnable">Whether to leave out a record whose target the model cannot learn. A trainer does
     /// so, because a refusal would reveal that record. Without noise, the job's first sum reports such records.</param>
