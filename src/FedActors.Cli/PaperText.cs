@@ -18,6 +18,8 @@ internal static class PaperText
             console.WriteLine(PeerText.Safe(formula));
         foreach (var (reason, patients) in result.Patients?.LeftOut ?? [])
             console.WriteLine(PeerText.Safe($"Left out: {result.WriteCount(patients)} ({reason})"));
+        if (result.Patients?.Dropped is not null)
+            console.WriteLine($"Selected, but dropped: {result.WriteDropped()}");
         PrintTables(console, result, explains);
         if (result.Privacy.Epsilon is { } epsilon)
             console.WriteLine(

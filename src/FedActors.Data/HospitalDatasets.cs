@@ -49,7 +49,13 @@ internal sealed class HospitalDatasets(HospitalTrainers trainers, SnapshotStore 
             ? OpenWithoutPatients(hospital, job, stored, snapshot)
             : ListenForFindings(Open(hospital, job, stored), job.Job, snapshot);
         var open = await trainers.Jobs.AddAsync(job, patients.Trainer);
-        return patients with { Close = open.CloseAsync };
+        return patients with { Close = CloseAsync };
+
+        async Task CloseAsync()
+        {
+            await open.CloseAsync();
+            await patients.Close();
+        }
     }
 
     public ValueTask DisposeAsync() => trainers.DisposeAsync();
@@ -66,14 +72,37 @@ internal sealed class HospitalDatasets(HospitalTrainers trainers, SnapshotStore 
     private ModelPatients OpenWithoutPatients(HospitalId hospital, AnalysisRun run, Snapshot snapshot, Digest hash)
     {
         var nobody = Open(hospital, run, snapshot.WithoutPatients());
-        return nobody with { ReadLater = ReadAfterCharge };
+        var logged = new HashSet<string>();
+        Action? deferred = null;
+        return nobody with { ReadLater = ReadAfterCharge, Close = () => RunDeferredAsync(deferred) };
 
         JobPatients ReadAfterCharge()
         {
             var patients = ListenForFindings(Read(hospital, run, snapshot), run.Job, hash);
             OwnChecks.Run(run, patients);
+            patients = patients with { OnFinding = Log, Defer = work => deferred = work };
             // A program gets its patients with each step's view.
             return nobody.Trainer is JobProgram program ? patients with { Trainer = program } : patients;
+        }
+
+        // One selected patient can cause such a finding. A write to the disk would show in the round's duration.
+        void Log(OwnFinding finding)
+        {
+            if (logged.Add(finding.Text))
+                log($"Job {run.Job.Name}: {finding.Text} {finding.Details}");
+        }
+    }
+
+    private async Task RunDeferredAsync(Action? work)
+    {
+        try
+        {
+            if (work is not null)
+                await Task.Run(work);
+        }
+        catch (Exception e)
+        {
+            log($"The figures of a model for this hospital's own patients are not kept: {e.GetType().Name}.");
         }
     }
 
@@ -90,8 +119,11 @@ internal sealed class HospitalDatasets(HospitalTrainers trainers, SnapshotStore 
         // A pattern also declares columns that the query does not return.
         if (TableRules.FindMissing(filter.Columns, all) is { } missing)
             throw new FaultException(missing with { Where = "job.where" });
+        // A private query applies the filter itself, and does the same work for every patient.
+        var keepsAll = job.HasNoise && !run.Limits.RunsProgram;
         var own = snapshot.HoldOut(run.Limits.HeldOut).Select(records => records, all)
-            .Select(filter.Apply, all.Keep(columns).AddVariables(run)).SetAside(run.Limits.Validation);
+            .Select(records => keepsAll ? records : filter.Apply(records), all.Keep(columns).AddVariables(run))
+            .SetAside(run.Limits.Validation);
         var tables = new TabularTrainer(own, snapshot.Source.Query);
         return new ModelPatients(own.Train, own.Test, tables)
         {

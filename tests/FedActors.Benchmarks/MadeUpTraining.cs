@@ -8,6 +8,7 @@ using FedActors.Learning.Training;
 using FedActors.Protocol.Studies;
 using FedActors.Tables.Inputs;
 using FedActors.Tables.Patients;
+using FedActors.TestKit;
 
 namespace FedActors.Benchmarks;
 
@@ -44,7 +45,7 @@ internal sealed record MadeUpTraining(int Features, long Patients, FedAvg Traini
 
     public CompiledJob Compile()
     {
-        ImmutableArray<string> classes = [.. Enumerable.Range(0, Classes).Select(i => $"class{i}")];
+        ImmutableArray<string> classes = [.. Enumerable.Range(0, Classes).Select(i => $"{i}")];
         var target = Classes == 0
             ? new DeclaredColumn("y", ColumnType.Boolean)
             : new DeclaredColumn("y", ColumnType.Category) { Values = classes };

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using FedActors.Benchmarks.Floors;
 using FedActors.Core.Noise;
+using FedActors.Core.Privacy;
 using FedActors.Core.Settings;
 using FedActors.Learning.Algorithms;
 using FedActors.Learning.Models;
@@ -10,6 +11,7 @@ using FedActors.Protocol.Numerics;
 using FedActors.Runtime.Hocon;
 using FedActors.Tables.Inputs;
 using FedActors.Tables.Patients;
+using FedActors.TestKit;
 
 namespace FedActors.Benchmarks;
 
@@ -64,8 +66,8 @@ public static class TrainingBench
         var (start, update, scratch) =
             (new double[model.Layout.Length], new double[model.Layout.Length], new TrainingScratch());
         model.Layout.Start(plan.Job.Terms.Seed).CopyTo(start);
-        var trainer = new TabularTrainer(patients);
-        trainer.PrepareAsync(plan, CancellationToken.None).AsTask().Wait();
+        var data = new TrainerData(new TabularTrainer(patients));
+        var step = new TrainingStep(plan, round: 1, GlobalModel.Of(start));
 
         var began = CpuClock.Milliseconds;
         Plain();
@@ -86,7 +88,10 @@ public static class TrainingBench
             steps with { BatchSize = batch }, plan.Patients, model, start, patients, batchSeed: 1, update, scratch);
 
         void Noisy() => new PrivateTraining(plan, sums, SecureRandomSource.Instance)
-            .TrainAsync(trainer.SplitGradients, patients.Rows, start, update, CancellationToken.None).AsTask().Wait();
+            .TrainAsync(SplitAsync, patients.Rows, start, update, CancellationToken.None).AsTask().Wait();
+
+        ValueTask<IPatientVectors> SplitAsync(ReadOnlyMemory<double> point, CancellationToken stop) =>
+            data.SplitByPatientAsync(step.AskForGradients(point), stop);
     }
 
     private static PatientTable MadeUp(ImmutableArray<string> features, int rows, ModelPlan model)

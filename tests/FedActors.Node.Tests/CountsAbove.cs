@@ -3,6 +3,8 @@ using FedActors.Core.Results;
 using FedActors.Core.Settings;
 using FedActors.Core.Steps;
 using FedActors.Protocol.Settings;
+using FedActors.Tables.Formulas;
+using FedActors.Tables.PrivateQueries;
 using FedActors.Tables.Questions;
 
 namespace FedActors.Node.Tests;
@@ -35,8 +37,14 @@ public sealed class CountsAbove(int revision = 1) : AnalysisKind<CountsAboveSett
         }
         """;
 
-    protected override IAnalysis Create(CountsAboveSettings settings, JobContext job) =>
-        new Counting(new SumStep("count", job, new Question(settings.Threshold)));
+    protected override IAnalysis Create(CountsAboveSettings settings, JobContext job)
+    {
+        if (!job.HasNoise)
+            throw SettingFault.Forbid("privacy.mode", "this analysis needs differential privacy");
+        var columns = new QueryColumns(job) { Values = [ExpressionText.Read("x", "analysis", job.Columns)] };
+        var question = new PrivateQuestion(columns, Length: 2, () => new Query(settings.Threshold));
+        return new Counting(new SumStep("count", job, question));
+    }
 
     [StatePart("counts-above")]
     private sealed record Counts(double Low, double High);
@@ -63,27 +71,12 @@ public sealed class CountsAbove(int revision = 1) : AnalysisKind<CountsAboveSett
         }
     }
 
-    private sealed record Question(int Threshold) : ITableQuestion
+    private sealed record Query(int Threshold) : IPatientQuery
     {
-        public int Length => 2;
-
-        public ValueTask AnswerAsync(JobPatients patients, Memory<double> answer, CancellationToken stop)
+        public void Write(PatientRows patient, Span<double> vector)
         {
-            foreach (var cell in ListCells(patients))
-                answer.Span[cell]++;
-            return ValueTask.CompletedTask;
-        }
-
-        public ValueTask<IPatientVectors> SplitByPatientAsync(JobPatients patients, CancellationToken stop)
-        {
-            var cells = ListCells(patients);
-            return new(new PatientVectors(cells.Length, (patient, vector) => vector[cells[patient]] = 1));
-        }
-
-        private int[] ListCells(JobPatients patients)
-        {
-            var x = patients.Train.Table.Find("x")!;
-            return [.. patients.Train.FirstRows.Select(row => x.Number(row) >= Threshold ? 1 : 0)];
+            foreach (var row in patient)
+                vector[row.Values[0] >= Threshold ? 1 : 0] += row.Weight;
         }
     }
 }

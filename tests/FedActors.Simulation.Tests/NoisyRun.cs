@@ -77,7 +77,7 @@ internal class NoisyRun
             var round = Run.PlanRound(state, _roster);
             var sum = await AddAsync(round, random);
             if (round.Step is SumStep asked)
-                await Observe(asked, [.. sum.Mean.Select(mean => mean * sum.TotalWeight)]);
+                await Observe(asked, [.. sum.Mean.SkipLast(1).Select(mean => mean * sum.TotalWeight)]);
             state = Run.Update(round, sum);
             rounds.Add(round.Describe(new RoundId("job", rounds.Count + 1, 1), _roster, sum, state));
         }

@@ -5,6 +5,7 @@ using FedActors.Learning.Trainers;
 using FedActors.Learning.Training;
 using FedActors.Protocol.Numerics;
 using FedActors.Tables.Patients;
+using FedActors.Tables.PrivateQueries;
 
 namespace FedActors.TestKit;
 
@@ -14,7 +15,8 @@ public static class Releases
     public static void Local(
         TrainingJob job, NoisyGrid grid, IPerPatientModel model, double[] parameters, PatientTable patients, long nominal,
         IRandomSource random, double[] update) => OnGrid(job, grid, random)
-        .TrainAsync(weights => Split(model, weights, patients), nominal, parameters, update, default).AsTask().Wait();
+        .TrainAsync((weights, _) => new(Split(model, weights, patients)), nominal, parameters, update, default)
+        .AsTask().Wait();
 
     public static void Release(
         TrainingJob job, NoisyGrid grid, IPerPatientModel model, double[] parameters, PatientTable patients,
@@ -39,12 +41,20 @@ public static class Releases
 
     /// <summary>The sum of each patient's gradients, one patient at a time.</summary>
     public static IPatientVectors Split(IPerPatientModel model, ReadOnlyMemory<double> weights, PatientTable table) =>
-        new PatientVectors(table.Units, model.BindSummedGradients(weights, table));
+        new PatientVectors(table.Units, (patient, gradient) =>
+        {
+            var (first, count) = table.RowsOf(patient);
+            for (var at = first; at < first + count; at++)
+            {
+                var row = new PatientRow { Weight = 1, Terms = table.Row(at), Outcome = table.Labels[at] };
+                model.AddGradient(weights.Span, row, gradient, new double[model.ScratchLength]);
+            }
+        });
 
     /// <summary>The clipped sum of all patients, before any noise.</summary>
     public static double[] AddAll(IPatientVectors patients, int length, double clip)
     {
         int[] all = [.. Enumerable.Range(0, patients.Patients)];
-        return ClippedSum.AddAsync(patients, all, length, clip, default).AsTask().Result.Values.ToArray();
+        return ClippedSum.AddAsync(patients, all, length, clip, default).AsTask().Result.Values[..length].ToArray();
     }
 }

@@ -9,7 +9,7 @@ namespace FedActors.Core.Noise;
 //      noise: all of it, or this hospital's share.
 //  Source:   Abadi et al., "Deep learning with differential privacy", CCS 2016, Algorithm 1;
 //            Kairouz, Liu, Steinke, ICML 2021.
-//  Output:   the noisy sum. No count, norm or batch size.
+//  Output:   the noisy sum. No exact count, norm or batch size.
 
 /// <summary>The releases of one round. A hospital makes them after it has charged its ledger. Each call draws new
 /// noise.</summary>
@@ -24,7 +24,7 @@ public sealed class NoisySum(StepNoise noise, int hospitals, IRandomSource rando
     public Exception? FirstFailure { get; private set; }
 
     /// <summary>One sum on the grid.</summary>
-    /// <param name="released">As long as a patient's vector; overwritten.</param>
+    /// <param name="released">Receives the sum of the vectors, and then the number for the dropped patients.</param>
     public async ValueTask ReleaseAsync(IPatientVectors patients, Memory<long> released, CancellationToken stop)
     {
         using var stream = Grid.Open(random);
@@ -38,7 +38,8 @@ public sealed class NoisySum(StepNoise noise, int hospitals, IRandomSource rando
     {
         using var drawn = MemoryPool<int>.Shared.Rent(Math.Max(1, patients.Patients));
         var count = noise.Sampling.Draw(stream.Words, patients.Patients, drawn.Memory.Span);
-        var sum = await ClippedSum.AddAsync(patients, drawn.Memory[..count], Grid.Dimension, noise.Privacy.Clip, stop);
+        var length = Grid.Dimension - 1;
+        var sum = await ClippedSum.AddAsync(patients, drawn.Memory[..count], length, noise.Privacy.Clip, stop);
         FirstFailure ??= sum.FirstFailure;
         return sum;
     }

@@ -11,9 +11,9 @@ namespace FedActors.Core.Noise;
 
 /// <summary>The noise of one step: the parts of the job's budget that it takes, its noise multiplier and its grid.
 /// Thread-safe. See NoiseBudget.md.</summary>
-/// <param name="dimension">The numbers in one release.</param>
+/// <param name="length">The numbers in a patient's vector.</param>
 /// <param name="weightCap">The largest public number of patients of one hospital.</param>
-public sealed class StepNoise(NoiseBudget budget, int dimension, int weightCap)
+public sealed class StepNoise(NoiseBudget budget, int length, int weightCap)
 {
     /// <summary>A hospital's true number of patients may be at most this many times its public number. Otherwise the
     /// bound does not cover rounding errors.</summary>
@@ -31,6 +31,9 @@ public sealed class StepNoise(NoiseBudget budget, int dimension, int weightCap)
 
     /// <summary>The job's guarantee, with the step's own clip and sampling rate.</summary>
     public PrivacyPlan Privacy { get; private init; } = budget.Privacy;
+
+    /// <summary>The numbers in one release. The last one counts the dropped patients.</summary>
+    public int Dimension => length + 1;
 
     public int WeightCap => weightCap;
 
@@ -93,7 +96,7 @@ public sealed class StepNoise(NoiseBudget budget, int dimension, int weightCap)
     /// <summary>The code of a step with <see cref="RingBits"/>. Its sums are in units of the clip.</summary>
     /// <exception cref="ArgumentException">The ring has no room.</exception>
     public FixedPointCode ChooseCode(int hospitals) =>
-        new(RingBits!.Value, hospitals, weightCap, range: 1, dimension, mostScaleBits: NoisyGrid.BitsFor(Multiplier));
+        new(RingBits!.Value, hospitals, weightCap, range: 1, Dimension, mostScaleBits: NoisyGrid.BitsFor(Multiplier));
 
     /// <summary>Writes the noise into the view of an attempt. So all noise in one sum belongs to one plan.</summary>
     public CanonicalWriter WriteTo(CanonicalWriter writer, int hospitals)
@@ -166,9 +169,9 @@ public sealed class StepNoise(NoiseBudget budget, int dimension, int weightCap)
         // The true number of patients may be above the public one, but not above this limit.
         var mostUnits = (int)Math.Min(1L << 25, (long)MostPatientsPerNominal * weightCap);
         if (RingBits is null)
-            return new NoisyGrid(dimension, Privacy.Clip, Multiplier, 1, NoisyGrid.BitsFor(Multiplier), mostUnits);
+            return new NoisyGrid(Dimension, Privacy.Clip, Multiplier, 1, NoisyGrid.BitsFor(Multiplier), mostUnits);
 
         var shares = Privacy.IsDistributed ? Privacy.HonestSharesOf(hospitals) : 1;
-        return new NoisyGrid(dimension, Privacy.Clip, Multiplier, shares, ChooseCode(hospitals).ScaleBits, mostUnits);
+        return new NoisyGrid(Dimension, Privacy.Clip, Multiplier, shares, ChooseCode(hospitals).ScaleBits, mostUnits);
     }
 }

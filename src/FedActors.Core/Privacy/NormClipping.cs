@@ -45,25 +45,26 @@ public static class NormClipping
     /// <summary>Clips a contribution, and adds it to a sum.</summary>
     /// <param name="contribution">Its values are unspecified afterwards.</param>
     /// <param name="sum">As long as <paramref name="contribution"/>.</param>
+    /// <param name="isUsed">False does the same work, but adds zeros.</param>
     /// <returns>False if a coordinate is not finite. In that case nothing is added.</returns>
     /// <exception cref="ArgumentOutOfRangeException">The clip is not a finite number above 0.</exception>
-    public static bool AddClipped(Span<double> contribution, double clip, Span<double> sum)
+    public static bool AddClipped(Span<double> contribution, double clip, Span<double> sum, bool isUsed = true)
     {
         var factor = FindOrdinaryFactor(contribution, clip);
         if (factor is null && !ClipExtreme(contribution, clip))
             return false;
-        TensorPrimitives.MultiplyAdd(contribution, factor ?? 1, sum, sum);
+        TensorPrimitives.MultiplyAdd(contribution, isUsed ? factor ?? 1 : 0, sum, sum);
         return true;
     }
 
-    // Null if a square may have overflowed or become 0.
+    // Null if a square may have overflowed. Squares that become 0 do not matter, unless the clip is as small.
     private static double? FindOrdinaryFactor(ReadOnlySpan<double> contribution, double clip)
     {
         RequireClip(clip);
         if (contribution.IsEmpty)
             return 1;
         var square = EightLanes.Dot(contribution, contribution);
-        var isOrdinary = square is > 1e-200 and < 1e200 && clip > 1e-100;
+        var isOrdinary = square < 1e200 && clip > 1e-100;
         return isOrdinary ? Factor(Math.Sqrt(square), clip, contribution.Length) : null;
     }
 

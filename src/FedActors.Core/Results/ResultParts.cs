@@ -10,6 +10,10 @@ public sealed record PatientCounts(
     PublishedCount Total, double Used, PublishedCount HeldOut, PublishedCount? Events,
     ImmutableArray<LeftOutPatients> LeftOut)
 {
+    /// <summary>For a job that has counted nobody.</summary>
+    public static PatientCounts Unknown { get; } =
+        new(PublishedCount.Hidden, double.NaN, PublishedCount.Hidden, Events: null, []);
+
     /// <summary>The validation patients of a training. They are neither used nor held out. Null if there are none.
     /// </summary>
     public PublishedCount? Validation { get; init; }
@@ -22,6 +26,13 @@ public sealed record PatientCounts(
 
     /// <summary>Roughly the standard deviation of the noise in a count; null if the counts are exact.</summary>
     public double? Noise { get; init; }
+
+    /// <summary>With differential privacy: the noisy number of selected patients who added nothing. Else null.
+    /// </summary>
+    public double? Dropped { get; init; }
+
+    /// <summary>The standard deviation of the noise in <see cref="Dropped"/>.</summary>
+    public double? DroppedNoise { get; init; }
 }
 
 /// <param name="Reason"><c>where</c>, or the value that these patients lack.</param>

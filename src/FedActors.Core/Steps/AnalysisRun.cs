@@ -182,7 +182,10 @@ public sealed class AnalysisRun
             state = state.With(new FixedHospitals([.. round.Participants.Select(hospital => $"{hospital}")]));
         var noise = round.Step.Noise;
         if (noise is not null)
+        {
             state = SpentParts.Add(state, round.Step.Sets, noise.Parts);
+            state = DroppedPatients.Add(state, round, sum);
+        }
 
         var deviation = noise?.ComputeDeviation(round.Code.Parties, sum.Parties) ?? 0;
         var open = new OpenSum(sum) { Noise = deviation };
@@ -199,6 +202,7 @@ public sealed class AnalysisRun
         var quorum = state.Find<FixedHospitals>() is { } all ? Quorum.NeedingAll(all.ToIds()) : Quorum;
         var summary = new RoundSummary(this, quorum, rounds);
         var result = summary.Complete(_analysis.Finish(state, summary.Begin()));
+        result = DroppedPatients.Publish(state, result);
         return summary.WarnOfUninvited(_analysis.Review(state, result, rounds), members);
     }
 

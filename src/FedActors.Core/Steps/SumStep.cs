@@ -37,7 +37,7 @@ public sealed record SumStep : Step
 
     public IQuestion Question { get; }
 
-    public override int Length => Math.Max(1, Question.Length);
+    public override int Length => Noise?.Dimension ?? Math.Max(1, Question.Length);
 
     public override FixedPointCode ChooseCode(int hospitals)
     {
@@ -68,7 +68,7 @@ public sealed record SumStep : Step
 
         // A sum with noise arrives as a mean over the public numbers of patients, in units of the clip.
         var unit = sum.TotalWeight * Noise.Privacy.Clip / Noise.Privacy.SamplingRate;
-        return [.. sum.Mean.Select(mean => mean * unit)];
+        return [.. sum.Mean.Take(Question.Length).Select(mean => mean * unit)];
     }
 
     private async ValueTask<StepOutcome> CountAsync(StepInput input, Memory<byte> encoded, CancellationToken stop)
@@ -107,7 +107,7 @@ public sealed record SumStep : Step
     {
         var source = input.Noise!;
         var release = new NoisySum(noise, input.Code.Parties, source.Random);
-        var sum = new long[Question.Length];
+        var sum = new long[noise.Dimension];
         var patients = await input.Data.SplitByPatientAsync(Question.For(input.Hospital), stop);
         await release.ReleaseAsync(patients, sum, stop);
         input.Code.EncodeWhole(sum, source.NominalPatients, encoded.Span);

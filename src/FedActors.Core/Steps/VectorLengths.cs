@@ -40,8 +40,9 @@ public readonly record struct VectorLengths(long Numbers)
     /// <summary>The numbers that the answer to this step is padded to.</summary>
     public long MeasureRoom(Step step, int hospitals)
     {
+        var ofDropped = step.Noise is null ? 0 : 1;
         if (step.Iteration > 0 && InTraining > 0)
-            return InTraining;
-        return Math.Clamp(Math.Max(Numbers, hospitals * PerHospital), Least, Most);
+            return InTraining + ofDropped;
+        return Math.Clamp(Math.Max(Numbers, hospitals * PerHospital), Least, Most) + ofDropped;
     }
 }

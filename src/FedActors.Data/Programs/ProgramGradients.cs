@@ -3,7 +3,7 @@ using FedActors.Protocol.Faults;
 
 namespace FedActors.Data.Programs;
 
-/// <summary>Asks a program for the gradients of some patients, in their order. Null stands for zeros.</summary>
+/// <summary>Asks a program for the gradients of some patients, in their order. Null stands for a failure.</summary>
 internal delegate Task<List<double[]?>> GradientTask(int[] patients, CancellationToken stop);
 
 /// <summary>A program's gradients for one sum. Jobs take turns with their programs, so each turn computes a batch of
@@ -27,7 +27,10 @@ internal sealed class ProgramGradients(int count, GradientTask compute) : IPatie
     {
         if (_computed.Count == 0)
             await ComputeBatchAsync(Math.Clamp(MostNumbersInBatch / vector.Length, 1, _waiting.Length), stop);
-        _computed.Dequeue()?.CopyTo(vector);
+        if (_computed.Dequeue() is { } gradient)
+            gradient.CopyTo(vector);
+        else
+            vector.Span.Fill(double.NaN);
     }
 
     // A patient's own failure has become null already. So an exception here has hit the whole batch.

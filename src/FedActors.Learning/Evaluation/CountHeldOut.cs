@@ -26,7 +26,10 @@ public sealed class CountHeldOut(TrainingJob job) : IAnalysis
     {
         if (state.Sums >= Limits.MostRounds)
             return null;
-        return new NoisyQuestion(job, state, Outcomes, Split).ToStep("count", Parts, PatientSets.HeldOut);
+        IQuestion question = job.Model.IsProgram
+            ? new ScriptQuestion(job, state.Weights, Outcomes, SplitForScript)
+            : job.CreateQuestion(state, Outcomes, () => new OutcomeCount());
+        return job.Ask(state, "count", Parts, question, PatientSets.HeldOut);
     }
 
     public State Update(State state, OpenSum sum)
@@ -44,7 +47,7 @@ public sealed class CountHeldOut(TrainingJob job) : IAnalysis
     }
 
     // Each patient adds 1 to the outcome of her first row.
-    private ValueTask<IPatientVectors> Split(JobPatients patients, CancellationToken stop)
+    private ValueTask<IPatientVectors> SplitForScript(JobPatients patients, CancellationToken stop)
     {
         var canTest = patients.Trainer is not IPatientGradients { CanPredict: false };
         var rows = canTest ? patients.Test.Usable(job.Model.Design, onlyLearnable: true).FirstRows : [];

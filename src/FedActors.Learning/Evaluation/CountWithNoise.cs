@@ -2,7 +2,9 @@ using FedActors.Core.Privacy;
 using FedActors.Core.Results;
 using FedActors.Core.Steps;
 using FedActors.Learning.Trainers;
+using FedActors.Protocol.Faults;
 using FedActors.Tables.Designs;
+using FedActors.Tables.PrivateQueries;
 using FedActors.Tables.Questions;
 
 namespace FedActors.Learning.Evaluation;
@@ -28,9 +30,13 @@ public sealed class CountWithNoise(TrainingJob job) : IAnalysis
 
     private int Parts => job.Budget!.CountParts;
 
-    public Step? NextStep(State state) => state.Sums < Limits.MostRounds
-        ? new NoisyQuestion(job, state, Length: 2, Split).ToStep("count", Parts)
-        : null;
+    public IEnumerable<Fault> FindFaults(int hospitals) =>
+        job.Model is { IsProgram: false, Design.Columns.IsEmpty: false, IsDecided: true }
+            ? ModelQuestion.DeclareColumns(job).FindFaults()
+            : [];
+
+    public Step? NextStep(State state) =>
+        state.Sums < Limits.MostRounds ? job.Ask(state, "count", Parts, CreateQuestion(state)) : null;
 
     public State Update(State state, OpenSum sum)
     {
@@ -56,22 +62,19 @@ public sealed class CountWithNoise(TrainingJob job) : IAnalysis
         double Show(double count) => count < least ? double.NaN : Math.Round(count);
     }
 
-    private ValueTask<IPatientVectors> Split(JobPatients patients, CancellationToken stop)
-    {
-        var hasMissing = BindMissing(patients);
-        return new(new PatientVectors(
-            ((IPatientGradients)patients.Trainer).Patients,
-            (patient, counts) => counts[hasMissing(patient) ? MissingAt : CompleteAt] = 1));
-    }
+    private static ValueTask<IPatientVectors> SplitForScript(JobPatients patients, CancellationToken stop) =>
+        new(new PatientVectors(((IPatientGradients)patients.Trainer).Patients, (_, counts) => counts[CompleteAt] = 1));
 
-    // Reads the first row of a training patient.
-    private Func<int, bool> BindMissing(JobPatients patients)
+    private IQuestion CreateQuestion(State state) => job.Model.IsProgram
+        ? new ScriptQuestion(job, state.Weights, Length: 2, SplitForScript)
+        : job.CreateQuestion(state, length: 2, () => new CountQuery(CountsMissing)).AboutFilledInputs();
+
+    private sealed record CountQuery(bool CountsMissing) : IPatientQuery
     {
-        if (!CountsMissing)
-            return _ => false;
-        var design = job.Model.Design;
-        var rows = patients.Train.Usable(design, onlyLearnable: true).FirstRows;
-        var filled = design.Matrix.Filled.ConvertAll(input => input.Value.Bind(patients.Train.Table));
-        return patient => filled.Exists(read => double.IsNaN(read(rows[patient])));
+        public void Write(PatientRows patient, Span<double> vector)
+        {
+            foreach (var row in patient)
+                vector[CountsMissing && row.Values.Count(double.NaN) > 0 ? MissingAt : CompleteAt] += row.Weight;
+        }
     }
 }

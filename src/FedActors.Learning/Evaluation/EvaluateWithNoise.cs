@@ -1,6 +1,7 @@
 using FedActors.Core.Privacy;
 using FedActors.Core.Results;
 using FedActors.Core.Steps;
+using FedActors.Learning.Models;
 using FedActors.Learning.Trainers;
 using FedActors.Statistics.Evaluation;
 using FedActors.Statistics.NoisySums;
@@ -9,6 +10,7 @@ using FedActors.Tables.Designs;
 using FedActors.Tables.Faults;
 using FedActors.Tables.Groups;
 using FedActors.Tables.Inputs;
+using FedActors.Tables.PrivateQueries;
 using FedActors.Tables.Questions;
 
 namespace FedActors.Learning.Evaluation;
@@ -64,8 +66,12 @@ public sealed class EvaluateWithNoise(TrainingJob job)
         if (!TestFollows.Read(state))
             return null;
         var test = Plan(job, state);
-        var question = new NoisyQuestion(job, state, test.Length, (own, stop) => SplitAsync(own, state, test, stop));
-        return question.ToStep("evaluate", Budget.PartsPerEvaluation, PatientSets.HeldOut);
+        IQuestion question = job.Model.IsProgram
+            ? new ScriptQuestion(job, state.Weights, test.Length, (own, stop) => AskScriptAsync(own, state, test, stop))
+            : job.CreateQuestion(state, test.Length, CreateQuery) with { Tested = state.Weights };
+        return job.Ask(state, "evaluate", Budget.PartsPerEvaluation, question, PatientSets.HeldOut);
+
+        IPatientQuery CreateQuery() => test.CreateQuery(new RowModel(job.Model, job.ReadWeights(state.Weights)));
     }
 
     private JobResult Publish(State state, JobResult result)
@@ -112,13 +118,24 @@ public sealed class EvaluateWithNoise(TrainingJob job)
             + $"on a test. Raise privacy.epsilon, or test the model with a planned validate job.{withoutSubgroups}";
     }
 
-    private async ValueTask<IPatientVectors> SplitAsync(
+    private async ValueTask<IPatientVectors> AskScriptAsync(
         JobPatients patients, State state, NoisyTest test, CancellationToken stop)
     {
-        var predict = FinalPredictions.CreatePredictor(Fills.Complete(job, state), state.Weights, usesHeldOut: true);
-        // Without held-out patients, a trainer would predict its training patients.
-        var hasAny = patients.Test.Usable(job.Model.Design, onlyLearnable: true).Count > 0;
-        return test.Split(hasAny ? await predict(patients, stop) : null, patients.Test.Table).AverageByPatient();
+        var rows = (await FinalPredictions.CreatePredictor(job, state.Weights, usesHeldOut: true)(patients, stop))!;
+        var levels = job.Subgroups.Assign(rows, patients.Test.Table);
+        var query = test.CreateQuery(new GivenPrediction(rows.Outputs, AreLogOdds: false));
+        var ofPatients = Enumerable.Range(0, rows.Truth.Rows).GroupBy(row => rows.PatientsOf(row + 1)).ToList();
+        return new PatientVectors(ofPatients.Count, (patient, vector) =>
+        {
+            var weight = 1.0 / ofPatients[patient].Count();
+            foreach (var at in ofPatients[patient])
+            {
+                var prediction = rows.Answers.Span.Slice(at * rows.Outputs, rows.Outputs);
+                double[] values = [.. levels.Select(level => level[at]), .. prediction];
+                var row = new PatientRow { Weight = weight, Outcome = rows.Truth.Labels[at], Values = values };
+                query.Add(row, scratch: [], vector);
+            }
+        });
     }
 
     // A script can fail for some patients, and a hospital can miss the sum.

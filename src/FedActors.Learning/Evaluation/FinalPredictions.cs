@@ -22,9 +22,7 @@ internal static class FinalPredictions
         return (patients, stop) =>
         {
             var tested = usesHeldOut ? patients.Test : patients.Train;
-            // With noise, a model that cannot predict must fail whether or not the job selects anybody.
-            var maySkip = usesHeldOut || !job.HasNoise;
-            if (maySkip && tested.Usable(job.Model.Design).Count == 0)
+            if (tested.Usable(job.Model.Design).Count == 0)
                 return new ValueTask<Predictions?>(new Predictions(default, Outcomes.None(0)));
             return GetAsync(patients, job, weights, stop);
         };

@@ -42,7 +42,7 @@ internal sealed class OnnxDesign(OnnxGraph graph, ModelDesign design)
         return variable.HasLevels ? _values.AddIsEqual(AddValue(variable), factor.Index) : AddValue(variable);
     }
 
-    private string AddValue(Variable variable) => _values.Add(
+    private string AddValue(Variable variable) => _values.AddTerm(
         design.FillsMissing ? Syntax.Name(variable.Value.Column!.Name) : ExpressionText.Parse(variable.Name));
 
     // NaN unless the model knows the level.

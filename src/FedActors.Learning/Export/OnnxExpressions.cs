@@ -29,8 +29,15 @@ internal sealed class OnnxExpressions(OnnxGraph graph, Binder binder, ImmutableA
 
     private string Missing => graph.Constant(double.NaN);
 
-    /// <summary>The graph's name for the values. A spline gives those of its input.</summary>
-    public string Add(Syntax syntax)
+    /// <summary>The graph's name for the values of a whole term, which are finite or missing. A spline gives those of
+    /// its input.</summary>
+    public string AddTerm(Syntax syntax)
+    {
+        var value = Add(syntax);
+        return KeepMissing(value, value);
+    }
+
+    private string Add(Syntax syntax)
     {
         syntax = syntax with { Label = "" };
         if (syntax.IsName && binder.Dictionary.Find(syntax.Token.Text) is { } declared)
@@ -102,7 +109,7 @@ internal sealed class OnnxExpressions(OnnxGraph graph, Binder binder, ImmutableA
     private string AddCall(Syntax call) => (call.Token.Text, call.Arguments) switch
     {
         ("(" or "I" or "+", [var only]) => Add(only),
-        ("ns", [var input, ..]) => Add(input),
+        ("ns", [var input, ..]) => AddTerm(input),
         ("[", [var spline, var column]) =>
             AddSpline(Add(spline), binder.BindTerm(spline).Spline!, (int)binder.Bind(column).Range.Low - 1),
         ("ifelse", _) => AddChoice(call, binder.Bind(call).Levels),
@@ -117,17 +124,18 @@ internal sealed class OnnxExpressions(OnnxGraph graph, Binder binder, ImmutableA
     private string AddArithmetic(Syntax call)
     {
         string[] parts = [.. call.Arguments.Select(Add)];
-        var result = (call.Token.Text, parts) switch
+        return (call.Token.Text, parts) switch
         {
             ("-", [var x]) => graph.Add("Neg", x),
             ("log2", [var x]) => Apply("Div", graph.Add("Log", x), PortableMath.Log(2)),
             ("log10", [var x]) => Apply("Div", graph.Add("Log", x), PortableMath.Log(10)),
             ("qlogis", [var p]) => graph.Add("Log", graph.Add("Div", p, graph.Add("Sub", graph.Constant(1), p))),
-            ("pmin", _) => parts.Aggregate(graph.Add("Min", parts), KeepMissing),
-            ("pmax", _) => parts.Aggregate(graph.Add("Max", parts), KeepMissing),
+            ("pmin", _) => parts.Aggregate(graph.Add("Min", parts), KeepNaN),
+            ("pmax", _) => parts.Aggregate(graph.Add("Max", parts), KeepNaN),
             var (function, _) => graph.Add(Arithmetic[function], parts),
         };
-        return KeepMissing(result, result);
+
+        string KeepNaN(string result, string part) => graph.Add("Where", graph.Add("IsNaN", part), Missing, result);
     }
 
     private string AddChoice(Syntax syntax, ImmutableArray<string> levels)

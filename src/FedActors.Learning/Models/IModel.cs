@@ -1,5 +1,6 @@
 using FedActors.Core.Privacy;
 using FedActors.Tables.Patients;
+using FedActors.Tables.PrivateQueries;
 
 namespace FedActors.Learning.Models;
 
@@ -53,8 +54,13 @@ public interface IModel
 /// </summary>
 public interface IPerPatientModel : IModel
 {
-    /// <summary>Gives a function that writes the gradient of one patient's mean loss.</summary>
-    /// <param name="parameters">As long as the layout says. They stay unchanged while the function is in use.</param>
-    PatientWriter BindGradients(ReadOnlyMemory<double> parameters, PatientTable patients) => (patient, gradient) =>
-        LossAndGradient(parameters.Span, PatientBatch.OfPatient(patients, patient), gradient);
+    /// <summary>The working memory for one row, in numbers.</summary>
+    int ScratchLength { get; }
+
+    /// <summary>The prediction for one row, as a part of the scratch.</summary>
+    Span<double> PredictRow(ReadOnlySpan<double> parameters, ReadOnlySpan<double> inputs, Span<double> scratch);
+
+    /// <summary>Adds the weighted gradient of one row's loss, unless the gradient is empty. Returns that loss.
+    /// </summary>
+    double AddGradient(ReadOnlySpan<double> parameters, PatientRow row, Span<double> gradient, Span<double> scratch);
 }

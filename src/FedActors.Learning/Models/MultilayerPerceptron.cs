@@ -16,9 +16,9 @@ using FedActors.Tables.Patients;
 namespace FedActors.Learning.Models;
 
 /// <summary>A network of dense layers.</summary>
-public sealed class MultilayerPerceptron : CheckedModel, IPerPatientModel
+public sealed class MultilayerPerceptron : CheckedModel
 {
-    private readonly Layer[] _layers;
+    private readonly ImmutableArray<Layer> _layers;
     private readonly Activation _activation;
 
     /// <param name="features">At least 1.</param>
@@ -36,14 +36,21 @@ public sealed class MultilayerPerceptron : CheckedModel, IPerPatientModel
             throw new ArgumentException("A hidden layer has at least one neuron.", nameof(hidden));
         _activation = activation;
         ImmutableArray<int> sizes = [features, .. hidden, Layout.Outputs];
-        _layers = new Layer[sizes.Length - 1];
+        var layers = new List<Layer>();
         var offset = 0;
-        for (var l = 0; l < _layers.Length; l++)
+        var neurons = 0;
+        foreach (var (inputs, outputs) in sizes.Zip(sizes.Skip(1)))
         {
-            var layer = _layers[l] = new Layer(sizes[l], sizes[l + 1], offset);
-            offset += (layer.In + 1) * layer.Out;
+            layers.Add(new Layer(inputs, outputs, offset, neurons..(neurons + outputs)));
+            offset += (inputs + 1) * outputs;
+            neurons += outputs;
         }
+        _layers = [.. layers];
+        ScratchLength = neurons;
     }
+
+    /// <inheritdoc />
+    public override int ScratchLength { get; }
 
     /// <inheritdoc />
     public override string Formula =>
@@ -69,88 +76,42 @@ public sealed class MultilayerPerceptron : CheckedModel, IPerPatientModel
         return Output.Export(graph, values);
     }
 
-    /// <inheritdoc />
-    public PatientWriter BindGradients(ReadOnlyMemory<double> parameters, PatientTable patients)
+    private protected override void Forward(
+        ReadOnlySpan<double> parameters, ReadOnlySpan<double> inputs, Span<double> scratch)
     {
-        CheckTable(parameters.Span, patients);
-
-        // If the first patient reserved this memory, a lack of it would reveal that the job has selected somebody.
-        var neurons = ReserveNeurons();
-        return (patient, gradient) =>
-        {
-            CheckLength(gradient.Length, Layout.Length, nameof(gradient));
-            Pass(parameters.Span, PatientBatch.OfPatient(patients, patient), gradient, neurons);
-        };
-    }
-
-    private protected override double Pass(
-        ReadOnlySpan<double> parameters, PatientBatch batch, Span<double> gradient) =>
-        Pass(parameters, batch, gradient, ReserveNeurons());
-
-    private protected override void Answer(
-        ReadOnlySpan<double> parameters, PatientTable patients, Span<double> answers)
-    {
-        var neurons = ReserveNeurons();
-        var scores = neurons[^1];
-        for (var row = 0; row < patients.Rows; row++)
-        {
-            Forward(parameters, patients.Row(row), neurons);
-            Output.Predict(scores);
-            scores.CopyTo(answers[(row * scores.Length)..]);
-        }
-    }
-
-    // The values of one row: its inputs, and then the outputs of each layer.
-    private double[][] ReserveNeurons() => [new double[Features], .. _layers.Select(layer => new double[layer.Out])];
-
-    private double Pass(ReadOnlySpan<double> parameters, PatientBatch batch, Span<double> gradient, double[][] neurons)
-    {
-        gradient.Clear();
-        var loss = 0.0;
-        for (var i = 0; i < batch.Count; i++)
-        {
-            var row = batch.RowAt(i);
-            Forward(parameters, batch.Patients.Row(row), neurons);
-            loss += Output.Differentiate(neurons[^1], batch.Patients.Labels[row]);
-            if (gradient.IsEmpty)
-                continue;
-            TensorPrimitives.Divide(neurons[^1], batch.Count, neurons[^1]);
-            Backward(parameters, neurons, gradient);
-        }
-        return loss / batch.Count;
-    }
-
-    private void Forward(ReadOnlySpan<double> parameters, ReadOnlySpan<double> row, double[][] neurons)
-    {
-        row.CopyTo(neurons[0]);
         for (var l = 0; l < _layers.Length; l++)
         {
             var layer = _layers[l];
-            var outputs = neurons[l + 1];
+            var outputs = scratch[layer.Neurons];
             parameters[layer.Biases].CopyTo(outputs);
             for (var i = 0; i < layer.In; i++)
-                TensorPrimitives.MultiplyAdd(parameters[layer.LocateWeights(i)], neurons[l][i], outputs, outputs);
+                TensorPrimitives.MultiplyAdd(parameters[layer.LocateWeights(i)], inputs[i], outputs, outputs);
             if (l < _layers.Length - 1)
                 Activate(outputs);
+            Subnormals.Flush(outputs);
+            inputs = outputs;
         }
     }
 
     // Backpropagation from the residuals in the last layer. Each hidden neuron's value is replaced by its delta.
-    private void Backward(ReadOnlySpan<double> parameters, double[][] neurons, Span<double> gradient)
+    private protected override void Backward(
+        ReadOnlySpan<double> parameters, ReadOnlySpan<double> inputs, Span<double> scratch, Span<double> gradient)
     {
         for (var l = _layers.Length - 1; l >= 0; l--)
         {
             var layer = _layers[l];
-            var inputs = neurons[l];
-            var deltas = neurons[l + 1];
+            var hidden = l > 0 ? scratch[_layers[l - 1].Neurons] : [];
+            var before = l > 0 ? hidden : inputs;
+            var deltas = scratch[layer.Neurons];
             TensorPrimitives.Add(gradient[layer.Biases], deltas, gradient[layer.Biases]);
             for (var i = 0; i < layer.In; i++)
             {
                 var weights = layer.LocateWeights(i);
-                TensorPrimitives.MultiplyAdd(deltas, inputs[i], gradient[weights], gradient[weights]);
+                TensorPrimitives.MultiplyAdd(deltas, before[i], gradient[weights], gradient[weights]);
                 if (l > 0)
-                    inputs[i] = ComputeSlope(inputs[i]) * EightLanes.Dot(parameters[weights], deltas);
+                    hidden[i] = ComputeSlope(hidden[i]) * EightLanes.Dot(parameters[weights], deltas);
             }
+            Subnormals.Flush(hidden);
         }
     }
 
@@ -174,7 +135,8 @@ public sealed class MultilayerPerceptron : CheckedModel, IPerPatientModel
     }
 
     /// <param name="Offset">Where the layer's weights begin among the parameters.</param>
-    private sealed record Layer(int In, int Out, int Offset)
+    /// <param name="Neurons">Where its outputs lie in the scratch.</param>
+    private sealed record Layer(int In, int Out, int Offset, Range Neurons)
     {
         public Range Biases => LocateWeights(In);
 

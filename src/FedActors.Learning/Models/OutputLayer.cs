@@ -9,6 +9,8 @@ namespace FedActors.Learning.Models;
 /// family, so gradient steps and Newton's method minimise the same function.</summary>
 internal sealed class OutputLayer(OutcomeKind outcome)
 {
+    private readonly OutcomeKind _outcome = outcome;
+
     // Null for classes and for survival.
     private readonly Distribution? _distribution = outcome switch
     {
@@ -18,7 +20,7 @@ internal sealed class OutputLayer(OutcomeKind outcome)
     };
 
     /// <summary>How a prediction follows from the scores z, for readers of <c>model.json</c>.</summary>
-    public string Formula => outcome switch
+    public string Formula => _outcome switch
     {
         OutcomeKind.Binary => "probability = 1 / (1 + exp(-z))",
         OutcomeKind.Class => "probability of class k = exp(z_k) / sum of exp(z)",
@@ -27,7 +29,7 @@ internal sealed class OutputLayer(OutcomeKind outcome)
     };
 
     /// <summary>Adds <see cref="Predict"/> to an ONNX graph.</summary>
-    public string Export(OnnxGraph graph, string scores) => outcome switch
+    public string Export(OnnxGraph graph, string scores) => _outcome switch
     {
         OutcomeKind.Binary => graph.Add("Sigmoid", scores),
         OutcomeKind.Class => graph.Add("Softmax", scores),
@@ -37,7 +39,7 @@ internal sealed class OutputLayer(OutcomeKind outcome)
     /// <summary>Replaces the scores with the prediction. The log of a relative hazard stays as it is.</summary>
     public void Predict(Span<double> scores)
     {
-        if (outcome == OutcomeKind.Class)
+        if (_outcome == OutcomeKind.Class)
             StableMath.Softmax(scores);
         else if (_distribution is not null)
             scores[0] = _distribution.Predict(scores[0]);
@@ -47,7 +49,7 @@ internal sealed class OutputLayer(OutcomeKind outcome)
     /// <exception cref="NotSupportedException">The outcome is a survival time.</exception>
     public double Differentiate(Span<double> scores, double label)
     {
-        if (outcome == OutcomeKind.Class)
+        if (_outcome == OutcomeKind.Class)
         {
             var loss = MultinomialLikelihood.Evaluate(scores, (int)label);
             scores[(int)label] -= 1;

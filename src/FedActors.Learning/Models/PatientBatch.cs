@@ -26,13 +26,6 @@ public readonly ref struct PatientBatch
     public static PatientBatch Of(PatientTable patients, ReadOnlySpan<int> rows) =>
         new(patients, rows, 0, rows.Length, false);
 
-    /// <summary>All rows of one patient.</summary>
-    public static PatientBatch OfPatient(PatientTable patients, int patient)
-    {
-        var (first, count) = patients.RowsOf(patient);
-        return new(patients, default, first, count, true);
-    }
-
     /// <summary>The table of the rows.</summary>
     public PatientTable Patients { get; }
 

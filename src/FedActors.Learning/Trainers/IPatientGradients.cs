@@ -1,9 +1,10 @@
 using FedActors.Core.Privacy;
 using FedActors.Protocol.Faults;
+using FedActors.Tables.Patients;
 
 namespace FedActors.Learning.Trainers;
 
-/// <summary>A trainer that gives one gradient for each patient, and leaves the clip and the noise to the node.
+/// <summary>A script that gives one gradient for each patient, and leaves the clip and the noise to the node.
 /// </summary>
 public interface IPatientGradients : ITrainer
 {
@@ -12,6 +13,10 @@ public interface IPatientGradients : ITrainer
 
     /// <summary>Whether the trainer can apply a model. <see cref="CheckAsync"/> finds this out.</summary>
     bool CanPredict => true;
+
+    /// <summary>A trainer with only these patients. It takes the place of this one, and must be prepared again.
+    /// </summary>
+    ITrainer Admit(Records train, Records heldOut, Records validation) => this;
 
     /// <summary>Tests with made-up patients that a patient's gradient depends on no other patient.</summary>
     /// <param name="weights">Where the job's training is.</param>

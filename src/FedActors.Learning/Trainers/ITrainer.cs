@@ -18,11 +18,6 @@ public interface ITrainer : IAsyncDisposable
     /// </summary>
     ValueTask<Readiness> PrepareAsync(ITableModel job, CancellationToken stop);
 
-    /// <summary>A trainer with only these patients, for a step with noise. It takes the place of this one, and must be
-    /// prepared again.</summary>
-    ITrainer Admit(Records train, Records heldOut, Records validation) =>
-        throw new NotSupportedException("This trainer cannot train with noise.");
-
     /// <summary>Trains for one round.</summary>
     /// <param name="update">Overwritten with the change of the parameters, in numbers of the layout's type.
     /// </param>

@@ -18,7 +18,7 @@ namespace FedActors.Learning.Trainers;
 /// Trains regressions, survival models and perceptrons on a table of patients, in this process.
 /// The same job, round and patients give the same bits.
 /// </summary>
-public sealed class TabularTrainer : IPatientGradients
+public sealed class TabularTrainer : ITrainer
 {
     // Thousands of hospitals share a few processors, so they also share the buffers. There are only as many buffers as
     // hospitals that trained at the same time.
@@ -31,11 +31,9 @@ public sealed class TabularTrainer : IPatientGradients
     private PatientTable? _heldOut;
     private PatientTable? _validation;
     private ModelDesign? _preparedFor;
-    private bool _preparedWithNoise;
     private SortedDictionary<string, int> _leftOut = [];                        // patients, by reason
     private IModel? _model;
     private ElementType _element;
-    private bool _averagesRows;
     private readonly string? _query;                                            // null in a simulation
 
     /// <param name="records">The patients that the hospital trains on.</param>
@@ -52,25 +50,14 @@ public sealed class TabularTrainer : IPatientGradients
 
     /// <summary>With all three sets of a hospital's patients.</summary>
     /// <param name="query">For the advice in the log of a hospital's node; null in a simulation.</param>
-    public TabularTrainer(HospitalRecords own, string? query = null) : this(own.Train, own.Test, own.Validation, query)
+    public TabularTrainer(HospitalRecords own, string? query = null) : this(own.Train, own.Test)
     {
-    }
-
-    private TabularTrainer(Records records, Records heldOut, Records validation, string? query) : this(records, heldOut)
-    {
-        _validationRecords = validation;
+        _validationRecords = own.Validation;
         _query = query;
     }
 
-    /// <inheritdoc />
-    public int Patients => _table.Units;
-
     /// <summary>The training patients, after <see cref="PrepareAsync"/>.</summary>
     internal PatientTable Table => _table;
-
-    /// <inheritdoc />
-    public ITrainer Admit(Records train, Records heldOut, Records validation) =>
-        new TabularTrainer(train, heldOut, validation, _query);
 
     /// <inheritdoc />
     public ValueTask<Readiness> PrepareAsync(ITableModel job, CancellationToken stop) =>
@@ -80,28 +67,32 @@ public sealed class TabularTrainer : IPatientGradients
     {
         _model = null;
         _element = job.Model.Element;
-        // A derived clip has room for one row. It would shorten a sum of rows, and so lower the risks.
-        _averagesRows = job.Privacy.DerivesClip;
-        var misfit = Misfit(job.Model, job.HasNoise);
-        // Before its charge, a job with noise has no rows. Public numbers stand in for them.
-        if (job.HasNoise && _records is not null)
-            misfit ??= CheckWidth(job.Model.Design, Math.Min(job.Patients, job.SecureAggregation.WeightCap));
-        if (misfit is not null)
+        if (job.HasNoise)
+            return new Readiness(CheckWithoutRows(job), 1);
+        if (Misfit(job.Model) is { } misfit)
             return new Readiness(misfit, 0);
         _model = ModelCatalog.Create(job.Model);
         return new Readiness(null, _table.Rows) { Notes = [.. Advise(job.Model)] };
     }
 
+    // Private queries do the work of a job with noise. Before its charge, public numbers stand in for its rows.
+    private static Fault? CheckWithoutRows(TrainingJob job)
+    {
+        if (job.Model.IsProgram)
+            return NoProgram(job.Model.Trainer);
+        return CheckWidth(job.Model.Design, Math.Min(job.Patients, job.SecureAggregation.WeightCap));
+    }
+
     /// <summary>The training patients of a job without noise. There may be none.</summary>
     /// <exception cref="FaultException">The hospital's columns do not fit the model.</exception>
     internal PatientTable PrepareTable(ModelPlan model) =>
-        Misfit(model, isPrivate: false) is { } misfit ? throw new FaultException(misfit) : _table;
+        Misfit(model) is { } misfit ? throw new FaultException(misfit) : _table;
 
     /// <summary>Whether <see cref="PrepareTable"/> will succeed.</summary>
     /// <param name="givesAdvice">Whether the hospital writes its doubts about the table to its own log.</param>
     internal Readiness CheckTable(ModelPlan model, bool givesAdvice)
     {
-        if (Misfit(model, isPrivate: false) is { } misfit)
+        if (Misfit(model) is { } misfit)
             return new Readiness(misfit, 1);
         return new Readiness(null, 1) { Notes = givesAdvice && _table.Rows > 0 ? [.. Advise(model)] : [] };
     }
@@ -125,20 +116,20 @@ public sealed class TabularTrainer : IPatientGradients
         $"This hospital has no trainer '{name}'.", "job.model.trainer",
         "Add it to node.hospital.trainers in the hospital's node file.");
 
-    private Fault? Misfit(ModelPlan plan, bool isPrivate)
+    private Fault? Misfit(ModelPlan plan)
     {
         if (plan.Kind == ModelKind.External)
             return NoProgram(plan.Trainer);
         if (_records is null)
             return CheckPreparedTable(plan);
-        if (_preparedFor?.IsSameAs(plan.Design) == true && _preparedWithNoise == isPrivate)
+        if (_preparedFor?.IsSameAs(plan.Design) == true)
             return null;
         var design = plan.Design;
         if (!design.IsDecided)
             return new Fault(AnalysisFaults.HospitalUnfit,
                 "The job does not say how to prepare its inputs.", "job.inputs",
                 "A sum must decide the inputs before the first round.");
-        if (TableRules.FindMismatch(design.Columns, design.Target, _records.Table, isPrivate) is { } misfit)
+        if (TableRules.FindMismatch(design.Columns, design.Target, _records.Table) is { } misfit)
             return misfit;
         if (CheckWidth(design, _records.Table.Rows) is { } tooWide)
             return tooWide;
@@ -157,7 +148,6 @@ public sealed class TabularTrainer : IPatientGradients
             return e.Faults[0] with { Number = AnalysisFaults.HospitalUnfit };
         }
         _preparedFor = design;
-        _preparedWithNoise = isPrivate;
         _leftOut = leftOut;
         return null;
     }
@@ -236,14 +226,6 @@ public sealed class TabularTrainer : IPatientGradients
         ValueTask.FromResult(_validation is null
             ? new Predictions(default, Outcomes.None(0))
             : Model.Predict(NumbersOf(model, _element), _validation));
-
-    /// <inheritdoc />
-    public IPatientVectors SplitGradients(ReadOnlyMemory<double> weights)
-    {
-        var model = (IPerPatientModel)Model;
-        var write = _averagesRows ? model.BindGradients(weights, _table) : model.BindSummedGradients(weights, _table);
-        return new PatientVectors(_table.Units, write);
-    }
 
     /// <inheritdoc />
     public ValueTask DisposeAsync() => ValueTask.CompletedTask;

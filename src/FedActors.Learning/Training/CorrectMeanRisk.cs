@@ -17,6 +17,7 @@ using FedActors.Statistics.Evaluation;
 using FedActors.Statistics.Numerics;
 using FedActors.Tables.Inputs;
 using FedActors.Tables.Numerics;
+using FedActors.Tables.PrivateQueries;
 using FedActors.Tables.Questions;
 
 namespace FedActors.Learning.Training;
@@ -49,8 +50,9 @@ internal sealed class CorrectMeanRisk(TrainingJob job) : IAnalysis
     {
         if (state.Sums >= Parts.Length)
             return null;
-        var question = new NoisyQuestion(job, state, Length, (own, stop) => SplitAsync(own, state, stop));
-        return question.ToStep("calibrate", Parts[state.Sums]);
+        return job.Ask(state, "calibrate", Parts[state.Sums], job.CreateQuestion(state, Length, CreateQuery));
+
+        IPatientQuery CreateQuery() => new RiskErrors(new RowModel(job.Model, job.ReadWeights(state.Weights)));
     }
 
     public State Update(State state, OpenSum sum)
@@ -111,29 +113,29 @@ internal sealed class CorrectMeanRisk(TrainingJob job) : IAnalysis
         return curvature;
     }
 
-    // This step has no held-out patients, so the trainer predicts those who train.
-    private async ValueTask<IPatientVectors> SplitAsync(JobPatients patients, State state, CancellationToken stop)
+    private sealed record RiskErrors(RowModel Model) : IPatientQuery
     {
-        var rows = await patients.Trainer.PredictAsync(state.Weights.As(job.Model.Layout).ParameterBytes(), stop);
-        return NoisyEvaluation.Split(rows, (row, vector) => AddRow(rows, row, vector)).AverageByPatient();
-    }
+        public int ScratchLength => Model.ScratchLength;
 
-    private void AddRow(Predictions rows, int row, Span<double> vector)
-    {
-        var at = Classes;
-        for (var first = 0; first < Classes; first++)
+        public void Write(PatientRows patient, Span<double> vector)
         {
-            var outcome = rows.Truth.Has(row, first) ? 1 : 0;
-            vector[first] += ErrorWeight * (outcome - ReadRisk(first));
-            for (var second = 0; second < first; second++)
-                vector[at++] += ProductWeight * ReadRisk(first) * ReadRisk(second);
+            foreach (var row in patient)
+            {
+                var prediction = Model.Predict(row, patient.Scratch);
+                Add(row, prediction is [var risk] ? [1 - risk, risk] : prediction, vector);
+            }
         }
 
-        double ReadRisk(int place)
+        private static void Add(PatientRow row, ReadOnlySpan<double> risks, Span<double> vector)
         {
-            if (!IsBinary)
-                return rows.GetAnswer(row, place);
-            return place == 1 ? rows.GetAnswer(row, 0) : 1 - rows.GetAnswer(row, 0);
+            var at = risks.Length;
+            for (var first = 0; first < risks.Length; first++)
+            {
+                var outcome = row.Outcome == first ? 1 : 0;
+                vector[first] += row.Weight * ErrorWeight * (outcome - risks[first]);
+                for (var second = 0; second < first; second++)
+                    vector[at++] += row.Weight * ProductWeight * risks[first] * risks[second];
+            }
         }
     }
 

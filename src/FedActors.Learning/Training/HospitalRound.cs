@@ -8,6 +8,7 @@
 using System.Numerics.Tensors;
 using System.Runtime.InteropServices;
 using FedActors.Core.Noise;
+using FedActors.Core.Privacy;
 using FedActors.Core.Steps;
 using FedActors.Core.VectorCodes;
 using FedActors.Learning.Models;
@@ -36,11 +37,10 @@ internal sealed class HospitalRound(TrainingStep step, StepInput input)
         if (!Job.HasNoise)
             return MakePlainAsync(encoded, stop);
 
-        var random = input.Noise!.Random;
-        var training = new PrivateTraining(Job, new NoisySum(step.Noise!, Code.Parties, random), random);
+        var sums = new NoisySum(step.Noise!, Code.Parties, input.Noise!.Random);
         if (Job.Privacy.IsDistributed)
-            return ShareNoiseAsync(training, encoded, stop);
-        return AddWholeNoiseAsync(training, encoded, stop);
+            return ShareNoiseAsync(sums, encoded, stop);
+        return AddWholeNoiseAsync(sums, encoded, stop);
     }
 
     private async ValueTask<StepOutcome> MakePlainAsync(Memory<byte> encoded, CancellationToken stop)
@@ -58,30 +58,32 @@ internal sealed class HospitalRound(TrainingStep step, StepInput input)
         return new StepOutcome(details.HasFailed, result.Cause);
     }
 
-    private async ValueTask<StepOutcome> ShareNoiseAsync(
-        PrivateTraining training, Memory<byte> encoded, CancellationToken stop)
+    private async ValueTask<StepOutcome> ShareNoiseAsync(NoisySum sums, Memory<byte> encoded, CancellationToken stop)
     {
-        var sum = new long[Model.Length];
-        await training.ReleaseAsync((IPatientGradients)Trainer, Model.Parameters.ToArray(), sum, stop);
+        var sum = new long[step.Length];
+        await sums.ReleaseAsync(await SplitAsync(Model.Parameters.ToArray(), stop), sum, stop);
         Code.EncodeWhole(sum, input.Noise!.NominalPatients, encoded.Span);
-        return new StepOutcome { PatientFailure = training.FirstFailure };
+        return new StepOutcome { PatientFailure = sums.FirstFailure };
     }
 
-    private async ValueTask<StepOutcome> AddWholeNoiseAsync(
-        PrivateTraining training, Memory<byte> encoded, CancellationToken stop)
+    private async ValueTask<StepOutcome> AddWholeNoiseAsync(NoisySum sums, Memory<byte> encoded, CancellationToken stop)
     {
         var patients = input.Noise!.NominalPatients;
         var update = new double[Model.Length];
-        var trainer = (IPatientGradients)Trainer;
-        await training.TrainAsync(trainer.SplitGradients, patients, Model.Parameters.ToArray(), update, stop);
+        var training = new PrivateTraining(Job, sums, input.Noise.Random);
+        var dropped = await training.TrainAsync(SplitAsync, patients, Model.Parameters.ToArray(), update, stop);
 
         // Only the noisy values and the public weight leave the hospital.
         var details = new UpdateDetails(Code.LimitWeight(patients));
         var encoder = new UpdateEncoder(Layout, Code, Model);
         var beyond = encoder.Encode(ElementType.Float64, MemoryMarshal.AsBytes(update.AsSpan()), details, encoded.Span);
+        DroppedPatients.Encode(dropped, details.Weight, Code, encoded.Span);
         var first = Layout.NameTensors(beyond).FirstOrDefault();
-        return new StepOutcome { PatientFailure = training.FirstFailure, TensorBeyond = first };
+        return new StepOutcome { PatientFailure = sums.FirstFailure, TensorBeyond = first };
     }
+
+    private ValueTask<IPatientVectors> SplitAsync(ReadOnlyMemory<double> point, CancellationToken stop) =>
+        input.Data.SplitByPatientAsync(step.AskForGradients(point), stop);
 
     // The update has the layout's type.
     private async ValueTask<TrainingResult> TrainAsync(Memory<byte> update, CancellationToken stop)

@@ -59,7 +59,8 @@ public sealed class NextGlobalModel(IAggregationStrategy strategy, ModelLayout l
     /// </exception>
     public GlobalModel Advance(GlobalModel model, DecodedSum sum)
     {
-        if (sum.Mean.Length != layout.Length || model.Length != layout.Length
+        // A sum with noise ends with the count of dropped patients.
+        if (sum.Mean.Length - layout.Length is not (0 or 1) || model.Length != layout.Length
             || model.StateLength != _firstState.Length * layout.Length)
             throw new ArgumentException(
                 $"An update of {sum.Mean.Length} numbers does not fit a model of {model.Length} with a state of "

@@ -5,7 +5,7 @@
 //      NoisySum makes each sum. It is divided by the public rate times the public number of patients.
 //  Source:   Abadi et al., "Deep learning with differential privacy", CCS 2016, Algorithm 1;
 //            Kairouz, Liu, Steinke, ICML 2021.
-//  Output:   the noisy sums and what follows from them, no count, loss, norm or batch size. Proof: PrivateTraining.md
+//  Output:   the noisy sums and what follows from them, no loss, norm or batch size. Proof: PrivateTraining.md
 
 using System.Numerics.Tensors;
 using FedActors.Core.Noise;
@@ -25,37 +25,31 @@ public sealed class PrivateTraining(TrainingJob job, NoisySum sums, IRandomSourc
     /// <summary>The grid of the released sums.</summary>
     public NoisyGrid Grid => sums.Grid;
 
-    /// <inheritdoc cref="ClippedSum.FirstFailure"/>
-    public Exception? FirstFailure => sums.FirstFailure;
-
     /// <summary>Trains for a round with all of the noise inside the hospital.</summary>
     /// <param name="nominalPatients">The hospital's public number of patients, at least 1.</param>
     /// <param name="model">The round's parameters.</param>
     /// <param name="update">As long as <paramref name="model"/>; overwritten. All zeros if a weight is not finite; this
     /// depends only on the noisy sums.</param>
-    public async ValueTask TrainAsync(
-        Func<ReadOnlyMemory<double>, IPatientVectors> splitGradients, long nominalPatients,
-        ReadOnlyMemory<double> model, Memory<double> update, CancellationToken stop)
+    /// <returns>The mean of the steps' noisy counts of dropped patients.</returns>
+    public async ValueTask<double> TrainAsync(
+        Func<ReadOnlyMemory<double>, CancellationToken, ValueTask<IPatientVectors>> splitGradients,
+        long nominalPatients, ReadOnlyMemory<double> model, Memory<double> update, CancellationToken stop)
     {
         var perPatient = 1 / (job.Privacy.SamplingRate * nominalPatients);
         model.CopyTo(update);
+        var dropped = new double[1];
         using var noise = Grid.Open(random);
         for (var step = 0; step < job.Steps.LocalSteps; step++)
         {
-            var sum = await sums.DrawAndAddAsync(splitGradients(update), noise, stop);
+            var sum = await sums.DrawAndAddAsync(await splitGradients(update, stop), noise, stop);
             Step(sum, update.Span, model.Span, perPatient, noise);
+            Grid.Step(sum, model.Length, job.SecureAggregation.WeightCap, noise, dropped, keep: 1, rate: -1);
         }
         TensorPrimitives.Subtract(update.Span, model.Span, update.Span);
         if (!TensorPrimitives.IsFiniteAll<double>(update.Span))
             update.Span.Clear();
+        return dropped[0] / Grid.Clip / job.Steps.LocalSteps;
     }
-
-    /// <summary>One sum on the grid, with the whole noise or this hospital's share.</summary>
-    /// <param name="model">The round's parameters.</param>
-    /// <param name="released">As long as <paramref name="model"/>; overwritten.</param>
-    public ValueTask ReleaseAsync(
-        IPatientGradients trainer, ReadOnlyMemory<double> model, Memory<long> released, CancellationToken stop) =>
-        sums.ReleaseAsync(trainer.SplitGradients(model), released, stop);
 
     // Takes one step with the noisy sum. FedProx also pulls the weights back to the start of the round.
     private void Step(

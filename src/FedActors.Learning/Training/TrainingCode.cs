@@ -26,7 +26,8 @@ public static class TrainingCode
         var layout = job.Model.Layout;
         var ringBits = ChooseRingBits(job, hospitals);
         var usualWeight = ringBits == 32 ? FindUsualWeight(job, hospitals) : null;
-        var code = new FixedPointCode(ringBits, hospitals, rules.WeightCap, rules.Range, layout.Length, counts: 0,
+        var values = job.Noise?.Dimension ?? layout.Length;
+        var code = new FixedPointCode(ringBits, hospitals, rules.WeightCap, rules.Range, values, counts: 0,
             RingSpec.MostFractionBits, usualWeight);
         return job.HasNoise ? code : code with { Statistics = layout.Statistics, Tensors = layout.Tensors.Length };
     }

@@ -30,7 +30,7 @@ public sealed record TrainingStep : Step
     /// <summary>The model that the round starts from, with the state of its optimiser.</summary>
     public GlobalModel Weights { get; }
 
-    public override int Length => Job.Model.Layout.Length;
+    public override int Length => Noise?.Dimension ?? Job.Model.Layout.Length;
 
     public override FixedPointCode ChooseCode(int hospitals) => TrainingCode.Choose(Job, hospitals);
 
@@ -47,18 +47,19 @@ public sealed record TrainingStep : Step
         return null;
     }
 
-    public override ValueTask<Readiness> PrepareAsync(IJobData data)
-    {
-        var trainer = ((ITrainingData)data).Trainer;
-        if (!Job.HasNoise)
-            return trainer.PrepareAsync(Job, default);
-        if (trainer is IPatientGradients)
-            return PatientGradients.PrepareAsync(trainer, Job, Weights);
+    public override ValueTask<Readiness> PrepareAsync(IJobData data) => Job.HasNoise
+        ? AskForGradients(point: default).PrepareAsync(data)
+        : ((ITrainingData)data).Trainer.PrepareAsync(Job, default);
 
-        var misfit = new Fault(TrainingFaults.PrivacyNotTrained,
-            "The job protects single patients. This hospital's trainer cannot limit what one patient adds.",
-            "job.privacy.mode", "Choose a trainer that clips patients, or set mode = off.");
-        return new(new Readiness(misfit, 0));
+    /// <summary>For a job with noise: asks for each patient's gradient at these weights.</summary>
+    public IQuestion AskForGradients(ReadOnlyMemory<double> point)
+    {
+        if (Job.Model.IsProgram)
+            return new ScriptQuestion(
+                Job, Weights, Weights.Length, (own, _) => new(((IPatientGradients)own.Trainer).SplitGradients(point)));
+        // A derived clip has room for one row. It would shorten a sum of rows, and so lower the risks.
+        return new ModelQuestion(Job, Weights.Length,
+            () => new GradientQuery(new RowModel(Job.Model, point.Span), AveragesRows: Job.Privacy.DerivesClip));
     }
 
     public override ValueTask<StepOutcome> AnswerAsync(StepInput input, Memory<byte> encoded, CancellationToken stop) =>

@@ -7,6 +7,7 @@ using FedActors.Protocol.Faults;
 using FedActors.Statistics.Evaluation;
 using FedActors.Tables.Designs;
 using FedActors.Tables.Formulas;
+using FedActors.Tables.PrivateQueries;
 using FedActors.Tables.Questions;
 
 namespace FedActors.Learning.TuningFree;
@@ -45,8 +46,8 @@ internal sealed class CountMissing(TrainingJob job) : IAnalysis
     {
         if (state.Sums > 0 || state.Find<NoisyCounts>()!.WithMissing == 0 || Inputs.Length == 0)
             return null;
-        var question = new NoisyQuestion(job, state, Inputs.Length, (own, _) => new(Split(own)));
-        return question.ToStep("prepare", Aim.ChooseParts(job, state, Inputs.Length));
+        var question = job.CreateQuestion(state, Inputs.Length, () => new MissingQuery(Weight)).AboutFilledInputs();
+        return job.Ask(state, "prepare", Aim.ChooseParts(job, state, Inputs.Length), question);
     }
 
     public State Update(State state, OpenSum sum)
@@ -69,15 +70,16 @@ internal sealed class CountMissing(TrainingJob job) : IAnalysis
             + "mean of a column stands for its missing values.", shares.Columns.Select(column => column.Column));
     }
 
-    private PatientVectors Split(JobPatients patients)
+    private sealed record MissingQuery(double Weight) : IPatientQuery
     {
-        var records = patients.Train.Usable(job.Model.Design, onlyLearnable: true);
-        var columns = Array.ConvertAll(Inputs, input => input.Value.Bind(records.Table));
-        return new RowVectors(records.Patients, (record, vector) =>
+        public void Write(PatientRows patient, Span<double> vector)
         {
-            for (var k = 0; k < columns.Length; k++)
-                vector[k] += double.IsNaN(columns[k](records.Rows[record])) ? Weight : 0;
-        }).AverageByPatient();
+            foreach (var row in patient)
+            {
+                for (var k = 0; k < vector.Length; k++)
+                    vector[k] += double.IsNaN(row.Values[k]) ? row.Weight * Weight : 0;
+            }
+        }
     }
 
     private sealed record MissingShare(string Column, double Share);

@@ -70,8 +70,8 @@ internal sealed class Descend(TrainingJob job) : IAnalysis
             return null;
         var later = Recalibrate.CountParts(job, state) + job.Budget!.MeanRiskParts.Sum();
         var left = job.Budget.Whole.Parts - SpentParts.Read(state, TestFollows.ChooseTraining(job, state)) - later;
-        var question = new NoisyQuestion(job, state, Weights, (own, _) => new(Split(own, state)));
-        var step = question.ToStep("train", Math.Max(1, left / (Steps - state.Sums)));
+        var question = ChoosePreconditioner(state).CreateQuestion(job, state, () => LookAhead(state), Constants.Clip);
+        var step = job.Ask(state, "train", Math.Max(1, left / (Steps - state.Sums)), question);
         return step with { Iteration = state.Sums + 1, FullWeight = job.Patients };
     }
 
@@ -128,12 +128,12 @@ internal sealed class Descend(TrainingJob job) : IAnalysis
             Constants.LongestStep * Constants.Clip, Constants.ScoreNoise * (1 - Momentum) / (noise * Math.Sqrt(Steps)));
 
     // Nesterov's method takes the gradient where the momentum leads.
-    private IPatientVectors Split(JobPatients patients, State state)
+    private double[] LookAhead(State state)
     {
         var model = state.Weights.As(job.Model.Layout);
         var ahead = new double[Weights];
         TensorPrimitives.MultiplyAdd(model.State[..Weights], Momentum, model.Parameters, ahead);
-        return ChoosePreconditioner(state).Split(patients, ahead, Constants.Clip);
+        return ahead;
     }
 
     private IPreconditioner ChoosePreconditioner(State state) => job.Model.IsProgram

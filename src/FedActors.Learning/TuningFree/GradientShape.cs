@@ -99,8 +99,8 @@ internal sealed record GradientShape(ShapeStage Stage, double[] Direction) : IPr
         return next with { Along = ReadLength(plain, 0, Along), Across = ReadLength(plain, 1, Across) };
     }
 
-    public IPatientVectors Split(JobPatients patients, double[] weights, double clip) =>
-        new PatientGradients((IPatientGradients)patients.Trainer, weights, (gradient, vector) =>
+    public IQuestion CreateQuestion(TrainingJob job, State state, Func<double[]> point, double clip) =>
+        ScriptQuestion.AboutGradients(job, state, job.Model.Layout.Length, point, (gradient, vector) =>
         {
             TensorPrimitives.Divide(gradient, clip, vector);
             MapBack(vector);

@@ -1,4 +1,6 @@
 using FedActors.Core.Privacy;
+using FedActors.Core.Steps;
+using FedActors.Learning.Trainers;
 using FedActors.Tables.Questions;
 
 namespace FedActors.Learning.TuningFree;
@@ -8,8 +10,9 @@ namespace FedActors.Learning.TuningFree;
 /// </summary>
 internal interface IPreconditioner
 {
-    /// <summary>The hospital's half: P g / clip for each patient.</summary>
-    IPatientVectors Split(JobPatients patients, double[] weights, double clip);
+    /// <summary>Asks for P g / clip of each patient.</summary>
+    /// <param name="point">Gives the weights at which the gradients are taken.</param>
+    IQuestion CreateQuestion(TrainingJob job, State state, Func<double[]> point, double clip);
 
     /// <summary>Multiplies a vector by the transpose of P, in place.</summary>
     void MapBack(Span<double> vector);

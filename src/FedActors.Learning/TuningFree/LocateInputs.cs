@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using System.Numerics.Tensors;
 using FedActors.Core.Privacy;
 using FedActors.Core.Results;
@@ -5,7 +6,9 @@ using FedActors.Core.Steps;
 using FedActors.Learning.Evaluation;
 using FedActors.Learning.Trainers;
 using FedActors.Tables.Designs;
+using FedActors.Tables.Formulas;
 using FedActors.Tables.Inputs;
+using FedActors.Tables.PrivateQueries;
 using FedActors.Tables.Questions;
 
 namespace FedActors.Learning.TuningFree;
@@ -37,7 +40,7 @@ internal sealed class LocateInputs(TrainingJob job) : IAnalysis
         var columns = design.Matrix.Design.Columns;
         var canWiden = Spreads.IsAffordable(job, before, columns.Length) && columns.Length > 1 + design.Marked.Length;
         // A rare indicator has a small spread too. But widening it would only make its few patients' rows long.
-        bool[] mayWiden = [.. columns.Select(column => canWiden && !column.IsIndicator)];
+        ImmutableArray<bool> mayWiden = [.. columns.Select(column => canWiden && !column.IsIndicator)];
         var inputs = Location.Begin(Math.Sqrt(PublicConstants.BoundSquaredLength(design)), mayWiden) with
         {
             Known = [.. columns.Select(column => CountMissing.ReadKnown(before, column.Factors[0].Variable))],
@@ -57,8 +60,8 @@ internal sealed class LocateInputs(TrainingJob job) : IAnalysis
             LocationStage.Radius => Radius,
             _ => Spreads,
         };
-        var question = new NoisyQuestion(job, state, location.Length, (own, _) => new(Split(own, found)));
-        return question.ToStep("prepare", aim.ChooseParts(job, state, location.Length));
+        var question = job.CreateQuestion(state, location.Length, () => new LocationQuery(location, found.HasInputs));
+        return job.Ask(state, "prepare", aim.ChooseParts(job, state, location.Length), question);
     }
 
     public State Update(State state, OpenSum sum)
@@ -89,22 +92,17 @@ internal sealed class LocateInputs(TrainingJob job) : IAnalysis
     }
 
     // A patient counts with the mean of her rows.
-    private static PatientVectors Split(JobPatients patients, Locations found)
+    private sealed record LocationQuery(Location Location, bool IsOfTarget) : IPatientQuery
     {
-        var table = ((TabularTrainer)patients.Trainer).Table;
-        var location = found.Open!;
-        var mean = new double[location.Centre.Length];
-        return new PatientVectors(table.Units, (patient, vector) =>
+        public int ScratchLength => Location.Centre.Length;
+
+        public void Write(PatientRows patient, Span<double> vector)
         {
-            var (first, count) = table.RowsOf(patient);
-            Array.Clear(mean);
-            for (var row = first; row < first + count; row++)
-            {
-                var values = found.HasInputs ? table.Labels.Slice(row, 1) : table.Row(row);
-                TensorPrimitives.MultiplyAdd(values, 1.0 / count, mean, mean);
-            }
-            location.Describe(mean, vector);
-        });
+            var mean = patient.Scratch;
+            foreach (var row in patient)
+                TensorPrimitives.MultiplyAdd(IsOfTarget ? [row.Outcome] : row.Terms, row.Weight, mean, mean);
+            Location.Describe(mean, vector);
+        }
     }
 }
 

@@ -3,6 +3,7 @@
 //      then the radius around the new mean. Loose ranges in a dictionary cost a pass, but no accuracy.
 //  Source:   Biswas, Dong, Kamath, Ullman, "CoinPress", NeurIPS 2020.
 
+using System.Collections.Immutable;
 using System.Numerics.Tensors;
 using FedActors.Core.Numerics;
 using FedActors.Learning.Evaluation;
@@ -15,7 +16,8 @@ internal enum LocationStage { Mean, Radius, Spreads, Done }
 /// <summary>A centre and a scale for rows of numbers. Distances are measured in (row - centre) * gains.</summary>
 /// <param name="Gains">One factor for each column.</param>
 /// <param name="MayWiden">For each column, whether a later sum may raise its gain.</param>
-internal sealed record Location(double[] Centre, double[] Gains, bool[] MayWiden)
+internal sealed record Location(
+    ImmutableArray<double> Centre, ImmutableArray<double> Gains, ImmutableArray<bool> MayWiden)
 {
     /// <summary>The most sums of one location.</summary>
     public const int MostSums = 2 * MostPasses + 1;
@@ -47,7 +49,7 @@ internal sealed record Location(double[] Centre, double[] Gains, bool[] MayWiden
     public int Passes { get; init; }
 
     /// <summary>For each column, the share of the rows with a value. The others lie at the centre.</summary>
-    public double[] Known { get; init; } = [];
+    public ImmutableArray<double> Known { get; init; } = [];
 
     /// <summary>The numbers in the next sum.</summary>
     public int Length => Stage == LocationStage.Radius ? 1 : Centre.Length;
@@ -57,18 +59,18 @@ internal sealed record Location(double[] Centre, double[] Gains, bool[] MayWiden
         Stage == LocationStage.Radius ? Math.Min(2 * Radius, Math.Max(Reach, Radius)) : Reach * Radius;
 
     /// <summary>Nothing is known but the longest length of a row.</summary>
-    public static Location Begin(double longestRow, bool[] mayWiden) =>
-        new(new double[mayWiden.Length], Array.ConvertAll(mayWiden, _ => 1 / longestRow), mayWiden)
+    public static Location Begin(double longestRow, ImmutableArray<bool> mayWiden) =>
+        new([.. new double[mayWiden.Length]], [.. mayWiden.Select(_ => 1 / longestRow)], mayWiden)
         {
-            Known = Array.ConvertAll(mayWiden, _ => 1.0),
+            Known = [.. mayWiden.Select(_ => 1.0)],
         };
 
     /// <summary>Writes what a patient with this row adds to the next sum, before the clip.</summary>
     /// <param name="row">Overwritten.</param>
     public void Describe(Span<double> row, Span<double> vector)
     {
-        TensorPrimitives.Subtract(row, Centre, row);
-        TensorPrimitives.Multiply(row, Gains, row);
+        TensorPrimitives.Subtract(row, Centre.AsSpan(), row);
+        TensorPrimitives.Multiply(row, Gains.AsSpan(), row);
         TensorPrimitives.Divide(row, Bound, row);
         if (Stage == LocationStage.Radius)
             vector[0] = Math.Sqrt(EightLanes.Dot(row, row));
@@ -119,7 +121,7 @@ internal sealed record Location(double[] Centre, double[] Gains, bool[] MayWiden
         var wanted = Evenness * spreads.Max();
         double[] factors =
             [.. spreads.Select((spread, column) => MayWiden[column] ? Math.Clamp(wanted / spread, 1, LargestGain) : 1)];
-        var settled = this with { MayWiden = new bool[Centre.Length] };
+        var settled = this with { MayWiden = [.. new bool[Centre.Length]] };
         if (factors.Max() < SmallestGain)
             return settled with { Stage = ChooseAfterPass() };
 

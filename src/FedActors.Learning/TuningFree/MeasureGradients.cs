@@ -50,11 +50,9 @@ internal sealed class MeasureGradients(TrainingJob job) : IAnalysis
             ShapeStage.Direction => Direction,
             _ => Lengths,
         };
-        var question = new NoisyQuestion(job, state, shape.Length, (own, _) => new(Split(own)));
-        return question.ToStep("prepare", aim.ChooseParts(job, state, shape.Length));
-
-        PatientGradients Split(JobPatients patients) =>
-            new((IPatientGradients)patients.Trainer, job.ReadWeights(state.Weights), shape.Describe);
+        var question = ScriptQuestion.AboutGradients(
+            job, state, shape.Length, () => job.ReadWeights(state.Weights), shape.Describe);
+        return job.Ask(state, "prepare", aim.ChooseParts(job, state, shape.Length), question);
     }
 
     public State Update(State state, OpenSum sum) =>

@@ -5,6 +5,7 @@
 //            reference counts in every comparison, with a smaller weight.
 //  Source:   Platt, "Probabilistic outputs for support vector machines", 1999; Begg, Gray, Biometrika 1984;71:11.
 
+using System.Collections.Immutable;
 using System.Numerics.Tensors;
 using FedActors.Core.Numerics;
 using FedActors.Core.Privacy;
@@ -14,6 +15,7 @@ using FedActors.Core.VectorCodes;
 using FedActors.Learning.Evaluation;
 using FedActors.Learning.Trainers;
 using FedActors.Tables.Inputs;
+using FedActors.Tables.PrivateQueries;
 using FedActors.Tables.Questions;
 
 namespace FedActors.Learning.TuningFree;
@@ -59,8 +61,10 @@ internal sealed class Recalibrate(TrainingJob job) : IAnalysis
     {
         if (state.Sums > 0 || CountParts(job, state) is not (> 0 and var parts))
             return null;
-        var question = new NoisyQuestion(job, state, Outputs * Cells, (own, _) => new(Split(own, state)));
-        return question.ToStep("calibrate", parts);
+        return job.Ask(state, "calibrate", parts, job.CreateQuestion(state, Outputs * Cells, CreateQuery));
+
+        IPatientQuery CreateQuery() => new ScoreHistogram(
+            [.. ListScores(state)], Width, FindReference(state), ReferenceWeight, state.Find<TargetScale>());
     }
 
     public State Update(State state, OpenSum sum)
@@ -72,7 +76,7 @@ internal sealed class Recalibrate(TrainingJob job) : IAnalysis
         {
             var line = Fit([.. sum.Totals.AsSpan(output * Cells, Cells)], sum.Noise);
             var own = weights.AsSpan(output * Features, Features);
-            TensorPrimitives.Multiply(scores[output].Weights, line.Slope * target.Spread, own);
+            TensorPrimitives.Multiply(scores[output].Weights.AsSpan(), line.Slope * target.Spread, own);
             var bias = line.Slope * scores[output].Bias + line.Shift;
             weights[Outputs * Features + output] = target.Centre + target.Spread * bias;
         }
@@ -98,14 +102,14 @@ internal sealed class Recalibrate(TrainingJob job) : IAnalysis
     private int FindReference(State state)
     {
         var centre = state.Find<Locations>()!.Inputs.Centre;
-        return ReadScores(state).Index().MaxBy(score => score.Item.Apply(centre)).Index;
+        return ReadScores(state).Index().MaxBy(score => score.Item.Apply(centre.AsSpan())).Index;
     }
 
     private Score[] ReadScores(State state)
     {
         var weights = job.ReadWeights(state.Weights);
         return [.. Enumerable.Range(0, Outputs).Select(output =>
-            new Score(weights[(output * Features)..((output + 1) * Features)], weights[Outputs * Features + output]))];
+            new Score([.. weights.AsSpan(output * Features, Features)], weights[Outputs * Features + output]))];
     }
 
     // Log odds against the reference, or a number in spreads of the target.
@@ -114,49 +118,11 @@ internal sealed class Recalibrate(TrainingJob job) : IAnalysis
         var scores = ReadScores(state);
         if (state.Find<TargetScale>() is { } target)
         {
-            var weights = Array.ConvertAll(scores[0].Weights, weight => weight / target.Spread);
-            return [new Score(weights, (scores[0].Bias - target.Centre) / target.Spread)];
+            var weights = scores[0].Weights.Select(weight => weight / target.Spread);
+            return [new Score([.. weights], (scores[0].Bias - target.Centre) / target.Spread)];
         }
         var reference = scores[FindReference(state)];
         return Outputs == 1 ? scores : Array.ConvertAll(scores, score => score.Subtract(reference));
-    }
-
-    private PatientVectors Split(JobPatients patients, State state)
-    {
-        var table = ((TabularTrainer)patients.Trainer).Table;
-        var scores = ListScores(state);
-        var reference = FindReference(state);
-        var target = state.Find<TargetScale>();
-        return new PatientVectors(table.Units, (patient, cells) =>
-        {
-            var (first, count) = table.RowsOf(patient);
-            for (var row = first; row < first + count; row++)
-                AddRow(row, cells);
-            TensorPrimitives.Divide(cells, count, cells);
-        });
-
-        void AddRow(int row, Span<double> cells)
-        {
-            var label = table.Labels[row];
-            for (var output = 0; output < Outputs; output++)
-            {
-                var score = scores[output].Apply(table.Row(row));
-                var cell = output * Cells + ScoreLine.FindBin(score, Width);
-                var (no, yes) =
-                    target is null ? WeighClass(label, output, reference) : WeighNumber(label, score, target);
-                cells[cell] += no;
-                cells[cell + ScoreLine.Bins] += yes;
-            }
-        }
-    }
-
-    private (double No, double Yes) WeighClass(double label, int output, int reference)
-    {
-        if (Outputs == 1)
-            return (1 - label, label);
-        if (output == reference)
-            return (0, 0);
-        return (label == reference ? ReferenceWeight : 0, label == output ? 1 : 0);
     }
 
     private static (double No, double Yes) WeighNumber(double label, double score, TargetScale target)
@@ -166,11 +132,42 @@ internal sealed class Recalibrate(TrainingJob job) : IAnalysis
         return (1 - yes, yes);
     }
 
-    private sealed record Score(double[] Weights, double Bias)
+    private sealed record Score(ImmutableArray<double> Weights, double Bias)
     {
-        public double Apply(ReadOnlySpan<double> row) => EightLanes.Dot(Weights, row) + Bias;
+        public double Apply(ReadOnlySpan<double> row) => EightLanes.Dot(Weights.AsSpan(), row) + Bias;
 
         public Score Subtract(Score other) =>
             new([.. Weights.Zip(other.Weights, (one, less) => one - less)], Bias - other.Bias);
+    }
+
+    /// <param name="Target">Null unless the outcome is a number.</param>
+    private sealed record ScoreHistogram(
+        ImmutableArray<Score> Scores, double Width, int Reference, double ReferenceWeight, TargetScale? Target)
+        : IPatientQuery
+    {
+        public void Write(PatientRows patient, Span<double> vector)
+        {
+            foreach (var row in patient)
+            {
+                for (var output = 0; output < Scores.Length; output++)
+                {
+                    var score = Scores[output].Apply(row.Terms);
+                    var cell = output * Cells + ScoreLine.FindBin(score, Width);
+                    var (no, yes) =
+                        Target is null ? WeighClass(row.Outcome, output) : WeighNumber(row.Outcome, score, Target);
+                    vector[cell] += row.Weight * no;
+                    vector[cell + ScoreLine.Bins] += row.Weight * yes;
+                }
+            }
+        }
+
+        private (double No, double Yes) WeighClass(double label, int output)
+        {
+            if (Scores.Length == 1)
+                return (1 - label, label);
+            if (output == Reference)
+                return (0, 0);
+            return (label == Reference ? ReferenceWeight : 0, label == output ? 1 : 0);
+        }
     }
 }

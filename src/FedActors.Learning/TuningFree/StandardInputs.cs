@@ -3,13 +3,16 @@
 //      inputs. The weights stay those of the dictionary's scales.
 //  Layout:   the weights of each output, then the biases.
 
+using System.Collections.Immutable;
 using System.Numerics.Tensors;
 using FedActors.Core.Numerics;
 using FedActors.Core.Privacy;
+using FedActors.Core.Steps;
 using FedActors.Learning.Models;
 using FedActors.Learning.Trainers;
 using FedActors.Statistics.Evaluation;
 using FedActors.Tables.Inputs;
+using FedActors.Tables.PrivateQueries;
 using FedActors.Tables.Questions;
 
 namespace FedActors.Learning.TuningFree;
@@ -21,52 +24,53 @@ internal sealed class StandardInputs(ModelPlan model, Location inputs, double ta
     // The input of the bias. A larger one would use up the clip.
     private const double Constant = 0.3;
 
-    private readonly double[] _factors = Array.ConvertAll(inputs.Gains, gain => gain / inputs.Radius);
+    private readonly ImmutableArray<double> _factors = [.. inputs.Gains.Select(gain => gain / inputs.Radius)];
     private readonly int _outputs = model.Layout.Outputs;
 
     private int Features => _factors.Length;
 
-    // A patient counts with the mean of her rows' gradients.
-    public IPatientVectors Split(JobPatients patients, double[] weights, double clip)
-    {
-        var table = ((TabularTrainer)patients.Trainer).Table;
-        var predictions = ModelCatalog.Create(model).Predict(weights, table);
-        var standardised = new double[Features];
-        return new PatientVectors(table.Units, (patient, gradient) =>
-        {
-            var (first, count) = table.RowsOf(patient);
-            for (var row = first; row < first + count; row++)
-            {
-                TensorPrimitives.Subtract(table.Row(row), inputs.Centre, standardised);
-                TensorPrimitives.Multiply<double>(standardised, _factors, standardised);
-                for (var output = 0; output < _outputs; output++)
-                {
-                    var residual = MeasureResidual(predictions, row, output) / (targetSpread * clip * count);
-                    var own = gradient.Slice(output * Features, Features);
-                    TensorPrimitives.MultiplyAdd(standardised, residual, own, own);
-                    gradient[_outputs * Features + output] += Constant * residual;
-                }
-            }
-        });
-    }
+    public IQuestion CreateQuestion(TrainingJob job, State state, Func<double[]> point, double clip) =>
+        job.CreateQuestion(state, job.Model.Layout.Length,
+            () => new Query(new RowModel(job.Model, point()), inputs.Centre, _factors, targetSpread * clip));
 
     public void MapBack(Span<double> vector)
     {
         for (var output = 0; output < _outputs; output++)
         {
             var own = vector.Slice(output * Features, Features);
-            TensorPrimitives.Multiply(own, _factors, own);
+            TensorPrimitives.Multiply(own, _factors.AsSpan(), own);
             ref var bias = ref vector[_outputs * Features + output];
-            bias = Constant * bias - EightLanes.Dot(own, inputs.Centre);
+            bias = Constant * bias - EightLanes.Dot(own, inputs.Centre.AsSpan());
         }
         TensorPrimitives.Multiply(vector, targetSpread, vector);
     }
 
-    private static double MeasureResidual(Predictions predictions, int row, int output)
+    /// <param name="Unit">Divides each residual.</param>
+    private sealed record Query(
+        RowModel Model, ImmutableArray<double> Centre, ImmutableArray<double> Factors, double Unit) : IPatientQuery
     {
-        var answer = predictions.GetAnswer(row, output);
-        if (predictions.Truth.Kind == OutcomeKind.Real)
-            return answer - predictions.Truth.Labels[row];
-        return predictions.IsPositive(row, output) ? answer - 1 : answer;
+        public int ScratchLength => Features + Model.ScratchLength;
+
+        private int Features => Factors.Length;
+
+        public void Write(PatientRows patient, Span<double> vector)
+        {
+            var standardised = patient.Scratch[..Features];
+            foreach (var row in patient)
+            {
+                TensorPrimitives.Subtract(row.Terms, Centre.AsSpan(), standardised);
+                TensorPrimitives.Multiply(standardised, Factors.AsSpan(), standardised);
+                var prediction = Model.Predict(row, patient.Scratch[Features..]);
+                for (var output = 0; output < prediction.Length; output++)
+                {
+                    var isOwnClass = row.Outcome == output ? 1 : 0;
+                    var observed = prediction.Length == 1 ? row.Outcome : isOwnClass;
+                    var residual = row.Weight * (prediction[output] - observed) / Unit;
+                    var own = vector.Slice(output * Features, Features);
+                    TensorPrimitives.MultiplyAdd(standardised, residual, own, own);
+                    vector[prediction.Length * Features + output] += Constant * residual;
+                }
+            }
+        }
     }
 }

@@ -9,6 +9,7 @@ using FedActors.Tables.Faults;
 using FedActors.Tables.Groups;
 using FedActors.Tables.Inputs;
 using FedActors.Tables.Patients;
+using FedActors.Tables.PrivateQueries;
 using FedActors.Tables.Questions;
 
 namespace FedActors.Learning.Validation;
@@ -39,7 +40,10 @@ internal sealed class NoisyValidation : IAnalysis
         _threshold = settings.Evaluation.Threshold;
         validated.RequireRanges();
         ImmutableArray<string>? reached = validated.Finished is null ? null : validated.Limits.Columns;
-        _cohort = new NoisyCohort(job, selection, RepeatedSum.PlanBudget(job, CountParts), MeasureNeed, reached);
+        _cohort = new NoisyCohort(job, selection, RepeatedSum.PlanBudget(job, CountParts), MeasureNeed, reached)
+        {
+            Columns = validated.DeclareColumns(),
+        };
     }
 
     public Disclosure Limits => field ??= new(MostRounds: 1)
@@ -61,8 +65,9 @@ internal sealed class NoisyValidation : IAnalysis
         return [_cohort, _validated, this, test];
     }
 
-    public Step? NextStep(State state) =>
-        state.Sums == 0 ? _cohort.Ask("count", Outcomes, CountParts, Read(state, Count)) : null;
+    public Step? NextStep(State state) => state.Sums == 0
+        ? _cohort.Ask("count", CountParts, _cohort.CreateQuestion(Outcomes, () => new OutcomeCount()))
+        : null;
 
     public State Update(State state, OpenSum sum) => state.With(new Counted([.. sum.Totals], sum.Noise));
 
@@ -87,21 +92,12 @@ internal sealed class NoisyValidation : IAnalysis
         return IsBinary ? new PatientNeed("for a test", 2 * needed, needed) : new PatientNeed("for a test", needed, 0);
     }
 
-    private RowVectors Count(Predictions? rows, Table table) => NoisyEvaluation.Split(
-        rows, (row, cells) => cells[Outcomes > 1 ? (int)rows!.Truth.Labels[row] : 0] += 1);
-
-    private NoisyCells? PlanEvaluation(State state)
+    private PrivateQuestion? PlanEvaluation(State state)
     {
         var counted = state.Find<Counted>()!;
         var test = ChooseEvaluation(counted.Outcomes, counted.NoiseOfEvaluation);
         var least = Math.Max(_cohort.Job.MinimumCount, test.Needed);
-        return test.Patients < least ? null : new NoisyCells(test.Length, Read(state, test.Split));
-    }
-
-    private RowReader Read(State state, Func<Predictions?, Table, RowVectors> split)
-    {
-        var predict = _validated.CreatePredictor(state, _cohort.Selection);
-        return async (patients, stop) => split(await predict(patients, stop), patients.Train.Table);
+        return test.Patients < least ? null : _validated.CreateQuestion(state, test, _cohort.Columns);
     }
 
     private NoisyTest ChooseEvaluation(double[] outcomes, double noise)

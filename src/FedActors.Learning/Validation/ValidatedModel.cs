@@ -17,6 +17,7 @@ using FedActors.Tables.Faults;
 using FedActors.Tables.Formulas;
 using FedActors.Tables.Groups;
 using FedActors.Tables.Inputs;
+using FedActors.Tables.PrivateQueries;
 
 namespace FedActors.Learning.Validation;
 
@@ -109,6 +110,15 @@ internal sealed class ValidatedModel : IValidated, IHeir
 
     public Predictor CreatePredictor(State state, Selection selection) =>
         FinalPredictions.CreatePredictor(_job, state.Weights, usesHeldOut: false);
+
+    public QueryColumns DeclareColumns() => ModelQuestion.DeclareColumns(_job);
+
+    public PrivateQuestion CreateQuestion(State state, NoisyTest test, QueryColumns columns)
+    {
+        return new ModelQuestion(_job, test.Length, CreateQuery) { Columns = columns, Tested = state.Weights };
+
+        IPatientQuery CreateQuery() => test.CreateQuery(new RowModel(_job.Model, _job.ReadWeights(state.Weights)));
+    }
 
     public ValueRange RequireRanges()
     {

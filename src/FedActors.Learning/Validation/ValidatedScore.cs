@@ -15,6 +15,7 @@ using FedActors.Tables.Formulas;
 using FedActors.Tables.Groups;
 using FedActors.Tables.Inputs;
 using FedActors.Tables.Patients;
+using FedActors.Tables.PrivateQueries;
 
 namespace FedActors.Learning.Validation;
 
@@ -131,6 +132,15 @@ internal sealed class ValidatedScore : IValidated, IHeir
         var rows = new Predictions(Predict(records), ReadOutcomes(records));
         return new(rows with { Patients = records.Patients, TableRows = records.Rows });
     };
+
+    public QueryColumns DeclareColumns() => new(_job)
+    {
+        Outcome = _classes.IsEmpty ? _target : _target.KeepLevels(_classes),
+        Values = [.. Subgroups.BindPlaces(), .. _predictions],
+    };
+
+    public PrivateQuestion CreateQuestion(State state, NoisyTest test, QueryColumns columns) =>
+        new(columns, test.Length, () => test.CreateQuery(new GivenPrediction(_predictions.Length, !_classes.IsEmpty)));
 
     public ValueRange RequireRanges()
     {

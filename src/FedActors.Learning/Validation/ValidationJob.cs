@@ -10,6 +10,7 @@ using FedActors.Tables.Faults;
 using FedActors.Tables.Formulas;
 using FedActors.Tables.Groups;
 using FedActors.Tables.Inputs;
+using FedActors.Tables.PrivateQueries;
 
 namespace FedActors.Learning.Validation;
 
@@ -136,6 +137,12 @@ internal interface IValidated : IAnalysis
     void AddTo(Selection selection);
 
     Predictor CreatePredictor(State state, Selection selection);
+
+    /// <summary>For a job with noise: what its test reads.</summary>
+    QueryColumns DeclareColumns();
+
+    /// <summary>For a job with noise: the question of its test.</summary>
+    PrivateQuestion CreateQuestion(State state, NoisyTest test, QueryColumns columns);
 
     /// <summary>For a job with noise: the range of the target, in the units of the predictions.</summary>
     /// <exception cref="FaultException">The dictionary does not bound the target, or a risk.</exception>

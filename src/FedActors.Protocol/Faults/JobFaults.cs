@@ -73,6 +73,18 @@ public static class JobFaults
     /// the job again under another name.</remedy>
     public static readonly FaultNumber HospitalsAbsent = new(4080, ExitCode.Done);
 
+    /// <summary>A warning in a result with differential privacy. Many selected patients added nothing to its sums. They
+    /// can differ from the others, so the result may be biased.</summary>
+    /// <remedy>Leave out a column with many missing values, and write <c>log(x + 1)</c> for a number that can be 0. For
+    /// patients with several rows, raise <c>privacy.rows-per-patient</c>. Or exclude these patients with <c>where</c>.
+    /// </remedy>
+    public static readonly FaultNumber PatientsDropped = new(4140, ExitCode.Done);
+
+    /// <summary>A job with differential privacy needs too much work for one row. The limit keeps the influence of one
+    /// patient on the duration of a round small.</summary>
+    /// <remedy>Use fewer or shorter expressions, or a smaller model.</remedy>
+    public static readonly FaultNumber RowTooCostly = new(4141, ExitCode.BadInput);
+
     /// <summary>The job lacks something that a simulation finds in its table: the dataset, the dictionary, or the
     /// columns of a pattern. Or the job has noise, and no hospital gives a public number of patients.</summary>
     /// <remedy>Add the key that the message names.</remedy>

@@ -33,6 +33,8 @@ internal static class PatientFlowTable
         yield return Count("In the hospitals’ data", result.WriteTotal());
         foreach (var loss in counts.LeftOut)
             yield return Count($"Left out: {NameReason(result, loss)}", result.WriteRounded(loss.Patients));
+        if (counts.Dropped is not null)
+            yield return Count("Selected, but dropped", result.WriteDropped());
         if (counts.HeldOut != 0)
             yield return Count("Held out for the test", result.WriteRounded(counts.HeldOut));
         if (counts.Validation is { } validation)

@@ -41,6 +41,10 @@ public static class ResultText
             ? result.WriteCount(result.Patients.Total)
             : result.WriteRounded(result.Patients!.Total);
 
+    /// <summary>The dropped patients of a result with differential privacy, with twice their noise.</summary>
+    public static string WriteDropped(this JobResult result) =>
+        $"{Count(result.Patients?.Dropped)} ± {Count(2 * result.Patients?.DroppedNoise)}";
+
     /// <summary>The patients of the hospitals' test, with "about" if their count is noisy or rounded.</summary>
     public static string WriteTested(this JobResult result)
     {

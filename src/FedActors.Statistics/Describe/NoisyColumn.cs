@@ -26,21 +26,7 @@ internal sealed record NoisyColumn(Expression Value, ValueRange? Range)
 
     public int Cells => (Range is null ? Levels.Length : Places.Length) + 1;
 
-    /// <summary>Adds numbers of a length of at most <paramref name="weight"/>.</summary>
-    public void Add(double value, double weight, Span<double> cells)
-    {
-        if (double.IsNaN(value) || Range is null && value < 0)
-            cells[Cells - 1] += weight;
-        else if (Range is not { } range)
-            cells[(int)value] += weight;
-        else
-        {
-            var place = (value - range.Low) / range.Width;
-            cells[0] += weight * (1 - place) * (1 - place);
-            cells[1] += weight * 2 * place * (1 - place);
-            cells[2] += weight * place * place;
-        }
-    }
+    public CellEncoding Encoding => new(Range, Cells);
 
     /// <param name="known">The cells without the last one. Their sum must be clearly above its noise.</param>
     /// <param name="noise">The standard deviation of each cell.</param>
@@ -69,4 +55,24 @@ internal sealed record NoisyColumn(Expression Value, ValueRange? Range)
     }
 
     private static double FindPlace(double[] known) => (known[1] / 2 + known[2]) / known.Sum();
+}
+
+/// <summary>How a value of a <see cref="NoisyColumn"/> enters its cells.</summary>
+internal sealed record CellEncoding(ValueRange? Range, int Cells)
+{
+    /// <summary>Adds numbers of a length of at most <paramref name="weight"/>.</summary>
+    public void Add(double value, double weight, Span<double> cells)
+    {
+        if (double.IsNaN(value) || Range is null && value < 0)
+            cells[Cells - 1] += weight;
+        else if (Range is not { } range)
+            cells[(int)value] += weight;
+        else
+        {
+            var place = (value - range.Low) / range.Width;
+            cells[0] += weight * (1 - place) * (1 - place);
+            cells[1] += weight * 2 * place * (1 - place);
+            cells[2] += weight * place * place;
+        }
+    }
 }

@@ -7,6 +7,7 @@ using FedActors.Statistics.NoisySums;
 using FedActors.Tables.Faults;
 using FedActors.Tables.Formulas;
 using FedActors.Tables.Groups;
+using FedActors.Tables.PrivateQueries;
 using FedActors.Tables.Questions;
 
 namespace FedActors.Statistics.Describe;
@@ -44,7 +45,14 @@ internal sealed class NoisyDescription
             selection.Need("by", _by.Value);
         }
         var budget = RepeatedSum.PlanBudget(inputs.Job);
-        _cohort = new NoisyCohort(inputs.Job, selection, budget, MeasureNeed, inputs.Reached.Columns);
+        _cohort = new NoisyCohort(inputs.Job, selection, budget, MeasureNeed, inputs.Reached.Columns)
+        {
+            Columns = new(inputs.Job)
+            {
+                Outcome = _by?.Value ?? Expression.Zero,
+                Values = [.. _columns.Select(column => column.Value)],
+            },
+        };
     }
 
     private int Groups => _by?.Levels.Length ?? 1;
@@ -55,7 +63,8 @@ internal sealed class NoisyDescription
 
     public Sequence Compose()
     {
-        var cells = new NoisyCells(Groups * GroupLength, _cohort.Read(BindRows));
+        var query = new CellsQuery([.. _columns.Select(column => column.Encoding)], GroupLength, Weight);
+        var cells = _cohort.CreateQuestion(Groups * GroupLength, () => query);
         var limits = new Disclosure(MostRounds: 0)
         {
             Work = [DescribePatients.Work],
@@ -86,22 +95,6 @@ internal sealed class NoisyDescription
         var variance = noise * noise * _columns.Length;
         var ofGroup = Math.Max(variance * (hasNumbers ? PatientsPerVariance : 2), 10 * Math.Sqrt(variance));
         return new PatientNeed("for a noise that is smaller than the sampling error", Groups * ofGroup, Events: 0);
-    }
-
-    private RowWriter BindRows(Tables.Patients.Table table)
-    {
-        var groups = _by?.Value.Bind(table);
-        var values = _columns.Select(column => column.Value.Bind(table)).ToArray();
-        var length = GroupLength;
-        return (row, cells) =>
-        {
-            var at = (int)(groups?.Invoke(row) ?? 0) * length;
-            for (var k = 0; k < values.Length; k++)
-            {
-                _columns[k].Add(values[k](row), Weight, cells[at..]);
-                at += _columns[k].Cells;
-            }
-        };
     }
 
     private JobResult Publish(State state, JobResult result)
@@ -209,6 +202,24 @@ internal sealed class NoisyDescription
 
             (double Value, double Low, double High) Limit(Group group) =>
                 measure(group)?.Limit(range) ?? (double.NaN, double.NaN, double.NaN);
+        }
+    }
+
+    // A row's outcome is its group.
+    private sealed record CellsQuery(ImmutableArray<CellEncoding> Columns, int GroupLength, double Weight)
+        : IPatientQuery
+    {
+        public void Write(PatientRows patient, Span<double> vector)
+        {
+            foreach (var row in patient)
+            {
+                var at = (int)row.Outcome * GroupLength;
+                for (var k = 0; k < Columns.Length; k++)
+                {
+                    Columns[k].Add(row.Values[k], Weight * row.Weight, vector[at..]);
+                    at += Columns[k].Cells;
+                }
+            }
         }
     }
 }

@@ -21,21 +21,21 @@ internal sealed class NoisyClassEvaluation : NoisyEvaluation
     private const double SquaresOfOthers = 0.3;
 
     private readonly ImmutableArray<string> _names;
-    private readonly NoisyRiskHistogram[] _histograms;
+    private readonly ImmutableArray<NoisyRiskHistogram> _histograms;
 
     // Where the histogram of each class begins, and where the last one ends.
-    private readonly int[] _starts;
+    private readonly ImmutableArray<int> _starts;
 
     public NoisyClassEvaluation(NoisyOutcome outcome, ImmutableArray<string> names)
     {
         _names = names;
         Patients = outcome.Patients.Sum();
-        _histograms = Array.ConvertAll(outcome.Patients,
+        var histograms = outcome.Patients.Select(
             own => new NoisyRiskHistogram(Patients - own, own, threshold: null, outcome.Noise / OwnWeight));
-        _starts = new int[Classes + 1];
-        _starts[0] = ErrorsAt + Classes;
-        for (var k = 0; k < Classes; k++)
-            _starts[k + 1] = _starts[k] + _histograms[k].Cells;
+        _histograms = [.. histograms];
+        _starts = [ErrorsAt + Classes];
+        foreach (var histogram in _histograms)
+            _starts = _starts.Add(_starts[^1] + histogram.Cells);
     }
 
     public override int Length => _starts[^1];
@@ -50,13 +50,13 @@ internal sealed class NoisyClassEvaluation : NoisyEvaluation
 
     private double OthersWeight => Math.Sqrt(SquaresOfOthers / Math.Max(1, Classes - 1));
 
-    public override void Add(Predictions rows, int row, double weight, Span<double> vector)
+    public override void Add(ReadOnlySpan<double> prediction, double outcome, double weight, Span<double> vector)
     {
-        var truth = (int)rows.Truth.Labels[row];
-        vector[truth * Classes + rows.FindMostProbable(row)] += weight * TableWeight;
+        var truth = (int)outcome;
+        vector[truth * Classes + Predictions.FindMostProbable(prediction)] += weight * TableWeight;
         for (var k = 0; k < Classes; k++)
         {
-            var risk = rows.GetAnswer(row, k);
+            var risk = prediction[k];
             vector[ErrorsAt + k] += weight * ErrorWeight * (risk - CountHit(truth, k));
             var cell = _starts[k] + _histograms[k].FindCell(risk, isPositive: k == truth);
             vector[cell] += weight * (k == truth ? OwnWeight : OthersWeight);

@@ -53,20 +53,6 @@ public abstract class NoisyEvaluation
     /// <summary>Completes "The test needs about 100".</summary>
     public virtual string NameOfPatients => "held-out patients";
 
-    /// <summary>What each row contributes. A row whose answer is not finite adds nothing.</summary>
-    /// <param name="rows">Null if the hospital has no predictions.</param>
-    public static RowVectors Split(Predictions? rows, RowWriter add)
-    {
-        if (rows is null)
-            return RowVectors.None;
-        int[] patients = [.. Enumerable.Range(1, rows.Truth.Rows).Select(rows.PatientsOf)];
-        return new RowVectors(patients, (row, vector) =>
-        {
-            if (TensorPrimitives.IsFiniteAll(rows.Answers.Span.Slice(row * rows.Outputs, rows.Outputs)))
-                add(row, vector);
-        });
-    }
-
     /// <summary>Adds the metrics, and warns of a useless model.</summary>
     /// <param name="noise">The standard deviation of each total.</param>
     public abstract JobResult Publish(double[] totals, double noise, JobResult result);
@@ -78,7 +64,7 @@ public abstract class NoisyEvaluation
 
     /// <summary>Adds what one row contributes. Its length is at most the weight. The node clips the mean of a patient's
     /// rows.</summary>
-    public abstract void Add(Predictions rows, int row, double weight, Span<double> vector);
+    public abstract void Add(ReadOnlySpan<double> prediction, double outcome, double weight, Span<double> vector);
 
     /// <summary>Whether a noisy count is large enough to divide by.</summary>
     protected static bool IsClear(double patients, double noise) => patients >= ClearDifference * noise;

@@ -16,6 +16,11 @@ namespace FedActors.Statistics.Evaluation;
 /// <param name="unit">One unit of the model, in the units of the target.</param>
 public sealed class NoisyNumberEvaluation(double heldOut, double centre, double cap, double unit) : NoisyEvaluation
 {
+    private readonly double _heldOut = heldOut;
+    private readonly double _centre = centre;
+    private readonly double _cap = cap;
+    private readonly double _unit = unit;
+
     /// <summary>A good cap is this many mean distances of the outcomes from their centre.</summary>
     public const double Spreads = 3;
 
@@ -28,7 +33,7 @@ public sealed class NoisyNumberEvaluation(double heldOut, double centre, double 
 
     public override int Length => BeyondAt + 1;
 
-    public override double Patients => heldOut;
+    public override double Patients => _heldOut;
 
     public override double PatientsPerNoise => 100;
 
@@ -38,7 +43,7 @@ public sealed class NoisyNumberEvaluation(double heldOut, double centre, double 
         var distance = totals[DistanceAt] / DistanceWeight / patients;
         var ofMean = totals[SquareAt] / SquareWeight / patients - distance * distance;
         var noiseOfMean = noise / SquareWeight / patients;
-        var largest = NumberText.Of(cap * unit, 3);
+        var largest = NumberText.Of(_cap * _unit, 3);
         result = result.WithMetrics(new EvaluatedMetrics
         {
             N = (long)Math.Round(patients),
@@ -67,11 +72,10 @@ public sealed class NoisyNumberEvaluation(double heldOut, double centre, double 
         return [row with { RmseLow = ToError(squares.Low), RmseHigh = ToError(squares.High) }];
     }
 
-    public override void Add(Predictions rows, int row, double weight, Span<double> vector)
+    public override void Add(ReadOnlySpan<double> prediction, double outcome, double weight, Span<double> vector)
     {
-        var outcome = rows.Truth.Labels[row];
-        var error = Math.Abs(rows.GetAnswer(row, 0) - outcome) / cap;
-        var distance = Math.Clamp((outcome - centre) / cap, -1, 1);
+        var error = Math.Abs(prediction[0] - outcome) / _cap;
+        var distance = Math.Clamp((outcome - _centre) / _cap, -1, 1);
         vector[ErrorAt] += weight * SquareWeight * Math.Min(1, error * error);
         vector[SquareAt] += weight * SquareWeight * distance * distance;
         vector[DistanceAt] += weight * DistanceWeight * distance;
@@ -90,7 +94,7 @@ public sealed class NoisyNumberEvaluation(double heldOut, double centre, double 
         return new SquaredErrors(patients, mean, Interval.Around(mean, Math.Sqrt(variance)));
     }
 
-    private double ToError(double square) => unit * cap * Math.Sqrt(ToShare(square));
+    private double ToError(double square) => _unit * _cap * Math.Sqrt(ToShare(square));
 
     /// <param name="Mean">In units of the squared cap.</param>
     private sealed record SquaredErrors(double Patients, double Mean, Interval Interval);

@@ -20,7 +20,7 @@ internal sealed class NoisyRiskEvaluation(double[] heldOut, double? threshold, d
 
     public override int Length => _histogram.Cells + 1;
 
-    public override double Patients => heldOut.Min();
+    public override double Patients { get; } = heldOut.Min();
 
     public override double PatientsPerNoise => 15;
 
@@ -28,10 +28,9 @@ internal sealed class NoisyRiskEvaluation(double[] heldOut, double? threshold, d
 
     private int Bins => _histogram.Bins;
 
-    public override void Add(Predictions rows, int row, double weight, Span<double> vector)
+    public override void Add(ReadOnlySpan<double> prediction, double outcome, double weight, Span<double> vector)
     {
-        var risk = rows.GetAnswer(row, 0);
-        var outcome = rows.Truth.Labels[row];
+        var risk = prediction[0];
         vector[_histogram.FindCell(risk, isPositive: outcome == 1)] += weight * CellWeight;
         vector[^1] += weight * ErrorWeight * (risk - outcome);
     }

@@ -3,6 +3,7 @@
 //      outcome, and the threshold is one of their edges. Many patients divide each range further.
 //  Noise:    negative counts stay in all sums, so that the noise has the mean 0.
 
+using System.Collections.Immutable;
 using FedActors.Statistics.NoisySums;
 using FedActors.Statistics.Numerics;
 
@@ -33,7 +34,7 @@ internal sealed class NoisyRiskHistogram
     public double Threshold { get; }
 
     /// <summary>From 0 to 1. There is one more edge than bins.</summary>
-    public double[] Edges { get; }
+    public ImmutableArray<double> Edges { get; }
 
     public int Bins => Edges.Length - 1;
 
@@ -68,7 +69,7 @@ internal sealed class NoisyRiskHistogram
         return new NoisyAuroc(estimate, Math.Max(0, ranks.LargestError), clearness);
     }
 
-    private double[] PlaceEdges(double odds, int divisions)
+    private ImmutableArray<double> PlaceEdges(double odds, int divisions)
     {
         var inner = Array.ConvertAll(Odds, factor => factor * odds / (factor * odds + 1));
         var nearest = inner.Index().MinBy(edge => Math.Abs(edge.Item - Threshold)).Index;

@@ -59,23 +59,12 @@ public sealed class NoisyTest
     /// <param name="noise">The standard deviation of each total.</param>
     public double MeasureNoiseOfCount(double noise) => 2 * noise / _weightOfAll * Math.Sqrt(_ofAll.Length);
 
-    /// <summary>What each row contributes.</summary>
-    /// <param name="rows">Null if the hospital has no predictions.</param>
-    /// <param name="table">The job's table at that hospital.</param>
-    public RowVectors Split(Predictions? rows, Table table)
+    /// <summary>What each patient contributes. Her rows begin with the values of
+    /// <see cref="TestSubgroups.BindPlaces"/>.</summary>
+    public TestQuery CreateQuery(IRowPredictor predictor)
     {
-        var levels = rows is null ? [] : _subgroups.Assign(rows, table);
-        return NoisyEvaluation.Split(rows, (row, vector) =>
-        {
-            _ofAll.Add(rows!, row, _weightOfAll, vector[.._ofAll.Length]);
-            var first = 0;
-            foreach (var (place, variable) in _subgroups.Variables.Index())
-            {
-                var cells = vector.Slice(Locate(first + levels[place][row]), _ofLevel.Length);
-                _ofLevel.Add(rows!, row, _weightOfLevel, cells);
-                first += variable.Levels.Length;
-            }
-        });
+        var levels = _subgroups.Variables.Select(variable => variable.Levels.Length);
+        return new TestQuery(predictor, _ofAll, _weightOfAll, _ofLevel, _weightOfLevel, [.. levels]);
     }
 
     /// <summary>Adds the metrics and the table <c>performance</c>, and warns of a useless model.</summary>

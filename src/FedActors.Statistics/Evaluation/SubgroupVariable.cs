@@ -49,6 +49,9 @@ public sealed class SubgroupVariable
         return Array.ConvertAll(rows.ToArray(), row => FindPlace(read(row)));
     }
 
+    /// <summary>The same as an expression.</summary>
+    public Expression BindPlace() => Expression.Combine(ValueKind.Number, level => FindPlace(level[0]), Value);
+
     private int FindPlace(double level)
     {
         var place = level >= 0 ? _places[(int)level] : -1;

@@ -63,6 +63,9 @@ public sealed class TestSubgroups
     public int[][] Assign(Predictions rows, Table table) =>
         [.. Variables.Select(variable => variable.Assign(rows, table))];
 
+    /// <summary>The same as expressions. They are the first values of a row in a test with noise.</summary>
+    public ImmutableArray<Expression> BindPlaces() => [.. Variables.Select(variable => variable.BindPlace())];
+
     /// <summary>The result with the dictionary's labels for the variables and their levels.</summary>
     public JobResult AddLabels(JobResult result)
     {

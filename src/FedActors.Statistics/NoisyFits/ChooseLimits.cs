@@ -1,6 +1,7 @@
 using FedActors.Core.Results;
 using FedActors.Core.Steps;
 using FedActors.Tables.Numerics;
+using FedActors.Tables.PrivateQueries;
 
 namespace FedActors.Statistics.NoisyFits;
 
@@ -100,16 +101,24 @@ internal sealed class ChooseLimits(NoisyModel model) : IAnalysis
     private double FindLength(Census census, double place) =>
         census.Deviation * Math.Sqrt(model.Size) * PortableMath.Exp((place - Bins / 2.0) * LogOfBin);
 
-    private ModelRowWriter Bind(State state)
+    private LengthHistogram Bind(State state)
     {
         var located = state.Find<Located>()!;
-        var own = new RowDerivatives(model, located.Scales, state.Find<Frame>()!);
-        var shortest = FindLength(located.Census, place: 0);
-        return (row, vector) =>
+        var function = new ScoreFunction(model.Family, [.. located.Scales], state.Find<Frame>()!);
+        return new LengthHistogram(function, Shortest: FindLength(located.Census, place: 0));
+    }
+
+    private sealed record LengthHistogram(ScoreFunction Function, double Shortest) : IPatientQuery
+    {
+        public int ScratchLength => Function.ScratchLength;
+
+        public void Write(PatientRows patient, Span<double> vector)
         {
-            own.Evaluate(row);
-            var place = Math.Log(own.Length / shortest) / LogOfBin;
-            vector[(int)Math.Clamp(place, 0, Bins - 1)] += 1;
-        };
+            foreach (var row in patient)
+            {
+                var place = Math.Log(Function.Evaluate(row, patient.Scratch).Length / Shortest) / LogOfBin;
+                vector[(int)Math.Clamp(place, 0, Bins - 1)] += row.Weight;
+            }
+        }
     }
 }

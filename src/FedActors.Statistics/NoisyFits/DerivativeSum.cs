@@ -8,6 +8,7 @@
 using System.Numerics.Tensors;
 using FedActors.Core.Steps;
 using FedActors.Statistics.Numerics;
+using FedActors.Tables.PrivateQueries;
 
 namespace FedActors.Statistics.NoisyFits;
 
@@ -52,14 +53,13 @@ internal sealed record NoisyMatrix(SymmetricMatrix Value, double Noise)
 /// <param name="Meat">Has no rows if the sum has no meat.</param>
 internal sealed record NoisyDerivatives(double[] Score, double ScoreNoise, NoisyMatrix Information, NoisyMatrix Meat);
 
-internal sealed class DerivativeSum(
-    NoisyModel model, ColumnScale[] scales, Frame frame, RowLimits limits, SumShares shares)
+internal sealed class DerivativeSum(int size, RowLimits limits, SumShares shares)
 {
     // An element off the diagonal stands for two. So a triangle's length is the norm of its matrix.
     private static readonly double OffDiagonal = Math.Sqrt(2);
 
-    private readonly int _size = model.Size;
-    private readonly int _triangle = model.Size * (model.Size + 1) / 2;
+    private readonly int _size = size;
+    private readonly RowLimits _limits = limits;
     private readonly double _ofScore = Math.Sqrt(shares.Score) / limits.Score;
     private readonly double _ofInformation = 1 / limits.Information;
     private readonly double _ofMeat = shares.Meat > 0 ? Math.Sqrt(shares.Meat) / limits.Meat : 0;
@@ -68,32 +68,28 @@ internal sealed class DerivativeSum(
     /// method then does not overshoot because the information was cut.</summary>
     public bool HasOneWeight { get; init; }
 
-    public int Length => _size + _triangle + (HasMeat ? _triangle : 0);
+    public int Length => _size + Triangle + (HasMeat ? Triangle : 0);
 
-    private bool HasMeat => shares.Meat > 0;
+    private int Triangle => _size * (_size + 1) / 2;
 
-    public ModelRowWriter Bind()
-    {
-        var own = new RowDerivatives(model, scales, frame);
-        return (row, vector) =>
-        {
-            own.Evaluate(row);
-            Add(own, vector);
-        };
-    }
+    private bool HasMeat => _ofMeat > 0;
+
+    /// <summary>The query at the point and in the coordinates that the state has reached.</summary>
+    public IPatientQuery CreateQuery(INoisyFamily family, State state) =>
+        new Query(this, new ScoreFunction(family, [.. state.Find<Located>()!.Scales], state.Find<Frame>()!));
 
     public NoisyDerivatives Read(OpenSum sum)
     {
         double[] score = [.. sum.Totals[.._size].Select(total => total / _ofScore)];
         var information = ReadTriangle(sum, _size, _ofInformation);
-        var meat = HasMeat ? ReadTriangle(sum, _size + _triangle, _ofMeat) : new(new SymmetricMatrix([]), Noise: 0);
+        var meat = HasMeat ? ReadTriangle(sum, _size + Triangle, _ofMeat) : new(new SymmetricMatrix([]), Noise: 0);
         return new NoisyDerivatives(score, sum.Noise / _ofScore, information, meat);
     }
 
-    // The largest weight, up to 1, that keeps a size within its limit.
-    private static double Clip(double size, double limit) => size <= limit ? 1 : limit / size;
+    // The largest weight, up to 1, that keeps a norm within its limit.
+    private static double Clip(double norm, double limit) => norm <= limit ? 1 : limit / norm;
 
-    private static void AddOuterProduct(double[] direction, double factor, Span<double> triangle)
+    private static void AddOuterProduct(ReadOnlySpan<double> direction, double factor, Span<double> triangle)
     {
         var at = 0;
         for (var i = 0; i < direction.Length; i++)
@@ -112,11 +108,11 @@ internal sealed class DerivativeSum(
         return new NoisyMatrix(matrix, sum.Noise / factor);
     }
 
-    private void Add(RowDerivatives row, Span<double> vector)
+    private void Add(RowDerivatives row, double weight, Span<double> vector)
     {
         var square = row.Length * row.Length;
-        var scoreWeight = Clip(row.Length, limits.Score);
-        var meatWeight = Clip(square, limits.Meat);
+        var scoreWeight = Clip(row.Length, _limits.Score);
+        var meatWeight = Clip(square, _limits.Meat);
         var scoreLength = _ofScore * scoreWeight * row.Length;
         var meatLength = _ofMeat * meatWeight * square;
         var leftLength = Math.Sqrt(1 - scoreLength * scoreLength - meatLength * meatLength);
@@ -124,13 +120,22 @@ internal sealed class DerivativeSum(
         if (HasOneWeight)
             scoreWeight = informationWeight;
 
-        TensorPrimitives.MultiplyAdd(row.Score, _ofScore * scoreWeight, vector[.._size], vector[.._size]);
-        foreach (var part in row.Parts)
-        {
-            if (part.Variance > 0)
-                AddOuterProduct(part.Direction, _ofInformation * informationWeight * part.Variance, vector[_size..]);
-        }
+        TensorPrimitives.MultiplyAdd(row.Score, weight * _ofScore * scoreWeight, vector[.._size], vector[.._size]);
+        var ofVariance = weight * _ofInformation * informationWeight;
+        for (var k = 0; k < row.Variances.Length; k++)
+            AddOuterProduct(row.GetDirection(k), ofVariance * row.Variances[k], vector[_size..]);
         if (HasMeat)
-            AddOuterProduct(row.Score, _ofMeat * meatWeight, vector[(_size + _triangle)..]);
+            AddOuterProduct(row.Score, weight * _ofMeat * meatWeight, vector[(_size + Triangle)..]);
+    }
+
+    private sealed record Query(DerivativeSum Sum, ScoreFunction Function) : IPatientQuery
+    {
+        public int ScratchLength => Function.ScratchLength;
+
+        public void Write(PatientRows patient, Span<double> vector)
+        {
+            foreach (var row in patient)
+                Sum.Add(Function.Evaluate(row, patient.Scratch), row.Weight, vector);
+        }
     }
 }

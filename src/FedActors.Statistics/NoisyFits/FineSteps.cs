@@ -33,7 +33,7 @@ internal sealed class FineSteps(NoisyModel model) : IAnalysis
         if (state.Sums >= Steps)
             return null;
         var sum = Plan(state);
-        return model.Ask("fit", sum.Length, PartsOfStep, sum.Bind);
+        return model.Ask("fit", sum.Length, PartsOfStep, () => sum.CreateQuery(model.Family, state));
     }
 
     public State Update(State state, OpenSum sum)
@@ -47,8 +47,7 @@ internal sealed class FineSteps(NoisyModel model) : IAnalysis
 
     public JobResult Finish(State state, JobResult result) => result;
 
-    private DerivativeSum Plan(State state) =>
-        new(model, state.Find<Located>()!.Scales, state.Find<Frame>()!, state.Find<RowLimits>()!, Shares);
+    private DerivativeSum Plan(State state) => new(model.Size, state.Find<RowLimits>()!, Shares);
 }
 
 /// <summary>The finding of <see cref="FineSteps"/>: the means of its sums so far, and of their points.</summary>

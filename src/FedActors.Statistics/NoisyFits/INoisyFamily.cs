@@ -1,4 +1,5 @@
 using FedActors.Tables.Formulas;
+using FedActors.Tables.PrivateQueries;
 
 namespace FedActors.Statistics.NoisyFits;
 
@@ -18,28 +19,22 @@ public interface INoisyFamily
     ValueRange? Outcomes { get; }
 
     /// <summary>The number of the first count to which a row adds 1.</summary>
-    int FindCell(ModelRow row);
+    int FindCell(PatientRow row);
 
     /// <param name="noise">The standard deviation of each count.</param>
     /// <param name="outcome">What the histograms have found. A family without <see cref="Outcomes"/> ignores it.
     /// </param>
     Census Read(double[] cells, double noise, ColumnScale outcome);
 
-    /// <summary>Sets the residual and the variance of each part.</summary>
-    /// <param name="predictor">The linear predictor without an intercept.</param>
-    void Evaluate(ModelRow row, double predictor, ReadOnlySpan<double> intercepts, RowPart[] parts);
+    /// <summary>The row's part for one intercept.</summary>
+    /// <param name="intercept">From 0.</param>
+    /// <param name="predictor">The linear predictor with that intercept.</param>
+    RowPart Evaluate(PatientRow row, int intercept, double predictor);
 }
 
 /// <summary>What a row adds for one intercept: residual times direction to the score, and variance times the
 /// direction's outer product to the information.</summary>
-public sealed class RowPart(int size)
-{
-    public double[] Direction { get; } = new double[size];
-
-    public double Residual { get; set; }
-
-    public double Variance { get; set; }
-}
+public readonly record struct RowPart(double Residual, double Variance);
 
 /// <summary>What the first counts say about a model without terms.</summary>
 /// <param name="Events">Null unless the outcome is an event.</param>

@@ -1,6 +1,8 @@
+using System.Collections.Immutable;
 using FedActors.Core.Results;
 using FedActors.Core.Steps;
 using FedActors.Tables.Formulas;
+using FedActors.Tables.PrivateQueries;
 
 namespace FedActors.Statistics.NoisyFits;
 
@@ -93,11 +95,11 @@ internal sealed class LocateColumns(NoisyModel model) : IAnalysis
         return new ColumnScale(window.Low + step * mean, step * Math.Sqrt(variance + 0.25));
     }
 
-    private static double ReadNumber(ModelRow row, int number)
+    private static double ReadNumber(PatientRow row, int number)
     {
-        if (number < row.Columns.Length)
-            return row.Columns[number];
-        return number == row.Columns.Length ? row.Offset : row.Outcome;
+        if (number < row.Terms.Length)
+            return row.Terms[number];
+        return number == row.Terms.Length ? row.Offset : row.Outcome;
     }
 
     private double WeighHistogram(bool isFirst) =>
@@ -116,20 +118,27 @@ internal sealed class LocateColumns(NoisyModel model) : IAnalysis
             Math.Max(range.Low, centre - Reach * scale), Math.Min(range.High, centre + Reach * scale));
     });
 
-    private ModelRowWriter Bind(ValueRange[] windows, bool isFirst)
+    private Histograms Bind(ValueRange[] windows, bool isFirst) =>
+        new(model.Family, [.. Numbers], [.. windows], WeighHistogram(isFirst), isFirst ? CountWeight : null);
+
+    /// <param name="CountWeight">Null if the sum does not count the patients.</param>
+    private sealed record Histograms(
+        INoisyFamily Family, ImmutableArray<int> Numbers, ImmutableArray<ValueRange> Windows, double Weight,
+        double? CountWeight) : IPatientQuery
     {
-        var weight = WeighHistogram(isFirst);
-        var countWeight = CountWeight;
-        return (row, vector) =>
+        public void Write(PatientRows patient, Span<double> vector)
         {
-            for (var k = 0; k < windows.Length; k++)
+            foreach (var row in patient)
             {
-                var place = Bins * (ReadNumber(row, Numbers[k]) - windows[k].Low) / windows[k].Width;
-                vector[k * Bins + Math.Clamp((int)place, 0, Bins - 1)] += weight;
+                for (var k = 0; k < Windows.Length; k++)
+                {
+                    var place = Bins * (ReadNumber(row, Numbers[k]) - Windows[k].Low) / Windows[k].Width;
+                    vector[k * Bins + Math.Clamp((int)place, 0, Bins - 1)] += row.Weight * Weight;
+                }
+                if (CountWeight is { } ofCount)
+                    vector[Bins * Windows.Length + Family.FindCell(row)] += row.Weight * ofCount;
             }
-            if (isFirst)
-                vector[Bins * windows.Length + model.Family.FindCell(row)] += countWeight;
-        };
+        }
     }
 }
 

@@ -1,5 +1,6 @@
 using FedActors.Tables.Formulas;
 using FedActors.Tables.Numerics;
+using FedActors.Tables.PrivateQueries;
 
 namespace FedActors.Statistics.NoisyFits;
 
@@ -14,15 +15,14 @@ internal abstract class NoisyGlm : INoisyFamily
     public virtual bool IsLinear => false;
     public abstract ValueRange? Outcomes { get; }
 
-    public virtual int FindCell(ModelRow row) => 0;
+    public virtual int FindCell(PatientRow row) => 0;
 
     public abstract Census Read(double[] cells, double noise, ColumnScale outcome);
 
-    public void Evaluate(ModelRow row, double predictor, ReadOnlySpan<double> intercepts, RowPart[] parts)
+    public RowPart Evaluate(PatientRow row, int intercept, double predictor)
     {
-        var mean = Predict(intercepts[0] + predictor);
-        parts[0].Residual = row.Outcome - mean;
-        parts[0].Variance = ComputeVariance(mean);
+        var mean = Predict(predictor);
+        return new RowPart(row.Outcome - mean, ComputeVariance(mean));
     }
 
     protected abstract double Predict(double score);
@@ -37,7 +37,7 @@ internal abstract class NoisyGlm : INoisyFamily
         public override int Cells => 2;
         public override ValueRange? Outcomes => null;
 
-        public override int FindCell(ModelRow row) => row.Outcome == 1 ? 1 : 0;
+        public override int FindCell(PatientRow row) => row.Outcome == 1 ? 1 : 0;
 
         public override Census Read(double[] cells, double noise, ColumnScale outcome)
         {
@@ -56,14 +56,17 @@ internal abstract class NoisyGlm : INoisyFamily
     /// <param name="step">The least difference of two outcomes; 0 if there is none.</param>
     public sealed class Linear(ValueRange outcomes, double step) : NoisyGlm
     {
+        private readonly ValueRange _outcomes = outcomes;
+        private readonly double _step = step;
+
         public override bool IsLinear => true;
-        public override ValueRange? Outcomes => outcomes;
+        public override ValueRange? Outcomes => _outcomes;
 
         public override Census Read(double[] cells, double noise, ColumnScale outcome) =>
             new(Math.Max(cells[0], noise), Events: null, [outcome.Centre], Variances: [1])
             {
                 Deviation = outcome.Scale,
-                OutcomeStep = Math.Min(step, outcomes.Width),
+                OutcomeStep = Math.Min(_step, _outcomes.Width),
             };
 
         protected override double Predict(double score) => score;
@@ -74,13 +77,15 @@ internal abstract class NoisyGlm : INoisyFamily
     /// <summary>A Poisson regression.</summary>
     public sealed class Counts(ValueRange outcomes) : NoisyGlm
     {
-        public override ValueRange? Outcomes => outcomes;
+        private readonly ValueRange _outcomes = outcomes;
+
+        public override ValueRange? Outcomes => _outcomes;
 
         public override Census Read(double[] cells, double noise, ColumnScale outcome) =>
             new(Math.Max(cells[0], noise), Events: null, [PortableMath.Log(outcome.Centre)], [outcome.Centre])
             {
                 Deviation = outcome.Scale / Math.Sqrt(outcome.Centre),
-                OutcomeStep = Math.Min(1, outcomes.Width),
+                OutcomeStep = Math.Min(1, _outcomes.Width),
             };
 
         protected override double Predict(double score) => Math.Exp(Limit(score));

@@ -3,8 +3,11 @@
 //      she spent there as its exposure.
 //  Source:   Holford, Biometrics 1980;36:299.
 
+using System.Collections.Immutable;
+using FedActors.Core.Numerics;
 using FedActors.Tables.Formulas;
 using FedActors.Tables.Numerics;
+using FedActors.Tables.PrivateQueries;
 
 namespace FedActors.Statistics.NoisyFits;
 
@@ -14,9 +17,10 @@ internal sealed class NoisyHazards(TimeGrid grid) : INoisyFamily
     // Of the expected events in one interval.
     private const double LargestLog = 30;
 
-    private readonly double[] _logWidths = [.. grid.Times.Select((_, k) => Math.Log(grid.GetWidth(k)))];
+    private readonly TimeGrid _grid = grid;
+    private readonly ImmutableArray<double> _logWidths = [.. grid.Times.Select((_, k) => Math.Log(grid.GetWidth(k)))];
 
-    public int Intercepts => grid.Intervals;
+    public int Intercepts => _grid.Intervals;
 
     public int Cells => Intercepts + 1;
 
@@ -25,7 +29,7 @@ internal sealed class NoisyHazards(TimeGrid grid) : INoisyFamily
     public ValueRange? Outcomes => null;
 
     // The events of each interval, and then all other patients.
-    public int FindCell(ModelRow row) => row.Outcome == 1 ? grid.Find(row.Time) : Intercepts;
+    public int FindCell(PatientRow row) => row.Outcome == 1 ? _grid.Find(row.Time) : Intercepts;
 
     // The rates ignore censoring. They are only a start.
     public Census Read(double[] cells, double noise, ColumnScale outcome)
@@ -36,20 +40,18 @@ internal sealed class NoisyHazards(TimeGrid grid) : INoisyFamily
         for (var k = 0; k < rates.Length; k++)
         {
             var atRisk = counts[k..].Sum() - counts[k] / 2;
-            rates[k] = PortableMath.Log(counts[k] / atRisk / grid.GetWidth(k));
+            rates[k] = PortableMath.Log(counts[k] / atRisk / _grid.GetWidth(k));
         }
         var shares = Array.ConvertAll(counts[..^1], count => count / patients);
         return new Census(patients, cells[..^1].Sum(), rates, shares);
     }
 
-    public void Evaluate(ModelRow row, double predictor, ReadOnlySpan<double> intercepts, RowPart[] parts)
+    public RowPart Evaluate(PatientRow row, int intercept, double predictor)
     {
-        var ofEvent = FindCell(row);
-        for (var k = 0; k < parts.Length; k++)
-        {
-            var expected = Math.Exp(Math.Min(LargestLog, intercepts[k] + predictor + _logWidths[k]));
-            parts[k].Variance = expected * grid.MeasureExposure(k, entry: 0, row.Time) / grid.GetWidth(k);
-            parts[k].Residual = (k == ofEvent ? 1 : 0) - parts[k].Variance;
-        }
+        var ofInterval = Math.Exp(Math.Min(LargestLog, predictor + _logWidths[intercept]));
+        var exposure = _grid.MeasureExposure(intercept, entry: 0, row.Time) / _grid.GetWidth(intercept);
+        var expected = Subnormals.Flush(ofInterval * exposure);
+        var events = intercept == FindCell(row) ? 1 : 0;
+        return new RowPart(events - expected, expected);
     }
 }

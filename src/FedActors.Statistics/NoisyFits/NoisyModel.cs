@@ -4,15 +4,14 @@ using FedActors.Core.Steps;
 using FedActors.Statistics.NoisySums;
 using FedActors.Tables.Formulas;
 using FedActors.Tables.Patients;
+using FedActors.Tables.PrivateQueries;
 
 namespace FedActors.Statistics.NoisyFits;
 
 /// <summary>A regression with noise: twelve sums locate its columns, approach its estimate, and measure it. Its
 /// parameters are the intercepts, and then one slope for each standardised column. See NoisyFits.md.</summary>
 /// <param name="Columns">The range of each column; null for an indicator.</param>
-/// <param name="BindRows">Runs at a hospital, and gives a function that reads one row of its table.</param>
-internal sealed record NoisyModel(
-    NoisyCohort Cohort, INoisyFamily Family, ValueRange?[] Columns, Func<Table, Func<int, ModelRow>> BindRows)
+internal sealed record NoisyModel(NoisyCohort Cohort, INoisyFamily Family, ValueRange?[] Columns)
 {
     /// <summary>More parameters would need millions of patients.</summary>
     public const int MostParameters = 60;
@@ -52,11 +51,6 @@ internal sealed record NoisyModel(
         new(new LocateColumns(this), new RoughSteps(this), new ChooseLimits(this), new FineSteps(this));
 
     /// <summary>A sum over the rows of the model.</summary>
-    public SumStep Ask(string name, int length, int parts, Func<ModelRowWriter> bind) =>
-        Cohort.Ask(name, length, parts, Cohort.Read(table =>
-        {
-            var read = BindRows(table);
-            var add = bind();
-            return (row, vector) => add(read(row), vector);
-        }));
+    public SumStep Ask(string name, int length, int parts, Func<IPatientQuery> query) =>
+        Cohort.Ask(name, parts, Cohort.CreateQuestion(length, query));
 }

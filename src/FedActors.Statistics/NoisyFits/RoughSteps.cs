@@ -52,7 +52,7 @@ internal sealed class RoughSteps(NoisyModel model) : IAnalysis
         if (state.Sums >= Steps)
             return null;
         var sum = Plan(state);
-        return model.Ask("approach", sum.Length, PartsOfStep, sum.Bind);
+        return model.Ask("approach", sum.Length, PartsOfStep, () => sum.CreateQuery(model.Family, state));
     }
 
     public State Update(State state, OpenSum sum)
@@ -91,7 +91,7 @@ internal sealed class RoughSteps(NoisyModel model) : IAnalysis
         var noise = located.ComputeNoise(PartsOfStep);
         var cheap = census.Deviation * Math.Sqrt(ScoreNoise * census.Patients * Shares.Score) / noise;
         var limits = new RowLimits(RowLimits.Widen(needed, cheap), ChooseRoom(located), Meat: 0);
-        return new DerivativeSum(model, located.Scales, frame, limits, Shares)
+        return new DerivativeSum(model.Size, limits, Shares)
         {
             HasOneWeight = state.Sums < StepsWithOneWeight,
         };

@@ -1,51 +1,69 @@
+using System.Collections.Immutable;
 using System.Numerics.Tensors;
 using FedActors.Core.Numerics;
+using FedActors.Tables.PrivateQueries;
 
 namespace FedActors.Statistics.NoisyFits;
 
-/// <summary>The score and the information of one row, in the coordinates of a <see cref="Frame"/>. Each call of
-/// <see cref="Evaluate"/> overwrites them all, so nothing passes from one row to the next.</summary>
-internal sealed class RowDerivatives(NoisyModel model, ColumnScale[] scales, Frame frame)
+/// <summary>The score and the information of one row, in the coordinates of a <see cref="Frame"/>.</summary>
+/// <param name="scratch">Holds all its numbers.</param>
+internal readonly ref struct RowDerivatives(Span<double> scratch, int size, int intercepts)
 {
-    private readonly double[][] _axes = frame.FindAxes().Rows;
+    private readonly Span<double> _directions = scratch[(size + intercepts)..];
 
-    // The part of a direction that the slopes give.
-    private readonly double[] _shared = new double[model.Size];
+    public Span<double> Score { get; } = scratch[..size];
 
-    /// <summary>One for each intercept. They give the information.</summary>
-    public RowPart[] Parts { get; } =
-        [.. Enumerable.Range(0, model.Family.Intercepts).Select(_ => new RowPart(model.Size))];
-
-    public double[] Score { get; } = new double[model.Size];
+    /// <summary>The <see cref="RowPart.Variance"/> for each intercept.</summary>
+    public Span<double> Variances { get; } = scratch.Slice(size, intercepts);
 
     /// <summary>The Euclidean length of the score.</summary>
-    public double Length { get; private set; }
+    public double Length { get; init; }
 
     /// <summary>The trace of the information. It is at least the Frobenius norm.</summary>
-    public double Trace { get; private set; }
+    public double Trace { get; init; }
 
-    public void Evaluate(ModelRow row)
+    public Span<double> GetDirection(int intercept) => _directions.Slice(intercept * size, size);
+}
+
+/// <summary>Differentiates the log-likelihood of a row at the point of a <see cref="Frame"/>.</summary>
+internal sealed class ScoreFunction(INoisyFamily family, ImmutableArray<ColumnScale> scales, Frame frame)
+{
+    private readonly INoisyFamily _family = family;
+    private readonly ImmutableArray<ColumnScale> _scales = scales;
+    private readonly ImmutableArray<double> _point = [.. frame.Point];
+    private readonly ImmutableArray<double> _axes = [.. frame.FindAxes().Rows.SelectMany(axis => axis)];
+
+    public int ScratchLength => (Size + 1) * (_family.Intercepts + 1);
+
+    private int Size => _point.Length;
+
+    public RowDerivatives Evaluate(PatientRow row, Span<double> scratch)
     {
-        var intercepts = Parts.Length;
+        var intercepts = _family.Intercepts;
         var predictor = row.Offset;
-        Array.Clear(_shared);
-        for (var k = 0; k < row.Columns.Length; k++)
+        // The part of a direction that the slopes give.
+        Span<double> shared = stackalloc double[Size];
+        for (var k = 0; k < row.Terms.Length; k++)
         {
-            var standardised = (row.Columns[k] - scales[k].Centre) / scales[k].Scale;
-            predictor += frame.Point[intercepts + k] * standardised;
-            TensorPrimitives.MultiplyAdd(_axes[intercepts + k], standardised, _shared, _shared);
+            var standardised = (row.Terms[k] - _scales[k].Centre) / _scales[k].Scale;
+            predictor += _point[intercepts + k] * standardised;
+            TensorPrimitives.MultiplyAdd(GetAxis(intercepts + k), standardised, shared, shared);
         }
-        model.Family.Evaluate(row, predictor, frame.Point.AsSpan(0, intercepts), Parts);
 
-        Array.Clear(Score);
-        Trace = 0;
+        var result = new RowDerivatives(scratch, Size, intercepts);
+        var trace = 0.0;
+        result.Score.Clear();
         for (var k = 0; k < intercepts; k++)
         {
-            var part = Parts[k];
-            TensorPrimitives.Add<double>(_axes[k], _shared, part.Direction);
-            TensorPrimitives.MultiplyAdd(part.Direction, part.Residual, Score, Score);
-            Trace += part.Variance * EightLanes.Dot(part.Direction, part.Direction);
+            var part = _family.Evaluate(row, k, _point[k] + predictor);
+            var direction = result.GetDirection(k);
+            TensorPrimitives.Add(GetAxis(k), shared, direction);
+            TensorPrimitives.MultiplyAdd(direction, part.Residual, result.Score, result.Score);
+            result.Variances[k] = part.Variance;
+            trace += part.Variance * EightLanes.Dot(direction, direction);
         }
-        Length = Math.Sqrt(EightLanes.Dot(Score, Score));
+        return result with { Length = Math.Sqrt(EightLanes.Dot(result.Score, result.Score)), Trace = trace };
     }
+
+    private ReadOnlySpan<double> GetAxis(int parameter) => _axes.AsSpan(parameter * Size, Size);
 }

@@ -10,12 +10,10 @@ using FedActors.Tables.Faults;
 using FedActors.Tables.Formulas;
 using FedActors.Tables.Groups;
 using FedActors.Tables.Patients;
+using FedActors.Tables.PrivateQueries;
 using FedActors.Tables.Questions;
 
 namespace FedActors.Statistics.NoisySums;
-
-/// <summary>Gives a hospital's rows for one sum.</summary>
-public delegate ValueTask<RowVectors> RowReader(JobPatients patients, CancellationToken stop);
 
 /// <summary>What an analysis needs.</summary>
 /// <param name="noise">The standard deviation of a count that takes the job's whole budget.</param>
@@ -32,7 +30,6 @@ public sealed class NoisyCohort : IAnalysis
 
     private readonly NoiseBudget _budget;
     private readonly NeedRule _need;
-    private readonly ImmutableArray<string> _filtered;
 
     /// <param name="selection">With all its rules. A row with a wrong value is left out.</param>
     /// <param name="budget">Of the job's own guarantee.</param>
@@ -46,11 +43,10 @@ public sealed class NoisyCohort : IAnalysis
         Selection = selection;
         _budget = budget;
         _need = need;
-        _filtered = RowFilter.Parse(job).Columns;
         selection.LeaveOutWrongValues();
         Limits = new Disclosure(MostRounds: 0)
         {
-            Columns = reached ?? [.. _filtered.Union(selection.Columns)],
+            Columns = reached ?? [.. RowFilter.Parse(job).Columns.Union(selection.Columns)],
         };
     }
 
@@ -59,6 +55,13 @@ public sealed class NoisyCohort : IAnalysis
     public Selection Selection { get; }
 
     public Disclosure Limits { get; }
+
+    /// <summary>What all sums of the job read. The cohort adds the rules of its <see cref="Selection"/>.</summary>
+    public required QueryColumns Columns
+    {
+        get;
+        init => field = value with { Rules = [.. Selection.RowRules] };
+    }
 
     private int MostRows => Job.Privacy.RowsPerPatient;
 
@@ -75,19 +78,14 @@ public sealed class NoisyCohort : IAnalysis
     /// <summary>The noise of sums that take so many parts of the budget each.</summary>
     public StepNoise PlanNoise(int parts, int rounds) => StepNoise.ForSum(Job, _budget, length: 1, parts, rounds);
 
-    /// <summary>A sum in which each patient adds the mean of her rows, shortened to the length 1.</summary>
-    public SumStep Ask(string name, int length, int parts, RowReader read) =>
-        new(name, Job, new RowQuestion(this, length, read), StepNoise.ForSum(Job, _budget, length, parts));
+    /// <summary>A question about the <see cref="Columns"/>.</summary>
+    public PrivateQuestion CreateQuestion(int length, Func<IPatientQuery> query) => new(Columns, length, query);
 
-    /// <summary>Reads the rows that the <see cref="Selection"/> keeps.</summary>
-    /// <param name="bind">Finds its columns, and reads no value. Its writer gets one row of the table at a time, within
-    /// <see cref="ClippedSum"/>.</param>
-    public RowReader Read(Func<Table, RowWriter> bind) => (patients, _) =>
-    {
-        var records = Selection.Apply(patients);
-        var add = bind(records.Table);
-        return new(new RowVectors(records.Patients, (record, vector) => add(records.Rows[record], vector)));
-    };
+    /// <summary>A sum in which each patient's vector is clipped to the length 1.</summary>
+    public SumStep Ask(string name, int parts, PrivateQuestion question) =>
+        new(name, Job, question, StepNoise.ForSum(Job, _budget, question.Length, parts));
+
+    public IEnumerable<Fault> FindFaults(int hospitals) => Columns.FindFaults();
 
     /// <summary>A noisy count for readers; NaN unless it stands out from its noise.</summary>
     public double Show(double count, double noise) =>
@@ -130,11 +128,10 @@ public sealed class NoisyCohort : IAnalysis
             : $"A patient with up to {MostRows} rows counted once, with the mean of her rows. Patients with more were "
                 + "left out. The intervals allow for any correlation between the rows of a patient.";
         result = CountCohort.AddFilter(Job, result.Explain(DescribeGuarantee())).Explain(rows);
-        result = result.Explain("With noise, the checks of the data do not run. The hospitals have not compared their "
+        if (Selection.RowRules.Count > 0)
+            result = result.Explain("Rows without a usable value in a needed variable were left out.");
+        return result.Explain("With noise, the checks of the data do not run. The hospitals have not compared their "
             + "columns, and nothing has checked whether the hospital is a confounder, or the unit of an exposure.");
-        return Selection.RowRules.Count == 0
-            ? result
-            : result.Explain("Rows without a usable value in a needed variable were left out, and were not counted.");
     }
 
     private static void RequireOnlyEpsilon(PrivacyPlan privacy)
@@ -159,31 +156,5 @@ public sealed class NoisyCohort : IAnalysis
             ? "Each hospital added a share of discrete Gaussian noise within a secure sum. The guarantee holds if at "
                 + $"most {colluders} of the hospitals reveal{(colluders == 1 ? "s its" : " their")} share."
             : "Each hospital added discrete Gaussian noise to its own sums.");
-    }
-
-    // Only the hospital itself learns that it has left rows out.
-    private PatientVectors Average(JobPatients patients, RowVectors rows)
-    {
-        if (rows.ListPatients().Exists(patient => patient.Count > MostRows))
-            patients.OnFinding(new OwnFinding(
-                $"Some patients have more than {MostRows} row{(MostRows == 1 ? "" : "s")}, so they add nothing.",
-                "The researcher can select one row of each patient with job.where, or raise "
-                + "job.privacy.rows-per-patient."));
-        var candidates = Selection.ListCandidates(patients);
-        foreach (var rule in Selection.ValueRules.Where(rule => rule.IsWrong.Evaluate(candidates).Contains(1)))
-            patients.OnFinding(new OwnFinding($"{rule.Fault.What} These rows add nothing.", rule.Fault.Fix));
-        return rows.AverageByPatient(MostRows);
-    }
-
-    private sealed record RowQuestion(NoisyCohort Cohort, int Length, RowReader Read) : ITableQuestion
-    {
-        public Readiness Check(JobPatients patients) =>
-            new(TableRules.FindMissing(Cohort.Limits.Columns.Except(Cohort._filtered), patients.Train.Table), 1);
-
-        public ValueTask AnswerAsync(JobPatients patients, Memory<double> answer, CancellationToken stop) =>
-            throw new NotSupportedException("This question has no answer without noise.");
-
-        public async ValueTask<IPatientVectors> SplitByPatientAsync(JobPatients patients, CancellationToken stop) =>
-            Cohort.Average(patients, await Read(patients, stop));
     }
 }

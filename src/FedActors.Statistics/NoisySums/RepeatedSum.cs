@@ -2,11 +2,9 @@ using FedActors.Core.Noise;
 using FedActors.Core.Results;
 using FedActors.Core.Settings;
 using FedActors.Core.Steps;
+using FedActors.Tables.PrivateQueries;
 
 namespace FedActors.Statistics.NoisySums;
-
-/// <summary>What each row adds to a <see cref="RepeatedSum"/>.</summary>
-public sealed record NoisyCells(int Length, RowReader Read);
 
 /// <param name="Values">They need not be whole or positive.</param>
 /// <param name="Noise">The standard deviation of each value.</param>
@@ -30,9 +28,9 @@ public sealed class RepeatedSum(Func<Disclosure> limits, Func<State, Step?> ask)
     /// <param name="name">Of the steps.</param>
     /// <param name="phrase">For <see cref="Disclosure.Sums"/>.</param>
     /// <param name="plan">Gives null if the job skips the sums.</param>
-    public RepeatedSum(NoisyCohort cohort, string name, string phrase, Func<State, NoisyCells?> plan) : this(
+    public RepeatedSum(NoisyCohort cohort, string name, string phrase, Func<State, PrivateQuestion?> plan) : this(
         () => new(Repeats) { Sums = [$"{phrase}, with noise"], Noise = [cohort.PlanNoise(PartsOfRepeat, Repeats)] },
-        state => plan(state) is { } cells ? cohort.Ask(name, cells.Length, PartsOfRepeat, cells.Read) : null)
+        state => plan(state) is { } question ? cohort.Ask(name, PartsOfRepeat, question) : null)
     {
     }
 

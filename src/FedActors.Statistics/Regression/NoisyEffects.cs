@@ -15,6 +15,7 @@ using FedActors.Tables.Faults;
 using FedActors.Tables.Formulas;
 using FedActors.Tables.Groups;
 using FedActors.Tables.Patients;
+using FedActors.Tables.PrivateQueries;
 using FedActors.Tables.Questions;
 
 namespace FedActors.Statistics.Regression;
@@ -46,7 +47,10 @@ internal sealed class NoisyEffects
         _plan = plan;
         _arm = formula.Binder.MakeCategory(only.Value, only.At);
         var selection = NoisyRegression.SelectRows(plan.Model, family);
-        _cohort = new NoisyCohort(job, selection, RepeatedSum.PlanBudget(job), MeasureNeed);
+        _cohort = new NoisyCohort(job, selection, RepeatedSum.PlanBudget(job), MeasureNeed)
+        {
+            Columns = new(job) { Outcome = Model.Outcome, Values = [_arm] },
+        };
     }
 
     private FormulaModel Model => _plan.Model;
@@ -55,7 +59,7 @@ internal sealed class NoisyEffects
 
     public Sequence Compose()
     {
-        var cells = new NoisyCells(2 * Arms, _cohort.Read(Bind));
+        var cells = _cohort.CreateQuestion(2 * Arms, () => new CellsQuery());
         var counts = new RepeatedSum(_cohort, "count", "counts of patients by arm and outcome", _ => cells)
         {
             Longest = new(cells.Length),
@@ -104,17 +108,6 @@ internal sealed class NoisyEffects
     private PatientNeed MeasureNeed(double noise) => new(
         "for a noise that is smaller than the sampling error",
         Arms * Math.Max(PatientsPerNoise * noise, 2 * noise * noise), Arms * noise * noise);
-
-    private RowWriter Bind(Table table)
-    {
-        var arms = _arm.Bind(table);
-        var outcomes = Model.Outcome.Bind(table);
-        return (row, cells) =>
-        {
-            cells[2 * (int)arms(row)] += 1 - outcomes(row);
-            cells[2 * (int)arms(row) + 1] += outcomes(row);
-        };
-    }
 
     private JobResult Publish(State state, JobResult result)
     {
@@ -178,5 +171,18 @@ internal sealed class NoisyEffects
             ? result.Warn(NoiseFaults.HiddenByNoise, "The noise hides an odds ratio. Each arm needs about "
                 + $"{CellPerNoise * noise:#,0} patients with the outcome, and as many without it. An arm has fewer.")
             : result;
+    }
+
+    private sealed class CellsQuery : IPatientQuery
+    {
+        public void Write(PatientRows patient, Span<double> vector)
+        {
+            foreach (var row in patient)
+            {
+                var arm = (int)row.Values[0];
+                vector[2 * arm] += row.Weight * (1 - row.Outcome);
+                vector[2 * arm + 1] += row.Weight * row.Outcome;
+            }
+        }
     }
 }

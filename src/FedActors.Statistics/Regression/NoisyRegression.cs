@@ -45,8 +45,17 @@ internal sealed class NoisyRegression
         var selection = SelectRows(Model, family);
         var likelihood = family.CreateNoisy(Model);
         var need = NoisyModel.PlanNeed(_design.Columns.Length, hasEvents: selection.Event is not null);
-        var cohort = new NoisyCohort(job, selection, NoisyModel.PlanBudget(job), need);
-        _noisy = new NoisyModel(cohort, likelihood, [.. _slopes.Columns.Select(FindRange)], BindRows)
+        var cohort = new NoisyCohort(job, selection, NoisyModel.PlanBudget(job), need)
+        {
+            Columns = new(job)
+            {
+                Design = _slopes,
+                Outcome = Model.Outcome,
+                Values = RegressionRow.Declare(Formula.Offsets, Model.Survival?.Time),
+                ModelOperations = (likelihood.Intercepts + 2) * _design.Columns.Length * _design.Columns.Length,
+            },
+        };
+        _noisy = new NoisyModel(cohort, likelihood, [.. _slopes.Columns.Select(FindRange)])
         {
             Offset = Formula.Offsets.IsEmpty ? null : AddRanges(Formula.Offsets),
         };
@@ -166,23 +175,6 @@ internal sealed class NoisyRegression
         if (levels.Length < Math.Min(2, variable.Value.Levels.Length))
             throw Formula.Refuse($"job.where leaves '{variable.Name}' fewer than two values.", "Remove its terms.");
         return levels;
-    }
-
-    private Func<int, ModelRow> BindRows(Table table)
-    {
-        var writeColumns = _slopes.Bind(table);
-        var offsets = Formula.Offsets.Select(offset => offset.Bind(table)).ToArray();
-        var outcome = Model.Outcome.Bind(table);
-        var time = Model.Survival?.Time.Bind(table);
-        var columns = new double[_slopes.Columns.Length];
-        return row =>
-        {
-            writeColumns(row, columns);
-            var offset = 0.0;
-            foreach (var read in offsets)
-                offset += read(row);
-            return new ModelRow(columns, offset, outcome(row), time?.Invoke(row) ?? 0);
-        };
     }
 
     private JobResult Publish(State state, JobResult result)

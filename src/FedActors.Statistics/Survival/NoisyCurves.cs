@@ -13,6 +13,7 @@ using FedActors.Tables.Faults;
 using FedActors.Tables.Formulas;
 using FedActors.Tables.Groups;
 using FedActors.Tables.Patients;
+using FedActors.Tables.PrivateQueries;
 using FedActors.Tables.Questions;
 
 namespace FedActors.Statistics.Survival;
@@ -42,7 +43,14 @@ internal sealed class NoisyCurves
         if (survival.Causes > 1)
             throw NoiseFaults.RefuseUnproven("formula", "competing risks",
                 "Compare the status with one value, or with a list of values.");
-        _cohort = new NoisyCohort(survival.Job, survival.Selection, RepeatedSum.PlanBudget(survival.Job), MeasureNeed);
+        _cohort = new NoisyCohort(survival.Job, survival.Selection, RepeatedSum.PlanBudget(survival.Job), MeasureNeed)
+        {
+            Columns = new(survival.Job)
+            {
+                Outcome = survival.Outcome.Event,
+                Values = [survival.BindGroup(), survival.Outcome.Time],
+            },
+        };
     }
 
     // Censored and dead in each interval, and then those who are observed until the end.
@@ -50,7 +58,7 @@ internal sealed class NoisyCurves
 
     public IEnumerable<IAnalysis> ListParts()
     {
-        var cells = new NoisyCells(_survival.Groups * GroupLength, _cohort.Read(Bind));
+        var cells = _cohort.CreateQuestion(_survival.Groups * GroupLength, () => new CellsQuery(_grid, GroupLength));
         var counts = new RepeatedSum(_cohort, "curves", TimeSearch.Sums, _ => cells) { Longest = new(cells.Length) };
         var limits = CurveReport.DescribeLimits(_survival);
         return
@@ -98,22 +106,6 @@ internal sealed class NoisyCurves
         "for a noise that is smaller than the sampling error at the last time",
         _survival.Groups * Math.Max(2 * _grid.Intervals * noise * noise, 2 * ObservedPerNoise * noise),
         _survival.Groups * _grid.Intervals * noise * noise);
-
-    private RowWriter Bind(Table table)
-    {
-        var groups = _survival.BindGroups(table);
-        var times = _survival.Outcome.Time.Bind(table);
-        var events = _survival.Outcome.Event.Bind(table);
-        return (row, cells) => cells[groups(row) * GroupLength + FindCell(times(row), events(row) == 1)] += 1;
-    }
-
-    private int FindCell(double time, bool hasEvent)
-    {
-        var lasts = hasEvent ? time > _grid.Times[^1] : time >= _grid.Times[^1];
-        if (lasts)
-            return GroupLength - 1;
-        return 2 * _grid.Find(time) + (hasEvent ? 1 : 0);
-    }
 
     private JobResult Publish(State state, JobResult result)
     {
@@ -180,5 +172,25 @@ internal sealed class NoisyCurves
             return new SurvivalPoint(_grid.Times[k], value, point.Error, low, high, atRisk, remaining, atRisk);
         });
         return [.. points];
+    }
+
+    private sealed record CellsQuery(TimeGrid Grid, int GroupLength) : IPatientQuery
+    {
+        public void Write(PatientRows patient, Span<double> vector)
+        {
+            foreach (var row in patient)
+            {
+                var group = (int)row.Values[0];
+                vector[group * GroupLength + FindCell(time: row.Values[1], hasEvent: row.Outcome == 1)] += row.Weight;
+            }
+        }
+
+        private int FindCell(double time, bool hasEvent)
+        {
+            var lasts = hasEvent ? time > Grid.Times[^1] : time >= Grid.Times[^1];
+            if (lasts)
+                return GroupLength - 1;
+            return 2 * Grid.Find(time) + (hasEvent ? 1 : 0);
+        }
     }
 }

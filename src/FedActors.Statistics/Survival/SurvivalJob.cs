@@ -114,21 +114,12 @@ internal sealed class SurvivalJob
     public double[] CountSeries(State state) => Cohort.Read(state).Read([.. _grouping.Variables, Status]);
 
     /// <summary>The group of each record.</summary>
-    public int[] FindGroups(Records records) => records.Map(BindGroups(records.Table));
+    public int[] FindGroups(Records records) => Array.ConvertAll(BindGroup().Evaluate(records), group => (int)group);
 
-    /// <summary>The group as a function of a row's number.</summary>
-    public Func<int, int> BindGroups(Table table)
-    {
-        var variables = _grouping.Variables;
-        var levels = Array.ConvertAll(variables, variable => variable.Value.Bind(table));
-        return row =>
-        {
-            var group = 0;
-            for (var k = 0; k < levels.Length; k++)
-                group = group * variables[k].Value.Levels.Length + (int)levels[k](row);
-            return group;
-        };
-    }
+    /// <summary>The number of a row's group, from 0.</summary>
+    public Expression BindGroup() => _grouping.Variables.Select(variable => variable.Value).Aggregate(
+        Expression.Zero,
+        (group, next) => Expression.Combine(ValueKind.Number, x => x[0] * next.Levels.Length + x[1], group, next));
 
     /// <summary>The patients of each group.</summary>
     public double[] CountGroups(State state) => Cohort.Read(state).Read(_grouping.Variables);

@@ -70,10 +70,9 @@ public static class ModelRows
             throw new FaultException(InputValues.DescribeUnlearnable(target.Kind!.Value, column.Name, where));
         return target.Kind switch
         {
-            OutcomeKind.Binary => Outcomes.Binary(ValueReader.ReadNumbers(column).Read(records)),
-            OutcomeKind.Class =>
-                Outcomes.Class(column.ReadLevels(target.Classes).Read(records), target.Classes.Length),
-            OutcomeKind.Real => ReadNumbers(target, ValueReader.ReadNumbers(column).Read(records)),
+            OutcomeKind.Binary => Outcomes.Binary(target.ReadOutcome().Evaluate(records)),
+            OutcomeKind.Class => Outcomes.Class(target.ReadOutcome().Evaluate(records), target.Classes.Length),
+            OutcomeKind.Real => Outcomes.Real(target.ReadOutcome().Evaluate(records), target.Scale!.Value),
             OutcomeKind.Survival => ReadSurvival(target, records),
             _ => throw new InvalidOperationException($"A model cannot learn {target.Kind}."),
         };
@@ -84,12 +83,6 @@ public static class ModelRows
         var columns = target.Columns.Select(name => records.Table.Find(name)!).ToList();
         var labels = records.Rows.SelectMany(row => columns.Select(label => label.Number(row)));
         return Outcomes.SeveralLabels([.. labels], columns.Count);
-    }
-
-    private static Outcomes ReadNumbers(TargetPlan target, double[] numbers)
-    {
-        var scaling = new Feature(target.Name, target.Centre!.Value, target.Scale!.Value);
-        return Outcomes.Real(Array.ConvertAll(numbers, scaling.Apply), scaling.Scale);
     }
 
     private static Outcomes ReadSurvival(TargetPlan target, Records records)

@@ -36,6 +36,17 @@ public static class TargetRows
     /// <summary>Is true if a model can learn the target of a row.</summary>
     public static Expression TestLearnable(this TargetPlan target) => Test(target.Columns[^1], target.IsLearnable);
 
+    /// <summary>A decided target of one column, as the model sees it: 0 or 1, a class, or a scaled number.</summary>
+    public static Expression ReadOutcome(this TargetPlan target)
+    {
+        if (target.Kind == OutcomeKind.Class)
+            return Expression.Read(new DeclaredColumn(target.Name, ColumnType.Category) { Values = target.Classes });
+        if (target.Kind != OutcomeKind.Real)
+            return ReadNumber(target.Name);
+        var scaling = new Feature(target.Name, target.Centre!.Value, target.Scale!.Value);
+        return Expression.Combine(ValueKind.Number, value => scaling.Apply(value[0]), ReadNumber(target.Name));
+    }
+
     internal static Selection SelectLearnable(this TargetPlan target)
     {
         var selection = target.SelectRows(new Selection());

@@ -2,6 +2,7 @@
 //      A comparison has a declared column on one side. The other side is a declared value, or a multiple of the
 //      column's step. Knots are such multiples too. So a job cannot aim a cut at one measurement.
 //  Missing:  as in R. "false & missing" is false, "true | missing" is true, and a missing value is in no list.
+//  Infinite: as in R, pmax(log(0), -1) is -1. Only a whole term that is infinite counts as missing.
 
 using System.Collections.Concurrent;
 using System.Globalization;
@@ -32,6 +33,13 @@ public sealed class Binder(Source source, DataDictionary dictionary)
         ["plogis"] = x => 1 / (1 + Math.Exp(-x)),
         ["qlogis"] = p => Math.Log(p / (1 - p)),
     };
+
+    private static readonly Expression Infinity =
+        Expression.Combine(ValueKind.Number, _ => double.PositiveInfinity) with
+        {
+            Range = new ValueRange(double.PositiveInfinity, double.PositiveInfinity),
+            IsOwn = true,
+        };
 
     // Each sign, and the sign that means the same if the two sides change places.
     private static readonly Dictionary<string, string> Mirrored = new()
@@ -181,6 +189,8 @@ public sealed class Binder(Source source, DataDictionary dictionary)
     {
         if (leaf.Token.Kind == TokenKind.Text)
             throw source.Refuse(leaf, $"The value {leaf} can only be compared with a category.");
+        if (leaf is { IsName: true, Token.Text: "Inf" })
+            return Infinity;
         if (leaf is { IsName: true, Token.Text: not "NA" })
             return Expression.Read(BindColumn(leaf));
         var constant = leaf.IsName ? double.NaN : double.Parse(leaf.Token.Text, CultureInfo.InvariantCulture);
@@ -220,7 +230,7 @@ public sealed class Binder(Source source, DataDictionary dictionary)
         "-" => Compute(call, 2, x => x[0] - x[1]),
         "*" => Compute(call, 2, x => x[0] * x[1]),
         "/" => Compute(call, 2, x => x[0] / x[1]),
-        "^" => Compute(call, 2, x => Math.Pow(x[0], x[1])),
+        "^" => Compute(call, 2, x => x[0] < 0 && !double.IsInteger(x[1]) ? double.NaN : Math.Pow(x[0], x[1])),
         "pmin" => Compute(call, 2, x => Math.Min(x[0], x[1]), picks: true),
         "pmax" => Compute(call, 2, x => Math.Max(x[0], x[1]), picks: true),
         var name when Functions.TryGetValue(name, out var function) => Compute(call, 1, x => function(x[0])),
@@ -232,7 +242,7 @@ public sealed class Binder(Source source, DataDictionary dictionary)
     // "picks" says that the result is one of the arguments.
     private Expression Compute(Syntax call, int arguments, Func<double[], double> function, bool picks = false)
     {
-        var parts = Array.ConvertAll(RequireArguments(call, arguments), BindNumber);
+        var parts = Array.ConvertAll(RequireArguments(call, arguments), part => BindNumber(part).AsOperand());
         var steps = parts.Where(part => part.Outcomes is null).Select(part => part.Step).Distinct().ToList();
         return Expression.Combine(ValueKind.Number, function, parts) with
         {
@@ -252,13 +262,14 @@ public sealed class Binder(Source source, DataDictionary dictionary)
         foreach (var part in parts)
             cases = cases.SelectMany(
                 _ => part.Outcomes!.Append(double.NaN), double[] (before, next) => [.. before, next]);
-        double[] values = [.. cases.Select(function).Where(double.IsFinite).Distinct().Order()];
-        return values.Length <= MostLevels && Array.TrueForAll(values, value => value == (float)value) ? values : null;
+        double[] values = [.. cases.Select(function).Where(value => !double.IsNaN(value)).Distinct().Order()];
+        var areExact = Array.TrueForAll(values, value => double.IsFinite(value) && value == (float)value);
+        return values.Length <= MostLevels && areExact ? values : null;
     }
 
     private Expression BindIsMissing(Syntax call)
     {
-        var column = Expression.Read(BindColumn(RequireArguments(call, 1)[0]));
+        var column = Expression.Read(BindColumn(RequireArguments(call, 1)[0])).AsOperand();
         return Expression.Combine(ValueKind.Condition, value => double.IsNaN(value[0]) ? 1 : 0, column);
     }
 
@@ -275,7 +286,8 @@ public sealed class Binder(Source source, DataDictionary dictionary)
             throw source.Refuse(call.Token.At, "Only a spline has several columns.");
         if (!int.TryParse(arguments[1].Token.Text, out var column) || column < 1 || column > spline.Columns)
             throw source.Refuse(arguments[1], $"The spline has the columns 1 to {spline.Columns}.");
-        return Expression.Combine(ValueKind.Number, x => spline.Evaluate(x[0])[column - 1], input);
+        var value = Expression.Combine(ValueKind.Number, x => spline.Evaluate(x[0])[column - 1], input);
+        return value with { Size = value.Size + spline.AllKnots.Length };
     }
 
     // One side with the decisive value decides, even if the other side is missing.
@@ -300,7 +312,7 @@ public sealed class Binder(Source source, DataDictionary dictionary)
             throw source.Refuse(sides[1], $"'{column.Name}' is not a number, so its values have no order.",
                 "Use ==, != or %in%.");
         var constant = ReadValue(column, sides[1]);
-        return Expression.Read(column).Test(value => sign switch
+        return Expression.Read(column).AsOperand().Test(value => sign switch
         {
             "==" => value == constant,
             "!=" => value != constant,

@@ -36,7 +36,8 @@ internal sealed class CategoryBinder(Binder binder)
         var levels = labels is null ? intervals.ListNames() : ReadTexts(labels);
         if (levels.Length != breaks.Length - 1)
             throw Source.Refuse(labels!, $"The breaks make {breaks.Length - 1} intervals. Give each one a label.");
-        var cut = Expression.Combine(ValueKind.Category, value => intervals.Find(value[0]), Expression.Read(column));
+        var number = Expression.Read(column).AsOperand();
+        var cut = Expression.Combine(ValueKind.Category, value => intervals.Find(value[0]), number);
         return cut with { Levels = levels, HasArithmetic = true, IsOrdered = true };
     }
 

@@ -139,19 +139,6 @@ public sealed class Design
         }
     }
 
-    /// <summary>Gives a function that writes all columns of one row of the table.</summary>
-    /// <inheritdoc cref="Evaluate" path="/param[@name='assigned']"/>
-    public Action<int, Span<double>> Bind(Table table, Assignment? assigned = null)
-    {
-        var variables = Open(table, assigned);
-        return (row, cells) =>
-        {
-            cells.Fill(1);
-            foreach (var (variable, reader, uses) in variables)
-                Multiply(variable, reader.ReadRow(row), uses, cells);
-        };
-    }
-
     private OpenVariable[] Open(Table table, Assignment? assigned)
     {
         var uses = Columns.SelectMany((column, place) => column.Factors.Select(factor => new Use(place, factor)));

@@ -20,13 +20,16 @@ public enum ValueKind
     Category,
 }
 
-/// <summary>A checked expression. It gives one number for each row. NaN is a missing value, and so is the result of an
-/// arithmetic error.</summary>
+/// <summary>A checked expression. It gives one number for each row. NaN is a missing value, and so is an infinite
+/// result.</summary>
 /// <param name="Open">Gives a reader of its values in a table. The table follows the dictionary.</param>
 public sealed record Expression(ValueKind Kind, Func<Table, ValueReader> Open)
 {
     /// <summary>The value of a number that is read as a category, and is none of its levels.</summary>
     public const double NoLevel = InputValues.NoLevel;
+
+    /// <summary>Is 0 for every row.</summary>
+    public static Expression Zero { get; } = Combine(ValueKind.Number, _ => 0);
 
     /// <summary>The expression as R writes it.</summary>
     public string Name { get; init; } = "";
@@ -140,6 +143,9 @@ public sealed record Expression(ValueKind Kind, Func<Table, ValueReader> Open)
         ValueReader OpenAll(Table table) =>
             ValueReader.Combine(compute, Array.ConvertAll(parts, part => part.Open(table)));
     }
+
+    /// <summary>The expression as a part of another one. There, an infinite value is a number, as in R.</summary>
+    internal Expression AsOperand() => this with { Open = table => Open(table).KeepInfinities() };
 
     /// <summary>A number as a category whose levels are these values.</summary>
     public Expression AsCategory(double[] values)

@@ -14,6 +14,7 @@ public sealed class NaturalSpline
 
     private readonly double[] _knots;
     private readonly List<double[]> _reflections = [];
+    private readonly List<double[]> _endSlopes = [];
 
     /// <param name="inner">Ascending, and between the ends.</param>
     public NaturalSpline(double low, double[] inner, double high)
@@ -22,6 +23,7 @@ public sealed class NaturalSpline
         _knots = [.. Enumerable.Repeat(low, Order), .. inner, .. Enumerable.Repeat(high, Order)];
         foreach (var end in (double[])[low, high])
         {
+            _endSlopes.Add(EvaluateBSplines(end, derivative: 1));
             var curvatures = Reflect(EvaluateBSplines(end, derivative: 2));
             _reflections.Add(FindReflection(curvatures, first: _reflections.Count));
         }
@@ -40,8 +42,10 @@ public sealed class NaturalSpline
     {
         var inside = Math.Clamp(x, _knots[0], _knots[^1]);
         var values = EvaluateBSplines(inside, derivative: 0);
-        if (x != inside)
-            values = [.. values.Zip(EvaluateBSplines(inside, 1), (value, slope) => value + slope * (x - inside))];
+        // The work is the same within and beyond the ends.
+        var slopes = _endSlopes[x < inside ? 0 : 1];
+        for (var i = 0; i < values.Length; i++)
+            values[i] += slopes[i] * (x - inside);
         return Reflect(values)[_reflections.Count..];
     }
 

@@ -31,6 +31,9 @@ public sealed class RowFilter
         _parts = parts;
     }
 
+    /// <summary>Is 1 for a row that the filter keeps; null if it keeps every row.</summary>
+    internal Expression? Condition => _condition;
+
     /// <summary>The columns that the filter reads, as the dictionary spells them.</summary>
     public ImmutableArray<string> Columns => _condition?.Columns.Sort(StringComparer.Ordinal) ?? [];
 

@@ -1,3 +1,4 @@
+using FedActors.Tables.Formulas;
 using FedActors.Tables.Patients;
 
 namespace FedActors.Tables.Groups;

@@ -11,14 +11,6 @@ using FedActors.Tables.Questions;
 
 namespace FedActors.Tables.Groups;
 
-/// <summary>A row is left out unless the condition is true.</summary>
-/// <param name="Warns">Whether the rule finds faults in the data, and not only missing ones.</param>
-public sealed record RowRule(string Reason, Expression Keeps, bool Warns = false)
-{
-    /// <summary>Ends the warning.</summary>
-    public string Advice { get; init; } = "";
-}
-
 /// <summary>The job ends if the condition is true for a row that it uses.</summary>
 public sealed record ValueRule(Expression IsWrong, Fault Fault);
 
@@ -236,7 +228,7 @@ public sealed class Selection
     public void LeaveOutWrongValues()
     {
         foreach (var rule in _valueRules)
-            Keep(rule.Fault.What, rule.IsWrong.Test(isWrong => isWrong == 0));
+            _rowRules.Add(new(rule.Fault.What, rule.IsWrong.Test(isWrong => isWrong == 0)) { Advice = rule.Fault.Fix });
     }
 
     /// <exception cref="FaultException">FA-4100: the job has too many groups.</exception>

@@ -31,15 +31,10 @@ public static class TableRules
     }
 
     /// <summary>Why the table does not suit these inputs and this target; null if it does.</summary>
-    /// <param name="isPrivate">Whether the job has noise. The answer then depends on the names only, because it leaves
-    /// the hospital, and the values of one patient can change the kind of a column.</param>
-    public static Fault? FindMismatch(
-        ImmutableArray<DeclaredColumn> inputs, TargetPlan target, Table table, bool isPrivate = false)
+    public static Fault? FindMismatch(ImmutableArray<DeclaredColumn> inputs, TargetPlan target, Table table)
     {
         if (FindMissing(inputs.Select(input => input.Name).Concat(target.Columns), table) is { } missing)
             return missing;
-        if (isPrivate)
-            return null;
         return inputs.Select(input => CheckKind(input, table.Find(input.Name)!)).OfType<Fault>().FirstOrDefault();
     }
 

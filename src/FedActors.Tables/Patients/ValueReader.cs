@@ -7,7 +7,9 @@ public abstract class ValueReader
     /// <summary>So many rows are read at once. Their values stay in the processor's fastest cache.</summary>
     public const int RowsAtOnce = 512;
 
-    /// <summary>The value of one row. Sums with noise read one patient after the other.</summary>
+    private readonly WorkCounter? _counter = WorkCounter.Current;
+
+    /// <summary>The value of one row.</summary>
     public abstract double ReadRow(int row);
 
     /// <summary>The values of many rows. This is several times as fast as reading each row.</summary>
@@ -53,6 +55,9 @@ public abstract class ValueReader
         return (least, most);
     }
 
+    /// <summary>The same values, but an infinite one does not count as missing.</summary>
+    public virtual ValueReader KeepInfinities() => this;
+
     /// <summary>Reads the numbers of a column.</summary>
     public static ValueReader ReadNumbers(Column column) => new Numbers(column);
 
@@ -66,13 +71,17 @@ public abstract class ValueReader
     /// <summary>Reads a function of other values. A result that is not finite is missing.</summary>
     /// <param name="compute">Gets one value of each part.</param>
     public static ValueReader Combine(Func<double[], double> compute, ValueReader[] parts) =>
-        new Combined(compute, parts);
+        new Combined(compute, parts, keepsInfinities: false);
 
     private sealed class Numbers(Column column) : ValueReader
     {
         public override double ReadRow(int row) => column.Number(row);
 
-        public override void Read(ReadOnlySpan<int> rows, Span<double> into) => column.Numbers(rows, into);
+        public override void Read(ReadOnlySpan<int> rows, Span<double> into)
+        {
+            _counter?.AddValues(rows.Length);
+            column.Numbers(rows, into);
+        }
     }
 
     private sealed class Words(Column column, double[] ofWords) : ValueReader
@@ -101,12 +110,15 @@ public abstract class ValueReader
         }
     }
 
-    private sealed class Combined(Func<double[], double> compute, ValueReader[] parts) : ValueReader
+    private sealed class Combined(Func<double[], double> compute, ValueReader[] parts, bool keepsInfinities)
+        : ValueReader
     {
         private readonly double[] _arguments = new double[parts.Length];
 
         // The values of all parts but the first, one part after the other.
         private double[] _further = [];
+
+        public override ValueReader KeepInfinities() => new Combined(compute, parts, keepsInfinities: true);
 
         public override double ReadRow(int row)
         {
@@ -139,7 +151,8 @@ public abstract class ValueReader
         private double Compute()
         {
             var result = compute(_arguments);
-            return double.IsFinite(result) ? result : double.NaN;
+            _counter?.AddValues(1);
+            return keepsInfinities || double.IsFinite(result) ? result : double.NaN;
         }
     }
 }

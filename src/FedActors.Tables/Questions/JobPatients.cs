@@ -2,10 +2,13 @@ using FedActors.Core.Privacy;
 using FedActors.Core.Steps;
 using FedActors.Protocol.Identity;
 using FedActors.Tables.Patients;
+using FedActors.Tables.PrivateQueries;
 
 namespace FedActors.Tables.Questions;
 
-/// <summary>The rows that one job may use at one hospital. Each question brings the code that answers it.</summary>
+/// <summary>The rows that one job may use at one hospital. An exact question brings the code that answers it.
+/// A <see cref="PrivateQuestion"/> never gets these rows. It has the job's filter, so they need not be filtered.
+/// </summary>
 /// <param name="Train">The patients that a model learns from.</param>
 /// <param name="Test">The held-out patients, of the same table; may be empty.</param>
 public record JobPatients(Records Train, Records Test) : IJobData, IHospitalData
@@ -45,7 +48,9 @@ public record JobPatients(Records Train, Records Test) : IJobData, IHospitalData
         };
     }
 
-    public Readiness Check(IQuestion question) => ((ITableQuestion)question).Check(this);
+    public Readiness Check(IQuestion question) => question is PrivateQuestion asked
+        ? new Readiness(asked.Columns.Check(Train.Table), 1)
+        : ((ITableQuestion)question).Check(this);
 
     public async ValueTask AnswerAsync(IQuestion question, Memory<double> answer, CancellationToken stop)
     {
@@ -60,8 +65,14 @@ public record JobPatients(Records Train, Records Test) : IJobData, IHospitalData
         }
     }
 
-    public ValueTask<IPatientVectors> SplitByPatientAsync(IQuestion question, CancellationToken stop) =>
-        ((ITableQuestion)question).SplitByPatientAsync(this, stop);
+    public virtual ValueTask<IPatientVectors> SplitByPatientAsync(IQuestion question, CancellationToken stop)
+    {
+        var asked = (PrivateQuestion)question;
+        // Restrict has left only the charged patients, in one of the two places.
+        var table = asked.Columns.Compute(Train.Count > 0 ? Train : Test);
+        TellHospital(table, asked.Columns.MaxRows);
+        return new(table.Run(asked.CreateQuery()));
+    }
 
     public ValueTask CloseAsync() => new(Close());
 
@@ -78,9 +89,21 @@ public record JobPatients(Records Train, Records Test) : IJobData, IHospitalData
     /// <summary>The view with only these patients.</summary>
     protected virtual JobPatients With(Records train, Records test, Records validation) =>
         this with { Train = train, Test = test, Validation = validation, ReadLater = null };
+
+    // One broken rule is enough. More lines would take a time that depends on the patients.
+    private void TellHospital(QueryTable table, int maxRows)
+    {
+        if (table.HasExtraRows)
+            OnFinding(new OwnFinding(
+                $"Some patients have more than {maxRows} row{(maxRows == 1 ? "" : "s")}, so they add nothing.",
+                "The researcher can select one row of each patient with job.where, or raise "
+                + "job.privacy.rows-per-patient."));
+        if (table.BrokenRules.Find(rule => rule.Advice.Length > 0) is { } broken)
+            OnFinding(new OwnFinding($"{broken.Reason} These rows add nothing.", broken.Advice));
+    }
 }
 
-/// <summary>The hospital's half of an analysis of a table.</summary>
+/// <summary>The hospital's half of an exact analysis of a table.</summary>
 public interface ITableQuestion : IQuestion
 {
     /// <inheritdoc cref="IJobData.Check"/>
@@ -88,8 +111,4 @@ public interface ITableQuestion : IQuestion
 
     /// <inheritdoc cref="IJobData.AnswerAsync"/>
     ValueTask AnswerAsync(JobPatients patients, Memory<double> answer, CancellationToken stop);
-
-    /// <inheritdoc cref="IJobData.SplitByPatientAsync"/>
-    ValueTask<IPatientVectors> SplitByPatientAsync(JobPatients patients, CancellationToken stop) =>
-        throw new NotSupportedException("This question has no answer with noise.");
 }

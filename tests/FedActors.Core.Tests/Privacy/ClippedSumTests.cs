@@ -5,7 +5,7 @@ namespace FedActors.Core.Tests.Privacy;
 public sealed class ClippedSumTests
 {
     [Test]
-    public async Task A_patient_who_fails_halfway_adds_nothing_and_leaves_nothing_for_the_next()
+    public async Task A_patient_who_fails_halfway_counts_as_dropped_and_leaves_nothing_for_the_next()
     {
         var sum = await AddAsync((patient, vector) =>
         {
@@ -14,7 +14,7 @@ public sealed class ClippedSumTests
                 throw new FormatException();
         });
 
-        Assert.That(sum.Values.ToArray(), Is.EqualTo([1.0, 0]));
+        Assert.That(sum.Values.ToArray(), Is.EqualTo([1.0, 0, 1]));
         Assert.That(sum.FirstFailure, Is.TypeOf<FormatException>());
     }
 
@@ -26,7 +26,7 @@ public sealed class ClippedSumTests
     {
         var sum = await AddAsync((patient, vector) => vector[patient % 2] = patient == 1 ? value : 0.5);
 
-        Assert.That(sum.Values.ToArray(), Is.EqualTo([1.0, expected]).Within(1e-12).And.All.AtMost(1));
+        Assert.That(sum.Values.ToArray(), Is.EqualTo([1.0, expected, 1 - expected]).Within(1e-12).And.All.AtMost(1));
     }
 
     [Test]
@@ -50,10 +50,10 @@ public sealed class ClippedSumTests
     [Test]
     public async Task A_grid_refuses_a_sum_whose_bound_its_noise_does_not_cover()
     {
-        var grid = new NoisyGrid(2, clip: 0.5, noiseMultiplier: 1, shares: 1, bits: 20, mostUnits: 3);
+        var grid = new NoisyGrid(3, clip: 0.5, noiseMultiplier: 1, shares: 1, bits: 20, mostUnits: 3);
         var sum = await AddAsync((_, _) => { });
 
-        Assert.Throws<ArgumentException>(() => grid.Release(sum, 3, new SeededSource(1), new long[2]));
+        Assert.Throws<ArgumentException>(() => grid.Release(sum, 3, new SeededSource(1), new long[3]));
     }
 
     private static async Task<ClippedSum> AddAsync(PatientWriter write, int[]? drawn = null) =>

@@ -289,7 +289,7 @@ public sealed class OnePatientTests : IDisposable
         {
             var gradient = new double[Zeros.Length];
             await vectors.WriteAsync(patient, gradient, default);
-            count += 2 * gradient[0];
+            count += double.IsNaN(gradient[0]) ? 0 : 2 * gradient[0];
         }
         return count;
     }

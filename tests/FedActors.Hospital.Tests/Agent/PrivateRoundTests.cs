@@ -49,7 +49,7 @@ public sealed class PrivateRoundTests : IDisposable
             Assert.That(sum.TotalWeight, Is.EqualTo(Nominal),
                 "the weight is the public number of patients");
             Assert.That((sum.Shortened, sum.Failed), Is.EqualTo((0, 0)), "no count");
-            Assert.That(code.Words, Is.EqualTo(plan.Bind().Model.Layout.Length + 4), "no loss");
+            Assert.That(code.Words, Is.EqualTo(plan.Bind().Model.Layout.Length + 1 + FixedPointCode.HiddenCoordinates), "no loss");
         }
     }
 

@@ -1,6 +1,7 @@
 using FedActors.Core.Privacy;
 using FedActors.Learning.Models;
 using FedActors.Tables.Patients;
+using FedActors.Tables.PrivateQueries;
 
 namespace FedActors.Learning.Tests.Models;
 
@@ -25,51 +26,29 @@ public sealed class PatientGradientTests
         _weights = MadeUpOutcomes.Parameters(_model, 5);
     }
 
-    [TestCase(false, Rows)]
-    [TestCase(true, Rows / RowsEach)]
-    public void The_patients_gradients_add_up_to_the_gradient_of_the_table(bool averagesRows, int weight)
+    [Test]
+    public void The_patients_gradients_add_up_to_the_gradient_of_the_table()
     {
         var mean = new double[_weights.Length];
         _model.LossAndGradient(_weights, PatientBatch.All(_table), mean);
 
-        var write = averagesRows
-            ? _model.BindGradients(_weights, _table)
-            : _model.BindSummedGradients(_weights, _table);
+        var sum = Releases.AddAll(Releases.Split(_model, _weights, _table), mean.Length, clip: 1e9);
 
-        var sum = Releases.AddAll(new PatientVectors(_table.Units, write), mean.Length, clip: 1e9);
-        Assert.That(sum, Is.EqualTo(mean.Select(value => weight * value)).Within(1e-3));
+        Assert.That(sum, Is.EqualTo(mean.Select(value => Rows * value)).Within(1e-3));
     }
 
-    // Another model on the same thread shares the working memory.
+    // A patient's rows share the scratch.
     [Test]
-    public void A_patient_with_one_row_has_the_gradient_of_that_row()
+    public void What_an_earlier_row_has_left_in_the_scratch_changes_no_bit()
     {
-        var table = _table.SeparateRows();
-        var write = _model.BindGradients(_weights, table);
-        var expected = new double[_weights.Length];
-        _model.LossAndGradient(_weights, PatientBatch.Of(table, [7, 7]), expected);
-        _model.Loss(new double[_weights.Length], PatientBatch.All(table));
-
-        var actual = new double[_weights.Length];
-        write(7, actual);
-
-        Assert.That(actual, Is.EqualTo(expected).Within(1e-6));
-    }
-
-    // A model reuses its buffers.
-    [Test]
-    public async Task An_overflow_of_one_patient_changes_no_bit_of_the_next_one()
-    {
-        var values = _table.Values.ToArray();
-        Array.Fill(values, 1e300, 0, RowsEach * Features);
-        var hostile = new PatientTable(_table.FeatureNames, values, _table.Outcomes, PatientOfRow);
+        var row = new PatientRow { Weight = 1, Terms = _table.Row(7), Outcome = _table.Labels[7] };
+        var scratch = new double[_model.ScratchLength];
         var expected = new double[_weights.Length];
         var actual = new double[_weights.Length];
-        await Releases.Split(_model, _weights, _table).WriteAsync(1, expected, default);
+        _model.AddGradient(_weights, row, expected, scratch);
 
-        var patients = Releases.Split(_model, _weights, hostile);
-        await patients.WriteAsync(0, new double[_weights.Length], default);
-        await patients.WriteAsync(1, actual, default);
+        Array.Fill(scratch, double.NaN);
+        _model.AddGradient(_weights, row, actual, scratch);
 
         Assert.That(actual, Is.EqualTo(expected));
     }

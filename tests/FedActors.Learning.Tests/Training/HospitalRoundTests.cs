@@ -93,17 +93,6 @@ public sealed class HospitalRoundTests
         Assert.That(async () => await round, Throws.InstanceOf<OperationCanceledException>());
     }
 
-    [TestCase(PrivacyMode.PatientLocal, true)]
-    [TestCase(PrivacyMode.PatientDistributed, true)]
-    [TestCase(PrivacyMode.Off, false)]
-    public async Task Only_a_job_that_protects_patients_needs_a_trainer_that_clips_them(
-        PrivacyMode mode, bool isRefused)
-    {
-        var step = new TestRound(PrivatePlans.Of(Features, mode).Bind(), new Hanging()).Step;
-        var fault = (await step.PrepareAsync(new TrainerData(new Hanging()))).Fault;
-        Assert.That(fault?.Number, isRefused ? Is.EqualTo(TrainingFaults.PrivacyNotTrained) : Is.Null);
-    }
-
     [TestCase(1e9, null)]
     [TestCase(1.1e9, "FA-6041")]
     [TestCase(double.NaN, "FA-6041")]

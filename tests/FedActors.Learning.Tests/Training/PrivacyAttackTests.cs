@@ -77,7 +77,7 @@ public sealed class PrivacyAttackTests
         var noise = Calibration.Noise(RdpAccountant.Integer, Loose, Delta, rate: 1, steps: 30).NoiseMultiplier;
         var plan = PrivatePlans.Of(Wide, noise: noise, l2: 0, learningRate: 4, steps: 30, patients: Patients).Bind();
         var grid = new NoisyGrid(
-            Wide + 1, plan.Privacy.Clip, noise, 1, NoisyGrid.BitsFor(noise), plan.SecureAggregation.WeightCap);
+            Wide + 2, plan.Privacy.Clip, noise, 1, NoisyGrid.BitsFor(noise), plan.SecureAggregation.WeightCap);
         var (clear, hidden) = (0.0, 0.0);
         for (var set = 0UL; set < Sets; set++)
         {
@@ -105,7 +105,7 @@ public sealed class PrivacyAttackTests
         var (model, scratch) = (new LinearModel(OutcomeKind.Binary, Features), new TrainingScratch());
         var plan = PrivatePlans.Of(Features, noise: noise, l2: 0, learningRate: 1, steps: 1).Bind();
         var grid = new NoisyGrid(
-            Features + 1, plan.Privacy.Clip, noise, 1, NoisyGrid.BitsFor(noise), plan.SecureAggregation.WeightCap);
+            Features + 2, plan.Privacy.Clip, noise, 1, NoisyGrid.BitsFor(noise), plan.SecureAggregation.WeightCap);
         var (parameters, update) = (new double[Features + 1], new double[Features + 1]);
         var picked = 0;
         for (var attempt = 0; attempt < Attempts; attempt++)

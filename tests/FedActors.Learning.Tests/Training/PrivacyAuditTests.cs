@@ -4,6 +4,7 @@ using FedActors.Learning.Models;
 using FedActors.Protocol.Numerics;
 using FedActors.Tables.Inputs;
 using FedActors.Tables.Patients;
+using FedActors.Tables.PrivateQueries;
 
 namespace FedActors.Learning.Tests.Training;
 
@@ -65,7 +66,7 @@ public sealed class PrivacyAuditTests
     {
         const int Honest = 4;
         var noise = ExactGaussian.FindSigma(1, Delta);
-        var grid = new NoisyGrid(Canaries, Clip, noise, Honest, 12, 32_768);
+        var grid = new NoisyGrid(Canaries + 1, Clip, noise, Honest, 12, 32_768);
         var (source, isIn) = (new SeededSource(seed), Coins(seed));
         var sum = Release(grid, isIn, source, copies: 1);
         for (var other = 1; other < Honest; other++)
@@ -76,7 +77,7 @@ public sealed class PrivacyAuditTests
     private static double EpsilonAtLeast(double promised, double drawn, ulong seed, int copies = 1)
     {
         Assert.That(ExactGaussian.ComputeDelta(1, promised), Is.EqualTo(Delta).Within(1e-4).Percent);
-        var grid = new NoisyGrid(Canaries, Clip, drawn, shares: 1, bits: 12, mostUnits: 32_768);
+        var grid = new NoisyGrid(Canaries + 1, Clip, drawn, shares: 1, bits: 12, mostUnits: 32_768);
         var isIn = Coins(seed);
         return Judge(Release(grid, isIn, new SeededSource(seed), copies), isIn);
     }
@@ -92,7 +93,7 @@ public sealed class PrivacyAuditTests
         var plan = PrivatePlans.Of(1, clip: Clip, weightCap: 32_768).Bind();
         var present = Enumerable.Range(0, Canaries).Where(canary => isIn[canary]);
         double[] who = [.. present.SelectMany(canary => Enumerable.Repeat<double>(canary, copies))];
-        var released = new long[Canaries];
+        var released = new long[grid.Dimension];
         Releases.Release(
             plan, grid, new CanaryModel(), new double[Canaries],
             new PatientTable(["direction"], who, new double[who.Length]), source, released);
@@ -122,7 +123,17 @@ public sealed class PrivacyAuditTests
         public double Loss(ReadOnlySpan<double> parameters, PatientBatch batch) => throw new NotSupportedException();
 
         public double LossAndGradient(ReadOnlySpan<double> parameters, PatientBatch batch, Span<double> gradient) =>
-            gradient[(int)batch.Patients.Row(batch.RowAt(0))[0]] = 1e9;
+            throw new NotSupportedException();
+
+        public int ScratchLength => 0;
+
+        public double AddGradient(
+            ReadOnlySpan<double> parameters, PatientRow row, Span<double> gradient, Span<double> scratch) =>
+            gradient[(int)row.Terms[0]] = 1e9;
+
+        public Span<double> PredictRow(
+            ReadOnlySpan<double> parameters, ReadOnlySpan<double> inputs, Span<double> scratch) =>
+            throw new NotSupportedException();
 
         public void Predict(ReadOnlySpan<double> parameters, PatientTable patients, Span<double> answers) =>
             throw new NotSupportedException();

@@ -22,7 +22,7 @@ public sealed class PrivateTrainingTests
         {
             var clip = Math.Pow(10, logClip);
             var plan = PrivatePlans.Of(features, clip: clip, noise: 50, weightCap: 64).Bind();
-            var (model, grid) = (new LinearModel(OutcomeKind.Binary, features), new NoisyGrid(features + 1, clip, 50, 1, bits, 64));
+            var (model, grid) = (new LinearModel(OutcomeKind.Binary, features), new NoisyGrid(features + 2, clip, 50, 1, bits, 64));
             var patients = Joined(units, features, seed);
             var parameters = MadeUpPatients.Normals(new SplitMix64(seed + 1), features + 1);
             var with = Released(plan, grid, model, parameters, patients);
@@ -35,8 +35,8 @@ public sealed class PrivateTrainingTests
     {
         var plan = PrivatePlans.Of(3, weightCap: 64).Bind();
         var (model, grid) = (new LinearModel(OutcomeKind.Binary, 3), Grid(plan, 3));
-        var noise = new long[4];
-        grid.Release(new ClippedSum(new double[4], 0), 1, new SeededSource(Seed), noise);
+        var noise = new long[5];
+        grid.Release(new ClippedSum(new double[5], 0), 1, new SeededSource(Seed), noise);
         Assert.That(Released(plan, grid, model, new double[4], new PatientTable(["a", "b", "c"], [], [])),
             Is.EqualTo(noise));
     }
@@ -46,11 +46,11 @@ public sealed class PrivateTrainingTests
     {
         var plan = PrivatePlans.Of(3, rate: 1e-12, weightCap: 64).Bind();
         var (model, grid, source) = (new LinearModel(OutcomeKind.Binary, 3), Grid(plan, 3), new SeededSource(Seed));
-        var (noise, released) = (new long[4], new long[4]);
+        var (noise, released) = (new long[5], new long[5]);
         // Sampling comes before the noise, so consume the same number of random words from an identical source.
         using var twin = grid.Open(new SeededSource(Seed));
         new PoissonSampling(1e-12).Draw(twin.Words, 20, new int[20]);
-        grid.Release(new ClippedSum(new double[4], 0), 1, twin, noise);
+        grid.Release(new ClippedSum(new double[5], 0), 1, twin, noise);
         Releases.Release(plan, grid, model, new double[4], MadeUpPatients.Of(20, 3), source, released);
         Assert.That(released, Is.EqualTo(noise));
     }
@@ -64,8 +64,8 @@ public sealed class PrivateTrainingTests
     {
         var plan = PrivatePlans.Of(3, weightCap: 64).Bind();
         var (model, grid) = (new LinearModel(OutcomeKind.Binary, 3), Grid(plan, 3));
-        var noise = new long[4];
-        grid.Release(new ClippedSum(new double[4], 0), 1, new SeededSource(Seed), noise);
+        var noise = new long[5];
+        grid.Release(new ClippedSum(new double[5], 0), 1, new SeededSource(Seed), noise);
         var sum = Released(plan, grid, model, [weight, weight, -weight, weight], MadeUpPatients.Of(20, 3))
             .Zip(noise, (a, b) => (double)(a - b)).ToArray();
         Assert.That(Math.Sqrt(sum.Sum(x => x * x)), Is.LessThanOrEqualTo(20 * grid.L2));
@@ -78,7 +78,7 @@ public sealed class PrivateTrainingTests
         var plan = PrivatePlans.Of(4, rate: Rate, steps: 1, l2: 0, learningRate: 0.25).Bind();
         var (model, grid, patients) = (new LinearModel(OutcomeKind.Binary, 4), Grid(plan, 4), MadeUpPatients.Of(30, 4));
         var parameters = MadeUpPatients.Normals(new SplitMix64(2), 5);
-        var (released, values) = (new long[5], new double[5]);
+        var (released, values) = (new long[6], new double[6]);
         Releases.Release(plan, grid, model, parameters, patients, new SeededSource(Seed), released);
         grid.ToReals(released, values);
         foreach (var nominal in (long[])[30, 100, 12_345])
@@ -86,7 +86,7 @@ public sealed class PrivateTrainingTests
             var update = new double[5];
             Releases.Local(
                 plan, grid, model, parameters, patients, nominal, new SeededSource(Seed), update);
-            Assert.That(update, Is.EqualTo(values.Select(value => -0.25 * value / (Rate * nominal))).Within(1e-15));
+            Assert.That(update, Is.EqualTo(values[..5].Select(value => -0.25 * value / (Rate * nominal))).Within(1e-15));
         }
     }
 
@@ -123,7 +123,7 @@ public sealed class PrivateTrainingTests
             };
         var (model, grid, patients) = (new LinearModel(OutcomeKind.Binary, 4), Grid(plan, 4), MadeUpPatients.Of(30, 4));
         var parameters = MadeUpPatients.Normals(new SplitMix64(2), 5);
-        var (local, released, values) = (parameters.ToArray(), new long[5], new double[5]);
+        var (local, released, values) = (parameters.ToArray(), new long[6], new double[6]);
         using var noise = grid.Open(new SeededSource(Seed));
         for (var step = 0; step < 3; step++)
         {
@@ -155,13 +155,13 @@ public sealed class PrivateTrainingTests
             weightCap: 1).Bind();
         var model = new MultilayerPerceptron(Features, [16, 3], Activation.Tanh, OutcomeKind.Binary);
         plan = plan with { Model = plan.Model with { Kind = ModelKind.Mlp, Hidden = [16, 3] } };
-        var grid = new NoisyGrid(model.Layout.Length, 0.7, 1.2, 1, 20, plan.SecureAggregation.WeightCap);
+        var grid = new NoisyGrid(model.Layout.Length + 1, 0.7, 1.2, 1, 20, plan.SecureAggregation.WeightCap);
         var patients = units == 0 ? new PatientTable(["a", "b", "c", "d", "e"], [], [])
             : joined ? Joined(units, Features, Seed) : MadeUpPatients.Of(units, Features);
         var (parameters, update) = (new double[model.Layout.Length], new double[model.Layout.Length]);
         model.Layout.Start(5).CopyTo(parameters);
         var local = parameters.ToArray();
-        var (released, values) = (new long[parameters.Length], new double[parameters.Length]);
+        var (released, values) = (new long[grid.Dimension], new double[grid.Dimension]);
         using var noise = grid.Open(new SeededSource(Seed));
         for (var step = 0; step < 4; step++)
         {
@@ -203,13 +203,13 @@ public sealed class PrivateTrainingTests
     }
 
     private static NoisyGrid Grid(TrainingJob plan, int features) =>
-        new(features + 1, plan.Privacy.Clip, plan.Privacy.NoiseMultiplier!.Value, 1, 20,
+        new(features + 2, plan.Privacy.Clip, plan.Privacy.NoiseMultiplier!.Value, 1, 20,
             plan.SecureAggregation.WeightCap);
 
     private static long[] Released(
         TrainingJob plan, NoisyGrid grid, LinearModel model, double[] parameters, PatientTable patients)
     {
-        var released = new long[model.Layout.Length];
+        var released = new long[grid.Dimension];
         Releases.Release(plan, grid, model, parameters, patients, new SeededSource(Seed), released);
         return released;
     }

@@ -46,6 +46,9 @@ internal sealed class NeighbourJob
     /// <summary>Those of the patient, if she has added anything to a sum. Else null.</summary>
     public ImmutableArray<Trait>? MovedBy { get; private set; }
 
+    /// <summary>Whether the work was compared with that for other values of hers.</summary>
+    public bool HasEqualWork { get; private set; }
+
     public bool IsFinished { get; private set; }
 
     /// <summary>Whether the finished job has a model or a score.</summary>
@@ -78,13 +81,15 @@ internal sealed class NeighbourJob
         return new NeighbourJob(run, run.Model.ReadParameters(weights));
     }
 
-    public async Task CompareAsync(Random random, HonestProgram? program)
+    public async Task CompareAsync(Random random, HonestProgram? program, int maxPatients = int.MaxValue)
     {
-        var tables = new NeighbouringTables(random, _run.Job, program?.Files);
+        var tables = new NeighbouringTables(random, _run.Job, program?.Files, maxPatients);
         var noise = random.Next();
         var security = Consortium.SecurityOf(Cohort[0]);
         await using var with = new WatchedHospital(Cohort[0], security, tables.With, noise, program?.Trainer);
         await using var without = new WatchedHospital(Cohort[0], security, tables.Without, noise, program?.Trainer);
+        await using var changed =
+            tables.Changed is null ? null : new WatchedHospital(Cohort[0], security, tables.Changed, noise, null);
         var permit = new Permit(Study.Signed, Study.Sign(_run.Compiled).Job, Snapshot: default);
         while (_run.NextStep(_state) is { } step)
         {
@@ -96,6 +101,9 @@ internal sealed class NeighbourJob
             var comparison = new NeighbourRound(new StepExecutor.Train(offer, round, permit, default), with, without);
             if (await comparison.CompareAsync() is not { } update)
                 return;
+            if (changed is not null)
+                await comparison.CompareWorkAsync(changed);
+            HasEqualWork = changed is not null;
             Steps.Add(step.Name);
             Sets.Add(step.Sets);
             if (comparison.IsMoved)

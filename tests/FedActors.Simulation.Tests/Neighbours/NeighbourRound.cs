@@ -48,6 +48,14 @@ internal sealed class NeighbourRound(StepExecutor.Train task, WatchedHospital wi
         return first.Update;
     }
 
+    /// <summary>Asks a third hospital, at which she has other values.</summary>
+    public async Task CompareWorkAsync(WatchedHospital changed)
+    {
+        await changed.AnswerAsync(task with { AsksOnly = true });
+        Require(await changed.AnswerAsync(task) is StepExecutor.Trained, $"Her values decide about '{Step.Name}'.");
+        Require($"{with.Work}" == $"{changed.Work}", $"The work for '{Step.Name}' differs: {with.Work}; {changed.Work}");
+    }
+
     private static void Require(bool holds, string breach)
     {
         if (!holds)

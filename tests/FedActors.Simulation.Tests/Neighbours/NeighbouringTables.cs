@@ -51,7 +51,7 @@ internal sealed class NeighbouringTables
     private readonly bool _hasGaps;
 
     /// <param name="files">The folder with the patients' files; null if the job reads none.</param>
-    public NeighbouringTables(Random random, JobContext job, string? files)
+    public NeighbouringTables(Random random, JobContext job, string? files, int maxPatients)
     {
         _source = new PatientSource("FROM ward", "node.conf") { Folders = files is null ? [] : [files] };
         _random = random;
@@ -66,11 +66,17 @@ internal sealed class NeighbouringTables
         Traits = [.. Enum.GetValues<Trait>().Where(DrawsTrait)];
 
         var count = Traits.Contains(Trait.AloneInHospital) ? 0 : Pick(2, 60, NominalPatients, NominalPatients);
-        var others = OrderedIds.Remove(her).Take(count).SelectMany(DrawOrdinary).ToList();
+        var others = OrderedIds.Remove(her).Take(Math.Min(count, maxPatients)).SelectMany(DrawOrdinary).ToList();
         var own = DrawHostile(her, others);
         var place = Pick(0, 0, others.Count, random.Next(others.Count + 1));
         With = Take([.. others[..place], .. own, .. others[place..]]);
         Without = Take(others);
+        if (_hasIds && files is null)
+        {
+            _random = new Random(place);
+            var ordinary = own.Select(_ => DrawOrdinaryRow(her));
+            Changed = Take([.. others[..place], .. ordinary, .. others[place..]]);
+        }
     }
 
     public ImmutableArray<Trait> Traits { get; }
@@ -78,6 +84,10 @@ internal sealed class NeighbouringTables
     public Snapshot With { get; }
 
     public Snapshot Without { get; }
+
+    /// <summary>She has as many rows as in <see cref="With"/>, but ordinary values. Null for a script, and if her
+    /// values decide whether she is held out, because the table has no ids.</summary>
+    public Snapshot? Changed { get; }
 
     // In the order in which a node lists patients.
     private static ImmutableArray<string> OrderIds()

@@ -11,6 +11,7 @@ using FedActors.Learning.Trainers;
 using FedActors.Learning.Training;
 using FedActors.Protocol.Identity;
 using FedActors.Simulation.Federation;
+using FedActors.Tables.Patients;
 using FedActors.Tables.Questions;
 using Microsoft.Extensions.Time.Testing;
 
@@ -59,6 +60,9 @@ internal sealed class WatchedHospital : IHospitalData
     /// <summary>The head of the ledger, which covers every charge, and the record of releases.</summary>
     public string Records => $"{_ledger.Ledger.Head} {JsonSerializer.Serialize(_releases.Entries.LastOrDefault())}";
 
+    /// <summary>The work for all answers so far.</summary>
+    public WorkCounter Work { get; } = new();
+
     /// <summary>The rows that any code could read before the first charge.</summary>
     public int FreeRows { get; private set; }
 
@@ -76,6 +80,8 @@ internal sealed class WatchedHospital : IHospitalData
 
     public async ValueTask<StepExecutor.Result> AnswerAsync(StepExecutor.Train task)
     {
+        // The hospitals share the job. The first one that checks a step also binds its parts for the others.
+        WorkCounter.Current = task.AsksOnly ? null : Work;
         var result = await _trainer.RunAsync(task);
         if (result is not StepExecutor.Trained)
             return result;
@@ -87,12 +93,11 @@ internal sealed class WatchedHospital : IHospitalData
     /// <summary>What each patient adds to the step that was just answered, if the sampling draws her.</summary>
     public async Task<List<double[]>> ListContributionsAsync(Step step)
     {
-        var training = step as TrainingStep;
-        var question = (step as SumStep)?.Question.For(_site.Hospital);
-        var vectors = training is null
-            ? await _patients!.SplitByPatientAsync(question!, default)
-            : ((IPatientGradients)_patients!.Trainer).SplitGradients(training.Weights.Parameters.ToArray());
-        var length = question?.Length ?? training!.Weights.Length;
+        var question = step is TrainingStep training
+            ? training.AskForGradients(training.Weights.Parameters.ToArray())
+            : ((SumStep)step).Question.For(_site.Hospital);
+        var vectors = await _patients!.SplitByPatientAsync(question, default);
+        var length = question.Length;
         var contributions = new List<double[]>();
         var expected = new ExpectedVectors(vectors);
         for (var patient = 0; patient < vectors.Patients; patient++)
@@ -151,6 +156,8 @@ internal sealed class WatchedHospital : IHospitalData
         }
 
         public int Patients => _all.Patients;
+
+        public PatientStatus GetStatus(int patient) => _all.GetStatus(patient);
 
         public ValueTask WriteAsync(int patient, Memory<double> vector, CancellationToken stop) =>
             _all.WriteAsync(patient, vector, stop);

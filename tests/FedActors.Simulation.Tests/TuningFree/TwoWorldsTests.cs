@@ -77,7 +77,7 @@ public sealed class TwoWorldsTests
     private static async Task<double[]> AddWithoutNoiseAsync(NoisyRun world, SumStep step)
     {
         var totals = new double[step.Question.Length];
-        foreach (var hospital in world.Hospitals)
+        foreach (var hospital in world.Hospitals.Select(all => all.Restrict(step.Sets)))
         {
             await step.PrepareAsync(hospital);
             var patients = await hospital.SplitByPatientAsync(step.Question, default);

@@ -150,7 +150,7 @@ public class ModelDesignTests
         var form = PlainForm.Create([PlainInput.Number("sex")], Ill with { Column = "age" });
         var patients = MadeUpColumns.RecordsOf(
             3, MadeUpColumns.Words("sex", "M", "F", null), new Column("age", [1, 70, 0]));
-        Assert.That(TableRules.FindMismatch(form.Columns, form.Target, patients.Table, isPrivate: true), Is.Null);
+        Assert.That(TableRules.FindMissing(form.ListColumns(), patients.Table), Is.Null);
         var usable = patients.Usable(form, onlyLearnable: true);
         Assert.That(form.Tabulate(usable, "the query").Rows, Is.EqualTo(2), "one patient has another target");
     }

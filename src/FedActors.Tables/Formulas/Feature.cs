@@ -1,4 +1,4 @@
-namespace FedActors.Tables.Designs;
+namespace FedActors.Tables.Formulas;
 
 /// <summary>How a column of the design matrix enters a model: (value - centre) / scale.</summary>
 /// <param name="Name">As R names its coefficient.</param>
