@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.Runtime.CompilerServices;
 using FedActors.Core.Steps;
 using FedActors.Learning.Trainers;
+using FedActors.Protocol.Studies;
 using FedActors.Tables.Checks;
 using FedActors.Tables.Designs;
 using FedActors.Tables.Formulas;
@@ -26,8 +27,7 @@ public sealed class PrepareInputs(TrainingJob job)
     /// <param name="checksData">Whether the hospitals also compare their data.</param>
     public IAnalysis Compose(bool checksData = true) => new Replanning(changes =>
     {
-        // Earlier weights need all their terms, and a program has none.
-        var formula = job.IsDecided ? null : Asked.Bind(job.Job.Columns).Change(changes);
+        var formula = BindTerms()?.Change(changes);
         var cohort = new CountCohort(job.Job, SelectRows(formula), ListChecked(), job.IsExactFit)
         {
             ImputesValues = Asked.FillsMissing,
@@ -36,6 +36,19 @@ public sealed class PrepareInputs(TrainingJob job)
         var scaling = new ScaleFeatures(job, cohort, formula);
         return new CountedJob(cohort, checksData ? [new CheckHospitals(job.Job, cohort), scaling] : [scaling]);
     });
+
+    // A program has no terms. Those of an earlier model include its markers of missing values.
+    private Formula? BindTerms()
+    {
+        var dictionary = job.Job.Columns;
+        if (job.Model.IsProgram)
+            return null;
+        if (!job.IsDecided)
+            return Asked.Bind(dictionary);
+        // The groups of a number follow from its range, which a model need not keep.
+        var columns = Asked.Columns.Select(own => own.Type == ColumnType.Number ? dictionary.Find(own.Name)! : own);
+        return (Asked with { Columns = [.. columns] }).Matrix.Formula;
+    }
 
     private Selection SelectRows(Formula? formula)
     {
@@ -54,12 +67,12 @@ public sealed class PrepareInputs(TrainingJob job)
             var fault = InputValues.DescribeUnlearnable(target.Kind!.Value, target.Name, "");
             selection.Refuse(target.TestLearnable().Test(holds => holds == 0), "target", fault.What, fault.Fix);
         }
-        if (formula is null)
-            return Asked.Matrix.SelectRows(selection);
-        if (Asked.FillsMissing)
+        if (job.IsDecided)
+            Asked.Matrix.SelectRows(selection);
+        else if (!Asked.FillsMissing)
+            selection.Need(formula!.Key, formula.Inputs);
+        if (formula is not null)
             selection.CountTerms(formula);
-        else
-            selection.Need(formula);
         return selection;
     }
 

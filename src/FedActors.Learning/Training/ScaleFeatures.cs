@@ -11,14 +11,14 @@ using FedActors.Tables.Questions;
 namespace FedActors.Learning.Training;
 
 /// <summary>One sum gives the centres, scales and fills of a design matrix. A decided job needs none.</summary>
-/// <param name="formula">Without its small groups. Null for a decided job.</param>
+/// <param name="formula">Without its small groups. Null for a program.</param>
 internal sealed class ScaleFeatures(TrainingJob job, CountCohort cohort, Formula? formula) : IAnalysis
 {
     private readonly ConditionalWeakTable<PreparedInputs, FeatureMoments> _questions = [];
 
-    public Disclosure Limits { get; } = formula is null ? new(0) : new(MostRounds: 1) { Sums = [MomentSums.Sums] };
+    public Disclosure Limits { get; } = job.IsDecided ? new(0) : new(MostRounds: 1) { Sums = [MomentSums.Sums] };
 
-    public VectorLengths Longest => formula is null ? default : new(new FeatureMoments(job.Model.Design).Length);
+    public VectorLengths Longest => job.IsDecided ? default : new(new FeatureMoments(job.Model.Design).Length);
 
     public State Start(State before)
     {
@@ -27,13 +27,14 @@ internal sealed class ScaleFeatures(TrainingJob job, CountCohort cohort, Formula
         return before.With(new PreparedInputs(
             (long)counts.Used, (long)counts.Rows, small.IsSmall(counts.HeldOut), small.IsSmall(counts.Validation))
         {
+            Design = job.IsDecided && formula is not null ? job.Model.Design.LeaveOutSmallGroups(formula) : null,
             RareGroup = counts.ListSmallGroups(SmallCounts.EnoughForRobustErrors).FirstOrDefault().Grouping?.Name,
         });
     }
 
     public Step? NextStep(State state)
     {
-        if (formula is null || state.Sums > 0)
+        if (job.IsDecided || state.Sums > 0)
             return null;
         var moments = Plan(state);
         var question = TableQuestion.AskForCounts(moments.Length, own => moments.Sum(cohort.Selection.Apply(own)));

@@ -51,7 +51,7 @@ public sealed class TrainingRounds(TrainingJob job, Func<State, TrainingJob> job
         var layout = decided.Model.Layout;
         var start = before.Weights.IsEmpty
             ? GlobalModel.Of(layout.Start(decided.Job.Terms.Seed).AsSpan(), element: layout.Element)
-            : before.Weights;
+            : ClearLeftOut(decided.Model, before.Weights);
         return before with { Weights = NextGlobalModel.For(decided).Start(start) };
     }
 
@@ -96,6 +96,24 @@ public sealed class TrainingRounds(TrainingJob job, Func<State, TrainingJob> job
             return result;
         var ringBits = TrainingCode.ChooseRingBits(decided, RoundSummary.CountInvited(rounds));
         return result with { SecureAggregation = security with { RingBits = ringBits } };
+    }
+
+    // A feature that is left out has no gradient. So its weights stay 0, and the finished model ignores it too.
+    private static GlobalModel ClearLeftOut(ModelPlan model, GlobalModel earlier)
+    {
+        var features = model.Design.Features;
+        if (!features.Any(feature => feature.IsLeftOut))
+            return earlier;
+        double[] weights = [.. earlier.As(model.Layout).Parameters];
+        var first = model.Layout.Tensors[0];
+        for (var at = 0; at < first.Length; at++)
+        {
+            // A perceptron has a row of weights for each feature, and a regression has a column.
+            var feature = model.Kind == ModelKind.Mlp ? at / first.Shape[1] : at % features.Length;
+            if (features[feature].IsLeftOut)
+                weights[at] = 0;
+        }
+        return GlobalModel.Of(weights, element: model.Element);
     }
 
     private static int CountTrained(State state) => state.Sums - (state.Find<TestsSoFar>()?.Count ?? 0);

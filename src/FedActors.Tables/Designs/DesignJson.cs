@@ -41,9 +41,12 @@ public static class DesignJson
         }
     }
 
-    // Small levels select patients. A finished model selects none, whatever its file says.
-    private static ModelDesign Finish(ModelDesign design) =>
-        design with { Categories = [.. design.Categories.Select(one => one with { Small = [] })] };
+    // Small groups concern one job. A finished model leaves out no patient and no feature, whatever its file says.
+    private static ModelDesign Finish(ModelDesign design) => design with
+    {
+        Categories = [.. design.Categories.Select(one => one with { Small = [] })],
+        Features = [.. design.Features.Select(one => one with { IsLeftOut = false })],
+    };
 
     private static bool HasNull(JsonNode? json) => json switch
     {

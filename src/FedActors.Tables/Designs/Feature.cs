@@ -1,3 +1,5 @@
+using System.Text.Json.Serialization;
+
 namespace FedActors.Tables.Designs;
 
 /// <summary>How a column of the design matrix enters a model: (value - centre) / scale.</summary>
@@ -14,9 +16,16 @@ public sealed record Feature(string Name, double Centre = 0, double Scale = 1)
     /// </summary>
     public double? Share { get; init; }
 
+    /// <summary>Whether a job that continues a model has found a small group in the term. The feature is then 0 for
+    /// every patient. A finished model has no such feature: it has weights of 0 instead.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool IsLeftOut { get; init; }
+
     /// <summary>Always finite, because an overflow would reveal one patient.</summary>
     public double Apply(double value)
     {
+        if (IsLeftOut)
+            return 0;
         var number = double.IsNaN(value) ? Fill : value;
         var scaled = (number - Centre) / Scale;
         return double.IsNaN(scaled) ? 0 : Math.Clamp(scaled, -Largest, Largest);

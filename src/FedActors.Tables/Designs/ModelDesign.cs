@@ -128,19 +128,24 @@ public sealed record ModelDesign(TargetPlan Target)
     {
         var dictionary = fitted.Binder.Dictionary;
         var kept = fitted.Terms.Select(term => term.Name).ToHashSet();
-        var categories = fitted.Variables.Where(one => one.Value.Kind == ValueKind.Category).Select(one =>
-            new CategoryLevels(one.Name)
-            {
-                Levels = [.. levelsOf(one).Select(level => one.Value.Levels[level])],
-                Small = [.. fitted.Changes.ListLeftOut(LeftOutLevels.WholeJob, one.Name)],
-            });
         var restricted = this with
         {
             Inputs = Inputs.RemoveAll(input => !kept.Contains(Syntax.QuoteName(input))),
             LeftOut = FillsMissing ? [] : [.. Bind(dictionary).Terms.Select(term => term.Name).Except(kept)],
-            Categories = [.. categories],
+            Categories = [.. ListCategories(fitted, levelsOf)],
         };
         return restricted.Declare(dictionary);
+    }
+
+    /// <summary>As <see cref="Restrict"/>, for a decided design. It keeps the place of each weight.</summary>
+    /// <param name="fitted">The formula of the <see cref="Matrix"/> after its changes.</param>
+    public ModelDesign LeaveOutSmallGroups(Formula fitted)
+    {
+        var kept = fitted.Terms.Select(term => term.Name).ToHashSet();
+        var features = Features.Zip(Matrix.Design.Columns, (feature, column) =>
+            kept.Contains(column.Term!.Name) ? feature : feature with { IsLeftOut = true, Share = null });
+        var selecting = ListCategories(fitted, Matrix.ListLevels).Where(one => !one.Small.IsEmpty);
+        return this with { Features = [.. features], Categories = [.. selecting.UnionBy(Categories, one => one.Name)] };
     }
 
     /// <summary>A decided design whose features are the columns of the design matrix, as they are.</summary>
@@ -186,4 +191,12 @@ public sealed record ModelDesign(TargetPlan Target)
     /// <summary>Compares all values. The equality of records would compare their lists by reference.</summary>
     public bool IsSameAs(ModelDesign other) =>
         ReferenceEquals(this, other) || JsonSerializer.Serialize(this) == JsonSerializer.Serialize(other);
+
+    private static IEnumerable<CategoryLevels> ListCategories(
+        Formula fitted, Func<Variable, ImmutableArray<int>> levelsOf) =>
+        fitted.Variables.Where(one => one.Value.Kind == ValueKind.Category).Select(one => new CategoryLevels(one.Name)
+        {
+            Levels = [.. levelsOf(one).Select(level => one.Value.Levels[level])],
+            Small = [.. fitted.Changes.ListLeftOut(LeftOutLevels.WholeJob, one.Name)],
+        });
 }
