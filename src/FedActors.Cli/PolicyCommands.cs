@@ -15,25 +15,7 @@ namespace FedActors.Cli;
 internal static class PolicyCommands
 {
     public static Command Create(Terminal terminal, Option<bool> json) =>
-        new("policy", "Checks studies and jobs against a hospital's policy.")
-        {
-            Test(terminal, json), ListEncoders(terminal, json),
-        };
-
-    private static CommandWithExample ListEncoders(Terminal terminal, Option<bool> json)
-    {
-        var policy = Required("--policy", "FILE", "The hospital's policy file.");
-        var command = new CommandWithExample(
-            "encoders",
-            "Prints the hashes of the image encoders that a policy allows, for 'fedactors-images encode'.",
-            "fedactors policy encoders --policy policy.conf") { policy };
-        command.SetAction(parsed =>
-        {
-            var hashes = PolicyFile.Read(parsed.GetValue(policy)!).AllowedEncoders.Select(hash => $"{hash}").ToList();
-            terminal.Answer(parsed.GetValue(json), new { AllowedEncoders = hashes }, string.Join(',', hashes));
-        });
-        return command;
-    }
+        new("policy", "Checks studies and jobs against a hospital's policy.") { Test(terminal, json) };
 
     private static CommandWithExample Test(Terminal terminal, Option<bool> json)
     {

@@ -6,7 +6,6 @@ using FedActors.Core.Results;
 using FedActors.Images.Faults;
 using FedActors.Images.Reading;
 using FedActors.Protocol.Faults;
-using FedActors.Protocol.Identity;
 using static FedActors.Images.Reading.ImageFacts;
 
 namespace FedActors.Images;
@@ -38,7 +37,7 @@ internal static class EncodeCommand
             "Turns each image into a row of numbers. An interrupted command continues where it stopped.",
             "fedactors-images encode scans --out scans.parquet")
         {
-            options.Images, options.Output, options.Labels, options.Model, options.Allowed, options.Window,
+            options.Images, options.Output, options.Labels, options.Model, options.Window,
             options.Size, options.Mean, options.Deviation,
         };
         command.SetAction((parsed, stop) =>
@@ -58,7 +57,6 @@ internal static class EncodeCommand
         using var files = new ImageFiles(images, except: path);
         using var encoder = new Encoder(
             parsed.GetValue(options.Model),
-            sha256 => Check(parsed.GetValue(options.Allowed), sha256),
             own => ScaleOf(own, parsed.GetValue(options.Mean), parsed.GetValue(options.Deviation)),
             parsed.GetValue(options.Size));
         var window = WindowOf(parsed.GetValue(options.Window));
@@ -135,20 +133,6 @@ internal static class EncodeCommand
         };
     }
 
-    private static void Check(string? allowed, Digest sha256)
-    {
-        if (allowed is null)
-            return;
-        var hashes = allowed.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
-        if (!hashes.All(hash => Digest.TryParse(hash, out _)))
-            throw Wrong("--allowed-encoders", allowed, "hashes of 64 hex digits with commas between them");
-        if (hashes.Contains($"{sha256}", StringComparer.OrdinalIgnoreCase))
-            return;
-        throw new FaultException(new Fault(ImageFaults.EncoderNotAllowed,
-            $"The policy does not allow the encoder with the SHA-256 {sha256}.", "--allowed-encoders",
-            "Use an allowed encoder, or ask the data officer to add this SHA-256."));
-    }
-
     private static PixelScale ScaleOf(PixelScale own, string? mean, string? deviation) => own with
     {
         Mean = Numbers("--mean", mean, _ => true, 1, 3) ?? own.Mean,
@@ -205,13 +189,6 @@ internal static class EncodeCommand
         {
             Description = "The encoder. Default: a ResNet-18 that was trained with photographs.",
             HelpName = "ENCODER.onnx",
-        };
-
-        public Option<string?> Allowed { get; } = new("--allowed-encoders")
-        {
-            Description = "Only encoders with these hashes may run. 'fedactors policy encoders' prints the list of "
-                + "the hospital's policy. An empty list allows no encoder.",
-            HelpName = "SHA256,...",
         };
 
         public Option<string?> Window { get; } = new("--window")

@@ -4,6 +4,7 @@ using FedActors.Images.Faults;
 using FedActors.Images.Reading;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
+using Google.Protobuf;
 using Microsoft.ML.OnnxRuntime;
 
 namespace FedActors.Images;
@@ -57,13 +58,12 @@ internal sealed class Encoder : IDisposable
     private readonly PixelScale _scale;
 
     /// <param name="path">The ONNX file. Null: the ResNet-18 beside the program.</param>
-    /// <param name="check">Throws if no encoder with this SHA-256 may run. Called before ONNX Runtime sees the
-    /// file.</param>
     /// <param name="change">Changes the encoder's scale: <see cref="PixelScale.ResNet18"/> for the default encoder,
     /// else <see cref="PixelScale.Usual"/>. Null: no change.</param>
     /// <param name="size">Width and height, for an encoder that takes any size. Null: 224.</param>
-    /// <exception cref="FaultException">FA-2001, FA-2061: the file is missing, or is no encoder of images.</exception>
-    public Encoder(string? path, Action<Digest> check, Func<PixelScale, PixelScale>? change = null, int? size = null)
+    /// <exception cref="FaultException">FA-2001, FA-2061: the file is missing, or is no encoder of images. FA-2062:
+    /// it breaks the <see cref="EncoderRules"/>.</exception>
+    public Encoder(string? path, Func<PixelScale, PixelScale>? change = null, int? size = null)
     {
         _path = path ?? Path.Combine(AppContext.BaseDirectory, "ResNet18.onnx");
         if (!File.Exists(_path))
@@ -72,7 +72,6 @@ internal sealed class Encoder : IDisposable
                     + "ResNet-18."));
         var model = File.ReadAllBytes(_path);
         Sha256 = Digest.Of(model);
-        check(Sha256);
         _scale = IsDefault ? PixelScale.ResNet18 : PixelScale.Usual;
         _scale = change?.Invoke(_scale) ?? _scale;
         _session = Load(IsDefault ? ResNetStages.Expose(model) : model);
@@ -150,6 +149,8 @@ internal sealed class Encoder : IDisposable
             InterOpNumThreads = 1,
             LogSeverityLevel = OrtLoggingLevel.ORT_LOGGING_LEVEL_ERROR,
         };
+        // Otherwise a file could pass the rules as ONNX, and then load in the runtime's own format.
+        options.AddSessionConfigEntry("session.load_model_format", "ONNX");
         if (OrtEnv.Instance().GetAvailableProviders().Contains("CUDAExecutionProvider"))
             try
             {
@@ -161,9 +162,17 @@ internal sealed class Encoder : IDisposable
             }
         try
         {
+            EncoderRules.Check(model);
             return new InferenceSession(model, options);
         }
-        catch (OnnxRuntimeException e)
+        catch (NotSupportedException e)
+        {
+            throw new FaultException(new Fault(ImageFaults.EncoderNotSelfContained,
+                PeerText.Safe($"An encoder may read only its own file and one image, so it cannot have {e.Message}."),
+                _path, "Export it in evaluation mode, with standard operators, and with its weights inside the file. "
+                    + "See docs/images.md."));
+        }
+        catch (Exception e) when (e is OnnxRuntimeException or InvalidProtocolBufferException)
         {
             throw Unfit($"ONNX Runtime cannot load the encoder: {e.Message.TrimEnd('.')}.");
         }

@@ -21,19 +21,6 @@ public sealed class PolicyCommandsTests
     public void Clean() => Directory.Delete(_folder, recursive: true);
 
     [Test]
-    public void The_allowed_encoders_are_printed_as_the_list_that_the_program_for_images_takes()
-    {
-        var hashes = $"{new string('a', 64)},{new string('b', 64)}";
-        var policy = Path.Combine(_folder, "encoders.conf");
-        File.WriteAllText(policy, $"policy {{ scope = ward, nominal-patients = 100, allowed-encoders = [{hashes}] }}");
-
-        var (exit, output, error) = Fedactors.RunHere("policy", "encoders", "--policy", policy);
-
-        Assert.That(exit, Is.Zero, error);
-        Assert.That(output.TrimEnd(), Is.EqualTo(hashes));
-    }
-
-    [Test]
     public async Task A_job_that_keeps_every_rule_is_allowed_and_its_hash_is_reported()
     {
         Assert.That(await Test("", "mode = patient-local, epsilon = 2, sampling-rate = 0.1", "--json"), Is.Zero,

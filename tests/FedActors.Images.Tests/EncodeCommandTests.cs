@@ -160,7 +160,7 @@ public sealed class EncodeCommandTests
 
         using var stop = new CancellationTokenSource();
         using var files = new ImageFiles(_images, _table);
-        using var encoder = new Encoder(_encoder, _ => { });
+        using var encoder = new Encoder(_encoder);
         var done = 0;
         Assert.That(() => ImageEncoding.Run(files, encoder, null, _table, count => { done = count; stop.Cancel(); }, stop.Token),
             Throws.InstanceOf<OperationCanceledException>());
@@ -178,10 +178,10 @@ public sealed class EncodeCommandTests
             Save($"{i}.png", i);
         using var files = new ImageFiles(_images, _table);
         using (var stop = new CancellationTokenSource())
-        using (var encoder = new Encoder(_encoder, _ => { }))
+        using (var encoder = new Encoder(_encoder))
             Assert.That(() => ImageEncoding.Run(files, encoder, null, _table, _ => stop.Cancel(), stop.Token),
                 Throws.InstanceOf<OperationCanceledException>());
-        using var other = new Encoder(_encoder, _ => { }, size: 8);
+        using var other = new Encoder(_encoder, size: 8);
         Assert.That(ImageEncoding.Run(files, other, null, _table, _ => { }, default).Kept, Is.Zero);
     }
 
@@ -212,27 +212,37 @@ public sealed class EncodeCommandTests
         }
     }
 
-    [Test]
-    public void An_encoder_runs_only_if_the_list_of_allowed_encoders_has_its_hash()
+    [TestCaseSource(typeof(TestEncoder), nameof(TestEncoder.ListForbidden))]
+    public void An_encoder_that_could_read_a_file_or_keep_state_is_refused(byte[] addition)
     {
         Save("1.png", 1);
-        var sha256 = Digest.Of(File.ReadAllBytes(_encoder));
-        var (exit, _, error) = Encode(_images, "--allowed-encoders", $"{Encoder.ResNet18}");
-        Assert.That(exit, Is.EqualTo(2), error);
-        Assert.That(error, Does.Contain("FA-6070").And.Contain($"{sha256}"));
-        (exit, _, error) = Encode(_images, "--allowed-encoders", $"{Encoder.ResNet18},{sha256}");
+        File.AppendAllBytes(_encoder, addition);
+
+        Assert.That(Encode().Error, Does.Contain("FA-2062"));
+    }
+
+    [Test]
+    public void A_file_with_the_mark_of_the_ORT_format_still_loads_as_the_ONNX_that_was_checked()
+    {
+        Save("1.png", 1);
+        // The name of the producer puts the mark at byte 4.
+        File.WriteAllBytes(_encoder, [0x12, 6, .. "..ORTM"u8, .. File.ReadAllBytes(_encoder)]);
+
+        var (exit, _, error) = Encode();
+
         Assert.That(exit, Is.Zero, error);
     }
 
-    // A script passes an empty list if 'fedactors policy encoders' has failed.
-    [TestCase("", 4)]
-    [TestCase(",", 2)]
-    [TestCase("policy.conf", 4)]
-    public void An_empty_or_malformed_list_allows_no_encoder(string list, int expected)
+    [Test]
+    public void NIfTI_files_are_named_as_such()
     {
-        Save("1.png", 1);
-        var (exit, _, error) = Encode(_images, "--allowed-encoders", list);
-        Assert.That(exit, Is.EqualTo(expected), error);
+        byte[] volume = [.. new byte[344], .. "n+1"u8, .. new byte[100]];
+        Save("a.nii", volume);
+        Save("b.hdr", [.. new byte[4], .. "ni2"u8, .. new byte[533]]);
+        using (var packed = new GZipStream(File.Create(Path.Combine(_images, "c.nii.gz")), CompressionMode.Compress))
+            packed.Write(volume);
+
+        Assert.That(Encode().Error, Does.Contain("3 x not supported: NIfTI"));
     }
 
     [Test]
@@ -252,7 +262,7 @@ public sealed class EncodeCommandTests
     [TestCase("skin-lesions")]
     public void A_sample_declares_the_default_encoder(string sample)
     {
-        using var encoder = new Encoder(null, _ => { });
+        using var encoder = new Encoder(null);
 
         var dictionary = File.ReadAllText(Path.Combine(AppContext.BaseDirectory, $"{sample}.conf"));
 
@@ -262,7 +272,8 @@ public sealed class EncodeCommandTests
     [Test]
     public void The_default_encoder_is_the_ResNet_18_that_policies_allow()
     {
-        using var encoder = new Encoder(null, sha256 => Assert.That(sha256, Is.EqualTo(Encoder.ResNet18)));
+        using var encoder = new Encoder(null);
+        Assert.That(encoder.Sha256, Is.EqualTo(Encoder.ResNet18));
         Assert.That((encoder.Width, encoder.Height, encoder.Numbers), Is.EqualTo((224, 224, 960)));
         var defaults = File.ReadAllText(Path.Combine(AppContext.BaseDirectory, "policy.conf"));
         Assert.That(defaults, Does.Contain($"allowed-encoders = [{Encoder.ResNet18}]"));

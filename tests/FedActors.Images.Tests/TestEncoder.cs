@@ -14,6 +14,34 @@ internal static class TestEncoder
     /// <summary>A model that returns its input.</summary>
     public static byte[] Nothing(params int[] shape) => Model(shape, Node("Identity", "image", "means"));
 
+    /// <summary>Bytes that add a forbidden part to a file. A reader of Protobuf merges them into its model.</summary>
+    public static IEnumerable<TestCaseData> ListForbidden()
+    {
+        var external = Part(13, [.. Text(1, "location"), .. Text(2, "labels.csv")]);
+        var random = Node("RandomUniformLike", "image", "noise");
+        yield return Nest("initializer", external, 7, 5);
+        yield return Nest("location", Number(14, 1), 7, 5);
+        yield return Nest("sparse values", external, 7, 15, 1);
+        yield return Nest("sparse indices", external, 7, 15, 2);
+        yield return Nest("attribute", external, 7, 1, 5, 5);
+        yield return Nest("list of tensors", external, 7, 1, 5, 10);
+        yield return Nest("sparse attribute", external, 7, 1, 5, 22, 1);
+        yield return Nest("list of sparse tensors", external, 7, 1, 5, 23, 1);
+        yield return Nest("subgraph", external, 7, 1, 5, 6, 5);
+        yield return Nest("list of subgraphs", external, 7, 1, 5, 11, 5);
+        yield return Nest("function", external, 25, 7, 5, 5);
+        yield return Nest("training graph", external, 20, 1, 5);
+        yield return Nest("other domain", [.. Node("Attention", "image", "x"), .. Text(7, "com.microsoft")], 7, 1);
+        yield return Nest("random in a subgraph", random, 7, 1, 5, 6, 1);
+        yield return Nest("second name", [.. Text(4, "Identity"), .. random], 7, 1);
+        yield return Nest("dropout", [.. Node("Dropout", "image", "x"), .. Text(1, ""), .. Text(1, "trains")], 7, 1);
+        yield return Nest("depth", [], [7, .. Enumerable.Repeat<int[]>([1, 5, 6], 20).SelectMany(path => path)]);
+    }
+
+    private static TestCaseData Nest(string name, byte[] content, params int[] fields) =>
+        new TestCaseData(fields.Reverse().Aggregate(content, (inner, field) => Part(field, inner)))
+            .SetArgDisplayNames(name);
+
     private static byte[] Model(int[] shape, params byte[][] nodes) =>
     [
         .. Number(1, 8),

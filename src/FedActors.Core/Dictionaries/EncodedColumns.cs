@@ -1,4 +1,6 @@
 using System.Collections.Immutable;
+using System.Text;
+using FedActors.Protocol.Identity;
 using FedActors.Protocol.Studies;
 
 namespace FedActors.Core.Dictionaries;
@@ -55,6 +57,14 @@ public sealed record EncodedColumns(string Encoder, ImmutableArray<string> Colum
                 restored[k] = restored[k] with { Encoder = restored[k - 1].Encoder ?? Repeated };
         }
         return restored.ToImmutable();
+    }
+
+    /// <summary>The hash by which a policy allows the encoder: that of its file, or else that of its text.</summary>
+    public Digest Identify()
+    {
+        if (Encoder.Split(' ') is ["sha256", var named, ..] && Digest.TryParse(named, out var file))
+            return file;
+        return Digest.Of(Encoding.UTF8.GetBytes(Encoder));
     }
 
     /// <summary>The columns for people, such as "f1 to f960".</summary>

@@ -416,8 +416,10 @@ public sealed record StudyReview(
                 yield return $"{objection}";
             yield break;
         }
-        if (PolicyRules.CheckSize(Node.Settings.Limits, job.Limits).Refusal is { } tooLarge)
-            yield return $"{tooLarge}";
+        var limits = Node.Settings.Limits;
+        var verdicts = PolicyRules.CheckEncoders(limits, job.Run).Append(PolicyRules.CheckSize(limits, job.Limits));
+        foreach (var verdict in verdicts.Where(verdict => verdict.Refusal is not null))
+            yield return $"{verdict.Refusal}";
         if (job.HasNoise)
             yield return "This hospital has no policy file that allows it.";
     }

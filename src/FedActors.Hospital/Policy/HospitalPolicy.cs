@@ -58,9 +58,6 @@ public sealed record HospitalPolicy(
     /// knows.</summary>
     public ImmutableArray<Digest> AllowedStarts { get; init; } = [];
 
-    /// <summary>SHA-256 of the encoders that may turn the hospital's images into numbers.</summary>
-    public ImmutableArray<Digest> AllowedEncoders { get; init; } = [];
-
     /// <summary>
     /// The public number of patients may differ from the true number by at most this factor. If it is smaller,
     /// the privacy bound does not cover rounding errors, so no study with noise is approved. If it is larger, the

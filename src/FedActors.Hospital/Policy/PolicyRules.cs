@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using FedActors.Core.Dictionaries;
 using FedActors.Core.Faults;
 using FedActors.Core.Noise;
 using FedActors.Core.Privacy;
@@ -23,7 +24,7 @@ public static class PolicyRules
     public static ImmutableArray<RuleVerdict> Check(HospitalPolicy policy, AnalysisRun job, int? invited = null)
     {
         var noise = job.Job.HasNoise ? CheckNoise(policy, job, invited) : CheckWithoutNoise(policy, job);
-        var limits = policy.Updates is { } updates ? updates.Training.Check(job.Model) : [];
+        var limits = policy.Updates is { } updates ? CheckJob(updates, job) : [];
         return
         [
             .. noise,
@@ -70,6 +71,19 @@ public static class PolicyRules
             $"a table of up to {analysis.MostCells} cells", $"at most {limits.MaximumCells}");
     }
 
+    /// <summary>One verdict for each image encoder whose numbers the job reads. The hospital admits the job only if its
+    /// own dictionary declares the same encoders.</summary>
+    public static IEnumerable<RuleVerdict> CheckEncoders(UpdateLimits limits, AnalysisRun job)
+    {
+        var read = job.Limits.Columns.Select(job.Job.DeclareColumns().Find).OfType<DeclaredColumn>();
+        return EncodedColumns.List(read).Select(encoded => encoded.Identify()).Select(hash => RuleVerdict.Judge(
+            "allowed-encoders", limits.AllowedEncoders.Contains(hash), HospitalFaults.EncoderNotAllowed,
+            $"the encoder with the SHA-256 {hash}", "a listed encoder"));
+    }
+
+    private static IEnumerable<RuleVerdict> CheckJob(UpdateLimits limits, AnalysisRun job) =>
+        limits.Training.Check(job.Model).Concat(CheckEncoders(limits, job));
+
     private static PrivacyRefusal? FindRefusal(IEnumerable<RuleVerdict> verdicts) =>
         verdicts.Select(verdict => verdict.Refusal).FirstOrDefault(refusal => refusal is not null);
 
@@ -78,7 +92,7 @@ public static class PolicyRules
     private static IEnumerable<RuleVerdict> CheckLimits(UpdateLimits limits, RoundTask round)
     {
         var decided = limits.Training.Check(round.Step.Model);
-        return [CheckSize(limits, round.Run.Limits), .. limits.Training.Check(round.Run.Model), .. decided];
+        return [CheckSize(limits, round.Run.Limits), .. CheckJob(limits, round.Run), .. decided];
     }
 
     private static Fault? FindNoiseFault(RoundTask round)

@@ -1,7 +1,9 @@
+using System.Collections.Immutable;
 using FedActors.Core.Steps;
 using FedActors.Core.Studies;
 using FedActors.Learning.Training;
 using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
 using FedActors.Protocol.Studies;
 
 namespace FedActors.Hospital.Policy;
@@ -22,6 +24,9 @@ public sealed record UpdateLimits(TrainingLimits Training)
 
     /// <summary>The smallest <see cref="Disclosure.PatientsPerCoefficient"/>.</summary>
     public long PatientsPerCoefficient { get; init; } = 3;
+
+    /// <summary>SHA-256 of the image encoders whose numbers a job may read.</summary>
+    public ImmutableArray<Digest> AllowedEncoders { get; init; } = [];
 
     /// <summary>FA-8132 if a study with these jobs needs more than <see cref="MaximumAccess"/>; else null.</summary>
     public Fault? CheckAccess(StudyPlan study, IEnumerable<StudyJob> jobs) =>

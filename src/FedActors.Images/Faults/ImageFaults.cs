@@ -15,9 +15,9 @@ public static class ImageFaults
     /// outputs is a vector. [images.md](images.md) describes both.</remedy>
     public static readonly FaultNumber EncoderUnfit = new(2061, ExitCode.BadInput);
 
-    /// <summary>The hospital's policy does not allow this encoder. <c>allowed-encoders</c> lists the SHA-256 of each
-    /// ONNX file that may turn images into numbers.</summary>
-    /// <remedy>Use an allowed encoder. Or ask the hospital's data officer to add the SHA-256 that the message
-    /// names.</remedy>
-    public static readonly FaultNumber EncoderNotAllowed = new(6070, ExitCode.Refused);
+    /// <summary>The encoder has a part that could read another file, or keep state between images. One patient could
+    /// then change the numbers of others, which would break differential privacy.</summary>
+    /// <remedy>Export the encoder in evaluation mode, with standard operators, with its functions inlined, and with its
+    /// weights inside the file. [images.md](images.md#encoders) has the rules.</remedy>
+    public static readonly FaultNumber EncoderNotSelfContained = new(2062, ExitCode.BadInput);
 }

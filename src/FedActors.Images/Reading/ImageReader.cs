@@ -30,6 +30,8 @@ public static class ImageReader
             facts = image.Facts;
             return image.Read(window);
         }
+        if (NiftiFile.IsNifti(file.Span))
+            throw new NotSupportedException("NIfTI (save its slices as PNG, or read it in a training script)");
         facts = ImageFacts.Faulty("not an image");
         if (ImageCodecs.DetectFormat(file.Span) == ImageFormat.Unknown)
             return null;

@@ -23,7 +23,7 @@ public sealed class PolicyFileTests
     public void A_minimal_policy_gets_strict_defaults()
     {
         var policy = Read(Least);
-        Assert.That(policy with { Modes = [], Updates = null, AllowedEncoders = [] }, Is.EqualTo(new HospitalPolicy(
+        Assert.That(policy with { Modes = [], Updates = null }, Is.EqualTo(new HospitalPolicy(
             "ward", [], new PrivacyBudget(4, 1e-5), new PrivacyBudget(2, 1e-6),
             new CompositionRule(6, 1e-5), 2000, 3, 0, 0.5, 1,
             2000, 3, 1)));
