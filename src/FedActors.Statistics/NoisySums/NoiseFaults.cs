@@ -12,6 +12,14 @@ public static class NoiseFaults
     /// costs budget, so try it with <c>fedactors privacy plan</c> and <c>fedactors simulate</c> first.</remedy>
     public static readonly FaultNumber HiddenByNoise = new(4128, ExitCode.Done);
 
+    /// <summary>A warning in a regression with differential privacy. A number seems to have a long tail: its declared
+    /// range reaches over five times as far above its noisy centre as below it. Clipping can then bias the
+    /// slopes.</summary>
+    /// <remedy>Use the formula in the warning, which caps the number, and give any contrasts the new names of its
+    /// terms. If the range is only too wide, declare a lower maximum. Each new job costs budget, so simulate it
+    /// first.</remedy>
+    public static readonly FaultNumber LongTail = new(4137, ExitCode.Done);
+
     /// <summary>Refuses a part of a job that no proof for noise covers.</summary>
     /// <param name="key">Below <c>job</c>.</param>
     /// <param name="alternative">What the user can do with noise instead, in a sentence.</param>

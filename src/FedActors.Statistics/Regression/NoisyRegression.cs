@@ -200,6 +200,7 @@ internal sealed class NoisyRegression
         result = NoisyEstimate.AddShares(result, named.Except(hidden));
         foreach (var term in Formula.Terms)
             result = Test(term, coefficients) is { } test ? result.Add(test) : result;
+        result = new LongTails(Model, _slopes, _noisy.Family).Warn(state, result);
         if (hidden.Count > 0)
             return result.Warn(
                 NoiseFaults.HiddenByNoise, ExplainHidden(coefficients, hidden), hidden.Select(one => one.Name));
