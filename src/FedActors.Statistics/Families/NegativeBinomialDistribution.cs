@@ -12,7 +12,7 @@ internal sealed class NegativeBinomialDistribution(double theta) : PoissonDistri
     // Further terms of a sum come from an integral, with an error below 1e-9.
     private const int DirectTerms = 256;
 
-    public double Theta => theta;
+    public double Theta { get; } = theta;
 
     public override bool RemovesOffsets => false;
 
