@@ -36,6 +36,25 @@ public sealed class DataCommandsTests
         Assert.That(double.Parse(answers[2][2], CultureInfo.InvariantCulture), Is.InRange(0.8, 1));
     }
 
+    [TestCase("0", "yes", "75 % yes")]
+    [TestCase("no", "yes", "75 % yes")]
+    [TestCase("1", "no", "25 % yes")]
+    [TestCase("x", "no", "25 % yes")]
+    public void The_advice_for_one_value_among_empty_cells_keeps_its_meaning(string value, string empty, string share)
+    {
+        File.WriteAllText(In("forms.csv"), $"age,complete\n50,{value}\n61,\n72,\n43,\n");
+
+        var remark = DescribeLastColumn(In("forms.csv"), "remark");
+
+        Assert.That(remark, Does.Contain($"If empty means {empty},"));
+        Assert.That(remark.Contains("IS NOT NULL"), Is.EqualTo(value == "x"));
+        var query = $"{remark.Split("write: ")[1].TrimEnd('.')} FROM '{In("forms.csv")}'";
+        Assert.That(DescribeLastColumn($"--query={query}", "values"), Is.EqualTo(share));
+
+        static string DescribeLastColumn(string table, string key) =>
+            (string)JsonNode.Parse(Run("data", "describe", table, "--json"))!["columns"]!.AsArray()[^1]![key]!;
+    }
+
     [Test]
     public void Results_jobs_and_hidden_files_in_a_folder_are_not_tables()
     {

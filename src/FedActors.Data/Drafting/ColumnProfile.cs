@@ -81,7 +81,7 @@ public sealed partial record ColumnProfile(string Name, string Kind, int Missing
                 return "Such long numbers are rounded. If they are ids, read them as text: "
                     + $"read_csv('FILE', types = {{{Sql.Text(column.Name)}: 'VARCHAR'}}).";
             if (least == most)
-                return SingleValue(column, missing);
+                return SingleValue(column, Text(least), missing);
             if (rows.Length >= 20 && ColumnChecks.IsNumberOfPerson(column, rows))
                 return "Every row has a different value, so the column looks like a patient id.";
             if (isWhole && HospitalChecks.IsPatientName(column.Name))
@@ -123,13 +123,13 @@ public sealed partial record ColumnProfile(string Name, string Kind, int Missing
             if (isUnique)
                 return "Nearly every row has another value, so it looks like a name or a free text.";
             if (words.Length == 1)
-                return SingleValue(column, missing);
+                return SingleValue(column, words[0], missing);
             return ColumnChecks.CaseAdvice(column.Name, words) ?? "";
         }
     }
 
-    private static string SingleValue(Column column, int missing) =>
-        $"It has a single value.{(missing > 0 ? $" {ColumnChecks.TickAdvice(column.Name)}" : "")}";
+    private static string SingleValue(Column column, string value, int missing) =>
+        $"It has a single value.{(missing > 0 ? $" {ColumnChecks.TickAdvice(column.Name, value)}" : "")}";
 
     // How strptime writes these dates: one form, or a list of forms. Null if some begin with the month and others with
     // the day.

@@ -57,7 +57,8 @@ public sealed record TargetDraft(TargetPlan Plan, string? Condition)
         var values = DictionaryDraft.ProposeCategory(column, rows).Values;
         var choices = $"Give --target {entry.Name}=VALUE. The values are: {ShortList.Of(values)}.";
         if (values.Length < 2)
-            throw Ask($"'{entry.Name}' has the same value for all patients.", ColumnChecks.TickAdvice(entry.Name));
+            throw Ask($"'{entry.Name}' has the same value for all patients.",
+                ColumnChecks.TickAdvice(entry.Name, values));
         if (value is null)
         {
             var isClear = entry.Type == ColumnType.Boolean

@@ -61,7 +61,10 @@ internal sealed class FeatureMoments(ModelDesign open)
             var selects = open.Categories.Any(category => category.Name == input.Name && !category.Small.IsEmpty);
             if (!selects && columns[input.Name].All(column => column.IsConstant))
             {
-                notes.Add(new ChangeNote(ExplainConstant(name, missing, summaries[^1].Known), [name]));
+                var rows = summaries[^1].Known;
+                // The advice depends on the value, which a small group must not reveal.
+                var advice = rows - missing < job.MinimumCount ? "" : $" {AdviseOnEmpty(input, columns[input.Name])}";
+                notes.Add(new ChangeNote(ExplainConstant(name, missing, rows, advice), [name]));
                 design = design with { Inputs = design.Inputs.Remove(name) };
             }
             else if (missing >= Math.Max(EnoughMissing, job.MinimumCount))
@@ -89,15 +92,23 @@ internal sealed class FeatureMoments(ModelDesign open)
         _ => new Feature(name, column.Mean, column.Deviation) { Fill = column.Mean },
     };
 
-    private static string ExplainConstant(string input, double missing, long rows)
+    private string AdviseOnEmpty(Variable constant, IEnumerable<ColumnSummary> columns)
+    {
+        var values = constant.HasLevels
+            ? [open.Matrix.NameReference(constant)]
+            : columns.Select(column => FormattableString.Invariant($"{column.Mean}"));
+        return ColumnChecks.TickAdvice(constant.Value.Column!.Name, values);
+    }
+
+    private static string ExplainConstant(string input, double missing, long rows, string advice)
     {
         if (missing >= rows)
             return $"'{input}' has no value in the rows that have a target. It is not an input. If the values of a "
                 + "patient are in several rows, let the query make one row of them: SELECT id AS patient, max(age) AS "
                 + "age, max(died) AS died FROM ... GROUP BY id.";
         if (missing >= EnoughMissing)
-            return $"'{input}' has one value for some patients, and is empty for the others. It is not an input. "
-                + ColumnChecks.TickAdvice(input);
+            return $"'{input}' has one value for some patients, and is empty for the others. It is not an input."
+                + advice;
         return $"'{input}' has the same value for all patients. It is not an input.";
     }
 

@@ -52,7 +52,8 @@ public sealed class InputNotes(ModelDesign design, Records records)
         var empty = values.Count(double.IsNaN);
         if (empty > 0 && !Matrix.IsMarked(input))
             yield return $"Empty cells in '{name}': {empty:#,0}. The model has no mark for them. "
-                + $"They count as the mean.{(feature.Share is null ? "" : $" {ColumnChecks.TickAdvice(name)}")}";
+                + "They count as the mean."
+                + (feature.Share is null ? "" : $" {ColumnChecks.TickAdvice(name, "0", "1")}");
         else if (empty == values.Length && empty >= EnoughRows)
             yield return $"'{name}' is empty in every row.";
 

@@ -163,9 +163,19 @@ public static partial class ColumnChecks
             : null;
     }
 
-    /// <summary>What to do about a column that has one value for some patients, and is empty for the others.</summary>
-    public static string TickAdvice(string column) =>
-        $"If empty means no, write: {Sql.Replacing(column, $"{Sql.Name(column)} IS NOT NULL")}.";
+    /// <summary>How to turn a column with empty cells into yes and no. A 0 in it always stays no.</summary>
+    /// <param name="texts">Its values.</param>
+    public static string TickAdvice(string column, params IEnumerable<string> texts)
+    {
+        var values = texts.SelectMany(text => new[] { Column.NumberOf(text), Table.AnswerOf(text) }).ToHashSet();
+        var name = Sql.Name(column);
+        var answer = $"TRY_CAST({name} AS BOOLEAN)";
+        if (values.Contains(1))
+            return $"If empty means no, write: {Sql.Replacing(column, $"{answer} IS TRUE")}.";
+        if (values.Contains(0))
+            return $"If empty means yes, write: {Sql.Replacing(column, $"{answer} IS NOT FALSE")}.";
+        return $"If empty means no, write: {Sql.Replacing(column, $"{name} IS NOT NULL")}.";
+    }
 
     /// <summary>What to do about words that differ only in upper and lower case. Null if there are none.</summary>
     public static string? CaseAdvice(string column, IEnumerable<string> words) =>
