@@ -53,11 +53,14 @@ internal sealed class StudyMemory(string folder, Action<string> warn)
         return files.Order(StringComparer.Ordinal).Select(Read<JobHeader>).OfType<JobHeader>();
     }
 
+    /// <summary>The names of the studies that this machine has seen.</summary>
+    public IEnumerable<string> ListStudies() =>
+        ListFolders().Where(study => File.Exists(Path.Combine(Locate(study), VersionFile)));
+
     /// <summary>The full names of those of her jobs that have this name within their study.</summary>
     public List<string> Complete(string job)
     {
-        string[] studies = Directory.Exists(folder) ? Directory.GetDirectories(folder) : [];
-        var names = studies.Select(study => $"{Path.GetFileName(study)}.{job}");
+        var names = ListFolders().Select(study => $"{study}.{job}");
         return [.. names.Where(name => FindJob(name) is not null)];
     }
 
@@ -97,6 +100,9 @@ internal sealed class StudyMemory(string folder, Action<string> warn)
             Write(file, all);
         return [.. all.IntersectBy(columns.Select(column => $"{column}"), column => $"{column}")];
     }
+
+    private IEnumerable<string> ListFolders() =>
+        Directory.Exists(folder) ? Directory.GetDirectories(folder).Select(study => Path.GetFileName(study)) : [];
 
     private string Locate(string study) => Path.Combine(folder, study);
 

@@ -147,6 +147,8 @@ public sealed class Researcher(HubEndpoint hub, ProgressLog progress)
 
     internal OperatorRequest.ProposeStudy Sign(StudyPlan plan)
     {
+        if (plan.Version == 1 && StudyRules.CheckCase(plan.Name, hub.Memory!.ListStudies(), "study.name") is { } twin)
+            throw new FaultException(twin);
         var planned = StudyFile.Check(plan, AnalysisCatalog.BuiltIn);
         progress.Note(StudyAccess.Derive(plan, planned, StudyAccess.UsualLeastCount).Forecast());
         return Send(plan);
@@ -179,6 +181,9 @@ public sealed class Researcher(HubEndpoint hub, ProgressLog progress)
 
     private SignedJob Sign(CompiledJob job, CheckedStudy study, string path)
     {
+        var names = study.Jobs.Select(known => known.Terms.Name);
+        if (StudyRules.CheckCase(job.Terms.Name, names, $"{path}: job.name") is { } twin)
+            throw new FaultException(twin);
         var run = new StudyReader(AnalysisCatalog.BuiltIn.Create).ReadJob(study.Signed, job, path).Run;
         if (run.FindFaults([.. study.Plan.Hospitals.Where(_person.Roster.Contains)], path) is [_, ..] faults)
             throw new FaultException(faults);

@@ -180,6 +180,8 @@ public sealed class StudyInbox(HospitalSite site, Action<Effect.Log> log)
             return null;
         if (!study.IsGenuine(facts.Roster))
             throw DoubtSignature();
+        if (StudyRules.CheckCase(study.Plan.Name, book.Studies.Select(one => one.Plan.Name), "study.name") is { } twin)
+            throw new FaultException(twin);
         var known = book.FindStudy(study.Plan.Name);
         if (known is null && !study.Plan.Hospitals.Contains(site.Hospital))
             throw Refuse(JobFaults.NotInStudy, "The study does not name this hospital.", "Tell the hub's operator.");
@@ -215,6 +217,8 @@ public sealed class StudyInbox(HospitalSite site, Action<Effect.Log> log)
         if (known is null && book.FindJob(name) is not null)
             throw Refuse(StudyFaults.JobRunsOnce, "This hospital knows another job with this name.",
                 "Give the job another name.");
+        if (StudyRules.CheckCase(name, study.Jobs.Select(one => one.Name), "job.name") is { } twin)
+            throw new FaultException(twin);
         if (!study.WasApproved)
             RequireRoom(book, study.Signed.Author);
         if (known is null && study.Jobs.Count >= StudyRules.MostJobs)

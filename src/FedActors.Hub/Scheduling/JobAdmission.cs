@@ -36,6 +36,8 @@ internal static class JobAdmission
     /// <summary>Why the hub does not keep a version that it has not seen; null if it does.</summary>
     public static Fault? CheckNew(SignedStudy study, SchedulerState state, DateTimeOffset now)
     {
+        if (StudyRules.CheckCase(study.Plan.Name, state.Studies.Select(one => one.Plan.Name), "study.name") is { } twin)
+            return twin;
         var known = state.ListVersions(study.Plan.Name);
         if (known.Count > 0 && StudyVersions.Check(known, study, now) is { } misfit)
             return misfit;
@@ -102,6 +104,8 @@ internal static class JobAdmission
                 "Submit it with 'fedactors job run'.")];
         if (state.Find(terms.FullName) is null && state.FindNewest(signed).Plan.CheckName(signed.Job) is { } reserved)
             return [reserved];
+        if (StudyRules.CheckCase(terms.FullName, state.Jobs.Select(job => job.Name), "job.name") is { } twin)
+            return [twin];
         if (terms.Weights is { } start && (!submit.WithWeights || signed.Outline.ModelBytes == 0))
             return [new Fault(
                 JobFaults.NoModelToStartFrom, $"The job names the weights {start}, but does not bring them.",

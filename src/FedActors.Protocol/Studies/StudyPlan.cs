@@ -70,12 +70,14 @@ public sealed record StudyPlan(
     public Fault? CheckName(CompiledJob job)
     {
         var first = job.FirstRun;
-        var namesakes = Jobs.Where(planned => planned.FirstRun.Terms.Name == first.Terms.Name).ToList();
+        var namesakes = Jobs.Where(planned => Fold(planned) == Fold(job)).ToList();
         if (namesakes.Count == 0 || namesakes.Exists(planned => planned.FirstRun.Hash == first.Hash))
             return null;
         return new Fault(JobFaults.JobBeyondStudy,
             PeerText.Safe($"The name '{first.Terms.Name}' is reserved for a planned job with other settings."),
             "job.name", "Give the job another name. To change the planned job, run 'fedactors study amend'.");
+
+        static string Fold(CompiledJob named) => JobRun.Parse(named.Terms.Name.ToLowerInvariant()).Job;
     }
 
     /// <summary>Whether jobs of the study may read this column, or all columns of this pattern.</summary>

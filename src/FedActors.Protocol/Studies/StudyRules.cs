@@ -55,10 +55,24 @@ public static class StudyRules
             yield return OutOfRange("jobs", $"Plan at most {MostPlanned} jobs.");
         if (plan.Length > LongestStudy)
             yield return OutOfRange("jobs", $"A study has at most {LongestStudy:#,0} characters. Plan fewer jobs.");
-        if (plan.Jobs.CountBy(job => job.Terms.Name).FirstOrDefault(name => name.Value > 1).Key is { } twice)
+        var names = plan.Jobs.CountBy(job => job.Terms.Name, StringComparer.OrdinalIgnoreCase);
+        if (names.FirstOrDefault(name => name.Value > 1).Key is { } twice)
             yield return new Fault(InputFaults.DuplicateName,
                 $"Two planned jobs have the name '{PeerText.Safe(twice)}'.", "study.jobs",
-                "Give each job its own name.");
+                "Give each job its own name. Upper and lower case count as the same.");
+    }
+
+    /// <summary>A fault if the name of a study or a job differs from a known one only in case; else null. On Windows
+    /// and macOS, the two would share their files.</summary>
+    /// <param name="where">The key of the name.</param>
+    public static Fault? CheckCase(string name, IEnumerable<string> known, string where)
+    {
+        var twin = known.FirstOrDefault(one => one != name && one.Equals(name, StringComparison.OrdinalIgnoreCase));
+        if (twin is null)
+            return null;
+        return new Fault(InputFaults.DuplicateName,
+            PeerText.Safe($"The name '{name}' differs from '{twin}' only in upper and lower case."), where,
+            "Choose another name.");
     }
 
     public static Fault OutOfRange(string key, string fix) =>

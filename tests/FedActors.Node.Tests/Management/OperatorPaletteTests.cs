@@ -288,6 +288,8 @@ public sealed class OperatorPaletteTests : IAsyncDisposable
         Assert.That(() => Submit(hub, file), Throws.TypeOf<FaultException>()
             .With.Property(nameof(FaultException.ExitCode)).EqualTo(ExitCode.BadInput)
             .And.Message.StartsWith(HubFaults.JobNameTaken.Code()));
+        Assert.That(await Refusal(() => Submit(hub, _federation.WriteJob("Small"))),
+            Is.EqualTo(InputFaults.DuplicateName));
         File.WriteAllText(file, "job { name = other, target = y, patient = 3 }");
         Assert.That(await Refusal(() => Submit(hub, file)), Is.EqualTo(InputFaults.UnknownKey));
     }

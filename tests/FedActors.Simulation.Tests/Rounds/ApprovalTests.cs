@@ -643,6 +643,22 @@ public sealed class ApprovalTests : IDisposable
     }
 
     [Test]
+    public void Names_of_studies_and_jobs_that_differ_only_in_case_collide()
+    {
+        Approve();
+        Submit("other", Describe);
+
+        Assert.That(RelayJob("Other"), Is.EqualTo(InputFaults.DuplicateName));
+        Assert.That(RelayJob("Planned"), Is.EqualTo(JobFaults.JobBeyondStudy));
+        Assert.That(RelayJob("planned.RUN2"), Is.EqualTo(JobFaults.JobBeyondStudy));
+        Assert.That(Amend(plan => plan with { Jobs = plan.Jobs.Add(Write("PLANNED", Describe)) }),
+            Is.EqualTo(InputFaults.DuplicateName));
+        Assert.That(Amend(plan => plan with { Name = "Trial", Jobs = [] }), Is.EqualTo(InputFaults.DuplicateName));
+
+        FaultNumber? RelayJob(string name) => Relay(new JobRelayed(Sign(Write(name, Describe))));
+    }
+
+    [Test]
     public void A_variable_keeps_its_meaning_in_jobs_and_in_versions_even_after_its_removal()
     {
         Draft(plan => plan with { Variables = [High] });
