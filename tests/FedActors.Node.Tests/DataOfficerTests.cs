@@ -461,7 +461,7 @@ public sealed class DataOfficerTests : IDisposable
             "Study second, version 1: pending", "Access level: planned", "The decision", "The data", "The planned jobs",
             "Other jobs", "Who can read what", "Remaining risks", "How to decide, and how to stop",
         ]));
-        Assert.That(lines, Has.One.Contains(">= 8").And.One.Contains("Today's 100 patients"));
+        Assert.That(lines, Has.One.Contains("is at least 8").And.One.Contains("Today's 100 patients"));
         Assert.That(string.Concat(lines).Where(letter => letter is '\u001b' or '\u202e'), Is.Empty);
     }
 
@@ -489,7 +489,7 @@ public sealed class DataOfficerTests : IDisposable
 
         var page = ApprovalPage.Describe(review, review.Reader.ReadJob(review.Study.Signed, earlier, "job"));
 
-        Assert.That(string.Join('\n', page), Does.Contain("plans ANOTHER job").And.Contain("“x” >= 8"));
+        Assert.That(string.Join('\n', page), Does.Contain("plans ANOTHER job").And.Contain("“x” is at least 8"));
     }
 
     [Test]
@@ -513,7 +513,8 @@ public sealed class DataOfficerTests : IDisposable
         var facts = ApprovalPage.Write(Officer.Review("second")).Sections.SelectMany(section => section.Facts);
 
         Assert.That(facts.Single(fact => fact.Name == "job").Text,
-            Is.EqualTo("Compares survival. Formula: Surv(“x”, “y”) explained by 1. Times: [5]. Revision: 2."));
+            Is.EqualTo("Compares survival. Curves: survival (time “x”, event “y”), without terms. Times: 5. "
+                + "Revision of the analysis: 2."));
     }
 
     [Test]
@@ -541,13 +542,8 @@ public sealed class DataOfficerTests : IDisposable
 
         var page = ShowJob("second", $"analysis = describe, where = \"x>=2{gap}&x<9\"");
 
-        Assert.That(page, Does.Match(@"“x”\s{1,9}>= 2 and “x” < 9\."));
+        Assert.That(page, Does.Match(@"“x” is at least 2 and “x” is below 9\.".Replace(" ", @"\s{1,9}")));
     }
-
-    [Test]
-    public void A_job_file_is_shown_without_marks_that_reorder_it_or_blanks_that_push_it_away() => Assert.That(
-        Passage.CleanLines("job {\n\n\u00a0\n  a = \u202eb\u00a0\u2003\u200b c\n}"),
-        Is.EqualTo("job {\n  a = b c\n}"));
 
     private string ShowJob(string study, string keys)
     {

@@ -18,7 +18,7 @@ public static class UsedColumns
         var used = List(compiled);
         if (AnalysisCatalog.BuiltIn.FindListed(job) is { TakesAllColumns: true } wanted)
             used = used.Where(column => study.Covers(column) || wanted.Names.Contains(column));
-        var mentioned = job.Settings.Variables.Select(variable => variable.Is).Append(job.Where)
+        var mentioned = job.Settings.Variables.Select(variable => variable.Is).Concat(job.Conditions)
             .SelectMany(ExpressionText.ListNames);
         var columns = used.Concat(mentioned).Distinct(StringComparer.OrdinalIgnoreCase);
         var dictionary = new DataDictionary(job.Dictionary).Expand(columns);

@@ -19,7 +19,7 @@ internal static partial class UsedVariables
         JobContext job, AnalysisCatalog catalog, IEnumerable<Definition> inherited, IEnumerable<string> tested)
     {
         var own = job.Settings.Variables.AddRange(ListUnnamed(job, catalog));
-        var texts = ListTexts(job.Settings.Own).Append(job.Where).Concat(own.Select(variable => variable.Is));
+        var texts = ListTexts(job.Settings.Own).Concat(job.Conditions).Concat(own.Select(variable => variable.Is));
         var names = texts.SelectMany(text => ExpressionText.ListNames(text).Append(text)).Concat(tested)
             .ToHashSet(StringComparer.OrdinalIgnoreCase);
         var used = new List<Definition>();

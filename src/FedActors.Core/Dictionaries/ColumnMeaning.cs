@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using FedActors.Protocol.Faults;
+using FedActors.Protocol.Settings;
 using FedActors.Protocol.Studies;
 
 namespace FedActors.Core.Dictionaries;
@@ -11,9 +12,18 @@ namespace FedActors.Core.Dictionaries;
 /// <param name="Type">As a dictionary writes it.</param>
 /// <param name="Unit">Empty if none was declared.</param>
 /// <param name="Values">The values of a category, in their order.</param>
-public sealed record ColumnMeaning(string Name, string Type, string Unit, ImmutableArray<string> Values)
+public sealed record ColumnMeaning(
+    [Caption("Column", SettingText.Column)]
+    string Name,
+    [Caption("type")]
+    string Type,
+    [Caption("unit")]
+    string Unit,
+    [Caption("values")]
+    ImmutableArray<string> Values)
 {
     /// <inheritdoc cref="DeclaredColumn.Encoder"/>
+    [Caption("encoder")]
     public string? Encoder { get; init; }
 
     /// <summary>The meaning that a dictionary gives to the column.</summary>

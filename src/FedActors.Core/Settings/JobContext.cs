@@ -22,14 +22,10 @@ public sealed record JobContext(JobTerms Terms, JobSettings Settings)
 
     public ImmutableArray<DeclaredColumn> Dictionary => Settings.Dictionary;
 
-    /// <summary>The whole filter: the job's population, and its own <c>where</c>. Empty if it keeps every row.
-    /// </summary>
-    public string Where => (Settings.Population?.Is, Settings.Where) switch
-    {
-        (null, var own) => own,
-        (var population, "") => population,
-        var (population, own) => $"({population}) & ({own})",
-    };
+    /// <summary>The conditions that a row must meet: that of the job's population, and its own <c>where</c>. Parse
+    /// each one alone, or a bracket in one could reach into the other.</summary>
+    public ImmutableArray<string> Conditions =>
+        ImmutableArray.Create(Settings.Population?.Is ?? "", Settings.Where).RemoveAll(text => text.Length == 0);
 
     public int MinimumCount => Settings.MinimumCount;
 

@@ -13,45 +13,54 @@ public sealed record JobSettings
     public const string DefaultAnalysis = "train";
 
     [Setting("What the job computes. Each analysis has keys of its own. See docs/analyses.md.")]
+    [Caption(CaptionAttribute.Elsewhere)]
     public string Analysis { get; init; } = DefaultAnalysis;
 
     /// <summary>The revision of the analysis in the program that has read the job's file. No job file has this key.
     /// </summary>
+    [Caption("Revision of the analysis")]
     public int Revision { get; init; } = 1;
 
     [Setting("The hospitals' dataset that the job reads: a name in node.hospital.datasets. A simulation needs none.",
         Example = "stroke")]
+    [Caption(CaptionAttribute.Elsewhere)]
     public string Dataset { get; init; } = "";
 
     [Setting("Selects patients. Compare declared columns with declared values, or with multiples of their steps. Join "
-        + "comparisons with &, | and !, as in R. Left out: all patients.", Example = "\"age >= 80 & sex == 'F'\"",
-        IsExpression = true)]
+        + "comparisons with &, | and !, as in R. Left out: all patients.", Example = "\"age >= 80 & sex == 'F'\"")]
+    [Caption(CaptionAttribute.Elsewhere)]
     public string Where { get; init; } = "";
 
     [Setting("Selects the patients of a population that the study or the job defines: populations { treated { where = "
         + "\"arm != 'none'\", label = \"Treated patients\" } }. A filter in where applies too.", Example = "treated")]
+    [Caption(CaptionAttribute.Elsewhere)]
     public Definition? Population { get; init; }
 
     [Setting("Terms of a formula with a name. Each serves wherever a column does, and can use those before it. A "
         + "number can also have a unit and a step. The job can use the variables of its study without repeating them.",
         Example = "{ old { is = \"age >= 80\", label = \"80 years or older\" } }")]
+    [Caption(CaptionAttribute.Elsewhere)]
     public ImmutableArray<Definition> Variables { get; init; } = [];
 
     [Setting("Training patients at all hospitals together; in a job without noise, their records. The hospitals agree "
         + "to share this number. It scales the l2 penalty of a local step. 0: not given; a secure sum counts them. "
         + "With noise, a hub adds the nominal-patients of the hospitals' policies.", Maximum = 1L << 40)]
+    [Caption("Stated number of patients")]
     public long Patients { get; init; }
 
     [Setting("A result rounds its counts to multiples of this number, and gives no estimate for a smaller group. "
         + "1 gives exact counts. A job gets the number from its study. Only a job without a study needs this key.",
         Minimum = 1, Maximum = StudyRules.LargestMinimumCount)]
+    [Caption(CaptionAttribute.Elsewhere)]
     public int MinimumCount { get; init; } = StudyPlan.UsualMinimumCount;
 
     /// <summary>The entries of the job's <see cref="DataDictionary"/>.</summary>
+    [Caption(CaptionAttribute.Elsewhere)]
     public ImmutableArray<DeclaredColumn> Dictionary { get; init; } = [];
 
     /// <summary>The values of the column <c>hospital</c>; null if the job does not read that column. No job file has
     /// this key. The client takes them from the study, and each hospital compares them with the signed study.</summary>
+    [Caption("Hospitals that the job tells apart")]
     public ImmutableArray<string>? Hospitals { get; init; }
 
     public SecureAggregationPlan SecureAggregation { get; init; } = new();
@@ -59,6 +68,7 @@ public sealed record JobSettings
     public PrivacyPlan Privacy { get; init; } = new(PrivacyMode.Off);
 
     /// <summary>The record of settings that the job's analysis owns, as <see cref="SettingsJson"/> writes it.</summary>
+    [Caption(CaptionAttribute.Elsewhere)]
     public JsonElement Own { get; init; } = JsonElement.Parse("{}");
 
     /// <summary>The same settings with these settings of the analysis.</summary>
@@ -71,15 +81,18 @@ public sealed record SecureAggregationPlan
     [Setting("Bits of the integers in a sum: auto, 32 or 64. Exact sums always have 64. For programs, auto is 64 if 32 "
         + "bits would round an update by more than 1.2e-7, as with more than 16 hospitals. Else auto is 32.",
         Default = "auto", Only = new[] { 32, 64 }, Word = "auto")]
+    [Caption("Bits of each number in a sum")]
     public int RingBits { get; init; }
 
     [Setting("Largest absolute value of an update's coordinate. A hospital shortens an update that is beyond it: one "
         + "factor for the whole update, so that its direction stays. The round's record says how many hospitals "
         + "did so, and names the tensors. The loss and running statistics have their own range of 1e9.",
         Default = "8.0", Minimum = 1e-6, Maximum = 1e6)]
+    [Caption("Largest value in an update")]
     public double Range { get; init; } = 8;
 
     [Setting("Largest number of patients that one hospital counts for in a weighted mean.",
         Minimum = 1, Maximum = 1 << 24)]
+    [Caption("Most patients that one hospital counts for")]
     public int WeightCap { get; init; } = 4096;
 }

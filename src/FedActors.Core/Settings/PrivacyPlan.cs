@@ -16,6 +16,7 @@ public enum PrivacyMode
 
     /// <summary>Each hospital adds all the noise itself. This protects patients from the hub, all other hospitals and
     /// the model's users.</summary>
+    [Caption("each hospital adds all the noise itself")]
     PatientLocal = 1,
 
     /// <summary>
@@ -23,6 +24,7 @@ public enum PrivacyMode
     /// gradient sum. This protects patients from the model's users and from any hub, even
     /// together with up to <see cref="PrivacyPlan.AssumedColluders"/> hospitals.
     /// </summary>
+    [Caption("each hospital adds a share of the noise")]
     PatientDistributed = 2,
 }
 
@@ -32,52 +34,66 @@ public sealed record PrivacyPlan(
     [Setting("Who adds the noise that protects patients. off: nobody. patient-local: each hospital adds all the noise "
         + "itself. patient-distributed: each adds a share, and the secure sum holds all of it (one local step a "
         + "round).", Default = "off")]
+    [Caption("Differential privacy")]
     PrivacyMode Mode,
     [Setting("Privacy limit of the whole job. FedActors calculates the noise from it.",
         Example = "2", Minimum = double.MinValue)]
+    [Caption("Epsilon")]
     double? Epsilon = null,
     [Setting("Standard deviation of the noise divided by the clip. Give either this or epsilon.",
         Example = "1.1", Minimum = double.MinValue)]
+    [Caption("Noise multiplier")]
     double? NoiseMultiplier = null,
     [Setting("Probability that the privacy guarantee fails: above 0, at most 1 divided by the number of patients.",
         Minimum = double.MinValue)]
+    [Caption("Delta")]
     double Delta = 1e-6,
     [Setting("Largest norm that one patient can add to a step, in model units. auto: the algorithm dp-auto finds it. "
         + "For the others, it is the length of the longest inputs that the dictionary allows, or 1 for a program.",
         Default = "auto", Minimum = double.MinValue, Word = "auto")]
+    [Caption("Clipping norm for one patient")]
     double Clip = 1,
     [Setting("Probability that a patient takes part in a step, above 0 to 1. Below 1, it needs an "
         + "algorithm such as dp-sgd.", Minimum = double.MinValue)]
+    [Caption("Share of the patients in each step")]
     double SamplingRate = 1,
     [Setting("Reserve in the privacy budget for failed attempts, as a share of the planned sums: 0 to 10. Above 0, it "
         + "is at least the dearest sum. The noise is calculated for all of it.", Maximum = 10)]
+    [Caption("Share of the budget that is added for failed attempts")]
     double Spare = 0.1,
     [Setting("Shared noise: minimum number of hospitals in a sum. auto: participation.minimum, and at least 3.",
         IsAutomatic = true, Minimum = 1, Maximum = 100_000)]
+    [Caption("Fewest hospitals that share the noise")]
     int MinimumSurvivors = 3,
     [Setting("Shared noise: hospitals that may reveal their share. The noise of the others must be enough.",
         Maximum = 100_000)]
+    [Caption("Hospitals that may reveal their noise")]
     int AssumedColluders = 1,
     [Setting("Column that identifies the patient of a row. Hospitals whose data use another column decline the job. "
         + "The column of a query is always called patient. Left out: each hospital decides. Without the column, "
         + "each row is a patient.", Example = "patient")]
+    [Caption("Column that identifies a patient")]
     string? PatientId = null,
     [Setting("Shared noise: smallest share of the invited hospitals in a sum, 0 to 1. The number is rounded up. The "
         + "larger of the two limits applies. auto: 0 for a training, or if participation.minimum is a number. "
         + "Else 1.", IsAutomatic = true, Maximum = 1)]
+    [Caption("Smallest share of the hospitals that add noise")]
     double MinimumSurvivorShare = 0)
 {
     /// <summary>Whether the job leaves the clip to its analysis.</summary>
+    [Caption("The analysis chooses the clipping norm")]
     public bool DerivesClip { get; init; }
 
     [Setting("Share of epsilon's budget that the held-out patients spend on the test of the final model. They never "
         + "train, so the test takes nothing from the training. 0: no test. auto: 1 for a training that gives epsilon, "
         + "else 0.", IsAutomatic = true, Maximum = 1)]
+    [Caption("Share of epsilon that the held-out patients spend")]
     public double EvaluationShare { get; init; }
 
     [Setting("describe, regression, survival and validate: the most rows that a patient may have. She counts once, "
         + "with the mean of her rows. A patient with more adds nothing, and only her hospital's log says so.",
         Minimum = 1, Maximum = 1_000_000)]
+    [Caption("Most rows of one patient")]
     public int RowsPerPatient { get; init; } = 1;
 
     /// <summary>Minimum number of hospitals in a sum with shared noise, if <paramref name="participants"/> hospitals

@@ -187,11 +187,10 @@ public sealed class HospitalConsole(IRunningHospital hospital, TimeProvider cloc
     private IResult ShowJob(Visit visit, string study, string job)
     {
         var review = Look(visit, study);
-        var text = review.FindText(job);
         var name = $"{study}.{job}";
         var result = _results.Find(name);
         var test = Snapshots.FindEvaluation(name);
-        var model = new HospitalJobPage.Model(review, review.Read(job), text, result, test)
+        var model = new HospitalJobPage.Model(review, review.Read(job), result, test)
         {
             Failure = _results.FindFailure(name),
         };

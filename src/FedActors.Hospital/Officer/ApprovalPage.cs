@@ -122,15 +122,15 @@ public sealed record ApprovalPage(string Study, int Version, string Verdict, Imm
     private static Passage DescribeQuestion(string heading, StudyWords words, StudyJob job)
     {
         var noise = job.HasNoise ? $"{job.Cost}." : $"None. The study's minimum-count is {job.Job.MinimumCount}.";
-        return new Passage(heading, [],
+        return new Passage(heading, words.ListParts(job),
         [
-            words.Describe(job) with { Name = "The job" },
             new("Columns", words.NameColumns(job.Limits.Columns)),
             new("What leaves", $"At most {job.Limits.MostRounds:#,0} rounds of sums. {StudyWords.DescribeSums([job])}"),
             new("Its result", job.Limits.MostCells > 0
                 ? $"Its largest table has up to {job.Limits.MostCells:#,0} figures."
                 : "A model or a test, with its figures."),
             new("Noise", noise),
+            new("How to read", Quotation.Legend),
         ]);
     }
 
@@ -161,8 +161,8 @@ public sealed record ApprovalPage(string Study, int Version, string Verdict, Imm
             return new Passage("", []);
         var versions = review.Study.Versions.Select(one => one.Study)
             .Where(one => one.Plan.Version > earlier.Plan.Version && one.Plan.Version <= asked.Plan.Version);
-        var reasons =
-            versions.Select(one => $"{review.NamePerson(one.Author)} gives this reason: \"{one.Plan.Reason}\"");
+        var reasons = versions.Select(
+            one => $"{review.NamePerson(one.Author)} gives this reason: {Quotation.QuoteProse(one.Plan.Reason)}");
         var changes = new StudyChanges(CreateWords(review, earlier), words).List().ToList();
         if (review is { Amendment: not null, Candidate: { } candidate })
             changes.Add(new Fact("Patients", candidate.IsRenewal
@@ -170,15 +170,16 @@ public sealed record ApprovalPage(string Study, int Version, string Verdict, Imm
                     + "differ from the present copy, so earlier results become outdated, and running jobs end. "
                     + "Exploring goes on, so a repeated job can reveal the difference."
                 : "The copy gains the new columns. Its patients and their other values stay the same."));
+        var rest = $"Everything else stays as you have approved it, for: {Quotation.QuoteProse(asked.Plan.Purpose)}";
         if (review.Amendment is not null)
-            reasons = reasons.Append($"Everything else stays as you have approved it, for: \"{asked.Plan.Purpose}\"");
+            reasons = reasons.Concat([rest, Quotation.Legend]);
         return new Passage($"What changes from version {earlier.Plan.Version} to {asked.Plan.Version}", reasons,
             changes);
     }
 
     private static string DescribePatients(StudyReview review)
     {
-        var dataset = $"dataset {review.Plan.Dataset}";
+        var dataset = $"dataset {Quotation.QuoteUnlessPlain(review.Plan.Dataset)}";
         if (review.LacksSnapshot)
             return $"The copy of {dataset} is MISSING.";
         if (review is { HasApproval: true, Study.Approval: { } approval })

@@ -5,4 +5,5 @@ namespace FedActors.Learning.Algorithms;
 /// <summary>Preconditioned gradient descent with differential privacy. Noisy sums choose its clip and its steps, so it
 /// needs no tuning. DpAuto.md has the proof.</summary>
 [Setting("Gradient descent with differential privacy that needs no tuning: noisy sums choose its clip and its steps.")]
+[Caption("gradient descent that tunes itself")]
 public sealed record DpAuto() : TrainingAlgorithm(Rounds: 20);

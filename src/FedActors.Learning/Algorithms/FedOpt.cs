@@ -16,6 +16,7 @@ public abstract record FedOpt : FedAvg
 
     [Setting("Size of the global step, above 0. auto stands for the default.", Minimum = 1e-9, Maximum = 1e6,
         Word = "auto")]
+    [Caption("Learning rate of the global step")]
     public double? ServerLearningRate { get => ServerRate; init => ServerRate = value ?? _usualRate; }
 
     private protected double ServerRate { get; private init; }
@@ -23,9 +24,11 @@ public abstract record FedOpt : FedAvg
 
 /// <summary>FedAvgM: Hsu, Qi, Brown, arXiv:1909.06335.</summary>
 [Setting("As fedavg, with momentum for the mean update.")]
+[Caption("federated averaging with momentum")]
 public sealed record FedAvgM() : FedOpt(usualRate: 1)
 {
     [Setting("Weight of earlier steps in the next one, 0 to below 1.", Maximum = SettingAttribute.BelowOne)]
+    [Caption("Momentum")]
     public double Momentum { get; init; } = 0.9;
 
     public override IAggregationStrategy CreateStrategy() => new ServerMomentum(ServerRate, Momentum);
@@ -36,11 +39,13 @@ public abstract record AdaptiveFedOpt() : FedOpt(usualRate: 0.1)
 {
     [Setting("Degree of adaptivity, above 0. A smaller one reacts more to the size of each coordinate.",
         Minimum = 1e-12, Maximum = 1e6)]
+    [Caption("Degree of adaptivity")]
     public double Tau { get; init; } = 0.001;
 }
 
 /// <summary>FedAdagrad, without momentum as in section 5 of its paper.</summary>
 [Setting("As fedavg, but each coordinate's step is scaled by the sum of its squared updates.")]
+[Caption("federated averaging with Adagrad")]
 public sealed record FedAdagrad : AdaptiveFedOpt
 {
     public override IAggregationStrategy CreateStrategy() =>
@@ -49,12 +54,15 @@ public sealed record FedAdagrad : AdaptiveFedOpt
 
 /// <summary>FedAdam.</summary>
 [Setting("As fedavg, but each coordinate's step is scaled by a moving average of its squared updates.")]
+[Caption("federated averaging with Adam")]
 public record FedAdam : AdaptiveFedOpt
 {
     [Setting("Weight of earlier rounds in the mean update, 0 to below 1.", Maximum = SettingAttribute.BelowOne)]
+    [Caption("Decay of the mean update")]
     public double Beta1 { get; init; } = 0.9;
 
     [Setting("Weight of earlier rounds in the squared mean update, 0 to below 1.", Maximum = SettingAttribute.BelowOne)]
+    [Caption("Decay of the squared update")]
     public double Beta2 { get; init; } = 0.99;
 
     public override IAggregationStrategy CreateStrategy() =>
@@ -63,6 +71,7 @@ public record FedAdam : AdaptiveFedOpt
 
 /// <summary>FedYogi.</summary>
 [Setting("As fedadam, but that average changes more slowly.")]
+[Caption("federated averaging with Yogi")]
 public sealed record FedYogi : FedAdam
 {
     public override IAggregationStrategy CreateStrategy() =>

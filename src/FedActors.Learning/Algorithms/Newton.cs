@@ -4,12 +4,14 @@ namespace FedActors.Learning.Algorithms;
 
 /// <summary>The exact fit of a regression: maximum likelihood by Newton's method, as with pooled data.</summary>
 [Setting("The exact fit of a regression, as with pooled data.")]
+[Caption("an exact fit by Newton's method")]
 public sealed record Newton() : TrainingAlgorithm(UsualRounds)
 {
     /// <summary>Newton's method needs about 7 rounds. L-BFGS, which fits wide models, can need hundreds.</summary>
     public const int UsualRounds = 500;
 
     [Setting(MeaningOfL2, Maximum = 1e12)]
+    [Caption("Ridge penalty")]
     public double L2 { get; init; } = 1;
 
     public override double Penalty => L2;

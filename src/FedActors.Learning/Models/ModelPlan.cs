@@ -3,6 +3,7 @@ using System.Runtime.CompilerServices;
 using FedActors.Core.Dictionaries;
 using FedActors.Core.VectorCodes;
 using FedActors.Protocol.Faults;
+using FedActors.Protocol.Settings;
 using FedActors.Statistics.Evaluation;
 using FedActors.Tables.Designs;
 using FedActors.Tables.Inputs;
@@ -14,11 +15,11 @@ public enum ModelKind
     LogisticRegression = 1,
     Softmax = 2,
     LinearRegression = 3,
-    Mlp = 4,
+    [Caption("multilayer perceptron")] Mlp = 4,
     Cox = 5,
 
     /// <summary>A program of the hospitals trains the model. Only the program knows what the parameters mean.</summary>
-    External = 7,
+    [Caption("that of a program")] External = 7,
 }
 
 /// <summary>The abilities of a kind of model.</summary>

@@ -25,4 +25,8 @@ public interface IStartSection : IProgramSection
 }
 
 /// <summary>A section whose key <c>from</c> names the folder of a finished model.</summary>
-public interface IFinishedSection : IProgramSection;
+public interface IFinishedSection : IProgramSection
+{
+    /// <summary>The model as the signed job describes it; null if the job tests an expression.</summary>
+    ModelFacts? ReadModel();
+}

@@ -16,36 +16,45 @@ public sealed record ModelSettings : IStartSection
         + "a number. cox: a time of survival, compared within each hospital only. mlp: a network with hidden "
         + "layers, for any of these but survival. external: a program of the hospitals, for example in PyTorch. See "
         + "docs/trainers.md.")]
+    [Caption("Kind of model")]
     public ModelKind Kind { get; init; } = ModelKind.LogisticRegression;
 
     [Setting("mlp only: neurons of each hidden layer, 1 to 65536 each. Left out: one layer of 16. [] makes a linear "
         + "model.", Example = "[16]", Minimum = 1, Maximum = 65_536, OnlyFor = "mlp")]
+    [Caption("Neurons in each hidden layer")]
     public ImmutableArray<int>? Hidden { get; init; }
 
     [Setting("mlp only: the function of the hidden neurons, tanh or relu.", OnlyFor = "mlp")]
+    [Caption("Activation function")]
     public Activation Activation { get; init; } = Activation.Tanh;
 
     [Setting("How the model's numbers are stored and sent: float64, or float32 for half the size.")]
+    [Caption("Precision of the weights")]
     public ElementType Numbers { get; init; } = ElementType.Float64;
 
     [Setting("external only: the name of the hospitals' program that trains the model. Each hospital decides what it "
         + "runs under this name: node.hospital.trainers.", Example = "chest", OnlyFor = "external")]
+    [Caption("Program")]
     public string Trainer { get; init; } = "";
 
     [Setting("external only: SHA-256 of the program's files. Hospitals with other files decline the job. 'fedactors "
         + "job submit' fills it in from job.data.trainer.", Example = "\"...\"", OnlyFor = "external")]
+    [Caption("SHA-256 of the program")]
     public string Sha256 { get; init; } = "";
 
     [Setting("external only: name and sizes of each tensor, as in [weight 16x3]. Left out, start gives them.",
         Example = "[\"weight 16x3\", \"bias 16\"]", OnlyFor = "external")]
+    [Caption("Tensors of the model")]
     public ImmutableArray<string> Tensors { get; init; } = [];
 
     [Setting("external only: the tensors that hold running statistics, such as those of BatchNorm. * stands for any "
         + "text. They become plain weighted means. secure-aggregation.range and server optimisers do not apply to "
         + "them. With noise, they keep their start values.", OnlyFor = "external")]
+    [Caption("Tensors with running statistics")]
     public ImmutableArray<string> Statistics { get; init; } = ModelPlan.UsualStatistics;
 
     /// <inheritdoc cref="ModelPlan.Settings"/>
+    [Caption("Settings for the program")]
     public ImmutableArray<string> Settings { get; init; } = [];
 
     public string? FindProgram() => Kind == ModelKind.External ? Trainer : null;

@@ -328,7 +328,7 @@ public sealed record TrainingJob(
     private string DescribeWork()
     {
         if (Model.IsProgram)
-            return $"trains a model with your own program '{Model.Trainer}'";
+            return "trains a model with your own program";
         return $"fits a model ({EnumText.Of(Model.Kind)})";
     }
 

@@ -16,23 +16,27 @@ public sealed record TrainSettings : IListsColumns
 {
     [Setting("An exact fit ends unless all hospitals together have this many patients for each coefficient. A hospital "
         + "refuses a number below the patients-per-coefficient of its policy.", Minimum = 1, Maximum = 1_000_000)]
+    [Caption("Fewest patients for each coefficient")]
     public int PatientsPerCoefficient { get; init; } = CoefficientRule.UsualPatients;
 
     public ModelSettings Model { get; init; } = new();
 
     [Setting("The model, as in a regression. It takes the same patients: those with every value. Give either this, or "
         + "inputs and target.",
-        Example = "\"died ~ arm * age + log(crp)\"", IsExpression = true)]
+        Example = "\"died ~ arm * age + log(crp)\"")]
+    [Caption("Model", SettingText.Formula)]
     public string? Formula { get; init; }
 
     [Setting("The columns and variables that the model adds. Their missing values are filled. Left out, or \"*\": all "
         + "declared columns but the target.", Example = "[age, sex]", MayBeSection = true)]
+    [Caption("Inputs", SettingText.Column)]
     public ImmutableArray<string> Inputs { get; init; } = [];
 
     public TargetSettings Target { get; init; } = new();
 
     [Setting("cox: the model predicts the risk of the event until each of these times, as a regression does. Left out, "
         + "it predicts relative hazards.", Example = "[365, 1825]")]
+    [Caption("Times")]
     public ImmutableArray<double> Times { get; init; } = [];
 
     public TrainingAlgorithm Training { get; init; } = new FedAvg();

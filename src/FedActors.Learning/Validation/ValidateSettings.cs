@@ -19,30 +19,36 @@ public sealed record ValidateSettings
         [0.01, 0.02, .. Enumerable.Range(1, 19).Select(k => k / 20.0)];
 
     [Setting("The outcome: a column, an expression, or Surv(time, event). A model from model.from brings its own.",
-        Example = "died", IsExpression = true)]
+        Example = "died")]
+    [Caption("Outcome", SettingText.Expression)]
     public string? Target { get; init; }
 
     [Setting("A column or an expression: a risk if the target is yes or no, a log relative hazard if it is Surv(), "
         + "and else a number. Give either this or model.from.",
-        Example = "\"plogis(-5 + 0.04 * age)\"", IsExpression = true)]
+        Example = "\"plogis(-5 + 0.04 * age)\"")]
+    [Caption("Prediction", SettingText.Expression)]
     public string? Prediction { get; init; }
 
     [Setting("The risks at which the result gives the net benefit, with up to three decimals. Left out: 0.01, "
         + "0.02, and each multiple of 0.05.", Example = "[0.1, 0.2]", Maximum = 1)]
+    [Caption("Risks at which the net benefit is given")]
     public ImmutableArray<double>? Thresholds { get; init; }
 
     [Setting("Categories or conditions. The table performance has the metrics in each of their levels. hospital needs "
-        + "the approval for that column.", Example = "[hospital, sex, \"age >= 75\"]", IsExpression = true)]
+        + "the approval for that column.", Example = "[hospital, sex, \"age >= 75\"]")]
+    [Caption("Subgroups of the test", SettingText.Expression)]
     public ImmutableArray<string> Subgroups { get; init; } = [];
 
     /// <summary>What the columns meant to the regression that <c>model.from</c> names: its
     /// <see cref="Score.Columns"/>.</summary>
+    [Caption("The tested model expects")]
     public ImmutableArray<ColumnMeaning> PredictionColumns { get; init; } = [];
 
     /// <summary>The <see cref="Score.Baseline"/> of that regression.</summary>
     public BaselineHazard? Baseline { get; init; }
 
     /// <summary>The <see cref="Score.Classes"/> of that regression.</summary>
+    [Caption("Classes of the outcome")]
     public ImmutableArray<string>? Classes { get; init; }
 
     public FinishedModelSettings Model { get; init; } = new();
@@ -57,14 +63,20 @@ public sealed record FinishedModelSettings : IFinishedSection
     /// accept it only if they know the <see cref="ModelHash"/> of this description with these weights. If the job names
     /// an earlier job of its study, the description has no numbers. Hospitals take those from their own files.
     /// </summary>
+    [Caption(CaptionAttribute.Elsewhere)]
     public string? Description { get; init; }
 
     [Setting("For the model of a program: SHA-256 of the program's files. 'fedactors job submit' fills it in from "
         + "job.data.trainer.", Example = "\"...\"")]
+    [Caption("SHA-256 of the program")]
     public string Sha256 { get; init; } = "";
 
     /// <inheritdoc cref="ModelPlan.Settings"/>
+    [Caption("Settings for the program")]
     public ImmutableArray<string> Settings { get; init; } = [];
+
+    /// <inheritdoc/>
+    public ModelFacts? ReadModel() => Description is null ? null : ModelJson.Parse(Description).ToFacts();
 
     public IProgramSection WithSettings(ImmutableArray<string> settings) => this with { Settings = settings };
 }
@@ -74,15 +86,19 @@ public sealed record ValidationGoal
 {
     [Setting("Probability from which a case counts as positive. auto: the share of positive patients.",
         Maximum = 1, Word = "auto")]
+    [Caption("Risk from which a patient counts as positive")]
     public double? Threshold { get; init; }
 
     [Setting("The report gives the sensitivity at this specificity.", Minimum = 0.01, Maximum = 0.999)]
+    [Caption("Specificity at which the sensitivity is given")]
     public double Specificity { get; init; } = EvaluationGoal.UsualSpecificity;
 
     [Setting("Minimum number of patients for showing a metric of a program.", Minimum = 1, Maximum = 1_000_000)]
+    [Caption("Fewest patients for a metric")]
     public int MinimumPatients { get; init; } = EvaluationPlan.UsualMinimumPatients;
 
     [Setting("Metrics that the hospitals' own program computes, as in the job that trained the model.",
         Example = "{ dice { minimum = 0, maximum = 1, better = higher } }")]
+    [Caption("Metrics of the program")]
     public ImmutableArray<Metric> Metrics { get; init; } = [];
 }

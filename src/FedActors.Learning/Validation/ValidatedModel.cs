@@ -76,7 +76,7 @@ internal sealed class ValidatedModel : IValidated, IHeir
         Columns = _job.Reached.Columns,
         Variables = _job.Reached.Variables,
         Noise = [],
-        Work = [$"tests a finished model ({NameKind()})", $"Model: {_identity}"],
+        Work = [$"tests a finished model ({EnumText.Of(_job.Model.Kind)})", $"Model: {_identity}"],
     };
 
     private TargetPlan Target => _design.Target;

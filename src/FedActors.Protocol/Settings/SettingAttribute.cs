@@ -51,13 +51,6 @@ public sealed class SettingAttribute(string meaning) : Attribute
     /// <summary>The only value of the section's <c>kind</c> that has this key; null if all kinds have it.</summary>
     public string? OnlyFor { get; init; }
 
-    /// <summary>Whether the text is a formula or an expression. People then see it parsed.</summary>
-    public bool IsExpression { get; init; }
-
-    /// <summary>Whether the analysis says the value in its own words, so that an approval page need not list it.
-    /// </summary>
-    public bool IsInWords { get; init; }
-
     /// <summary>Whether a job file may write this number.</summary>
     public bool Allows(double number)
     {

@@ -34,6 +34,10 @@ public sealed record SettingField(PropertyInfo Property, SettingAttribute? Setti
     /// <summary>The key in the job file.</summary>
     public string Key => Setting?.Key ?? EnumText.Of(Property.Name);
 
+    /// <summary>Null if the property declares none.</summary>
+    public CaptionAttribute? Caption =>
+        Parameter?.GetCustomAttribute<CaptionAttribute>() ?? Property.GetCustomAttribute<CaptionAttribute>();
+
     /// <summary>Whether the value stands for the setting's <see cref="SettingAttribute.Word"/>: null, or 0 if the
     /// property cannot be null.</summary>
     public bool IsWord(object? value)

@@ -9,31 +9,38 @@ namespace FedActors.Protocol.Studies;
 public sealed record JobTerms(
     [Setting("Name of the job: letters, digits, '-', '_' or '.'. Required. It names the output folder and the entries "
         + "of the journal.", Example = "\"breast-tumour\"")]
+    [Caption(CaptionAttribute.Elsewhere)]
     string Name,
     ParticipationRules Participation)
 {
     /// <summary>The name of the job's study; empty until the job is put into one.</summary>
+    [Caption(CaptionAttribute.Elsewhere)]
     public string Study { get; init; } = "";
 
     /// <summary>SHA-256 of <see cref="CompiledJob.Settings"/>.</summary>
+    [Caption(CaptionAttribute.Elsewhere)]
     public Digest Settings { get; init; }
 
     [Setting("Seed for the choice of hospitals, the batch order and the first weights. Never for keys, masks or "
         + "noise.")]
+    [Caption("Random seed")]
     public long Seed { get; init; } = 1;
 
     [Setting("Earlier job whose model is the starting point. Left out: training starts from weights that follow from "
         + "the seed. Hospitals use the model of an earlier job of the study. A simulation uses the model in the "
         + "result folder next to its own. Both jobs need the same model and features.", Example = "\"breast-tumour\"")]
+    [Caption("Uses the model of job")]
     public string? StartFrom { get; init; }
 
     /// <summary>SHA-256 of the weights that the job brings; null if it brings none. Hospitals accept them only if their
     /// policy lists them, or if they have computed them. The hub can read them.</summary>
+    [Caption("SHA-256 of the weights that the job brings")]
     public Digest? Weights { get; init; }
 
     [Setting("Longest time of each phase but the training: keys, masked updates, signatures, unmasking. "
         + "The time begins again while a large update or sum makes progress.",
         Section = "secure-aggregation", Default = "60s", Minimum = 0.1, Maximum = SettingAttribute.Day)]
+    [Caption("Time limit for each phase of a sum")]
     public TimeSpan PhaseDeadline { get; init; } = TimeSpan.FromMinutes(1);
 
     /// <summary>The name by which nodes know the job: STUDY.JOB. So two studies can use the same job file.</summary>

@@ -1,12 +1,15 @@
 using System.Collections;
 using System.Diagnostics.CodeAnalysis;
 using System.Globalization;
-using System.Text.Encodings.Web;
-using System.Text.Json;
+using System.Reflection;
 using FedActors.Core.Settings;
 using FedActors.Core.Steps;
+using FedActors.Learning.Models;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Settings;
+using FedActors.Reports.Wording;
+using FedActors.Tables.Designs;
+using FedActors.Tables.Formulas;
 
 namespace FedActors.Reports.Studies;
 
@@ -14,67 +17,80 @@ namespace FedActors.Reports.Studies;
 /// Lists the settings of a signed job that differ from their defaults. It reads the same records as the analysis. So
 /// the list has every property, also one that no job file can set and only a hand-written job has.
 /// </summary>
-internal sealed class ChangedSettings(ColumnLabels labels)
+internal sealed class ChangedSettings(ExpressionWords words)
 {
-    // The page says these in its own words. The hospital compares the dictionary with its own. The key settings
-    // is only a hash, and the analysis reads the key own.
-    private static readonly string[] KeysInWords =
-        ["name", "study", "settings", "dataset", "analysis", "variables", "dictionary", "minimum-count", "own"];
-
-    private static readonly JsonSerializerOptions Plain =
-        new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
-
-    private static readonly string[] ClipKeys = ["privacy.clip", "privacy.derives-clip"];
-
-    /// <summary>Those of the analysis come first. A name is the whole path below <c>job</c>.</summary>
+    /// <summary>Each setting under its <see cref="CaptionAttribute"/>. Those of the analysis come first.</summary>
     /// <param name="kind">The job's analysis.</param>
-    public static IEnumerable<Fact> List(JobContext job, AnalysisKind kind, ColumnLabels labels)
-    {
-        var writer = new ChangedSettings(labels);
-        var own = writer.ListChanged(kind.ReadOwnSettings(job));
-        var common = writer.ListChanged(job.Settings with { Population = null }).Concat(writer.ListChanged(job.Terms))
-            .Where(setting => !KeysInWords.Contains(setting.Name));
-        if (HasDefaultClip(job))
-            common = common.Where(setting => !ClipKeys.Contains(setting.Name));
-        return own.Concat(common);
-    }
+    public IEnumerable<Fact> List(JobContext job, AnalysisKind kind) =>
+        [.. ListChanged(kind.ReadOwnSettings(job)), .. ListChanged(job.Settings), .. ListChanged(job.Terms)];
+
+    private static string Spell(string key) => key.Replace('-', ' ');
+
+    private static string Name(SettingField field) => field.Caption?.Words ?? ResultText.Capital(Spell(field.Key));
+
+    private static string NameChoice(MemberInfo? choice, string key) =>
+        choice?.GetCustomAttribute<CaptionAttribute>()?.Words ?? Spell(key);
 
     // Two properties hold the word auto of the clip.
-    private static bool HasDefaultClip(JobContext job) => job.Privacy.Clip == 1 && job.Privacy.DerivesClip;
+    private static bool IsDefaultClip(object record, SettingField field) =>
+        record is PrivacyPlan { Clip: 1, DerivesClip: true }
+        && field.Property.Name is nameof(PrivacyPlan.Clip) or nameof(PrivacyPlan.DerivesClip);
 
-    private IEnumerable<Fact> ListChanged(object record)
+    private List<Fact> ListChanged(object record)
     {
-        var fields = SettingFields.Of(record.GetType());
+        var type = record.GetType();
+        var fields = SettingFields.Of(type);
         var arguments = fields.Where(field => field.Parameter is not null)
             .Select(field => field.Property.GetValue(record));
-        var fresh = SettingFields.ConstructorOf(record.GetType()).Invoke([.. arguments]);
-        if (SettingChoice.Find(record.GetType()) is { } choice)
-            yield return new(choice.Key, choice.Name(record)!);
-        foreach (var field in fields.Where(field => field.Setting?.IsInWords != true))
+        var fresh = SettingFields.ConstructorOf(type).Invoke([.. arguments]);
+        var facts = new List<Fact>();
+        if (SettingChoice.Find(type) is { } choice)
+            facts.Add(new(ResultText.Capital(Spell(choice.Key)), NameChoice(type, choice.Name(record)!)));
+        if (record is IFinishedSection section && section.ReadModel() is { } model)
+            facts.AddRange(DescribeModel(model));
+        foreach (var field in fields.Where(field => field.Caption?.Words != CaptionAttribute.Elsewhere))
         {
             var value = field.Property.GetValue(record);
-            var key = field.Setting?.Section is { } section ? $"{section}.{field.Key}" : field.Key;
             if (IsRecord(value))
-            {
-                foreach (var inner in ListChanged(value))
-                    yield return new($"{key}.{inner.Name}", inner.Text);
-            }
-            else if (!IsDefault(field, value, fresh))
-            {
-                yield return new(key, Write(value, field));
-            }
+                facts.AddRange(ListChanged(value));
+            else if (!IsDefault(field, value, fresh) && !IsDefaultClip(record, field))
+                facts.Add(new(Name(field), Write(value, field)));
         }
+        return facts;
+    }
+
+    // The analysis names the model's hash or its job, which stands for all its numbers.
+    private IEnumerable<Fact> DescribeModel(ModelFacts model)
+    {
+        var design = model.Design;
+        var own = words.Add(design.Variables);
+        if (model.Program is { } program)
+            yield return new("Program", Quotation.Quote(program.Name));
+        yield return new("The tested model predicts", Join(design.Target.Columns.Select(words.Name)));
+        if (design.Formula is { } formula)
+            yield return new("Its formula", own.Write(formula));
+        if (!design.Inputs.IsEmpty)
+            yield return new("Its inputs", Join(design.Inputs.Select(own.Name)));
+        if (!design.LeftOut.IsEmpty)
+            yield return new("Terms that it leaves out", Join(design.LeftOut.Select(own.Write)));
+        // The job usually repeats the model's variables, and then defines them itself.
+        if (design.Variables.All(words.Scope.Contains))
+            yield break;
+        foreach (var variable in design.Variables.Select(own.Define))
+            yield return variable with { Text = variable.Text.TrimEnd('.') };
     }
 
     // fresh has the declared default in each property that is no parameter of its constructor.
     private bool IsDefault(SettingField field, object? value, object fresh)
     {
         var text = Write(value, field);
-        if (field.Setting?.Default is { } written && value is not TimeSpan)
+        if (field.Setting?.Default is { } written && value is not (TimeSpan or string or bool))
             return text == written || IsSameNumber(text, written);
         if (field.Parameter is not { } parameter)
             return text == Write(field.Property.GetValue(fresh), field);
-        return parameter.HasDefaultValue && text == Write(parameter.DefaultValue, field);
+        if (!parameter.HasDefaultValue)
+            return value is "" or ICollection { Count: 0 };
+        return text == Write(parameter.DefaultValue, field);
     }
 
     private static bool IsSameNumber(string one, string other) =>
@@ -84,28 +100,34 @@ internal sealed class ChangedSettings(ColumnLabels labels)
     private static bool IsRecord([NotNullWhen(true)] object? value) =>
         value is not (null or ValueType or IEnumerable);
 
-    private string Write(object? value, SettingField? field) => value switch
+    private static string Join(IEnumerable<string> items) => string.Join(", ", items.DefaultIfEmpty("none"));
+
+    private string Write(object? value, SettingField field) => value switch
     {
-        _ when field?.IsWord(value) == true => field.Setting!.Word!,
-        null => "none",
-        bool isOn => isOn ? "on" : "off",
-        Enum name => EnumText.Of(name),
-        TimeSpan time => string.Create(CultureInfo.InvariantCulture, $"{time.TotalSeconds}s"),
-        string { Length: > 0 } text when field?.Setting?.IsExpression == true => labels.Write(text),
-        string unit when field?.Key == "unit" => WriteText(unit),
-        string text => labels.Quote(text) ?? WriteText(text),
-        IEnumerable items => $"[{string.Join(", ", items.Cast<object>().Select(item => Write(item, field: null)))}]",
-        _ when IsRecord(value) => WriteRecord(value),
+        _ when field.IsWord(value) => field.Setting!.Word!,
+        null => "not given",
+        bool isOn => isOn ? "yes" : "no",
+        Enum name => NameChoice(name.GetType().GetField($"{name}"), EnumText.Of(name)),
+        TimeSpan time => string.Create(CultureInfo.InvariantCulture, $"{time.TotalSeconds} seconds"),
+        string text => WriteText(text, field.Caption?.Text),
+        IEnumerable items => Join(items.Cast<object>().Select(item => Write(item, field))),
+        _ when IsRecord(value) => WriteEntry(ListChanged(value)),
         _ => Convert.ToString(value, CultureInfo.InvariantCulture)!,
     };
 
-    // Quotes keep a text from looking like several values.
-    private static string WriteText(string text)
+    private string WriteText(string text, SettingText? kind) => kind switch
     {
-        var isWord = text.Length > 0 && text.All(letter => char.IsLetterOrDigit(letter) || letter is '-' or '_');
-        return isWord ? text : JsonSerializer.Serialize(text, Plain);
-    }
+        SettingText.Column when text == ListedColumns.All => "all columns",
+        SettingText.Column => words.Name(text),
+        SettingText.Expression => words.Write(ExpressionText.QuoteIfDeclared(text, words.Declared)),
+        SettingText.Formula => words.Write(text),
+        _ => Quotation.Quote(text),
+    };
 
-    private string WriteRecord(object record) =>
-        $"{{{string.Join(", ", ListChanged(record).Select(setting => $"{setting.Name} = {setting.Text}"))}}}";
+    // The first property names an entry of a list.
+    private static string WriteEntry(List<Fact> facts)
+    {
+        var details = facts.Skip(1).Select(fact => $"{fact.Name}: {fact.Text}");
+        return $"{facts.FirstOrDefault()?.Text} ({string.Join("; ", details)})";
+    }
 }

@@ -1,46 +1,49 @@
-using FedActors.Protocol.Faults;
+using FedActors.Core.Dictionaries;
 using FedActors.Protocol.Studies;
-using FedActors.Tables.Formulas;
 
 namespace FedActors.Reports.Studies;
 
-/// <summary>Writes columns, variables and expressions with their labels. A label stands for a name only if no other
-/// name has it. So two different expressions never look alike.</summary>
-public sealed class ColumnLabels
+/// <summary>Names columns and their values in the words of a dictionary. A label stands for a column only if no other
+/// column has it.</summary>
+/// <param name="dictionary">At a hospital: its own, because a researcher could give a false label.</param>
+internal sealed class ColumnLabels(DataDictionary dictionary)
 {
-    private readonly Dictionary<string, string> _labels = new(StringComparer.OrdinalIgnoreCase);
+    private readonly Dictionary<string, string> _labels = ChooseLabels(dictionary);
 
-    /// <param name="columns">At a hospital: its own dictionary, because a researcher could give a false label.</param>
-    public ColumnLabels(IEnumerable<DeclaredColumn> columns, IEnumerable<Definition> variables)
+    /// <summary>The label, or else the name, of an entry of the dictionary.</summary>
+    public string Name(DeclaredColumn entry) => _labels.GetValueOrDefault(entry.Name) ?? entry.Name;
+
+    /// <summary>A column that a researcher has named. It may be unknown, or only fit a pattern.</summary>
+    public string Quote(string column)
     {
-        var all = columns.Where(column => !column.IsPattern).Select(column => (column.Name, column.Label))
-            .Concat(variables.Distinct().Select(variable => (variable.Name, variable.Label)))
-            .Select(one => KeyValuePair.Create(one.Name, Clean(one.Label))).ToList();
-        var uses = all.SelectMany(one => new[] { one.Key, one.Value }.Distinct(StringComparer.OrdinalIgnoreCase))
-            .CountBy(word => word, StringComparer.OrdinalIgnoreCase).ToDictionary(StringComparer.OrdinalIgnoreCase);
-        foreach (var (name, label) in all)
-            _labels[name] = label.Length > 0 && uses[label] == 1 && uses[name] == 1 ? label : Clean(name);
+        if (StudyPlan.IsHospital(column))
+            return "the hospital";
+        return _labels.TryGetValue(column, out var label) ? $"“{label}”" : $"column {Quotation.Quote(column)}";
     }
 
-    /// <summary>The label, or else the name.</summary>
-    public string Name(string column) => _labels.GetValueOrDefault(column) ?? column;
-
-    /// <summary>The label in quotes; null if this is no column and no variable.</summary>
-    public string? Quote(string column) => _labels.TryGetValue(column, out var label) ? $"“{label}”" : null;
-
-    /// <summary>A column's name, an expression or a formula. It is parsed, and never printed as it was written.
-    /// </summary>
-    public string Write(string expression)
+    /// <summary>A value of a category, with its label if it has one.</summary>
+    public string QuoteValue(string column, string value)
     {
-        try
-        {
-            return Quote(expression) ?? ExpressionText.Label(expression, Quote);
-        }
-        catch (FaultException)
-        {
-            return "(a text that cannot be read)";
-        }
+        var declared = dictionary.Find(column);
+        var label = declared?.Labels.ElementAtOrDefault(declared.Values.IndexOf(value));
+        return label is null ? Quotation.Quote(value) : $"{Quotation.Quote(value)} (“{Quotation.RemoveQuotes(label)}”)";
     }
 
-    private static string Clean(string label) => Passage.Clean(label).Replace('“', '"').Replace('”', '"');
+    private static Dictionary<string, string> ChooseLabels(DataDictionary dictionary)
+    {
+        var comparer = StringComparer.OrdinalIgnoreCase;
+        var columns = dictionary.Entries.Where(column => !column.IsPattern).ToList();
+        var uses = columns.SelectMany(ListWords).CountBy(word => word, comparer).ToDictionary(comparer);
+        var labels = new Dictionary<string, string>(comparer);
+        foreach (var column in columns)
+        {
+            var label = Quotation.RemoveQuotes(column.Label);
+            var isClear = label.Length > 0 && ListWords(column).All(word => uses[word] == 1);
+            labels[column.Name] = isClear ? label : Quotation.RemoveQuotes(column.Name);
+        }
+        return labels;
+
+        IEnumerable<string> ListWords(DeclaredColumn column) =>
+            new[] { column.Name, column.Label }.Select(Quotation.RemoveQuotes).Distinct(comparer);
+    }
 }

@@ -16,6 +16,7 @@ public static class Dossier
         [
             $"FedActors wrote these facts from the draft of study {words.Plan.Name}. Each hospital's approval page "
                 + "uses the same sentences, with the numbers of its own policy. This document assumes a new policy. "
+                + "Its labels come from the researchers' dictionary; an approval page has the hospital's own. "
                 + "It does not say that the study complies with any law. The "
                 + "hospital makes that judgement in the last section.",
         ]),

@@ -31,12 +31,6 @@ public sealed class Passage(string heading, IEnumerable<string> paragraphs, IEnu
         return string.Join(' ', visible.Split(' ', StringSplitOptions.RemoveEmptyEntries));
     }
 
-    /// <summary>As <see cref="Clean"/>, for a file. Lines keep their indent, and blank ones are left out.</summary>
-    public static string CleanLines(string text) => string.Join('\n',
-        from line in text.Split('\n')
-        where Clean(line).Length > 0
-        select new string(' ', Math.Min(WidestName, line.Length - line.TrimStart(' ').Length)) + Clean(line));
-
     /// <summary>For a terminal. Only the heading begins at the margin, so no text of a researcher can look like one.
     /// </summary>
     public override string ToString()

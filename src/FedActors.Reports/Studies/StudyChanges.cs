@@ -19,8 +19,12 @@ public sealed class StudyChanges(StudyWords before, StudyWords after)
 
     private static IEnumerable<Fact> Compare(string name, string old, string now) => old == now
         ? []
-        : [new Fact(name,
-            $"Now {(now.Length == 0 ? "none" : $"\"{now}\"")}. Before: {(old.Length == 0 ? "none" : $"\"{old}\"")}.")];
+        : [new Fact(name, $"Now {Say(now)}. Before: {Say(old)}.")];
+
+    private static string Say(string text) => text.Length == 0 ? "none" : Quotation.QuoteProse(text);
+
+    private static string JoinNames(IEnumerable<Definition> named) =>
+        Join(named.Select(one => Quotation.Quote(one.Name)));
 
     private static string Describe(Exploration explore) =>
         explore.Jobs == 0 ? "" : $"{explore.Jobs} jobs: {string.Join(", ", explore.Analyses)}";
@@ -41,7 +45,7 @@ public sealed class StudyChanges(StudyWords before, StudyWords after)
             .. Name("New columns", after.NameColumns(ListBeyond(New, Old))),
             .. New.Variables.Except(Old.Variables).Select(one => Mark("New variable", after.DescribeVariable(one))),
             .. New.Populations.Except(Old.Populations)
-                .Select(one => Mark("New population", after.DescribePopulation(one))),
+                .Select(one => after.DescribePopulation(one) with { Name = "New population" }),
             .. jobs.SelectMany(DescribeJob),
         ];
     }
@@ -59,7 +63,8 @@ public sealed class StudyChanges(StudyWords before, StudyWords after)
         var isAlike = added.Length == 0 && removed.Length == 0;
         return
         [
-            new("Changed job", isAlike ? $"{name}. Only its dictionary or the minimum count differs." : name),
+            new("Changed job",
+                isAlike ? $"{name}. Only its spelling, its declarations or the minimum count differ." : name),
             .. Name("It now has", added),
             .. Name("It no longer has", removed),
             .. Name("It still has", kept),
@@ -87,9 +92,8 @@ public sealed class StudyChanges(StudyWords before, StudyWords after)
         .. Name("Removed hospitals", Join(Old.Hospitals.Except(New.Hospitals))),
         .. Name("Removed people", Join(Old.People.Except(New.People).Select(before.NamePerson))),
         .. Name("Removed columns", before.NameColumns(ListBeyond(Old, New))),
-        .. Name("Removed variables",
-            Join(Old.Variables.Except(New.Variables).Select(one => before.DescribeVariable(one).Name))),
-        .. Name("Removed populations", Join(Old.Populations.Except(New.Populations).Select(one => one.Name))),
+        .. Name("Removed variables", JoinNames(Old.Variables.Except(New.Variables))),
+        .. Name("Removed populations", JoinNames(Old.Populations.Except(New.Populations))),
         .. Name("Removed jobs",
             Join(Old.Jobs.Select(job => job.Terms.Name).Except(New.Jobs.Select(job => job.Terms.Name)))),
     ];

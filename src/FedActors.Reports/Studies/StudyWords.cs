@@ -4,6 +4,7 @@ using FedActors.Core.Studies;
 using FedActors.Learning;
 using FedActors.Protocol.Studies;
 using FedActors.Reports.Wording;
+using FedActors.Tables.Formulas;
 
 namespace FedActors.Reports.Studies;
 
@@ -25,7 +26,9 @@ public sealed class StudyWords(
     /// <summary>Names a person for people. The default is the name in the federation.</summary>
     public Func<string, string> NamePerson { get; init; } = name => name;
 
-    private ColumnLabels Labels => field ??= new(dictionary.Entries, plan.Variables);
+    private ColumnLabels Labels => field ??= new(dictionary);
+
+    private ExpressionWords Words => field ??= new ExpressionWords(Labels, dictionary).Add(plan.Variables);
 
     /// <summary>The whole decision, for one screen.</summary>
     /// <param name="patients">Says whose data the study gets, in a sentence.</param>
@@ -34,7 +37,7 @@ public sealed class StudyWords(
         var legal = plan.Legal;
         yield return new("Who asks", $"{string.Join("; ", plan.People.Select(NamePerson))}. "
             + $"Responsible: {Say(legal.Controller)}. Contact: {Say(legal.Contact)}.");
-        yield return new("Why", plan.Title.Length > 0 ? $"{plan.Title}. \"{plan.Purpose}\"" : $"\"{plan.Purpose}\"");
+        yield return new("Why", plan.Title.Length > 0 ? $"{Say(plan.Title)}: {Say(plan.Purpose)}" : Say(plan.Purpose));
         yield return new("Legal basis", $"{Say(legal.Basis)}. Permit: {Say(legal.Permit)}. "
             + $"Ethics vote: {Say(plan.Ethics)}. FedActors cannot check these.");
         yield return new("Which data", $"{patients} Jobs read only the columns that are listed below.");
@@ -46,12 +49,12 @@ public sealed class StudyWords(
 
     public Passage DescribeData()
     {
-        var variables = plan.Variables.Select(variable => Define(variable, Labels));
+        var variables = plan.Variables.Select(DescribeVariable);
         var populations = plan.Populations.Select(DescribePopulation);
         var encoders = EncodedColumns.List(dictionary.Entries.Where(IsRead))
             .Select(encoded => new Fact($"Encoder of {encoded.NameColumns()}", encoded.Encoder));
-        return new Passage(
-            "The data", [], [new("Columns", NameColumns(plan.Columns)), .. encoders, .. variables, .. populations]);
+        return new Passage("The data", [Quotation.Legend],
+            [new("Columns", NameColumns(plan.Columns)), .. encoders, .. variables, .. populations]);
 
         // The study may list single columns of a pattern.
         bool IsRead(DeclaredColumn entry) => plan.Covers(entry.Name)
@@ -66,23 +69,24 @@ public sealed class StudyWords(
         {
             var single = plan with { Columns = [column] };
             var declared = dictionary.Entries.Where(entry => single.Covers(entry.Name)).ToList();
-            names.AddRange(declared.Select(entry => Labels.Name(entry.Name)));
+            names.AddRange(declared.Select(Labels.Name));
             if (column.EndsWith('*'))
                 names.Add(column == "*"
                     ? "each column that the dictionary gains"
-                    : $"each column that fits \"{column}\"");
+                    : $"each column that fits {Quotation.Quote(column)}");
             else if (single.ListsHospital())
                 names.Add("the hospital's name");
             else if (declared.Count == 0)
-                names.Add(dictionary.Find(column) is null ? $"\"{column}\" (not in the dictionary)" : column);
+                names.Add(dictionary.Find(column) is null
+                    ? $"{Quotation.Quote(column)} (not in the dictionary)"
+                    : Quotation.QuoteUnlessPlain(column));
         }
         return $"{string.Join("; ", names.Distinct())}.";
     }
 
-    public Fact DescribeVariable(Definition variable) => Define(variable, Labels);
+    public Fact DescribeVariable(Definition variable) => Words.Define(variable);
 
-    public Fact DescribePopulation(Definition population) =>
-        new(NameDefinition(population), $"The patients with {Labels.Write(population.Is)}.");
+    public Fact DescribePopulation(Definition population) => Words.DefinePopulation(population);
 
     public Passage DescribePlannedJobs() => new("The planned jobs", [], planned.Select(Describe));
 
@@ -90,21 +94,23 @@ public sealed class StudyWords(
     /// </summary>
     public Fact Describe(StudyJob job) => new(job.Job.ShortName, string.Join(' ', ListParts(job)));
 
-    /// <summary>The sentences of <see cref="Describe"/>.</summary>
+    /// <summary>The sentences of <see cref="Describe"/>. They define the job's population and each of its variables,
+    /// so an officer needs no earlier page and trusts no name.</summary>
     public List<string> ListParts(StudyJob job)
     {
         var settings = job.Job.Settings;
-        var own = settings.Variables.Except(plan.Variables).ToList();
-        var labels = own.Count == 0 ? Labels : new ColumnLabels(dictionary.Entries, [.. plan.Variables, .. own]);
-        var work = job.Limits.Work.DefaultIfEmpty($"runs the analysis {settings.Analysis}").Select(ResultText.Capital);
-        var parts = ChangedSettings.List(job.Job, analyses.Find(settings.Analysis)!, labels)
-            .Select(setting => $"{ResultText.Capital(setting.Name)}: {setting.Text}");
+        var words = (Words with { Declared = job.Job.Columns, Scope = [] }).Add(settings.Variables);
+        var work = job.Limits.Work.DefaultIfEmpty($"runs the analysis {settings.Analysis}");
+        var facts = new List<Fact>();
         if (settings.Population is { } population)
-            parts = parts.Prepend(plan.Populations.Contains(population)
-                ? $"Patients: {NameDefinition(population)}"
-                : $"Patients: {NameDefinition(population)}, those with {labels.Write(population.Is)}");
-        var variables = own.Select(variable => Define(variable, labels)).Select(one => $"{one.Name}: {one.Text}");
-        return [.. work.Concat(parts).Select(part => $"{part}."), .. variables];
+            facts.Add(words.DefinePopulation(population));
+        if (settings.Where.Length > 0)
+            facts.Add(new("Filter", $"only the patients for whom {words.Write(settings.Where)}."));
+        var changed = new ChangedSettings(words).List(job.Job, analyses.Find(settings.Analysis)!);
+        facts.AddRange(changed.Select(setting => setting with { Text = $"{setting.Text}." }));
+        facts.AddRange(settings.Variables.Select(words.Define));
+        var sentences = work.Select(one => $"{ResultText.Capital(one)}.");
+        return [.. sentences, .. facts.Select(one => $"{one.Name}: {one.Text}")];
     }
 
     /// <summary>Says which jobs may run although they are not planned.</summary>
@@ -122,17 +128,7 @@ public sealed class StudyWords(
     public static string DescribeSums(IEnumerable<StudyJob> jobs) =>
         $"{ResultText.Capital(string.Join("; ", jobs.SelectMany(job => job.Limits.Sums).Distinct()))}.";
 
-    private static string Say(string text) => text.Length == 0 ? NotStated : $"\"{text}\"";
-
-    private static string NameDefinition(Definition named) =>
-        named.Label.Length == 0 ? named.Name : $"{named.Label} ({named.Name})";
-
-    private static Fact Define(Definition variable, ColumnLabels labels)
-    {
-        var unit = variable.Unit.Length > 0 ? $" Unit: {variable.Unit}." : "";
-        var step = variable.Step is { } size ? FormattableString.Invariant($" It can be cut in steps of {size}.") : "";
-        return new Fact(NameDefinition(variable), $"Derived as {labels.Write(variable.Is)}.{unit}{step}");
-    }
+    private static string Say(string text) => text.Length == 0 ? NotStated : Quotation.QuoteProse(text);
 
     private string DescribeExploring() => plan.Explore.Jobs == 0
         ? "Any other job without noise waits for a decision, and counts towards the access level."

@@ -12,10 +12,12 @@ public sealed record DescribeSettings : IListsColumns
 {
     [Setting("The columns and variables to describe. Left out, or \"*\": all declared columns but the target.",
         Example = "[age, sex]", MayBeSection = true)]
+    [Caption("Described columns", SettingText.Column)]
     public ImmutableArray<string> Inputs { get; init; } = [];
 
     [Setting("The column that divides the patients into groups: a boolean, a category with up to eight values, or "
         + "hospital. Give either this or target.", Example = "arm")]
+    [Caption("Grouped by", SettingText.Column)]
     public string? By { get; init; }
 
     /// <summary>As in a training. A time and an event are refused.</summary>

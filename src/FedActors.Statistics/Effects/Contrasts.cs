@@ -5,6 +5,7 @@ using FedActors.Core.Steps;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Numerics;
+using FedActors.Protocol.Settings;
 using FedActors.Statistics.Fits;
 using FedActors.Tables.Faults;
 using FedActors.Tables.Formulas;
@@ -13,7 +14,11 @@ namespace FedActors.Statistics.Effects;
 
 /// <summary>One entry of the section <c>contrasts</c>.</summary>
 /// <param name="Sum">Of coefficients, with their names as the result has them: <c>armB + 2 * armB:sexM</c>.</param>
-public sealed record NamedContrast(string Name, string Sum);
+public sealed record NamedContrast(
+    [Caption("Name")]
+    string Name,
+    [Caption("sum of coefficients")]
+    string Sum);
 
 /// <summary>Sums of coefficients. They need no further sum of the hospitals.</summary>
 internal sealed class Contrasts

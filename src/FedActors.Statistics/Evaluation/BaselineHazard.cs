@@ -3,6 +3,7 @@ using System.Text.Json;
 using System.Text.Json.Nodes;
 using FedActors.Core.Dictionaries;
 using FedActors.Protocol.Faults;
+using FedActors.Protocol.Settings;
 using FedActors.Tables.Faults;
 using FedActors.Tables.Formulas;
 
@@ -13,7 +14,12 @@ namespace FedActors.Statistics.Evaluation;
 /// <param name="CumulativeHazard">Until each time, of a patient whose linear predictor is the centre.</param>
 /// <param name="Centre">A typical linear predictor. It keeps the hazards within the range of a double.</param>
 public sealed record BaselineHazard(
-    ImmutableArray<double> Times, ImmutableArray<double> CumulativeHazard, double Centre)
+    [Caption("Times of the predicted risks")]
+    ImmutableArray<double> Times,
+    [Caption("Baseline cumulative hazard")]
+    ImmutableArray<double> CumulativeHazard,
+    [Caption("Linear predictor of the baseline")]
+    double Centre)
 {
     /// <summary>The most times that a job can state.</summary>
     public const int MostTimes = 10;

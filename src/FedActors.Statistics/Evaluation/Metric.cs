@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using FedActors.Protocol.Numerics;
+using FedActors.Protocol.Settings;
 using FedActors.Tables.Inputs;
 
 namespace FedActors.Statistics.Evaluation;
@@ -9,7 +10,15 @@ namespace FedActors.Statistics.Evaluation;
 /// <param name="Name">As a job file writes it.</param>
 /// <param name="Minimum">No value is smaller.</param>
 /// <param name="Maximum">No value is larger.</param>
-public sealed record Metric(string Name, double Minimum, double Maximum, bool IsHigherBetter)
+public sealed record Metric(
+    [Caption("Name")]
+    string Name,
+    [Caption("minimum")]
+    double Minimum,
+    [Caption("maximum")]
+    double Maximum,
+    [Caption("higher is better")]
+    bool IsHigherBetter)
 {
     /// <summary>The most metrics that a job can declare.</summary>
     public const int MostDeclared = 64;

@@ -8,18 +8,21 @@ public sealed record MiceSettings
 {
     [Setting("The number of imputations. Choose at least the percentage of patients with a missing value.",
         Minimum = 2, Maximum = 200)]
+    [Caption("Imputations")]
     public int M { get; init; } = 50;
 
     [Setting("The cycles through the columns with missing values. One such column needs only one.", Minimum =
         1, Maximum = 50)]
+    [Caption("Cycles of each imputation")]
     public int Maxit { get; init; } = 10;
 
     [Setting("Further columns that help to predict the missing values. With them, the job also imputes the outcome, "
-        + "unless that is a survival time.", Example = "[crp]", IsExpression = true)]
+        + "unless that is a survival time.", Example = "[crp]")]
+    [Caption("The imputation also reads", SettingText.Expression)]
     public ImmutableArray<string> Auxiliary { get; init; } = [];
 
     [Setting(
-        "Columns that are not imputed. A patient with a missing value in one of them is left out.", Example = "[sex]",
-        IsExpression = true)]
+        "Columns that are not imputed. A patient with a missing value in one of them is left out.", Example = "[sex]")]
+    [Caption("Leaves out patients who lack", SettingText.Expression)]
     public ImmutableArray<string> Complete { get; init; } = [];
 }

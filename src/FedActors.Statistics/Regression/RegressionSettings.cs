@@ -11,85 +11,117 @@ namespace FedActors.Statistics.Regression;
 public enum WeightMeaning { Frequency = 1, Sampling = 2, Precision = 3 }
 
 /// <summary>The standard errors that a job can ask for.</summary>
-public enum ErrorMethod { Model = 1, Hc0 = 2, Cluster = 3 }
+public enum ErrorMethod
+{
+    [Caption("model-based")] Model = 1,
+    [Caption("robust")] Hc0 = 2,
+    [Caption("clustered by patient")] Cluster = 3,
+}
 
 /// <summary>How a regression tests its terms: by Wald's test, or by the likelihood ratio.</summary>
-public enum TestMethod { Wald = 1, Lrt = 2 }
+public enum TestMethod
+{
+    [Caption("Wald")] Wald = 1,
+    [Caption("likelihood ratio")] Lrt = 2,
+}
 
 /// <summary>How a Cox model treats tied times.</summary>
 public enum TieMethod { Efron = 1, Breslow = 2 }
 
 /// <summary>The patients for whom propensity weights estimate an effect: all, the treated, or the overlap.</summary>
-public enum Estimand { Ate = 1, Att = 2, Overlap = 3 }
+public enum Estimand
+{
+    [Caption("all patients")] Ate = 1,
+    [Caption("the treated")] Att = 2,
+    [Caption("patients who could get either treatment")] Overlap = 3,
+}
 
 /// <summary>The keys of <c>analysis = regression</c>. docs/analyses.md explains them.</summary>
 public sealed record RegressionSettings(
-    [Setting("The kind of regression. Required.", Example = "binomial", IsInWords = true)]
+    [Setting("The kind of regression. Required.", Example = "binomial")]
+    [Caption(CaptionAttribute.Elsewhere)]
     string Family,
-    [Setting("The model, as R writes it. Required.", Example = "\"died ~ arm + age\"", IsExpression = true)]
+    [Setting("The model, as R writes it. Required.", Example = "\"died ~ arm + age\"")]
+    [Caption("Model", SettingText.Formula)]
     string Formula)
 {
     [Setting("cox: the model predicts the risk of the event until each of these times. piecewise-exponential: the "
         + "ends of the intervals with a hazard of their own. Follow-up ends at the last one. The smallest time comes "
         + "first, and each is a multiple of the column's step.", Example = "[7, 30, 90]")]
+    [Caption("Times")]
     public ImmutableArray<double> Times { get; init; } = [];
 
     [Setting("The term of the treatment. The result then has each arm's mean outcome, and its difference and ratio to "
-        + "the first arm. With noise, the formula has only this term.", Example = "arm", IsExpression = true)]
+        + "the first arm. With noise, the formula has only this term.", Example = "arm")]
+    [Caption("Estimates the effect of", SettingText.Expression)]
     public string? Effects { get; init; }
 
     [Setting("Categories or conditions. The result has the effect of the treatment in each of their levels, and tests "
-        + "whether these differ. It needs effects.", Example = "[sex, \"age >= 75\"]", IsExpression = true)]
+        + "whether these differ. It needs effects.", Example = "[sex, \"age >= 75\"]")]
+    [Caption("Subgroups", SettingText.Expression)]
     public ImmutableArray<string> Subgroups { get; init; } = [];
 
     [Setting("Sums of coefficients, each with a name.", Example = "{ men = \"armB + armB:sexM\" }")]
+    [Caption("Contrasts")]
     public ImmutableArray<NamedContrast> Contrasts { get; init; } = [];
 
     [Setting("The tests of terms and interactions: wald, or lrt for likelihood ratios.")]
+    [Caption("Test of each term")]
     public TestMethod Test { get; init; } = TestMethod.Wald;
 
     [Setting("fine-gray: the cause whose incidence the model describes.", Example = "relapse")]
+    [Caption("Event of interest")]
     public string? Etype { get; init; }
 
     [Setting("binomial or poisson with (1 | hospital): the points of the quadrature.", Key = "nAGQ", Minimum = 1,
         Maximum = 25)]
+    [Caption("Quadrature points")]
     public int Nagq { get; init; } = FamilyKeys.UsualPoints;
 
     [Setting("gaussian with (1 | hospital): restricted maximum likelihood.", Key = "REML")]
+    [Caption("Restricted maximum likelihood")]
     public bool Reml { get; init; } = true;
 
-    [Setting("A column or an expression that weighs each row. It needs weights-are.", Example = "weight",
-        IsExpression = true)]
+    [Setting("A column or an expression that weighs each row. It needs weights-are.", Example = "weight")]
+    [Caption("Rows are weighted by", SettingText.Expression)]
     public string? Weights { get; init; }
 
     [Setting("What the weights mean. frequency: a row stands for several equal observations. sampling: it was drawn "
         + "with a known probability. precision: its outcome is measured more or less exactly.", Example = "sampling")]
+    [Caption("Kind of weights")]
     public WeightMeaning? WeightsAre { get; init; }
 
     [Setting("The standard errors: model, hc0, or cluster by the dataset's column patient. auto: hc0 for fine-gray, "
         + "with propensity, with sampling weights, and with precision weights outside gaussian. Else model.",
         IsAutomatic = true)]
+    [Caption("Standard errors")]
     public ErrorMethod? Errors { get; init; }
 
     [Setting("cox, fine-gray: the method for tied times, efron or breslow.")]
+    [Caption("Method for tied times")]
     public TieMethod Ties { get; init; } = TieMethod.Efron;
 
     [Setting("binomial: Firth's correction.")]
+    [Caption("Firth's correction")]
     public bool Firth { get; init; }
 
     [Setting("The strength of a ridge penalty, as training.l2 of a training: l2 / 2 times the sum of the squared "
         + "coefficients. It takes numbers in standard deviations, and columns of 0 and 1 as they are. The intercept "
         + "has none. A result with a penalty has no p-values of terms.", Key = "l2", Maximum = 1e12)]
+    [Caption("Ridge penalty")]
     public double L2 { get; init; }
 
     [Setting("Also publishes each hospital's own estimates under its name, with a forest plot.")]
+    [Caption("Publishes each hospital's own estimates")]
     public bool ByHospital { get; init; }
 
     [Setting("gaussian, binomial: tests how well the model predicts at a hospital that took no part.")]
+    [Caption("Tests at each hospital a model of the others")]
     public bool LeaveOneHospitalOut { get; init; }
 
     [Setting("The job ends unless all hospitals together have this many patients for each coefficient. A hospital "
         + "refuses a number below the patients-per-coefficient of its policy.", Minimum = 1, Maximum = 1_000_000)]
+    [Caption("Fewest patients for each coefficient")]
     public int PatientsPerCoefficient { get; init; } = CoefficientRule.UsualPatients;
 
     /// <summary>Null without propensity weights.</summary>
@@ -111,9 +143,11 @@ public sealed record RegressionSettings(
 /// <summary>The section <c>propensity</c> of a regression.</summary>
 public sealed record PropensitySettings(
     [Setting("The logistic regression of the treatment. Its fit gives each row a weight.",
-        Example = "\"arm ~ age + sex\"", IsExpression = true)]
+        Example = "\"arm ~ age + sex\"")]
+    [Caption("Propensity model", SettingText.Formula)]
     string Formula)
 {
     [Setting("The effect to estimate. ate: among all patients. att: among the treated. overlap: overlap weights.")]
+    [Caption("Effect among")]
     public Estimand Estimand { get; init; } = Estimand.Ate;
 }

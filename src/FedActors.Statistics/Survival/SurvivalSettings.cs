@@ -6,15 +6,18 @@ namespace FedActors.Statistics.Survival;
 /// <summary>The keys of <c>analysis = survival</c>. docs/analyses.md explains them.</summary>
 public sealed record SurvivalSettings(
     [Setting("The outcome and the groups, as R writes them. Required. ~ 1 gives one curve.",
-        Example = "\"Surv(days, died) ~ arm\"", IsExpression = true)]
+        Example = "\"Surv(days, died) ~ arm\"")]
+    [Caption("Curves", SettingText.Formula)]
     string Formula)
 {
     [Setting("The times at which the result prints the curves, the smallest first. They are multiples of the "
         + "column's step. Left out: the job chooses them. With noise they are required, and are also the curves' "
         + "steps.", Example = "[30, 90, 180]")]
+    [Caption("Times")]
     public ImmutableArray<double> Times { get; init; } = [];
 
     [Setting("The time up to which the job compares the groups' mean survival (the restricted mean).", Example = "180",
         Minimum = 1e-9, Maximum = 1e9)]
+    [Caption("Restricted mean survival until")]
     public double? Rmean { get; init; }
 }

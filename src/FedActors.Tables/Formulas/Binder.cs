@@ -87,6 +87,9 @@ public sealed class Binder(Source source, DataDictionary dictionary)
     /// <summary>A constant as the name of a level.</summary>
     public static string ReadText(Syntax value) => value.IsCall ? $"{value}" : value.Token.Text;
 
+    /// <summary>The sign of a comparison whose sides change places.</summary>
+    public static string Mirror(string sign) => Mirrored[sign];
+
     /// <summary>An expression that arithmetic can use: anything but a category.</summary>
     public Expression BindNumber(Syntax syntax)
     {

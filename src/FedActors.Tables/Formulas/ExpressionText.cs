@@ -41,12 +41,15 @@ public static class ExpressionText
     /// <exception cref="FaultException">FA-1070, with the place in the text.</exception>
     public static Expression Read(string text, string key, DataDictionary dictionary)
     {
-        if (dictionary.Entries.Any(entry => entry.Name == text))
-            text = Syntax.QuoteName(text);
+        text = QuoteIfDeclared(text, dictionary);
         var source = new Source(text, key, Example);
         var expression = new Binder(source, dictionary).Bind(Respelling.Read(source, dictionary));
         return expression.Columns.IsEmpty ? throw source.Refuse(0, $"'{text}' reads no column.") : expression;
     }
+
+    /// <summary>The text that <see cref="Read"/> parses: a declared name needs no backticks.</summary>
+    public static string QuoteIfDeclared(string text, DataDictionary dictionary) =>
+        dictionary.Entries.Any(entry => entry.Name == text) ? Syntax.QuoteName(text) : text;
 
     /// <summary>As <see cref="Read"/>, for a value that divides the patients into groups.</summary>
     public static Expression ReadCategory(string text, string key, DataDictionary dictionary) =>

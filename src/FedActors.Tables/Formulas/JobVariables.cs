@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Runtime.CompilerServices;
+using System.Text.RegularExpressions;
 using FedActors.Core.Dictionaries;
 using FedActors.Core.Results;
 using FedActors.Core.Settings;
@@ -13,7 +14,7 @@ namespace FedActors.Tables.Formulas;
 
 /// <summary>Lets a variable serve wherever a column does. It becomes an entry of the dictionary. A formula computes it
 /// from its columns, and an analysis that lists its inputs finds it in the table.</summary>
-public static class JobVariables
+public static partial class JobVariables
 {
     private const string Key = KeptVariables.Key;
     private const string Example =
@@ -93,11 +94,17 @@ public static class JobVariables
     private static void CheckName(Definition variable, string key, DataDictionary dictionary)
     {
         var name = variable.Name;
-        if (name.Length is 0 or > StudyRules.LongestColumn || name.AsSpan().ContainsAny("*`") || name is "NA" or "Inf")
+        // A name such as I(age > 20) must not stand for another expression.
+        var isHonest = Words().IsMatch(name) || name == variable.Is;
+        var isReserved = name.AsSpan().ContainsAny("*`") || name is "NA" or "Inf";
+        if (name.Length is 0 or > StudyRules.LongestColumn || isReserved || !isHonest)
             throw SettingFault.Refuse(InputFaults.ValueOutOfRange, key, "No variable can have this name.",
-                "Define it in the section variables, with a short name of letters, digits and '_'.");
+                "Define it in the section variables, with a short name: a letter, and then letters, digits and '_'.");
         if (DataDictionary.IsReserved(name) || dictionary.Find(name) is not null)
             throw SettingFault.Refuse(InputFaults.DuplicateName, key,
                 PeerText.Safe($"'{name}' is already the name of a column or a variable."), "Choose another name.");
     }
+
+    [GeneratedRegex(@"^[\p{L}_][\w.]*([ -][\w.]+)*\z")]
+    private static partial Regex Words();
 }

@@ -39,21 +39,20 @@ public sealed class RowFilter
 
     /// <summary>The filter of a job.</summary>
     /// <exception cref="FaultException">FA-1070, with the place in the text.</exception>
-    public static RowFilter Parse(JobContext job) => job.Settings.Population is null or { Unit: "", Step: null }
-        ? Parse(job.Where, job.Columns)
-        : throw SettingFault.Forbid("population", "a population has no unit and no step");
+    public static RowFilter Parse(JobContext job)
+    {
+        var population = job.Settings.Population;
+        if (population is not (null or { Unit: "", Step: null }))
+            throw SettingFault.Forbid("population", "a population has no unit and no step");
+        return Parse(
+            job.Columns, new Source(population?.Is ?? "", "population", Example),
+            new Source(job.Settings.Where, "where", Example));
+    }
 
     /// <param name="text">Empty to keep every row.</param>
     /// <exception cref="FaultException">FA-1070, with the place in the text.</exception>
-    public static RowFilter Parse(string text, DataDictionary dictionary)
-    {
-        if (text.Length == 0)
-            return new RowFilter(dictionary, condition: null);
-        var source = new Source(text, "where", Example);
-        var binder = new Binder(source, dictionary);
-        var syntax = Respelling.Read(source, dictionary);
-        return new RowFilter(dictionary, binder.BindCondition(syntax), [.. Split(syntax).Select(binder.BindCondition)]);
-    }
+    public static RowFilter Parse(string text, DataDictionary dictionary) =>
+        Parse(dictionary, new Source(text, "where", Example));
 
     /// <summary>Those of these hospitals whose patients the filter can keep; null if it reads no hospital.</summary>
     public string[]? SelectHospitals(IEnumerable<string> hospitals)
@@ -86,6 +85,25 @@ public sealed class RowFilter
     /// <summary>The records for which the filter is true. As with R's subset, an unknown row is left out.</summary>
     /// <param name="records">Their table follows the dictionary.</param>
     public Records Apply(Records records) => _condition?.Filter(records) ?? records;
+
+    // Each text is parsed alone, and only the trees are joined. So a filter cannot leave its population.
+    private static RowFilter Parse(DataDictionary dictionary, params Source[] sources)
+    {
+        var filter = new RowFilter(dictionary, condition: null);
+        Syntax? whole = null;
+        foreach (var source in sources.Where(source => source.Text.Length > 0))
+        {
+            var binder = new Binder(source, dictionary);
+            var own = Respelling.Read(source, dictionary);
+            whole = whole is null ? own : Call("&", Call("(", whole), Call("(", own));
+            filter = new RowFilter(
+                dictionary, binder.BindCondition(whole), [.. Split(whole).Select(binder.BindCondition)]);
+        }
+        return filter;
+
+        static Syntax Call(string sign, params ImmutableArray<Syntax> arguments) =>
+            Syntax.Call(new Token(TokenKind.Symbol, sign, At: 0), arguments);
+    }
 
     private static IEnumerable<Syntax> Split(Syntax condition) =>
         condition.Calls("&") || condition.Calls("(") ? condition.Arguments.SelectMany(Split) : [condition];

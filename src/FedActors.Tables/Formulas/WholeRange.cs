@@ -3,7 +3,7 @@ using System.Globalization;
 namespace FedActors.Tables.Formulas;
 
 /// <summary>R's <c>2015:2018</c>: the whole numbers from one end to the other, also downwards.</summary>
-internal sealed record WholeRange(long From, long To)
+public sealed record WholeRange(long From, long To)
 {
     public const int MostValues = 200;
 

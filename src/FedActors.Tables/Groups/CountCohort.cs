@@ -106,11 +106,12 @@ public sealed class CountCohort : IAnalysis
     /// <summary>The result with the job's filter, if it has one.</summary>
     public static JobResult AddFilter(JobContext job, JobResult result)
     {
-        if (job.Where.Length == 0)
+        if (job.Conditions.IsEmpty)
             return result;
         var filter = RowFilter.Parse(job).Text;
         var label = job.Settings.Population is { Label: not "" and var own } ? $"{own}: " : "";
-        return result.Explain($"Patients were selected by: {label}{filter}.") with { Where = job.Where };
+        var written = job.Conditions is [var population, var where] ? $"({population}) & ({where})" : job.Conditions[0];
+        return result.Explain($"Patients were selected by: {label}{filter}.") with { Where = written };
     }
 
     public JobResult Finish(State state, JobResult result)

@@ -12,7 +12,7 @@ public static class SmallGroupRule
     /// <exception cref="FaultException">FA-2076: the job's filter selects a small group.</exception>
     public static void CheckSelected(JobContext job, double selected)
     {
-        if (job.Where.Length > 0 && selected < job.MinimumCount)
+        if (!job.Conditions.IsEmpty && selected < job.MinimumCount)
             throw Refuse($"The filter selects fewer than {job.MinimumCount} patients, the study's minimum-count.",
                 "job.where", "Select a larger group.");
     }

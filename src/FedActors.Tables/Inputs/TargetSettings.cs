@@ -13,30 +13,38 @@ public sealed record TargetSettings
     public const string OfSurvival = "cox";
 
     [Setting("The column of a label, a class or a number.", Example = "stage")]
+    [Caption("Outcome", SettingText.Column)]
     public string Column { get; init; } = "";
 
     [Setting("cox: the column of the time until the event, or until the end of observation.",
         Example = "days", OnlyFor = OfSurvival)]
+    [Caption("Follow-up time", SettingText.Column)]
     public string Time { get; init; } = "";
 
     [Setting("cox: the column that tells whether the event happened.", Example = "died", OnlyFor = OfSurvival)]
+    [Caption("Event", SettingText.Column)]
     public string Event { get; init; } = "";
 
     [Setting("cox: the column of the time after which a row is at risk, for late entry or for several periods of one "
         + "patient. Left out: all rows are at risk from the beginning.", Example = "entry", OnlyFor = OfSurvival)]
+    [Caption("Start of the follow-up", SettingText.Column)]
     public string? Start { get; init; }
 
     [Setting("Names of the classes, in the order of their numbers.", Example = "[early, late]")]
+    [Caption("Classes of the outcome")]
     public ImmutableArray<string> Classes { get; init; } = [];
 
     [Setting("For a number: the value that becomes 0.", Example = "120", Minimum = double.MinValue)]
+    [Caption("Centre of the outcome")]
     public double? Centre { get; init; }
 
     [Setting("For a number: the distance from centre that becomes 1. Left out: statistics decide.",
         Example = "20", Minimum = 1e-300)]
+    [Caption("Scale of the outcome")]
     public double? Scale { get; init; }
 
     /// <summary>The columns of <c>target = [tumour, oedema]</c>. Only a program can learn several labels.</summary>
+    [Caption("Outcomes", SettingText.Column)]
     public ImmutableArray<string> Labels { get; init; } = [];
 
     /// <summary>Whether the job names no target.</summary>

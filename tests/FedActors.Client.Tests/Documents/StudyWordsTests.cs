@@ -10,6 +10,7 @@ using FedActors.Core.Settings;
 using FedActors.Core.Steps;
 using FedActors.Core.Studies;
 using FedActors.Learning;
+using FedActors.Learning.Validation;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Settings;
@@ -47,7 +48,7 @@ public sealed class StudyWordsTests
     [TestCase("analysis = validate, target = y, prediction = \"x / 10\"")]
     public void Two_jobs_that_differ_in_any_setting_never_get_the_same_words(string keys)
     {
-        var job = JobContext.Read(JobFile.Of($"job {{\n{Common}\n{keys}\n}}", "job.conf", []).Compile());
+        var job = Read(keys);
         var own = AnalysisCatalog.BuiltIn.Find(job.Settings.Analysis)!.ReadOwnSettings(job);
         JobContext[] variants =
         [
@@ -65,6 +66,37 @@ public sealed class StudyWordsTests
     }
 
     [Test]
+    public void Each_setting_of_each_analysis_has_a_caption()
+    {
+        var records = AnalysisCatalog.BuiltIn.Kinds.Select(kind => kind.SettingsType);
+
+        var lacking = records.Concat([typeof(JobSettings), typeof(JobTerms)]).SelectMany(ListWithoutCaption);
+
+        Assert.That(lacking, Is.Empty);
+    }
+
+    [Test]
+    public void A_tested_model_is_shown_by_its_parsed_formula()
+    {
+        var model = new FinishedModel(Read("formula = \"y ~ z * high\""));
+        var test = model.Conceal(Read("analysis = validate, target = y, prediction = x"), "fit");
+
+        Assert.That(Describe(TryOpen(test)!), Does.Contain("Its formula: “y” explained by “z” * variable 1 \"high\".")
+            .And.Contain("is derived as “x” is at least 5.").And.Not.Contain("{"));
+    }
+
+    [TestCase("variables { \"(y)\" { is = \"x >= 2\" } }", "job.variables")]
+    [TestCase("where = \"y) | (y\"", "job.where, character 2")]
+    [TestCase("populations.adults.where = \"y) | (y\", where = y", "job.population, character 2")]
+    public void No_name_poses_as_an_expression_and_no_bracket_leaves_its_text(string keys, string place)
+    {
+        var refusal = Assert.Throws<FaultException>(
+            () => AnalysisRun.Open(Read($"analysis = describe, {keys}").Compile(), AnalysisCatalog.BuiltIn.Create));
+
+        Assert.That(refusal!.Faults[0].Where, Does.Contain(place));
+    }
+
+    [Test]
     public void A_changed_job_shows_only_what_differs_as_new()
     {
         var before = Plan("formula = \"x ~ y\", where = \"x > 1\"");
@@ -72,8 +104,8 @@ public sealed class StudyWordsTests
 
         var changes = new StudyChanges(before, after).List().ToDictionary(fact => fact.Name, fact => fact.Text);
 
-        Assert.That(changes["It now has"], Does.Contain("+ (1 | hospital).").And.Not.Contain("Where"));
-        Assert.That(changes["It still has"], Does.Contain("Where"));
+        Assert.That(changes["It now has"], Does.Contain("intercept for the hospital).").And.Not.Contain("Filter"));
+        Assert.That(changes["It still has"], Does.Contain("Filter"));
         Assert.That(after.Access.Describe(before.Access).Facts.Single().Text, Does.StartWith("NEW."));
     }
 
@@ -87,7 +119,7 @@ public sealed class StudyWordsTests
 
             using var document = WordprocessingDocument.Open(file, isEditable: false);
             Assert.That(new OpenXmlValidator().Validate(document).Select(error => error.Description), Is.Empty);
-            Assert.That(document.MainDocumentPart!.Document!.InnerText, Does.Contain("Derived as “Age” >= 80.")
+            Assert.That(document.MainDocumentPart!.Document!.InnerText, Does.Contain("as “Age” is at least 80.")
                 .And.Contain("This applies to job adjusted, job centres.")
                 .And.Contain("Legal basis for health data[to be completed]"));
         }
@@ -118,6 +150,25 @@ public sealed class StudyWordsTests
 
         Assert.That(access.Access.Has(AccessFeature.LowMinimumCount), Is.False);
         Assert.That(string.Concat(access.ListRisks()).Contains("SMALL COUNTS"), Is.EqualTo(minimum < 5));
+    }
+
+    private static JobContext Read(string keys) =>
+        JobContext.Read(JobFile.Of($"job {{\n{Common}\n{keys}\n}}", "job.conf", []).Compile());
+
+    private static IEnumerable<string> ListWithoutCaption(Type record)
+    {
+        var options = SettingChoice.Find(record)?.Options.Select(option => option.Type) ?? [record];
+        var fields = options.SelectMany(option => SettingFields.Of(option));
+        foreach (var field in fields.Where(field => field.Caption?.Words != CaptionAttribute.Elsewhere))
+        {
+            var type = field.Property.PropertyType;
+            if (field.Caption is null && !IsRecord(type))
+                yield return $"{record.Name}.{field.Property.Name}";
+            foreach (var inner in type.GenericTypeArguments.Append(type).Where(IsRecord).SelectMany(ListWithoutCaption))
+                yield return inner;
+        }
+
+        static bool IsRecord(Type type) => type.IsClass && type != typeof(string);
     }
 
     // The page names the minimum count once, for the whole study.

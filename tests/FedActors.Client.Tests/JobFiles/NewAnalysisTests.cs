@@ -129,7 +129,7 @@ public sealed class NewAnalysisTests
 
         protected override IAnalysis Create(TSettings settings, JobContext job)
         {
-            if (job.Where.Length > 0)
+            if (!job.Conditions.IsEmpty)
                 throw new FaultException(new Fault(
                     InputFaults.NotAllowedTogether, "A histogram counts everybody.", "job.where", "Remove it."));
             var settingsOfMean = job.Settings.WithOwn(new OlderThanMeanSettings());

@@ -1,0 +1,35 @@
+namespace FedActors.Protocol.Settings;
+
+/// <summary>How an analysis reads the text of a setting. The approval page reads it in the same way.</summary>
+public enum SettingText
+{
+    /// <summary>The text is not parsed.</summary>
+    Literal = 0,
+
+    /// <summary>The name of a column or a variable.</summary>
+    Column = 1,
+
+    /// <summary>The name of a column or a variable, or else an expression.</summary>
+    Expression = 2,
+
+    /// <summary>A formula, which is always parsed.</summary>
+    Formula = 3,
+}
+
+/// <summary>The words for a setting, or for one of its choices, on the approval page. A data officer knows no key of a
+/// job file. Without a caption, the page uses the words of the property's name.</summary>
+/// <param name="words">They must be clear without the setting's section.</param>
+[AttributeUsage(
+    AttributeTargets.Parameter | AttributeTargets.Property | AttributeTargets.Field | AttributeTargets.Class,
+    Inherited = false)]
+public sealed class CaptionAttribute(string words, SettingText text = SettingText.Literal) : Attribute
+{
+    /// <summary>Marks a property that the page covers in a sentence of its own.</summary>
+    public const string Elsewhere = "";
+
+    /// <summary>The caption, or <see cref="Elsewhere"/>.</summary>
+    public string Words { get; } = words;
+
+    /// <summary>For a text, or a list of texts.</summary>
+    public SettingText Text { get; } = text;
+}
