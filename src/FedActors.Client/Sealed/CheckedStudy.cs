@@ -167,7 +167,7 @@ public sealed class CheckedStudy
             throw HubsWord.Refuse("The hub has sent answers that do not belong to this version of the study.");
         var present = evidence.KeepSignedAnswers(members.Roster);
         var unsigned = hospitals.Except(present.Answers.Select(entry => entry.Hospital));
-        if (unsigned.Where(hospital => !members.HasFormerKey($"{hospital}")).ToList() is [var forged, ..])
+        if (unsigned.Where(hospital => !members.HasFormerKey(hospital)).ToList() is [var forged, ..])
             throw HubsWord.Refuse($"The hub has sent an answer that {forged} has not signed.");
         return present;
     }

@@ -96,13 +96,13 @@ public sealed class OpenResult
     {
         if (verdict.IsGenuine(members.Roster, job.Hash))
             return true;
-        if (members.HasFormerKey($"{verdict.Hospital}"))
+        if (members.HasFormerKey(verdict.Hospital))
             return false;
         throw HubsWord.Refuse($"The hub has sent a verdict on the result that {verdict.Hospital} has not signed.");
     }
 
     private static string ExplainSilence(HospitalId hospital, MembersFile members) =>
-        members.HasFormerKey($"{hospital}")
+        members.HasFormerKey(hospital)
             ? "It was away, or the office has since revoked or replaced the key with which it signed."
             : "It was away or has declined, or the hub withholds its answer.";
 }

@@ -26,7 +26,7 @@ public sealed record ResultEvidence(
 
     /// <summary>Checks every signature of a person or a hospital.</summary>
     /// <param name="roster">Read from <see cref="Members"/>, under a fingerprint that the reader trusts.</param>
-    /// <param name="formerKeys">The revoked or replaced keys of a person. A study may outlast its author's key. The
+    /// <param name="formerKeys">The former keys of a researcher. A study may outlast its author's key. The
     /// hospitals' signatures show that the key was valid when they accepted the study or the job.</param>
     /// <returns>The first forgery; null if there is none.</returns>
     public Fault? FindForgery(Roster roster, Func<string, IEnumerable<SitePublicKey>> formerKeys)

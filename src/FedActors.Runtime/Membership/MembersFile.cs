@@ -126,16 +126,17 @@ public sealed class MembersFile
         return List.Revoked.Any(revocation => revocation.Key == text);
     }
 
-    /// <summary>The keys of this member that the office has revoked or replaced.</summary>
-    public IEnumerable<SitePublicKey> ListFormerKeys(string name) =>
-        List.Revoked.Where(revoked => revoked.Name == name).Select(revoked => Certificates.ParseKey(revoked.Key));
+    /// <summary>The keys of this researcher that the office has revoked or replaced. A key that had another role is not
+    /// among them.</summary>
+    public IEnumerable<SitePublicKey> ListFormerKeys(string researcher) =>
+        List.ListFormerKeys(researcher, Role.Researcher).Select(Certificates.ParseKey);
 
-    /// <summary>Whether the office has revoked or replaced a key of this member.</summary>
-    public bool HasFormerKey(string name) => List.Revoked.Any(revoked => revoked.Name == name);
+    /// <summary>Whether the office has revoked or replaced a key of this hospital.</summary>
+    public bool HasFormerKey(HospitalId hospital) => List.ListFormerKeys($"{hospital}", Role.Hospital).Any();
 
     /// <summary>Whether one of <see cref="ListFormerKeys"/> has made this signature.</summary>
-    public bool HasFormerKeySigned(string name, Digest statement, Signature signature) =>
-        ListFormerKeys(name).Any(key => key.Verifies(statement, signature));
+    public bool HasFormerKeySigned(string researcher, Digest statement, Signature signature) =>
+        ListFormerKeys(researcher).Any(key => key.Verifies(statement, signature));
 
     /// <summary>Why a member that has this file refuses another one; null if that file is this one, or a later one.
     /// </summary>

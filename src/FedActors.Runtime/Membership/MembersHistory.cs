@@ -45,7 +45,7 @@ public static class MembersHistory
             Hubs = lastMove.Hubs,
             HubsSince = lastMove.HubsSince,
             Members = [.. listed.Except(ended).OrderBy(member => member.Name, StringComparer.Ordinal)],
-            Revoked = revoked.AddRange(ended.Select(member => new Revocation(member.Name, member.Key, now))),
+            Revoked = revoked.AddRange(ended.Select(member => Revocation.Of(member, now))),
             UsedInvitations = [.. signed.UsedInvitations.Union(own.UsedInvitations)],
             CancelledInvitations = [.. signed.CancelledInvitations.Union(own.CancelledInvitations)],
             Predecessors = [.. signed.Predecessors.Append(signed.ComputeId()).Union(own.Predecessors)],

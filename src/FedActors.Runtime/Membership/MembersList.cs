@@ -35,6 +35,10 @@ public sealed record MembersList(
     /// <summary>The keys in <see cref="Revoked"/>.</summary>
     public HashSet<string> ListRevokedKeys() => [.. Revoked.Select(revocation => revocation.Key)];
 
+    /// <summary>The revoked or replaced keys that this name has had in this role.</summary>
+    public IEnumerable<string> ListFormerKeys(string name, Role role) =>
+        Revoked.Where(revoked => revoked.Name == name && revoked.Role == role).Select(revoked => revoked.Key);
+
     /// <summary>The id by which later files name this one. All versions must compute the same id, so never add a field
     /// here.</summary>
     public string ComputeId()
@@ -91,4 +95,14 @@ public sealed record Member(
 public sealed record RealIdentity(string FullName, string Institution);
 
 /// <summary>A key that was revoked or replaced. It may be stolen, so the office never admits it again.</summary>
-public sealed record Revocation(string Name, string Key, DateTimeOffset At);
+public sealed record Revocation(string Name, string Key, DateTimeOffset At)
+{
+    /// <summary>The role that the key had. Null if version 3.0 has revoked it. Such a key counts in no role, because
+    /// this version reads nothing that it signed while it was valid.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public Role? Role { get; init; }
+
+    /// <summary>Ends the key of a member.</summary>
+    public static Revocation Of(Member member, DateTimeOffset now) =>
+        new(member.Name, member.Key, now) { Role = member.Role };
+}

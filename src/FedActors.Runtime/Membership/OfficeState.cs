@@ -140,7 +140,7 @@ public sealed record OfficeState(MembersList List, ImmutableArray<OpenInvitation
     private MembersList RevokeKey(Member member, DateTimeOffset now) => List with
     {
         Members = List.Members.Remove(member),
-        Revoked = List.Revoked.Add(new Revocation(member.Name, member.Key, now)),
+        Revoked = List.Revoked.Add(Revocation.Of(member, now)),
     };
 
     private OfficeState CancelInvitation(string name)

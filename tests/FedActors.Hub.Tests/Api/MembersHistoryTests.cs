@@ -36,6 +36,29 @@ public sealed class MembersHistoryTests
     }
 
     [Test]
+    public void A_former_key_counts_only_in_its_former_role([Values] Role role)
+    {
+        var list = _copy.List with { Members = [_copy.List.Members[0] with { Role = role }] };
+        var returned = Enrol(new OfficeState(list, []).Revoke("rita", Tick()), "rita", "rita-2");
+
+        var read = MembershipJson.Parse<MembersList>(MembershipJson.Write(returned.List));
+
+        Assert.That(Enum.GetValues<Role>().Where(one => read.ListFormerKeys("rita", one).Any()), Is.EqualTo([role]));
+    }
+
+    [Test]
+    public void A_revocation_of_version_3_keeps_the_id_of_its_file_and_counts_in_no_role()
+    {
+        var old = MembershipJson.Parse<Revocation>("""{"name":"rita","key":"rita-1","at":"2026-01-01T00:00:00Z"}"""u8);
+        var list = _copy.Revoke("rita", old.At).List;
+
+        var carried = list with { Revoked = [old] };
+
+        Assert.That(carried.ComputeId(), Is.EqualTo(list.ComputeId()));
+        Assert.That(Enum.GetValues<Role>().SelectMany(role => carried.ListFormerKeys("rita", role)), Is.Empty);
+    }
+
+    [Test]
     public void A_catch_up_keeps_the_new_members_and_keys_of_both_branches()
     {
         var lost = Enrol(Enrol(_copy, "sam", "sam-1"), "rita", "rita-2");
