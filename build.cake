@@ -114,6 +114,10 @@ Task("Neighbours").IsDependentOn("Build").Does(() => Fuzz("New_seeds_find_no_pat
 Task("SmallCounts").IsDependentOn("Build").Does(() =>
     Fuzz("New_seeds_find_no_exact_count_and_no_changed_estimate", minutes: "1"));
 
+// Sends a hospital new costly proposals for --minutes=N. With --seed=N, it begins at that seed.
+Task("CostlyProposals").IsDependentOn("Build").Does(() =>
+    Fuzz("New_seeds_find_no_request_that_keeps_a_hospital_busy", minutes: "1"));
+
 // Tells each lie of the hub to each command, or a random sample of them for --minutes=N. --command=WORDS chooses commands.
 Task("LyingHub").IsDependentOn("Build").Does(() =>
     Fuzz("No_lie_of_the_hub_changes_what_any_command_signs_sends_or_saves", minutes: "0"));

@@ -10,6 +10,7 @@ using FedActors.Learning.Models;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Studies;
 using FedActors.Runtime.Hocon;
+using FedActors.Runtime.Monitoring;
 
 namespace FedActors.Client.JobFiles;
 
@@ -121,7 +122,11 @@ public sealed class JobFile
 
     /// <summary>Builds the analysis of this file's job, after the caller has completed the job.</summary>
     /// <exception cref="FaultException">The job has faults. They name this file.</exception>
-    public AnalysisRun Check(JobContext job) => NameInFaults(() => AnalysisRun.Open(job.Compile(), _catalog.Create));
+    public AnalysisRun Check(JobContext job)
+    {
+        var budget = new ReadingBudget(ThreadClock.Limit);
+        return NameInFaults(() => budget.Run(() => AnalysisRun.Open(job.Compile(), _catalog.Create)));
+    }
 
     /// <summary>As <see cref="Check(JobContext)"/>. If the job reads the column <c>hospital</c>, these become its
     /// values. Any other job stays the same if its hospitals change.</summary>

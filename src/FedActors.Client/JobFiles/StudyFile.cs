@@ -10,7 +10,9 @@ using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.SecureSum;
 using FedActors.Protocol.Studies;
+using FedActors.Reports.Studies;
 using FedActors.Runtime.Hocon;
+using FedActors.Runtime.Monitoring;
 
 namespace FedActors.Client.JobFiles;
 
@@ -76,6 +78,7 @@ public static class StudyFile
                 "study.explore.analyses",
                 $"Write some of: {string.Join(", ", catalog.Kinds.Select(kind => kind.Name))}."));
         var unsigned = new SignedStudy(Federation: default, plan, plan.People[0], Signature: default);
+        new TrialReader(catalog, ThreadClock.Limit).Read(unsigned);
         var planned = new StudyReader(catalog.Create).ReadPlanned(unsigned).Known;
         foreach (var job in planned)
         {

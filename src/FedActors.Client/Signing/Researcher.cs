@@ -8,9 +8,11 @@ using FedActors.Core.Studies;
 using FedActors.Learning;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Studies;
+using FedActors.Reports.Studies;
 using FedActors.Runtime.Api;
 using FedActors.Runtime.Commands;
 using FedActors.Runtime.Membership;
+using FedActors.Runtime.Monitoring;
 using FedActors.Runtime.Storage;
 
 namespace FedActors.Client.Signing;
@@ -180,6 +182,7 @@ public sealed class Researcher(HubEndpoint hub, ProgressLog progress)
     private SignedJob Sign(CompiledJob job, CheckedStudy study, string path)
     {
         var run = new StudyReader(AnalysisCatalog.BuiltIn.Create).ReadJob(study.Signed, job, path).Run;
+        new TrialReader(AnalysisCatalog.BuiltIn, ThreadClock.Limit).Read(study.Signed, job);
         if (run.FindFaults([.. study.Plan.Hospitals.Where(_person.Roster.Contains)], path) is [_, ..] faults)
             throw new FaultException(faults);
 

@@ -108,6 +108,7 @@ public sealed class DataDictionary
 
     private DeclaredColumn? FindEntry(string column)
     {
+        ReadingBudget.Check();
         if (StudyPlan.IsHospital(column))
             return _byName[column].FirstOrDefault();
         if (column.Length > NamePattern.Longest || IsReserved(column))

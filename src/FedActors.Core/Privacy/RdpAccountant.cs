@@ -11,6 +11,7 @@ using System.Collections.Immutable;
 using FedActors.Core.Numerics;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.SecureSum;
+using FedActors.Protocol.Studies;
 
 namespace FedActors.Core.Privacy;
 
@@ -68,6 +69,7 @@ public sealed class RdpAccountant
     /// <exception cref="FaultException">The event is outside <see cref="PrivacyRange"/>.</exception>
     public RdpAccountant Compose(DpEvent @event)
     {
+        ReadingBudget.Check();
         PrivacyRange.Require(@event.Faults());
         var divergence = RenyiDivergence.OfOneStep(@event, Orders.AsSpan());
         for (var i = 0; i < divergence.Length; i++)

@@ -5,6 +5,7 @@ using System.Text.Json.Serialization.Metadata;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Settings;
+using FedActors.Protocol.Studies;
 
 namespace FedActors.Core.Settings;
 
@@ -35,6 +36,7 @@ public static class SettingsJson
         try
         {
             using var document = JsonDocument.Parse(text);
+            ReadingBudget.ReserveLists(document.RootElement);
             CheckKeys(document.RootElement, typeof(T), "job");
             var settings = document.Deserialize<T>(Options)!;
             if (SettingRanges.FindExcess(settings) is { } key)

@@ -21,7 +21,10 @@ public sealed class StudyReader(AnalysisFactory analyses)
     // A hospital judges each job by all earlier jobs of its study. This holds 16 full studies, in a few megabytes.
     private const int MostJobs = 16 * StudyRules.MostJobs;
 
-    private readonly LimitedCache<Digest, AnalysisRun> _runs = new(MostRuns);
+    // A costly analysis counts as several, so that many of them cannot fill the memory. This is for a whole limit.
+    private const int RunsPerLimit = MostRuns / 2;
+
+    private readonly LimitedCache<Digest, KeptRun> _runs = new(MostRuns, kept => kept.Weight);
     private readonly LimitedCache<(Digest Study, Digest Job), StudyJob> _jobs = new(MostJobs);
     private readonly LimitedCache<Digest, PlannedJobs> _planned = new(MostStudies);
 
@@ -103,7 +106,7 @@ public sealed class StudyReader(AnalysisFactory analyses)
     public StudyJob ReadJob(SignedStudy study, CompiledJob job, string where)
     {
         var all = job.Terms.WriteTo(new CanonicalWriter("FA/read-job/v1").Digest(job.Hash)).Seal();
-        Func<AnalysisRun> open = () => _runs.GetOrAdd(all, () => Open(job, where));
+        Func<AnalysisRun> open = () => _runs.GetOrAdd(all, () => Open(job, where)).Run;
         // The cache holds no job's text. The caller has it anyway.
         var facts = _jobs.GetOrAdd((study.Hash, all), () => Read(study.Plan, job, open, where) with { OpenRun = null });
         return facts with { OpenRun = open };
@@ -166,11 +169,13 @@ public sealed class StudyReader(AnalysisFactory analyses)
         return job;
     }
 
-    private AnalysisRun Open(CompiledJob job, string where)
+    private KeptRun Open(CompiledJob job, string where)
     {
         try
         {
-            return AnalysisRun.Open(job, analyses);
+            var budget = new ReadingBudget(ReadingLimit.Usual);
+            var run = AnalysisRun.Open(job, analyses);
+            return new KeptRun(run, Weight: Math.Max(1, (int)(RunsPerLimit * budget.Spent)));
         }
         catch (FaultException e)
         {
@@ -189,6 +194,8 @@ public sealed class StudyReader(AnalysisFactory analyses)
     private static Fault Exceed(string what, string where, string key) => new(
         JobFaults.JobBeyondStudy, PeerText.Safe(what), $"{where}: job.{key}",
         "Change the job, or widen the study with 'fedactors study amend'.");
+
+    private sealed record KeptRun(AnalysisRun Run, int Weight);
 }
 
 /// <summary>The jobs that a study has planned.</summary>

@@ -30,14 +30,16 @@ public sealed class StudyInbox(HospitalSite site, Action<Effect.Log> log)
     private const int MostLogged = 1000;
 
     private readonly SiteStudies _studies = site.Studies!;
+    private readonly ReadingGate _gate = new(site.Studies!);
     private readonly HashSet<(Digest Request, FaultNumber? Number)> _logged = [];
 
     /// <summary>The reply to a question; null if it needs none.</summary>
     public IWireMessage? Receive(StudyProtocol.IStudyQuestion question) => question switch
     {
         AnswersWanted wanted => new Answered(site.Hospital, wanted.Number, [.. Judge(wanted.Requests)]),
-        StudyRelayed { Study: var study } => Sign(Keep(study.Hash, book => AdmitStudy(book, study))),
-        JobRelayed { Job: var job } => Keep(job.Hash, book => AdmitJob(book, job)),
+        StudyRelayed { Study: var study } =>
+            Sign(Keep(study.Hash, $"study {study.Plan.Name} by {study.Author}", book => AdmitStudy(book, study))),
+        JobRelayed { Job: var job } => Keep(job.Hash, $"{job.Job} by {job.Author}", book => AdmitJob(book, job)),
         DatasetsWanted => new DatasetsListed(
             site.Hospital, [.. _studies.ListDatasets().Select(dataset => dataset.SignedBy(site.Security.Key))]),
         _ => null,
@@ -47,6 +49,7 @@ public sealed class StudyInbox(HospitalSite site, Action<Effect.Log> log)
     // each job could get it at some hospitals, and neither would run.
     private IEnumerable<RequestVerdict> Judge(ImmutableArray<Digest> requests)
     {
+        _gate.BeginTurn();
         var facts = site.GatherFacts();
         var book = _studies.Book.Read();
         var judge = new StudyJudge(_studies.Reader, book, facts);
@@ -83,7 +86,7 @@ public sealed class StudyInbox(HospitalSite site, Action<Effect.Log> log)
     {
         if (answer.Verdict != Verdict.Pending || study.Approval is not null && study.Amendment is null)
             return answer;
-        if (_studies.FindObstacle(study.Newest.Plan) is not { } fault)
+        if (_gate.FindObstacle(study.Newest) is not { } fault)
             return answer;
         var obstacle = $"{fault.Code}: {fault.What} {fault.Fix}";
         return answer with { Reason = $"The data officer cannot approve this yet. {obstacle}" };
@@ -115,7 +118,7 @@ public sealed class StudyInbox(HospitalSite site, Action<Effect.Log> log)
     private bool IsNews(RequestVerdict answer) =>
         _logged.Count < MostLogged && _logged.Add((answer.Request, answer.Number));
 
-    private Answered? Keep(Digest request, Func<StudyBook, StudyEvent?> admit)
+    private Answered? Keep(Digest request, string subject, Func<StudyBook, StudyEvent?> admit)
     {
         try
         {
@@ -133,8 +136,8 @@ public sealed class StudyInbox(HospitalSite site, Action<Effect.Log> log)
         {
             var answer = Explain(request, e.Faults[0]);
             if (IsNews(answer))
-                log(new Effect.Log(Severity.Warning, "A request from the hub is not kept: {Fault}",
-                    [PeerText.Safe($"{e.Faults[0]}")]));
+                log(new Effect.Log(Severity.Warning, "A request from the hub is not kept: {Fault} It is {Request}",
+                    [PeerText.Safe($"{e.Faults[0]}"), PeerText.Safe(subject)]));
             return new Answered(site.Hospital, Number: 0, [answer]);
         }
     }
@@ -189,9 +192,10 @@ public sealed class StudyInbox(HospitalSite site, Action<Effect.Log> log)
         if (known is null || !study.Plan.IsRetracted)
             RequireRoom(book, study.Author);
         // Reading costs the most, so it comes last.
+        var cost = _gate.Admit(book, study);
         _studies.Reader.ReadPlanned(study);
         var keys = MemberKey.List(study.Plan, facts.Roster);
-        return new StudyEvent.StudyReceived(facts.Now, study, site.Hospital) { Keys = keys };
+        return new StudyEvent.StudyReceived(facts.Now, study, site.Hospital) { Keys = keys, Cost = cost };
     }
 
     private StudyEvent.JobReceived? AdmitJob(StudyBook book, SignedJob job)
@@ -208,6 +212,7 @@ public sealed class StudyInbox(HospitalSite site, Action<Effect.Log> log)
             throw Refuse(JobFaults.NotInStudy, $"The study does not name {job.Author}.", "Ask one of its people.");
         if (job.Snapshots.Length > version.Plan.Hospitals.Length)
             throw DoubtSignature();
+        var cost = _gate.Admit(book, version, job);
         var name = _studies.Reader.ReadJob(version, job.Job, "job").Job.Name;
         // A job must not take a reserved name by naming an older version.
         if (known is null && study.Newest.Plan.CheckName(job.Job) is { } reserved)
@@ -220,7 +225,7 @@ public sealed class StudyInbox(HospitalSite site, Action<Effect.Log> log)
         if (known is null && study.Jobs.Count >= StudyRules.MostJobs)
             throw Refuse(
                 JobFaults.JobBeyondStudy, $"The study has {StudyRules.MostJobs} jobs already.", "Propose a new study.");
-        return new StudyEvent.JobReceived(facts.Now, name, job);
+        return new StudyEvent.JobReceived(facts.Now, name, job) { Cost = cost };
     }
 
     private static void RequireRoom(StudyBook book, string author)

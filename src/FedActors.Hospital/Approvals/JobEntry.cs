@@ -10,6 +10,9 @@ public sealed record JobEntry(string Name, SignedJob Signed, DateTimeOffset Rece
 {
     public Digest Hash => Signed.Hash;
 
+    /// <inheritdoc cref="StudyEvent.StudyReceived.Cost"/>
+    public double Cost { get; init; }
+
     /// <summary>The officer's last decision about this job alone; null if there is none.</summary>
     public StudyEvent.JobDecided? Decision { get; init; }
 

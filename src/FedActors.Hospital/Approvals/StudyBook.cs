@@ -35,6 +35,9 @@ public sealed record StudyBook
     /// <summary>The failures of jobs with noise, in all studies.</summary>
     public IncidentLog Incidents { get; private init; } = IncidentLog.Empty;
 
+    /// <summary>The requests that have exceeded the limit on reading, by their hash.</summary>
+    public ImmutableDictionary<Digest, StudyEvent.RequestTooCostly> TooCostly { get; private init; } = [];
+
     /// <summary>In the order of their arrival.</summary>
     public IEnumerable<StudyEntry> Studies => ByName.Values.OrderBy(study => study.ReceivedAt);
 
@@ -128,7 +131,7 @@ public sealed record StudyBook
         StudyEvent.JobReceived e when FindJob(e.Name) is { } job && job.Hash == e.Job.Hash =>
             Replace(job, job with { Signed = e.Job }),
         StudyEvent.JobReceived e when FindJob(e.Name) is null && FindStudy(e.Job.Study) is { } study =>
-            Add(study, new JobEntry(e.Name, e.Job, e.At)),
+            Add(study, new JobEntry(e.Name, e.Job, e.At) { Cost = e.Cost }),
         StudyEvent.StudyApproved e when FindStudy(e.Study) is { } study => Put(study.Approve(e)),
         StudyEvent.StudyRefused e when FindStudy(e.Study) is { } study => Put(study.Refuse(e)),
         StudyEvent.AmendmentRefused e when FindStudy(e.Study) is { } study =>
@@ -155,6 +158,7 @@ public sealed record StudyBook
         StudyEvent.ScopeRecorded e when Restore is not null && e.Officer.Length > 0 =>
             this with { Scope = e, Restore = Restore with { LedgerRecord = KeepDebt(e) } },
         StudyEvent.ScopeRecorded e => this with { Scope = e },
+        StudyEvent.RequestTooCostly e => this with { TooCostly = TooCostly.SetItem(e.Request, e) },
         StudyEvent.RulesNoted e => this with { Rules = Rules.Add(e) },
         StudyEvent.LedgerReconciled e => this with { Reconciliations = Reconciliations.Add(e.Record) },
         StudyEvent.Restored e => Studies.Aggregate(

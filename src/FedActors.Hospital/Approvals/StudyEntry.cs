@@ -119,6 +119,18 @@ public sealed record StudyEntry(SignedStudy Signed, DateTimeOffset ReceivedAt, H
         return ListReadable(version, reader).Concat(exact.OfType<StudyJob>());
     }
 
+    /// <summary>What it costs to read a person's versions and jobs that still lack an approval, as a share of the
+    /// <see cref="ReadingLimit"/>.</summary>
+    public double MeasureUndecided(string author, DateTimeOffset now)
+    {
+        if (FindVerdict(now) is not (Verdict.Pending or Verdict.Approved))
+            return 0;
+        var first = Approval is null ? Plan.Version : Plan.Version + 1;
+        var versions = Versions.Where(one => one.Study.Author == author && one.Study.Plan.Version >= first);
+        var jobs = Jobs.Where(job => job.Signed.Author == author && job is { Decision: null, Begun: null });
+        return versions.Sum(version => version.Cost) + jobs.Sum(job => job.Cost);
+    }
+
     /// <summary>The job whose model this one takes; null if it takes none, or if that job has not arrived.</summary>
     public JobEntry? FindEarlier(JobEntry job) => Jobs.Find(other => other.Name == job.Signed.Job.Terms.EarlierJob);
 

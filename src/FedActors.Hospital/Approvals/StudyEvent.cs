@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Text.Json.Serialization;
+using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Studies;
 
@@ -23,11 +24,28 @@ public abstract record StudyEvent(DateTimeOffset At)
     {
         /// <summary>The keys of the study's people and hospitals at this time.</summary>
         public ImmutableArray<MemberKey> Keys { get; init; } = [];
+
+        /// <summary>The share of the <see cref="ReadingLimit"/> that the request has needed.</summary>
+        [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+        public double Cost { get; init; }
     }
 
     /// <summary>A job is new, or its author has signed it again with a new key.</summary>
     /// <param name="Name">STUDY.JOB.</param>
-    public sealed record JobReceived(DateTimeOffset At, string Name, SignedJob Job) : StudyEvent(At);
+    public sealed record JobReceived(DateTimeOffset At, string Name, SignedJob Job) : StudyEvent(At)
+    {
+        /// <inheritdoc cref="StudyReceived.Cost"/>
+        [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+        public double Cost { get; init; }
+    }
+
+    /// <summary>A study or a job has exceeded the <see cref="ReadingLimit"/>. The node never reads it again.</summary>
+    public sealed record RequestTooCostly(DateTimeOffset At, Digest Request, string Author, string What, string Fix)
+        : StudyEvent(At)
+    {
+        /// <summary>The refusal, for the log and for the researcher.</summary>
+        public Fault ToFault() => new(StudyFaults.TooCostly, What, "", Fix);
+    }
 
     /// <summary>The officer approves a study, an amendment or new keys, or gives an approved study a new snapshot.
     ///</summary>

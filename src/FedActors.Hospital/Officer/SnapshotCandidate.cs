@@ -10,6 +10,7 @@ using FedActors.Hospital.Setup;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Studies;
+using FedActors.Runtime.Monitoring;
 using FedActors.Tables.Formulas;
 
 namespace FedActors.Hospital.Officer;
@@ -66,7 +67,7 @@ public sealed record SnapshotCandidate(
     internal static DataDictionary RequireColumns(HospitalNode node, StudyPlan plan)
     {
         var dictionary = FindDataset(node, plan.Dataset).ReadDictionary();
-        StudyColumns.Require(plan, dictionary);
+        new ReadingBudget(ThreadClock.Limit).Run(() => StudyColumns.Require(plan, dictionary));
         return dictionary;
     }
 

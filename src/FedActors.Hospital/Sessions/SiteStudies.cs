@@ -1,8 +1,8 @@
 using System.Collections.Immutable;
 using FedActors.Core.Studies;
 using FedActors.Hospital.Approvals;
-using FedActors.Protocol.Faults;
 using FedActors.Protocol.Studies;
+using FedActors.Reports.Studies;
 
 namespace FedActors.Hospital.Sessions;
 
@@ -13,8 +13,9 @@ public sealed record SiteStudies(IStoredBook Book, StudyReader Reader, TimeProvi
     /// <summary>The datasets that the hospital offers now. It may read files.</summary>
     public Func<ImmutableArray<OfferedDataset>> ListDatasets { get; init; } = () => [];
 
-    /// <summary>Why the hospital's dictionary does not serve a study; null if it does. It may read files.</summary>
-    public Func<StudyPlan, Fault?> FindObstacle { get; init; } = _ => null;
+    /// <summary>Tries each request before the hospital keeps it. Null in a simulation, which has no strangers.
+    /// </summary>
+    public TrialReader? Trial { get; init; }
 
     /// <summary>Hears that a new version or a restore has ended an approval, so that its snapshot can go.</summary>
     public Action OnEnded { get; init; } = () => { };

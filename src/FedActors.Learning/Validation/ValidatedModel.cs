@@ -163,6 +163,7 @@ internal sealed class ValidatedModel : IValidated, IHeir
         try
         {
             var description = inherited.Length > 0 ? inherited : settings.Description!;
+            ReadingBudget.ReserveLists(JsonElement.Parse(description));
             return ModelJson.Parse(description) with { Program = settings.Sha256, Settings = settings.Settings };
         }
         catch (JsonException)

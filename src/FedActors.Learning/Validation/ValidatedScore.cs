@@ -6,6 +6,7 @@ using FedActors.Core.Settings;
 using FedActors.Core.Steps;
 using FedActors.Learning.Trainers;
 using FedActors.Protocol.Faults;
+using FedActors.Protocol.Studies;
 using FedActors.Statistics.Evaluation;
 using FedActors.Statistics.Families;
 using FedActors.Statistics.NoisySums;
@@ -166,6 +167,7 @@ internal sealed class ValidatedScore : IValidated, IHeir
         }
         var terms = settings.PredictionColumns.Select(column => $"is.na({Syntax.QuoteName(column.Name)})");
         var standIn = $"plogis({string.Join(" + ", terms)})";
+        ReadingBudget.Reserve(2.0 * sizeof(char) * standIn.Length * (settings.Classes?.Length ?? 1));
         if (settings.Classes is { } classes)
             standIn = $"{Score.Several}({string.Join(", ", classes.Skip(1).Select(_ => standIn))})";
         return settings with { Prediction = standIn };

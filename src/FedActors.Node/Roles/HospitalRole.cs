@@ -21,13 +21,14 @@ using FedActors.Protocol.Identity;
 using FedActors.Protocol.Machines;
 using FedActors.Protocol.Numerics;
 using FedActors.Protocol.Studies;
+using FedActors.Reports.Studies;
 using FedActors.Runtime.Actors;
 using FedActors.Runtime.Hocon;
 using FedActors.Runtime.Logs;
 using FedActors.Runtime.Membership;
+using FedActors.Runtime.Monitoring;
 using FedActors.Runtime.Storage;
 using FedActors.Runtime.Transport;
-using FedActors.Tables.Formulas;
 using Microsoft.Extensions.Hosting;
 
 namespace FedActors.Node.Roles;
@@ -163,7 +164,7 @@ internal sealed class HospitalRole : IRole
             Studies = new SiteStudies(Book, new StudyReader(_plan.Analyses.Create), _clock)
             {
                 ListDatasets = ListDatasets,
-                FindObstacle = study => StudyColumns.FindObstacle(study, ListDatasets()),
+                Trial = new TrialReader(_plan.Analyses, ThreadClock.Limit),
                 OnEnded = () => StudyEnded?.Invoke(),
             },
             AllowsStart = start =>

@@ -66,6 +66,14 @@ public static class StudyFaults
     /// Any other job needs a new name then, and so does a job that has begun.</remedy>
     public static readonly FaultNumber OtherRevision = new(8133, ExitCode.Refused);
 
+    /// <summary>A study or a job exceeds the [limit on reading](researcher.md#the-limit-on-reading): it needs too much
+    /// time or memory, or an expression is nested too deeply. All planned jobs of a study share one limit. A hospital
+    /// records this refusal, and never reads the same request again. Its other studies go on.</summary>
+    /// <remedy>Use fewer interactions, levels or nested variables, or divide the jobs among several studies. Then run
+    /// <c>fedactors study amend</c>, or submit the job under a new name. If one person keeps sending such requests,
+    /// tell the federation's office.</remedy>
+    public static readonly FaultNumber TooCostly = new(8134, ExitCode.BadInput);
+
     /// <summary><c>signatures.json</c> is damaged, or it holds a study, a job or a signature that is forged or belongs
     /// to another result. Or a reply of the hub has failed its check: a study, a job, a hospital's answer, a dictionary
     /// or a result lacks its signature, or the reply is about something else than you have asked for.</summary>

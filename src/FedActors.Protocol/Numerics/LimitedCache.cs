@@ -7,12 +7,14 @@ namespace FedActors.Protocol.Numerics;
 /// Thread-safe.
 /// </summary>
 /// <param name="limit">The most entries, at least 1.</param>
-public sealed class LimitedCache<TKey, TValue>(int limit)
+/// <param name="weigh">Says as how many entries a value counts; null for one. The newest value always stays.</param>
+public sealed class LimitedCache<TKey, TValue>(int limit, Func<TValue, int>? weigh = null)
     where TKey : notnull
 {
     private readonly Lock _gate = new();
     private readonly Dictionary<TKey, LinkedListNode<Entry>> _entries = [];
     private readonly LinkedList<Entry> _byUse = [];                             // the least recently used one first
+    private long _weight;
 
     /// <summary>The value of a key. Two threads may both create it, but both get the same one.</summary>
     /// <param name="create">Runs outside the lock. If it throws, nothing is stored.</param>
@@ -24,12 +26,15 @@ public sealed class LimitedCache<TKey, TValue>(int limit)
         using var turn = _gate.EnterScope();
         if (TryGet(key, out known))
             return known;
-        if (_entries.Count >= limit)
+        var entry = new Entry(key, created, weigh?.Invoke(created) ?? 1);
+        _weight += entry.Weight;
+        while (_weight > limit && _byUse.First is { Value: var oldest })
         {
-            _entries.Remove(_byUse.First!.Value.Key);
+            _weight -= oldest.Weight;
+            _entries.Remove(oldest.Key);
             _byUse.RemoveFirst();
         }
-        _entries[key] = _byUse.AddLast(new Entry(key, created));
+        _entries[key] = _byUse.AddLast(entry);
         return created;
     }
 
@@ -46,5 +51,5 @@ public sealed class LimitedCache<TKey, TValue>(int limit)
         return true;
     }
 
-    private readonly record struct Entry(TKey Key, TValue Value);
+    private readonly record struct Entry(TKey Key, TValue Value, int Weight);
 }

@@ -39,6 +39,7 @@ public sealed record CompiledJob(JobTerms Terms, string Settings)
     /// <exception cref="FaultException">The job is malformed.</exception>
     public void CheckTerms()
     {
+        ReadingBudget.ReserveList(Terms.Participation.Require.Length);
         if (!IsIntact)
             throw Refuse("job", "The job's settings do not match their hash.", "Submit the job again.");
         if (!HospitalId.IsPlain(Terms.Name))

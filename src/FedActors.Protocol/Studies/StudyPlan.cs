@@ -79,10 +79,13 @@ public sealed record StudyPlan(
     }
 
     /// <summary>Whether jobs of the study may read this column, or all columns of this pattern.</summary>
-    public bool Covers(string column) =>
-        Columns.Any(own => own.EndsWith('*')
+    public bool Covers(string column)
+    {
+        ReadingBudget.Check();
+        return Columns.Any(own => own.EndsWith('*')
             ? column.AsSpan().StartsWith(own.AsSpan(..^1), StringComparison.OrdinalIgnoreCase)
             : column.Equals(own, StringComparison.OrdinalIgnoreCase));
+    }
 
     /// <summary>The characters in all texts that have no limit of their own.</summary>
     public int Length => Jobs.Sum(job => job.Length) + Variables.Concat(Populations).Sum(one => one.Length)

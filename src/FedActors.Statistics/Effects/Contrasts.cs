@@ -5,6 +5,7 @@ using FedActors.Core.Steps;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Numerics;
+using FedActors.Protocol.Studies;
 using FedActors.Statistics.Fits;
 using FedActors.Tables.Faults;
 using FedActors.Tables.Formulas;
@@ -66,6 +67,7 @@ internal sealed class Contrasts
 
         IEnumerable<Part> Expand(Syntax syntax, double factor)
         {
+            ReadingBudget.Check();
             var name = syntax.IsName ? syntax.Token.Text : $"{syntax}";
             if (names.Contains(name))
                 return [new Part(name, factor)];

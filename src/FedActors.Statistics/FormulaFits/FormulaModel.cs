@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.Runtime.CompilerServices;
 using FedActors.Core.Results;
 using FedActors.Protocol.Faults;
+using FedActors.Protocol.Studies;
 using FedActors.Statistics.Fits;
 using FedActors.Tables.Formulas;
 using FedActors.Tables.Groups;
@@ -64,7 +65,13 @@ public sealed class FormulaModel
     {
         var columns =
             design.Columns.Select(one => new Coefficient(one.Name, Labels.Name(one, design), one.Term)).ToList();
-        return [.. Form.ListCoefficients(design, columns, Labels)];
+        var coefficients = new List<Coefficient>();
+        foreach (var coefficient in Form.ListCoefficients(design, columns, Labels))
+        {
+            ReadingBudget.Check();
+            coefficients.Add(coefficient);
+        }
+        return coefficients;
     }
 
     /// <summary>The result with the formula, and with the words for its outcome, terms and coefficients.</summary>

@@ -58,6 +58,7 @@ public sealed class DesignMatrix
     /// <summary>The places of a category's levels in the model, with the reference first.</summary>
     public ImmutableArray<int> ListLevels(Variable variable)
     {
+        ReadingBudget.Check();
         var declared = variable.Value.Levels;
         var names = _categories[variable.Name].FirstOrDefault()?.Levels ?? declared;
         return [.. names.Select(name => declared.IndexOf(name)).Where(level => level >= 0)];

@@ -23,9 +23,8 @@ public sealed record ListedColumns(ImmutableArray<string> Inputs, TargetPlan Tar
     /// <summary>The input that stands for all columns of the dataset but the target.</summary>
     public const string All = "*";
 
-    // How many characters the patterns of a dictionary may add to a job: in all, and further ones for each input.
-    private const int MostCopied = 32 << 10;
-    private const int MostCopiedForInput = 64;
+    // What a model needs for each character in the declarations of its inputs.
+    private const double BytesOfCharacter = 256;
 
     private const string Key = "job.inputs";
 
@@ -71,11 +70,12 @@ public sealed record ListedColumns(ImmutableArray<string> Inputs, TargetPlan Tar
             throw SettingFault.Forbid("inputs", $"'{spline.Name}' is a spline, which only a formula can use");
 
         // Each input of a pattern gets a copy of its declaration. A short text must not become a huge model.
-        var room = dictionary.Entries.Sum(Measure) + MostCopied + (long)MostCopiedForInput * named.Length;
-        if (named.Sum(Measure) > room)
-            throw new FaultException(new Fault(InputFaults.ValueOutOfRange,
-                "Too many inputs share a pattern with a long unit or many values.", Key,
-                "Use fewer inputs, or give these columns their own entries in the dictionary."));
+        var characters = 0L;
+        foreach (var column in named)
+        {
+            characters += Measure(column);
+            ReadingBudget.Reserve(BytesOfCharacter * characters);
+        }
         return named;
 
         static long Measure(DeclaredColumn column) =>

@@ -18,9 +18,6 @@ public sealed class Binder(Source source, DataDictionary dictionary)
 {
     public const int MostLevels = 50;
 
-    // Variables that use each other twice could double the work with each line.
-    private const int LargestSize = 20_000;
-
     private static readonly Dictionary<string, Func<double, double>> Functions = new()
     {
         ["log"] = Math.Log,
@@ -55,12 +52,10 @@ public sealed class Binder(Source source, DataDictionary dictionary)
 
     public Expression Bind(Syntax syntax)
     {
+        ReadingBudget.Check();
         if (_bound.TryGetValue(syntax, out var known))
             return known;
         var expression = syntax.IsCall ? BindCall(syntax) : BindLeaf(syntax);
-        if (expression.Size > LargestSize)
-            throw source.Refuse(
-                syntax, $"With its variables, the text has more than {LargestSize} parts.", "Shorten it.");
         var computes = syntax.IsCall && syntax.Token.Text is not ("(" or "I" or "factor" or "as.factor" or "relevel");
         return _bound[syntax] = expression with { Name = $"{syntax}", IsOwn = expression.IsOwn || computes };
     }
@@ -331,11 +326,18 @@ public sealed class Binder(Source source, DataDictionary dictionary)
     public Syntax[] ListItems(Syntax list)
     {
         var items = list.Calls("c") ? RequireArguments(list, Math.Max(1, list.Arguments.Length)) : [list];
-        return [.. items.SelectMany(WholeRange.Expand)];
+        var values = new List<Syntax>();
+        foreach (var item in items)
+        {
+            values.AddRange(WholeRange.Expand(item));
+            ReadingBudget.ReserveList(values.Count);
+        }
+        return [.. values];
     }
 
     private double ReadValue(DeclaredColumn column, Syntax value)
     {
+        ReadingBudget.Check();
         if (column.Type == ColumnType.Number)
             return ReadCut(column, value);
         if (column.Type == ColumnType.Boolean)

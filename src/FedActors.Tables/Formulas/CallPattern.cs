@@ -4,16 +4,18 @@ namespace FedActors.Tables.Formulas;
 /// first text stands for any argument, unless it calls a function other than <c>c</c>.</summary>
 internal sealed class CallPattern(string written, string here)
 {
-    private readonly Syntax _written = Parse(written);
-    private readonly Syntax _here = Parse(here);
+    // A static initialiser creates the patterns, and must not parse within a reading budget.
+    private Syntax Written => field ??= Parse(written);
+
+    private Syntax Here => field ??= Parse(here);
 
     /// <summary>Null if the call has another form.</summary>
     public Syntax? Translate(Syntax call)
     {
-        if (!call.Calls(_written.Token.Text))
+        if (!call.Calls(Written.Token.Text))
             return null;
         var arguments = new Dictionary<string, Syntax>();
-        return Match(_written, call, arguments) ? Fill(_here, arguments, call.At) : null;
+        return Match(Written, call, arguments) ? Fill(Here, arguments, call.At) : null;
     }
 
     private static Syntax Parse(string text) => Parser.ReadAsWritten(new Source(text, Key: "", Example: ""));

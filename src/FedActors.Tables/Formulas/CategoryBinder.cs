@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using FedActors.Protocol.Numerics;
+using FedActors.Protocol.Studies;
 
 namespace FedActors.Tables.Formulas;
 
@@ -91,6 +92,7 @@ internal sealed class CategoryBinder(Binder binder)
 
     private static IEnumerable<string> ListTexts(Syntax syntax)
     {
+        ReadingBudget.Check();
         if (syntax.Calls("ifelse"))
             return syntax.Arguments.Skip(1).SelectMany(ListTexts);
         return syntax is { IsCall: false, Token.Kind: TokenKind.Text } ? [syntax.Token.Text] : [];

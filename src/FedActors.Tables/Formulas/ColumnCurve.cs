@@ -1,3 +1,4 @@
+using FedActors.Protocol.Studies;
 using FedActors.Tables.Patients;
 
 namespace FedActors.Tables.Formulas;
@@ -41,6 +42,7 @@ public sealed record ColumnCurve(Expression Value, Func<double, double> Invert)
 
     private static IEnumerable<ColumnCurve> ListCurves(Syntax syntax, Binder binder)
     {
+        ReadingBudget.Check();
         if (!syntax.IsCall || Guards.Contains(syntax.Token.Text))
             return [];
         if (IsCurve(syntax) && FindInverse(syntax, binder) is { } inverse)
@@ -68,6 +70,7 @@ public sealed record ColumnCurve(Expression Value, Func<double, double> Invert)
     // Null unless the syntax has one column, and each call on the way to it can be undone.
     private static Func<double, double>? FindInverse(Syntax syntax, Binder binder)
     {
+        ReadingBudget.Check();
         if (!syntax.IsCall)
             return IsConstant(syntax) ? null : y => y;
         if (syntax.Arguments.Where(argument => !IsConstant(argument)).ToList() is not [var inner])

@@ -15,6 +15,9 @@ internal sealed record DerivedColumn(Definition Definition, Expression Value, Na
     private const double LargestExact = 1 << 24;
     private const double Largest = 1e17;
 
+    /// <summary>That of its definition.</summary>
+    public ExpandedSize Size { get; init; }
+
     public static DerivedColumn Declare(Definition definition, Variable variable)
     {
         var value = variable.Value;

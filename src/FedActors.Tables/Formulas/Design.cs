@@ -7,6 +7,7 @@
 
 using System.Collections.Immutable;
 using System.Runtime.CompilerServices;
+using FedActors.Protocol.Studies;
 using FedActors.Tables.Patients;
 
 namespace FedActors.Tables.Formulas;
@@ -38,7 +39,15 @@ public sealed record DesignColumn(FormulaTerm? Term, ImmutableArray<DesignFactor
 {
     public const string Intercept = "(Intercept)";
 
-    public string Name => Term is null ? Intercept : string.Join(':', Factors.Select(factor => factor.Name));
+    public string Name
+    {
+        get
+        {
+            // Thousands of columns can repeat one long name.
+            ReadingBudget.Check();
+            return Term is null ? Intercept : string.Join(':', Factors.Select(factor => factor.Name));
+        }
+    }
 
     /// <summary>Whether it is 0 or 1 by its declarations.</summary>
     public bool IsIndicator => Factors.All(factor => factor.Variable.HasLevels || factor.Variable.Value.IsYesOrNo);
@@ -56,6 +65,9 @@ public sealed class Design
     // A thread takes this many cells at once. Fewer are not worth a second thread.
     private const int CellsInPart = 1 << 16;
 
+    // With its factors, its name and its label.
+    private const double BytesOfColumn = 1 << 10;
+
     private readonly Func<Variable, ImmutableArray<int>> _levelsOf;
 
     /// <param name="hasOtherIntercept">Whether strata take the place of the intercept.</param>
@@ -69,6 +81,7 @@ public sealed class Design
         foreach (var (place, term) in formula.Terms.Index())
         {
             IEnumerable<ImmutableArray<DesignFactor>> products = [[]];
+            var bytes = BytesOfColumn;
             foreach (var variable in term.Variables)
             {
                 var rest = term.Variables.Except([variable]).ToList();
@@ -77,7 +90,10 @@ public sealed class Design
                 var hasReference = spansIntercept && hasRest;
                 spansIntercept |= variable.HasLevels;
                 var before = products;
-                products = ListFactors(variable, hasReference).SelectMany(next => before.Select(one => one.Add(next)));
+                var own = ListFactors(variable, hasReference);
+                bytes *= Math.Max(1, own.Count);
+                ReadingBudget.Reserve(columns.Count * BytesOfColumn + bytes);
+                products = own.SelectMany(next => before.Select(one => one.Add(next)));
             }
             columns.AddRange(products.Select(factors => new DesignColumn(term, factors)));
         }

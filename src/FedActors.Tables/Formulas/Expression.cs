@@ -101,6 +101,7 @@ public sealed record Expression(ValueKind Kind, Func<Table, ValueReader> Open)
     /// <summary>A declared column or a variable. The type must not be file.</summary>
     public static Expression Read(DeclaredColumn declared)
     {
+        ReadingBudget.Check();
         var expression = declared.Type switch
         {
             ColumnType.Category => new Expression(ValueKind.Category, table => Find(table).ReadLevels(declared.Values)),

@@ -18,7 +18,6 @@ public static class JobVariables
     private const string Key = KeptVariables.Key;
     private const string Example =
         "Write a term of a formula, such as age >= 80, log(crp + 1) or cut(age, c(0, 60, 120)).";
-    private const int MostVariables = 500;
 
     private static readonly ConditionalWeakTable<JobSettings, DataDictionary> Known = [];
 
@@ -34,9 +33,6 @@ public static class JobVariables
     /// <exception cref="FaultException">FA-1070, with the variable and the place in its text.</exception>
     public static DataDictionary Declare(ImmutableArray<Definition> variables, DataDictionary dictionary)
     {
-        if (variables.Length > MostVariables)
-            throw SettingFault.Refuse(
-                InputFaults.ValueOutOfRange, Key, $"There are more than {MostVariables} variables.", "Define fewer.");
         foreach (var variable in variables)
             dictionary = new DataDictionary(dictionary.Entries.Add(Declare(variable, dictionary)));
         return dictionary;
@@ -85,6 +81,7 @@ public static class JobVariables
         if (variable.Value.Kind != ValueKind.Number && definition is not { Unit: "", Step: null })
             throw SettingFault.Forbid(key, "only a number has a unit or a step");
         var column = DerivedColumn.Declare(definition, variable);
+        column = column with { Size = ExpandedSize.Measure(syntax, dictionary) };
         return DeclarationRules.FindFaults(column).FirstOrDefault() is { } fault
             ? throw SettingFault.Refuse(fault.Number, key, fault.What, fault.Fix)
             : column;

@@ -45,6 +45,7 @@ public sealed class Labels(DataDictionary dictionary)
     /// <summary>Such as "Female", or "yes".</summary>
     public string NameLevel(Expression value, int level)
     {
+        ReadingBudget.Check();
         var declared = value.Columns is [var only] && !value.HasArithmetic ? dictionary.Find(only) : value.Origin;
         var isYesOrNo = value.IsYesOrNo || value.Levels is ["0", "1"] && IsBoolean(value.Name);
         if (isYesOrNo)

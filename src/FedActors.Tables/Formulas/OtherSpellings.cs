@@ -3,6 +3,7 @@
 //      read. Any other spelling needs the dictionary or changes the model, so its refusal prints the text that works.
 
 using System.Collections.Immutable;
+using FedActors.Protocol.Studies;
 
 namespace FedActors.Tables.Formulas;
 
@@ -74,6 +75,7 @@ public static class OtherSpellings
     /// <summary>The syntax with each accepted spelling in ours. Its parts keep their places in the text.</summary>
     internal static Syntax Translate(Syntax syntax)
     {
+        ReadingBudget.Check();
         if (!syntax.IsCall)
             return syntax;
         var call = Syntax.Call(syntax.Token, [.. syntax.Arguments.Select(Translate)]);

@@ -5,20 +5,17 @@
 //      arguments  = [ argument { "," argument } ]
 //      argument   = [ name "=" ] expression
 //  Source:   The R Language Definition, 10.4 (precedence); Pratt, POPL 1973.
-//  Limits:   another party writes the text. Its length and depth are limited, so it cannot overflow a stack.
+//  Limits:   another party writes the text. ReadingBudget limits its cost and its depth.
 
 using System.Collections.Immutable;
 using FedActors.Protocol.Faults;
+using FedActors.Protocol.Studies;
 
 namespace FedActors.Tables.Formulas;
 
 /// <summary>Turns a text into its <see cref="Syntax"/>. It knows no column.</summary>
 public sealed class Parser
 {
-    private const int MostCharacters = 20_000;
-    private const int MostLevels = 64;
-    private const int MostHeight = 600;
-
     private const int NotPrecedence = 4, SignPrecedence = 10;
 
     private readonly Source _source;
@@ -40,8 +37,6 @@ public sealed class Parser
     /// <inheritdoc cref="Read" path="/exception"/>
     internal static Syntax ReadAsWritten(Source source)
     {
-        if (source.Text.Length > MostCharacters)
-            throw source.Refuse(MostCharacters, $"The text has more than {MostCharacters} characters.", "Shorten it.");
         var parser = new Parser(source);
         var syntax = parser.ReadExpression(weakest: 1, level: 0);
         if (parser.Next.IsSymbol("="))
@@ -66,8 +61,7 @@ public sealed class Parser
 
     private Syntax ReadExpression(int weakest, int level)
     {
-        if (level > MostLevels)
-            throw _source.Refuse(Next.At, $"The text has more than {MostLevels} levels.", "Use fewer brackets.");
+        ReadingBudget.CheckDepth(level);
         var left = ReadOperand(level);
         while (FindPrecedence(Next) is var precedence && precedence >= weakest)
         {
@@ -75,8 +69,6 @@ public sealed class Parser
             // Only powers group from the right.
             var right = ReadExpression(sign.Text == "^" ? precedence : precedence + 1, level + 1);
             left = Syntax.Call(sign, left, right);
-            if (left.Height > MostHeight)
-                throw _source.Refuse(sign.At, $"The text joins more than {MostHeight} parts.", "Shorten it.");
         }
         return left;
     }

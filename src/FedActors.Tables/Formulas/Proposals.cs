@@ -208,6 +208,7 @@ internal static partial class Proposals
     // Null for a value that is never missing.
     private static string? WriteIsMissing(Syntax value)
     {
+        ReadingBudget.Check();
         if (value.IsName)
             return $"is.na({value})";
         var conditions = value.Arguments.Where(argument => argument.Label.Length == 0)

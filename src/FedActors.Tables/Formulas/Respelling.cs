@@ -1,4 +1,5 @@
 using FedActors.Core.Dictionaries;
+using FedActors.Protocol.Studies;
 
 namespace FedActors.Tables.Formulas;
 
@@ -20,9 +21,6 @@ internal sealed record Proposal(string Text, string Reason, string Advice = "")
 /// any of them.</summary>
 internal sealed class Respelling
 {
-    // A proposal may repeat its argument. Nested, they would double the work with each level.
-    private const int MostProposals = 100;
-
     private readonly Source _source;
     private readonly DataDictionary _dictionary;
     private readonly Syntax _whole;
@@ -39,7 +37,13 @@ internal sealed class Respelling
     /// <summary>The syntax of a text.</summary>
     /// <exception cref="Protocol.Faults.FaultException">FA-1070: the text cannot be parsed, or has a refused spelling.
     /// </exception>
-    public static Syntax Read(Source source, DataDictionary dictionary) => new Respelling(source, dictionary).Check();
+    public static Syntax Read(Source source, DataDictionary dictionary)
+    {
+        // A proposal may repeat its argument. Nested, they double the work with each level.
+        var syntax = new ReadingBudget(ReadingLimit.Usual).Run(() => new Respelling(source, dictionary).Check());
+        ExpandedSize.Measure(syntax, dictionary).Reserve();
+        return syntax;
+    }
 
     private static bool IsTerm(Syntax call, int argument, bool isCallTerm)
     {
@@ -61,8 +65,9 @@ internal sealed class Respelling
 
     private Syntax Rewrite(Syntax syntax, bool isTerm)
     {
+        ReadingBudget.Check();
         var part = new FormulaPart(syntax.WithoutLabel, isTerm, _whole, _dictionary);
-        if (_proposals.Count >= MostProposals || OtherSpellings.Propose(part) is not { } proposal)
+        if (OtherSpellings.Propose(part) is not { } proposal)
             return syntax.IsCall ? RewriteArguments(syntax, isTerm) : syntax;
         if (_proposals.Count == 0)
             _firstPlace = syntax.Token.At;

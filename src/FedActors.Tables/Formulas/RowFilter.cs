@@ -17,6 +17,9 @@ public sealed class RowFilter
     private const string Example = "Compare columns with values, and join them with & and |: age >= 80 & sex == 'F'. "
         + "Put a name with spaces in backticks.";
 
+    // What a reading budget counts for one part of an expression in one row.
+    private const double BytesOfValue = 32;
+
     private readonly Expression? _condition;
 
     // The conditions that & joins at the top. A row must meet each one.
@@ -74,10 +77,12 @@ public sealed class RowFilter
 
         // One row for each declared value, and one without a value.
         int[] codes = [.. Enumerable.Range(-1, declared.Values.Length + 1)];
+        ReadingBudget.Reserve(BytesOfValue * codes.Length * (category.Size + _parts.Sum(part => part.Size)));
         var values = new Table([new Column(name, codes, declared.Values) { Declared = declared.Type }], codes.Length);
         var conditions = _parts.Where(part => part.Columns.SequenceEqual([name])).Select(part => part.Bind(values));
-        var kept = conditions.Aggregate(
-            Enumerable.Range(0, codes.Length), (rows, holds) => rows.Where(row => holds(row) == 1));
+        var kept = Enumerable.Range(0, codes.Length).ToList();
+        foreach (var holds in conditions)
+            kept.RemoveAll(row => holds(row) != 1);
         var levelOf = category.Bind(values);
         var lost = Enumerable.Range(0, codes.Length).Select(levelOf).Except(kept.Select(levelOf));
         return [.. all.Except(lost.Where(double.IsFinite).Select(level => (int)level))];

@@ -23,7 +23,7 @@ public static class StudyColumns
     }
 
     /// <summary>Why no officer can approve the study with these datasets; null if one can.</summary>
-    public static Fault? FindObstacle(StudyPlan study, IEnumerable<OfferedDataset> datasets)
+    public static Fault? FindObstacle(StudyPlan study, IEnumerable<OfferedDataset> datasets, ReadingBudget budget)
     {
         if (datasets.FirstOrDefault(dataset => dataset.Name == study.Dataset) is not { Columns: var columns })
             return new Fault(
@@ -31,7 +31,7 @@ public static class StudyColumns
                 "study.dataset", "'fedactors datasets list' shows the datasets.");
         try
         {
-            Require(study, new DataDictionary(columns));
+            budget.Run(() => Require(study, new DataDictionary(columns)));
             return null;
         }
         catch (FaultException e)

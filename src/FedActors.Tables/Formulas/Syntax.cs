@@ -1,6 +1,8 @@
 using System.Collections.Immutable;
 using System.Globalization;
+using System.Runtime.CompilerServices;
 using System.Text.RegularExpressions;
+using FedActors.Protocol.Studies;
 
 namespace FedActors.Tables.Formulas;
 
@@ -8,6 +10,8 @@ namespace FedActors.Tables.Formulas;
 /// <param name="Token">The name or constant itself, or the function or operator of a call.</param>
 public sealed partial record Syntax(Token Token)
 {
+    private static readonly Func<Token, string?> KeepAll = _ => null;
+
     public bool IsCall { get; private init; }
 
     public ImmutableArray<Syntax> Arguments { get; private init; } = [];
@@ -28,12 +32,15 @@ public sealed partial record Syntax(Token Token)
 
     internal Syntax WithoutLabel => this with { Label = "" };
 
-    public static Syntax Call(Token function, params ImmutableArray<Syntax> arguments) => new(function)
+    // Each call is named by its text. Without this, a long sum would write its first terms again for each later one.
+    private StrongBox<string>? CallText { get; init; }
+
+    public static Syntax Call(Token function, params ImmutableArray<Syntax> arguments)
     {
-        IsCall = true,
-        Arguments = arguments,
-        Height = 1 + arguments.Select(argument => argument.Height).DefaultIfEmpty().Max(),
-    };
+        var height = 1 + arguments.Select(argument => argument.Height).DefaultIfEmpty().Max();
+        ReadingBudget.CheckDepth(height);
+        return new Syntax(function) { IsCall = true, Arguments = arguments, Height = height, CallText = new() };
+    }
 
     /// <summary>The name of a column or a variable.</summary>
     public static Syntax Name(string name) => new(new Token(TokenKind.Name, name, At: 0));
@@ -56,13 +63,14 @@ public sealed partial record Syntax(Token Token)
     internal Syntax Enclose() => IsOperator ? Call(new Token(TokenKind.Symbol, "(", At), this) : this;
 
     /// <summary>The text as R's <c>deparse</c> writes it. R names coefficients in this way.</summary>
-    public override string ToString() => Write(_ => null);
+    public override string ToString() => Write(KeepAll);
 
     /// <inheritdoc cref="ToString"/>
     /// <param name="rename">Gives the words for a name, or for a sign; null to keep it.</param>
     public string Write(Func<Token, string?> rename)
     {
-        var text = IsCall ? WriteCall(rename) : WriteLeaf(rename);
+        ReadingBudget.Check();
+        var text = IsCall ? RecallOrWriteCall(rename) : WriteLeaf(rename);
         return Label.Length == 0 ? text : $"{Label} = {text}";
     }
 
@@ -73,12 +81,20 @@ public sealed partial record Syntax(Token Token)
         _ => WriteNumber(double.Parse(Token.Text, CultureInfo.InvariantCulture)),
     };
 
+    private string RecallOrWriteCall(Func<Token, string?> rename)
+    {
+        if (rename != KeepAll)
+            return WriteCall(rename);
+        return CallText!.Value ??= WriteCall(rename);
+    }
+
     private string WriteCall(Func<Token, string?> rename)
     {
         // The bar of a random effect is no "or".
         if (Calls("|") && Arguments is [{ Token.Text: "1" }, { IsName: true, Token.Text: "hospital" }])
             rename = _ => null;
         string[] arguments = [.. Arguments.Select(argument => argument.Write(rename))];
+        ReadingBudget.Reserve(arguments.Sum(text => (double)sizeof(char) * text.Length));
         return (Token.Text, arguments) switch
         {
             _ when Token.Kind == TokenKind.Name => $"{Token.Text}({string.Join(", ", arguments)})",

@@ -5,6 +5,7 @@
 
 using System.Collections.Immutable;
 using System.Numerics;
+using FedActors.Protocol.Studies;
 
 namespace FedActors.Tables.Formulas;
 
@@ -12,8 +13,8 @@ namespace FedActors.Tables.Formulas;
 /// </summary>
 internal sealed class TermReader(Binder binder, Syntax response)
 {
-    private const int MostTerms = 500;
     private const int MostInTerm = 5;
+    private const int BytesOfTerm = 64;
 
     private readonly List<Variable> _variables = [];
 
@@ -30,12 +31,21 @@ internal sealed class TermReader(Binder binder, Syntax response)
     public ImmutableArray<FormulaTerm> Read(Syntax right)
     {
         var terms = ReadSum(right).OrderBy(BigInteger.PopCount);
-        return [.. terms.Select(bits => new FormulaTerm([.. _variables.Where((_, k) => !(bits >> k).IsEven)]))];
+        return [.. terms.Select(CreateTerm)];
+    }
+
+    private FormulaTerm CreateTerm(BigInteger bits)
+    {
+        var variables = new List<Variable>();
+        for (; !bits.IsZero; bits &= bits - 1)
+            variables.Add(_variables[(int)BigInteger.TrailingZeroCount(bits)]);
+        return new FormulaTerm([.. variables]);
     }
 
     // Only the outermost sum may have an intercept, offsets and strata.
     private List<BigInteger> ReadSum(Syntax syntax)
     {
+        ReadingBudget.Check();
         if (syntax.Calls("+"))
             return Limit(syntax, syntax.Arguments.SelectMany(ReadSum));
         if (syntax.Calls("-"))
@@ -81,6 +91,7 @@ internal sealed class TermReader(Binder binder, Syntax response)
 
     private List<BigInteger> Expand(Syntax syntax)
     {
+        ReadingBudget.Check();
         if (!syntax.IsCall || syntax.Token.Kind == TokenKind.Name)
             return [BigInteger.One << Register(syntax)];
         if (syntax.Calls("^"))
@@ -118,16 +129,23 @@ internal sealed class TermReader(Binder binder, Syntax response)
         return products;
     }
 
-    private static IEnumerable<BigInteger> Cross(List<BigInteger> left, List<BigInteger> right) =>
-        left.SelectMany(first => right.Select(second => first | second));
+    private IEnumerable<BigInteger> Cross(List<BigInteger> left, List<BigInteger> right)
+    {
+        ReadingBudget.Reserve((double)left.Count * right.Count * (BytesOfTerm + _variables.Count / 8));
+        return left.SelectMany(first => right.Select(second => first | second));
+    }
 
     private List<BigInteger> Limit(Syntax syntax, IEnumerable<BigInteger> all)
     {
-        var terms = all.Distinct().Take(MostTerms + 1).ToList();
-        if (terms.Count > MostTerms || terms.Exists(term => BigInteger.PopCount(term) > MostInTerm))
+        var terms = new List<BigInteger>();
+        foreach (var term in all.Distinct())
+        {
+            terms.Add(term);
+            ReadingBudget.ReserveList(terms.Count);
+        }
+        if (terms.Exists(term => BigInteger.PopCount(term) > MostInTerm))
             throw binder.Source.Refuse(syntax.Token.At,
-                $"A formula has at most {MostTerms} terms, each of at most {MostInTerm} variables.",
-                "Use fewer terms and interactions.");
+                $"A term has at most {MostInTerm} variables.", "Use fewer interactions.");
         return terms;
     }
 

@@ -125,6 +125,7 @@ public sealed class Selection
     /// <summary>As <see cref="Need(string, IEnumerable{Expression})"/>, but a row stays without this value.</summary>
     public void Read(string key, Expression value)
     {
+        ReadingBudget.Check();
         _read.Add(value);
         // One text can be a number in one place of a job, and a category in another.
         if (value.Kind == ValueKind.Category && _categories.Add(value.Name))
@@ -242,6 +243,7 @@ public sealed class Selection
     /// <exception cref="FaultException">FA-4100: the job has too many groups.</exception>
     public void Count(Grouping grouping)
     {
+        ReadingBudget.Check();
         // Each key counts for itself, because it loses its terms alone.
         if (!_counted.Add($"{grouping.Key} {grouping.Role} {grouping.Signature}"))
             return;

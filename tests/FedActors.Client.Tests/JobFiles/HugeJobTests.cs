@@ -33,14 +33,14 @@ public sealed class HugeJobTests
     [Test]
     public void A_pattern_cannot_turn_a_short_text_into_a_huge_plan()
     {
-        var names = string.Join(", ", Enumerable.Range(0, 300).Select(i => $"c{i}"));
+        var names = string.Join(", ", Enumerable.Range(0, 1000).Select(i => $"c{i}"));
         var text = $$"""
             job { name = j, dataset = ward, analysis = describe, inputs = [{{names}}]
               dictionary { "c*" { type = category, values = [{{names}}] } } }
             """;
 
         Assert.That(() => JobFile.Of(text, "job", []).Compile(),
-            Throws.Exception.Message.Contain("share a pattern"));
+            Throws.Exception.Message.Contain("FA-8134"));
     }
 
     [TestCase("f*", "f", true)]

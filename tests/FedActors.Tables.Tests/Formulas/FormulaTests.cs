@@ -77,17 +77,17 @@ public sealed class FormulaTests
         Assert.That(fault.Where, Is.EqualTo($"job.formula, character {character}"));
     }
 
-    [TestCase("(", ")", 100)]
-    [TestCase("I(", ")", 100)]
-    [TestCase("-", "", 100)]
-    [TestCase("age^", "", 100)]
+    [TestCase("(", ")", 601)]
+    [TestCase("I(", ")", 601)]
+    [TestCase("-", "", 601)]
+    [TestCase("age^", "", 601)]
     [TestCase("age + ", "", 1000)]
     [TestCase("age + ", "", 100_000)]
     public void A_deep_or_long_formula_is_refused(string before, string after, int times)
     {
         var text = $"y ~ {string.Concat(Enumerable.Repeat(before, times))}age{string.Concat(Enumerable.Repeat(after, times))}";
 
-        Assert.That(() => CreateDesign(text), Throws.InstanceOf<FaultException>().With.Message.Contains("more than"));
+        Assert.That(() => CreateDesign(text), Throws.InstanceOf<FaultException>().With.Message.Contains("FA-8134"));
     }
 
     [Test]
@@ -96,7 +96,7 @@ public sealed class FormulaTests
         var terms = string.Join(" + ", Enumerable.Range(1, 100).Select(k => $"I(age + {k})"));
 
         Assert.That(() => CreateDesign($"y ~ ({terms})^5"),
-            Throws.InstanceOf<FaultException>().With.Message.Contains("500 terms"));
+            Throws.InstanceOf<FaultException>().With.Message.Contains("FA-8134"));
     }
 
     [Test]

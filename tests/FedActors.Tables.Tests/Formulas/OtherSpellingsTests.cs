@@ -108,11 +108,12 @@ public sealed class OtherSpellingsTests
         Assert.That(Refuse("relevel(factor(year), ref = 2)").Fix, Does.Contain("in quotes"));
 
     [Test]
+    [Category("Slow")]
     public void Nested_spellings_cannot_explode()
     {
         var nested = Enumerable.Range(0, 40).Aggregate("crp", (inner, _) => $"pmin({inner}, dose, na.rm = TRUE)");
 
-        Assert.That(Refuse(nested).Number, Is.EqualTo(FormulaFaults.ExpressionRefused));
+        Assert.That(Refuse(nested).Number, Is.EqualTo(StudyFaults.TooCostly));
     }
 
     private static Formula Parse(string text) =>

@@ -67,7 +67,7 @@ public sealed class RowFilterTests
         Assert.That(fault.Where, Is.EqualTo($"job.where, character {character}"));
     }
 
-    [TestCase(100)]
+    [TestCase(601)]
     [TestCase(100_000)]
     public void A_deep_filter_is_refused(int levels) =>
         Assert.Throws<FaultException>(() => Apply(new string('!', levels) + "died"));
