@@ -136,8 +136,8 @@ public sealed class StudyInbox(HospitalSite site, Action<Effect.Log> log)
         {
             var answer = Explain(request, e.Faults[0]);
             if (IsNews(answer))
-                log(new Effect.Log(Severity.Warning, "A request from the hub is not kept: {Fault} It is {Request}",
-                    [PeerText.Safe($"{e.Faults[0]}"), PeerText.Safe(subject)]));
+                log(new Effect.Log(Severity.Warning, "A request from the hub ({Request}) is not kept: {Fault}",
+                    [PeerText.Safe(subject), PeerText.Safe($"{e.Faults[0]}")]));
             return new Answered(site.Hospital, Number: 0, [answer]);
         }
     }
