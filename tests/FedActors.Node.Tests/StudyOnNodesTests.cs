@@ -1,6 +1,11 @@
+using System.Text.Json;
+using FedActors.Client.JobFiles;
 using FedActors.Core.Privacy;
 using FedActors.Hospital.Records;
 using FedActors.Protocol.Identity;
+using FedActors.Protocol.Studies;
+using FedActors.Runtime.Storage;
+using FedActors.Simulation.Rehearsals;
 using Microsoft.Data.Sqlite;
 
 namespace FedActors.Node.Tests;
@@ -34,6 +39,24 @@ public sealed class StudyOnNodesTests : StudyFixture
         Assert.That(Run(sam, $"job submit {In("table.conf")} --study trial"), Is.EqualTo("4 FA-8101"));
         Assert.That(Run(olga, "job export trial.table"), Is.EqualTo("2 FA-7206"));
         Assert.That(Run(olga, "job show trial.table"), Is.EqualTo("0"));
+    }
+
+    [Test]
+    public async Task Each_hospital_refuses_a_costly_amendment_that_no_client_has_read()
+    {
+        await StartAsync();
+        Propose("table", "analysis = describe");
+        using var author = Office.Open(LocalFederation.Researcher);
+        var doubling = Enumerable.Range(1, 60).Select(k => new Definition($"v{k}", $"v{k - 1} + v{k - 1}"));
+        var plan = StudyFile.Read(In("study.conf"));
+        plan = plan with { Version = 2, Reason = "More.", Variables = [new("v0", "x"), .. doubling] };
+        var signed = SignedStudy.Sign(author.Roster.Federation, plan, author.Name, author.SiteKey);
+        await File.WriteAllTextAsync(In("costly.signed"), JsonSerializer.Serialize(signed, StudyJson.Options));
+
+        Research($"study propose {In("costly.signed")}");
+
+        Assert.That(ListAnswers, Is.EqualTo("refused refused refused").After(60_000, 50));
+        Assert.That($"{Research("study show trial")}", Does.Contain($"version 2 of study trial by {author.Name}"));
     }
 
     [Test]
