@@ -118,6 +118,10 @@ Task("SmallCounts").IsDependentOn("Build").Does(() =>
 Task("PrintedFilters").IsDependentOn("Build").Does(() =>
     Fuzz("New_seeds_find_no_page_that_shows_other_patients", minutes: "1"));
 
+// Sends a hospital new costly proposals for --minutes=N. With --seed=N, it begins at that seed.
+Task("CostlyProposals").IsDependentOn("Build").Does(() =>
+    Fuzz("New_seeds_find_no_request_that_keeps_a_hospital_busy", minutes: "1"));
+
 // Tells each lie of the hub to each command, or a random sample of them for --minutes=N. --command=WORDS chooses commands.
 Task("LyingHub").IsDependentOn("Build").Does(() =>
     Fuzz("No_lie_of_the_hub_changes_what_any_command_signs_sends_or_saves", minutes: "0"));

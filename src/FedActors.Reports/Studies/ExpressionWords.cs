@@ -128,14 +128,18 @@ internal sealed record ExpressionWords(ColumnLabels Labels, DataDictionary Decla
 
     private Definition? FindVariable(string name) => Scope.FirstOrDefault(variable => variable.HasName(name));
 
-    private string Write(Syntax syntax) => syntax switch
+    private string Write(Syntax syntax)
     {
-        { IsCall: true, Token.Kind: TokenKind.Name } => WriteFunction(syntax),
-        { IsCall: true } => WriteOperator(syntax),
-        { IsName: true, Token.Text: "NA" } => "missing",
-        { IsName: true } => Name(syntax.Token.Text),
-        _ => WriteNumber(syntax with { Label = "" }),
-    };
+        ReadingBudget.Check();
+        return syntax switch
+        {
+            { IsCall: true, Token.Kind: TokenKind.Name } => WriteFunction(syntax),
+            { IsCall: true } => WriteOperator(syntax),
+            { IsName: true, Token.Text: "NA" } => "missing",
+            { IsName: true } => Name(syntax.Token.Text),
+            _ => WriteNumber(syntax with { Label = "" }),
+        };
+    }
 
     // In these places even NA is a column, such as that of sodium.
     private string WriteColumn(Syntax syntax) => syntax.IsName ? Name(syntax.Token.Text) : Write(syntax);
