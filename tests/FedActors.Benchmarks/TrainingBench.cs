@@ -3,6 +3,7 @@ using FedActors.Benchmarks.Floors;
 using FedActors.Core.Noise;
 using FedActors.Core.Privacy;
 using FedActors.Core.Settings;
+using FedActors.Core.VectorCodes;
 using FedActors.Learning.Algorithms;
 using FedActors.Learning.Models;
 using FedActors.Learning.Trainers;

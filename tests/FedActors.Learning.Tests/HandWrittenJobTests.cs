@@ -9,6 +9,7 @@ using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Studies;
 using FedActors.Tables.Designs;
+using FedActors.Tables.Formulas;
 using FedActors.TestKit.Tables;
 
 namespace FedActors.Learning.Tests;

@@ -3,6 +3,7 @@ using FedActors.Core.Results;
 using FedActors.Core.Settings;
 using FedActors.Core.Steps;
 using FedActors.Protocol.Settings;
+using FedActors.Tables.Faults;
 using FedActors.Tables.Formulas;
 using FedActors.Tables.PrivateQueries;
 using FedActors.Tables.Questions;
