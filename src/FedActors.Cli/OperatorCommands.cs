@@ -112,7 +112,10 @@ internal static class OperatorCommands
     {
         var result = await ResultExport.ExportAsync(node, job, folder, terminal.ToProgress(), cancel);
         if (!isJson)
+        {
+            PaperText.PrintDropped(terminal.Output, result);
             PaperText.PrintTables(terminal.Output, result);
+        }
         terminal.Warn(result.Warnings);
         var document = new JsonObject { ["job"] = job, ["modelSha256"] = result.ModelSha256, ["folder"] = folder };
         document["outdated"] = result.Warnings.Any(warning => warning.Code == StudyFaults.ResultOutdated.Code());

@@ -18,12 +18,18 @@ internal static class PaperText
             console.WriteLine(PeerText.Safe(formula));
         foreach (var (reason, patients) in result.Patients?.LeftOut ?? [])
             console.WriteLine(PeerText.Safe($"Left out: {result.WriteCount(patients)} ({reason})"));
-        if (result.Patients?.Dropped is not null)
-            console.WriteLine($"Selected, but dropped: {result.WriteDropped()}");
+        PrintDropped(console, result);
         PrintTables(console, result, explains);
         if (result.Privacy.Epsilon is { } epsilon)
             console.WriteLine(
                 $"All figures contain noise, for epsilon {ResultText.Bound(epsilon)}. The intervals include it.");
+    }
+
+    /// <summary>Prints nothing for a result without differential privacy.</summary>
+    public static void PrintDropped(IAnsiConsole console, JobResult result)
+    {
+        if (result.Patients?.Dropped is not null)
+            console.WriteLine($"Selected, but dropped: {result.WriteDropped()} patients (a count with noise).");
     }
 
     /// <param name="explains">Whether to say how to read each table, as the report does.</param>

@@ -70,7 +70,12 @@ public sealed class AnalysisCatalog
         var analysis = kind.Create(job);
         var names = analysis.Limits.Columns.AddRange(job.Settings.Variables.Select(variable => variable.Name));
         var population = job.Settings.Where.Length == 0 ? job.Settings.Population?.Label ?? "" : "";
-        return new Sequence(analysis, new Publication(new Disclosure(0) { Revision = kind.Revision }, (_, result) =>
+        var limits = new Disclosure(0)
+        {
+            Revision = kind.Revision,
+            Sums = job.HasNoise ? ["counts of selected patients without usable values, with noise"] : [],
+        };
+        return new Sequence(analysis, new Publication(limits, (_, result) =>
         {
             result = JobVariables.Publish(job, NameSelectedHospitals(job, result));
             result = SelectedPatients.WarnOfTrainedPatients(job, result);

@@ -54,8 +54,8 @@ public static class DroppedPatients
             return result;
         var share = double.IsNaN(patients.Used) ? "" : $" ({100 * dropped / selected:0} %)";
         return result.Warn(JobFaults.PatientsDropped, $"About {dropped:#,0} of the selected patients{share} were "
-            + "dropped, so the result may be biased. They lack a value, or a term is not finite for them, as log(0) "
-            + "is, or they have more rows than the job allows. A describe job counts the missing values.");
+            + "dropped, so the result may be biased. They lack a value in the outcome, a term or a group. Or a term "
+            + "is not finite for them, or they have more rows than privacy.rows-per-patient allows.");
     }
 
     private static Count Decode(RoundTask round, DecodedSum sum)

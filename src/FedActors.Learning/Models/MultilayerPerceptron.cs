@@ -18,6 +18,12 @@ namespace FedActors.Learning.Models;
 /// <summary>A network of dense layers.</summary>
 public sealed class MultilayerPerceptron : CheckedModel
 {
+    // Beyond this score, tanh rounds to 1.
+    private const double Saturation = 20;
+    private const double Shift = 2 * Saturation + 1;
+
+    private static readonly double PowerOfShift = Math.Exp(Shift);
+
     private readonly ImmutableArray<Layer> _layers;
     private readonly Activation _activation;
 
@@ -123,7 +129,15 @@ public sealed class MultilayerPerceptron : CheckedModel
             return;
         }
         foreach (ref var score in scores)
-            score = Math.Tanh(score);
+            score = Tanh(score);
+    }
+
+    // Math.Tanh is six times as fast near 0, which would tell a stand-in row from a selected one. The shift keeps
+    // Math.Exp away from its own shortcuts. The absolute error is below 1e-14.
+    private static double Tanh(double score)
+    {
+        var power = Math.Exp(2 * Math.Min(Saturation, Math.Max(-Saturation, score)) + Shift);
+        return (power - PowerOfShift) / (power + PowerOfShift);
     }
 
     // The derivative of the activation, from its output.

@@ -14,9 +14,6 @@ namespace FedActors.Learning.Training;
 /// </summary>
 public static class PlanRules
 {
-    // Only a selected patient makes the network use its memory. So a lack of memory would reveal her.
-    private const int MostClippedWeights = 1 << 20;
-
     /// <summary>The settings that do not fit together. The answer depends on the job alone.</summary>
     public static IEnumerable<Fault> FindFaults(TrainingJob job)
     {
@@ -120,10 +117,6 @@ public static class PlanRules
                 $"The loss of {model.Kind} is not a sum over patients, so the contribution of one patient cannot be "
                     + "clipped.",
                 "Train a model such as logistic-regression, or set mode = off.");
-        if (model.Kind == ModelKind.Mlp && model.Layout.Length > MostClippedWeights)
-            yield return RefuseMode(
-                $"The mlp has {model.Layout.Length} weights. Noise for patients allows {MostClippedWeights}.",
-                "Train a smaller network, or set mode = off.");
     }
 
     private static Fault Conflict(string key, string what, string fix) =>

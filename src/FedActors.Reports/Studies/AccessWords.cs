@@ -22,8 +22,9 @@ public sealed class AccessWords(StudyPlan plan, ImmutableArray<StudyJob> jobs, l
 
     /// <summary>The risk that remains in each job with differential privacy.</summary>
     public const string SideChannels = "Differential privacy covers neither the duration nor the failure of a job. "
-        + "The researchers and the hub see both. A crafted job is slow, or fails, only if one patient has a certain "
-        + "value. A few such jobs reveal that value exactly, and cost almost no epsilon. So check whether a job's "
+        + "The researchers and the hub see both. Unless a job runs a script, your node does the same work for every "
+        + "patient. That makes a crafted difference in time small, but not zero. A job that is slower, or fails, only "
+        + "if one patient has a certain value can reveal that value for almost no epsilon. So check whether a job's "
         + "filter or variables single out few patients.";
 
     // Each exact figure is an equation about the patients. A review has read rows from results of this size.

@@ -136,6 +136,7 @@ internal sealed record ExpressionWords(ColumnLabels Labels, DataDictionary Decla
             { IsCall: true, Token.Kind: TokenKind.Name } => WriteFunction(syntax),
             { IsCall: true } => WriteOperator(syntax),
             { IsName: true, Token.Text: "NA" } => "missing",
+            { IsName: true, Token.Text: "Inf" } => "infinity",
             { IsName: true } => Name(syntax.Token.Text),
             _ => WriteNumber(syntax with { Label = "" }),
         };

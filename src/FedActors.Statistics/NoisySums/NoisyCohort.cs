@@ -72,7 +72,8 @@ public sealed class NoisyCohort : IAnalysis
         ? value.Range
         : throw SettingFault.Refuse(InputFaults.NotAllowedTogether, key,
             $"The job has noise, but no range of '{value.Name}' follows from the dictionary.",
-            "Declare minimum and maximum of its columns. Or bound it in the job, as in pmin(visits, 20) or "
+            "Declare minimum and maximum of its columns. A logarithm or a quotient has no range if its input can be 0, "
+            + "whatever job.where says. You can bound it in the job, as in pmin(visits, 20) or "
             + "log(pmax(crp, 1)).");
 
     /// <summary>The noise of sums that take so many parts of the budget each.</summary>

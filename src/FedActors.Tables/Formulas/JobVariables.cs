@@ -93,7 +93,7 @@ public static partial class JobVariables
         var name = variable.Name;
         // A name such as I(age > 20) must not stand for another expression.
         var isHonest = Words().IsMatch(name) || name == variable.Is;
-        var isReserved = name.AsSpan().ContainsAny("*`") || name is "NA" or "Inf";
+        var isReserved = name.AsSpan().ContainsAny("*`") || name == "NA" || variable.HasName("Inf");
         if (name.Length is 0 or > StudyRules.LongestColumn || isReserved || !isHonest)
             throw SettingFault.Refuse(InputFaults.ValueOutOfRange, key, "No variable can have this name.",
                 "Define it in the section variables, with a short name: a letter, and then letters, digits and '_'.");

@@ -12,7 +12,7 @@ namespace FedActors.Tables.PrivateQueries;
 public sealed record QueryColumns(JobContext Job)
 {
     /// <summary>The limit on the work for one row. A weight of a model counts as one operation.</summary>
-    public const long MaxOperations = 2_000_000;
+    public const long MaxOperations = 1_000_000;
 
     /// <summary>The operations of a function such as a logarithm, or of a neuron.</summary>
     public const int OperationsOfFunction = 20;

@@ -170,7 +170,7 @@ public sealed class NetworkTrainingTests
         var (outcome, sum) = await round.RunAsync();
 
         Assert.That(outcome.TensorBeyond, Is.EqualTo("conv.weight"));
-        Assert.That(round.Code.Words, Is.EqualTo(plan.Model.Layout.Length + FixedPointCode.HiddenCoordinates));
+        Assert.That(round.Code.Words, Is.EqualTo(plan.Model.Layout.Length + 1 + FixedPointCode.HiddenCoordinates));
         Assert.That(sum.Shortened, Is.Zero);
     }
 

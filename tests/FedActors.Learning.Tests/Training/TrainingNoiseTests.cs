@@ -100,7 +100,6 @@ public sealed class TrainingNoiseTests
                 "assumed-colluders"),
             new(Local.WithTraining(t => t.As(Algorithm.Newton)), untrained, "mode"),
             new(survival, untrained, "mode"),
-            new(Local.WithModel(m => m with { Kind = ModelKind.Mlp, Hidden = [1 << 13, 1 << 13] }), untrained, "mode"),
             new(Local.WithPrivacy(p => p with { Epsilon = null, NoiseMultiplier = 2, EvaluationShare = 0.5 }), others,
                 "evaluation-share"),
             new(Local.WithTraining(t => t with { BatchSize = 32 }), others, "sampling-rate"),

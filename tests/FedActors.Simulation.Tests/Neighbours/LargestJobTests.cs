@@ -8,9 +8,9 @@ namespace FedActors.Simulation.Tests.Neighbours;
 [Category("Slow")]
 public sealed class LargestJobTests
 {
-    [TestCase("wide", 1390, 1400)]
-    [TestCase("many neurons", 86_000, 87_000)]
-    [TestCase("formula", 30, 40)]
+    [TestCase("wide", 975, 980)]
+    [TestCase("many neurons", 43_000, 44_000)]
+    [TestCase("formula", 14, 16)]
     public async Task The_largest_jobs_work_equally_for_a_selected_patient_and_larger_ones_are_refused(
         string kind, int largest, int beyond)
     {
