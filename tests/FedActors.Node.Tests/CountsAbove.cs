@@ -1,4 +1,3 @@
-using FedActors.Core.Privacy;
 using FedActors.Core.Results;
 using FedActors.Core.Settings;
 using FedActors.Core.Steps;
@@ -6,7 +5,6 @@ using FedActors.Protocol.Settings;
 using FedActors.Tables.Faults;
 using FedActors.Tables.Formulas;
 using FedActors.Tables.PrivateQueries;
-using FedActors.Tables.Questions;
 
 namespace FedActors.Node.Tests;
 

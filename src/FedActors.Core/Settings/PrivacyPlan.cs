@@ -91,7 +91,7 @@ public sealed record PrivacyPlan(
     public double EvaluationShare { get; init; }
 
     [Setting("describe, regression, survival and validate: the most rows that a patient may have. She counts once, "
-        + "with the mean of her rows. A patient with more adds nothing, and only her hospital's log says so.",
+        + "with the mean of her rows. A patient with more adds nothing, and counts as dropped.",
         Minimum = 1, Maximum = 1_000_000)]
     [Caption("Most rows of one patient")]
     public int RowsPerPatient { get; init; } = 1;

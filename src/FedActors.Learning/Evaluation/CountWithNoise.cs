@@ -3,7 +3,6 @@ using FedActors.Core.Results;
 using FedActors.Core.Steps;
 using FedActors.Learning.Trainers;
 using FedActors.Protocol.Faults;
-using FedActors.Tables.Designs;
 using FedActors.Tables.PrivateQueries;
 using FedActors.Tables.Questions;
 

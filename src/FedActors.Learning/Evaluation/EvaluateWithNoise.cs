@@ -6,7 +6,6 @@ using FedActors.Learning.Trainers;
 using FedActors.Statistics.Evaluation;
 using FedActors.Statistics.NoisySums;
 using FedActors.Statistics.Numerics;
-using FedActors.Tables.Designs;
 using FedActors.Tables.Faults;
 using FedActors.Tables.Groups;
 using FedActors.Tables.Inputs;

@@ -1,4 +1,3 @@
-using FedActors.Core.Privacy;
 using FedActors.Tables.Patients;
 using FedActors.Tables.PrivateQueries;
 

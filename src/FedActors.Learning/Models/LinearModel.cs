@@ -7,7 +7,6 @@
 using System.Numerics.Tensors;
 using FedActors.Core.Numerics;
 using FedActors.Tables.Inputs;
-using FedActors.Tables.Patients;
 
 namespace FedActors.Learning.Models;
 

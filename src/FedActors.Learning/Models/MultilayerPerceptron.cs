@@ -8,10 +8,8 @@
 using System.Collections.Immutable;
 using System.Numerics.Tensors;
 using FedActors.Core.Numerics;
-using FedActors.Core.Privacy;
 using FedActors.Protocol.Faults;
 using FedActors.Tables.Inputs;
-using FedActors.Tables.Patients;
 
 namespace FedActors.Learning.Models;
 

@@ -6,19 +6,16 @@
 //  Noise:    a normal prior keeps the intercepts where the sum is mostly noise.
 //  Source:   Van Calster et al., BMC Med. 2019;17:230.
 
-using FedActors.Core.Privacy;
 using FedActors.Core.Results;
 using FedActors.Core.Steps;
 using FedActors.Core.VectorCodes;
 using FedActors.Learning.Evaluation;
 using FedActors.Learning.Models;
 using FedActors.Learning.Trainers;
-using FedActors.Statistics.Evaluation;
 using FedActors.Statistics.Numerics;
 using FedActors.Tables.Inputs;
 using FedActors.Tables.Numerics;
 using FedActors.Tables.PrivateQueries;
-using FedActors.Tables.Questions;
 
 namespace FedActors.Learning.Training;
 

@@ -6,13 +6,11 @@
 
 using System.Numerics.Tensors;
 using FedActors.Core.Numerics;
-using FedActors.Core.Privacy;
 using FedActors.Core.Steps;
 using FedActors.Learning.Evaluation;
 using FedActors.Learning.Trainers;
 using FedActors.Protocol.Numerics;
 using FedActors.Tables.Numerics;
-using FedActors.Tables.Questions;
 
 namespace FedActors.Learning.TuningFree;
 

@@ -1,7 +1,5 @@
-using FedActors.Core.Privacy;
 using FedActors.Core.Steps;
 using FedActors.Learning.Trainers;
-using FedActors.Tables.Questions;
 
 namespace FedActors.Learning.TuningFree;
 

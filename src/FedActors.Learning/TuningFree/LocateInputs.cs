@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
 using System.Numerics.Tensors;
-using FedActors.Core.Privacy;
 using FedActors.Core.Results;
 using FedActors.Core.Steps;
 using FedActors.Learning.Evaluation;
@@ -9,7 +8,6 @@ using FedActors.Tables.Designs;
 using FedActors.Tables.Formulas;
 using FedActors.Tables.Inputs;
 using FedActors.Tables.PrivateQueries;
-using FedActors.Tables.Questions;
 
 namespace FedActors.Learning.TuningFree;
 

@@ -3,7 +3,6 @@ using FedActors.Core.Steps;
 using FedActors.Learning.Evaluation;
 using FedActors.Learning.Trainers;
 using FedActors.Tables.Faults;
-using FedActors.Tables.Questions;
 
 namespace FedActors.Learning.TuningFree;
 

@@ -8,7 +8,6 @@
 using System.Collections.Immutable;
 using System.Numerics.Tensors;
 using FedActors.Core.Numerics;
-using FedActors.Core.Privacy;
 using FedActors.Core.Results;
 using FedActors.Core.Steps;
 using FedActors.Core.VectorCodes;
@@ -16,7 +15,6 @@ using FedActors.Learning.Evaluation;
 using FedActors.Learning.Trainers;
 using FedActors.Tables.Inputs;
 using FedActors.Tables.PrivateQueries;
-using FedActors.Tables.Questions;
 
 namespace FedActors.Learning.TuningFree;
 

@@ -6,14 +6,10 @@
 using System.Collections.Immutable;
 using System.Numerics.Tensors;
 using FedActors.Core.Numerics;
-using FedActors.Core.Privacy;
 using FedActors.Core.Steps;
 using FedActors.Learning.Models;
 using FedActors.Learning.Trainers;
-using FedActors.Statistics.Evaluation;
-using FedActors.Tables.Inputs;
 using FedActors.Tables.PrivateQueries;
-using FedActors.Tables.Questions;
 
 namespace FedActors.Learning.TuningFree;
 

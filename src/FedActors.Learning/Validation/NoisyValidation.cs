@@ -8,9 +8,7 @@ using FedActors.Statistics.NoisySums;
 using FedActors.Tables.Faults;
 using FedActors.Tables.Groups;
 using FedActors.Tables.Inputs;
-using FedActors.Tables.Patients;
 using FedActors.Tables.PrivateQueries;
-using FedActors.Tables.Questions;
 
 namespace FedActors.Learning.Validation;
 

@@ -8,7 +8,6 @@ using FedActors.Tables.Faults;
 using FedActors.Tables.Formulas;
 using FedActors.Tables.Groups;
 using FedActors.Tables.PrivateQueries;
-using FedActors.Tables.Questions;
 
 namespace FedActors.Statistics.Describe;
 

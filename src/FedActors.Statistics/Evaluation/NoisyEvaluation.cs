@@ -1,8 +1,6 @@
-using System.Numerics.Tensors;
 using FedActors.Core.Results;
 using FedActors.Statistics.Numerics;
 using FedActors.Tables.Inputs;
-using FedActors.Tables.Questions;
 
 namespace FedActors.Statistics.Evaluation;
 

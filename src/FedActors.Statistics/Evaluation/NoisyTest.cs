@@ -5,8 +5,6 @@
 
 using System.Numerics.Tensors;
 using FedActors.Core.Results;
-using FedActors.Tables.Patients;
-using FedActors.Tables.Questions;
 
 namespace FedActors.Statistics.Evaluation;
 

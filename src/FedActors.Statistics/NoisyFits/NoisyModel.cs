@@ -3,7 +3,6 @@ using FedActors.Core.Settings;
 using FedActors.Core.Steps;
 using FedActors.Statistics.NoisySums;
 using FedActors.Tables.Formulas;
-using FedActors.Tables.Patients;
 using FedActors.Tables.PrivateQueries;
 
 namespace FedActors.Statistics.NoisyFits;

@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
 using FedActors.Core.Noise;
-using FedActors.Core.Privacy;
 using FedActors.Core.Results;
 using FedActors.Core.Settings;
 using FedActors.Core.Steps;
@@ -9,7 +8,6 @@ using FedActors.Protocol.Numerics;
 using FedActors.Tables.Faults;
 using FedActors.Tables.Formulas;
 using FedActors.Tables.Groups;
-using FedActors.Tables.Patients;
 using FedActors.Tables.PrivateQueries;
 using FedActors.Tables.Questions;
 

@@ -13,7 +13,6 @@ using FedActors.Statistics.Numerics;
 using FedActors.Tables.Faults;
 using FedActors.Tables.Formulas;
 using FedActors.Tables.Groups;
-using FedActors.Tables.Patients;
 
 namespace FedActors.Statistics.Regression;
 

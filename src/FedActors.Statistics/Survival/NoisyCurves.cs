@@ -12,9 +12,7 @@ using FedActors.Statistics.NoisySums;
 using FedActors.Tables.Faults;
 using FedActors.Tables.Formulas;
 using FedActors.Tables.Groups;
-using FedActors.Tables.Patients;
 using FedActors.Tables.PrivateQueries;
-using FedActors.Tables.Questions;
 
 namespace FedActors.Statistics.Survival;
 

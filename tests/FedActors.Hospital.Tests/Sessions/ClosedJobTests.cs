@@ -1,6 +1,5 @@
 using System.Numerics;
 using FedActors.Hospital.Sessions;
-using FedActors.Learning.Training;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Messages;

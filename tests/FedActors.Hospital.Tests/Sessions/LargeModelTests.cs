@@ -2,7 +2,6 @@ using FedActors.Core.Steps;
 using FedActors.Hospital.Sessions;
 using FedActors.Learning.Models;
 using FedActors.Learning.Trainers;
-using FedActors.Learning.Training;
 using FedActors.Protocol.Exchanges;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.SecureSum;

@@ -1,7 +1,6 @@
 using FedActors.Core.Settings;
 using FedActors.Learning.Models;
 using FedActors.Learning.Trainers;
-using FedActors.Learning.Training;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Keys;

@@ -7,7 +7,6 @@ using FedActors.Hospital.Agent;
 using FedActors.Hospital.Records;
 using FedActors.Hospital.Sessions;
 using FedActors.Learning;
-using FedActors.Learning.Trainers;
 using FedActors.Learning.Training;
 using FedActors.Protocol.Identity;
 using FedActors.Simulation.Federation;
