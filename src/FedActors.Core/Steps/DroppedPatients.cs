@@ -15,7 +15,7 @@ public static class DroppedPatients
     private const double WarningShare = 0.05;
 
     // The range of an update has room for this many times a hospital's nominal patients, because of the noise.
-    private const double Headroom = 64;
+    internal const double Headroom = 64;
 
     /// <summary>Writes the count into the last number of an update. Only a hospital that takes local steps needs this,
     /// because it sends no sum.</summary>

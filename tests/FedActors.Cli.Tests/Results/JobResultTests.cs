@@ -198,7 +198,8 @@ public sealed class JobResultTests
 
         var result = Simulate(job);
 
-        Assert.That(new object?[] { result.Patients, result.Metrics, result.Model!["threshold"] }, Is.All.Null);
+        Assert.That(result.Patients!.Used, Is.NaN, "the steps count only the dropped patients");
+        Assert.That(new object?[] { result.Patients.Events, result.Metrics, result.Model!["threshold"] }, Is.All.Null);
         Assert.That(result.Curves, Is.Empty);
         Assert.That(result.Steps.Select(step => step.Name), Is.EqualTo(["train"]));
     }

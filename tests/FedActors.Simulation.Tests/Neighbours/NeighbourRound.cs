@@ -119,13 +119,13 @@ internal sealed class NeighbourRound(StepExecutor.Train task, WatchedHospital wi
         var grid = Noise.ChooseGrid(task.Round.Participants.Length);
         var allowed = her / grid.Clip + Math.ScaleB(Math.Sqrt(grid.Dimension), -grid.Bits) + Margin;
         var distance = TensorPrimitives.Distance<double>([.. first.Mean], [.. second.Mean]);
-        var clips = Noise.RingBits is null ? MeasureLocalStep(first, second, distance) : first.TotalWeight * distance;
+        var clips = Noise.RingBits is null ? MeasureLocalStep(first, second) : first.TotalWeight * distance;
         Require(clips is null || clips <= allowed, $"She moves '{Step.Name}' by {clips} clips, not {allowed}.");
     }
 
     // The distance of the noisy sums behind two updates, in clips. Null if the updates do not tell it: a second step
     // starts from other weights, and an update beyond the range is shortened.
-    private double? MeasureLocalStep(DecodedSum first, DecodedSum second, double distance)
+    private double? MeasureLocalStep(DecodedSum first, DecodedSum second)
     {
         var training = ((TrainingStep)Step).Job.Steps;
         var largest = first.Mean.Concat(second.Mean).Max(double.Abs);
@@ -133,6 +133,12 @@ internal sealed class NeighbourRound(StepExecutor.Train task, WatchedHospital wi
         if (training.LocalSteps > 1 || largest + rounding > Code.GetRange(first.TotalWeight))
             return null;
         var drawn = Noise.Privacy.SamplingRate * NeighbouringTables.NominalPatients;
-        return (distance - rounding) * drawn / (training.LearningRate * Noise.Privacy.Clip);
+        var distance = TensorPrimitives.Distance<double>([.. first.Mean.SkipLast(1)], [.. second.Mean.SkipLast(1)]);
+        var ofWeights = Math.Max(0, distance - rounding) * drawn / (training.LearningRate * Noise.Privacy.Clip);
+
+        // The last number counts the dropped patients, in a unit of its own.
+        var difference = Math.Abs(first.Mean.Last() - second.Mean.Last()) * first.TotalWeight;
+        var ofDropped = Math.Max(0, difference - 1 / Code.Scale) * DroppedPatients.Headroom / Code.Range;
+        return double.Hypot(ofWeights, ofDropped);
     }
 }
