@@ -16,7 +16,8 @@ public interface IPatientGradients : ITrainer
 
     /// <summary>A trainer with only these patients. It takes the place of this one, and must be prepared again.
     /// </summary>
-    ITrainer Admit(Records train, Records heldOut, Records validation) => this;
+    ITrainer Admit(Records train, Records heldOut, Records validation) =>
+        throw new NotSupportedException("This trainer cannot train with noise.");
 
     /// <summary>Tests with made-up patients that a patient's gradient depends on no other patient.</summary>
     /// <param name="weights">Where the job's training is.</param>

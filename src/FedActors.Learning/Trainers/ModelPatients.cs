@@ -18,8 +18,8 @@ public sealed record ModelPatients(Records Train, Records Test, ITrainer Trainer
     /// <summary>Hears what the final model predicts here. It never throws. Null in a simulation.</summary>
     public Action<ITableModel, GlobalModel, Predictions>? OnEvaluated { get; init; }
 
-    /// <summary>Takes work for the hospital's own console, and does the latest when the job has ended. Its duration
-    /// depends on the selected patients, so it must not delay a sum with noise.</summary>
+    /// <summary>Postpones work for the hospital's console until the job has ended; only the last call counts. Its
+    /// duration depends on the selected patients, so it must not delay a sum with noise.</summary>
     public Action<Action> Defer { get; init; } = _ => { };
 
     public override ValueTask<IPatientVectors> SplitByPatientAsync(IQuestion question, CancellationToken stop)

@@ -22,6 +22,9 @@ public sealed class NextGlobalModel(IAggregationStrategy strategy, ModelLayout l
     // One number for each vector in the strategy's state. Each vector is as long as an update.
     private readonly double[] _firstState = strategy.FirstState(1);
 
+    // A sum with noise ends with the count of dropped patients.
+    private int? NoisyLength { get; init; }
+
     private ElementType Element => layout.Element;
 
     /// <summary>The calculation for a job.</summary>
@@ -30,7 +33,7 @@ public sealed class NextGlobalModel(IAggregationStrategy strategy, ModelLayout l
         var strategy = job.Steps.CreateStrategy();
         if (job.Privacy.IsDistributed)
             strategy = new NoisyGradientStep(job, strategy);
-        return new NextGlobalModel(strategy, job.Model.Layout);
+        return new NextGlobalModel(strategy, job.Model.Layout) { NoisyLength = job.Noise?.Dimension };
     }
 
     /// <summary>The model for the first round: these parameters, and the strategy's first state.</summary>
@@ -59,8 +62,7 @@ public sealed class NextGlobalModel(IAggregationStrategy strategy, ModelLayout l
     /// </exception>
     public GlobalModel Advance(GlobalModel model, DecodedSum sum)
     {
-        // A sum with noise ends with the count of dropped patients.
-        if (sum.Mean.Length - layout.Length is not (0 or 1) || model.Length != layout.Length
+        if (sum.Mean.Length != (NoisyLength ?? layout.Length) || model.Length != layout.Length
             || model.StateLength != _firstState.Length * layout.Length)
             throw new ArgumentException(
                 $"An update of {sum.Mean.Length} numbers does not fit a model of {model.Length} with a state of "
