@@ -1,5 +1,7 @@
 using System.Collections.Immutable;
+using FedActors.Data.Processes;
 using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
 
 namespace FedActors.Data.Programs;
 
@@ -19,4 +21,10 @@ public sealed record HospitalPrograms(ImmutableArray<TrainerProgram> All, string
     /// <summary>Turns a reading of the clock into a time that has certainly come. Lasting folders are deleted by that
     /// time.</summary>
     public Func<DateTimeOffset, DateTimeOffset> ConfirmTime { get; init; } = now => now;
+
+    /// <summary>The section <c>node.hospital.environments</c>.</summary>
+    public ImmutableArray<PythonEnvironment> Environments { get; init; } = [];
+
+    /// <summary>The path of a file that has travelled with a job, by its SHA-256; null if the node lacks it.</summary>
+    public Func<Digest, string?> FindFile { get; init; } = _ => null;
 }

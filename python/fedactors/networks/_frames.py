@@ -1,0 +1,28 @@
+"""The pipes to a node. A frame has two lengths as 32-bit numbers, a JSON message, and a body."""
+
+from __future__ import annotations
+
+import json
+import os
+import struct
+from typing import Any, Callable, Dict, Tuple
+
+_LENGTHS = struct.Struct("<II")
+
+
+def serve(handle: Callable[[Dict[str, Any], bytearray], Tuple[Dict[str, Any], Any]]) -> None:
+    """Answers each request until the node closes the pipe. A reply's body is bytes, or a contiguous array."""
+    requests = os.fdopen(os.dup(0), "rb")
+    replies = os.fdopen(os.dup(1), "wb")
+    os.dup2(2, 1)  # nothing that a library prints may reach the node
+    while lengths := requests.read(_LENGTHS.size):
+        message_length, body_length = _LENGTHS.unpack(lengths)
+        message = json.loads(requests.read(message_length))
+        body = bytearray(body_length)
+        if requests.readinto(body) < body_length:
+            return
+        reply, content = handle(message, body)
+        text = json.dumps(reply).encode()
+        replies.write(_LENGTHS.pack(len(text), memoryview(content).nbytes) + text)
+        replies.write(content)
+        replies.flush()
