@@ -125,8 +125,6 @@ internal static class PrivacyPlanCommand
         output.WriteLine();
         if (forecast.Verdict is { } verdict)
             output.WriteLine(verdict);
-        foreach (var sentence in plan.Limits.Trusted)
-            output.WriteLine(sentence);
         output.WriteLine("The clip is the most that one patient can add to a sum. Spare rounds pay for "
             + "attempts that fail. If the signal to noise is below 1, the noise outweighs the data in each step.");
         output.WriteLine(forecast.Meaning);

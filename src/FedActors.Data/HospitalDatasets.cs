@@ -2,7 +2,9 @@ using FedActors.Core.Settings;
 using FedActors.Core.Steps;
 using FedActors.Core.VectorCodes;
 using FedActors.Data.Programs;
+using FedActors.Data.Queries;
 using FedActors.Learning.Models;
+using FedActors.Learning.Networks;
 using FedActors.Learning.Trainers;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
@@ -20,6 +22,10 @@ namespace FedActors.Data;
 internal sealed class HospitalDatasets(HospitalTrainers trainers, SnapshotStore snapshots, Action<string> log)
     : IHospitalData
 {
+    /// <summary>Makes the trainer of a network. Tests replace its runner.</summary>
+    public Func<ITableModel, PatientSource, HospitalRecords, NetworkTrainer> OpenNetwork { get; init; } =
+        (job, source, records) => new NetworkTrainer(trainers.OpenRunner(job, source), job.Facts, records);
+
     /// <summary>Tries a dataset's query, and keeps nothing.</summary>
     /// <param name="notes">Receives advice for the hospital.</param>
     public CheckedDataset Check(DatasetPlan dataset, byte[] holdoutKey, List<string> notes)
@@ -49,6 +55,8 @@ internal sealed class HospitalDatasets(HospitalTrainers trainers, SnapshotStore 
             ? OpenWithoutPatients(hospital, job, stored, snapshot)
             : ListenForFindings(Open(hospital, job, stored), job.Job, snapshot);
         var open = await trainers.Jobs.AddAsync(job, patients.Trainer);
+        if (patients.Trainer is NetworkTrainer network)
+            await StartAsync(network.Runner, open, stop);
         return patients with { Close = CloseAsync };
 
         async Task CloseAsync()
@@ -60,9 +68,28 @@ internal sealed class HospitalDatasets(HospitalTrainers trainers, SnapshotStore 
 
     public ValueTask DisposeAsync() => trainers.DisposeAsync();
 
+    // The runner checks the network before any charge, and before it gets a patient.
+    private static async Task StartAsync(INetworkRunner runner, OpenJob job, CancellationToken stop)
+    {
+        try
+        {
+            await runner.StartAsync(stop);
+        }
+        catch (FaultException)
+        {
+            await job.CloseAsync();
+            throw;
+        }
+    }
+
     private ModelPatients Open(HospitalId hospital, AnalysisRun run, Snapshot snapshot)
     {
         var own = Read(hospital, run, snapshot);
+        if (run.Model is ITableModel { Facts.Network: not null } job)
+        {
+            var records = new HospitalRecords(hospital, own.Train, own.Test) { Validation = own.Validation };
+            return own with { Trainer = OpenNetwork(job, snapshot.Source, records) };
+        }
         var trainer = trainers.Open(run, (TabularTrainer)own.Trainer,
             training => PatientFolder.Create(training, own.Train, own.Test, snapshot.Source, own.Validation));
         return own with { Trainer = trainer };
@@ -81,8 +108,8 @@ internal sealed class HospitalDatasets(HospitalTrainers trainers, SnapshotStore 
             var patients = ListenForFindings(Read(hospital, run, snapshot), run.Job, hash);
             OwnChecks.Run(run, patients);
             patients = patients with { OnFinding = Log, Defer = work => deferred = work };
-            // A program gets its patients with each step's view.
-            return nobody.Trainer is JobProgram program ? patients with { Trainer = program } : patients;
+            // With noise, a trainer holds no patients. Each sum takes them from its step's view.
+            return patients with { Trainer = nobody.Trainer };
         }
 
         // One selected patient can cause such a finding. A write to the disk would show in the round's duration.
@@ -120,9 +147,8 @@ internal sealed class HospitalDatasets(HospitalTrainers trainers, SnapshotStore 
         if (TableRules.FindMissing(filter.Columns, all) is { } missing)
             throw new FaultException(missing with { Where = "job.where" });
         // A private query applies the filter itself, and does the same work for every patient.
-        var keepsAll = job.HasNoise && !run.Limits.RunsProgram;
         var own = snapshot.HoldOut(run.Limits.HeldOut).Select(records => records, all)
-            .Select(records => keepsAll ? records : filter.Apply(records), all.Keep(columns).AddVariables(run))
+            .Select(records => job.HasNoise ? records : filter.Apply(records), all.Keep(columns).AddVariables(run))
             .SetAside(run.Limits.Validation);
         var tables = new TabularTrainer(own, snapshot.Source.Query);
         return new ModelPatients(own.Train, own.Test, tables)

@@ -1,7 +1,11 @@
 using System.Collections.Immutable;
 using FedActors.Core.Steps;
+using FedActors.Data.Networks;
 using FedActors.Data.Processes;
 using FedActors.Data.Programs;
+using FedActors.Data.Queries;
+using FedActors.Learning.Export;
+using FedActors.Learning.Networks;
 using FedActors.Learning.Trainers;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
@@ -75,6 +79,26 @@ public sealed class HospitalTrainers : IAsyncDisposable
         };
         var turns = meeting ?? (IProgramTurns)_running;
         return new JobProgram(new ProgramTrainer(program, listPatients(job), site), turns, _settings);
+    }
+
+    /// <summary>The runner of a job's network. It starts no process yet.</summary>
+    /// <exception cref="FaultException">The node lacks the environment, or the file is not that of the job.</exception>
+    internal INetworkRunner OpenRunner(ITableModel job, PatientSource source)
+    {
+        var model = job.Facts;
+        var environment = _settings.Environments.FirstOrDefault(one => one.Name == model.Environment)
+            ?? throw new FaultException(EnvironmentCheck.DescribeMissing(model.Environment));
+        var graph = _settings.FindFile(Digest.Parse(model.Network!.Sha256))
+            ?? throw new FaultException(new Fault(NetworkFaults.NetworkUnfit,
+                "The network's file has not come with the job.", "job.model.file", "Submit the job again."));
+        if (NetworkFile.Check(graph, model) is { } untrue)
+            throw new FaultException(untrue);
+        var task = new RunnerJob(model.Network, graph, source.Folders)
+        {
+            IsPrivate = job.Job.HasNoise,
+            Trains = !job.OnlyEvaluates,
+        };
+        return new PythonRunner(environment, task, text => _settings.Log($"Job {job.Job.Name}: {text}"));
     }
 
     // Returns what the node's log should say.

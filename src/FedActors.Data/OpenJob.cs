@@ -15,7 +15,8 @@ internal sealed class OpenJob(ITrainer trainer, Action ended)
     public Task CloseAsync() => trainer is JobProgram program ? EndOnceAsync(program.CloseAsync) : StopAsync();
 
     /// <summary>Ends the job's program. Its files stay, so that the next node need not repeat a task.</summary>
-    public Task StopAsync() => EndOnceAsync(trainer.DisposeAsync);
+    public Task StopAsync() =>
+        EndOnceAsync(trainer is NetworkTrainer network ? network.Runner.DisposeAsync : trainer.DisposeAsync);
 
     // The thread pool does the work, because the caller may be an actor that stops.
     private Task EndOnceAsync(Func<ValueTask> end)

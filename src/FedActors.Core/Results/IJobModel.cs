@@ -11,7 +11,7 @@ public interface IJobModel : IHeir
     /// <summary>Whether no sum has to decide the model's inputs first.</summary>
     bool IsDecided { get; }
 
-    /// <summary>The size of the weights.</summary>
+    /// <summary>The size of the weights; 0 if sums must decide it first.</summary>
     long Bytes { get; }
 
     /// <summary>The most rounds that improve the weights; 0 if the job only applies them.</summary>

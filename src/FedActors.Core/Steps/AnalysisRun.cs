@@ -222,9 +222,9 @@ public sealed class AnalysisRun
             SpareReleases = Limits.MainNoise is { } noise ? noise.Budget.Reserve / noise.Parts : 0,
             NeedsNominalPatients = Model is { NeedsNominalPatients: true },
             IsExact = Limits.IsExact,
-            MayQueue = Limits.RunsProgram,
+            MayQueue = Limits.StartsProcess,
             Rounds = Model?.Rounds ?? 0,
-            ModelBytes = Model is { IsDecided: true } ? Model.Bytes : 0,
+            ModelBytes = Model?.Bytes ?? 0,
         };
 
     private static FaultException Mismatch(string what) => new(new Fault(

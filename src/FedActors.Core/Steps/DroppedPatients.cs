@@ -14,19 +14,9 @@ public static class DroppedPatients
     private const double CriticalValue = 4;
     private const double WarningShare = 0.05;
 
-    // The range of an update has room for this many times a hospital's nominal patients, because of the noise.
-    internal const double Headroom = 64;
-
-    /// <summary>Writes the count into the last number of an update. Only a hospital that takes local steps needs this,
-    /// because it sends no sum.</summary>
-    /// <param name="count">The mean of the noisy counts in the round's samples.</param>
-    /// <param name="weight">That of the update.</param>
-    public static void Encode(double count, long weight, FixedPointCode code, Span<byte> encoded)
-    {
-        var value = count / weight * code.Range / Headroom;
-        var range = code.GetRange(weight);
-        code.WriteValues(code.Values - 1, [Math.Clamp(value, -range, range)], weight, encoded);
-    }
+    /// <summary>The estimate from the sums over these patients so far.</summary>
+    public static double Read(State state, PatientSets sets) =>
+        state.Find<Counts>()!.BySet.Single(count => count.Sets == sets).Patients;
 
     internal static State Add(State state, RoundTask round, DecodedSum sum)
     {
@@ -43,7 +33,7 @@ public static class DroppedPatients
         if (counts.FirstOrDefault(count => count.Sets == PatientSets.All) is { } all)
             counts = [all];
         var dropped = Math.Max(0, Math.Round(counts.Sum(count => count.Patients)));
-        var noise = Math.Sqrt(counts.Sum(count => count.Variance));
+        var noise = Math.Sqrt(counts.Sum(count => count.MeasureTotalVariance()));
         var patients = result.Patients ?? PatientCounts.Unknown with { Noise = Math.Ceiling(noise) };
         result = result with { Patients = patients with { Dropped = dropped, DroppedNoise = Math.Ceiling(noise) } };
         result = result.Explain($"The noisy count of selected patients who added nothing is {dropped:#,0}, give or "
@@ -54,27 +44,32 @@ public static class DroppedPatients
             return result;
         var share = double.IsNaN(patients.Used) ? "" : $" ({100 * dropped / selected:0} %)";
         return result.Warn(JobFaults.PatientsDropped, $"About {dropped:#,0} of the selected patients{share} were "
-            + "dropped, so the result may be biased. They lack a value in the outcome, a term or a group. Or a term "
-            + "is not finite for them, or they have more rows than privacy.rows-per-patient allows.");
+            + "dropped, so the result may be biased. They lack a value in the outcome, a term or a group, or have no "
+            + "readable image. Or a term is not finite for them, or they have more rows than "
+            + "privacy.rows-per-patient allows.");
     }
 
     private static Count Decode(RoundTask round, DecodedSum sum)
     {
         var noise = round.Step.Noise!;
-        var unit = noise.RingBits is null ? Headroom / round.Code.Range : 1;
-        Span<double> last = [0];
-        sum.Mean.Read(noise.Dimension - 1, last);
-        var patients = last[0] * unit * sum.TotalWeight / noise.Privacy.SamplingRate;
+        var patients = SideTotals.Decode(noise.Dimension - 1, noise, round.Code.Range, sum);
         var deviation = noise.ComputeDeviation(round.Code.Parties, sum.Parties) / noise.Privacy.Clip;
-        return new Count(round.Step.Sets, patients, deviation * deviation / noise.SumsPerRound);
+        var ofSampling = (1 / noise.Privacy.SamplingRate - 1) / noise.SumsPerRound;
+        return new Count(round.Step.Sets, patients, deviation * deviation / noise.SumsPerRound, ofSampling);
     }
 
-    private sealed record Count(PatientSets Sets, double Patients, double Variance)
+    /// <param name="Variance">That of the noise. It alone gives the weights, because it does not depend on the count.
+    /// </param>
+    /// <param name="SamplingVariance">What each dropped patient adds to the variance, if sums draw samples.</param>
+    private sealed record Count(PatientSets Sets, double Patients, double Variance, double SamplingVariance)
     {
+        public double MeasureTotalVariance() => Variance + SamplingVariance * Math.Max(0, Patients);
+
         public Count Pool(Count next)
         {
             var gain = Variance / (Variance + next.Variance);
-            return new Count(Sets, Patients + gain * (next.Patients - Patients), gain * next.Variance);
+            var ofSampling = (1 - gain) * (1 - gain) * SamplingVariance + gain * gain * next.SamplingVariance;
+            return new Count(Sets, Patients + gain * (next.Patients - Patients), gain * next.Variance, ofSampling);
         }
     }
 

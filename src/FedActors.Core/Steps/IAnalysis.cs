@@ -98,9 +98,6 @@ public sealed record Disclosure(int MostRounds)
     /// noise.</summary>
     public int? NoiseWeightCap => Noise.Min(noise => (int?)noise.WeightCap);
 
-    /// <summary>What the privacy guarantee relies on although no node can enforce it, in sentences.</summary>
-    public ImmutableArray<string> Trusted { get; init; } = [];
-
     /// <summary>Whether the result can contain patients' rows, as a model does after gradient steps without noise.
     /// </summary>
     public bool CanHoldRows { get; init; }
@@ -113,8 +110,14 @@ public sealed record Disclosure(int MostRounds)
         return result with { Warnings = result.Warnings.Insert(0, warning) };
     }
 
-    /// <summary>Whether a program of the hospital answers. Such programs take turns.</summary>
+    /// <summary>Whether a training script answers.</summary>
     public bool RunsProgram { get; init; }
+
+    /// <summary>Whether the hospital's runner computes a PyTorch network.</summary>
+    public bool RunsNetwork { get; init; }
+
+    /// <summary>Whether the job computes in another process. Such jobs take turns.</summary>
+    public bool StartsProcess => RunsProgram || RunsNetwork;
 
     /// <summary>The share of each hospital's patients that only tests a model.</summary>
     public double HeldOut { get; init; }

@@ -117,7 +117,7 @@ public sealed class RoundSummary(AnalysisRun run, Quorum quorum, IReadOnlyList<R
             Releases = noise.Budget.Releases,
             Shares = noise.ChooseGrid(invited).Shares,
             EvaluationShare = Job.Privacy.EvaluationShare,
-            Caveat = string.Join(' ', run.Limits.Trusted.Add(caveat)).Trim(),
+            Caveat = caveat.Trim(),
         };
     }
 }

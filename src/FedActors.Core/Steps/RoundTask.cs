@@ -31,7 +31,7 @@ public sealed record RoundTask(
     public Thresholds Thresholds => Quorum.ChooseThresholds(Participants.Length);
 
     /// <summary>Whether all attempts at this round must have the same code.</summary>
-    public bool KeepsCode => Run.Limits.RunsProgram && Step.Noise is null;
+    public bool KeepsCode => Run.Limits.StartsProcess && Step.Noise is null;
 
     /// <summary>Whether the step needs the job's grant from the hospital's ledger.</summary>
     public bool BeginsGrant => Step.Noise is not null && State.Sums == 0;

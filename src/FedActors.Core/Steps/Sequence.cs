@@ -24,7 +24,7 @@ public sealed class Sequence : IAnalysis
             Work = [.. _parts.SelectMany(part => part.Limits.Work)],
             Method = _parts.Select(part => part.Limits.Method).FirstOrDefault(method => method is not null),
             Noise = [.. _parts.SelectMany(part => part.Limits.Noise)],
-            Trusted = [.. _parts.SelectMany(part => part.Limits.Trusted)],
+            RunsNetwork = _parts.Any(part => part.Limits.RunsNetwork),
             CanHoldRows = _parts.Any(part => part.Limits.CanHoldRows),
             RunsProgram = _parts.Any(part => part.Limits.RunsProgram),
             HeldOut = _parts.Select(part => part.Limits.HeldOut).DefaultIfEmpty().Max(),

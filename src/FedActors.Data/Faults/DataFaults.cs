@@ -60,10 +60,9 @@ public static class DataFaults
     /// Then submit the job again. Or submit a job with the hospital's version.</remedy>
     public static readonly FaultNumber TrainerChanged = new(4051, ExitCode.BadInput);
 
-    /// <summary>The hospital's training program ended before it had a result. With noise for patients, the node starts
-    /// it again, and skips the patient at hand for the rest of the job. A death at a second patient is an incident. In
-    /// other jobs, a second program gets the task. If it fails too, the hospital stays in the round with an update of
-    /// zeros. Only the hospital's log shows this error, unless it happens in the test with made-up patients.</summary>
+    /// <summary>The hospital's training program ended before it had a result. A second program gets the task. If it
+    /// fails too, the hospital stays in the round with an update of zeros. Only the hospital's log shows this error.
+    /// </summary>
     /// <remedy>Read the program's output in the file that the message names. The script's own error is at its
     /// end.</remedy>
     public static readonly FaultNumber TrainerFailed = new(4052, ExitCode.Failed);
@@ -94,10 +93,8 @@ public static class DataFaults
     public static readonly FaultNumber TrainerNotApproved = new(4056, ExitCode.BadInput);
 
     /// <summary>The training program used more memory, or more processes and threads, than the hospital allows. The
-    /// node ended it. With noise for patients, a new program gets the patient at hand, and the node skips her if that
-    /// one fails too. A death at a second patient is an incident. In other jobs, a second program gets the task. If it
-    /// fails too, the hospital stays in the round with an update of zeros. Only the hospital's log shows this
-    /// error.</summary>
+    /// node ended it. A second program gets the task. If it fails too, the hospital stays in the round with an update
+    /// of zeros. Only the hospital's log shows this error.</summary>
     /// <remedy>Let the script use smaller batches or fewer workers. Or raise <c>memory</c> or <c>processes</c> in the
     /// trainer's settings ([trainers.md](trainers.md#limits)). The new limit holds from the next job.</remedy>
     public static readonly FaultNumber TrainerOverLimit = new(4057, ExitCode.Failed);
@@ -110,13 +107,6 @@ public static class DataFaults
     /// send the weights back. It must not train, fit anything or draw random numbers in such a task. See
     /// [trainers.md](trainers.md#how-good-is-the-model).</remedy>
     public static readonly FaultNumber TrainerTestsAnotherModel = new(4058, ExitCode.Failed);
-
-    /// <summary>In a job with noise for patients, a script must compute each patient alone, and train the function that
-    /// it predicts with. The node tests this with made-up patients, before it charges its ledger. The script has failed
-    /// this test, gave no usable gradient, lacks made-up files, or is not started by the node. No real patient took
-    /// part.</summary>
-    /// <remedy>Correct the script. [The guide](trainers.md#noise-for-patients) lists the usual mistakes.</remedy>
-    public static readonly FaultNumber ScriptMixesPatients = new(4059, ExitCode.BadInput);
 
     /// <summary>The file in <c>node.hospital.opted-out</c> cannot be read, or it lists patients and the dataset has no
     /// column <c>patient</c>. Or an id in the list differs from a patient's id only in leading zeros, case, spaces or

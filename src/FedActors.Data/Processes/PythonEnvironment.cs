@@ -34,11 +34,55 @@ public sealed record PythonEnvironment(string Name, string Python, string Where)
     /// <summary>Whether jobs are refused on a machine that has no sandbox.</summary>
     public bool RequiresSandbox { get; init; } = true;
 
-    /// <summary>The researcher's own Python: <c>FEDACTORS_PYTHON</c>, or else <c>python3</c>.</summary>
+    /// <summary>The folder with the Python module <c>fedactors</c>.</summary>
+    internal static string Modules { get; } = Path.Combine(AppContext.BaseDirectory, "python");
+
+    /// <summary>The researcher's own Python: <c>FEDACTORS_PYTHON</c>, or else <c>python3</c>. It finds the packages
+    /// that her own programs find, and uses a GPU if there is one.</summary>
     public static PythonEnvironment FindLocal()
     {
         const string Variable = "FEDACTORS_PYTHON";
-        var python = Environment.GetEnvironmentVariable(Variable) is { Length: > 0 } named ? named : "python3";
-        return new PythonEnvironment("default", python, Variable) { RequiresSandbox = false };
+        string[] names = ["PYTHONPATH", "PYTHONUSERBASE", "OMP_NUM_THREADS"];
+        var variables = names.Where(name => Read(name) is not null).ToDictionary(name => name, name => Read(name)!);
+        if (OperatingSystem.IsLinux())
+            variables.TryAdd("PYTHONUSERBASE", $"{Read("HOME")}/.local");
+        var folders = variables.GetValueOrDefault("PYTHONPATH", "").Split(Path.PathSeparator)
+            .Append($"{variables.GetValueOrDefault("PYTHONUSERBASE")}/lib");
+        return new PythonEnvironment("default", Read(Variable) ?? "python3", Variable)
+        {
+            RequiresSandbox = false,
+            Gpus = Math.Min(1, GpuPool.FindOnThisMachine().Cards.Length),
+            Reads = [.. folders.Where(folder => Path.IsPathRooted(folder) && Directory.Exists(folder))],
+            Variables = variables.ToImmutableSortedDictionary(),
+        };
+
+        static string? Read(string name) => Environment.GetEnvironmentVariable(name) is [_, ..] value ? value : null;
+    }
+
+    /// <summary>The full path of the interpreter; null if it does not exist.</summary>
+    public string? FindPython()
+    {
+        if (Path.GetFileName(Python) != Python)
+            return File.Exists(Python) ? Path.GetFullPath(Python) : null;
+        string[] endings = OperatingSystem.IsWindows() ? ["", ".exe"] : [""];
+        return Environment.GetEnvironmentVariable("PATH")?.Split(Path.PathSeparator)
+            .SelectMany(folder => endings.Select(ending => Path.Combine(folder, Python + ending)))
+            .FirstOrDefault(File.Exists);
+    }
+
+    /// <summary>Replaces the node's variables, which can hold secrets, with those of a new process.</summary>
+    internal void SetVariables(IDictionary<string, string?> variables, GpuLock? gpus)
+    {
+        if (!OperatingSystem.IsWindows())                                       // its programs need many of them
+            variables.Clear();
+        variables["PATH"] = $"{Path.GetDirectoryName(Python)}:/usr/local/bin:/usr/bin:/bin";
+        variables["LANG"] = "C.UTF-8";
+        variables["PYTHONPATH"] = Modules;
+        variables["PYTHONDONTWRITEBYTECODE"] = "1";
+        // The node's own folders stay first in both search paths, so that the process finds the module fedactors.
+        foreach (var (name, value) in Variables)
+            variables[name] = name is "PATH" or "PYTHONPATH" ? $"{variables[name]}{Path.PathSeparator}{value}" : value;
+        variables["CUDA_DEVICE_ORDER"] = "PCI_BUS_ID";
+        variables["CUDA_VISIBLE_DEVICES"] = gpus?.Visible ?? "";
     }
 }

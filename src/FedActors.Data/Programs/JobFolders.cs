@@ -1,8 +1,7 @@
 //  The lasting folders of a trainer's jobs
 //      jobs/NAME-PLANHASH is the one place where a program keeps files from round to round, and across restarts.
 //      jobs/NAME-PLANHASH.used has the time of the job's last task. The program cannot change this file.
-//      jobs/NAME-PLANHASH.deaths belongs to ScriptDeaths.
-//  Privacy:  the name has the whole hash of the job. So a job without noise never gets the files of a job with noise.
+//  Privacy:  the name has the whole hash of the job. So no job gets the files of another.
 //  Deletion: 30 days after the job's last task, by the confirmed time. Until then, the job can continue.
 
 using FedActors.Data.Processes;
@@ -18,7 +17,6 @@ internal sealed class JobFolders : IAsyncDisposable
     public const string Jobs = "jobs";
 
     private const string Used = ".used";
-    private const string Deaths = ".deaths";
 
     // TensorBoard writes to this folder by default, relative to the working directory.
     private const string Runs = "runs";
@@ -51,10 +49,6 @@ internal sealed class JobFolders : IAsyncDisposable
         var name = HospitalId.IsPlain(job.Job.Name) ? job.Job.Name : "job";
         return $"{Jobs}/{name}-{job.Hash}";
     }
-
-    /// <summary>The file of a job's <see cref="ScriptDeaths"/>.</summary>
-    /// <param name="name">See <see cref="Name"/>.</param>
-    public static string FindDeaths(string trainer, string name) => Path.Combine(trainer, name) + Deaths;
 
     /// <summary>When the last task in a trainer's folder began, in UTC; null if there was none.</summary>
     public static DateTime? FindLastUse(string trainer)
@@ -126,7 +120,6 @@ internal sealed class JobFolders : IAsyncDisposable
                 var folder = mark.FullName[..^Used.Length];
                 if (!await DeleteOldAsync(folder, _log))
                     continue;
-                File.Delete(folder + Deaths);
                 mark.Delete();
             }
         }

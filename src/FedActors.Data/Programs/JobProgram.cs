@@ -10,16 +10,11 @@ namespace FedActors.Data.Programs;
 
 /// <summary>One job's program at a node. Each task takes a turn. A check of readiness takes none.</summary>
 /// <param name="settings">Describes the programs, and has the hospital's own log.</param>
-internal sealed class JobProgram(ProgramTrainer trainer, IProgramTurns turns, HospitalPrograms settings)
-    : IPatientGradients
+internal sealed class JobProgram(ProgramTrainer trainer, IProgramTurns turns, HospitalPrograms settings) : ITrainer
 {
     private readonly CancellationTokenSource _closing = new();
     private readonly Lock _gate = new();
     private Task _work = Task.CompletedTask;
-
-    public int Patients => trainer.Patients;
-
-    public bool CanPredict => trainer.CanPredict;
 
     private string Name => trainer.Choice.Program.Name;
 
@@ -39,22 +34,6 @@ internal sealed class JobProgram(ProgramTrainer trainer, IProgramTurns turns, Ho
         TrainingResult result = default;
         await TakeTurnAsync(async either => result = await trainer.TrainAsync(task, update, either), stop);
         return result;
-    }
-
-    public async ValueTask<Fault?> CheckAsync(ReadOnlyMemory<double> weights, CancellationToken stop)
-    {
-        Fault? fault = null;
-        await TakeTurnAsync(async either => fault = await trainer.CheckAsync(weights, either), stop);
-        return fault;
-    }
-
-    public IPatientVectors SplitGradients(ReadOnlyMemory<double> weights) =>
-        trainer.SplitGradients(weights, TakeTurnAsync);
-
-    public ITrainer Admit(Records train, Records heldOut, Records validation)
-    {
-        trainer.Admit(train, heldOut, validation);
-        return this;
     }
 
     public async ValueTask<Predictions> PredictAsync(ReadOnlyMemory<byte> model, CancellationToken stop)

@@ -4,7 +4,6 @@
 //      id. The folder also has the files and folders that columns of the type file name, under the
 //      same relative names.
 //  Training: a script gets no test patient while it trains. Its held-out rows are then the validation patients.
-//  Noise:    with noise for patients, no such folder is written. See SinglePatient.
 //  Size:     each file is a hard link if the file system allows it. Otherwise the file is a copy.
 
 using System.Collections.Immutable;
@@ -54,7 +53,7 @@ public sealed class PatientFolder
 
     /// <summary>The patients for a job. If it only tests a finished model, all patients are held out. They also appear
     /// as training patients, because most programs fail without any. <see cref="EvaluatedWeights"/> refuses a program
-    /// that learns from them. With noise, a name that leaves the folder costs only its row.</summary>
+    /// that learns from them.</summary>
     public static PatientFolder Create(
         ITableModel job, Records train, Records heldOut, PatientSource source, Records? validation = null)
     {
@@ -63,28 +62,7 @@ public sealed class PatientFolder
         train = train with { Table = table };
         var tested = job.OnlyEvaluates ? train : heldOut with { Table = table };
         validation = validation is null ? null : validation with { Table = table };
-        return job.Job.HasNoise
-            ? CreateInsideFolder(train, tested, source, validation)
-            : new PatientFolder(train, tested, source, validation);
-    }
-
-    /// <summary>The patients without the rows that name a file outside of the folder.</summary>
-    public static PatientFolder CreateInsideFolder(
-        Records train, Records heldOut, PatientSource source, Records? validation = null)
-    {
-        var validated = validation is null ? null : KeepInsideFolder(validation);
-        var inside = new PatientFolder(KeepInsideFolder(train), KeepInsideFolder(heldOut), source, validated);
-        inside.RowsOutside = train.Rows.Length - inside.TrainedRows + heldOut.Rows.Length - inside.HeldOut.Rows.Length;
-        return inside;
-    }
-
-    /// <summary>Other patients of the same dataset with the same columns, for a step with noise.</summary>
-    internal PatientFolder Admit(Records train, Records heldOut, Records validation)
-    {
-        var given = train.Table.Columns.RemoveAll(column => _train.Table.Find(column.Name) is null);
-        var table = train.Table with { Columns = given };
-        return CreateInsideFolder(
-            train with { Table = table }, heldOut with { Table = table }, _source, validation with { Table = table });
+        return new PatientFolder(train, tested, source, validation);
     }
 
     /// <summary>The usual endings of image files, in lower case.</summary>
@@ -97,21 +75,10 @@ public sealed class PatientFolder
     /// <summary>The relative names of the patients' files.</summary>
     public IEnumerable<string> Names => PathColumns.SelectMany(ListNames).Distinct();
 
-    /// <summary>The rows that <see cref="CreateInsideFolder"/> has left out.</summary>
-    internal int RowsOutside { get; private set; }
-
-    /// <summary>Whether a column names files.</summary>
-    internal bool HasFiles => PathColumns.Count > 0;
-
     /// <summary>The columns that a program gets.</summary>
-    internal ProgramColumn[] Columns => field ??= [.. _train.Table.Columns.Select(column => new ProgramColumn(column))];
-
-    /// <summary>The patients to train on, one by one.</summary>
-    internal SinglePatient[] SinglePatients => field ??= SinglePatient.List(this, _train);
+    private ProgramColumn[] Columns => field ??= [.. _train.Table.Columns.Select(column => new ProgramColumn(column))];
 
     private List<Column> PathColumns => field ??= [.. _train.Table.Columns.Where(column => column.HoldsPaths)];
-
-    private Dictionary<string, PatientFile> FilesByName => field ??= Files.ToDictionary(file => file.Name);
 
     private IEnumerable<string> ListNames(Column column) =>
         _train.Rows.Concat(_heldOut.Rows).Concat(_validation.Rows).Select(column.Text).OfType<string>();
@@ -153,14 +120,6 @@ public sealed class PatientFolder
             InputFaults.DataFileMissing, MayQuote ? Gaps : "Some files that the table names do not exist.",
             _source.Where, "A training program gets the files and folders that columns of the type file name. "
             + "Correct the names, or leave these patients out. A name that two zip archives hold counts as missing.");
-
-    /// <summary>The same patients without the rows whose file does not exist.</summary>
-    internal PatientFolder WithFiles()
-    {
-        var missing = Missing.ToHashSet();
-        bool HasFile(int row) => !PathColumns.Exists(column => missing.Contains(column.Text(row) ?? ""));
-        return missing.Count == 0 ? this : Change(records => records.Where(HasFile));
-    }
 
     /// <summary>How many files do not exist, in a sentence; empty if all do.</summary>
     // The name of a file can tell who the patient is.
@@ -216,9 +175,8 @@ public sealed class PatientFolder
     }
 
     /// <summary>The patients that have the target of a job, with the files that exist now.</summary>
-    /// <param name="isPrivate">Whether the job has noise.</param>
     /// <exception cref="FaultException">FA-4010: the query does not return the target.</exception>
-    public PatientFolder Of(ModelFacts model, bool isPrivate)
+    public PatientFolder Of(ModelFacts model)
     {
         var design = model.Design;
         if (TableRules.FindMissing(design.ListColumns(), _train.Table) is { } misfit)
@@ -257,9 +215,6 @@ public sealed class PatientFolder
     /// <summary>The number of rows to train on. A patient can have several.</summary>
     internal int TrainedRows => _train.Rows.Length;
 
-    /// <summary>The rows to train on.</summary>
-    internal Records Training => _train;
-
     /// <summary>The rows to evaluate on.</summary>
     internal Records HeldOut => _heldOut;
 
@@ -290,21 +245,7 @@ public sealed class PatientFolder
     public void LinkFiles(string folder)
     {
         using var archives = new OpenArchives();
-        LinkFiles(Files, folder, archives);
-    }
-
-    /// <summary>Puts only the files of some rows into a folder.</summary>
-    internal void LinkFiles(int[] rows, string folder, OpenArchives archives)
-    {
-        if (!HasFiles)
-            return;
-        var names = PathColumns.SelectMany(column => rows.Select(column.Text)).OfType<string>().SelectMany(ListFiles);
-        LinkFiles(names.Distinct().Select(FilesByName.GetValueOrDefault).OfType<PatientFile>(), folder, archives);
-    }
-
-    private static void LinkFiles(IEnumerable<PatientFile> files, string folder, OpenArchives archives)
-    {
-        var found = files.Where(file => file.Path is not null).ToLookup(file => file.IsZipped);
+        var found = Files.Where(file => file.Path is not null).ToLookup(file => file.IsZipped);
         foreach (var (name, path, _) in found[false])
             Link(new FileInfo(path!), new FileInfo(Path.Combine(folder, name)));
         foreach (var archive in found[true].GroupBy(file => file.Path!, file => file.Name))
@@ -350,14 +291,8 @@ public sealed class PatientFolder
             .FirstOrDefault(path => File.Exists(path) && Resolved(new FileInfo(path)) is not null);
     }
 
-    private static Records KeepInsideFolder(Records records)
-    {
-        var paths = records.Table.Columns.Where(column => column.HoldsPaths).ToList();
-        return records.Where(row => !paths.Exists(column => LeavesFolder(column.Text(row) ?? "")));
-    }
-
     // No path can hold the character 0.
-    private static bool LeavesFolder(string name) =>
+    internal static bool LeavesFolder(string name) =>
         Path.IsPathRooted(name) || name.Split('/', '\\').Contains("..") || name.Contains('\0');
 
     private static void CheckName(PatientSource source, string name)

@@ -94,9 +94,6 @@ internal sealed class ProgramChoice(TrainerProgram program, ProgramSite site, bo
         var name = Program.Command[0];
         if (Path.GetFileName(name) != name)
             return File.Exists(Path.Combine(Version!.Program.Folder, name)) ? name : null;
-        string[] endings = OperatingSystem.IsWindows() ? ["", ".exe"] : [""];
-        return Environment.GetEnvironmentVariable("PATH")?.Split(Path.PathSeparator)
-            .SelectMany(folder => endings.Select(ending => Path.Combine(folder, name + ending)))
-            .FirstOrDefault(File.Exists);
+        return (Program.Limits with { Python = name }).FindPython();
     }
 }

@@ -48,38 +48,6 @@ internal sealed class ProgramEvaluation(ProgramJob job, Records heldOut)
         };
     }
 
-    /// <summary>The predictions of single patients. A row whose prediction does not fit is left out, so that no patient
-    /// decides about another.</summary>
-    /// <param name="answers">Of all held-out rows, or none.</param>
-    public Predictions ReadEach(double[] answers)
-    {
-        var byRow =
-            heldOut.Rows.Zip(answers.Chunk(_outputs)).Where(row => FindFault(row.Second) is null).ToDictionary();
-        var kept = heldOut.Where(byRow.ContainsKey);
-        if (kept.Count == 0)
-            return Read(null, null);
-        double[] fitting = [.. kept.Rows.SelectMany(row => CheckAnswers(byRow[row], rows: 1))];
-        return new Predictions(fitting, _target.ReadOutcomes(kept, "job.target"))
-        {
-            Patients = kept.Patients,
-            TableRows = kept.Rows,
-        };
-    }
-
-    /// <summary>Why the answers of whole rows do not fit the target; null if they do. It quotes no value.</summary>
-    public string? FindFault(double[] answers)
-    {
-        try
-        {
-            CheckAnswers(answers, answers.Length / _outputs);
-            return null;
-        }
-        catch (FormatException e)
-        {
-            return e.Message;
-        }
-    }
-
     private static double[] ListValues(Tensor? sent) => sent is { Shape: not [] } ? sent.Numbers : [];
 
     private Dictionary<string, Tensor> ReadTensors(Stream? file, long mostNumbers, string content)

@@ -37,43 +37,6 @@ internal sealed class ProgramFaults(TrainerProgram program, string folder, bool 
             program.Where, "'fedactors simulate' says what does not fit.");
     }
 
-    public Fault DescribeDependence(PatientPart part) => new(DataFaults.ScriptMixesPatients,
-        $"{Subject} gave a made-up patient another {Name(part)} after a new start, with the patients and rounds in "
-            + "another order. Noise cannot protect patients who affect each other.", program.Where,
-        "Compute each patient alone. Keep no mean, count, list of words or loss from earlier patients or rounds. Load "
-            + "frozen weights from a file or seed them, and draw only from the usual global generators.");
-
-    public Fault DescribeOtherFunction() => new(DataFaults.ScriptMixesPatients,
-        $"{Subject} trains another function than it predicts with. Its gradients for made-up patients do not fit the "
-            + "slopes of its predictions.", program.Where,
-        "Let the loss and predict call one function, with the same preparation of the inputs and the same layers. Let "
-            + "the outcome meet only this function's result.");
-
-    public Fault DescribeAttachedScript() => new(DataFaults.ScriptMixesPatients,
-        $"{Subject} is started by the hospital. With noise for patients, the node must start a script itself.",
-        program.Where, "Give the trainer a command instead of a folder.");
-
-    /// <param name="error">The script's first error.</param>
-    public Fault DescribeEmptyGradients(string? error) => new(DataFaults.ScriptMixesPatients,
-        $"{Subject} gave no gradient for made-up patients with one row: each one failed, or was all zeros."
-            + Quote(error), program.Where,
-        "Read only patient.rows and her own files: with noise for patients, there is no patients.csv. The script must "
-            + $"work for any values that the dictionary allows. Its output is in {LogFile}.");
-
-    /// <param name="error">The script's first error.</param>
-    public Fault DescribeUnfitPredictions(string reason, string? error) => new(DataFaults.TrainerResultUnfit,
-        $"{Subject} gave predictions for made-up patients that do not fit. {reason}{Quote(error)}", program.Where,
-        $"Let predict return one prediction for each row. If it raises an error, read {LogFile}.");
-
-    /// <summary>A sentence for the hospital's own log.</summary>
-    /// <param name="error">The script's first error.</param>
-    public string DescribeLostPatients(PatientPart part, int patients, string? error) =>
-        $"{Subject} gave no {Name(part)} for {patients:#,0} patients. They add nothing to the job.{Quote(error)}";
-
-    public Fault DescribeLackOfMemory() => new(DataFaults.TrainerOverLimit,
-        $"The node ended the training program '{program.Name}', because its memory ran out.", program.Where,
-        "Let the script cache fewer tensors, or train on a larger machine.");
-
     public Fault DescribeEarlyEnd(ProgramProcess process)
     {
         var what = $"{Subject} {process.End} before it had a result.";
@@ -92,9 +55,4 @@ internal sealed class ProgramFaults(TrainerProgram program, string folder, bool 
         return new(DataFaults.TrainerHangs, $"{Subject} made no progress for {program.Timeout.TotalSeconds:0} s.",
             program.Where, $"{read} If its steps take longer, raise the program's patience.");
     }
-
-    private static string Name(PatientPart part) => part == PatientPart.Gradients ? "gradient" : "prediction";
-
-    private string Quote(string? error) =>
-        mayQuote && error is not null ? $" Its first error: {PeerText.Safe(error)}" : "";
 }

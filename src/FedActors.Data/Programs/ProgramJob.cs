@@ -14,18 +14,12 @@ namespace FedActors.Data.Programs;
 /// <param name="Folder">The job's lasting folder, relative to the trainer's folder.</param>
 /// <param name="Metrics">The metrics that the program may report.</param>
 internal sealed record ProgramJob(
-    string Name, Digest Hash, string Folder, ModelFacts Model, ImmutableArray<Metric> Metrics, bool HasNoise)
+    string Name, Digest Hash, string Folder, ModelFacts Model, ImmutableArray<Metric> Metrics)
 {
-    /// <summary>With the job's variables.</summary>
-    public ImmutableArray<DeclaredColumn> Dictionary { get; init; } = [];
-
     /// <summary>Which program the job wants, and its settings.</summary>
     public NamedProgram Program => Model.Program!;
 
     /// <param name="model">A program computes it.</param>
     public static ProgramJob From(ITableModel model) => new(
-        model.Job.ShortName, model.Hash, JobFolders.Name(model), model.Facts, model.OwnMetrics, model.Job.HasNoise)
-    {
-        Dictionary = model.Job.Columns.Entries,
-    };
+        model.Job.ShortName, model.Hash, JobFolders.Name(model), model.Facts, model.OwnMetrics);
 }

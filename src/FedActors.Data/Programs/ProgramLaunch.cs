@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using FedActors.Data.Processes;
 
 namespace FedActors.Data.Programs;
 
@@ -10,6 +11,5 @@ namespace FedActors.Data.Programs;
 internal sealed record ProgramLaunch(
     TrainerProgram Program, ImmutableArray<string> Command, string Folder, string Version, string Job)
 {
-    /// <summary>Whether the program gets one patient at a time, through <see cref="PatientPipes"/>.</summary>
-    public bool HasPipes { get; init; }
+    public PythonEnvironment Environment => Program.Limits with { Python = Command[0] };
 }

@@ -22,15 +22,14 @@ internal static class ProgramLimits
     private const string Limiter = "/usr/bin/prlimit";
 
     /// <summary>The memory that the program may use, in bytes.</summary>
-    public static long ChooseMemory(TrainerProgram program) =>
-        program.MemoryMegabytes is { } megabytes ? (long)megabytes << 20 : ReadMachineMemory() / 4 * 3;
+    public static long ChooseMemory(PythonEnvironment environment) => environment.Memory ?? ReadMachineMemory() / 4 * 3;
 
     /// <summary>The start of a command line that lets the kernel refuse further processes. Use it only inside a user
     /// namespace, where the node's own threads do not count.</summary>
-    public static string[] LimitProcesses(TrainerProgram program)
+    public static string[] LimitProcesses(PythonEnvironment environment)
     {
         // The kernel's limit is the higher one, so that the node notices a program above the setting, and can say so.
-        var limit = 2L * program.Processes;
+        var limit = 2L * environment.Processes;
         // No process can raise its own limit.
         var own = ReadNumber("/proc/self/limits", "Max processes") ?? long.MaxValue;
         return File.Exists(Limiter) && limit < own ? [Limiter, $"--nproc={limit}", "--"] : [];
@@ -43,8 +42,8 @@ internal static class ProgramLimits
             return $"The node does not limit the memory and the processes of the training program '{program.Name}'. "
                 + "It can do so only on Linux.";
         var limits = $"The node ends the training program '{program.Name}' if it has more than "
-            + $"{ChooseMemory(program) >> 20:#,0} MB of memory or {program.Processes:#,0} processes and threads. "
-            + "It checks once a second, and does not limit disk space or GPU memory.";
+            + $"{ChooseMemory(program.Limits) >> 20:#,0} MB of memory or {program.Processes:#,0} processes and "
+            + "threads. It checks once a second, and does not limit disk space or GPU memory.";
         if (Sandbox.IsHere && File.Exists(Limiter) && !Environment.IsPrivilegedProcess)
             return limits;
         return $"{limits} Between two checks, nothing limits the processes. For that, the node needs bubblewrap, "
@@ -52,7 +51,7 @@ internal static class ProgramLimits
     }
 
     /// <summary>FA-4057 if these processes exceed a limit; else null.</summary>
-    public static Fault? Check(TrainerProgram program, List<ProcessStatus> processes)
+    public static Fault? Check(PythonEnvironment program, List<ProcessStatus> processes)
     {
         if (processes.Sum(process => process.Threads) > program.Processes)
             return Report($"{program.Processes:#,0} processes and threads", "processes");

@@ -28,15 +28,11 @@ internal sealed class ProgramProcess
     private const string RecordFile = "process";
     private const long LongestLog = 10_000_000;                                 // bytes
     private static readonly TimeSpan LookAtLog = TimeSpan.FromSeconds(2);
-    private const int Kill = 9;                                                 // SIGKILL
 
     // exec keeps the number of the process, so that the record is right from the first moment. With the highest
     // score, the kernel ends the program before the node if the machine has no memory left.
     private const string Script = "{ echo 1000 > /proc/$$/oom_score_adj; } 2> /dev/null; "
         + $"cat /proc/$$/stat > \"$0/{RecordFile}\" 2> /dev/null; exec \"$@\" >> \"$0/{LogFile}\" 2>&1 < /dev/null";
-
-    // The pipes move to other numbers, so that nothing that a script prints can reach them.
-    private const string MovePipes = "exec 4<&0 5>&1; ";
 
     private readonly Process _process;
     private readonly string _folder;
@@ -50,14 +46,8 @@ internal sealed class ProgramProcess
         _ = KeepLogShortAsync();
     }
 
-    /// <summary>The folder with the Python module <c>fedactors</c>.</summary>
-    public static string PythonModules { get; } = Path.Combine(AppContext.BaseDirectory, "python");
-
     /// <summary>The folders of the trainer's folder that the program of each job can write to.</summary>
     public static string[] Writable { get; } = [Results, Lines];
-
-    /// <summary>Null unless this node has started the program for a job with noise for patients.</summary>
-    public PatientPipes? Pipes { get; private init; }
 
     public bool HasExited => _process.HasExited;
 
@@ -88,19 +78,18 @@ internal sealed class ProgramProcess
             Directory.CreateDirectory(Path.Combine(folder, name));
         string[] line = [.. Sandbox.IsHere ? Sandbox.Around(launch) : launch.Command];
         if (!OperatingSystem.IsWindows())
-            line = ["sh", "-c", launch.HasPipes ? MovePipes + Script : Script, folder, .. line];
+            line = ["sh", "-c", Script, folder, .. line];
         if (OperatingSystem.IsLinux())
             line = ["setsid", .. line];
         var start = new ProcessStartInfo(line[0], line[1..]);
         start.WorkingDirectory = Path.Combine(folder, launch.Version);
         SetVariables(start.Environment, launch, gpus);
-        start.RedirectStandardOutput = launch.HasPipes;
         var process = gpus is null ? StartChild() : gpus.Start(StartChild);
-        var running = new ProgramProcess(process, folder, gpus) { Pipes = launch.HasPipes ? new(process) : null };
+        var running = new ProgramProcess(process, folder, gpus);
         running.Watch(launch.Program);
         return running;
 
-        Process StartChild() => launch.HasPipes ? ChildProcess.StartWithInput(start) : ChildProcess.Start(start);
+        Process StartChild() => ChildProcess.Start(start);
     }
 
     /// <summary>From now on, ends the program if it exceeds the limits in its settings.</summary>
@@ -145,28 +134,15 @@ internal sealed class ProgramProcess
     /// <param name="timeout">How long to wait.</param>
     public async Task EndAsync(TimeSpan timeout)
     {
-        Pipes?.EndInput();
         using var limit = new CancellationTokenSource(timeout);
         await _process.WaitForExitAsync(limit.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        // One signal ends a whole sandbox. The walk through a tree stops each process first, and would leave it stopped
-        // if the node ended in between.
-        if (Sandbox.IsHere)
-            _ = Signal(-_process.Id, Kill);
-        try
-        {
-            _process.Kill(entireProcessTree: true);
-        }
-        catch (Exception e) when (e is InvalidOperationException or Win32Exception or AggregateException)
-        {
-            // The program ended by itself.
-        }
+        ChildProcess.Kill(_process, leadsGroup: Sandbox.IsHere);
         // Children whose parent ended. Their memory, also on a GPU, is free only once they are gone.
         while (OperatingSystem.IsLinux() && Left().ToList() is { Count: > 0 } left)
         {
-            left.ForEach(process => _ = Signal(process, Kill));
+            left.ForEach(ChildProcess.Kill);
             await Task.Delay(10);
         }
-        Pipes?.Dispose();
         _gpus?.Dispose();
         File.Delete(Path.Combine(_folder, RecordFile));
     }
@@ -222,33 +198,18 @@ internal sealed class ProgramProcess
             if (_process.HasExited)
                 return;
             var processes = family.List();
-            BrokenLimit = ProgramLimits.Check(program, processes);
+            BrokenLimit = ProgramLimits.Check(program.Limits, processes);
             if (BrokenLimit is not null)
-                processes.ForEach(process => _ = Signal(process.Id, Kill));
+                processes.ForEach(process => ChildProcess.Kill(process.Id));
         }
     }
 
     private static void SetVariables(IDictionary<string, string?> variables, ProgramLaunch launch, GpuLock? gpus)
     {
-        if (!OperatingSystem.IsWindows())                                       // its programs need many of them
-            variables.Clear();
-        variables["PATH"] = $"{Path.GetDirectoryName(launch.Command[0])}:/usr/local/bin:/usr/bin:/bin";
-        variables["LANG"] = "C.UTF-8";
-        variables["PYTHONPATH"] = PythonModules;
-        variables["PYTHONDONTWRITEBYTECODE"] = "1";
-        // The node's own folders stay first in both search paths, so that the program finds the module fedactors.
-        foreach (var (name, value) in launch.Program.Environment)
-            variables[name] = name is "PATH" or "PYTHONPATH" ? $"{variables[name]}{Path.PathSeparator}{value}" : value;
+        launch.Environment.SetVariables(variables, gpus);
         var scratch = Sandbox.IsHere ? Sandbox.Scratch : Path.Combine(launch.Folder, Scratch);
         variables["HOME"] = variables["TMPDIR"] = scratch;
         variables[Variable] = Sandbox.IsHere ? Sandbox.Folder : launch.Folder;
         variables["FEDACTORS_STARTED"] = "1";
-        if (launch.HasPipes)
-            variables["FEDACTORS_PIPES"] = OperatingSystem.IsWindows() ? "0,1" : "4,5";
-        variables["CUDA_DEVICE_ORDER"] = "PCI_BUS_ID";
-        variables["CUDA_VISIBLE_DEVICES"] = gpus?.Visible ?? "";
     }
-
-    [DllImport("libc", EntryPoint = "kill")]
-    private static extern int Signal(int process, int signal);
 }

@@ -50,18 +50,6 @@ internal sealed class ProgramSession(ProgramChoice choice, ProgramSite site, Job
         await FollowAsync(line, process, files, task.Progress, stop);
     }
 
-    /// <summary>The process for a job with noise for patients. Starts one unless the last one still runs.</summary>
-    public async Task<ProgramProcess> ProvidePipesAsync(string jobFolder, CancellationToken stop)
-    {
-        await _ending;
-        if (_process is { HasExited: false, Pipes: not null } running)
-            return running;
-        // The pipes of an earlier node's process have ended with that node.
-        _process ??= FindAbandoned();
-        await KillAsync();
-        return await StartAsync(choice.PlanLaunch(jobFolder) with { HasPipes = true }, stop);
-    }
-
     /// <summary>Tells the program that the node has read the result of its task.</summary>
     public void Commit(string task)
     {

@@ -11,17 +11,14 @@ namespace FedActors.Data.Programs;
 /// <summary>
 /// Trains and tests models with a hospital's own program. One call at a time. A task either trains or tests. A program
 /// that trains gets no test patient. A program that tests must not train: see <see cref="EvaluatedWeights"/>.
-/// With noise for patients, it gets one patient at a time: see <see cref="PrivateScript"/>.
 /// </summary>
-public sealed class ProgramTrainer : IPatientGradients
+public sealed class ProgramTrainer : ITrainer
 {
-    private PatientFolder _all;
+    private readonly PatientFolder _all;
     private readonly ProgramSite _site;
     private PatientFolder _patients;                                            // those of the job
     private ProgramJob? _job;
     private bool _hasPassedControl;
-    private bool _isIndependent;
-    private PrivateScript? _script;
 
     /// <param name="folder">For the program, its tasks and the patients. No other trainer uses it. Ignored if the
     /// hospital starts the program itself: then <see cref="TrainerProgram.Meets"/> is the folder.</param>
@@ -45,12 +42,6 @@ public sealed class ProgramTrainer : IPatientGradients
     /// <summary>Called when a task has finally failed. The federation only sees an update of zeros.</summary>
     public Action<FaultException>? Failed { get; init; }
 
-    /// <inheritdoc />
-    public int Patients => _patients.Trained;
-
-    /// <inheritdoc />
-    public bool CanPredict { get; private set; }
-
     /// <summary>The full path of the folder where the program works.</summary>
     internal string Folder => _site.Folder;
 
@@ -59,8 +50,6 @@ public sealed class ProgramTrainer : IPatientGradients
     internal TaskRunner Tasks { get; }
 
     private ProgramJob Job => _job ?? throw new InvalidOperationException("The trainer was not prepared for a job.");
-
-    private PrivateScript Script => _script ??= new PrivateScript(Tasks, Choice, _site, Job, e => Failed?.Invoke(e));
 
     /// <summary>Ends the programs that a killed node has left running.</summary>
     /// <param name="trainers">The folder with one folder for each of the node's trainers. It need not exist.</param>
@@ -90,7 +79,7 @@ public sealed class ProgramTrainer : IPatientGradients
     public async ValueTask<TrainingResult> TrainAsync(TrainingTask task, Memory<byte> update, CancellationToken stop)
     {
         var job = ProgramJob.From(task.Job);
-        if (HasNobody(job))
+        if (HasNobody())
         {
             update.Span.Clear();
             return TrainingResult.WithoutPatients;
@@ -108,53 +97,9 @@ public sealed class ProgramTrainer : IPatientGradients
     }
 
     /// <inheritdoc />
-    public async ValueTask<Fault?> CheckAsync(ReadOnlyMemory<double> weights, CancellationToken stop)
-    {
-        if (_isIndependent)
-            return null;
-        var fault = await TryAsync(() => TestWithMadeUpPatientsAsync(weights, stop));
-        _isIndependent = fault is null;
-        if (fault is not null)
-            Failed?.Invoke(new FaultException(fault));
-        return fault;
-    }
-
-    /// <inheritdoc />
-    public IPatientVectors SplitGradients(ReadOnlyMemory<double> weights) =>
-        SplitGradients(weights, takeTurn: (work, stop) => work(stop));
-
-    /// <param name="takeTurn">Runs the work for one batch of patients.</param>
-    internal IPatientVectors SplitGradients(
-        ReadOnlyMemory<double> weights, Func<Func<CancellationToken, Task>, CancellationToken, Task> takeTurn)
-    {
-        if (!_isIndependent)
-            throw new InvalidOperationException("The program has not passed its test with made-up patients.");
-        var all = _patients.SinglePatients;
-        return new ProgramGradients(all.Length, ComputeAsync);
-
-        async Task<List<double[]?>> ComputeAsync(int[] drawn, CancellationToken stop)
-        {
-            var patients = Array.ConvertAll(drawn, patient => all[patient]);
-            List<double[]?> gradients = [];
-            await takeTurn(
-                async either => gradients = await Script.DifferentiateAsync(weights, patients, either), stop);
-            return gradients;
-        }
-    }
-
-    /// <inheritdoc />
-    public ITrainer Admit(Records train, Records heldOut, Records validation)
-    {
-        _all = _all.Admit(train, heldOut, validation);
-        return this;
-    }
-
-    /// <inheritdoc />
     public async ValueTask<Predictions> PredictAsync(ReadOnlyMemory<byte> model, CancellationToken stop)
     {
-        if (Job.HasNoise)
-            return await Script.PredictAsync(_patients, model, stop);
-        if (HasNobody(Job))
+        if (HasNobody())
             return new ProgramEvaluation(Job, _patients.HeldOut).Read(null, null);
         var test = await EvaluateAsync(PlanEvaluation(model), stop);
         return test.Predictions;
@@ -166,7 +111,7 @@ public sealed class ProgramTrainer : IPatientGradients
         var task = PlanEvaluation(model) with { Validates = true };
         var validation = ChoosePatients(task).HeldOut;
         // Most programs fail without held-out rows.
-        if (HasNobody(Job) || validation.Count == 0)
+        if (HasNobody() || validation.Count == 0)
             return new ProgramEvaluation(Job, validation).Read(null, null);
         var test = await EvaluateAsync(task, stop);
         return test.Predictions;
@@ -174,10 +119,8 @@ public sealed class ProgramTrainer : IPatientGradients
 
     /// <summary>Tests a model, and asks the program for pictures of held-out patients. Only a simulation calls this.
     /// </summary>
-    public async Task<DrawnEvaluation> EvaluateAndDrawAsync(ReadOnlyMemory<byte> model, CancellationToken stop) =>
-        Job.HasNoise
-            ? new DrawnEvaluation(await PredictAsync(model, stop), [])
-            : await EvaluateAsync(PlanEvaluation(model) with { WantsPictures = true }, stop);
+    public Task<DrawnEvaluation> EvaluateAndDrawAsync(ReadOnlyMemory<byte> model, CancellationToken stop) =>
+        EvaluateAsync(PlanEvaluation(model) with { WantsPictures = true }, stop);
 
     /// <summary>Ends the program until there is a task again. Deletes its patients, tasks and results.</summary>
     public Task RestAsync() => Tasks.RestAsync();
@@ -185,70 +128,37 @@ public sealed class ProgramTrainer : IPatientGradients
     /// <inheritdoc />
     public ValueTask DisposeAsync() => Tasks.DisposeAsync();
 
-    private static async Task<Fault?> TryAsync(Func<Task<Fault?>> check)
-    {
-        try
-        {
-            return await check();
-        }
-        catch (FaultException e)
-        {
-            return e.Faults[0];
-        }
-    }
-
-    private async Task<Fault?> TestWithMadeUpPatientsAsync(ReadOnlyMemory<double> weights, CancellationToken stop)
-    {
-        var madeUp = new MadeUpPatients(Choice.Program, new DataDictionary(Job.Dictionary), Job.Model.Design);
-        var columns = _all.Training.Table.Columns.Select(column => column.Name);
-        var check = new IndependenceCheck(Tasks, Job, Choice.Faults, madeUp.Create(columns));
-        var fault = await check.RunAsync(weights, stop);
-        CanPredict = check.Predicts;
-        return fault;
-    }
-
     private async Task<Fault?> AcceptAsync(ProgramJob job)
     {
         if (Choice.HasAccepted(job.Hash))
             return null;
-        if (job.HasNoise && Choice.Program.IsAttached)
-            return Choice.Faults.DescribeAttachedScript();
-        _script = null;
         _hasPassedControl = false;
-        _isIndependent = false;
         // The program of the last plan has the old settings, and its copy may be deleted now.
         await Tasks.EndLastPlanAsync();
         return Choice.Accept(job.Hash, job.Program.Sha256);
     }
 
-    // No refusal may depend on the patients that the job selects. With noise, none may depend on any patient.
+    // No refusal may depend on the patients that the job selects.
     private Fault? SelectPatients(ProgramJob job)
     {
         try
         {
-            _patients = _all.Of(job.Model, job.HasNoise);
+            _patients = _all.Of(job.Model);
         }
         catch (FaultException e)
         {
             return e.Faults[0];
         }
-        if (_all.RowsOutside > 0)
-            _site.Log($"Rows with a file name that leaves the folder: {_all.RowsOutside:#,0}. Training goes on without "
-                + "them.");
-        var fault = job.HasNoise ? null : FindMissingFiles();
         if (_patients.Gaps is { Length: > 0 } gaps)
-            _site.Log(fault is null ? $"{gaps} Training goes on without them." : gaps);
-        if (job.HasNoise)
-            _patients = _patients.WithFiles();
-        return fault;
+            _site.Log(gaps);
+        return FindMissingFiles();
     }
 
     // A simulation has checked the files of all its hospitals already.
     private Fault? FindMissingFiles() => _all.MayQuote ? _patients.MissingFiles() : _all.WithAllRows().MissingFiles();
 
-    // Most programs fail without training patients, and the count of failures would tell of this hospital. With noise,
-    // the sum holds no such count.
-    private bool HasNobody(ProgramJob job) => _patients.Trained == 0 && !job.HasNoise;
+    // Most programs fail without training patients, and the count of failures would tell of this hospital.
+    private bool HasNobody() => _patients.Trained == 0;
 
     private PatientFolder ChoosePatients(ProgramTask task) =>
         task.Validates ? _patients.ForValidation : _patients.ForTest;

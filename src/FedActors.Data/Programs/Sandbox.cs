@@ -54,23 +54,29 @@ internal static class Sandbox
     }
 
     /// <summary>Prepares the trainer's folder, and returns the command line that runs a program in a sandbox.</summary>
-    public static IEnumerable<string> Around(ProgramLaunch launch)
+    public static IEnumerable<string> Around(ProgramLaunch launch) =>
+        Around(launch.Environment, launch.Command, ListFolders(launch), Path.Combine(launch.Folder, FilterFile));
+
+    /// <summary>The command line that runs a command in a sandbox.</summary>
+    /// <param name="folders">Options of bubblewrap that add what the command sees beside its environment.</param>
+    /// <param name="filterFile">Is overwritten. The sandbox reads it at its start.</param>
+    public static string[] Around(
+        PythonEnvironment environment, IEnumerable<string> command, IEnumerable<string> folders, string filterFile)
     {
-        var program = launch.Program;
         List<string> line = [.. System()];
         if (DisablesNamespaces.Value)
             line.AddRange(NoNamespaces);
-        if (program.Gpus > 0)
+        if (environment.Gpus > 0)
             line.AddRange(Directory.GetFileSystemEntries("/dev", "nvidia*").SelectMany(Device));
         // Files in these folders would use memory that no process maps.
         if (SizesFolders.Value)
-            line.AddRange(["--size", $"{ProgramLimits.ChooseMemory(program)}"]);
-        line.AddRange(["--tmpfs", SharedMemory, "--remount-ro", "/dev", .. ListFolders(launch), "--remount-ro", "/"]);
-        line.AddRange(["--chdir", $"{Folder}/{launch.Version}"]);
-        string[] command = [.. ProgramLimits.LimitProcesses(program), .. launch.Command];
-        return FiltersCalls.Value
-            ? AddFilter(line, command, Path.Combine(launch.Folder, FilterFile))
-            : [.. line, "--", .. command];
+            line.AddRange(["--size", $"{ProgramLimits.ChooseMemory(environment)}"]);
+        line.AddRange(["--tmpfs", SharedMemory, "--remount-ro", "/dev", .. folders]);
+        foreach (var path in PlacesOf(environment.Python).Append(PythonEnvironment.Modules).Concat(environment.Reads))
+            line.AddRange(["--ro-bind", path, path]);
+        line.AddRange(["--remount-ro", "/"]);
+        string[] limited = [.. ProgramLimits.LimitProcesses(environment), .. command];
+        return FiltersCalls.Value ? AddFilter(line, limited, filterFile) : [.. line, "--", .. limited];
     }
 
     private static IEnumerable<string> ListFolders(ProgramLaunch launch) =>
@@ -83,8 +89,7 @@ internal static class Sandbox
         "--tmpfs", $"{Folder}/{JobFolders.Jobs}",
         "--bind", Path.Combine(launch.Folder, launch.Job), $"{Folder}/{launch.Job}",
         "--remount-ro", $"{Folder}/{JobFolders.Jobs}",
-        .. PlacesOf(launch.Command[0]).Append(ProgramProcess.PythonModules).Concat(launch.Program.Reads)
-            .SelectMany(path => new[] { "--ro-bind", path, path }),
+        "--chdir", $"{Folder}/{launch.Version}",
     ];
 
     // Bubblewrap reads its filter from an open file. A shell opens the file, and then becomes bubblewrap.

@@ -6,7 +6,6 @@
 //            second program. If this one fails too, RunAsync throws. Only the hospital's log tells why.
 //  Patients: the folder holds a copy of them. It is deleted when the job closes, or a day after the last task.
 //            A job's lasting folder stays longer: see JobFolders.
-//  Noise:    a job with noise for patients has no such tasks, and no copy. See PatientStream.
 //  Protocol: docs/trainers.md
 
 using System.Text.Json;
@@ -49,43 +48,8 @@ internal sealed class TaskRunner : IAsyncDisposable
     /// <summary>Does a task, unless it is done already, and reads the program's result.</summary>
     /// <exception cref="FaultException">The task has failed, or the folder cannot be used.</exception>
     public Task<T> RunAsync<T>(
-        ProgramTask task, PatientFolder patients, Func<TaskFiles, T> read, CancellationToken stop)
-    {
-        if (task.Job.HasNoise)
-            throw new InvalidOperationException("With noise for patients, a program gets no table of patients.");
-        return WorkAsync(either => TryTwiceAsync(() => TryAsync(task, patients, read, either)), stop);
-    }
-
-    /// <summary>Lets the program of a job with noise for patients answer for single patients.</summary>
-    /// <exception cref="FaultException">The program does not start, or the folder cannot be used.</exception>
-    public Task<T> StreamAsync<T>(
-        ProgramJob job, Func<PatientStream, CancellationToken, Task<T>> ask, CancellationToken stop)
-    {
-        return WorkAsync(AskAsync, stop);
-
-        async Task<T> AskAsync(CancellationToken either)
-        {
-            await ClaimFolderAsync(job);
-            _jobs.Use(job.Folder);
-            using var stream = new PatientStream(_session, _choice, job, _site.Folder);
-            try
-            {
-                return await ask(stream, either);
-            }
-            catch (FaultException e)
-            {
-                _site.Log(e.Message);
-                _failed(e);
-                throw;
-            }
-            finally
-            {
-                // The next job may need the GPU.
-                if (_choice.Program.Gpus > 0)
-                    _session.BeginStop("The task is done.");
-            }
-        }
-    }
+        ProgramTask task, PatientFolder patients, Func<TaskFiles, T> read, CancellationToken stop) =>
+        WorkAsync(either => TryTwiceAsync(() => TryAsync(task, patients, read, either)), stop);
 
     /// <summary>The next task writes its patients again.</summary>
     public void ForgetPatients() => _tables.Forget();

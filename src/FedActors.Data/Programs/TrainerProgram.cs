@@ -13,9 +13,6 @@ namespace FedActors.Data.Programs;
 /// <param name="Where">The file and the key that describe the program, for error messages.</param>
 public sealed record TrainerProgram(string Name, ImmutableArray<string> Command, string Where)
 {
-    /// <summary>The default of <see cref="Processes"/>. PyTorch starts some threads for each core.</summary>
-    public const int UsualProcesses = 8192;
-
     /// <summary>The folder of the file that describes the program. <see cref="Files"/> start there.</summary>
     public string Folder { get; init; } = "";
 
@@ -27,10 +24,6 @@ public sealed record TrainerProgram(string Name, ImmutableArray<string> Command,
     /// A file with weights from which jobs may start at this hospital; empty to let the policy decide.
     /// </summary>
     public string Start { get; init; } = "";
-
-    /// <summary>The folder with made-up or public files. They test a script before a job with noise for patients.
-    /// </summary>
-    public string MadeUp { get; init; } = "";
 
     /// <summary>The SHA-256 of each version of the files that the hospital has agreed to run. Null only in a
     /// simulation, which runs any version.</summary>
@@ -45,7 +38,7 @@ public sealed record TrainerProgram(string Name, ImmutableArray<string> Command,
     public int? MemoryMegabytes { get; init; }
 
     /// <summary>How many processes and threads the program may have together.</summary>
-    public int Processes { get; init; } = UsualProcesses;
+    public int Processes { get; init; } = PythonEnvironment.DefaultProcesses;
 
     /// <summary>For a program that the hospital starts itself: the folder where node and program meet.</summary>
     public string Meets { get; init; } = "";
@@ -61,6 +54,16 @@ public sealed record TrainerProgram(string Name, ImmutableArray<string> Command,
 
     /// <summary>Whether the hospital starts the program itself.</summary>
     public bool IsAttached => Command.IsEmpty;
+
+    /// <summary>What the sandbox and the limits need of these settings.</summary>
+    internal PythonEnvironment Limits => new(Name, Python: "", Where)
+    {
+        Gpus = Gpus,
+        Memory = (long?)MemoryMegabytes << 20,
+        Processes = Processes,
+        Reads = Reads,
+        Variables = Environment,
+    };
 
     /// <summary>Whether the hospital has agreed to run this version of the files. A program without files is installed
     /// software, which has no version to approve.</summary>

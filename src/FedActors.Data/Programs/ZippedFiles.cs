@@ -36,12 +36,23 @@ internal sealed class ZippedFiles(IEnumerable<string> folders)
         }
     }
 
+    /// <summary>The content of one file.</summary>
+    /// <exception cref="InvalidDataException">It is damaged.</exception>
+    public static byte[] Read(ZipArchiveEntry entry)
+    {
+        using var stream = entry.Open();
+        var content = new byte[entry.Length];
+        stream.ReadExactly(content);
+        return ComputeChecksum(new MemoryStream(content)) == entry.Crc32 ? content : throw new InvalidDataException();
+    }
+
     private static bool TryExtract(ZipArchiveEntry entry, string path)
     {
         try
         {
             entry.ExtractToFile(path);
-            return ComputeChecksum(path) == entry.Crc32;
+            using var copy = File.OpenRead(path);
+            return ComputeChecksum(copy) == entry.Crc32;
         }
         catch (InvalidDataException)
         {
@@ -50,9 +61,8 @@ internal sealed class ZippedFiles(IEnumerable<string> folders)
     }
 
     // CRC-32 as in RFC 1952, section 8. ZipArchive does not check it.
-    private static uint ComputeChecksum(string path)
+    private static uint ComputeChecksum(Stream file)
     {
-        using var file = File.OpenRead(path);
         var buffer = new byte[1 << 14];
         var crc = uint.MaxValue;
         for (int length; (length = file.Read(buffer)) > 0;)

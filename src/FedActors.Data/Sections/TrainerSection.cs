@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using FedActors.Data.Processes;
 using FedActors.Data.Programs;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
@@ -52,11 +53,10 @@ public static class TrainerSection
             Folder = folder,
             Files = files,
             Start = reader.FilePath("start", ""),
-            MadeUp = Path.Combine(folder, reader.Text("made-up", "made-up")),
             Approved = reader.Has("sha256") ? ReadVersions(reader) : null,
             Environment = ReadEnvironment(reader.Section("environment")),
             MemoryMegabytes = reader.Has("memory") ? (int)reader.Integer("memory", 64, 1 << 24) : null,
-            Processes = (int)reader.Integer("processes", 16, 1 << 22, TrainerProgram.UsualProcesses),
+            Processes = (int)reader.Integer("processes", 16, 1 << 22, PythonEnvironment.DefaultProcesses),
             Meets = meets,
             Reads = [.. reader.Texts("reads").Select(path => Path.Combine(folder, path))],
             Gpus = (int)reader.Integer("gpus", 0, 64, 0),

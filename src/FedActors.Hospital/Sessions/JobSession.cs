@@ -271,7 +271,7 @@ public sealed class JobSession(ISumProtection protection, JobBuffers buffers) : 
             }
 
             // After a crash, a program could compute another vector. Its rounds are long, so the write costs little.
-            if (history.Run.Limits.RunsProgram)
+            if (history.Run.Limits.StartsProcess)
                 _kept = _kept!.Store(call);
             vector = CopyPadded(vector, shape.Bytes);
         }

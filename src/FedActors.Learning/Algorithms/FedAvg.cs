@@ -1,17 +1,80 @@
+using FedActors.Learning.Models;
 using FedActors.Protocol.Settings;
 
 namespace FedActors.Learning.Algorithms;
+
+/// <summary>How a hospital steps along the gradients of a network.</summary>
+public enum Optimizer { Adam = 1, Sgd = 2 }
+
+/// <summary>How the learning rate of a network changes.</summary>
+public enum RateSchedule { Cosine = 1, Constant = 2 }
 
 /// <summary>Federated averaging: McMahan et al., AISTATS 2017, algorithm 1.</summary>
 [Setting("Local gradient steps, averaged by patients. With noise for patients, each step is one of DP-SGD.")]
 [Caption("federated averaging")]
 public record FedAvg : LocalSgd
 {
-    [Setting("Patients in a gradient step: a number, or full for all.", Minimum = 1, Word = "full")]
+    private const int DefaultBatchSize = 32;
+    private const int DefaultNetworkRounds = 20;
+
+    // By default, a small hospital repeats its rows until it has taken so many steps.
+    private const double DefaultSteps = 25;
+    private const int MaxDefaultEpochs = 5;
+
+    [Setting("Rows in a gradient step: a number, or full for all. A torch model has 32 by default.", Minimum = 1,
+        Word = "full")]
     [Caption("Patients in each gradient step")]
     public int? BatchSize { get; init; }
 
+    [Setting("torch only: adam, or sgd with a momentum of 0.9. It starts anew in each round. Left out: adam.",
+        Example = "adam")]
+    [Caption("Optimiser")]
+    public Optimizer? Optimizer { get; init; }
+
+    [Setting("torch only: cosine lowers the learning rate to 0 over all rounds, and constant keeps it. Left out: "
+        + "cosine.", Example = "cosine")]
+    [Caption("Schedule of the learning rate")]
+    public RateSchedule? Schedule { get; init; }
+
+    [Setting("torch only: passes over a hospital's rows in each round; a fraction takes a sample. Left out: 1, and up "
+        + "to 5 at a hospital that would take fewer than 25 steps.", Example = "2", Minimum = 1e-3, Maximum = 1000)]
+    [Caption("Epochs in each round")]
+    public double? Epochs { get; init; }
+
+    [Setting("torch only: the weight decay, as in PyTorch's AdamW and SGD. Left out: 0.", Example = "0.01",
+        Maximum = 100)]
+    [Caption("Weight decay")]
+    public double? WeightDecay { get; init; }
+
     public sealed override int? Batch => BatchSize;
+
+    /// <summary>The algorithm with its defaults for a PyTorch network without noise.</summary>
+    public FedAvg WithNetworkDefaults() => this with { Rounds = DefaultNetworkRounds, BatchSize = DefaultBatchSize };
+
+    /// <summary>The rows that pass through a network in one round, at a hospital with so many rows.</summary>
+    public int CountRows(int rows)
+    {
+        var steps = Math.Ceiling((double)rows / (BatchSize ?? rows));
+        var epochs = Epochs ?? Math.Min(MaxDefaultEpochs, Math.Ceiling(DefaultSteps / steps));
+        return (int)Math.Ceiling(epochs * rows);
+    }
+
+    /// <summary>The learning rate of a network after so many rounds. Cosine: Loshchilov, Hutter, ICLR 2017.</summary>
+    public double ComputeRate(double roundsDone) =>
+        Schedule == RateSchedule.Constant ? LearningRate : LearningRate * (1 + double.CosPi(roundsDone / Rounds)) / 2;
+
+    /// <summary>The algorithm with a learning rate for this network, unless the job gives one.</summary>
+    public FedAvg SuitNetwork(ModelPlan model)
+    {
+        if (LearningRate > 0)
+            return this;
+        // The network returns a number in its own units, so a large target needs large weights.
+        var size = Math.Max(1, Math.Abs(model.Design.Target.Centre ?? 0) + model.Unit);
+        if (Optimizer == Algorithms.Optimizer.Sgd)
+            return this with { LearningRate = 0.03 / size };
+        var rate = model.Network!.Images.IsEmpty ? Math.Min(0.2, 0.01 * Math.Sqrt(size)) : 0.003;
+        return this with { LearningRate = rate };
+    }
 }
 
 /// <summary>FedProx: Li et al., MLSys 2020, algorithm 2.</summary>

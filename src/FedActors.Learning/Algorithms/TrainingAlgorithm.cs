@@ -22,8 +22,8 @@ namespace FedActors.Learning.Algorithms;
 [JsonDerivedType(typeof(FedAdagrad), "fedadagrad")]
 public abstract record TrainingAlgorithm(
     [property: Setting("Rounds of training. auto: 500 for newton, which stops when it has converged, and 20 for "
-        + "dp-auto. Else 60, and 300 in mode patient-distributed.", IsAutomatic = true, Minimum = 1,
-        Maximum = 1_000_000)]
+        + "dp-auto, and for torch without noise. Else 60, and 300 in mode patient-distributed.", IsAutomatic = true,
+        Minimum = 1, Maximum = 1_000_000)]
     [property: Caption("Most rounds of training")]
     int Rounds)
 {

@@ -26,9 +26,7 @@ public sealed class CountHeldOut(TrainingJob job) : IAnalysis
     {
         if (state.Sums >= Limits.MostRounds)
             return null;
-        IQuestion question = job.Model.IsProgram
-            ? new ScriptQuestion(job, state.Weights, Outcomes, SplitForScript)
-            : job.CreateQuestion(state, Outcomes, () => new OutcomeCount());
+        var question = job.CreateQuestion(state, Outcomes, () => new OutcomeCount());
         return job.Ask(state, "count", Parts, question, PatientSets.HeldOut);
     }
 
@@ -44,26 +42,6 @@ public sealed class CountHeldOut(TrainingJob job) : IAnalysis
             return result;
         result = result.WithHeldOutShare(0);
         return result.Explain("No test could follow, so nobody was held out. All patients trained.");
-    }
-
-    // Each patient adds 1 to the outcome of her first row.
-    private ValueTask<IPatientVectors> SplitForScript(JobPatients patients, CancellationToken stop)
-    {
-        var canTest = patients.Trainer is not IPatientGradients { CanPredict: false };
-        var rows = canTest ? patients.Test.Usable(job.Model.Design, onlyLearnable: true).FirstRows : [];
-        var findOutcome = BindOutcome(patients);
-        return new(new PatientVectors(rows.Length, (patient, counts) => counts[findOutcome(rows[patient])] = 1));
-    }
-
-    private Func<int, int> BindOutcome(JobPatients patients)
-    {
-        var target = job.Model.Design.Target;
-        if (Outcomes == 1 || patients.Test.Table.Find(target.Column) is not { } column)
-            return _ => 0;
-        if (job.Model.Outcome == OutcomeKind.Binary)
-            return row => column.Number(row) == 1 ? 1 : 0;
-        var classes = column.ReadLevels(target.Classes);
-        return row => (int)classes.ReadRow(row);
     }
 }
 

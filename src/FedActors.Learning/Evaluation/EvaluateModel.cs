@@ -55,10 +55,13 @@ internal sealed class EvaluateModel(TrainingJob asSigned, Func<State, TrainingJo
         return $"They have fewer than {job.Job.MinimumCount} test patients. Hold out more patients, or none.";
     }
 
-    private static JobResult WarnOfModel(State state, JobResult result)
+    private JobResult WarnOfModel(State state, JobResult result)
     {
         if (result.Metrics is not { } metrics)
             return result;
+        var cohort = state.Find<TrainingCohort>()!;
+        if (asSigned.Model.IsNetwork)
+            result = FinalPredictions.WarnOfUntested(result, state, cohort.HeldOut > 0 ? cohort.HeldOut : cohort.Used);
         return MetricWarnings.WarnOfBias(result, metrics, state.Find<EvaluationSums>()!.Patients);
     }
 

@@ -16,7 +16,11 @@ namespace FedActors.Learning.Evaluation;
 /// <param name="jobIn">The job with its inputs decided.</param>
 public sealed class EvaluateOwnMetrics(TrainingJob asSigned, Func<State, TrainingJob> jobIn) : IAnalysis
 {
-    public Disclosure Limits { get; } = new(MostRounds: 1) { Sums = ["sums of the metrics that the program computes"] };
+    public Disclosure Limits { get; } = new(MostRounds: 1)
+    {
+        Sums =
+            [asSigned.Model.IsNetwork ? "sums of the patients' Dice" : "sums of the metrics that the program computes"],
+    };
 
     public VectorLengths Longest => new(new OwnMetricsQuestion(asSigned, GlobalModel.None).Length);
 
@@ -52,6 +56,9 @@ public sealed class EvaluateOwnMetrics(TrainingJob asSigned, Func<State, Trainin
             result = Publish(sums, job.FewestTested, result);
         if (result.Metrics is not { Own.IsEmpty: false })
             return result;
+        if (job.Model.IsNetwork)
+            return result.Explain("A patient's Dice adds the overlaps and sizes of all her masks, at the network's "
+                + "resolution. Two empty masks give 1. We report the mean over patients, with Student's interval.");
         return result.Explain("The hospitals' program computed the declared metrics. Each is a mean over the held-out "
             + "patients of all hospitals, with Student's interval.");
     }
@@ -61,11 +68,11 @@ public sealed class EvaluateOwnMetrics(TrainingJob asSigned, Func<State, Trainin
         var name = sums.Metric.Name;
         if (sums.Estimate(fewest) is not { } own)
             return result.Warn(AnalysisFaults.NotEvaluated,
-                $"The result has no '{name}', because the program sent it for "
-                + $"fewer than {fewest} held-out patients. Send it under this name, or hold out more patients.");
+                $"The result has no '{name}', because fewer than {fewest} held-out patients have a value. Hold out "
+                + "more patients. A program must send it under this name.");
         if (sums.Patients < sums.Tested)
             result = result.Warn(AnalysisFaults.MetricIncomplete,
-                $"The program gave no '{name}' for some held-out patients. The mean leaves them out.");
+                $"The model gave no '{name}' for some held-out patients. The mean leaves them out.");
         if (own.FindInterval() is null)
             result = result.Warn(AnalysisFaults.MetricIncomplete, $"'{name}' has no interval, because the program sent "
                 + "one mean for a hospital. Send one value for each held-out patient.");

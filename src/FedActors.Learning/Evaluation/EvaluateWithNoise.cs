@@ -65,19 +65,12 @@ public sealed class EvaluateWithNoise(TrainingJob job)
         if (!TestFollows.Read(state))
             return null;
         var test = Plan(job, state);
-        IQuestion question = job.Model.IsProgram
-            ? new ScriptQuestion(job, state.Weights, test.Length, (own, stop) => AskScriptAsync(own, state, test, stop))
-            : job.CreateQuestion(state, test.Length, CreateQuery) with { Tested = state.Weights };
+        var question = ModelQuestion.CreateTest(Fills.Complete(job, state), state.Weights, test);
         return job.Ask(state, "evaluate", Budget.PartsPerEvaluation, question, PatientSets.HeldOut);
-
-        IPatientQuery CreateQuery() => test.CreateQuery(new RowModel(job.Model, job.ReadWeights(state.Weights)));
     }
 
     private JobResult Publish(State state, JobResult result)
     {
-        if (!job.Evaluation.Metrics.IsEmpty)
-            result = result.Warn(AnalysisFaults.NotEvaluated,
-                "The job has noise, so the metrics of the hospitals' program stay at each hospital.");
         if (RepeatedSum.Read(state) is not { } found)
             return ExplainMissingEvaluation(state, result);
         var test = Plan(job, state);
@@ -108,36 +101,14 @@ public sealed class EvaluateWithNoise(TrainingJob job)
             return obstacle;
         var test = Plan(job, state);
         var counts = state.Find<HeldOutCounts>()!;
-        var mayBeNone = job.Model.IsProgram && counts.Total < 2 * counts.NoiseOfTotal;
-        var ofProgram = mayBeNone ? " A script without predict counts none." : "";
         var noise = job.Model.Outcome == OutcomeKind.Binary ? counts.Noise : counts.NoiseOfTotal;
         var withoutSubgroups = job.Evaluation.Subgroups.IsEmpty ? "" : " A test without subgroups needs fewer.";
         return $"With this noise, a test needs about {CountNeeded(job, test):#,0} {test.NameOfPatients}. The noisy "
-            + $"count is {Math.Max(0, test.Patients):#,0}, give or take {2 * noise:#,0}.{ofProgram} No sum was spent "
+            + $"count is {Math.Max(0, test.Patients):#,0}, give or take {2 * noise:#,0}. No sum was spent "
             + $"on a test. Raise privacy.epsilon, or test the model with a planned validate job.{withoutSubgroups}";
     }
 
-    private async ValueTask<IPatientVectors> AskScriptAsync(
-        JobPatients patients, State state, NoisyTest test, CancellationToken stop)
-    {
-        var rows = (await FinalPredictions.CreatePredictor(job, state.Weights, usesHeldOut: true)(patients, stop))!;
-        var levels = job.Subgroups.Assign(rows, patients.Test.Table);
-        var query = test.CreateQuery(new GivenPrediction(rows.Outputs, AreLogOdds: false));
-        var ofPatients = Enumerable.Range(0, rows.Truth.Rows).GroupBy(row => rows.PatientsOf(row + 1)).ToList();
-        return new PatientVectors(ofPatients.Count, (patient, vector) =>
-        {
-            var weight = 1.0 / ofPatients[patient].Count();
-            foreach (var at in ofPatients[patient])
-            {
-                var prediction = rows.Answers.Span.Slice(at * rows.Outputs, rows.Outputs);
-                double[] values = [.. levels.Select(level => level[at]), .. prediction];
-                var row = new PatientRow { Weight = weight, Outcome = rows.Truth.Labels[at], Values = values };
-                query.Add(row, scratch: [], vector);
-            }
-        });
-    }
-
-    // A script can fail for some patients, and a hospital can miss the sum.
+    // A network can fail for some patients, and a hospital can miss the sum.
     private static JobResult WarnOfUnevaluated(JobResult result, HeldOutCounts counts, double noiseOfTested)
     {
         var counted = counts.Total;

@@ -1,4 +1,6 @@
 using System.Runtime.CompilerServices;
+using FedActors.Core.Results;
+using FedActors.Core.Steps;
 using FedActors.Core.VectorCodes;
 using FedActors.Learning.Models;
 using FedActors.Learning.Trainers;
@@ -6,6 +8,7 @@ using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Statistics.Evaluation;
 using FedActors.Tables.Designs;
+using FedActors.Tables.Faults;
 using FedActors.Tables.Patients;
 using FedActors.Tables.Questions;
 
@@ -37,12 +40,21 @@ internal static class FinalPredictions
         if (known?.Job == job.Hash && known.Weights == weights.Hash)
             return known.Rows;
         var rows = await PredictAsync(patients.Trainer, job, weights, stop);
-        if (rows is not null && !job.Model.IsProgram)
+        if (rows is not null && job.Model.IsBuiltIn)
             rows = rows with { TableRows = ListTested(patients, job).Rows };
         Known.AddOrUpdate(patients, new Predicted(job.Hash, weights.Hash, rows));
         if (rows is not null)
             ((ModelPatients)patients).OnEvaluated?.Invoke(job, weights, rows);
         return rows;
+    }
+
+    /// <summary>Warns if the test of a network has fewer patients than the first sum has counted.</summary>
+    public static JobResult WarnOfUntested(JobResult result, State state, double counted)
+    {
+        if (result.Metrics is null || state.Find<EvaluationSums>() is not { } sums || sums.Patients >= counted)
+            return result;
+        return result.Warn(AnalysisFaults.MetricIncomplete,
+            "The test lacks some patients. The network's output was not finite for them, or a hospital was absent.");
     }
 
     // The same rows as a TabularTrainer predicts. In a simulation, it has only their numbers.
@@ -60,11 +72,9 @@ internal static class FinalPredictions
             if ((await trainer.PrepareAsync(job, stop)).Fault is { } fault)
                 throw new FaultException(fault);
             var rows = await trainer.PredictAsync(weights.As(job.Model.Layout).ParameterBytes(), stop);
-            // With noise, one patient's answer must not decide about the others.
-            return job.HasNoise || Array.TrueForAll(rows.Answers.ToArray(), double.IsFinite) ? rows : null;
+            return Array.TrueForAll(rows.Answers.ToArray(), double.IsFinite) ? rows : null;
         }
-        // With noise, leaving out all patients would move the sum by more than its bound.
-        catch (FaultException) when (!job.HasNoise)
+        catch (FaultException)
         {
             return null;
         }

@@ -13,6 +13,10 @@ internal sealed record NoisyCounts(double Training, double Noise, double NoiseOf
     /// <summary>The training patients that lack a number; 0 unless they stand out from the noise.</summary>
     public double WithMissing { get; init; }
 
+    /// <summary>Those who train without some of their rows, because a file is unreadable; 0 unless they stand out.
+    /// </summary>
+    public double WithLostFiles { get; init; }
+
     /// <summary>The number for readers. It has all patients with missing values, and the noise of their count.
     /// </summary>
     public double Unbiased { get; init; }
@@ -30,10 +34,13 @@ internal sealed record NoisyCounts(double Training, double Noise, double NoiseOf
         return Math.Ceiling(ratio * ratio);
     }
 
-    /// <summary>The means over the training patients. Nominal numbers matter only if hospitals are missing.</summary>
+    /// <summary>The training patients in a sum. Nominal numbers matter only if hospitals are missing.</summary>
+    public double CountIn(OpenSum sum) => Patients * sum.Decoded.TotalWeight / Weight;
+
+    /// <summary>The means over the training patients.</summary>
     public NoisyMeans Divide(OpenSum sum)
     {
-        var patients = Patients * sum.Decoded.TotalWeight / Weight;
+        var patients = CountIn(sum);
         return new NoisyMeans([.. sum.Totals.Select(total => total / patients)], sum.Noise / patients);
     }
 }

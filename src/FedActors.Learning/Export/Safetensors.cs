@@ -106,7 +106,7 @@ public static class Safetensors
     /// <exception cref="FormatException">The file is damaged, or has no real numbers.</exception>
     public static (ModelLayout Layout, byte[] Numbers) ReadStart(Stream file)
     {
-        var (start, tensors) = ReadHeader(file);
+        var (start, tensors, _) = ReadHeader(file);
         tensors.RemoveAll(tensor => tensor.Type is not ("F64" or "F32" or "F16" or "BF16"));
         var element = tensors.Exists(tensor => tensor.Type == "F64") ? ElementType.Float64 : ElementType.Float32;
         var layout = LineUp(tensors, element);
@@ -150,7 +150,7 @@ public static class Safetensors
     /// <summary>Where the numbers begin, and their layout. It may be empty.</summary>
     public static (long Start, ModelLayout Layout) Open(Stream file)
     {
-        var (start, tensors) = ReadHeader(file);
+        var (start, tensors, _) = ReadHeader(file);
         var element = tensors.Count > 0 && tensors[0].Type == TypeOf(ElementType.Float32)
             ? ElementType.Float32
             : ElementType.Float64;
@@ -160,8 +160,8 @@ public static class Safetensors
         return (start, LineUp(tensors, element));
     }
 
-    // Where the numbers begin, and the tensors in the order of their numbers.
-    private static (long Start, List<StoredTensor> Tensors) ReadHeader(Stream file)
+    /// <param name="missing">The bytes that are cut off at the end of the file.</param>
+    internal static Header ReadHeader(Stream file, long missing = 0)
     {
         try
         {
@@ -194,9 +194,10 @@ public static class Safetensors
                 stored.Add(new StoredTensor(name, type, shape, count, offset));
                 offset = end;
             }
-            if (file.Length != file.Position + offset)
+            if (file.Length + missing != file.Position + offset)
                 throw new FormatException("The file is incomplete, or too long.");
-            return (file.Position, stored);
+            var texts = header.RootElement.TryGetProperty(Metadata, out var found) ? found.Clone() : default;
+            return new Header(file.Position, stored, texts);
         }
         catch (Exception e)
             when (e is EndOfStreamException or JsonException or KeyNotFoundException or InvalidOperationException
@@ -206,7 +207,7 @@ public static class Safetensors
         }
     }
 
-    private static ModelLayout LineUp(List<StoredTensor> tensors, ElementType element)
+    internal static ModelLayout LineUp(List<StoredTensor> tensors, ElementType element)
     {
         var layout = ImmutableArray.CreateBuilder<ModelTensor>();
         var offset = 0;
@@ -248,6 +249,10 @@ public static class Safetensors
 
     private static string TypeOf(ElementType element) => element == ElementType.Float64 ? "F64" : "F32";
 
+    /// <param name="Start">Where the numbers begin.</param>
+    /// <param name="Tensors">In the order of their numbers.</param>
+    internal sealed record Header(long Start, List<StoredTensor> Tensors, JsonElement Texts);
+
     /// <param name="Start">The position of its first byte among the file's numbers.</param>
-    private sealed record StoredTensor(string Name, string Type, ImmutableArray<int> Shape, int Length, int Start);
+    internal sealed record StoredTensor(string Name, string Type, ImmutableArray<int> Shape, int Length, int Start);
 }

@@ -22,6 +22,12 @@ public static class Divergence
             "job.model.trainer",
             "The log of each hospital's node says why. 'fedactors simulate' shows what the program says.");
 
+    /// <summary>The fault of a job whose PyTorch network gives no update.</summary>
+    public static Fault OfNetworks { get; } = new(JobFaults.NotFinite,
+        "At all hospitals, the network's loss was not finite for most rows, or its runner failed.", "job.training",
+        "Divide job.training.learning-rate by 10, and check that the loss never divides by 0. A hospital's log tells "
+        + "of a runner that failed.");
+
     /// <param name="what">What diverged, with the round if it is known.</param>
     public static Fault Fault(string what) => new(
         JobFaults.NotFinite, what, "job.training.learning-rate", Checks);

@@ -8,7 +8,7 @@ public static class ModelCatalog
     {
         ModelKind.Mlp => new MultilayerPerceptron(
             plan.Features.Length, plan.Hidden, plan.Activation, plan.Outcome, plan.Classes.Length),
-        ModelKind.External => throw new ArgumentOutOfRangeException(nameof(plan), plan.Kind, "No such model."),
+        _ when !plan.IsBuiltIn => throw new ArgumentOutOfRangeException(nameof(plan), plan.Kind, "No such model."),
         _ => new LinearModel(plan.Layout.Outcome, plan.Features.Length, plan.Classes.Length),
     };
 }

@@ -15,6 +15,12 @@ public sealed record ModelFacts(string Kind, ModelDesign Design, OutcomeKind Out
     /// <summary>The hospitals' program that computes the model; null for a model of FedActors.</summary>
     public NamedProgram? Program { get; init; }
 
+    /// <inheritdoc cref="ModelPlan.Network"/>
+    public NetworkDescription? Network { get; init; }
+
+    /// <inheritdoc cref="ModelPlan.Environment"/>
+    public string Environment { get; init; } = ModelSettings.DefaultEnvironment;
+
     /// <inheritdoc cref="ModelPlan.Encoders"/>
     public ImmutableArray<EncodedColumns> Encoders { get; init; } = [];
 

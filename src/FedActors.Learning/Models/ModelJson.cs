@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using FedActors.Core.Dictionaries;
+using FedActors.Core.Settings;
 using FedActors.Core.VectorCodes;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Settings;
@@ -22,7 +23,7 @@ public static class ModelJson
             ["design"] = DesignJson.Write(model.Design),
         };
         WriteKeysOfKind(model, description);
-        if (model.IsProgram)
+        if (!model.IsBuiltIn)
             description["layout"] = JsonSerializer.SerializeToNode(model.Tensors);
         if (model.IsProgram || model.Element == ElementType.Float32)
             description["numbers"] = EnumText.Of(model.Element);
@@ -37,6 +38,8 @@ public static class ModelJson
         if (model.Baseline is { } baseline)
             file["baseline"] = baseline.ToJson();
 
+        if (model.Network is { } network)
+            file["network"] = JsonNode.Parse(SettingsJson.Write(network));
         if (model.Kind == ModelKind.Mlp)
         {
             file["hidden"] = JsonSerializer.SerializeToNode(model.Hidden);
@@ -87,6 +90,12 @@ public static class ModelJson
             {
                 Hidden = ReadList<int>(description["hidden"]) ?? [],
                 Activation = EnumText.Parse<Activation>((string?)description["activation"] ?? "tanh"),
+            };
+        if (settings.Kind == ModelKind.Torch)
+            settings = settings with
+            {
+                Network = SettingsJson.Read<NetworkDescription>(description["network"]?.ToJsonString() ?? ""),
+                Tensors = ReadList<string>(description["layout"]) ?? [],
             };
         if (settings.Kind == ModelKind.External)
             settings = settings with

@@ -20,6 +20,9 @@ public enum ModelKind
 
     /// <summary>A program of the hospitals trains the model. Only the program knows what the parameters mean.</summary>
     [Caption("that of a program")] External = 7,
+
+    /// <summary>A graph of tensor operations that travels with the job. The hospitals' runner computes it.</summary>
+    [Caption("PyTorch network")] Torch = 8,
 }
 
 /// <summary>The abilities of a kind of model.</summary>
@@ -37,6 +40,9 @@ public sealed record ModelTraits(ImmutableArray<OutcomeKind> Outcomes, bool HasH
         ModelKind.Cox => new([OutcomeKind.Survival], HasHessian: true, IsAdditive: false),
         ModelKind.Mlp =>
             new([OutcomeKind.Binary, OutcomeKind.Class, OutcomeKind.Real], HasHessian: false, IsAdditive: true),
+        ModelKind.Torch => new(
+            [OutcomeKind.Binary, OutcomeKind.Class, OutcomeKind.Real, OutcomeKind.Nothing],
+            HasHessian: false, IsAdditive: true),
         ModelKind.External => new(
             [OutcomeKind.Binary, OutcomeKind.Class, OutcomeKind.Labels, OutcomeKind.Real, OutcomeKind.Nothing],
             HasHessian: false, IsAdditive: true),
@@ -77,7 +83,8 @@ public sealed record ModelPlan(ModelKind Kind, ImmutableArray<string> Features)
     /// <summary>SHA-256 of the program's files, as text.</summary>
     public string Program { get; init; } = "";
 
-    /// <summary>For a program: name and sizes of each tensor, as in <c>weight 16x3</c>.</summary>
+    /// <summary>For a program or a network: name and sizes of each trained tensor, as in <c>weight 16x3</c>.
+    /// </summary>
     public ImmutableArray<string> Tensors { get; init; } = [];
 
     /// <summary>The settings for the hospitals' program, as texts of <see cref="ProgramSetting"/>, sorted by
@@ -86,6 +93,17 @@ public sealed record ModelPlan(ModelKind Kind, ImmutableArray<string> Features)
 
     /// <summary>Whether a program of the hospitals trains the model, and nobody else knows what it does.</summary>
     public bool IsProgram => Kind == ModelKind.External;
+
+    /// <summary>Null unless the model is a PyTorch network.</summary>
+    public NetworkDescription? Network { get; init; }
+
+    /// <summary>The name of the hospitals' Python environment that computes the model.</summary>
+    public string Environment { get; init; } = ModelSettings.DefaultEnvironment;
+
+    public bool IsNetwork => Kind == ModelKind.Torch;
+
+    /// <summary>Whether the node computes the model in its own process.</summary>
+    public bool IsBuiltIn => !IsProgram && !IsNetwork;
 
     /// <summary>Whether the plan leaves nothing open about the model's inputs and target. A program of the hospitals
     /// prepares its inputs itself.</summary>
@@ -114,7 +132,7 @@ public sealed record ModelPlan(ModelKind Kind, ImmutableArray<string> Features)
     private ModelLayout OfKind() => Kind switch
     {
         ModelKind.Mlp => ModelLayout.Dense([Features.Length, .. Hidden, Math.Max(1, Classes.Length)], Outcome),
-        ModelKind.External => ModelLayout.Of(Tensors, Outcome, Math.Max(1, Classes.Length)),
+        ModelKind.External or ModelKind.Torch => ModelLayout.Of(Tensors, Outcome, Math.Max(1, Classes.Length)),
         _ => ModelLayout.Linear(ModelTraits.Of(Kind).Outcomes.Single(), Features.Length, Classes.Length),
     };
 
@@ -127,6 +145,8 @@ public sealed record ModelPlan(ModelKind Kind, ImmutableArray<string> Features)
     public ModelFacts ToFacts() => new(EnumText.Of(Kind), Design, Outcome, Layout)
     {
         Program = IsProgram ? new NamedProgram(Trainer, Program, Settings) : null,
+        Network = Network,
+        Environment = Environment,
         Encoders = Encoders,
     };
 
@@ -148,7 +168,7 @@ public sealed record ModelPlan(ModelKind Kind, ImmutableArray<string> Features)
         (Kind, Outcome, Activation) == (other.Kind, other.Outcome, other.Activation)
         && Features.SequenceEqual(other.Features) && Classes.SequenceEqual(other.Classes)
         && Hidden.SequenceEqual(other.Hidden) && Design.IsSameAs(other.Design)
-        && Tensors.SequenceEqual(other.Tensors) && HasEncodersOf(other);
+        && Tensors.SequenceEqual(other.Tensors) && HasEncodersOf(other) && Network?.Sha256 == other.Network?.Sha256;
 
     /// <summary>Whether each encoded column of this model has the same encoder in the other, if that reads it.
     /// </summary>

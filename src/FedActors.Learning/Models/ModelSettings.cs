@@ -12,10 +12,13 @@ public sealed record ModelSettings : IStartSection
     /// <summary>The size of the one hidden layer of a perceptron that lists none.</summary>
     public const int UsualNeurons = 16;
 
+    /// <summary>The Python environment of a job that names none.</summary>
+    public const string DefaultEnvironment = "default";
+
     [Setting("The kind of model. logistic-regression: yes or no. softmax: one of several classes. linear-regression: "
         + "a number. cox: a time of survival, compared within each hospital only. mlp: a network with hidden "
-        + "layers, for any of these but survival. external: a program of the hospitals, for example in PyTorch. See "
-        + "docs/trainers.md.")]
+        + "layers, for any of these but survival. torch: a PyTorch network, see docs/networks.md. external: a "
+        + "program of the hospitals, see docs/trainers.md.")]
     [Caption("Kind of model")]
     public ModelKind Kind { get; init; } = ModelKind.LogisticRegression;
 
@@ -57,6 +60,15 @@ public sealed record ModelSettings : IStartSection
     [Caption("Settings for the program")]
     public ImmutableArray<string> Settings { get; init; } = [];
 
+    [Setting("torch only: the name of the hospitals' Python environment, in node.hospital.environments. Left out: "
+        + "default.", Example = "gpu", OnlyFor = "torch")]
+    [Caption("Python environment")]
+    public string? Environment { get; init; }
+
+    /// <summary>The client takes it from <c>model.file</c>.</summary>
+    [Caption(CaptionAttribute.Elsewhere)]
+    public NetworkDescription? Network { get; init; }
+
     public string? FindProgram() => Kind == ModelKind.External ? Trainer : null;
 
     public bool ListsTensors() => !Tensors.IsEmpty;
@@ -74,11 +86,19 @@ public sealed record ModelSettings : IStartSection
             throw SettingFault.Forbid("model.hidden", "only an mlp has hidden layers");
         if (Kind != ModelKind.External && FindKeyOfProgram() is { } key)
             throw SettingFault.Forbid($"model.{key}", "the model is no program");
+        if (Kind != ModelKind.Torch && (Network is not null || Environment is not null))
+            throw SettingFault.Forbid("model.file", "the model is no PyTorch network");
 
         var model = new ModelPlan(Kind, []) { Outcome = ModelTraits.Of(Kind).Outcomes[0], Element = Numbers };
         return Kind switch
         {
             ModelKind.Mlp => model with { Hidden = Hidden ?? [UsualNeurons], Activation = Activation },
+            ModelKind.Torch => model with
+            {
+                Network = RequireNetwork(),
+                Environment = Environment ?? DefaultEnvironment,
+                Tensors = Tensors,
+            },
             ModelKind.External => model with
             {
                 Trainer = Trainer,
@@ -91,11 +111,19 @@ public sealed record ModelSettings : IStartSection
         };
     }
 
+    private NetworkDescription RequireNetwork()
+    {
+        if (Network?.IsValid() == true && Numbers == ElementType.Float32)
+            return Network;
+        throw SettingFault.Refuse(InputFaults.MissingKey, "model.file", "The job describes no valid network.",
+            "Name the file that the Python package has written. See docs/networks.md.");
+    }
+
     private string? FindKeyOfProgram() => this switch
     {
         { Trainer.Length: > 0 } => "trainer",
         { Sha256.Length: > 0 } => "sha256",
-        { Tensors.IsEmpty: false } => "tensors",
+        { Tensors.IsEmpty: false, Network: null } => "tensors",
         { Settings.IsEmpty: false } => "settings",
         _ => null,
     };

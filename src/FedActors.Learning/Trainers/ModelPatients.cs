@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using FedActors.Core.Privacy;
 using FedActors.Core.Steps;
 using FedActors.Core.VectorCodes;
@@ -6,6 +7,7 @@ using FedActors.Statistics.Evaluation;
 using FedActors.Tables.Designs;
 using FedActors.Tables.Formulas;
 using FedActors.Tables.Patients;
+using FedActors.Tables.PrivateQueries;
 using FedActors.Tables.Questions;
 
 namespace FedActors.Learning.Trainers;
@@ -15,6 +17,9 @@ namespace FedActors.Learning.Trainers;
 public sealed record ModelPatients(Records Train, Records Test, ITrainer Trainer)
     : JobPatients(Train, Test), ITrainingData
 {
+    // A field would survive a copy by 'with'.
+    private static readonly ConditionalWeakTable<ModelPatients, ModelPatients> Readable = [];
+
     /// <summary>Hears what the final model predicts here. It never throws. Null in a simulation.</summary>
     public Action<ITableModel, GlobalModel, Predictions>? OnEvaluated { get; init; }
 
@@ -22,13 +27,22 @@ public sealed record ModelPatients(Records Train, Records Test, ITrainer Trainer
     /// duration depends on the selected patients, so it must not delay a sum with noise.</summary>
     public Action<Action> Defer { get; init; } = _ => { };
 
-    public override ValueTask<IPatientVectors> SplitByPatientAsync(IQuestion question, CancellationToken stop)
+    public override async ValueTask AnswerAsync(IQuestion question, Memory<double> answer, CancellationToken stop)
     {
-        if (question is ScriptQuestion ofScript)
-            return ofScript.SplitAsync(this, stop);
-        if (question is ModelQuestion { Tested: { } weights } test)
+        var readable = await ReadFilesAsync(stop);
+        await readable.AnswerFromTableAsync(question, answer, stop);
+    }
+
+    public override async ValueTask<IPatientVectors> SplitByPatientAsync(IQuestion question, CancellationToken stop)
+    {
+        var asked = (PrivateQuestion)question;
+        if (asked is ModelQuestion { Tested: { } weights } test)
             Defer(() => EvaluateHere(test.Job, weights));
-        return base.SplitByPatientAsync(question, stop);
+        var readable = await ReadFilesAsync(stop);
+        var table = readable.Compute(asked.Columns);
+        if (asked is not ModelQuestion { Call: { } call, Job: var job })
+            return table.Run(asked.CreateQuery());
+        return table.Run(asked.CreateQuery(), await ((NetworkTrainer)Trainer).OpenAsync(table, job.Facts, call, stop));
     }
 
     public override async ValueTask DisposeAsync()
@@ -37,10 +51,21 @@ public sealed record ModelPatients(Records Train, Records Test, ITrainer Trainer
         await base.DisposeAsync();
     }
 
-    protected override JobPatients With(Records train, Records test, Records validation)
+    private ValueTask AnswerFromTableAsync(IQuestion question, Memory<double> answer, CancellationToken stop) =>
+        base.AnswerAsync(question, answer, stop);
+
+    // The same patients, whose unreadable files are missing values. With noise, they are only the charged ones.
+    private async ValueTask<ModelPatients> ReadFilesAsync(CancellationToken stop)
     {
-        var trainer = (Trainer as IPatientGradients)?.Admit(train, test, validation) ?? Trainer;
-        return (ModelPatients)base.With(train, test, validation) with { Trainer = trainer };
+        if (Trainer is not NetworkTrainer trainer)
+            return this;
+        if (Readable.TryGetValue(this, out var known))
+            return known;
+        int[] rows = [.. Train.Rows, .. Test.Rows, .. Validation.Rows];
+        var table = await trainer.Network.RemoveUnreadableAsync(Train.Table, rows, stop);
+        return Readable.GetOrAdd(this, (ModelPatients)With(Move(Train), Move(Test), Move(Validation)));
+
+        Records Move(Records records) => records with { Table = table };
     }
 
     private void EvaluateHere(TrainingJob job, GlobalModel weights)

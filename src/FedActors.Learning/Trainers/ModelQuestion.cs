@@ -2,25 +2,55 @@ using System.Runtime.CompilerServices;
 using FedActors.Core.Privacy;
 using FedActors.Core.Steps;
 using FedActors.Core.VectorCodes;
+using FedActors.Learning.Models;
+using FedActors.Learning.Networks;
+using FedActors.Statistics.Evaluation;
 using FedActors.Tables.Designs;
 using FedActors.Tables.PrivateQueries;
 
 namespace FedActors.Learning.Trainers;
 
-/// <summary>A private question about the rows of a built-in model.</summary>
+/// <summary>What a network must compute for a private query.</summary>
+internal sealed record NetworkCall(NetworkPass Pass, Func<double[]> ReadWeights);
+
+/// <summary>A private question about the rows of a model.</summary>
 internal sealed record ModelQuestion(TrainingJob Job, int Length, Func<IPatientQuery> CreateQuery)
     : PrivateQuestion(DeclareColumns(Job), Length, CreateQuery)
 {
     private static readonly ConditionalWeakTable<TrainingJob, QueryColumns> Declared = [];
 
-    /// <summary>The final model, if the question tests it.</summary>
+    /// <summary>The final built-in model, if the question tests it.</summary>
     public GlobalModel? Tested { get; init; }
+
+    /// <summary>Null unless the query reads the outputs of a network.</summary>
+    public NetworkCall? Call { get; init; }
+
+    /// <summary>Asks how well these weights predict.</summary>
+    public static ModelQuestion CreateTest(TrainingJob job, GlobalModel weights, NoisyTest test)
+    {
+        if (job.Model.IsNetwork)
+            return new ModelQuestion(job, test.Length, () => NetworkTest.Create(test, job.Model.Layout.Outputs))
+            {
+                Call = new NetworkCall(NetworkPass.Prediction, () => job.ReadWeights(weights)),
+            };
+        return new ModelQuestion(job, test.Length, CreateQuery) { Tested = weights };
+
+        IPatientQuery CreateQuery() => test.CreateQuery(new RowModel(job.Model, job.ReadWeights(weights)));
+    }
+
+    /// <summary>Asks for each patient's <see cref="GradientAndLoss"/> in a network.</summary>
+    public static ModelQuestion CreateNetworkStep(TrainingJob job, Func<double[]> weights, double clip)
+    {
+        var query = new GradientAndLoss(clip, GradientAndLoss.ChooseMaxLoss(job.Model));
+        return new ModelQuestion(job, job.StepLength, () => query) { Call = new(NetworkPass.Gradient, weights) };
+    }
 
     /// <summary>The scaled terms, the target and the subgroups.</summary>
     public static QueryColumns DeclareColumns(TrainingJob job) => Declared.GetValue(job, _ =>
     {
         var model = job.Model;
         var design = model.Design;
+        var operations = model.Layout.Length + (long)QueryColumns.OperationsOfFunction * model.Hidden.Sum();
         return new QueryColumns(job.Job)
         {
             Rules = [.. design.Matrix.Learnable.RowRules],
@@ -29,7 +59,8 @@ internal sealed record ModelQuestion(TrainingJob Job, int Length, Func<IPatientQ
             Features = design.Features,
             Outcome = design.Target.ReadOutcome(),
             Values = job.Subgroups.BindPlaces(),
-            ModelOperations = model.Layout.Length + (long)QueryColumns.OperationsOfFunction * model.Hidden.Sum(),
+            // The runner has its own limit for a network.
+            ModelOperations = model.IsNetwork ? 0 : operations,
         };
     });
 

@@ -41,6 +41,10 @@ public static class ModelRules
                     + "SHA-256 of its files. Or copy the SHA-256 that the hospitals' nodes log at their start.");
     }
 
+    /// <summary>The metrics that a job declares, and the Dice of a network's mask.</summary>
+    public static ImmutableArray<Metric> ListOwnMetrics(ModelPlan model, IEnumerable<Metric> declared) =>
+        [.. model.Network?.Mask is null ? declared : declared.Union([Metric.Dice])];
+
     private static Fault? CheckOutcome(ModelPlan model)
     {
         var outcomes = ModelTraits.Of(model.Kind).Outcomes;
@@ -91,7 +95,7 @@ public static class ModelRules
         var noTensors = SettingFault.Describe(InputFaults.WrongType, "model.tensors",
             "The list does not describe tensors.",
             "Remove the key, and name the file with the start weights in start.");
-        if (model.IsProgram && model.Tensors.IsEmpty)
+        if (!model.IsBuiltIn && model.Tensors.IsEmpty)
             return noTensors;
         try
         {
@@ -125,6 +129,9 @@ public static class ModelRules
         if (model.IsProgram && model.Trainer.Length == 0)
             yield return SettingFault.Describe(InputFaults.MissingKey, "model.trainer", "The key 'trainer' is missing.",
                 "Name the program that trains the model, as the hospitals' nodes do in node.hospital.trainers.");
+        if (!HospitalId.IsPlain(model.Environment))
+            yield return SettingFault.Describe(InputFaults.WrongType, "model.environment", "The text is no plain name.",
+                "Write a name of the hospitals' node.hospital.environments.");
         if (model.Program.Length > 0 && !Digest.TryParse(model.Program, out _))
             yield return SettingFault.Describe(InputFaults.WrongType, "model.sha256", "The text is no SHA-256.",
                 "Write 64 hexadecimal digits, or let 'fedactors job submit' fill the key in.");
@@ -146,7 +153,7 @@ public static class ModelRules
     {
         const string Key = "evaluation.metrics";
         var metrics = job.Evaluation.Metrics;
-        if (!metrics.IsEmpty && !job.Model.IsProgram)
+        if (!metrics.SequenceEqual(ListOwnMetrics(job.Model, [])) && !job.Model.IsProgram)
             yield return SettingFault.Describe(InputFaults.NotAllowedTogether, Key,
                 "Only the hospitals' own program computes metrics.", "Remove them, or set model.kind = external.");
 

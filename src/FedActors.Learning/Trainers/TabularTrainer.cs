@@ -75,12 +75,8 @@ public sealed class TabularTrainer : ITrainer
     }
 
     // Private queries do the work of a job with noise. Before its charge, public numbers stand in for its rows.
-    private static Fault? CheckWithoutRows(TrainingJob job)
-    {
-        if (job.Model.IsProgram)
-            return NoProgram(job.Model.Trainer);
-        return CheckWidth(job.Model.Design, Math.Min(job.Patients, job.SecureAggregation.WeightCap));
-    }
+    private static Fault? CheckWithoutRows(TrainingJob job) =>
+        CheckWidth(job.Model.Design, Math.Min(job.Patients, job.SecureAggregation.WeightCap));
 
     /// <summary>The training patients of a job without noise. There may be none.</summary>
     /// <exception cref="FaultException">The hospital's columns do not fit the model.</exception>

@@ -30,13 +30,13 @@ public sealed class TrainingBudget
         var privacy = job.Privacy;
         var rounds = Math.Max(1, job.Training.Rounds);
         var testShare = job.MayEvaluateWithNoise ? privacy.EvaluationShare : 0;
-        var hasRisks = !job.Model.IsProgram && job.Model.Outcome is OutcomeKind.Binary or OutcomeKind.Class;
+        var hasRisks = job.Model.IsBuiltIn && job.Model.Outcome is OutcomeKind.Binary or OutcomeKind.Class;
         // Two kinds of job release exactly their steps: one that names its noise multiplier, and one that lets the
         // hospitals apply no model at all.
         var mayApply = job.Evaluation.ByHospitals || privacy.EvaluationShare > 0;
         var paysForMore = mayApply && privacy.Epsilon is not null;
         var correctsRisks = hasRisks && (job.IsDpAuto || paysForMore);
-        var needsCount = job.IsDpAuto || testShare > 0 || correctsRisks;
+        var needsCount = job.IsDpAuto || job.Model.IsNetwork || testShare > 0 || correctsRisks;
 
         PartsPerRound = needsCount && privacy.SamplingRate == 1 ? (FewestParts + rounds - 1) / rounds : 1;
         if (job.IsDpAuto)

@@ -27,10 +27,6 @@ namespace FedActors.Learning.Trainers;
 public sealed record TrainingJob(
     JobContext Job, ModelPlan Model, TrainingAlgorithm Training, EvaluationPlan Evaluation) : ITableModel
 {
-    private const string TrustInScript = "Epsilon trusts the training script in one thing: a patient's gradient and "
-        + "prediction depend on no other patient. Each node tests this with made-up patients, which finds honest "
-        + "mistakes but no hostile code. The node itself samples, clips and adds the noise.";
-
     // All hospitals of a process ask for these values in every round. A field would survive a copy by 'with'.
     private static readonly ConditionalWeakTable<TrainingJob, StepNoise> Noises = [];
     private static readonly ConditionalWeakTable<TrainingJob, TrainingBudget> Budgets = [];
@@ -72,6 +68,10 @@ public sealed record TrainingJob(
     /// <summary>The noise of the rounds of training; null if the job has none. A step of dp-auto can have more.
     /// </summary>
     public StepNoise? Noise => HasNoise ? Noises.GetValue(this, job => job.PlanNoise()) : null;
+
+    /// <summary>The numbers that a patient adds to a step with noise: her gradient, and for a network her loss.
+    /// </summary>
+    public int StepLength => Model.Layout.Length + (Model.IsNetwork ? 1 : 0);
 
     /// <summary>Identifies the job, whatever its sums have decided.</summary>
     public Digest Hash => Compiled.GetValue(Job, job => job.Compile()).Hash;
@@ -178,7 +178,7 @@ public sealed record TrainingJob(
     public bool IsDecided => Model.IsDecided;
 
     /// <inheritdoc/>
-    public long Bytes => (long)Model.Layout.Length * Model.Element.Size();
+    public long Bytes => IsDecided || Model.IsNetwork ? (long)Model.Layout.Length * Model.Element.Size() : 0;
 
     /// <inheritdoc/>
     public int Rounds => Training.Rounds;
@@ -209,6 +209,8 @@ public sealed record TrainingJob(
     public TrainingJob With(ModelDesign design)
     {
         var model = Model.With(design);
+        if (model.IsNetwork && !HasNoise && Training is FedAvg plan)
+            return this with { Model = model, Training = plan.SuitNetwork(model) };
         return this with { Model = model, Training = Training.Suit(model) };
     }
 
@@ -216,7 +218,7 @@ public sealed record TrainingJob(
     /// </summary>
     public TrainingJob Widen()
     {
-        if (IsDecided || Model.Design.Columns.IsEmpty)
+        if (IsDecided || Model.IsNetwork || Model.Design.Columns.IsEmpty)
             return this;
         var widest = Model.Design with { Marked = [.. Model.Design.Inputs.Select(Syntax.QuoteName)] };
         return this with { Model = Model.With(widest.WithoutScaling()) };
@@ -233,10 +235,7 @@ public sealed record TrainingJob(
             return "A test with noise needs epsilon instead of noise-multiplier.";
         if (!Evaluation.ByHospitals || Evaluation.HeldOut == 0)
             return "The job has evaluation.by-hospitals = off, or holds no patient out.";
-        if (Model.Outcome is not (OutcomeKind.Binary or OutcomeKind.Class or OutcomeKind.Real))
-            return "A test with noise needs one column as the target.";
-        var lacksRange = Model.IsProgram && Model.Outcome == OutcomeKind.Real && FindTargetRange() is null;
-        return lacksRange ? "A test with noise needs the target's range in the dictionary." : null;
+        return Model.Outcome == OutcomeKind.Survival ? "A test with noise needs one column as the target." : null;
     }
 
     /// <summary>The declared range of a numeric target, in the units of the model; null if it has none.</summary>
@@ -269,7 +268,7 @@ public sealed record TrainingJob(
         Method = OnlyEvaluates ? null : Training.Name,
         Work = OnlyEvaluates ? [] : [DescribeWork()],
         Noise = Noise is { } noise ? [noise] : [],
-        Trusted = Model.IsProgram && HasNoise ? [TrustInScript] : [],
+        RunsNetwork = Model.IsNetwork,
         CanHoldRows = TrainsWithoutNoise,
         RunsProgram = Model.IsProgram,
         HeldOut = Evaluation.HeldOut,
@@ -329,13 +328,13 @@ public sealed record TrainingJob(
     {
         if (Model.IsProgram)
             return "trains a model with your own program";
-        return $"fits a model ({EnumText.Of(Model.Kind)})";
+        return Model.IsNetwork ? "trains a PyTorch network" : $"fits a model ({EnumText.Of(Model.Kind)})";
     }
 
     private StepNoise PlanNoise()
     {
         var budget = Budget!;
-        var weights = Math.Max(1, Model.Layout.Length);
+        var weights = Math.Max(1, StepLength);
         if (IsDpAuto)
             return budget.PlanNoise(budget.PartsPerRound, weights, Training.Rounds);
         var sharedBits = SecureAggregation.RingBits == 0 ? 32 : SecureAggregation.RingBits;

@@ -33,7 +33,7 @@ public sealed class BaselineJob
         var evaluation = federated.Evaluation with { ByHospitals = federated.Evaluation.Selects, MinimumPatients = 1 };
         _job = new TrainingJob(context, federated.Model, ChooseAlgorithm(federated), evaluation);
         _compiled = context.Compile();
-        HasOwnScales = federated.IsDpAuto;
+        HasOwnScales = federated.IsDpAuto && federated.Model.IsBuiltIn;
     }
 
     /// <summary>The model as a trainer gets it.</summary>
@@ -69,6 +69,8 @@ public sealed class BaselineJob
 
     private static TrainingAlgorithm ChooseAlgorithm(TrainingJob federated)
     {
+        if (federated.Model.IsNetwork && federated.HasNoise)
+            return new FedAvg().WithNetworkDefaults().SuitNetwork(federated.Model);
         if (!ModelTraits.Of(federated.Model.Kind).HasHessian)
             return federated.Training;
 

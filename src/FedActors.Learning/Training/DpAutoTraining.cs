@@ -15,13 +15,11 @@ internal sealed class DpAutoTraining(TrainingJob job) : IAnalysis
     public IJobModel Model => job;
 
     /// <summary>All parts of dp-auto after the count of the patients.</summary>
-    public static Sequence Compose(TrainingJob job) => job.Model.IsProgram
-        ? new Sequence(new MeasureGradients(job), new Descend(job), new DpAutoTraining(job))
+    public static Sequence Compose(TrainingJob job) => job.Model.IsNetwork
+        ? new Sequence(new CountMissing(job), new DescendWithAdam(job), new DpAutoTraining(job))
         : new Sequence(
             new CountMissing(job), new LocateInputs(job), new Descend(job), new DpAutoTraining(job), new Recalibrate(
                 job));
-
-    public IEnumerable<Fault> FindFaults(int hospitals) => ModelRules.CheckVersion(job.Model);
 
     public Step? NextStep(State state) => null;
 
@@ -29,12 +27,13 @@ internal sealed class DpAutoTraining(TrainingJob job) : IAnalysis
 
     public JobResult Finish(State state, JobResult result)
     {
-        var preparation = job.Model.IsProgram ? "measured the gradients" : "centred and scaled the inputs";
+        var steps = job.Model.IsNetwork
+            ? $"It took {job.Rounds} steps of Adam on the noisy mean of all patients' clipped gradients."
+            : $"Noisy sums centred and scaled the inputs. Then {job.Rounds} steps followed, whose length depends on "
+                + "the budget. The model is the mean of the last ones.";
         var completed = Fills.Complete(job, state);
         return result.WithModel(completed).WithWeights(completed, state.Weights)
-            .Explain($"The model was trained with dp-auto. Noisy sums {preparation}. Then "
-                + $"{job.Training.Rounds} steps followed, whose length depends on the budget. The model is the mean of "
-                + "the last ones.")
+            .Explain($"The model was trained with dp-auto. {steps}")
             .Explain("A patient with several rows has the same weight as a patient with one row. The weights serve for "
                 + "predictions. They are not estimates of effects.");
     }

@@ -28,7 +28,8 @@ internal sealed class FeatureMoments(ModelDesign open)
     private const int CellsAtOnce = 1 << 21;
 
     private readonly Design _design = open.Matrix.Design;
-    private readonly Variable[] _inputs = open.FillsMissing ? [.. open.Matrix.Asked.Variables] : [];
+    private readonly Variable[] _inputs =
+        open.FillsMissing && !open.HasFixedTerms ? [.. open.Matrix.Asked.Variables] : [];
 
     /// <summary>The patients who lack each input, then the sums of each column, and then those of the target.</summary>
     public int Length => _inputs.Length + (_design.Columns.Length + 1) * ColumnSums.Length;
@@ -115,6 +116,8 @@ internal sealed class FeatureMoments(ModelDesign open)
     private TargetPlan DecideTarget(ColumnSummary labels)
     {
         var target = open.Target;
+        if (target.Kind == OutcomeKind.Nothing)
+            return target;
         if (target.Kind == OutcomeKind.Survival ? labels.Mean == 0 : labels.Deviation == 0)
             throw new FaultException(new Fault(AnalysisFaults.OneClassOnly,
                 $"The target '{target.Name}' has the same value for all patients.", "job.target",

@@ -71,13 +71,13 @@ internal sealed class HospitalRound(TrainingStep step, StepInput input)
         var patients = input.Noise!.NominalPatients;
         var update = new double[Model.Length];
         var training = new PrivateTraining(Job, sums, input.Noise.Random);
-        var dropped = await training.TrainAsync(SplitAsync, patients, Model.Parameters.ToArray(), update, stop);
+        var totals = await training.TrainAsync(SplitAsync, patients, Model.Parameters.ToArray(), update, stop);
 
         // Only the noisy values and the public weight leave the hospital.
         var details = new UpdateDetails(Code.LimitWeight(patients));
         var encoder = new UpdateEncoder(Layout, Code, Model);
         var beyond = encoder.Encode(ElementType.Float64, MemoryMarshal.AsBytes(update.AsSpan()), details, encoded.Span);
-        DroppedPatients.Encode(dropped, details.Weight, Code, encoded.Span);
+        SideTotals.Encode(totals, details.Weight, Code, encoded.Span);
         var first = Layout.NameTensors(beyond).FirstOrDefault();
         return new StepOutcome { PatientFailure = sums.FirstFailure, TensorBeyond = first };
     }

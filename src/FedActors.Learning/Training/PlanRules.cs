@@ -56,7 +56,7 @@ public static class PlanRules
         const string UseDpSgd = "set training.algorithm = dp-sgd";
         var privacy = job.Privacy;
         if (job.Model.Kind == ModelKind.Mlp)
-            yield return Conflict("training.algorithm", "dp-auto trains regressions and programs, but no mlp.",
+            yield return Conflict("training.algorithm", "dp-auto trains regressions and PyTorch networks, but no mlp.",
                 $"Choose another model, or {UseDpSgd}.");
         if (privacy.NoiseMultiplier is not null)
             yield return Conflict("privacy.noise-multiplier", "dp-auto divides an epsilon among its sums.",
@@ -112,6 +112,9 @@ public static class PlanRules
     private static IEnumerable<Fault> CheckClipping(TrainingJob job)
     {
         var model = job.Model;
+        if (model.IsProgram)
+            yield return RefuseMode("Nothing bounds what one patient adds to the update of a script.",
+                "Train the model as a PyTorch network (docs/networks.md), or set mode = off.");
         if (!ModelTraits.Of(model.Kind).IsAdditive)
             yield return RefuseMode(
                 $"The loss of {model.Kind} is not a sum over patients, so the contribution of one patient cannot be "

@@ -37,11 +37,11 @@ public sealed class PrepareInputs(TrainingJob job)
         return new CountedJob(cohort, checksData ? [new CheckHospitals(job.Job, cohort), scaling] : [scaling]);
     });
 
-    // A program has no terms. Those of an earlier model include its markers of missing values.
+    // A program has no terms, and a network can lose none. Those of an earlier model include its markers.
     private Formula? BindTerms()
     {
         var dictionary = job.Job.Columns;
-        if (job.Model.IsProgram)
+        if (!job.Model.IsBuiltIn)
             return null;
         if (!job.IsDecided)
             return Asked.Bind(dictionary);
@@ -62,12 +62,12 @@ public sealed class PrepareInputs(TrainingJob job)
             selection.Count(new Grouping("target", outcome) { Role = GroupRole.Outcome });
         }
         // A hospital's own program may understand any value.
-        if (!job.Model.IsProgram)
+        if (!job.Model.IsProgram && !target.Columns.IsEmpty)
         {
             var fault = InputValues.DescribeUnlearnable(target.Kind!.Value, target.Name, "");
             selection.Refuse(target.TestLearnable().Test(holds => holds == 0), "target", fault.What, fault.Fix);
         }
-        if (job.IsDecided)
+        if (job.IsDecided || job.Model.IsNetwork)
             Asked.Matrix.SelectRows(selection);
         else if (!Asked.FillsMissing)
             selection.Need(formula!.Key, formula.Inputs);

@@ -10,6 +10,7 @@
 using System.Numerics.Tensors;
 using FedActors.Core.Noise;
 using FedActors.Core.Privacy;
+using FedActors.Core.Steps;
 using FedActors.Learning.Trainers;
 using FedActors.Protocol.Numerics;
 
@@ -30,25 +31,25 @@ public sealed class PrivateTraining(TrainingJob job, NoisySum sums, IRandomSourc
     /// <param name="model">The round's parameters.</param>
     /// <param name="update">As long as <paramref name="model"/>; overwritten. All zeros if a weight is not finite; this
     /// depends only on the noisy sums.</param>
-    /// <returns>The mean of the steps' noisy counts of dropped patients.</returns>
-    public async ValueTask<double> TrainAsync(
+    /// <returns>The means of the steps' <see cref="SideTotals"/>.</returns>
+    public async ValueTask<double[]> TrainAsync(
         Func<ReadOnlyMemory<double>, CancellationToken, ValueTask<IPatientVectors>> splitGradients,
         long nominalPatients, ReadOnlyMemory<double> model, Memory<double> update, CancellationToken stop)
     {
         var perPatient = 1 / (job.Privacy.SamplingRate * nominalPatients);
         model.CopyTo(update);
-        var dropped = new double[1];
+        var totals = new double[Grid.Dimension - model.Length];
         using var noise = Grid.Open(random);
         for (var step = 0; step < job.Steps.LocalSteps; step++)
         {
             var sum = await sums.DrawAndAddAsync(await splitGradients(update, stop), noise, stop);
             Step(sum, update.Span, model.Span, perPatient, noise);
-            Grid.Step(sum, model.Length, job.SecureAggregation.WeightCap, noise, dropped, keep: 1, rate: -1);
+            Grid.Step(sum, model.Length, job.SecureAggregation.WeightCap, noise, totals, keep: 1, rate: -1);
         }
         TensorPrimitives.Subtract(update.Span, model.Span, update.Span);
         if (!TensorPrimitives.IsFiniteAll<double>(update.Span))
             update.Span.Clear();
-        return dropped[0] / Grid.Clip / job.Steps.LocalSteps;
+        return Array.ConvertAll(totals, total => total / Grid.Clip / job.Steps.LocalSteps);
     }
 
     // Takes one step with the noisy sum. FedProx also pulls the weights back to the start of the round.

@@ -3,6 +3,7 @@ using FedActors.Core.Results;
 using FedActors.Core.Steps;
 using FedActors.Learning.Trainers;
 using FedActors.Statistics.Describe;
+using FedActors.Tables.Designs;
 using FedActors.Tables.Faults;
 using FedActors.Tables.Formulas;
 using FedActors.Tables.Groups;
@@ -11,7 +12,7 @@ using FedActors.Tables.Questions;
 namespace FedActors.Learning.Training;
 
 /// <summary>One sum gives the centres, scales and fills of a design matrix. A decided job needs none.</summary>
-/// <param name="formula">Without its small groups. Null for a program.</param>
+/// <param name="formula">Without its small groups. Null for a program or a network.</param>
 internal sealed class ScaleFeatures(TrainingJob job, CountCohort cohort, Formula? formula) : IAnalysis
 {
     private readonly ConditionalWeakTable<PreparedInputs, FeatureMoments> _questions = [];
@@ -45,7 +46,7 @@ internal sealed class ScaleFeatures(TrainingJob job, CountCohort cohort, Formula
     {
         var notes = new List<ChangeNote>();
         var decided = Plan(state).Decide([.. sum.Totals], job.Job, notes);
-        if (decided.Matrix.HasNoTerms)
+        if (decided.Matrix.HasNoTerms && decided.Files.IsEmpty)
             notes.Add(new ChangeNote("No input is left, so the model predicts the same for all patients.", []));
         return state.With(state.Find<PreparedInputs>()! with { Design = decided, Notes = [.. notes] });
     }
@@ -55,5 +56,8 @@ internal sealed class ScaleFeatures(TrainingJob job, CountCohort cohort, Formula
 
     // Every hospital of a simulation asks.
     private FeatureMoments Plan(State state) => _questions.GetValue(state.Find<PreparedInputs>()!,
-        _ => new FeatureMoments(job.Model.Design.Restrict(formula!, cohort.Read(state).ListLevels)));
+        _ => new FeatureMoments(ChooseTerms(state)));
+
+    private ModelDesign ChooseTerms(State state) =>
+        formula is null ? job.Model.Design : job.Model.Design.Restrict(formula, cohort.Read(state).ListLevels);
 }

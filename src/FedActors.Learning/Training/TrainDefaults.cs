@@ -13,7 +13,7 @@ internal static class TrainDefaults
     /// <inheritdoc cref="AnalysisKind.AddDefaults"/>
     public static JobContext Add(TrainSettings settings, JobContext job, Func<string, bool> isGiven)
     {
-        if (settings.Model.Kind == ModelKind.External)
+        if (settings.Model.Kind is ModelKind.External or ModelKind.Torch)
             job = job.AllowLongRounds(isGiven);
         if (job.Privacy is { HasNoise: true, NoiseMultiplier: null } && !isGiven("privacy.evaluation-share"))
             job = job.With(job.Privacy with { EvaluationShare = 1 });
@@ -28,7 +28,8 @@ internal static class TrainDefaults
     public static IEnumerable<IdleSetting> ListIdle(TrainSettings settings, JobContext job) =>
     [
         .. ListForAlgorithm(settings.Training),
-        .. ListForTrainer(settings.Model, job.Privacy),
+        .. ListForTrainer(settings.Model),
+        .. ListForNetwork(settings.Model, job.Privacy),
         .. ListKeysOfSteps(settings.Training),
         .. ListForModel(settings.Model),
         .. ListForPrivacy(job),
@@ -61,15 +62,24 @@ internal static class TrainDefaults
         _ => [],
     };
 
-    private static IEnumerable<IdleSetting> ListForTrainer(ModelSettings model, PrivacyPlan privacy)
+    private static IEnumerable<IdleSetting> ListForTrainer(ModelSettings model)
     {
         if (model.Kind != ModelKind.External)
             return IdleSetting.List("FedActors trains this model itself", "set model.kind = external", "data.trainer");
-        if (privacy.HasNoise)
-            return [];
         return IdleSetting.List("the hospitals' program chooses its own steps",
             "move it into model.settings, which the script reads as task.settings",
             "training.learning-rate", "training.batch-size", "training.l2", "training.local-steps");
+    }
+
+    private static IEnumerable<IdleSetting> ListForNetwork(ModelSettings model, PrivacyPlan privacy)
+    {
+        string[] keys = ["training.optimizer", "training.schedule", "training.epochs", "training.weight-decay"];
+        if (model.Kind != ModelKind.Torch)
+            return IdleSetting.List("the model is no PyTorch network", "set model.kind = torch", keys);
+        if (privacy.HasNoise)
+            return IdleSetting.List("each step is a sum with noise", "set privacy.mode = off", [.. keys, "training.l2"]);
+        return IdleSetting.List("a network trains in epochs", "set training.epochs or training.weight-decay instead",
+            "training.local-steps", "training.l2");
     }
 
     private static IEnumerable<IdleSetting> ListForValidation(TrainSettings settings, PrivacyPlan privacy)

@@ -39,6 +39,8 @@ public sealed class TrainKind : AnalysisKind<TrainSettings>
     protected override object ChooseDefaults(object? named, TrainSettings before, JobSettings job)
     {
         var algorithm = (TrainingAlgorithm?)named ?? TrainingAlgorithm.ChooseDefault(before.Model.Kind, job.Privacy);
+        if (before.Model.Kind == ModelKind.Torch && !job.Privacy.HasNoise && algorithm is FedAvg plan)
+            return plan.WithNetworkDefaults();
         return algorithm.WithDefaults(job.Privacy.Mode);
     }
 

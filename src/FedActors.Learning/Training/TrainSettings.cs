@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using FedActors.Learning.Algorithms;
 using FedActors.Learning.Models;
+using FedActors.Learning.Networks;
 using FedActors.Learning.Trainers;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Settings;
@@ -45,16 +46,26 @@ public sealed record TrainSettings : IListsColumns
 
     public ListedColumns ListColumns()
     {
+        if (Formula is null && Model.Network?.Mask is { } mask)
+            return ListWithMask(mask.Column);
         if (Formula is null)
             return new ListedColumns(Inputs, Target.ToPlan(FindUsualOutcome()));
         if (!Inputs.IsEmpty || !Target.IsEmpty)
             throw SettingFault.Refuse(InputFaults.NotAllowedTogether, "formula",
                 "The job has a formula, and also inputs or a target.", "Remove the formula, or the other keys.");
-        if (Model.Kind == ModelKind.External)
+        if (Model.Kind is ModelKind.External or ModelKind.Torch)
             throw SettingFault.Refuse(InputFaults.NotAllowedTogether, "formula",
-                "A program gets columns, and computes its terms itself.", "Write inputs and target instead.");
+                "A network or a program gets columns, and no formula.", "Write inputs and target instead.");
         var listed = (this with { Formula = null, Target = ListedColumns.ReadTarget(Formula) }).ListColumns();
         return listed with { Formula = Formula };
+    }
+
+    // The table holds no outcome of a mask, only its file.
+    private ListedColumns ListWithMask(string mask)
+    {
+        if (!mask.Equals(Target.Column, StringComparison.OrdinalIgnoreCase))
+            throw NetworkTerms.Refuse($"The network outlines the masks in '{mask}', which is not the job's target.");
+        return new ListedColumns(Inputs.Add(mask), new TargetPlan { Kind = OutcomeKind.Nothing });
     }
 
     // Null if the model has a choice. The dictionary then decides.

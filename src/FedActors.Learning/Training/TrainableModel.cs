@@ -93,7 +93,7 @@ public sealed class TrainableModel(TrainingJob plan)
     /// no row of this table, or if the algorithm finds none.</summary>
     public TrainableModel? Refill(ModelDesign found, Table table)
     {
-        if (!plan.IsDpAuto || plan.Model.IsProgram)
+        if (!plan.IsDpAuto || plan.Model.IsNetwork)
             return null;
         var rows = Enumerable.Range(0, table.Rows);
         var fillsAny = found.Matrix.Filled.Any(input => rows.Select(input.Value.Bind(table)).Any(double.IsNaN));

@@ -3,6 +3,7 @@ using System.Text.Json;
 using FedActors.Core.Dictionaries;
 using FedActors.Core.Settings;
 using FedActors.Learning.Models;
+using FedActors.Learning.Networks;
 using FedActors.Learning.Trainers;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Studies;
@@ -24,6 +25,8 @@ internal static class TrainingBinder
         var job = Read(settings, context);
         var declared = Declare(job.Model, dictionary);
         job = job with { Model = job.Model.With(declared) };
+        if (job.Model.IsNetwork)
+            NetworkTerms.RequireFit(job.Model, dictionary);
         SettingFault.ThrowIfAny(ModelRules.FindFaults(job.Widen()));
         if (!job.Times.IsEmpty)
             BaselineHazard.CheckTimes(job.Times, Expression.Read(dictionary.Find(declared.Target.Time)!), dictionary);
@@ -56,7 +59,7 @@ internal static class TrainingBinder
 
         // Results lead with the chosen metric.
         var evaluation = settings.Evaluation;
-        var metrics = evaluation.Metrics.OrderBy(metric => metric.Name != evaluation.Metric);
+        var metrics = ModelRules.ListOwnMetrics(model, evaluation.Metrics).OrderBy(one => one.Name != evaluation.Metric);
         var job = new TrainingJob(context, model, settings.Training, evaluation with { Metrics = [.. metrics] })
         {
             Times = settings.Times,
@@ -74,6 +77,8 @@ internal static class TrainingBinder
             throw SettingFault.Refuse(InputFaults.MissingKey, "inputs",
                 "The target is a variable, and the columns that it reads would become inputs.", "List the inputs.");
         var design = model.Design with { Target = target };
+        if (model.IsNetwork)
+            return NetworkTerms.Declare(design, dictionary);
         // A program prepares its inputs itself.
         if (model.IsProgram)
         {
@@ -121,7 +126,7 @@ internal static class TrainingBinder
     {
         var scaled = PublicConstants.Scale(job.Model.Design, job.Job.Columns);
         var model = job.Model.With(scaled);
-        if (job.IsDpAuto)
+        if (job.IsDpAuto || model.IsNetwork)
             return job with { Model = model };
         // Skewed values lie at one end of their range. They need shorter steps than values around their mean.
         var squaredLength = Math.Max(model.Features.Length, 1 + PublicConstants.BoundSquaredLength(scaled));
@@ -137,7 +142,7 @@ internal static class TrainingBinder
         var inherited = Inheritance.Read(job.Job).Model;
         if (inherited.Length == 0)
         {
-            if (!job.IsDecided && job.Job.StartWeights is not null)
+            if (!job.IsDecided && !job.Model.IsNetwork && job.Job.StartWeights is not null)
                 throw Inheritance.Refuse("The job has start weights, but not the inputs that they were trained on.");
             return job;
         }

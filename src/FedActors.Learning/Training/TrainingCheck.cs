@@ -13,6 +13,7 @@ using FedActors.Core.VectorCodes;
 using FedActors.Learning.Models;
 using FedActors.Learning.Trainers;
 using FedActors.Protocol.Faults;
+using FedActors.Tables.Faults;
 
 namespace FedActors.Learning.Training;
 
@@ -38,8 +39,8 @@ public static class TrainingCheck
         var course = CheckFailures(job, rounds) ?? CheckLosses(job, rounds);
         // If a model of FedActors diverges, a larger range would make it worse.
         var shortened = course is null || job.Model.IsProgram ? CheckShortened(job, rounds) : null;
-        Fault?[] warnings =
-            [course, shortened, CheckStatistics(job, rounds), CheckCap(job, rounds), CheckRounding(job, rounds)];
+        var uncounted = CheckCap(job, rounds) ?? CheckSkippedRows(job, rounds);
+        Fault?[] warnings = [course, shortened, CheckStatistics(job, rounds), uncounted, CheckRounding(job, rounds)];
         return warnings.OfType<Fault>();
     }
 
@@ -48,13 +49,6 @@ public static class TrainingCheck
     /// <param name="hospitals">Those invited to a round.</param>
     public static IEnumerable<string> ListNoiseWarnings(TrainingJob job, int hospitals)
     {
-        if (job.Noise is null)
-            yield break;
-        var layout = job.Model.Layout;
-        if (layout.Tensors.FirstOrDefault(tensor => tensor.IsStatistic) is { } statistic)
-            yield return $"With noise, running statistics such as '{PeerText.Safe(statistic.Name)}' do not leave the "
-                + "hospitals. The model keeps their start values. Use GroupNorm, or train with model.eval().";
-
         if (PatientSupply.Measure(job, hospitals) is { Verdict: Sufficiency.TooFew } supply)
             yield return supply.Describe();
     }
@@ -64,6 +58,12 @@ public static class TrainingCheck
         var failures = rounds.Sum(round => round.Failed);
         if (failures == 0)
             return null;
+        if (job.Model.IsNetwork)
+            return Divergence.OfNetworks with
+            {
+                What = $"{failures:#,0} times, a hospital gave no update: most losses were not finite, or "
+                    + "its runner failed.",
+            };
         if (job.Model.Kind != ModelKind.External)
             return DescribeRunaway(
                 job, $"The training of a hospital diverged {failures:#,0} times: weights or loss were not finite.");
@@ -136,10 +136,24 @@ public static class TrainingCheck
             : null;
     }
 
+    private static Fault? CheckSkippedRows(TrainingJob job, IReadOnlyList<RoundRecord> rounds)
+    {
+        if (!job.Model.IsNetwork || job.Job.Patients > 0 || job.Job.Participation.Fraction < 1)
+            return null;
+        var complete = rounds.Where(round => round is { Dropped.IsEmpty: true, Failed: 0 });
+        if (complete.Min(round => (long?)round.TotalWeight) is not { } counted || counted >= job.Patients)
+            return null;
+        var orCap = counted >= job.SecureAggregation.WeightCap ? ", or the weight cap has cut them" : "";
+        return new Fault(AnalysisFaults.RowsLeftOut,
+            $"A round left out up to {Math.Ceiling(100 - 100.0 * counted / job.Patients):0} % of the rows, because "
+            + $"their loss or gradient was not finite{orCap}.", "job.model",
+            "Check that neither the network nor the loss divides by 0, as for an empty image or mask.");
+    }
+
     // The scale suits the job's rows. A program may name far fewer patients as its weight.
     private static Fault? CheckRounding(TrainingJob job, IReadOnlyList<RoundRecord> rounds)
     {
-        if (!job.Model.IsProgram)
+        if (job.Model.IsBuiltIn)
             return null;
         var step = rounds.Select(round => MeasureRoundingStep(job, round)).DefaultIfEmpty().Max();
         if (step <= LongestRoundingStep)

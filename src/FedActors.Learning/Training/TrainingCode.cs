@@ -41,7 +41,7 @@ public static class TrainingCode
         var rules = job.SecureAggregation;
         if (rules.RingBits != 0)
             return rules.RingBits;
-        if (!job.Model.IsProgram || job.Privacy.IsDistributed)
+        if (job.Model.IsBuiltIn || job.Privacy.IsDistributed)
             return 32;
         if (FindUsualWeight(job, hospitals) is null)
             return 64;
@@ -79,7 +79,7 @@ public static class TrainingCode
     // models of tables: their steps are long, so they keep the whole range at any weight.
     private static int? FindUsualWeight(TrainingJob job, int hospitals)
     {
-        if (!job.Model.IsProgram)
+        if (job.Model.IsBuiltIn)
             return null;
         var average = Math.Ceiling(job.Patients * job.Job.Participation.Fraction / hospitals);
         return average > 0 ? (int)Math.Min(average, job.SecureAggregation.WeightCap) : null;

@@ -66,10 +66,13 @@ public sealed record TrainingLimits(
             return [CheckAlgorithm(TrainingAlgorithm.OnlySums)];
 
         var algorithm = CheckAlgorithm(job.Training.Name);
-        if (job.IsExactFit || job is { IsDpAuto: true, Model.IsProgram: false })
+        // The limits of a network's size are those of its files and of its environment.
+        if (job.Model.IsNetwork && job.HasNoise)
+            return job.IsDpAuto ? [algorithm] : [algorithm, CheckRange(job), .. CheckSteps(job)];
+        if (job.IsExactFit || job.IsDpAuto)
             return [algorithm, CheckWeights(job.Model)];
-        // The hospital chose the program and its first weights itself. The job's settings for steps do not reach it.
-        if (job.Model.IsProgram)
+        // A script or a graph can shape its update in any way, whatever the job's settings for steps are.
+        if (!job.Model.IsBuiltIn)
             return [algorithm, CheckRange(job), CheckCap(job)];
         return [algorithm, CheckRange(job), .. CheckSteps(job), CheckWeights(job.Model), CheckCap(job)];
     }

@@ -1,7 +1,9 @@
 using System.Collections.Immutable;
 using FedActors.Core.Results;
 using FedActors.Core.Steps;
+using FedActors.Learning.Networks;
 using FedActors.Learning.Trainers;
+using FedActors.Protocol.Numerics;
 using FedActors.Statistics.Evaluation;
 using FedActors.Tables.Faults;
 
@@ -26,6 +28,10 @@ public static class TrainingReview
         result = result.WithTraining(summary)
             .Add(TraceTraining(job, iterations, rounds.ListEvaluations()))
             .Add(ParticipationRow.Table.Write(rows));
+
+        if (job.Model.IsNetwork && job.HasNoise)
+            result = result.Explain("The loss curve has noise. Each patient's loss was cut to the range from 0 to "
+                + $"{NumberText.Of(GradientAndLoss.ChooseMaxLoss(job.Model), 3)}.");
 
         foreach (var fault in TrainingCheck.ListWarnings(job, iterations))
             result = result.Warn(fault.Number, $"{fault.What} {fault.Fix}");

@@ -3,6 +3,7 @@ using FedActors.Core.Steps;
 using FedActors.Core.VectorCodes;
 using FedActors.Learning.Evaluation;
 using FedActors.Learning.Models;
+using FedActors.Learning.Networks;
 using FedActors.Learning.Trainers;
 using FedActors.Protocol.Faults;
 using FedActors.Statistics.Evaluation;
@@ -28,13 +29,15 @@ public sealed class TrainingRounds(TrainingJob job, Func<State, TrainingJob> job
             var vectors = 1 + job.Steps.CreateStrategy().FirstState(1).Length;
             return new VectorLengths(CountTests() > 0 ? new InterimTest(job.Widen(), GlobalModel.None).Length : 0)
             {
-                InTraining = weights,
+                InTraining = job.HasNoise && HasLayout ? job.StepLength : weights,
                 WeightBytes = weights * vectors * job.Model.Element.Size(),
             };
         }
     }
 
     public IJobModel Model => job;
+
+    private bool HasLayout => job.Bytes > 0;
 
     /// <summary>Only the training, for a job that leaves nothing open.</summary>
     public static IAnalysis Alone(TrainingJob job) => new TrainingRounds(job, _ => job);
@@ -76,7 +79,7 @@ public sealed class TrainingRounds(TrainingJob job, Func<State, TrainingJob> job
         if (IsTestDue(state))
             return ReadTest(decided, state, sum);
         var next = Advance(decided, state.Weights.As(decided.Model.Layout), sum.Decoded);
-        return state with { Weights = next, Loss = sum.Decoded.Loss };
+        return state with { Weights = next, Loss = ReadLoss(state, sum) };
     }
 
     public JobResult Finish(State state, JobResult result)
@@ -117,6 +120,14 @@ public sealed class TrainingRounds(TrainingJob job, Func<State, TrainingJob> job
     }
 
     private static int CountTrained(State state) => state.Sums - (state.Find<TestsSoFar>()?.Count ?? 0);
+
+    private double ReadLoss(State state, OpenSum sum)
+    {
+        if (!job.HasNoise || !job.Model.IsNetwork)
+            return sum.Decoded.Loss;
+        var total = SideTotals.Decode(job.StepLength - 1, job.Noise!, job.SecureAggregation.Range, sum.Decoded);
+        return GradientAndLoss.ReadLoss(job.Model, total / state.Find<NoisyCounts>()!.CountIn(sum));
+    }
 
     private int CountTests() => Enumerable.Range(0, job.Rounds + 1).Count(job.IsTestedAfter);
 
@@ -164,6 +175,8 @@ public sealed class TrainingRounds(TrainingJob job, Func<State, TrainingJob> job
         if (job.HasNoise)
         {
             yield return $"changes of {weights}, with noise";
+            if (job.Model.IsNetwork)
+                yield return GradientAndLoss.Sum;
             yield break;
         }
 
@@ -177,12 +190,12 @@ public sealed class TrainingRounds(TrainingJob job, Func<State, TrainingJob> job
     // Sums decide which inputs an open model has. Each of its columns may get an input that marks missing values.
     // The layout of a model that is too large cannot be built.
     private long CountMostWeights() =>
-        job.IsDecided ? job.Model.Layout.Length : (long)TrainingLimits.WeightsOf(job.Widen().Model);
+        HasLayout ? job.Model.Layout.Length : (long)TrainingLimits.WeightsOf(job.Widen().Model);
 
     private string DescribeWeights()
     {
         var most = CountMostWeights();
-        if (job.IsDecided)
+        if (HasLayout)
             return FormattableString.Invariant($"the model's {most:#,0} weights");
         return FormattableString.Invariant($"the model's weights (at most {most:#,0})");
     }
@@ -212,9 +225,12 @@ public sealed class TrainingRounds(TrainingJob job, Func<State, TrainingJob> job
     {
         // The model would not change, so the next round would fail in the same way.
         if (sum.Failed == sum.Parties)
-            throw new FaultException(decided.Model.Kind == ModelKind.External
-                ? Divergence.OfPrograms
-                : Divergence.Fault("Training diverged at all hospitals."));
+            throw new FaultException(decided.Model.Kind switch
+            {
+                ModelKind.External => Divergence.OfPrograms,
+                ModelKind.Torch => Divergence.OfNetworks,
+                _ => Divergence.Fault("Training diverged at all hospitals."),
+            });
         try
         {
             return NextGlobalModel.For(decided).Advance(model, sum);

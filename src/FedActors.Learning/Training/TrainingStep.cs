@@ -54,9 +54,8 @@ public sealed record TrainingStep : Step
     /// <summary>For a job with noise: asks for each patient's gradient at these weights.</summary>
     public IQuestion AskForGradients(ReadOnlyMemory<double> point)
     {
-        if (Job.Model.IsProgram)
-            return new ScriptQuestion(
-                Job, Weights, Weights.Length, (own, _) => new(((IPatientGradients)own.Trainer).SplitGradients(point)));
+        if (Job.Model.IsNetwork)
+            return ModelQuestion.CreateNetworkStep(Job, point.ToArray, Job.Privacy.Clip);
         // A derived clip has room for one row. It would shorten a sum of rows, and so lower the risks.
         return new ModelQuestion(Job, Weights.Length,
             () => new GradientQuery(new RowModel(Job.Model, point.Span), AveragesRows: Job.Privacy.DerivesClip));

@@ -45,7 +45,6 @@ internal sealed class Descend(TrainingJob job) : IAnalysis
 
     private int Weights => job.Model.Layout.Length;
 
-    // The gradients of a program are scaled like those of a logistic regression.
     private Pace Constants => job.Model.Kind switch
     {
         ModelKind.LinearRegression => OfNumbers,
@@ -66,10 +65,16 @@ internal sealed class Descend(TrainingJob job) : IAnalysis
     {
         if (state.Sums >= Steps)
             return null;
+        var question = ChoosePreconditioner(state).CreateQuestion(job, state, () => LookAhead(state), Constants.Clip);
+        return Ask(job, state, question);
+    }
+
+    /// <summary>The next step of the training, with an equal share of the parts that are left for the steps.</summary>
+    public static SumStep Ask(TrainingJob job, State state, IQuestion question)
+    {
         var later = Recalibrate.CountParts(job, state) + job.Budget!.MeanRiskParts.Sum();
         var left = job.Budget.Whole.Parts - SpentParts.Read(state, TestFollows.ChooseTraining(job, state)) - later;
-        var question = ChoosePreconditioner(state).CreateQuestion(job, state, () => LookAhead(state), Constants.Clip);
-        var step = job.Ask(state, "train", Math.Max(1, left / (Steps - state.Sums)), question);
+        var step = job.Ask(state, "train", Math.Max(1, left / (job.Rounds - state.Sums)), question);
         return step with { Iteration = state.Sums + 1, FullWeight = job.Patients };
     }
 
@@ -134,9 +139,8 @@ internal sealed class Descend(TrainingJob job) : IAnalysis
         return ahead;
     }
 
-    private IPreconditioner ChoosePreconditioner(State state) => job.Model.IsProgram
-        ? state.Find<GradientShape>()!
-        : new StandardInputs(job.Model, state.Find<Locations>()!.Inputs, state.Find<TargetScale>()?.Spread ?? 1);
+    private StandardInputs ChoosePreconditioner(State state) =>
+        new(job.Model, state.Find<Locations>()!.Inputs, state.Find<TargetScale>()?.Spread ?? 1);
 
     /// <param name="Clip">The longest preconditioned gradient of a patient.</param>
     /// <param name="ScoreNoise">The deviation that all steps together add to a typical score, at most.</param>

@@ -51,7 +51,7 @@ internal sealed class Recalibrate(TrainingJob job) : IAnalysis
     {
         var parts = job.Budget!.ToParts(Share);
         var counts = state.Find<NoisyCounts>()!;
-        var isUseful = !job.Model.IsProgram && counts.Patients >= FewestPatients * counts.MeasureNoise(parts);
+        var isUseful = !job.Model.IsNetwork && counts.Patients >= FewestPatients * counts.MeasureNoise(parts);
         return isUseful ? parts : 0;
     }
 

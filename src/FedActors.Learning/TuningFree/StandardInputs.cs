@@ -13,9 +13,11 @@ using FedActors.Tables.PrivateQueries;
 
 namespace FedActors.Learning.TuningFree;
 
-/// <summary>The preconditioner of logistic, softmax and linear regression.</summary>
+/// <summary>The preconditioner P of logistic, softmax and linear regression. It gives the gradient g of a typical
+/// patient the length 1/2. Hospitals clip and add P g, and a step moves the weights by P' times the noisy sum.
+/// </summary>
 /// <param name="targetSpread">The unit of a residual.</param>
-internal sealed class StandardInputs(ModelPlan model, Location inputs, double targetSpread) : IPreconditioner
+internal sealed class StandardInputs(ModelPlan model, Location inputs, double targetSpread)
 {
     // The input of the bias. A larger one would use up the clip.
     private const double Constant = 0.3;
@@ -29,6 +31,7 @@ internal sealed class StandardInputs(ModelPlan model, Location inputs, double ta
         job.CreateQuestion(state, job.Model.Layout.Length,
             () => new Query(new RowModel(job.Model, point()), inputs.Centre, _factors, targetSpread * clip));
 
+    /// <summary>Multiplies a vector by the transpose of P, in place.</summary>
     public void MapBack(Span<double> vector)
     {
         for (var output = 0; output < _outputs; output++)

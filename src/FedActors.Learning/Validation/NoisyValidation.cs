@@ -30,8 +30,8 @@ internal sealed class NoisyValidation : IAnalysis
             throw NoiseFaults.RefuseUnproven("thresholds", "the net benefit", "Remove the key.");
         if (validated.Finished is { Model.IsProgram: true })
             throw NoiseFaults.RefuseUnproven("model.from", "the validation of a program",
-                "Its training with noise can test it on held-out patients.");
-        if (validated.Outcome is not (OutcomeKind.Binary or OutcomeKind.Class or OutcomeKind.Real))
+                "Train the model as a PyTorch network: docs/networks.md.");
+        if (validated.Outcome is OutcomeKind.Survival or OutcomeKind.Labels)
             throw NoiseFaults.RefuseUnproven("model.from", "a test of this kind of target",
                 "Test a model of one column.");
         _validated = validated;

@@ -28,10 +28,14 @@ public sealed class ValidateKind : AnalysisKind<ValidateSettings>
     protected override IEnumerable<IdleSetting> ListIdleSettings(ValidateSettings settings, JobContext job)
     {
         var idle = base.ListIdleSettings(settings, job);
-        if (settings.Model.Description is { } description && ModelJson.Parse(description).IsProgram)
+        var model = settings.Model.Description is { } description ? ModelJson.Parse(description) : null;
+        if (model is not { IsNetwork: true })
+            idle = idle.Append(new("model.environment", "the model is no network", "name a network in model.from"));
+        if (model is { IsProgram: true })
             return idle;
+        string[] keys = model?.Network?.Mask is null ? ["evaluation.minimum-patients"] : [];
         return idle.Concat(IdleSetting.List("no program of the hospitals tests the model",
-            "name a program's model in model.from", "model.sha256", "model.settings", "evaluation.minimum-patients"));
+            "name a program's model in model.from", ["model.sha256", "model.settings", .. keys]));
     }
 
     protected override IAnalysis Create(ValidateSettings settings, JobContext job) => job.HasNoise

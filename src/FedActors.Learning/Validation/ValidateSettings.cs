@@ -71,6 +71,11 @@ public sealed record FinishedModelSettings : IFinishedSection
     [Caption("SHA-256 of the program")]
     public string Sha256 { get; init; } = "";
 
+    [Setting("For a PyTorch network: the name of the hospitals' Python environment. Left out: default.",
+        Example = "gpu")]
+    [Caption("Python environment")]
+    public string? Environment { get; init; }
+
     /// <inheritdoc cref="ModelPlan.Settings"/>
     [Caption("Settings for the program")]
     public ImmutableArray<string> Settings { get; init; } = [];

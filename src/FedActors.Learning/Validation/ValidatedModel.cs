@@ -6,6 +6,7 @@ using FedActors.Core.Steps;
 using FedActors.Learning.Algorithms;
 using FedActors.Learning.Evaluation;
 using FedActors.Learning.Models;
+using FedActors.Learning.Networks;
 using FedActors.Learning.Trainers;
 using FedActors.Learning.Training;
 using FedActors.Protocol.Faults;
@@ -42,10 +43,13 @@ internal sealed class ValidatedModel : IValidated, IHeir
             ? $"SHA-256 {_job.Identify(weights)}"
             : $"that of job {job.Terms.StartFrom ?? throw RefuseDamage()}";
         SettingFault.ThrowIfAny(ModelRules.FindFaults(_job));
+        if (_job.Model.IsNetwork)
+            NetworkTerms.RequireFit(_job.Model, _dictionary);
         if (settings.Prediction is not null)
             throw SettingFault.Forbid("prediction", "the model predicts");
-        if (settings.Target is { } target && !target.Equals(Target.Name, StringComparison.OrdinalIgnoreCase))
-            throw SettingFault.Forbid("target", $"the model predicts '{Target.Name}'");
+        var predicted = _job.Model.Network?.Mask?.Column ?? Target.Name;
+        if (settings.Target is { } target && !target.Equals(predicted, StringComparison.OrdinalIgnoreCase))
+            throw SettingFault.Forbid("target", $"the model predicts '{predicted}'");
         if (_job.ListMetrics().IsEmpty)
             throw SettingFault.Refuse(InputFaults.MissingKey, "evaluation.metrics", "The model has no target.",
                 "Declare the metrics that its program sends, as in the job that trained it.");
@@ -113,12 +117,8 @@ internal sealed class ValidatedModel : IValidated, IHeir
 
     public QueryColumns DeclareColumns() => ModelQuestion.DeclareColumns(_job);
 
-    public PrivateQuestion CreateQuestion(State state, NoisyTest test, QueryColumns columns)
-    {
-        return new ModelQuestion(_job, test.Length, CreateQuery) { Columns = columns, Tested = state.Weights };
-
-        IPatientQuery CreateQuery() => test.CreateQuery(new RowModel(_job.Model, _job.ReadWeights(state.Weights)));
-    }
+    public PrivateQuestion CreateQuestion(State state, NoisyTest test, QueryColumns columns) =>
+        ModelQuestion.CreateTest(_job, state.Weights, test) with { Columns = columns };
 
     public ValueRange RequireRanges()
     {
@@ -161,7 +161,7 @@ internal sealed class ValidatedModel : IValidated, IHeir
             Threshold = test.Threshold,
             Specificity = test.Specificity,
             MinimumPatients = test.MinimumPatients,
-            Metrics = test.Metrics,
+            Metrics = ModelRules.ListOwnMetrics(model, test.Metrics),
             Subgroups = settings.Subgroups,
             HeldOut = 0,
         };
@@ -174,7 +174,12 @@ internal sealed class ValidatedModel : IValidated, IHeir
         {
             var description = inherited.Length > 0 ? inherited : settings.Description!;
             ReadingBudget.ReserveLists(JsonElement.Parse(description));
-            return ModelJson.Parse(description) with { Program = settings.Sha256, Settings = settings.Settings };
+            return ModelJson.Parse(description) with
+            {
+                Program = settings.Sha256,
+                Settings = settings.Settings,
+                Environment = settings.Environment ?? ModelSettings.DefaultEnvironment,
+            };
         }
         catch (JsonException)
         {

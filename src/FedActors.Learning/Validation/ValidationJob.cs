@@ -69,6 +69,9 @@ internal sealed class ValidationJob
             };
         }
 
+        if (_validated.Finished is { Model.IsNetwork: true })
+            yield return new Publication(new Disclosure(MostRounds: 0),
+                (state, result) => FinalPredictions.WarnOfUntested(result, state, cohort.Read(state).Used));
         if (_validated.Outcome is OutcomeKind.Binary or OutcomeKind.Real or OutcomeKind.Survival)
             yield return new Sequence(
                 new Calibration(_job, cohort, _validated.Outcome, _validated.Goal.Target, CreateModel).ListParts());
@@ -76,7 +79,7 @@ internal sealed class ValidationJob
             yield return new EvaluateOwnMetrics(finished, _ => finished);
         yield return new EvaluateSubgroups(_job, _validated.Subgroups, _validated.Goal.Target, CreateModel)
         {
-            OwnMetrics = _test.Metrics,
+            OwnMetrics = _validated.Finished?.OwnMetrics ?? _test.Metrics,
             OwnSumsIn = state => _validated.Finished is { } model ? EvaluateOwnMetrics.Read(model, state) : [],
         };
     }

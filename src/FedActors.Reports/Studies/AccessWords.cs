@@ -161,8 +161,6 @@ public sealed class AccessWords(StudyPlan plan, ImmutableArray<StudyJob> jobs, l
                 "A job without noise uses a model that this page cannot show. A crafted one can single out patients."
                     + (plan.Explore.Jobs > 0 ? "" : " The node accepts it only from your policy, or from jobs that "
                         + "you have seen."));
-        foreach (var trusted in jobs.SelectMany(job => job.Limits.Trusted).Distinct())
-            yield return new Fact("ASSUMPTION", trusted);
     }
 
     private string DescribeOwnFigures()

@@ -4,7 +4,7 @@ namespace FedActors.Runtime.Hocon;
 internal static class RemovedSettings
 {
     private const string NoiseForPrograms =
-        "Remove it. For noise, let the Python program call train_privately. See docs/trainers.md.";
+        "Remove it. For noise, train a PyTorch network. See docs/networks.md.";
 
     private const string Networks =
         "Train the network with a Python program: set kind = external. See docs/trainers.md and samples/skin-lesions.";

@@ -138,7 +138,6 @@ public sealed class HospitalSetup(RehearsedJob job, RehearsedHospital hospital, 
             ["environment"] = new JsonObject(variables),
             ["processes"] = program.Processes,
             ["reads"] = HoconWriter.List(program.Reads),
-            ["made-up"] = Path.GetFullPath(program.MadeUp),
             ["gpus"] = program.Gpus,
             ["patience"] = $"{program.Timeout.TotalSeconds}s",
         };

@@ -93,11 +93,10 @@ internal static class RunMetrics
 
     private static ImmutableArray<string> ListCaveats(SimulatedTraining job)
     {
-        var trusted = job.Run.Limits.Trusted;
         if (!job.Run.Job.HasNoise || job.Run.Job.Terms.StartFrom is not { } earlier)
-            return trusted;
-        return trusted.Add($"Epsilon does not cover the model of '{earlier}', from which this job started. For "
-            + "patients of both jobs, the two epsilons add up. If that job had no noise, there is no bound for them.");
+            return [];
+        return [$"Epsilon does not cover the model of '{earlier}', from which this job started. For "
+            + "patients of both jobs, the two epsilons add up. If that job had no noise, there is no bound for them."];
     }
 
     private static ComparedMetrics MetricsOf(FederatedData data, Trial trial, double threshold)

@@ -54,6 +54,10 @@ public sealed record Metric(
     public static Metric PartialLogLoss { get; } =
         new("partial-log-loss", 0, double.PositiveInfinity, IsHigherBetter: false);
 
+    /// <summary>The overlap of a predicted and a true mask. It has one value for each patient, as a declared metric.
+    /// </summary>
+    public static Metric Dice { get; } = new("dice", 0, 1, IsHigherBetter: true);
+
     /// <summary><see cref="Auto"/>, and all metrics that FedActors computes.</summary>
     public static ImmutableArray<Metric> BuiltIn { get; } =
         [Auto, Auroc, Accuracy, LogLoss, Sensitivity, Specificity, MacroAuroc, Rmse, RSquared, CIndex, PartialLogLoss];

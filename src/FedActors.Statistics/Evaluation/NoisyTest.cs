@@ -5,6 +5,7 @@
 
 using System.Numerics.Tensors;
 using FedActors.Core.Results;
+using FedActors.Tables.Inputs;
 
 namespace FedActors.Statistics.Evaluation;
 
@@ -27,9 +28,8 @@ public sealed class NoisyTest
         _subgroups = subgroups;
         _weightOfAll = subgroups.Variables.IsEmpty ? 1 : Math.Sqrt(0.5);
         _weightOfLevel = Math.Sqrt(0.5 / Math.Max(1, subgroups.Variables.Length));
-        var evaluator = Evaluator.Create(goal);
-        _ofAll = evaluator.PlanWithNoise(outcome with { Noise = outcome.Noise / _weightOfAll });
-        _ofLevel = evaluator.PlanWithNoise(outcome with { Noise = double.PositiveInfinity });
+        _ofAll = Plan(goal, outcome with { Noise = outcome.Noise / _weightOfAll });
+        _ofLevel = Plan(goal, outcome with { Noise = double.PositiveInfinity });
         Needed = _ofAll.PatientsPerNoise * outcome.Noise / _weightOfAll;
     }
 
@@ -85,10 +85,15 @@ public sealed class NoisyTest
         }
         if (rows.Exists(row => double.IsNaN(row.Patients)))
             result = result.Explain("A class or subgroup has no figures if its patients are too few for the noise.");
-        if (result.Metrics is { Rmse: null })
+        if (result.Metrics is { Rmse: null, Own.IsEmpty: true })
             result = result.Explain(MixedAuroc);
         return result.Add(PerformanceRow.Table.Write(rows));
     }
+
+    private static NoisyEvaluation Plan(EvaluationGoal goal, NoisyOutcome outcome) =>
+        goal.Target.Kind == OutcomeKind.Nothing
+            ? new NoisyDiceEvaluation(outcome.Patients[0])
+            : Evaluator.Create(goal).PlanWithNoise(outcome);
 
     private static double[] Divide(double[] totals, double weight)
     {

@@ -28,8 +28,7 @@ public sealed record TestQuery(
             Add(row, patient.Scratch, vector);
     }
 
-    /// <summary>Adds one row.</summary>
-    public void Add(PatientRow row, Span<double> scratch, Span<double> vector)
+    private void Add(PatientRow row, Span<double> scratch, Span<double> vector)
     {
         var prediction = Predictor.Predict(row, scratch);
         OfAll.Add(prediction, row.Outcome, row.Weight * WeightOfAll, vector[..OfAll.Length]);

@@ -85,6 +85,8 @@ public sealed class DesignMatrix
             if (Asked.Variables.FirstOrDefault(variable => variable.Name == category.Name) is { } found)
                 selection.LeaveOutLevels(found.Value, category.Small);
         }
+        foreach (var column in _design.Files)
+            selection.Keep($"the file in '{column}' is missing or unreadable", TargetRows.HasValue(column), warns: true);
         return NeedTerms(selection);
     }
 

@@ -90,7 +90,7 @@ public sealed record ListedColumns(ImmutableArray<string> Inputs, TargetPlan Tar
         var named = DeclareNamed(dictionary);
         if (named.FirstOrDefault(column => column.Type == ColumnType.File) is { } files)
             throw new FaultException(new Fault(AnalysisFaults.InputUnusable,
-                $"'{files.Name}' names files, which only a program can read.", Key, "Leave the column out."));
+                $"'{files.Name}' names files, which only a network or a script reads.", Key, "Leave the column out."));
         if (!TakesAllColumns)
             return named;
 

@@ -48,6 +48,9 @@ public sealed record ModelDesign(TargetPlan Target)
     /// <summary>The columns that the terms read. Empty before the job has its dictionary.</summary>
     public ImmutableArray<DeclaredColumn> Columns { get; init; } = [];
 
+    /// <summary>The columns of a network's images and mask. A row needs a readable file in each.</summary>
+    public ImmutableArray<string> Files { get; init; } = [];
+
     /// <summary>The variables that the terms read.</summary>
     public ImmutableArray<Definition> Variables { get; init; } = [];
 
@@ -59,6 +62,9 @@ public sealed record ModelDesign(TargetPlan Target)
 
     /// <summary>The inputs that have a further term <c>is.na()</c>.</summary>
     public ImmutableArray<string> Marked { get; init; } = [];
+
+    /// <summary>Whether no sum may add or remove a term, because a network has been built for them.</summary>
+    public bool HasFixedTerms { get; init; }
 
     /// <summary>One for each column of the design matrix. Empty until they are decided, and for a program.</summary>
     public ImmutableArray<Feature> Features { get; init; } = [];
@@ -77,10 +83,11 @@ public sealed record ModelDesign(TargetPlan Target)
 
     /// <summary>What a job would list for this model.</summary>
     [JsonIgnore]
-    public ListedColumns Listed => new(Inputs, Target, Formula);
+    public ListedColumns Listed => new([.. Files, .. Inputs], Target, Formula);
 
-    /// <summary>The columns of the terms and of the target.</summary>
-    public IEnumerable<string> ListColumns() => Columns.Select(column => column.Name).Union(Target.Columns);
+    /// <summary>The columns of the terms, of the files and of the target.</summary>
+    public IEnumerable<string> ListColumns() =>
+        Columns.Select(column => column.Name).Union(Files).Union(Target.Columns);
 
     /// <summary>The values of a column that the model knows. Empty for a number.</summary>
     public ImmutableArray<string> ListValues(DeclaredColumn column) =>
@@ -165,7 +172,7 @@ public sealed record ModelDesign(TargetPlan Target)
     public ModelDesign Reopen() => this with
     {
         Categories = [],
-        Marked = [],
+        Marked = HasFixedTerms ? Marked : [],
         Features = [],
         Target = Target with { Centre = null, Scale = null, Share = null },
     };

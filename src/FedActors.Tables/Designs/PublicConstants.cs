@@ -31,9 +31,7 @@ public static class PublicConstants
     public static ModelDesign Scale(ModelDesign design, DataDictionary dictionary)
     {
         var variables = design.Bind(dictionary).Variables.ToList();
-        var expectingGaps = variables.Where(one => design.FillsMissing && !one.Value.Column!.Missing.IsEmpty);
-        design = design with { Marked = [.. expectingGaps.Select(variable => variable.Name)] };
-
+        design = MarkDeclaredGaps(design, dictionary);
         var ranges = variables.ToLookup(variable => variable.Name, variable => variable.Value.Range);
         var features = design.Matrix.Design.Columns.Select(column => column.IsIndicator
             ? new Feature(column.Name)
@@ -49,6 +47,14 @@ public static class PublicConstants
                 return Follow(spline, factor.Index, range);
             return range.IsBounded ? range : FindPositiveRange(design, factor.Variable);
         }
+    }
+
+    /// <summary>The design with a term <c>is.na()</c> for each input that declares a code for missing values.</summary>
+    public static ModelDesign MarkDeclaredGaps(ModelDesign design, DataDictionary dictionary)
+    {
+        var variables = design.Bind(dictionary).Variables;
+        var expectingGaps = variables.Where(one => design.FillsMissing && !one.Value.Column!.Missing.IsEmpty);
+        return design with { Marked = [.. expectingGaps.Select(variable => variable.Name)] };
     }
 
     /// <summary>The largest squared length of a row's features. All indicators of one term have at most one 1.

@@ -17,7 +17,7 @@ public static class TargetRows
     public static Selection SelectRows(this TargetPlan target, Selection selection)
     {
         foreach (var name in target.Columns)
-            selection.Keep(DescribeMissing(name), Test(name, (column, row) => !column.IsMissing(row)));
+            selection.Keep(DescribeMissing(name), HasValue(name));
         if (target.Time.Length > 0)
             selection.KeepAtRisk(target.Start is { } start ? ReadNumber(start) : null, ReadNumber(target.Time));
         return selection;
@@ -33,12 +33,17 @@ public static class TargetRows
         return target.SelectRows(selection);
     }
 
+    /// <summary>Is true if a row has a value in this column, which may have any type.</summary>
+    public static Expression HasValue(string name) => Test(name, (column, row) => !column.IsMissing(row));
+
     /// <summary>Is true if a model can learn the target of a row.</summary>
     public static Expression TestLearnable(this TargetPlan target) => Test(target.Columns[^1], target.IsLearnable);
 
     /// <summary>A decided target of one column, as the model sees it: 0 or 1, a class, or a scaled number.</summary>
     public static Expression ReadOutcome(this TargetPlan target)
     {
+        if (target.Kind == OutcomeKind.Nothing)
+            return Expression.Zero;
         if (target.Kind == OutcomeKind.Class)
             return Expression.Read(new DeclaredColumn(target.Name, ColumnType.Category) { Values = target.Classes });
         if (target.Kind != OutcomeKind.Real)

@@ -275,6 +275,13 @@ public sealed partial class Column
         };
     }
 
+    /// <summary>The same column, in which these words are missing.</summary>
+    public Column Without(IReadOnlySet<string> words)
+    {
+        var codes = Array.ConvertAll(_codes, code => code < 0 || words.Contains(Words[code]) ? -1 : code);
+        return new Column(Name, codes, Words) { Declared = Declared };
+    }
+
     /// <summary>The same column with other words.</summary>
     /// <param name="wordFor">Two words can become one. Null stands for a missing value.</param>
     public Column With(Func<string, string?> wordFor)

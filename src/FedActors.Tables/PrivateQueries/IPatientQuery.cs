@@ -28,18 +28,25 @@ public readonly ref struct PatientRow
 
     /// <summary>One for each of <see cref="QueryColumns.Values"/>; NaN if it is missing.</summary>
     public ReadOnlySpan<double> Values { get; init; }
+
+    /// <summary>From <see cref="INetworkOutputs"/>; empty if the question needs no network.</summary>
+    public ReadOnlySpan<double> Output { get; init; }
 }
 
 /// <summary>The rows of one patient, for <c>foreach</c>. This is a ref struct, so no query can store it.</summary>
 public ref struct PatientRows
 {
     private readonly QueryTable _table;
+    private readonly double[][]? _outputs;
+    private readonly int _first;
     private readonly int _end;
     private int _row;
 
-    internal PatientRows(QueryTable table, int first, int end)
+    internal PatientRows(QueryTable table, int first, int end, double[][]? outputs)
     {
         _table = table;
+        _outputs = outputs;
+        _first = first;
         _row = first - 1;
         _end = end;
     }
@@ -58,7 +65,8 @@ public ref struct PatientRows
     {
         if (_row + 1 == _end)
             return false;
-        Current = _table.GetRow(++_row);
+        _row++;
+        Current = _table.GetRow(_row) with { Output = _outputs?[_row - _first] };
         return true;
     }
 }

@@ -11,7 +11,7 @@ using FedActors.Tables.Patients;
 namespace FedActors.Tables.PrivateQueries;
 
 /// <summary>The values of some <see cref="QueryColumns"/> for all patients of a charged set.</summary>
-internal sealed class QueryTable
+public sealed class QueryTable
 {
     private readonly int _termCount;
     private readonly int _valueCount;
@@ -26,9 +26,10 @@ internal sealed class QueryTable
     private readonly int[] _starts;
     private readonly PatientStatus[] _statuses;
 
-    public QueryTable(QueryColumns columns, Records records)
+    internal QueryTable(QueryColumns columns, Records records)
     {
         Columns = columns;
+        Records = records;
         _termCount = columns.Design?.Columns.Length ?? 0;
         _valueCount = columns.Values.Length;
         _terms = columns.Design?.Evaluate(records) ?? [];
@@ -46,6 +47,9 @@ internal sealed class QueryTable
 
     public QueryColumns Columns { get; }
 
+    /// <summary>The rows of this table, in its order.</summary>
+    public Records Records { get; }
+
     /// <summary>The rules that are false for some selected row. Only the hospital may learn them.</summary>
     public List<RowRule> BrokenRules { get; } = [];
 
@@ -54,7 +58,15 @@ internal sealed class QueryTable
     public bool HasExtraRows { get; private set; }
 
     /// <summary>The vectors of one sum.</summary>
-    public IPatientVectors Run(IPatientQuery query) => new Vectors(this, query);
+    public IPatientVectors Run(IPatientQuery query, INetworkOutputs? network = null) =>
+        new Vectors(this, query, network);
+
+    /// <summary>The numbers of a patient's rows.</summary>
+    public IEnumerable<int> ListRows(int patient) =>
+        Enumerable.Range(_starts[patient], _starts[patient + 1] - _starts[patient]);
+
+    /// <summary>Whether zeros have replaced this row.</summary>
+    public bool IsStandIn(int row) => _weights[row] == 0 || _statuses[Records.Patients[row]] != PatientStatus.Used;
 
     public PatientRow GetRow(int row) => new()
     {
@@ -137,7 +149,7 @@ internal sealed class QueryTable
         KeepOrReplace(_outcomes.AsSpan(row, 1), isUsed);
     }
 
-    private sealed class Vectors(QueryTable table, IPatientQuery query) : IPatientVectors
+    private sealed class Vectors(QueryTable table, IPatientQuery query, INetworkOutputs? network) : IPatientVectors
     {
         private readonly double[] _scratch = new double[query.ScratchLength];
         private readonly WorkCounter? _counter = WorkCounter.Current;
@@ -146,14 +158,16 @@ internal sealed class QueryTable
 
         public PatientStatus GetStatus(int patient) => table._statuses[patient];
 
-        public ValueTask WriteAsync(int patient, Memory<double> vector, CancellationToken stop)
+        public void Expect(ReadOnlyMemory<int> drawn) => network?.Expect(drawn);
+
+        public async ValueTask WriteAsync(int patient, Memory<double> vector, CancellationToken stop)
         {
+            var outputs = network is null ? null : await network.ComputeAsync(patient, stop);
             var first = table._starts[patient];
             var end = table._starts[patient + 1];
             Array.Clear(_scratch);
-            query.Write(new PatientRows(table, first, end) { Scratch = _scratch }, vector.Span);
+            query.Write(new PatientRows(table, first, end, outputs) { Scratch = _scratch }, vector.Span);
             _counter?.AddCall(end - first);
-            return ValueTask.CompletedTask;
         }
     }
 }

@@ -52,7 +52,7 @@ public record JobPatients(Records Train, Records Test) : IJobData, IHospitalData
         ? new Readiness(asked.Columns.Check(Train.Table), 1)
         : ((ITableQuestion)question).Check(this);
 
-    public async ValueTask AnswerAsync(IQuestion question, Memory<double> answer, CancellationToken stop)
+    public virtual async ValueTask AnswerAsync(IQuestion question, Memory<double> answer, CancellationToken stop)
     {
         try
         {
@@ -68,10 +68,7 @@ public record JobPatients(Records Train, Records Test) : IJobData, IHospitalData
     public virtual ValueTask<IPatientVectors> SplitByPatientAsync(IQuestion question, CancellationToken stop)
     {
         var asked = (PrivateQuestion)question;
-        // Restrict has left only the charged patients, in one of the two places.
-        var table = asked.Columns.Compute(Train.Count > 0 ? Train : Test);
-        TellHospital(table, asked.Columns.MaxRows);
-        return new(table.Run(asked.CreateQuery()));
+        return new(Compute(asked.Columns).Run(asked.CreateQuery()));
     }
 
     public ValueTask CloseAsync() => new(Close());
@@ -84,6 +81,15 @@ public record JobPatients(Records Train, Records Test) : IJobData, IHospitalData
     {
         GC.SuppressFinalize(this);
         return ValueTask.CompletedTask;
+    }
+
+    /// <summary>The values of the charged patients. <see cref="Restrict"/> has left them in one of two places.
+    /// </summary>
+    protected QueryTable Compute(QueryColumns columns)
+    {
+        var table = columns.Compute(Train.Count > 0 ? Train : Test);
+        TellHospital(table, columns.MaxRows);
+        return table;
     }
 
     /// <summary>The view with only these patients.</summary>

@@ -1,0 +1,32 @@
+using FedActors.Core.Noise;
+using FedActors.Core.VectorCodes;
+
+namespace FedActors.Core.Steps;
+
+/// <summary>The last numbers of a sum with noise, such as the count of dropped patients. A hospital that takes local
+/// steps sends no sum, so it appends them to its update.</summary>
+public static class SideTotals
+{
+    // The range of an update has room for this many times a hospital's nominal patients, because of the noise.
+    internal const double Headroom = 64;
+
+    /// <summary>Writes the last numbers of an update.</summary>
+    /// <param name="totals">Their means over the round's samples, in units of the clip.</param>
+    /// <param name="weight">That of the update.</param>
+    public static void Encode(double[] totals, long weight, FixedPointCode code, Span<byte> encoded)
+    {
+        var range = code.GetRange(weight);
+        var values = Array.ConvertAll(totals, one => Math.Clamp(one / weight * code.Range / Headroom, -range, range));
+        code.WriteValues(code.Values - values.Length, values, weight, encoded);
+    }
+
+    /// <summary>One total over all patients, in units of the clip.</summary>
+    /// <param name="range">That of an update.</param>
+    public static double Decode(int index, StepNoise noise, double range, DecodedSum sum)
+    {
+        var unit = noise.RingBits is null ? Headroom / range : 1;
+        Span<double> mean = [0];
+        sum.Mean.Read(index, mean);
+        return mean[0] * unit * sum.TotalWeight / noise.Privacy.SamplingRate;
+    }
+}

@@ -1,0 +1,92 @@
+using System.ComponentModel;
+using FedActors.Data.Processes;
+using FedActors.Data.Programs;
+using FedActors.Learning.Networks;
+using FedActors.Protocol.Faults;
+
+namespace FedActors.Data.Networks;
+
+/// <param name="Fault">Why the environment cannot run networks; null if it can.</param>
+/// <param name="Versions">Of PyTorch and the readers of images, for people; empty with a fault.</param>
+public sealed record EnvironmentReport(Fault? Fault, string Versions);
+
+/// <summary>Checks whether a Python environment can run networks. It runs nothing of a job.</summary>
+public static class EnvironmentCheck
+{
+    /// <summary>Whether this machine can isolate a process.</summary>
+    public static bool HasSandbox => Sandbox.IsHere;
+
+    /// <summary>FA-4151 if the interpreter, the sandbox or a GPU is missing; else null. This starts no Python.
+    /// </summary>
+    public static Fault? FindObstacle(PythonEnvironment environment)
+    {
+        if (environment.FindPython() is null)
+            return Refuse(environment, "Its interpreter does not exist.", "Give the full path of a Python.");
+        if (environment.RequiresSandbox && !HasSandbox)
+            return Refuse(environment, "The machine has no working sandbox.",
+                "On Linux, install bubblewrap and allow user namespaces. Or set sandbox = optional there.");
+        var cards = GpuPool.FindOnThisMachine().Cards.Length;
+        return environment.Gpus > cards
+            ? Refuse(environment, $"It needs {environment.Gpus} GPUs, but the machine has {cards}.", "Lower gpus.")
+            : null;
+    }
+
+    /// <summary>Also imports PyTorch and the readers of images, in the sandbox.</summary>
+    public static async Task<EnvironmentReport> RunAsync(PythonEnvironment environment, CancellationToken stop)
+    {
+        try
+        {
+            await using var worker = Start(environment, "check");
+            var reply = await GreetAsync(worker, environment, new { }, stop);
+            return new(reply.Error is { } error ? Refuse(environment, error) : null, reply.Versions ?? "");
+        }
+        catch (FaultException e)
+        {
+            return new EnvironmentReport(e.Faults[0], Versions: "");
+        }
+    }
+
+    /// <summary>The refusal of a job whose environment the node file lacks.</summary>
+    public static Fault DescribeMissing(string name) => new(NetworkFaults.EnvironmentUnfit,
+        $"This hospital has no Python environment '{name}'.", "job.model.environment",
+        $"Its operator declares it once, and restarts the node: node.hospital.environments.{name}.python = PATH.");
+
+    /// <exception cref="FaultException">FA-4151.</exception>
+    internal static WorkerProcess Start(
+        PythonEnvironment environment, string module, GpuLock? gpus = null, params string[] files)
+    {
+        try
+        {
+            if (FindObstacle(environment) is { } obstacle)
+                throw new FaultException(obstacle);
+            return new WorkerProcess(environment, module, gpus, files);
+        }
+        catch (Exception e) when (e is Win32Exception or IOException or UnauthorizedAccessException)
+        {
+            gpus?.Dispose();
+            throw new FaultException(Refuse(environment, $"Its process does not start: {e.Message}"));
+        }
+    }
+
+    /// <summary>Sends the first request. The process has had no patient, so a fault may quote it.</summary>
+    /// <exception cref="FaultException">FA-4151: it gives no reply.</exception>
+    internal static async Task<WorkerReply> GreetAsync(
+        WorkerProcess worker, PythonEnvironment environment, object request, CancellationToken stop)
+    {
+        try
+        {
+            return await worker.AskAsync(request, [], [], stop);
+        }
+        catch (WorkerException e)
+        {
+            throw new FaultException(Refuse(environment, $"Its process {e.Message}. {await worker.LastWords}".Trim()));
+        }
+    }
+
+    internal static Fault Refuse(
+        PythonEnvironment environment, string reason,
+        string fix = "Install PyTorch 2, NumPy, Pillow, pydicom and nibabel there, or name another Python.") =>
+        new(NetworkFaults.EnvironmentUnfit,
+            $"The Python environment '{environment.Name}' cannot run networks. {PeerText.Safe(reason)}",
+            environment.Where, fix);
+}

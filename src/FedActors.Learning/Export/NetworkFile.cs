@@ -1,0 +1,121 @@
+//  The file of a PyTorch network
+//      A safetensors file. Its metadata hold the graphs, and its trained tensors come last. So it has two parts: the
+//      graph with the frozen weights, and the weights that train. With other such weights, it is a network again.
+
+using System.Collections.Immutable;
+using System.Text.Json;
+using FedActors.Core.Settings;
+using FedActors.Core.VectorCodes;
+using FedActors.Learning.Models;
+using FedActors.Learning.Networks;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
+using FedActors.Tables.Inputs;
+
+namespace FedActors.Learning.Export;
+
+/// <summary>The two parts of a network's file. Reading it executes nothing.</summary>
+/// <param name="Layout">The tensors that train.</param>
+/// <param name="Graph">The file before these tensors.</param>
+/// <param name="Weights">Their numbers, as binary32.</param>
+public sealed record NetworkFile(NetworkDescription Description, ModelLayout Layout, byte[] Graph, byte[] Weights)
+{
+    private const int Format = 1;
+
+    private static readonly JsonSerializerOptions Strict = new()
+    {
+        PropertyNamingPolicy = JsonNamingPolicy.CamelCase,
+        AllowDuplicateProperties = false,
+        RespectNullableAnnotations = true,
+        RespectRequiredConstructorParameters = true,
+    };
+
+    /// <summary>Reads a whole file.</summary>
+    /// <param name="file">Can seek.</param>
+    /// <exception cref="FormatException">The Python package of this version has not written it.</exception>
+    public static NetworkFile Read(Stream file) => Read(file, missing: 0);
+
+    /// <summary>FA-4150 unless a job's model is that of this file, which has only the <see cref="Graph"/>.</summary>
+    public static Fault? Check(string graphPath, ModelFacts model)
+    {
+        try
+        {
+            using var file = File.OpenRead(graphPath);
+            var found = Read(file, missing: (long)sizeof(float) * model.Layout.Length);
+            var hasTensors = found.Layout.Lines.SequenceEqual(model.Layout.Lines);
+            if (hasTensors && SettingsJson.Write(found.Description) == SettingsJson.Write(model.Network!))
+                return null;
+        }
+        catch (FormatException)
+        {
+            // An officer reads the fault, so it quotes nothing of the file.
+        }
+        return new Fault(NetworkFaults.NetworkUnfit, "The job's description of its network does not fit its file.",
+            "job.model.file", "Export and submit the network with the version of FedActors that the hospitals have.");
+    }
+
+    /// <summary>The section <c>model</c> of a job that trains this network.</summary>
+    public ModelSettings AddTo(ModelSettings settings) =>
+        settings with { Network = Description, Tensors = Layout.Lines, Numbers = ElementType.Float32 };
+
+    private static NetworkFile Read(Stream file, long missing)
+    {
+        var (start, tensors, texts) = Safetensors.ReadHeader(file, missing);
+        var metadata = ReadMetadata(texts);
+        var trained = tensors.TakeLast(metadata.Trained.Length).ToList();
+        var names = trained.Where(tensor => tensor.Type == "F32").Select(tensor => tensor.Name);
+        if (trained.Count == 0 || !names.SequenceEqual(metadata.Trained) || start + trained[0].Start > file.Length)
+            throw new FormatException("The trained tensors of the network are not at the end of its file.");
+
+        var graph = new byte[start + trained[0].Start];
+        var weights = new byte[file.Length - graph.Length];
+        file.Position = 0;
+        file.ReadExactly(graph);
+        file.ReadExactly(weights);
+        var description = metadata.Describe(Digest.Of(graph)) with
+        {
+            FrozenWeights = tensors.SkipLast(trained.Count).Sum(tensor => (long)tensor.Length),
+        };
+        if (description.Images.Any(image => image is null) || !description.IsValid())
+            throw new FormatException("The images of the network are too large, or its outputs do not fit its target.");
+        return new NetworkFile(description, Safetensors.LineUp(trained, ElementType.Float32), graph, weights);
+    }
+
+    private static Metadata ReadMetadata(JsonElement texts)
+    {
+        try
+        {
+            var metadata = JsonSerializer.Deserialize<Metadata>(texts.GetProperty("network").GetString() ?? "", Strict);
+            return metadata?.Format == Format ? metadata : throw new JsonException();
+        }
+        catch (Exception e) when (e is JsonException or InvalidOperationException or KeyNotFoundException)
+        {
+            throw new FormatException("The file holds no network that this version of FedActors has exported.");
+        }
+    }
+
+    private sealed record Metadata(
+        int Format, ImmutableArray<ImageColumn> Images, ImageColumn? Mask, ImmutableArray<string> Terms, string Outcome,
+        int Outputs, ImmutableArray<string> Trained, Dictionary<string, NodeList?> Graphs)
+    {
+        public NetworkDescription Describe(Digest graph)
+        {
+            var outcome = Outcome switch
+            {
+                "binary" => OutcomeKind.Binary,
+                "class" => OutcomeKind.Class,
+                "real" => OutcomeKind.Real,
+                _ => OutcomeKind.Nothing,
+            };
+            var nodes = Graphs.Where(one => one.Key != "loss").SelectMany(one => one.Value?.Nodes ?? []);
+            return new NetworkDescription($"{graph}", Images, Terms, outcome, Outputs, Mask)
+            {
+                Layers = LayerKinds.List(nodes.Select(node => node?.Op ?? "")),
+            };
+        }
+    }
+
+    private sealed record NodeList(ImmutableArray<Node?> Nodes);
+
+    private sealed record Node(string Op);
+}

@@ -1,0 +1,66 @@
+using System.Collections.Immutable;
+using FedActors.Protocol.Identity;
+using FedActors.Tables.Inputs;
+
+namespace FedActors.Learning.Models;
+
+/// <summary>A column of images or masks, as a network reads it.</summary>
+/// <param name="Shape">The channels, and then two or three sizes.</param>
+/// <param name="Window">The two values that become 0 and 1; null for the scale of each file.</param>
+public sealed record ImageColumn(string Column, ImmutableArray<int> Shape, ImmutableArray<double>? Window = null)
+{
+    private const int MaxLength = 1 << 26;
+
+    /// <summary>The numbers in one image.</summary>
+    public int Length => Shape.Aggregate((product, size) => product * size);
+
+    internal bool IsValid()
+    {
+        if (Shape.Length is not (3 or 4) || Shape.Any(size => size < 1))
+            return false;
+        var hasWindow = Window is null || Window is [var low, var high] && low < high && double.IsFinite(high - low);
+        return hasWindow && Shape.Aggregate(1.0, (product, size) => product * size) <= MaxLength;
+    }
+}
+
+/// <summary>What a signed job says about its PyTorch network. Each hospital compares it with the network's file.
+/// </summary>
+/// <param name="Sha256">Of the graph and the frozen weights.</param>
+/// <param name="Terms">The columns of the design matrix that the network gets after its images.</param>
+/// <param name="Outcome"><see cref="OutcomeKind.Nothing"/> for a mask.</param>
+/// <param name="Outputs">The numbers that the network returns for one row.</param>
+/// <param name="Mask">Null unless the network outlines something.</param>
+public sealed record NetworkDescription(
+    string Sha256, ImmutableArray<ImageColumn> Images, ImmutableArray<string> Terms, OutcomeKind Outcome, int Outputs,
+    ImageColumn? Mask = null)
+{
+    /// <summary>The name of the graph and the frozen weights among the job's files.</summary>
+    public const string FileName = "network";
+
+    private const int MaxImages = 16;
+
+    /// <summary>The kinds of layers that its operations show, such as <c>convolution</c>.</summary>
+    public ImmutableArray<string> Layers { get; init; } = [];
+
+    /// <summary>The stored numbers that do not train.</summary>
+    public long FrozenWeights { get; init; }
+
+    /// <summary>The images, and then the mask.</summary>
+    public ImmutableArray<ImageColumn> Files => Mask is null ? Images : Images.Add(Mask);
+
+    /// <summary>Whether an export could have given this description. A stranger may have written it.</summary>
+    public bool IsValid()
+    {
+        if (!Digest.TryParse(Sha256, out _) || Images.Length > MaxImages || !Files.All(file => file.IsValid()))
+            return false;
+        if (Images.IsEmpty && Terms.IsEmpty || FrozenWeights < 0 || !Layers.All(LayerKinds.IsKnown))
+            return false;
+        return Outcome switch
+        {
+            OutcomeKind.Nothing => Mask?.Length == Outputs,
+            OutcomeKind.Class => Mask is null && Outputs > 1,
+            OutcomeKind.Binary or OutcomeKind.Real => Mask is null && Outputs == 1,
+            _ => false,
+        };
+    }
+}

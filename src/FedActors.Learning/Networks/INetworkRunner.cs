@@ -1,0 +1,62 @@
+using System.Collections.Immutable;
+using FedActors.Learning.Algorithms;
+using FedActors.Learning.Models;
+using FedActors.Protocol.Faults;
+
+namespace FedActors.Learning.Networks;
+
+/// <summary>What a runner computes for each row of a block.</summary>
+public enum NetworkPass
+{
+    /// <summary>The logits, or the value. The row has no target, and nothing is drawn.</summary>
+    Prediction,
+
+    /// <summary>The gradient of the loss, and then the loss.</summary>
+    Gradient,
+}
+
+/// <summary>Computes one network, and decodes its images. It keeps nothing of one block for the next. Thread-safe.
+/// Each call throws a <see cref="FaultException"/> if the runner fails.</summary>
+public interface INetworkRunner : IAsyncDisposable
+{
+    /// <summary>Checks the network with made-up rows, unless that has happened.</summary>
+    ValueTask<RunnerShapes> StartAsync(CancellationToken stop);
+
+    /// <summary>The numbers that stand for a file in a row; null if it cannot be read. Do not change them.</summary>
+    /// <param name="file">An index of <see cref="NetworkDescription.Files"/>.</param>
+    /// <param name="name">As the table has it.</param>
+    ValueTask<float[]?> ReadAsync(int file, string name, CancellationToken stop);
+
+    /// <param name="block">Has <see cref="RunnerShapes.BlockSize"/> rows.</param>
+    /// <param name="outputs">Receives the numbers of each row.</param>
+    ValueTask ComputeAsync(NetworkPass pass, float[] weights, RowBlock block, float[][] outputs, CancellationToken stop);
+
+    /// <summary>Takes one step for each batch with a new optimiser, and changes the weights in place.</summary>
+    ValueTask<BatchLoss> TrainAsync(
+        FedAvg plan, float[] weights, IAsyncEnumerable<TrainingBatch> batches, CancellationToken stop);
+}
+
+/// <summary>What follows from the shapes of a network, whatever the patients are.</summary>
+/// <param name="BlockSize">The rows in each block.</param>
+/// <param name="FileLengths">The numbers of each image and of the mask, after any frozen first layers.</param>
+public sealed record RunnerShapes(int BlockSize, ImmutableArray<int> FileLengths);
+
+/// <summary>The rows of one gradient step.</summary>
+public sealed record TrainingBatch(RowBlock Rows, double LearningRate);
+
+/// <param name="Loss">The sum over the used rows.</param>
+/// <param name="Used">The rows whose loss and gradient were finite.</param>
+public sealed record BatchLoss(double Loss, long Used);
+
+/// <summary>Rows for a runner. Each has its images, its terms, and for a gradient its target.</summary>
+public sealed class RowBlock(int rows, int rowLength)
+{
+    /// <summary>Each row has its own seed for the network's random operations.</summary>
+    public UInt128[] Seeds { get; } = new UInt128[rows];
+
+    /// <summary>Row after row.</summary>
+    public float[] Values { get; } = new float[checked(rows * rowLength)];
+
+    /// <summary>A part of the <see cref="Values"/>.</summary>
+    public Memory<float> GetRow(int place) => Values.AsMemory(place * rowLength, rowLength);
+}

@@ -1,0 +1,145 @@
+using System.Runtime.CompilerServices;
+using System.Runtime.InteropServices;
+using FedActors.Core.Steps;
+using FedActors.Learning.Algorithms;
+using FedActors.Learning.Models;
+using FedActors.Statistics.Evaluation;
+using FedActors.Tables.Designs;
+using FedActors.Tables.Formulas;
+using FedActors.Tables.Patients;
+using FedActors.Tables.PrivateQueries;
+
+namespace FedActors.Learning.Networks;
+
+/// <summary>Trains and applies a PyTorch network without noise, through its runner.</summary>
+/// <param name="model">With its inputs decided.</param>
+public sealed class NetworkModel(INetworkRunner runner, ModelFacts model)
+{
+    private const string Where = "the hospital's query";
+
+    private NetworkDescription Network => model.Network!;
+
+    /// <summary>Reads the files of some rows. An unreadable one becomes a missing value, so it costs only its row.
+    /// </summary>
+    /// <returns>The same table if all are readable.</returns>
+    public async ValueTask<Table> RemoveUnreadableAsync(Table table, IEnumerable<int> rows, CancellationToken stop)
+    {
+        foreach (var (file, image) in Network.Files.Index())
+        {
+            if (table.Find(image.Column) is not { IsText: true } column)
+                continue;
+            var unreadable = new HashSet<string>();
+            foreach (var name in rows.Select(column.Text).OfType<string>())
+            {
+                if (await runner.ReadAsync(file, name, stop) is null)
+                    unreadable.Add(name);
+            }
+            if (unreadable.Count > 0)
+                table = table.WithTexts(one => one == column, one => one.Without(unreadable));
+        }
+        return table;
+    }
+
+    /// <summary>For each record: its probabilities, also of each pixel, or its number in the units of the model. They
+    /// are NaN if a file is unreadable, or an output is not finite. The records need no target.</summary>
+    public async IAsyncEnumerable<double[]> PredictAsync(
+        float[] weights, Records records, [EnumeratorCancellation] CancellationToken stop)
+    {
+        var rows = await OpenAsync(NetworkPass.Prediction, records, stop);
+        var stream = StreamInOrder(rows, weights);
+        foreach (var _ in records.Rows)
+            yield return rows.Predict(await stream.NextAsync(stop));
+    }
+
+    /// <summary>Tests the weights on usable records. A patient is left out if an output of hers is not finite, unless
+    /// that holds for most: then the network has diverged.</summary>
+    public async ValueTask<Predictions> TestAsync(float[] weights, Records records, CancellationToken stop)
+    {
+        if (Network.Mask is not null)
+            return await MeasureDiceAsync(weights, records, stop);
+        var answers = await PredictAsync(weights, records, stop).ToListAsync(stop);
+        var failed = records.Patients.Where((_, row) => double.IsNaN(answers[row][0])).ToHashSet();
+        if (2 * failed.Count > records.Count)
+            failed.Clear();
+        var isKept = Array.ConvertAll(records.Patients, patient => !failed.Contains(patient));
+        var kept = records.Keep(isKept);
+        double[] numbers = [.. answers.Where((_, row) => isKept[row]).SelectMany(answer => answer)];
+        return new Predictions(numbers, model.Design.Target.ReadOutcomes(kept, Where))
+        {
+            Patients = kept.Patients,
+            TableRows = kept.Rows,
+        };
+    }
+
+    /// <summary>Takes the steps of one round, and changes the weights in place.</summary>
+    /// <param name="round">From 1.</param>
+    /// <param name="seed">Decides the order of the rows, and what the network draws.</param>
+    internal async ValueTask<BatchLoss> TrainAsync(
+        FedAvg plan, int round, ulong seed, float[] weights, Records records, IProgress<StepProgress>? progress,
+        CancellationToken stop)
+    {
+        var rows = await OpenAsync(NetworkPass.Gradient, records, stop);
+        var random = new Random(seed.GetHashCode());
+        var total = plan.CountRows(records.Rows.Length);
+        return await runner.TrainAsync(plan, weights, ListBatchesAsync(), stop);
+
+        async IAsyncEnumerable<TrainingBatch> ListBatchesAsync()
+        {
+            int[] order = [.. Enumerable.Range(0, records.Rows.Length)];
+            for (var done = 0; done < total;)
+            {
+                random.Shuffle(order);
+                foreach (var batch in order.Take(total - done).Chunk(plan.BatchSize ?? order.Length))
+                {
+                    progress?.Report(new StepProgress(done, total));
+                    var rate = plan.ComputeRate(roundsDone: round - 1 + (double)done / total);
+                    yield return new TrainingBatch(await FillAsync(rows, batch, random, stop), rate);
+                    done += batch.Length;
+                }
+            }
+        }
+    }
+
+    private static async ValueTask<RowBlock> FillAsync(
+        NetworkRows rows, int[] batch, Random random, CancellationToken stop)
+    {
+        var block = new RowBlock(batch.Length, rows.RowLength);
+        random.NextBytes(MemoryMarshal.AsBytes(block.Seeds.AsSpan()));
+        foreach (var (place, row) in batch.Index())
+        {
+            if (!await rows.WriteAsync(row, block.GetRow(place), stop))
+                block.GetRow(place).Span.Fill(float.NaN);
+        }
+        return block;
+    }
+
+    // Without noise, a row's place may depend on other rows. So the blocks are full.
+    private static BlockStream StreamInOrder(NetworkRows rows, float[] weights) =>
+        new(rows, weights, [.. Enumerable.Range(0, rows.Records.Rows.Length)], row => new RowDraw((ulong)row, Seed: 0));
+
+    private async ValueTask<Predictions> MeasureDiceAsync(float[] weights, Records records, CancellationToken stop)
+    {
+        var rows = await OpenAsync(NetworkPass.Prediction, records, stop);
+        var stream = StreamInOrder(rows, weights);
+        var overlaps = new MaskOverlap[records.Count];
+        foreach (var (row, patient) in records.Patients.Index())
+            overlaps[patient] = overlaps[patient].Add(await rows.CompareAsync(row, await stream.NextAsync(stop), stop));
+        var values = Array.ConvertAll(overlaps, overlap => overlap.Dice);
+        return new Predictions(default, Outcomes.None(0))
+        {
+            Patients = records.Patients,
+            TableRows = records.Rows,
+            Own = [MetricSums.AddValues(Metric.Dice, values)],
+            OwnValues = [values],
+        };
+    }
+
+    private async ValueTask<NetworkRows> OpenAsync(NetworkPass pass, Records records, CancellationToken stop)
+    {
+        var terms = model.Design.TabulateInputs(records);
+        var target = pass == NetworkPass.Gradient ? model.Design.Target.ReadOutcome() : Expression.Zero;
+        var outcomes = target.Evaluate(records);
+        return new NetworkRows(runner, await runner.StartAsync(stop), model, pass, records,
+            row => new PatientRow { Terms = terms.Row(row), Outcome = outcomes[row] });
+    }
+}

@@ -1,0 +1,75 @@
+using System.Numerics.Tensors;
+using System.Runtime.InteropServices;
+using FedActors.Core.Privacy;
+using FedActors.Protocol.Faults;
+using FedActors.Tables.PrivateQueries;
+
+namespace FedActors.Learning.Networks;
+
+/// <summary>Runs a network for each row of each sampled patient, selected or not. A row's output is its prediction,
+/// or its patient's Dice, or the mean of her gradients and losses.</summary>
+internal sealed class PrivateOutputs(QueryTable table, NetworkRows rows, float[] weights, Func<int, RowDraw> draw)
+    : INetworkOutputs
+{
+    private readonly double[] _mean = new double[rows.OutputLength];
+    private readonly double[] _ofRow = new double[rows.OutputLength];
+    private BlockStream _stream = null!;
+
+    public void Expect(ReadOnlyMemory<int> drawn) =>
+        _stream = new BlockStream(rows, weights, [.. drawn.ToArray().SelectMany(table.ListRows)], draw);
+
+    public async ValueTask<double[][]> ComputeAsync(int patient, CancellationToken stop)
+    {
+        int[] own = [.. table.ListRows(patient)];
+        try
+        {
+            if (rows.Pass == NetworkPass.Gradient)
+                return [.. Enumerable.Repeat(await AverageAsync(own, stop), own.Length)];
+            if (rows.Model.Network!.Mask is not null)
+                return [.. Enumerable.Repeat<double[]>([await MeasureDiceAsync(own, stop)], own.Length)];
+            var predictions = new List<double[]>();
+            foreach (var row in own)
+                predictions.Add(rows.Predict(await NextAsync(row, stop)));
+            return [.. predictions];
+        }
+        // A patient's own failure is a NaN. An exception has hit a whole block.
+        catch (Exception e) when (!stop.IsCancellationRequested)
+        {
+            var cause = e is FaultException known ? known.Faults[0].Code : UnexpectedError.Locate(e);
+            throw new IncidentException($"The runner of the network has failed: {cause}");
+        }
+    }
+
+    private async ValueTask<double[]> AverageAsync(int[] own, CancellationToken stop)
+    {
+        Array.Clear(_mean);
+        foreach (var row in own)
+        {
+            var output = await NextAsync(row, stop);
+            TensorPrimitives.ConvertTruncating<float, double>(output, _ofRow);
+            TensorPrimitives.MultiplyAdd(_ofRow, table.GetRow(row).Weight, _mean, _mean);
+        }
+        return _mean;
+    }
+
+    private async ValueTask<double> MeasureDiceAsync(int[] own, CancellationToken stop)
+    {
+        MaskOverlap total = default;
+        foreach (var row in own)
+        {
+            var overlap = await rows.CompareAsync(row, await _stream.NextAsync(stop), stop);
+            total = total.Add(table.IsStandIn(row) ? default : overlap);
+        }
+        return total.Dice;
+    }
+
+    // The output of a stand-in need not be finite. It must not spoil her other rows.
+    private async ValueTask<float[]> NextAsync(int row, CancellationToken stop)
+    {
+        var output = await _stream.NextAsync(stop);
+        Keep(MemoryMarshal.Cast<float, int>(output.AsSpan()), bits: table.IsStandIn(row) ? 0 : -1);
+        return output;
+
+        static void Keep(Span<int> values, int bits) => TensorPrimitives.BitwiseAnd(values, bits, values);
+    }
+}

@@ -1,0 +1,99 @@
+using System.Numerics.Tensors;
+using System.Runtime.InteropServices;
+using FedActors.Core.Steps;
+using FedActors.Learning.Algorithms;
+using FedActors.Learning.Models;
+using FedActors.Learning.Networks;
+using FedActors.Statistics.Evaluation;
+using FedActors.Tables.Designs;
+using FedActors.Tables.Patients;
+using FedActors.Tables.PrivateQueries;
+
+namespace FedActors.Learning.Trainers;
+
+/// <summary>Trains and tests a PyTorch network on one hospital's patients.</summary>
+/// <param name="runner">The caller disposes it, because the hospitals of a simulation share one.</param>
+/// <param name="model">As the job is signed.</param>
+/// <param name="own">For the steps without noise.</param>
+public sealed class NetworkTrainer(INetworkRunner runner, ModelFacts model, HospitalRecords own) : ITrainer
+{
+    private ModelFacts _model = model;
+    private HospitalRecords? _readable;
+
+    public INetworkRunner Runner => runner;
+
+    /// <summary>Draws for a row of a table, anew in each sum with noise. Only tests replace it.</summary>
+    internal Func<Table, int, RowDraw> Draw { get; init; } = (_, _) => RowDraw.CreateSecret();
+
+    internal NetworkModel Network => new(runner, _model);
+
+    /// <inheritdoc/>
+    public async ValueTask<Readiness> PrepareAsync(ITableModel job, CancellationToken stop)
+    {
+        _model = job.Facts;
+        await runner.StartAsync(stop);
+        var missing = TableRules.FindMissing(_model.Design.ListColumns(), own.Train.Table);
+        return new Readiness(missing, job.Job.HasNoise ? 1 : own.Train.Rows.Length);
+    }
+
+    /// <inheritdoc/>
+    public async ValueTask<TrainingResult> TrainAsync(TrainingTask task, Memory<byte> update, CancellationToken stop)
+    {
+        var records = await SelectAsync(all => all.Train, stop);
+        var rows = records.Rows.Length;
+        update.Span.Clear();
+        if (rows == 0)
+            return TrainingResult.WithoutPatients;
+        var plan = (FedAvg)task.Job.Training;
+        var weights = ReadWeights(task.Model);
+        var (loss, used) = await Network.TrainAsync(plan, task.Round, task.Seed, weights, records, task.Progress, stop);
+        // A row whose loss is not finite takes its share out of the update's weight. So the result can tell of it.
+        var usedRows = rows * used / plan.CountRows(rows);
+        if (2 * usedRows < rows)
+            return new TrainingResult(0, double.PositiveInfinity, HasFailed: true);
+        var start = MemoryMarshal.Cast<byte, float>(task.Model.Span);
+        TensorPrimitives.Subtract(weights, start, MemoryMarshal.Cast<byte, float>(update.Span));
+        return new TrainingResult(usedRows, loss / used);
+    }
+
+    /// <inheritdoc/>
+    public async ValueTask<Predictions> PredictAsync(ReadOnlyMemory<byte> model, CancellationToken stop)
+    {
+        var records = await SelectAsync(all => all.Test, stop);
+        if (records.Count == 0)
+            records = await SelectAsync(all => all.Train, stop);
+        return await Network.TestAsync(ReadWeights(model), records, stop);
+    }
+
+    /// <inheritdoc/>
+    public async ValueTask<Predictions> ValidateAsync(ReadOnlyMemory<byte> model, CancellationToken stop) =>
+        await Network.TestAsync(ReadWeights(model), await SelectAsync(all => all.Validation, stop), stop);
+
+    /// <inheritdoc/>
+    public ValueTask DisposeAsync() => ValueTask.CompletedTask;
+
+    /// <summary>Lets the network compute for the rows of a private query.</summary>
+    internal async ValueTask<INetworkOutputs> OpenAsync(
+        QueryTable table, ModelFacts decided, NetworkCall call, CancellationToken stop)
+    {
+        var records = table.Records;
+        var rows = new NetworkRows(runner, await runner.StartAsync(stop), decided, call.Pass, records, table.GetRow)
+        {
+            IsStandIn = table.IsStandIn,
+        };
+        var weights = Array.ConvertAll(call.ReadWeights(), weight => (float)weight);
+        return new PrivateOutputs(table, rows, weights, row => Draw(records.Table, records.Rows[row]));
+    }
+
+    private static float[] ReadWeights(ReadOnlyMemory<byte> bytes) => [.. MemoryMarshal.Cast<byte, float>(bytes.Span)];
+
+    private async ValueTask<Records> SelectAsync(Func<HospitalRecords, Records> choose, CancellationToken stop)
+    {
+        if (_readable is null)
+        {
+            int[] rows = [.. own.Train.Rows, .. own.Test.Rows, .. own.Validation.Rows];
+            _readable = own.Select(all => all, await Network.RemoveUnreadableAsync(own.Train.Table, rows, stop));
+        }
+        return choose(_readable).Usable(_model.Design, onlyLearnable: true);
+    }
+}

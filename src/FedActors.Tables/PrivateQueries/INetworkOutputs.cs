@@ -1,0 +1,15 @@
+using FedActors.Core.Privacy;
+
+namespace FedActors.Tables.PrivateQueries;
+
+/// <summary>What a network computes for the rows of a <see cref="QueryTable"/>, before a query gets them. Epsilon
+/// trusts it: a patient's outputs follow from her own rows, her own draws and public numbers alone.</summary>
+public interface INetworkOutputs
+{
+    /// <inheritdoc cref="IPatientVectors.Expect"/>
+    void Expect(ReadOnlyMemory<int> drawn);
+
+    /// <summary>One output for each row of the next expected patient. They are valid until the next call.</summary>
+    /// <exception cref="IncidentException">The runner has failed.</exception>
+    ValueTask<double[][]> ComputeAsync(int patient, CancellationToken stop);
+}
