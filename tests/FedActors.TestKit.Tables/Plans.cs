@@ -25,7 +25,7 @@ public static class Plans
     /// <summary>The job as if its first sums had found that its inputs need no scaling.</summary>
     public static TrainingJob BindUnscaled(JobContext job)
     {
-        var signed = TrainKind.Bind(job with { Start = JobStart.None, Terms = job.Terms with { Weights = null } });
+        var signed = TrainKind.Bind(job with { Start = JobStart.None, Terms = job.Terms.WithoutStart() });
         if (signed.IsDecided || job.Start.Inherited.Contains("design", StringComparison.Ordinal))
             return TrainKind.Bind(job);
         var design = signed.Model.Design;

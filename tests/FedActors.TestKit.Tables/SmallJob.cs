@@ -85,7 +85,8 @@ public sealed record SmallJob(JobTerms Terms, JobSettings Settings, TrainSetting
         this with { Terms = Terms with { StartFrom = earlierJob }, Start = Start with { Weights = weights } };
 
     /// <summary>The job brings weights with this SHA-256.</summary>
-    public SmallJob WithWeights(Digest weights) => this with { Terms = Terms with { Weights = weights } };
+    public SmallJob WithWeights(Digest weights) =>
+        this with { Terms = Terms.Attach(new AttachedFile(AttachedFile.Start, weights, Bytes: 0)) };
 
     /// <summary>The job of a program of the hospitals. It reaches all declared columns.</summary>
     /// <param name="tensors">Such as <c>weight 4</c>.</param>

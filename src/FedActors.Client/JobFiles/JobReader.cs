@@ -68,7 +68,9 @@ internal sealed class JobReader(JobText text, AnalysisCatalog catalog, List<Faul
         if (faults.Count > known)
             return null;
 
-        var context = new JobContext(terms with { Weights = Own.WeightsHash }, settings.WithOwn(own));
+        foreach (var file in Own.Files)
+            terms = terms.Attach(file);
+        var context = new JobContext(terms, settings.WithOwn(own));
         var all = analysis.ListIdleSettings(context).Concat(_records.KeysOfOtherOptions)
             .Concat(IdleSetting.ListForPrivacy(settings.Privacy));
         Idle = [.. all.DistinctBy(idle => idle.Key)];

@@ -37,10 +37,10 @@ internal sealed class OwnSettingsReader
     /// <summary>The planned jobs that <c>model.from</c> can name before they have run.</summary>
     public ImmutableArray<CompiledJob> Planned { get; init; } = [];
 
-    /// <summary>SHA-256 of the weights that the job names; null if it names none.</summary>
-    public Digest? WeightsHash { get; private set; }
+    /// <summary>The files that travel with the job.</summary>
+    public ImmutableArray<AttachedFile> Files { get; private set; } = [];
 
-    /// <summary>Those weights; null if the job names no file with them.</summary>
+    /// <summary>The start weights; null if the job names no file with them.</summary>
     public GlobalModel? Weights { get; private set; }
 
     /// <summary>What <c>model.from</c> names; null if the job has no such key.</summary>
@@ -93,7 +93,7 @@ internal sealed class OwnSettingsReader
             return model;
         if (Digest.TryParse(text, out var hash) && model.ListsTensors())
         {
-            WeightsHash = hash;
+            Attach(new AttachedFile(AttachedFile.Start, hash, Bytes: 0));
             return model;
         }
         try
@@ -125,6 +125,8 @@ internal sealed class OwnSettingsReader
     private void Keep(GlobalModel weights)
     {
         Weights = weights;
-        WeightsHash = weights.Hash;
+        Attach(AttachedFile.Of(AttachedFile.Start, weights.ParameterBytes()));
     }
+
+    private void Attach(AttachedFile file) => Files = Files.Add(file);
 }

@@ -29,7 +29,7 @@ public sealed class BaselineJob
             MinimumCount = 1,
             SecureAggregation = federated.SecureAggregation with { RingBits = 64 },
         };
-        var context = new JobContext(federated.Job.Terms with { StartFrom = null, Weights = null }, settings);
+        var context = new JobContext(federated.Job.Terms.WithoutStart() with { StartFrom = null }, settings);
         var evaluation = federated.Evaluation with { ByHospitals = federated.Evaluation.Selects, MinimumPatients = 1 };
         _job = new TrainingJob(context, federated.Model, ChooseAlgorithm(federated), evaluation);
         _compiled = context.Compile();

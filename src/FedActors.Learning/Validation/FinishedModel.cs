@@ -104,7 +104,7 @@ public sealed class FinishedModel
             var outline = ModelJson.Describe(_model.With(_model.Design.Reopen()) with { Baseline = null });
             own = own with { Model = own.Model with { Description = outline.ToJsonString() } };
         }
-        var terms = job.Terms with { StartFrom = origin, Weights = null };
+        var terms = job.Terms.WithoutStart() with { StartFrom = origin };
         return job with { Terms = terms, Settings = job.Settings.WithOwn(own) };
     }
 

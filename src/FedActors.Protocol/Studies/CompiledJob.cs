@@ -29,7 +29,8 @@ public sealed record CompiledJob(JobTerms Terms, string Settings)
 
     /// <summary>The characters in all texts that have no limit of their own.</summary>
     public int Length => Settings.Length + Terms.Name.Length + (Terms.StartFrom?.Length ?? 0)
-        + Terms.Participation.Require.Sum(hospital => $"{hospital}".Length);
+        + Terms.Participation.Require.Sum(hospital => $"{hospital}".Length)
+        + Terms.Files.Sum(file => file.Name.Length + 2 * Digest.Size);
 
     /// <summary>The job whose terms name these settings.</summary>
     public static CompiledJob Seal(JobTerms terms, string settings) =>
@@ -53,6 +54,9 @@ public sealed record CompiledJob(JobTerms Terms, string Settings)
         if (!HospitalSet.IsSorted(Terms.Participation.Require))
             throw Refuse("job.participation.require", "The hospitals are not sorted, or one is named twice.",
                 "Name each hospital once.");
+        if (AttachedFile.FindMistake(Terms.Files) is { } mistake)
+            throw Refuse("job.model", mistake,
+                "Bring fewer or smaller files. Give each its own name of letters, digits, '-', '_' and '.'.");
         if (SettingRanges.FindExcess(Terms) is { } key)
             throw Refuse($"job.{key}", $"{key} is out of range.", "See hocon/reference.conf.");
     }

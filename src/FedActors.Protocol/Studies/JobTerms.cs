@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Settings;
 
@@ -32,10 +33,9 @@ public sealed record JobTerms(
     [Caption("Uses the model of job")]
     public string? StartFrom { get; init; }
 
-    /// <summary>SHA-256 of the weights that the job brings; null if it brings none. Hospitals accept them only if their
-    /// policy lists them, or if they have computed them. The hub can read them.</summary>
-    [Caption("SHA-256 of the weights that the job brings")]
-    public Digest? Weights { get; init; }
+    /// <summary>The files that travel with the job, sorted by name.</summary>
+    [Caption(CaptionAttribute.Elsewhere)]
+    public ImmutableArray<AttachedFile> Files { get; init; } = [];
 
     [Setting("Longest time of each phase but the training: keys, masked updates, signatures, unmasking. "
         + "The time begins again while a large update or sum makes progress.",
@@ -49,12 +49,30 @@ public sealed record JobTerms(
     /// <summary>The full name of <see cref="StartFrom"/>. A job can start only from a job of its own study.</summary>
     public string? EarlierJob => StartFrom is null ? null : Qualify(StartFrom);
 
+    /// <summary>SHA-256 of the start weights that the job brings; null if it brings none.</summary>
+    public Digest? Weights => FindFile(AttachedFile.Start)?.Sha256;
+
+    /// <summary>Null if the job has no file with this name.</summary>
+    public AttachedFile? FindFile(string name) => Files.FirstOrDefault(file => file.Name == name);
+
+    /// <summary>The same terms with this file. It replaces a file of the same name.</summary>
+    public JobTerms Attach(AttachedFile file)
+    {
+        var files = Files.Where(other => other.Name != file.Name).Append(file);
+        return this with { Files = [.. files.OrderBy(one => one.Name, StringComparer.Ordinal)] };
+    }
+
+    /// <summary>The same terms without start weights.</summary>
+    public JobTerms WithoutStart() => this with { Files = Files.RemoveAll(file => file.Name == AttachedFile.Start) };
+
     /// <summary>Covers everything that can change a question. It leaves out how long the hub waits.</summary>
     public Digest Identify()
     {
         using var writer = new CanonicalWriter("FA/terms/v1");
         writer.Text(Study).Text(Name).Digest(Settings).Int64(Seed);
-        writer.Text(StartFrom ?? "").Text($"{Weights}");
+        writer.Text(StartFrom ?? "").Int32(Files.Length);
+        foreach (var file in Files)
+            writer.Text(file.Name).Digest(file.Sha256).Int64(file.Bytes);
         writer.Int32(Participation.Minimum ?? 0).Double(Participation.Fraction)
             .Double(Participation.MinimumSampleShare);
         writer.Hospitals(Participation.Require);

@@ -110,7 +110,8 @@ public static class ProtocolRecords
 
         Part<RoundId>("Job", "Round", "Attempt"),
         Part<CompiledJob>("Terms", "Settings", "Start"),
-        Part<JobTerms>("Name", "Participation", "Study", "Settings", "Seed", "StartFrom", "Weights", "PhaseDeadline"),
+        Part<JobTerms>("Name", "Participation", "Study", "Settings", "Seed", "StartFrom", "Files", "PhaseDeadline"),
+        Part<AttachedFile>("Name", "Sha256", "Bytes"),
         Part<ParticipationRules>(
             "Minimum", "Fraction", "Deadline", "Require", "MinimumSampleShare", "Attempts", "Timeout"),
         Part<JobStart>("Weights", "Inherited", "NominalPatients"),

@@ -42,6 +42,8 @@ public static class StudyJson
             property.CustomConverter = JsonMetadataServices.StringConverter;
         if (type.Type == typeof(StudyPlan))
             type.OnDeserialized = plan => RefuseNull(ListItems((StudyPlan)plan));
+        if (type.Type == typeof(JobTerms))
+            type.OnDeserialized = terms => RefuseNull(((JobTerms)terms).Files);
         if (type.Type == typeof(SignedJob))
             type.OnDeserialized = job => RefuseNull(((SignedJob)job).Snapshots);
     }

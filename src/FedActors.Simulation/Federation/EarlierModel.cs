@@ -17,7 +17,9 @@ internal sealed class EarlierModel(IAnalysis inner, string earlier) : Forwarding
     {
         if (job.Start.Weights is not { } weights)
             return job;
-        return job with { Terms = job.Terms with { StartFrom = null, Weights = weights }, Start = JobStart.None };
+        // No file travels within one process, so its size does not matter.
+        var terms = job.Terms.Attach(new AttachedFile(AttachedFile.Start, weights, Bytes: 0));
+        return job with { Terms = terms with { StartFrom = null }, Start = JobStart.None };
     }
 
     /// <summary>Builds the analysis of the submitted job.</summary>
@@ -30,7 +32,7 @@ internal sealed class EarlierModel(IAnalysis inner, string earlier) : Forwarding
         {
             var completed = submitted with
             {
-                Terms = submitted.Terms with { StartFrom = job.Terms.StartFrom, Weights = job.Terms.Weights },
+                Terms = submitted.Terms with { StartFrom = job.Terms.StartFrom, Files = job.Terms.Files },
                 Start = job.Start with { NominalPatients = submitted.Start.NominalPatients },
             };
             return new EarlierModel(analyses(completed), job.Terms.StartFrom!);

@@ -23,7 +23,7 @@ internal static class InputDecision
     {
         var withoutStart = job.Job with
         {
-            Terms = job.Job.Terms with { StartFrom = null, Weights = null },
+            Terms = job.Job.Terms.WithoutStart() with { StartFrom = null },
             Start = JobStart.None,
         };
         var run = AnalysisRun.Open(withoutStart.Compile(), _ => firstSums);

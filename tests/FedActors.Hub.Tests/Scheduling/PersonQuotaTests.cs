@@ -67,7 +67,7 @@ public sealed class PersonQuotaTests
 
     private static SchedulerEvent.JobSubmitted Submit(string job, int characters = 1, long bytes = 0)
     {
-        var terms = new JobTerms("", new ParticipationRules()) { Weights = Digest.Of([]) };
+        var terms = new JobTerms("", new ParticipationRules()).Attach(new(AttachedFile.Start, default, 0));
         var signed = MadeUpStudy.Wrap(new CompiledJob(terms, new string('#', characters)));
         return new(Now, job, signed with { Outline = signed.Outline with { ModelBytes = bytes } });
     }

@@ -73,7 +73,7 @@ internal sealed class NeighbourFuzzer(HonestProgram? program = null)
             var outline = ModelJson.Describe(model.With(model.Design.Reopen()));
             own = own with { Model = own.Model with { Description = outline.ToJsonString() } };
         }
-        var terms = job.Terms with { StartFrom = Earlier, Weights = null };
+        var terms = job.Terms.WithoutStart() with { StartFrom = Earlier };
         return job with { Terms = terms, Settings = job.Settings.WithOwn(own) };
     }
 
