@@ -42,7 +42,7 @@ public sealed class HospitalTrainers : IAsyncDisposable
         var data = new HospitalDatasets(trainers, new SnapshotStore(snapshots), programs.Log);
         var notes = new List<string>();
         var findings = datasets.Select(dataset => data.Check(dataset, holdoutKey, notes)).ToImmutableArray();
-        return new LoadedTrainer(data, findings) { Notes = [.. notes, .. ofPrograms], HasStart = trainers.HasStart };
+        return new LoadedTrainer(data, findings) { Notes = [.. notes, .. ofPrograms] };
     }
 
     /// <inheritdoc />
@@ -80,9 +80,6 @@ public sealed class HospitalTrainers : IAsyncDisposable
     // Returns what the node's log should say.
     private static ImmutableArray<string> CheckPrograms(HospitalPrograms programs)
     {
-        // A hospital learns of unreadable start weights now, and not from its first job.
-        foreach (var program in programs.All)
-            _ = ProgramFiles.StartOf(program);
         var descriptions = programs.All.Where(program => !program.IsAttached)
             .SelectMany(program => Describe(program, programs.Folder));
         return [.. descriptions, .. programs.All.Select(DescribeMissingIsolation).OfType<string>()];
@@ -121,31 +118,5 @@ public sealed class HospitalTrainers : IAsyncDisposable
             yield return hidden;
         if (Sandbox.DescribeGap(program) is { } gap)
             yield return gap;
-    }
-
-    private bool HasStart(Digest start)
-    {
-        try
-        {
-            return HasPrograms && _settings.ReadAgain().Any(program => StartsFrom(program, start));
-        }
-        catch (FaultException e)
-        {
-            _settings.Log($"New jobs cannot use the training programs: {e.Message}");
-            return false;
-        }
-    }
-
-    private bool StartsFrom(TrainerProgram program, Digest start)
-    {
-        try
-        {
-            return ProgramFiles.StartOf(program) == start;
-        }
-        catch (FaultException e)
-        {
-            _settings.Log(e.Message);
-            return false;
-        }
     }
 }

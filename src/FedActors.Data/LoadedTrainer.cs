@@ -16,10 +16,6 @@ public sealed record LoadedTrainer(IHospitalData Data, ImmutableArray<CheckedDat
     /// <summary>What the hospital should know of its data, one sentence each. No sentence contains a patient's
     /// value.</summary>
     public ImmutableArray<string> Notes { get; init; } = [];
-
-    /// <summary>Whether start weights with this SHA-256 came with one of the hospital's own programs. Each call reads
-    /// the files again.</summary>
-    public Func<Digest, bool> HasStart { get; init; } = _ => false;
 }
 
 /// <param name="Trained">Patients to train on.</param>

@@ -118,13 +118,9 @@ public sealed class OpenStudy(
             ApproveAhead(jobFile);
         var submission = Prepare(jobFile);
         var request = new OperatorRequest.SubmitJob(JsonSerializer.Serialize(Sign(submission.Job), StudyJson.Options),
-            jobFile, WithWeights: submission.Start is not null);
-        await SendAsync(async hub =>
-        {
-            var accepted = await OperatorClient.AskAsync<JobAccepted>(hub, request, default);
-            if (submission.Start is { } start && accepted.AwaitsWeights)
-                await OperatorClient.SendWeightsAsync(hub, accepted.Job, start, Silent.FollowTransfer(""), default);
-        });
+            jobFile);
+        await SendAsync(hub =>
+            OperatorClient.AskAsync<JobAccepted>(hub, request with { Files = submission.Files }, default));
     }
 
     /// <summary>

@@ -46,6 +46,8 @@ public sealed class HubEndpoint : IDisposable
 
     internal LeaderLocator Leader { get; }
 
+    internal ProgressLog Progress => _progress;
+
     internal TimeProvider Clock => _progress.Clock;
 
     /// <summary>The person's name, key and roster. Null at the loopback port.</summary>

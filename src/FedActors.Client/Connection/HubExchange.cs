@@ -75,36 +75,26 @@ internal sealed class HubExchange(HubEndpoint hub, LeaderCall call)
         }
     }
 
-    /// <summary>Uploads the weights that a submitted job waits for.</summary>
-    /// <exception cref="FaultException">The node cannot be reached, or it refused the weights.</exception>
-    public static async Task SendWeightsAsync(
-        HubEndpoint hub, string job, GlobalModel weights, TransferProgress progress, CancellationToken cancel)
-    {
-        var attempts = 0;
-        try
-        {
-            await hub.RetryAsync(isIdempotent: true, async () =>
-            {
-                attempts++;
-                using var call = await BeginAsync(hub, cancel);
-                await new HubExchange(hub, call).UploadAsync(job, weights, progress);
-                return true;
-            }, cancel);
-        }
-        catch (FaultException e) when (attempts > 1 && e.Faults[0].Number == JobFaults.WeightsNotAwaited)
-        {
-            // The former leader has stored them, and only its answer was lost.
-        }
-    }
-
-    /// <summary>Downloads the encrypted weights of a job's result.</summary>
-    /// <exception cref="FaultException">The node cannot be reached, or the job has no model.</exception>
-    public static Task<ByteString> FetchModelAsync(
-        HubEndpoint hub, string job, TransferProgress progress, CancellationToken cancel) =>
+    /// <summary>Uploads bytes to a path of the hub.</summary>
+    /// <exception cref="FaultException">The node cannot be reached, or it refused the bytes.</exception>
+    public static Task PutAsync(
+        HubEndpoint hub, string path, ReadOnlyMemory<byte> bytes, TransferProgress progress,
+        CancellationToken cancel) =>
         hub.RetryAsync(isIdempotent: true, async () =>
         {
             using var call = await BeginAsync(hub, cancel);
-            return await new HubExchange(hub, call).DownloadAsync(job, progress);
+            await new HubExchange(hub, call).UploadAsync(path, bytes, progress);
+            return true;
+        }, cancel);
+
+    /// <summary>Downloads the bytes at a path of the hub.</summary>
+    /// <exception cref="FaultException">The node cannot be reached, or it refused the request.</exception>
+    public static Task<ByteString> GetAsync(
+        HubEndpoint hub, string path, TransferProgress? progress, CancellationToken cancel) =>
+        hub.RetryAsync(isIdempotent: true, async () =>
+        {
+            using var call = await BeginAsync(hub, cancel);
+            return await new HubExchange(hub, call).DownloadAsync(path, progress);
         }, cancel);
 
     private static async Task<LeaderCall> BeginAsync(HubEndpoint hub, CancellationToken cancel)
@@ -152,19 +142,19 @@ internal sealed class HubExchange(HubEndpoint hub, LeaderCall call)
         }
     }
 
-    private async Task UploadAsync(string job, GlobalModel weights, TransferProgress progress)
+    private async Task UploadAsync(string path, ReadOnlyMemory<byte> bytes, TransferProgress progress)
     {
         using var http = hub.CreateClient();
-        using var content = new Upload(weights.ParameterBytes(), progress);
-        var address = hub.Locate(call.Address, $"weights/{Uri.EscapeDataString(job)}");
+        using var content = new Upload(bytes, progress);
+        var address = hub.Locate(call.Address, path);
         using var response = await ReachAsync(http.PutAsync(address, content, call.Token), Wait.Transfer);
         await ThrowIfFailedAsync(response);
     }
 
-    private async Task<ByteString> DownloadAsync(string job, TransferProgress progress)
+    private async Task<ByteString> DownloadAsync(string path, TransferProgress? progress)
     {
         using var http = hub.CreateClient();
-        var address = hub.Locate(call.Address, $"models/{Uri.EscapeDataString(job)}");
+        var address = hub.Locate(call.Address, path);
         using var response = await ReachAsync(
             http.GetAsync(address, HttpCompletionOption.ResponseHeadersRead, call.Token), Wait.Transfer);
         await ThrowIfFailedAsync(response);
@@ -175,7 +165,7 @@ internal sealed class HubExchange(HubEndpoint hub, LeaderCall call)
     }
 
     private static async Task<byte[]> ReadAsync(
-        HttpContent content, int length, TransferProgress progress, CancellationToken cancel)
+        HttpContent content, int length, TransferProgress? progress, CancellationToken cancel)
     {
         await using var body = await content.ReadAsStreamAsync(cancel);
         var bytes = new byte[length];
@@ -184,7 +174,7 @@ internal sealed class HubExchange(HubEndpoint hub, LeaderCall call)
             var piece = bytes.AsMemory(done, Math.Min(PieceBytes, length - done));
             await body.ReadExactlyAsync(piece, cancel);
             done += piece.Length;
-            progress.Report(done, length);
+            progress?.Report(done, length);
         }
         return bytes;
     }

@@ -3,6 +3,7 @@ using System.Text;
 using FedActors.Client.Sealed;
 using FedActors.Core.VectorCodes;
 using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
 using FedActors.Protocol.Studies;
 using FedActors.Runtime.Api;
 using FedActors.Runtime.Commands;
@@ -18,6 +19,11 @@ namespace FedActors.Client.Connection;
 /// </remarks>
 public static class OperatorClient
 {
+    // A hub may restart during an upload.
+    private const int MaxUploadAttempts = 60;
+
+    private static readonly TimeSpan UploadPause = TimeSpan.FromSeconds(2);
+
     /// <summary>Runs a command at a node and returns its answers one by one. For a researcher, this adds what the
     /// hospitals have encrypted to her.</summary>
     /// <exception cref="FaultException">The node cannot be reached, it refused the command, or its reply is false.
@@ -42,6 +48,8 @@ public static class OperatorClient
             var passed = node.Person is null
                 ? ShowUnchecked(reply.Document)
                 : await CheckAsync(node, check => check.Check(request, reply, seen), cancel);
+            if (request is RequestWithFiles { Files: [_, ..] files })
+                await SendFilesAsync(node, NameStudy(passed.Document), files, cancel);
             if (node.Opener is { } opener)
                 passed = passed with { Document = await opener.CompleteAsync(passed.Document, cancel) };
             yield return passed with { Text = ReplyText.Write(request, passed.Document, node.Clock.GetUtcNow()) };
@@ -100,12 +108,28 @@ public static class OperatorClient
     /// <exception cref="FaultException">The node cannot be reached, or has sent other weights.</exception>
     public static async Task<GlobalModel> FetchWeightsAsync(
         HubEndpoint node, OpenResult result, TransferProgress progress, CancellationToken cancel) =>
-        result.OpenWeights(await HubExchange.FetchModelAsync(node, result.Job, progress, cancel));
+        result.OpenWeights(
+            await HubExchange.GetAsync(node, $"models/{Uri.EscapeDataString(result.Job)}", progress, cancel));
 
-    /// <inheritdoc cref="HubExchange.SendWeightsAsync"/>
-    public static Task SendWeightsAsync(
-        HubEndpoint node, string job, GlobalModel weights, TransferProgress progress, CancellationToken cancel) =>
-        HubExchange.SendWeightsAsync(node, job, weights, progress, cancel);
+    /// <summary>Downloads a file that a signed job of this study names, and checks it against its hash.</summary>
+    /// <exception cref="FaultException">The node cannot be reached, lacks the file, or sends another one.</exception>
+    public static async Task<ByteString> FetchFileAsync(
+        HubEndpoint node, string study, AttachedFile file, CancellationToken cancel)
+    {
+        var progress = node.Progress.FollowTransfer($"Downloading the file {file.Name}");
+        var bytes = new byte[file.Bytes];
+        for (var at = 0; at < bytes.Length; at += AttachedFile.PartBytes)
+        {
+            var path = $"files/{study}/{file.Sha256}/{at / AttachedFile.PartBytes}";
+            var part = await HubExchange.GetAsync(node, path, progress: null, cancel);
+            if (part.Length == 0 || !part.Span.TryCopyTo(bytes.AsSpan(at)))
+                throw DescribeLack(file);
+            progress.Report(at + part.Length, bytes.Length);
+        }
+        if (Digest.Of(bytes) != file.Sha256)
+            throw HubsWord.Refuse($"The hub has sent other bytes than those of the job's file '{file.Name}'.");
+        return ByteString.Own(bytes);
+    }
 
     /// <summary>The letters about a job. The job is checked here, and each letter when it is opened.</summary>
     /// <param name="after">The caller knows the rounds up to this one.</param>
@@ -116,6 +140,47 @@ public static class OperatorClient
         await CheckAsync(node, check => check.CheckJob(job, news.Job), cancel);
         return news;
     }
+
+    private static string NameStudy(HubReply accepted) =>
+        accepted is JobAccepted job ? job.Job.Split('.')[0] : ((StudyDetails)accepted).Name;
+
+    private static async Task SendFilesAsync(
+        HubEndpoint node, string study, IEnumerable<AttachedFile> files, CancellationToken cancel)
+    {
+        for (var attempt = 1; ; attempt++)
+        {
+            try
+            {
+                await SendLackingFilesAsync(node, $"files/{study}", files, cancel);
+                return;
+            }
+            catch (FaultException e)
+                when (e.ExitCode is ExitCode.CannotConnect or ExitCode.NotReady && attempt < MaxUploadAttempts)
+            {
+                if (attempt == 1)
+                    node.Progress.Say($"{e.Faults[0].What} Trying the upload again.");
+                await Task.Delay(UploadPause, node.Clock, cancel);
+            }
+        }
+    }
+
+    // Whatever the hub lists, it gets only files that the person has just signed for.
+    private static async Task SendLackingFilesAsync(
+        HubEndpoint node, string path, IEnumerable<AttachedFile> files, CancellationToken cancel)
+    {
+        var answer = await HubExchange.GetAsync(node, path, progress: null, cancel);
+        var lacking = Encoding.ASCII.GetString(answer.Span).Split('\n');
+        var ownFirst = files.OrderBy(file => file.Content is null).DistinctBy(file => file.Sha256);
+        foreach (var file in ownFirst.Where(file => lacking.Contains($"{file.Sha256}")))
+        {
+            var progress = node.Progress.FollowTransfer($"Uploading the file {file.Name}");
+            await HubExchange.PutAsync(node, path, file.Content ?? throw DescribeLack(file), progress, cancel);
+        }
+    }
+
+    private static FaultException DescribeLack(AttachedFile file) => new(new Fault(JobFaults.FileNotAtHub,
+        $"The hub lacks the job's file '{file.Name}', whose SHA-256 is {file.Sha256}.", "",
+        "On the machine that has this file, repeat the command that sent the study or the job."));
 
     private static async Task<TReply> ReceiveAsync<TReply>(
         HubEndpoint node, OperatorRequest request, CancellationToken cancel) where TReply : HubReply

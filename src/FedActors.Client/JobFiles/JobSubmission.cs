@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using FedActors.Core.VectorCodes;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
@@ -5,10 +6,13 @@ using FedActors.Protocol.Studies;
 
 namespace FedActors.Client.JobFiles;
 
-/// <summary>A job as a researcher signs it for her study. A hub cannot read the files that a job file names.</summary>
-/// <param name="Start">The weights that follow the job to the hub; null if the job brings none.</param>
-public sealed record JobSubmission(CompiledJob Job, GlobalModel? Start)
+/// <summary>A job as a researcher signs it for her study.</summary>
+public sealed record JobSubmission(CompiledJob Job)
 {
+    /// <summary>The job's files with their contents. They stay if the hub's copy of the job replaces this one.
+    /// </summary>
+    public ImmutableArray<AttachedFile> Files { get; } = Job.Terms.Files;
+
     /// <summary>Whether the job spells out a finished model or its start weights. The hub can read them.</summary>
     public bool ShowsModel { get; private init; }
 
@@ -33,7 +37,7 @@ public sealed record JobSubmission(CompiledJob Job, GlobalModel? Start)
         job = job with { Terms = job.Terms with { Study = study.Name } };
         var compiled = file.Check(job, study.NameHospitals()).Compiled;
         if (file.Finished?.Conceal(job, federation) is { } named)
-            return new JobSubmission(file.Check(named, study.NameHospitals()).Compiled, Start: null);
-        return new JobSubmission(compiled, file.Start) { ShowsModel = file.Finished is { PlannedJob: null } };
+            return new JobSubmission(file.Check(named, study.NameHospitals()).Compiled);
+        return new JobSubmission(compiled) { ShowsModel = file.Finished is { PlannedJob: null } };
     }
 }

@@ -83,7 +83,7 @@ public sealed class Researcher(HubEndpoint hub, ProgressLog progress)
     }
 
     /// <summary>
-    /// Signs a job for a study, and submits it. If the job starts from weights of this machine, they follow it.
+    /// Signs a job for a study, and submits it. Its files follow it.
     /// </summary>
     /// <param name="path">The job's file. The files that it names are looked for beside it.</param>
     public async Task<Submitted> SubmitAsync(string study, string path, CancellationToken cancel)
@@ -106,17 +106,9 @@ public sealed class Researcher(HubEndpoint hub, ProgressLog progress)
         return submission;
     }
 
-    /// <summary>Submits a job as the study has planned it. It can bring no weights.</summary>
-    public async Task<JobAccepted> SubmitPlannedAsync(CheckedStudy study, CompiledJob job, CancellationToken cancel)
-    {
-        if (job.Terms.Weights is null)
-            return (await SubmitAsync(study, new JobSubmission(job, Start: null), job.Terms.Name, cancel)).Document;
-        if (study.FindSubmission(job) is not { } known)
-            throw new FaultException(new Fault(JobFaults.NoModelToStartFrom, "The job brings weights from a file.", "",
-                "Submit it once with 'fedactors job submit JOB.conf'. Then run this command again."));
-        hub.Memory!.Remember(known);
-        return new JobAccepted(known.Terms.FullName, Accepted: true, New: false, Notice: null);
-    }
+    /// <summary>Submits a job as the study has planned it. The hub has its files already.</summary>
+    public async Task<JobAccepted> SubmitPlannedAsync(CheckedStudy study, CompiledJob job, CancellationToken cancel) =>
+        (await SubmitAsync(study, new JobSubmission(job), job.Terms.Name, cancel)).Document;
 
     /// <summary>Shows the progress of a submitted job until it is done.</summary>
     /// <exception cref="FaultException">The fault with which the job has failed or was aborted.</exception>
@@ -160,25 +152,22 @@ public sealed class Researcher(HubEndpoint hub, ProgressLog progress)
         Propose(SignedStudy.Sign(_person.Roster.Federation, plan, _person.Name, _person.SiteKey));
 
     private static OperatorRequest.ProposeStudy Propose(SignedStudy study) =>
-        new(JsonSerializer.Serialize(study, StudyJson.Options));
+        new(JsonSerializer.Serialize(study, StudyJson.Options)) { Files = [.. study.Plan.ListFiles()] };
 
     internal async Task<Submitted> SubmitAsync(
         CheckedStudy study, JobSubmission submission, string path, CancellationToken cancel)
     {
         var job = Sign(PlannedRuns.Choose(submission.Job, study, progress), study, path);
         var request = new OperatorRequest.SubmitJob(
-            JsonSerializer.Serialize(job, StudyJson.Options), path, WithWeights: submission.Start is not null,
-            study.CountEnds(job.Job.Terms.FullName));
+            JsonSerializer.Serialize(job, StudyJson.Options), path, study.CountEnds(job.Job.Terms.FullName))
+        {
+            Files = [.. submission.Files.Intersect(job.Job.Terms.Files)],
+        };
         var reply = await OperatorClient.AnswerAsync(hub, request, cancel);
         var accepted = (JobAccepted)reply.Document;
         if (study.DescribeReview(accepted.Job) is { } review)
             progress.Note(review);
-        if (submission.Start is { } start && accepted.AwaitsWeights)
-        {
-            var upload = progress.FollowTransfer("Uploading the start weights");
-            await OperatorClient.SendWeightsAsync(hub, accepted.Job, start, upload, cancel);
-        }
-        return new Submitted(accepted with { AwaitsWeights = false }, reply.Text, reply.Mark);
+        return new Submitted(accepted, reply.Text, reply.Mark);
     }
 
     private SignedJob Sign(CompiledJob job, CheckedStudy study, string path)

@@ -120,15 +120,6 @@ public sealed class AnalysisRun
         return !asksForFewer || !Job.Participation.AllowsFewer(hospitals);
     }
 
-    /// <summary>The hash by which hospitals must know the job's start; null if the job names none. A job that only
-    /// applies weights names them with their meaning, so that nobody can give known weights another one.</summary>
-    public Digest? NameStart()
-    {
-        if (Job.StartWeights is { } weights && Model is { Rounds: 0 })
-            return Model.Identify(weights);
-        return Job.StartWeights;
-    }
-
     /// <summary>The state of round 1.</summary>
     /// <param name="weights">The job's start weights; <see cref="GlobalModel.None"/> if it names none.</param>
     public State Start(GlobalModel weights) => _analysis.Start(State.Empty with { Weights = weights });

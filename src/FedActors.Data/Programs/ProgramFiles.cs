@@ -33,27 +33,6 @@ public static class ProgramFiles
         return Digest.Of(Encoding.UTF8.GetBytes(list.ToString()));
     }
 
-    /// <summary>
-    /// SHA-256 of the weights from which jobs may start at this hospital; null if the policy decides.
-    /// </summary>
-    /// <exception cref="FaultException">The file cannot be read.</exception>
-    public static Digest? StartOf(TrainerProgram program)
-    {
-        if (program.Start.Length == 0)
-            return null;
-        try
-        {
-            using var file = File.OpenRead(program.Start);
-            return Digest.Of(Safetensors.ReadStart(file).Numbers);
-        }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException or FormatException)
-        {
-            throw new FaultException(new Fault(AnalysisFaults.TrainerMissing,
-                $"The start weights of the training program '{program.Name}' cannot be read: {e.Message}",
-                program.Where, "Give the file start.safetensors that came with the program."));
-        }
-    }
-
     /// <summary>Adds copies of the files to a folder, under their relative names.</summary>
     public static void CopyInto(TrainerProgram program, string folder)
     {

@@ -23,11 +23,6 @@ public sealed record TrainerProgram(string Name, ImmutableArray<string> Command,
     /// a copy of these files, so that nobody can change them meanwhile.</summary>
     public ImmutableArray<string> Files { get; init; } = [];
 
-    /// <summary>
-    /// A file with weights from which jobs may start at this hospital; empty to let the policy decide.
-    /// </summary>
-    public string Start { get; init; } = "";
-
     /// <summary>The folder with made-up or public files. They test a script before a job with noise for patients.
     /// </summary>
     public string MadeUp { get; init; } = "";

@@ -12,8 +12,6 @@ namespace FedActors.Data.Sections;
 /// </summary>
 public static class TrainerSection
 {
-    private static readonly string[] OwnVariables = ["HOME", "TMPDIR", "CUDA_VISIBLE_DEVICES", "CUDA_DEVICE_ORDER"];
-
     /// <summary>Reads a trainer of a hospital's node. The node runs only the versions that the section lists.</summary>
     /// <inheritdoc cref="Read"/>
     public static TrainerProgram ReadForNode(ISectionReader reader, string name)
@@ -51,10 +49,9 @@ public static class TrainerSection
         {
             Folder = folder,
             Files = files,
-            Start = reader.FilePath("start", ""),
             MadeUp = Path.Combine(folder, reader.Text("made-up", "made-up")),
             Approved = reader.Has("sha256") ? ReadVersions(reader) : null,
-            Environment = ReadEnvironment(reader.Section("environment")),
+            Environment = EnvironmentSection.ReadVariables(reader.Section("environment")),
             MemoryMegabytes = reader.Has("memory") ? (int)reader.Integer("memory", 64, 1 << 24) : null,
             Processes = (int)reader.Integer("processes", 16, 1 << 22, TrainerProgram.UsualProcesses),
             Meets = meets,
@@ -82,22 +79,4 @@ public static class TrainerSection
         }
         return versions.ToImmutable();
     }
-
-    private static ImmutableSortedDictionary<string, string> ReadEnvironment(ISectionReader reader)
-    {
-        foreach (var name in reader.Keys)
-        {
-            if (!IsVariableName(name))
-                reader.Report(InputFaults.ValueOutOfRange, "The key is not the name of an environment variable.", name,
-                    "Use letters, digits and '_', and do not begin with a digit.");
-            else if (OwnVariables.Contains(name) || name.StartsWith("FEDACTORS_", StringComparison.Ordinal))
-                reader.Report(InputFaults.ValueOutOfRange, $"The node sets {name} itself.", name,
-                    "Remove the key. The trainer's key gpus gives the program GPUs.");
-        }
-        return reader.Keys.ToImmutableSortedDictionary(
-            name => name, name => reader.Text(name, ""), StringComparer.Ordinal);
-    }
-
-    private static bool IsVariableName(string name) => name.Length > 0 && !char.IsAsciiDigit(name[0])
-        && name.All(letter => char.IsAsciiLetterOrDigit(letter) || letter == '_');
 }

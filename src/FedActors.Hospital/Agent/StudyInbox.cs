@@ -50,6 +50,7 @@ public sealed class StudyInbox(HospitalSite site, Action<Effect.Log> log)
     private IEnumerable<RequestVerdict> Judge(ImmutableArray<Digest> requests)
     {
         _gate.BeginTurn();
+        _studies.OnAsked(requests);
         var facts = site.GatherFacts();
         var book = _studies.Book.Read();
         var judge = new StudyJudge(_studies.Reader, book, facts);
@@ -73,6 +74,8 @@ public sealed class StudyInbox(HospitalSite site, Action<Effect.Log> log)
                     IsUnused = !study.WasApproved,
                 };
             TellOfficer(book, answer);
+            if (answer.Verdict is Verdict.Approved or Verdict.Pending)
+                answer = AddFiles(answer, book);
             yield return book.FindStudy(request) is null ? answer : answer.SignedBy(site.Security.Key);
         }
     }
@@ -90,6 +93,26 @@ public sealed class StudyInbox(HospitalSite site, Action<Effect.Log> log)
             return answer;
         var obstacle = $"{fault.Code}: {fault.What} {fault.Fix}";
         return answer with { Reason = $"The data officer cannot approve this yet. {obstacle}" };
+    }
+
+    // A study stays approved if the node cannot run one of its jobs.
+    private RequestVerdict AddFiles(RequestVerdict answer, StudyBook book)
+    {
+        if (book.FindJob(answer.Request) is { } entry && _studies.FindObstacle(entry.Signed.Job) is { } obstacle)
+        {
+            var verdict = obstacle.ExitCode == ExitCode.NotReady ? Verdict.Pending : Verdict.Refused;
+            if (verdict != answer.Verdict)
+                return new RequestVerdict(entry.Hash, verdict, $"{obstacle.What} {obstacle.Fix}", obstacle.Number);
+            return answer with { Reason = $"{answer.Reason} {obstacle.What}" };
+        }
+        if (book.FindStudy(answer.Request)?.Newest is not { } study || study.Hash != answer.Request)
+            return answer;
+        foreach (var job in study.Plan.Jobs)
+        {
+            if (_studies.FindObstacle(job) is { } fault)
+                return answer with { Reason = $"{answer.Reason} Job {job.Terms.Name}: {fault}".TrimStart() };
+        }
+        return answer;
     }
 
     private StudyUse DescribeUse(StudyEntry study, DateTimeOffset now)

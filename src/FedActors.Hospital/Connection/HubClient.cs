@@ -7,6 +7,7 @@ using System.Security.Cryptography.X509Certificates;
 using FedActors.Hospital.Faults;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
+using FedActors.Protocol.Studies;
 using FedActors.Runtime.Faults;
 using FedActors.Runtime.Hocon;
 using FedActors.Runtime.Membership;
@@ -132,6 +133,22 @@ public sealed class HubClient : IHubClient
             return false;
         }, stop);
     }
+
+    /// <summary>Reads one part of a file that travels with a job. Null if the hub lacks the file.</summary>
+    /// <exception cref="HubException">The transfer has failed.</exception>
+    public Task<byte[]?> FetchPartAsync(string study, AttachedFile file, int part, CancellationToken stop) =>
+        CallAsync(async call =>
+        {
+            using var request = RequestTo(call.Address, HttpMethod.Get, $"files/{study}/{file.Sha256}/{part}");
+            using var response = await SendAsync(call.Address, request, call.Token);
+            var length = (int)Math.Min(AttachedFile.PartBytes, file.Bytes - (long)part * AttachedFile.PartBytes);
+            if (response.Content.Headers.ContentLength != length)
+                return null;
+            var download = new Download(file.Sha256, length);
+            await using var body = await response.Content.ReadAsStreamAsync(call.Token);
+            await download.ReadAsync(body, () => call.CancelAfter(Timeout), call.Token);
+            return download.Bytes;
+        }, Timeout, stop);
 
     /// <summary>Asks one node for its status.</summary>
     /// <exception cref="HubException">The node cannot be reached, or refuses this hospital.</exception>

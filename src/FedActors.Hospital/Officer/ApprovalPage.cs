@@ -64,7 +64,7 @@ public sealed record ApprovalPage(string Study, int Version, string Verdict, Imm
         Passage[] sections =
         [
             DescribeAccess(review, version, [job, .. namesakes]).Describe(before: words.Access),
-            new(WarningsHeading, refusal is null ? [] : [refusal]),
+            new(WarningsHeading, review.ListFileObstacles(job.Run.Compiled).Prepend(refusal).OfType<string>()),
             .. namesakes.Select(planned => DescribeQuestion(planning, CreateWords(review, review.Asked), planned)),
             DescribeQuestion(namesakes.Count == 0 ? "What the job asks" : "What the earlier job asks", words, job),
             new(RisksHeading, job.HasNoise ? [AccessWords.SideChannels] : []),

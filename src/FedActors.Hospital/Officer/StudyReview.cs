@@ -269,6 +269,7 @@ public sealed record StudyReview(
         warnings.AddRange(Incidents.Select(incident => incident.Summarise()));
         warnings.AddRange(Unknown.Select(DescribeUnknown));
         warnings.AddRange(DescribeOtherRevisions());
+        warnings.AddRange(ListFileObstacles(Asked.Plan.Jobs.Concat(Study.Jobs.Select(job => job.Signed.Job))));
         warnings.AddRange(Obstacles.Select(fault => $"The study cannot be approved now. {Quote(fault)}"));
         if (Verdict != Verdict.Ended)
             warnings.AddRange(DescribeNewKeys());
@@ -296,6 +297,17 @@ public sealed record StudyReview(
             warnings.Add($"Nothing leaves this hospital until its policy file is corrected. {Quote(e.Faults[0])}");
         }
         return warnings;
+    }
+
+    /// <summary>Why the node could not run these jobs when it last checked their files and environments.</summary>
+    public IEnumerable<string> ListFileObstacles(params IEnumerable<CompiledJob> jobs)
+    {
+        var obstacles = new Lazy<Dictionary<string, string>>(new FileStore(Node.Data).ReadObstacles);
+        foreach (var job in jobs.Where(job => !job.Terms.Files.IsEmpty).DistinctBy(job => job.Hash))
+        {
+            if (obstacles.Value.TryGetValue($"{job.Hash}", out var obstacle))
+                yield return $"The node cannot run job {job.Terms.Name} now. {obstacle}";
+        }
     }
 
     private static string DescribeUnknown(UnknownJob job) =>

@@ -54,10 +54,6 @@ public sealed record HospitalPolicy(
     /// </summary>
     public bool ReviewsResults { get; init; }
 
-    /// <summary>SHA-256 of initial weights that a job may start from, in addition to models that the hospital
-    /// knows.</summary>
-    public ImmutableArray<Digest> AllowedStarts { get; init; } = [];
-
     /// <summary>
     /// The public number of patients may differ from the true number by at most this factor. If it is smaller,
     /// the privacy bound does not cover rounding errors, so no study with noise is approved. If it is larger, the

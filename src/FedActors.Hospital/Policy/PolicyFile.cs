@@ -65,7 +65,6 @@ public static class PolicyFile
         {
             Updates = ReadUpdates(reader),
             ReviewsResults = reader.OneOf("release", ["automatic", "reviewed"]) == "reviewed",
-            AllowedStarts = Hashes(reader, "allowed-starts", "Write the SHA-256 of the weights: 64 hex digits."),
         };
     }
 
@@ -75,6 +74,7 @@ public static class PolicyFile
         MinimumCount = reader.Integer("minimum-count", 1, 1_000_000),
         MaximumCells = reader.Integer("maximum-cells", 1, 1_000_000_000),
         PatientsPerCoefficient = reader.Integer("patients-per-coefficient", 1, 1_000_000),
+        MaximumUnapprovedFiles = reader.Size("maximum-unapproved-files"),
         AllowedEncoders = Hashes(reader, "allowed-encoders", "Write the SHA-256 of the ONNX file: 64 hex digits."),
     };
 

@@ -25,6 +25,9 @@ public sealed record UpdateLimits(TrainingLimits Training)
     /// <summary>The smallest <see cref="Disclosure.PatientsPerCoefficient"/>.</summary>
     public long PatientsPerCoefficient { get; init; } = 3;
 
+    /// <summary>The most bytes that the files of one author's unapproved jobs may occupy.</summary>
+    public long MaximumUnapprovedFiles { get; init; }
+
     /// <summary>SHA-256 of the image encoders whose numbers a job may read.</summary>
     public ImmutableArray<Digest> AllowedEncoders { get; init; } = [];
 

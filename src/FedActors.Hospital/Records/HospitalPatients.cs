@@ -40,6 +40,8 @@ public sealed class HospitalPatients
             new HospitalPrograms(plan.Settings.Trainers, Path.Combine(plan.Data, "trainers"), log ?? (_ => { }))
             {
                 ReadAgain = () => plan.ReadAgain().Settings.Trainers,
+                Environments = plan.Settings.Environments,
+                FindFile = new FileStore(plan.Data).Find,
                 ProgramsAtOnce = plan.Settings.ProgramsAtOnce,
                 ConfirmTime = now => ClockWatch.Read(plan.Data).FindConfirmedTime(now),
             };

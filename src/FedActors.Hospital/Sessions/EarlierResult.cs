@@ -77,10 +77,6 @@ internal sealed class EarlierResult
         kept.ToImport().Write(terms.EarlierJob!, call);
     }
 
-    /// <summary>Whether a job that brings this model would name it so.</summary>
-    public bool IsNamed(Digest start) =>
-        _result.WeightsSha256 is not null && (start == Parameters || $"{start}" == _result.ModelSha256);
-
     /// <exception cref="ObjectionException">The hospital has lost the weights.</exception>
     public GlobalModel ReadWeights(SessionCall call)
     {

@@ -50,8 +50,8 @@ public sealed record HospitalSite(
     /// signatures.</summary>
     public SiteStudies? Studies { get; init; }
 
-    /// <summary>Whether jobs may start from the weights with this SHA-256. It may read large files.</summary>
-    public Func<Digest, bool> AllowsStart { get; init; } = _ => false;
+    /// <summary>Reads a file that has travelled with a job, by its SHA-256; null if it is missing or damaged.</summary>
+    public Func<Digest, byte[]?> ReadFile { get; init; } = _ => null;
 
     /// <summary>
     /// This site with the current list of members. Call this before a new attempt at a round, never during one.

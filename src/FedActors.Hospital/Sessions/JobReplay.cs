@@ -48,6 +48,8 @@ internal sealed class JobReplay(ISumProtection protection, JobBuffers buffers)
         if (History is not null && wanted.NominalPatients != _nominalPatients)
             throw new ObjectionException(DropReason.NotApproved, StudyFaults.JobRunsOnce,
                 "The job has begun with another plan. Give it another name.");
+        if (call.Site.Studies?.FindObstacle(call.Job.Job) is { } obstacle)
+            throw new ObjectionException(DropReason.ApprovalPending, obstacle.Number, obstacle.What);
         _nominalPatients = wanted.NominalPatients;
         _isClosed = ClosedSubmissions.Contains(wanted.Submission, call);
         _hasLastResult = null;
@@ -116,14 +118,8 @@ internal sealed class JobReplay(ISumProtection protection, JobBuffers buffers)
     /// <param name="jobKey">Of the current key generation.</param>
     public void Begin(Payload sent, SecretKey jobKey, SessionCall call)
     {
-        var start = new StartWeights(_nominalPatients, call);
-        if (call.Job.Job.Terms.StartFrom is null)
-            Begin(() => start.BeginWith(sent), call);
-        else
-        {
-            EarlierResult.Import(sent, jobKey, call);
-            Begin(() => start.TryBegin()!, call);
-        }
+        EarlierResult.Import(sent, jobKey, call);
+        Begin(() => new StartWeights(_nominalPatients, call).TryBegin()!, call);
     }
 
     /// <summary>Writes what no round waits for. A failure only makes the hub keep its sums for longer.</summary>

@@ -1,6 +1,8 @@
 using System.Collections.Immutable;
 using FedActors.Core.Studies;
 using FedActors.Hospital.Approvals;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
 using FedActors.Protocol.Studies;
 using FedActors.Reports.Studies;
 
@@ -19,4 +21,11 @@ public sealed record SiteStudies(IStoredBook Book, StudyReader Reader, TimeProvi
 
     /// <summary>Hears that a new version or a restore has ended an approval, so that its snapshot can go.</summary>
     public Action OnEnded { get; init; } = () => { };
+
+    /// <summary>Hears the hashes of the studies and unfinished jobs that the hub asks about.</summary>
+    public Action<ImmutableArray<Digest>> OnAsked { get; init; } = _ => { };
+
+    /// <summary>Why the node cannot run a job with files now; null if it can. It answers at once, and from no patient.
+    /// </summary>
+    public Func<CompiledJob, Fault?> FindObstacle { get; init; } = _ => null;
 }

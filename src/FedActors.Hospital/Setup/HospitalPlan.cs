@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using FedActors.Data;
+using FedActors.Data.Processes;
 using FedActors.Data.Programs;
 using FedActors.Hospital.Policy;
 using FedActors.Runtime.Hocon;
@@ -35,6 +36,9 @@ public sealed record HospitalPlan(
 
     /// <summary>The hospital's own training programs.</summary>
     public ImmutableArray<TrainerProgram> Trainers { get; init; } = [];
+
+    /// <summary>The Python environments in which networks run.</summary>
+    public ImmutableArray<PythonEnvironment> Environments { get; init; } = [];
 
     /// <summary>The file with the ids of patients who have opted out; null if there is none.</summary>
     public string? OptedOut { get; init; }

@@ -26,6 +26,7 @@ public static class HospitalSection
         {
             Trainers = [.. reader.Section("trainers").Keys.Select(name =>
                 TrainerSection.ReadForNode(reader.Section("trainers").Section(name), name))],
+            Environments = EnvironmentSection.ReadAll(reader.Section("environments")),
             Limits = PolicyFile.DefaultUpdates with
             {
                 MaximumAccess = Names.Read<AccessLevel>(reader, "maximum-access"),

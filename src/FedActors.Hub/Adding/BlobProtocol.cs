@@ -4,7 +4,7 @@ using FedActors.Protocol.Identity;
 namespace FedActors.Hub.Adding;
 
 /// <summary>
-/// A hub's actors ↔ the store that keeps large sums, results and start weights by their SHA-256:
+/// A hub's actors ↔ the store that keeps large sums, results and jobs' files by their SHA-256:
 /// <code>
 ///   requester                               store
 ///      │ ── Put ──────────────────────────▶ │
@@ -40,6 +40,9 @@ public static class BlobProtocol
         /// <summary>The committed sums of a job.</summary>
         public static OwnedBlobs Sums(string journal) => new($"sums-{journal}", []);
 
+        /// <summary>The files of a study's jobs. A study cannot read another one's file, even with its hash.</summary>
+        public static OwnedBlobs Files(string study) => new($"files-{study}", []);
+
         /// <summary>The masked sum of a job's guarded attempt. A new one replaces all earlier ones.</summary>
         public static OwnedBlobs RunningSums(string job) => new($"running-{job}", []);
     }
@@ -58,6 +61,17 @@ public static class BlobProtocol
     /// Requester → store. Answered by <see cref="Found"/>, <see cref="Missing"/> or <see cref="BlobFailed"/>.
     /// </summary>
     public sealed record Get(Digest Name);
+
+    /// <summary>As <see cref="Get"/>, for one part of a blob that this owner has stored. The receiver of all parts
+    /// checks the hash.</summary>
+    /// <param name="Part">From 0, in steps of <see cref="Protocol.Studies.AttachedFile.PartBytes"/>.</param>
+    public sealed record GetPart(Digest Name, int Part, OwnedBlobs Owner);
+
+    /// <summary>Requester → store. Answered by <see cref="Lacking"/> or <see cref="BlobFailed"/>.</summary>
+    public sealed record ListLacking(OwnedBlobs Owner);
+
+    /// <summary>The blobs that an owner needs, and has not stored.</summary>
+    public sealed record Lacking(ImmutableArray<Digest> Names);
 
     public sealed record Found(Digest Name, ImmutableArray<byte> Bytes);
 

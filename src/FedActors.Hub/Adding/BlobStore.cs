@@ -4,6 +4,7 @@ using System.Runtime.InteropServices;
 using Akka.Actor;
 using Akka.Event;
 using FedActors.Protocol.Identity;
+using FedActors.Protocol.Studies;
 using FedActors.Runtime.Storage;
 using static FedActors.Hub.Adding.BlobProtocol;
 
@@ -16,7 +17,7 @@ namespace FedActors.Hub.Adding;
 /// </summary>
 public sealed class BlobStore : ReceiveActor
 {
-    private const int PartBytes = 1 << 20;
+    private const int PartBytes = AttachedFile.PartBytes;
 
     private readonly StateDatabase _database;
     private readonly StorageTrouble _storage = StorageTrouble.Of(Context.System);
@@ -33,6 +34,9 @@ public sealed class BlobStore : ReceiveActor
             Read(connection, get.Name) is { } bytes && Digest.Of(bytes) == get.Name
                 ? new Found(get.Name, ImmutableCollectionsMarshal.AsImmutableArray(bytes))
                 : new Missing(get.Name)));
+        Receive<GetPart>(get => Try(get.Name, isWrite: false, connection => ReadPart(connection, get)));
+        Receive<ListLacking>(list => Try(name: default, isWrite: false, connection =>
+            new Lacking([.. list.Owner.Needed.Except(ListOwned(connection, list.Owner).Select(Digest.Parse))])));
         Receive<Prune>(FreeSpace);
     }
 
@@ -91,6 +95,17 @@ public sealed class BlobStore : ReceiveActor
             rest = rest[part.Length..];
         }
         return bytes;
+    }
+
+    private static object ReadPart(DbConnection connection, GetPart get)
+    {
+        using var command = connection.Command(
+            "SELECT bytes FROM blobs JOIN models USING (sha256) "
+            + "WHERE sha256 = @name AND part = @part AND journal = @journal",
+            ("@name", get.Name), ("@part", get.Part), ("@journal", get.Owner.Journal));
+        if (command.ExecuteScalar() is not byte[] bytes)
+            return new Missing(get.Name);
+        return new Found(get.Name, ImmutableCollectionsMarshal.AsImmutableArray(bytes));
     }
 
     private void FreeSpace(Prune prune)
@@ -165,12 +180,15 @@ public sealed class BlobStore : ReceiveActor
 
     private static void DeleteOtherModels(DbConnection connection, OwnedBlobs models)
     {
-        using var command =
-            connection.Command("SELECT sha256 FROM models WHERE journal = @journal", ("@journal", models.Journal));
-        string[] kept;
-        using (var rows = command.ExecuteReader())
-            kept = [.. rows.Cast<IDataRecord>().Select(row => row.GetString(0))];
-        foreach (var name in kept.Except(models.Needed.Select(needed => $"{needed}")))
+        foreach (var name in ListOwned(connection, models).Except(models.Needed.Select(needed => $"{needed}")))
             Delete(connection, models.Journal, name);
+    }
+
+    private static string[] ListOwned(DbConnection connection, OwnedBlobs owner)
+    {
+        using var command =
+            connection.Command("SELECT sha256 FROM models WHERE journal = @journal", ("@journal", owner.Journal));
+        using var rows = command.ExecuteReader();
+        return [.. rows.Cast<IDataRecord>().Select(row => row.GetString(0))];
     }
 }

@@ -16,17 +16,12 @@ public static class JobCommands
         var signed = StudyCommands.ReadSigned<SignedJob>(hub, request.Signed, job => job.Author);
         var submit = new SchedulerProtocol.Submit(signed, PeerText.Safe(request.FilePath))
         {
-            WithWeights = request.WithWeights,
             KnownEnds = request.KnownEnds,
         };
         var accepted = await hub.AskAsync<SchedulerProtocol.CommandAccepted>(submit, cancel);
-        var awaitsWeights = request.WithWeights && (await hub.JobAsync(accepted.Job, cancel)).Job.AwaitsWeights;
-        if (accepted is { WasNew: true, Notice: null } && !awaitsWeights)
+        if (accepted is { WasNew: true, Notice: null })
             await ThrowIfFailedAsync(hub, accepted.Job, cancel);
-        return new JobAccepted(accepted.Job, Accepted: true, accepted.WasNew, accepted.Notice)
-        {
-            AwaitsWeights = awaitsWeights,
-        };
+        return new JobAccepted(accepted.Job, Accepted: true, accepted.WasNew, accepted.Notice);
     }
 
     // The scheduler accepts a job once its hospitals have answered. If they have refused it, it has failed already.

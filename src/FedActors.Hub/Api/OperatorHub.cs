@@ -132,30 +132,42 @@ public sealed record OperatorHub(IActorRef Scheduler, Func<ImmutableArray<HubNod
         return Payload.Of(ByteString.Own(found.Bytes.AsMemory()));
     }
 
-    /// <summary>Stores the weights that a submitted job waits for. They pass through a file, not through memory.
-    /// </summary>
-    /// <param name="length">The number of bytes that the sender announces.</param>
-    /// <exception cref="FaultException">FA-8129: the job does not wait for these weights.</exception>
-    public Task KeepStartAsync(string name, Stream weights, long? length, CancellationToken cancel) =>
-        TakeTurnAsync(async () =>
+    /// <summary>The SHA-256 of each file that a study's jobs name, and that the hub lacks.</summary>
+    /// <exception cref="FaultException">FA-8129: the caller has no such study.</exception>
+    public async Task<ImmutableArray<Digest>> ListLackingFilesAsync(string study, CancellationToken cancel)
+    {
+        var wanted = new SchedulerProtocol.LackingFilesWanted(study, Caller.Name);
+        return (await AskAsync<BlobProtocol.Lacking>(wanted, ModelTimeout, cancel)).Names;
+    }
+
+    /// <summary>Stores a file of a study's job. It passes through the disk, not through memory.</summary>
+    /// <exception cref="FaultException">FA-8129: no job of the study names a file with these bytes.</exception>
+    public Task KeepFileAsync(string study, Stream content, CancellationToken cancel) => TakeTurnAsync(async () =>
+    {
+        await using var file = NamelessFile.Create(Folder);
+        await content.CopyToAsync(file, cancel);
+        file.Position = 0;
+        var hash = new Digest(await SHA256.HashDataAsync(file, cancel));
+        file.Position = 0;
+        // The store reads the file, so the file must stay open even if the sender leaves.
+        var keep = new SchedulerProtocol.KeepFile(study, Caller.Name, hash, file.Length, file);
+        await AskAsync<BlobProtocol.Stored>(keep, ModelTimeout, CancellationToken.None);
+    }, cancel);
+
+    /// <summary>One part of a file of a study's job; empty if the hub lacks it.</summary>
+    /// <exception cref="FaultException">FA-8129: the member has no such study.</exception>
+    public async Task<ReadOnlyMemory<byte>> ReadFileAsync(
+        SchedulerProtocol.FilePartWanted wanted, CancellationToken cancel)
+    {
+        try
         {
-            var job = (await JobAsync(name, cancel)).Job;
-            if (job.CheckUpload() is { } unwanted)
-                throw new FaultException(unwanted);
-            if (length != job.UploadBytes)
-                throw RefuseWeights($"The job's weights have {job.UploadBytes} bytes, but the upload has not.");
-            await using var file = NamelessFile.Create(Folder);
-            await weights.CopyToAsync(file, cancel);
-            file.Position = 0;
-            if (new Digest(await SHA256.HashDataAsync(file, cancel)) != job.Signed.Job.Terms.Weights)
-                throw RefuseWeights("The weights do not have the SHA-256 that the job names.");
-            file.Position = 0;
-            // The store reads the file, so the file must stay open even if the sender leaves.
-            var keep = new SchedulerProtocol.KeepStart(job.Name, file);
-            await AskAsync<BlobProtocol.Stored>(keep, ModelTimeout, CancellationToken.None);
-            await AskAsync<SchedulerProtocol.CommandAccepted>(new SchedulerProtocol.StartKept(job.Name),
-                CancellationToken.None);
-        }, cancel);
+            return (await AskAsync<BlobProtocol.Found>(wanted, ModelTimeout, cancel)).Bytes.AsMemory();
+        }
+        catch (FaultException e) when (e.Faults[0].Number == FileFaults.BlobDamaged)
+        {
+            return default;
+        }
+    }
 
     /// <summary>The state of the job's open round. Null if none is open, or if the job hides it.</summary>
     public async Task<RoundStatus?> RoundAsync(SchedulerProtocol.JobView job, CancellationToken cancel)
@@ -168,9 +180,6 @@ public sealed record OperatorHub(IActorRef Scheduler, Func<ImmutableArray<HubNod
 
     /// <exception cref="FaultException">The job scheduler refused the request or did not answer.</exception>
     public Task<T> AskAsync<T>(object question, CancellationToken cancel) => AskAsync<T>(question, Timeout, cancel);
-
-    private static FaultException RefuseWeights(string what) => new(new Fault(
-        JobFaults.WeightsNotAwaited, what, "", "Send the job again with 'fedactors job run'."));
 
     private Task<JobProtocol.JobRecords> AskRecordsAsync(SchedulerProtocol.JobView job, CancellationToken cancel) =>
         AskAsync<JobProtocol.JobRecords>(
@@ -249,7 +258,7 @@ public sealed record OperatorHub(IActorRef Scheduler, Func<ImmutableArray<HubNod
                 FileFaults.BlobDamaged, $"The stored part {missing.Name} of a result is missing or damaged.",
                 "", "Restore the hub's database from a backup.")),
             BlobProtocol.BlobFailed failed => throw new FaultException(new Fault(FileFaults.JournalFailed,
-                $"A result cannot be read: {failed.Reason}", "", "Check that the hub's database is running.")),
+                $"The hub's database has failed: {failed.Reason}", "", "Check that it runs and has free space.")),
             SchedulerProtocol.CommandRefused refused => throw new FaultException(refused.Faults),
             T wanted => wanted,
             _ => throw new InvalidOperationException($"The scheduler answered a {answer.GetType().Name}."),

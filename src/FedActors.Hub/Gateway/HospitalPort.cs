@@ -34,6 +34,7 @@ namespace FedActors.Hub.Gateway;
 ///   hospitals     POST /v1/messages               a question, answered by the hospital gateway
 ///                 GET  /v1/files/SHA256           a large payload of the hub, from the byte that Range names
 ///                 PUT  /v1/files/SHA256?from=N    a payload that the hub has requested, from byte N
+///                 GET  /v1/files/STUDY/SHA256/N   part N of a file that travels with a job
 ///   people        all paths outside /v1           commands, see PortServices
 ///   all members   GET  /v1/members?known=ID       the members file, unless it has this id
 ///                 GET  /v1/status                 whether this node leads, see NodeStatus
@@ -70,6 +71,7 @@ public sealed class HospitalPort : IAsyncDisposable
     private readonly MemberIdentity _identity;
     private readonly WaitingRequests? _requests;
     private readonly ClusterPlan? _cluster;
+    private readonly OperatorHub? _hub;
     private readonly Admission _admission;
     private readonly IActorRef _gateway;
     private readonly HospitalFiles _files;
@@ -90,6 +92,7 @@ public sealed class HospitalPort : IAsyncDisposable
         _log = log;
         _requests = services?.Requests;
         _cluster = services?.Cluster;
+        _hub = services?.Hub;
         _admission = new Admission(identity, _ => true, clock);
         var builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
         builder.WebHost.UseKestrelCore().UseKestrelHttpsConfiguration().ConfigureKestrel(kestrel =>
@@ -306,7 +309,9 @@ public sealed class HospitalPort : IAsyncDisposable
             ("GET", ["", "v1", "status"]) when role is not null => await SendStatusAsync(context, peer),
             _ when role != Role.Hospital => StatusCodes.Status403Forbidden,
             ("POST", ["", "v1", "messages"]) => await ExchangeAsync(context, peer),
-            (_, ["", "v1", "files", _]) when !_files.IsOpen => StatusCodes.Status421MisdirectedRequest,
+            (_, ["", "v1", "files", ..]) when !_files.IsOpen => StatusCodes.Status421MisdirectedRequest,
+            ("GET", ["", "v1", "files", var study, var name, var part]) =>
+                await SendPartAsync(context, study, name, part),
             ("GET", ["", "v1", "files", var name]) when Digest.TryParse(name, out var file) =>
                 await SendFileAsync(context, peer, file),
             ("PUT", ["", "v1", "files", var name]) when Digest.TryParse(name, out var file) =>
@@ -462,6 +467,24 @@ public sealed class HospitalPort : IAsyncDisposable
             _files.NoteSent(member.Hospital, name, next);
         }
         return StatusCodes.Status206PartialContent;
+    }
+
+    private async Task<int> SendPartAsync(HttpContext context, string study, string name, string part)
+    {
+        if (_hub is null || !Digest.TryParse(name, out var file) || !int.TryParse(part, out var number))
+            return StatusCodes.Status404NotFound;
+        try
+        {
+            var bytes = await _hub.ReadFileAsync(
+                new(study, FindPeer(context).Name, file, number), context.RequestAborted);
+            context.Response.ContentLength = bytes.Length;
+            await context.Response.Body.WriteAsync(bytes, context.RequestAborted);
+            return StatusCodes.Status200OK;
+        }
+        catch (FaultException)
+        {
+            return StatusCodes.Status404NotFound;
+        }
     }
 
     private async Task<int> TakeFileAsync(HttpContext context, Peer member, Digest name)

@@ -16,4 +16,7 @@ public sealed record PortServices(
 {
     /// <summary>The node's cluster; null if it has none.</summary>
     public ClusterPlan? Cluster { get; init; }
+
+    /// <summary>Has the files of jobs; null if the port offers none.</summary>
+    public OperatorHub? Hub { get; init; }
 }

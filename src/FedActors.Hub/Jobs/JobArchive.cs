@@ -10,8 +10,8 @@ using FedActors.Protocol.Studies;
 namespace FedActors.Hub.Jobs;
 
 /// <summary>
-/// Keeps the large payloads of one job in the blob store, and serves hospitals that catch up: with sums, with the
-/// weights that the job brings, or with an earlier result from another hospital. It can read only those weights.
+/// Keeps the large payloads of one job in the blob store, and serves hospitals that catch up: with sums, or with an
+/// earlier result from another hospital. It can read neither.
 /// </summary>
 /// <param name="journal">Owns the job's blobs.</param>
 internal sealed class JobArchive(string journal, ReactionBuilder effects)
@@ -82,12 +82,6 @@ internal sealed class JobArchive(string journal, ReactionBuilder effects)
     public void Serve(
         RoundProtocol.StartWanted wanted, JobProtocol.StartJob job, GenerationName generation, IHospitalView hospitals)
     {
-        if (job.Job.Job.Terms.Weights is { } name)
-        {
-            Load(wanted.Hospital, name, weights => new RoundProtocol.StartSent(wanted.Id, weights));
-            return;
-        }
-
         var isAsking = _importers.Count > 0 && _importers.Values.All(id => id == wanted.Id);
         _importers[wanted.Hospital] = wanted.Id;
         if (isAsking)

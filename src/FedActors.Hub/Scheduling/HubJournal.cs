@@ -32,7 +32,6 @@ public sealed class HubJournal(ExtendedActorSystem system) : JournalSerializer(s
         Message<SchedulerEvent.JobResumed>("job-resumed/1", "At", "Job"),
         Message<SchedulerEvent.HospitalSuspended>("hospital-suspended/1", "At", "Hospital", "Reason"),
         Message<SchedulerEvent.HospitalResumed>("hospital-resumed/1", "At", "Hospital"),
-        Message<SchedulerEvent.WeightsKept>("weights-kept/1", "At", "Job"),
         Message<SchedulerEvent.NewestModelAsked>("newest-model-asked/1", "At", "Job"),
         Message<SchedulerEvent.PatientsAdded>("patients-added/1", "At", "Job", "NominalPatients"),
         Message<SchedulerEvent.JobEnded>("job-ended/1",
@@ -48,7 +47,7 @@ public sealed class HubJournal(ExtendedActorSystem system) : JournalSerializer(s
 
         Part<GenerationName>("Id", "KeyId", "Members", "MemberKeys"),
         Part<ScheduledJob>(
-            "Name", "Signed", "SubmittedAt", "Stage", "Reason", "IsToEnd", "IsPaused", "HasWeights", "NominalPatients",
+            "Name", "Signed", "SubmittedAt", "Stage", "Reason", "IsToEnd", "IsPaused", "NominalPatients",
             "Signers", "WantsNewestModel", "Readers", "Repeats", "Fault", "Progress", "IsReviewed"),
         Part<JobProgress>("Committed", "Since", "PerRound"),
         .. ProtocolRecords.Parts,

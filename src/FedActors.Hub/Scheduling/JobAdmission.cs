@@ -46,7 +46,7 @@ internal static class JobAdmission
             : new PersonQuota(state, study.Author, now).Check(study.Plan);
     }
 
-    /// <summary>The event of a new job. It says who may read the job, and whether weights must follow.</summary>
+    /// <summary>The event of a new job. It says who may read the job.</summary>
     /// <exception cref="FaultException">The job has faults, or its study's hospitals are too few.</exception>
     public static SchedulerEvent.JobSubmitted Admit(
         SchedulerProtocol.Submit submit, Roster roster, SchedulerState state, DateTimeOffset now)
@@ -106,10 +106,6 @@ internal static class JobAdmission
             return [reserved];
         if (StudyRules.CheckCase(terms.FullName, state.Jobs.Select(job => job.Name), "job.name") is { } twin)
             return [twin];
-        if (terms.Weights is { } start && (!submit.WithWeights || signed.Outline.ModelBytes == 0))
-            return [new Fault(
-                JobFaults.NoModelToStartFrom, $"The job names the weights {start}, but does not bring them.",
-                "job.model", "Name the model's folder or file instead of its SHA-256.")];
         if (terms.EarlierJob is { } name && CheckEarlier(name, state.Find(name)) is { } misfit)
             return [misfit];
         return terms.Participation.FindFaults([.. study.Hospitals.Where(roster.Contains)]);

@@ -44,6 +44,13 @@ internal sealed class JobHospitals(SchedulerMachine scheduler, string name)
     /// <summary>Whether all attached hospitals have said if they approve the job.</summary>
     public bool HaveAnswered() => ListAttached().All(Consent.Answers.ContainsKey);
 
+    /// <summary>The attached hospitals that have approved the job, and are still receiving its files.</summary>
+    public List<HospitalId> ListReceiving()
+    {
+        var answers = Consent.Answers;
+        return [.. ListAttached().Where(one => answers.GetValueOrDefault(one)?.Number == JobFaults.FilesInTransit)];
+    }
+
     /// <summary>Why no round can open now; null if one can.</summary>
     public Invitation.Blocked? FindObstacle()
     {
@@ -69,6 +76,8 @@ internal sealed class JobHospitals(SchedulerMachine scheduler, string name)
             .FirstOrDefault(one => one?.IsRefusal() == true);
         var fix = lost.Count < consent.Hospitals.Length ? Consent.WithoutThem
             : "Ask for less in a job of another name, or ask the data officers.";
+        if (number == JobFaults.CannotRunNetwork)
+            fix = "Nothing was charged. When the cause is removed, submit the job again.";
         if (number == StudyFaults.OtherRevision)
             fix = "See docs/operator.md, 'Update a node'.";
         return new Fault(number ?? StudyFaults.ApprovalRefused,

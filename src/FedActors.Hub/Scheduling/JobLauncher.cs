@@ -33,6 +33,7 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
     private static readonly TimeSpan ConsentDue = TimeSpan.FromSeconds(15);
     private static readonly TimeSpan NoticeDue = TimeSpan.FromSeconds(4);
 
+    private static readonly TimeSpan FilesDue = TimeSpan.FromHours(1);
     private static readonly TimeSpan LongestPause = TimeSpan.FromSeconds(15);
 
     private readonly HashSet<HospitalId> _awaited = [];
@@ -130,6 +131,8 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
             Fail(refusal);
             return false;
         }
+        if (AwaitsFiles())
+            return false;
         var obstacle = Hospitals.FindObstacle();
         AnswerSubmitter(obstacle?.Reason ?? Hospitals.DescribeUnapproved());
         if (!isAnswered && Now - _askedAt < ConsentDue)
@@ -139,9 +142,7 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
             _blockedSince ??= Now;
         else
             _blockedSince = null;
-        if (Job.AwaitsWeights)
-            Wait("Its start weights have not arrived yet. If no upload is running, submit the job again.");
-        else if (Earlier is { Stage: JobStage.Waiting })
+        if (Earlier is { Stage: JobStage.Waiting })
             Wait($"It starts from the model of job {Terms.EarlierJob}, which has not ended yet.");
         else if (obstacle is not null)
             WaitFor(obstacle);
@@ -388,6 +389,18 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
                 + "committed rounds, export the job. Then change the job file, give the job another name, and add "
                 + $"start-from = {Terms.Name}. An exact fit needs no start-from.",
         };
+    }
+
+    // Otherwise the job would begin with the hospitals that have the fastest lines.
+    private bool AwaitsFiles()
+    {
+        if (Terms.Files.IsEmpty || Now - Job.SubmittedAt > FilesDue || Hospitals.ListReceiving() is not [_, ..] slow)
+            return false;
+        AnswerSubmitter(notice: null);
+        _blockedSince = null;
+        Wait($"Its files are on their way to {string.Join(", ", slow)}. If the upload was interrupted, submit the job "
+            + "again.");
+        return true;
     }
 
     private void WaitFor(Invitation.Blocked obstacle)

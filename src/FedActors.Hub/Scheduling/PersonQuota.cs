@@ -20,8 +20,8 @@ public sealed class PersonQuota(SchedulerState state, string person, DateTimeOff
     /// <summary>The most characters within <see cref="Days"/>, in studies and in jobs that are not done.</summary>
     public const int MostCharacters = 32 << 20;
 
-    /// <summary>The most bytes of uploaded weights in a person's jobs that have not ended.</summary>
-    public const long MostWeightBytes = 2L << 30;
+    /// <summary>The most bytes of files in a person's studies and jobs that have not ended.</summary>
+    public const long MostFileBytes = 8L << 30;
 
     /// <summary>The most entries of a person in the audit trail within one full hour.</summary>
     public const int MostEntriesInHour = 1000;
@@ -42,19 +42,17 @@ public sealed class PersonQuota(SchedulerState state, string person, DateTimeOff
     {
         if (RecentStudies.Count() >= MostStudies)
             return Refuse($"A person can propose {MostStudies} studies in {Days} days.", Wait);
-        return CheckCharacters(study.Length);
+        return CheckFiles(study.Jobs.Select(job => job.Terms), replaced: study.Name) ?? CheckCharacters(study.Length);
     }
 
-    /// <summary>FA-8125 if the person has no room for this job and its weights; else null.</summary>
+    /// <summary>FA-8125 if the person has no room for this job and its files; else null.</summary>
     public Fault? Check(SchedulerEvent.JobSubmitted job)
     {
         var unfinished = Jobs.Where(other => !other.Stage.IsOver()).ToList();
         if (unfinished.Count >= MostUnfinished)
             return Refuse($"A person can have {MostUnfinished} jobs that have not ended.", EndJobs);
-        var brought = job.Signed.Job.Terms.Weights is null ? 0 : job.Signed.Outline.ModelBytes;
-        if (unfinished.Sum(other => other.UploadBytes) + brought > MostWeightBytes)
-            return Refuse($"A person's unfinished jobs can have {MostWeightBytes >> 30} GiB of weights.", EndJobs);
-        return CheckCharacters(job.Signed.Job.Length);
+        var terms = job.Signed.Job.Terms;
+        return CheckFiles([terms], replaced: null) ?? CheckCharacters(job.Signed.Job.Length);
     }
 
     /// <summary>FA-8125 if the person has too many entries in the audit trail; else null.</summary>
@@ -65,6 +63,20 @@ public sealed class PersonQuota(SchedulerState state, string person, DateTimeOff
             return null;
         return Refuse(person, $"A person can have {MostEntriesInHour:#,0} entries in the audit trail in one hour.",
             "Wait for the next full hour. If you did not send these requests, ask the office to revoke your key.");
+    }
+
+    // An amendment replaces the planned files of its study.
+    private Fault? CheckFiles(IEnumerable<JobTerms> added, string? replaced)
+    {
+        var newest = state.Studies.Reverse().DistinctBy(study => study.Plan.Name);
+        var own = newest.Where(one => one.Author == person && one.Plan.Name != replaced && !one.Plan.HasEnded(now));
+        var unfinished = Jobs.Where(job => !job.Stage.IsOver()).Select(job => job.Signed.Job);
+        var jobs = own.SelectMany(study => study.Plan.Jobs).Concat(unfinished).Select(job => job.Terms).Concat(added);
+        var byStudy = jobs.GroupBy(job => job.Study);
+        if (byStudy.Sum(study => AttachedFile.Measure(study.SelectMany(job => job.Files))) <= MostFileBytes)
+            return null;
+        return Refuse($"A person's studies and unfinished jobs can have {MostFileBytes >> 30} GiB of files.",
+            $"{EndJobs} Or remove planned jobs with 'study amend'.");
     }
 
     private Fault? CheckCharacters(int added)

@@ -33,9 +33,6 @@ public abstract record SchedulerEvent(DateTimeOffset At)
     /// <summary>An operator resumed the job.</summary>
     public sealed record JobResumed(DateTimeOffset At, string Job) : SchedulerEvent(At);
 
-    /// <summary>The blob store holds the weights that the job brings.</summary>
-    public sealed record WeightsKept(DateTimeOffset At, string Job) : SchedulerEvent(At);
-
     /// <summary>A researcher wants the newest model of a job that has failed or was aborted. The job waits until the
     /// hospitals have released that model, and then ends as before.</summary>
     public sealed record NewestModelAsked(DateTimeOffset At, string Job) : SchedulerEvent(At);

@@ -67,6 +67,8 @@ public sealed class SchedulerMachine(HubContext hub) : StateMachine
 
     private ReleaseRelay Releases => field ??= new(Effects);
 
+    private FileRelay Files => field ??= new(this);
+
     private WitnessRelay Witnesses => field ??= new(this);
 
     public static string NameJournal(string job) => $"coordinator-{job}";
@@ -155,12 +157,8 @@ public sealed class SchedulerMachine(HubContext hub) : StateMachine
             case SchedulerProtocol.Submit submit:
                 Submit(submit, sender);
                 break;
-            case SchedulerProtocol.KeepStart keep:
-                KeepUpload(keep, sender);
-                break;
-            case SchedulerProtocol.StartKept kept:
-                UseUpload(State.Find(kept.Job)!, sender);
-                LookEarly();
+            case SchedulerProtocol.FileRequest request:
+                Files.Answer(request, sender);
                 break;
             case SchedulerProtocol.Abort abort:
                 Abort(abort, sender);
@@ -326,6 +324,7 @@ public sealed class SchedulerMachine(HubContext hub) : StateMachine
         if (isNew)
         {
             Record(new SchedulerEvent.StudyProposed(Now, study));
+            Files.DeleteUnneeded();
             Effects.Info("Study {Study} of {Person} is proposed, in version {Version}", plan.Name, study.Author,
                 plan.Version);
         }
@@ -545,35 +544,6 @@ public sealed class SchedulerMachine(HubContext hub) : StateMachine
         _awaitingEnd.Clear();
     }
 
-    private void KeepUpload(SchedulerProtocol.KeepStart keep, Peer sender)
-    {
-        var job = State.Find(keep.Job)!;
-        if (job.CheckUpload() is { } unwanted)
-        {
-            Refuse(sender, unwanted);
-            return;
-        }
-        var put = new BlobProtocol.PutFile(job.Signed.Job.Terms.Weights!.Value, keep.Weights, ListNeededStarts());
-        Effects.Forward(Peer.Blobs, put, sender);
-    }
-
-    private void UseUpload(ScheduledJob job, Peer sender)
-    {
-        if (job.CheckUpload() is { } unwanted)
-        {
-            Refuse(sender, unwanted);
-            return;
-        }
-        Record(new SchedulerEvent.WeightsKept(Now, job.Name));
-        Effects.Send(sender, new SchedulerProtocol.CommandAccepted(job.Name, WasNew: true));
-    }
-
-    private BlobProtocol.OwnedBlobs ListNeededStarts()
-    {
-        var jobs = State.Jobs.Where(job => job.AwaitsWeights || job.HasWeights && MayContinue(job));
-        return new BlobProtocol.OwnedBlobs("starts", [.. jobs.Select(job => job.Signed.Job.Terms.Weights!.Value)]);
-    }
-
     // A job that has failed or was aborted can be submitted again, or can release its newest model.
     private bool MayContinue(ScheduledJob job) =>
         job.Stage != JobStage.Done && !State.FindNewest(job.Signed).Plan.HasEnded(Now);
@@ -584,6 +554,7 @@ public sealed class SchedulerMachine(HubContext hub) : StateMachine
         var sums = closed.Select(job => BlobProtocol.OwnedBlobs.Sums(NameJournal(job.Name)));
         var running = closed.Select(job => BlobProtocol.OwnedBlobs.RunningSums(job.Name));
         if (!State.Jobs.IsEmpty)
-            Effects.Send(Peer.Blobs, new BlobProtocol.Prune([.. sums, .. running, ListNeededStarts()]));
+            Effects.Send(Peer.Blobs, new BlobProtocol.Prune([.. sums, .. running]));
+        Files.DeleteUnneeded();
     }
 }

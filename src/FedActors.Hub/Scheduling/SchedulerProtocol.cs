@@ -29,9 +29,6 @@ public static class SchedulerProtocol
     /// <param name="Where">The path of the job file, for error messages.</param>
     public sealed record Submit(SignedJob Job, string Where)
     {
-        /// <summary>Whether the author has the weights that the job names, and uploads them next.</summary>
-        public bool WithWeights { get; init; }
-
         /// <summary>How often the job had ended when its author decided to submit it; null if unknown.</summary>
         public int? KnownEnds { get; init; }
     }
@@ -60,15 +57,23 @@ public static class SchedulerProtocol
     public sealed record Datasets(
         ImmutableArray<StudyProtocol.DatasetsListed> Lists, ImmutableArray<HospitalId> Silent);
 
-    /// <summary>Researcher → scheduler. Stores the weights that a job waits for. Answered by
-    /// <see cref="BlobProtocol.Stored"/>, <see cref="BlobProtocol.BlobFailed"/> or
-    /// <see cref="CommandRefused"/>.</summary>
-    /// <param name="Weights">They have the hash that the job names.</param>
-    public sealed record KeepStart(string Job, Stream Weights) : IJobCommand;
+    /// <summary>A message about the files of a study. The answer is <see cref="CommandRefused"/> unless the study's
+    /// newest version names the member.</summary>
+    /// <param name="Member">A person or a hospital.</param>
+    public abstract record FileRequest(string Study, string Member);
 
-    /// <summary>Researcher → scheduler. The weights of <see cref="KeepStart"/> are stored, so the job may begin.
-    /// Answered like <see cref="Submit"/>.</summary>
-    public sealed record StartKept(string Job) : IJobCommand;
+    /// <summary>Researcher → scheduler. Answered by <see cref="BlobProtocol.Lacking"/>.</summary>
+    public sealed record LackingFilesWanted(string Study, string Member) : FileRequest(Study, Member);
+
+    /// <summary>Researcher → scheduler. Stores a file that a job of the study names. Answered like
+    /// <see cref="BlobProtocol.PutFile"/>.</summary>
+    /// <param name="Sha256">The sender has computed it from the content.</param>
+    public sealed record KeepFile(string Study, string Member, Digest Sha256, long Bytes, Stream Content)
+        : FileRequest(Study, Member);
+
+    /// <summary>Researcher or hospital → scheduler. Answered like <see cref="BlobProtocol.GetPart"/>.</summary>
+    public sealed record FilePartWanted(string Study, string Member, Digest Sha256, int Part)
+        : FileRequest(Study, Member);
 
     /// <summary>
     /// Operator → scheduler. Aborts a job. The job ends after its open round. Answered like <see cref="Submit"/>.

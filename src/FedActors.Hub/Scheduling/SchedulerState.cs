@@ -19,9 +19,6 @@ public sealed record ScheduledJob(
     string Name, SignedJob Signed, DateTimeOffset SubmittedAt, JobStage Stage, string Reason, bool IsToEnd,
     bool IsPaused = false)
 {
-    /// <summary>Whether the blob store holds the weights that the job brings.</summary>
-    public bool HasWeights { get; init; }
-
     /// <inheritdoc cref="JobStart.NominalPatients"/>
     public long NominalPatients { get; init; }
 
@@ -33,12 +30,6 @@ public sealed record ScheduledJob(
 
     /// <summary>Whether the job has ended, and waits only for the release of its newest model.</summary>
     public bool WantsNewestModel { get; init; }
-
-    /// <summary>The size of the start weights that the author uploads; 0 if she uploads none.</summary>
-    public long UploadBytes => Signed.Job.Terms.Weights is null ? 0 : Signed.Outline.ModelBytes;
-
-    /// <summary>Whether the job waits until its author has uploaded the start weights.</summary>
-    public bool AwaitsWeights => UploadBytes > 0 && !HasWeights && !Stage.IsOver();
 
     /// <summary>The keys that may read the job: those of the study's people at its first submission, and new keys that
     /// the officers have approved since.</summary>
@@ -56,10 +47,15 @@ public sealed record ScheduledJob(
     /// <summary>How often the job has ended.</summary>
     public int CountEnds() => Stage.IsOver() || WantsNewestModel ? Repeats + 1 : Repeats;
 
-    /// <summary>FA-8129 unless the job waits for its start weights; else null.</summary>
-    public Fault? CheckUpload() => AwaitsWeights ? null : new Fault(JobFaults.WeightsNotAwaited,
-        $"Job '{Name}' does not wait for start weights.", "",
-        "Send the job with 'fedactors job run', which uploads the weights after the job.");
+    /// <summary>The files that the hub keeps for this job. A result's folder needs all but the start weights.</summary>
+    public ImmutableArray<AttachedFile> ListNeededFiles(bool hasStudyEnded)
+    {
+        var terms = Signed.Job.Terms;
+        var mayReleaseModel = Stage != JobStage.Done && Progress?.Committed > 0 && !hasStudyEnded;
+        if (!Stage.IsOver() || mayReleaseModel)
+            return terms.Files;
+        return Signers.IsEmpty ? [] : terms.WithoutStart().Files;
+    }
 
     /// <summary>FA-8121 if this key of one of the study's people may not read the job; else null.</summary>
     public Fault? CheckReader(Digest key) => Readers.Contains(key) ? null : new Fault(JobFaults.KeyNotApproved,
@@ -104,6 +100,15 @@ public sealed record SchedulerState
 
     /// <summary>Oldest first; empty if no study has this name.</summary>
     public List<SignedStudy> ListVersions(string name) => [.. Studies.Where(study => study.Plan.Name == name)];
+
+    /// <summary>The files that the hub takes and keeps for a known study.</summary>
+    public IEnumerable<AttachedFile> ListNeededFiles(string study, DateTimeOffset now)
+    {
+        var plan = ListVersions(study)[^1].Plan;
+        var hasEnded = plan.HasEnded(now);
+        var jobs = Jobs.Where(job => job.Signed.Job.Terms.Study == study);
+        return jobs.SelectMany(job => job.ListNeededFiles(hasEnded)).Concat(hasEnded ? [] : plan.ListFiles());
+    }
 
     /// <summary>The newest version of a job's study.</summary>
     public SignedStudy FindNewest(SignedJob job) => ListVersions(FindStudy(job.Study)!.Plan.Name)[^1];
@@ -256,8 +261,6 @@ public sealed record SchedulerState
             Change(known with { Stage = JobStage.Waiting, WantsNewestModel = true }),
         SchedulerEvent.PatientsAdded e when Find(e.Job) is { } known =>
             Change(known with { NominalPatients = e.NominalPatients }),
-        SchedulerEvent.WeightsKept e when Find(e.Job) is { Stage: JobStage.Waiting } known =>
-            Change(known with { HasWeights = true }),
         SchedulerEvent.HospitalSuspended e => this with { Suspended = Suspended.SetItem(e.Hospital, e.Reason) },
         SchedulerEvent.HospitalResumed e => this with { Suspended = Suspended.Remove(e.Hospital) },
         SchedulerEvent.JobEnded e when Find(e.Job) is { Stage: JobStage.Waiting } known
@@ -301,8 +304,6 @@ public sealed record SchedulerState
             Progress = end.Progress,
             Signers = end.Signers,
             WantsNewestModel = false,
-            // Hospitals that replay the job's sums need its weights. Otherwise the next submission brings them again.
-            HasWeights = job.HasWeights && end.Progress?.Committed > 0 && end.Stage != JobStage.Done,
             IsToEnd = false,
             IsPaused = false,
         };

@@ -26,7 +26,8 @@ public static class NodeFile
     /// after the loss of a disk. Do not use them.</summary>
     /// <exception cref="FaultException">The file has other faults.</exception>
     public static NodePlan ReadPlaces(string path) =>
-        Read(path, overrides: [], logsAs: null, excused: ["node.hospital.datasets", "node.hospital.trainers"]);
+        Read(path, overrides: [], logsAs: null,
+            excused: ["node.hospital.datasets", "node.hospital.trainers", "node.hospital.environments"]);
 
     private static NodePlan Read(string path, string[] overrides, Action<LogFormat>? logsAs, string[] excused)
     {

@@ -36,5 +36,5 @@ public static class StartedSettings
 
     private static bool IsFollowed(string key) =>
         Followed.Any(followed => key.StartsWith(followed, StringComparison.Ordinal))
-        || key.Split('.') is ["node", "hospital", "trainers", _, "sha256" or "start"];
+        || key.Split('.') is ["node", "hospital", "trainers", _, "sha256"];
 }

@@ -5,6 +5,7 @@ using FedActors.Hub.Api;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Keys;
+using FedActors.Protocol.Studies;
 using FedActors.Runtime.Api;
 using FedActors.Runtime.Commands;
 using Microsoft.AspNetCore.Builder;
@@ -19,7 +20,7 @@ namespace FedActors.Node.Management;
 /// <summary>
 /// The operator commands as minimal APIs at <c>/fed/GROUP/NAME</c>. GET reads, and takes its request from the query.
 /// POST changes, and takes its request from a JSON body. An answer is JSON, or a stream of server-sent events.
-/// Weights never travel as JSON: <c>PUT /weights/JOB</c> takes the start weights of a submitted job, and
+/// Files never travel as JSON: <c>/files/STUDY</c> takes and gives the files of a study's jobs, and
 /// <c>GET /models/JOB</c> gives a result's encrypted weights.
 /// </summary>
 internal sealed class OperatorRoutes(IEndpointRouteBuilder routes, OperatorHub hub) : IOperatorRoutes
@@ -27,7 +28,6 @@ internal sealed class OperatorRoutes(IEndpointRouteBuilder routes, OperatorHub h
     /// <summary>The size limit of a command's body, in bytes.</summary>
     public const long LongestBody = 4 << 20;
 
-    private const long LongestWeights = 1L << 30;
     private const int PieceBytes = 1 << 18;
 
     public static void AddServices(IServiceCollection services)
@@ -47,7 +47,10 @@ internal sealed class OperatorRoutes(IEndpointRouteBuilder routes, OperatorHub h
     {
         foreach (var command in OperatorPalette.All)
             command.AddTo(this);
-        routes.MapPut("/weights/{job}", KeepStartAsync).WithMetadata(new RequestSizeLimitAttribute(LongestWeights));
+        routes.MapGet("/files/{study}", ListLackingFilesAsync);
+        routes.MapPut("/files/{study}", KeepFileAsync)
+            .WithMetadata(new RequestSizeLimitAttribute(AttachedFile.MaxBytes));
+        routes.MapGet("/files/{study}/{sha256}/{part}", SendFilePartAsync);
         routes.MapGet("/models/{job}", SendModelAsync);
     }
 
@@ -113,14 +116,31 @@ internal sealed class OperatorRoutes(IEndpointRouteBuilder routes, OperatorHub h
             await response.Body.WriteAsync(numbers.Slice(at, Math.Min(PieceBytes, numbers.Length - at)), cancel);
     }
 
-    private Task<NoContent> KeepStartAsync(string job, HttpRequest request, CancellationToken cancel)
+    private async Task<IResult> ListLackingFilesAsync(string study, HttpContext context, CancellationToken cancel)
     {
-        var asked = ForCaller(request.HttpContext);
-        var action = new HubAction("weights upload", $"job={job}", [Role.Researcher], IsJournaled: true);
+        var asked = ForCaller(context);
+        var action = new HubAction("file list", $"study={study}", [Role.Researcher], IsJournaled: false);
+        var names = await CommandGuard.RunAsync(asked, action, () => asked.ListLackingFilesAsync(study, cancel));
+        return TypedResults.Text(string.Join('\n', names));
+    }
+
+    private Task<NoContent> KeepFileAsync(string study, HttpContext context, CancellationToken cancel)
+    {
+        var asked = ForCaller(context);
+        var action = new HubAction("file upload", $"study={study}", [Role.Researcher], IsJournaled: true);
         return CommandGuard.RunAsync(asked, action, async () =>
         {
-            await asked.KeepStartAsync(job, request.Body, request.ContentLength, cancel);
+            await asked.KeepFileAsync(study, context.Request.Body, cancel);
             return TypedResults.NoContent();
         });
+    }
+
+    private async Task<IResult> SendFilePartAsync(
+        string study, Digest sha256, int part, HttpContext context, CancellationToken cancel)
+    {
+        var asked = ForCaller(context);
+        var action = new HubAction("file download", $"study={study}", [Role.Researcher], IsJournaled: false);
+        return TypedResults.Bytes(await CommandGuard.RunAsync(
+            asked, action, () => asked.ReadFileAsync(new(study, asked.Caller.Name, sha256, part), cancel)));
     }
 }

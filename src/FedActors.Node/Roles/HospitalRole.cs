@@ -48,6 +48,7 @@ internal sealed class HospitalRole : IRole
     private ReadingWatch? _readings;
     private IActorRef _agent = ActorRefs.Nobody;
     private IHubClient? _hub;
+    private JobPreparation? _preparation;
     private MembershipClient? _membership;
 
     /// <exception cref="FaultException">The patients, the policy or the storage cannot be used.</exception>
@@ -127,8 +128,12 @@ internal sealed class HospitalRole : IRole
             _log.Error("{Fault}", unreconciled);
         if (Book.Read().FindOldCopy(_clock.GetUtcNow()) is { } oldCopy)
             _log.Error("{Fault}", oldCopy);
+        var addresses = _hospital.ChooseHubs(_identity.Members.List.Hubs);
+        var https = new HubClient(_identity, addresses, _hospital.Proxy, _clock, _hospital.Cluster is not null);
+        _preparation = new JobPreparation(this, https, _clock, _log);
+        _preparation.Start();
         _agent = StartAgent(system);
-        var connection = Connect(system, _agent);
+        var connection = Connect(system, _agent, https);
         system.ActorOf(MembersWatch.Props(_identity, connection), "members");
         return Task.CompletedTask;
     }
@@ -142,6 +147,8 @@ internal sealed class HospitalRole : IRole
     public async ValueTask DisposeAsync()
     {
         _readings?.Close();
+        if (_preparation is not null)
+            await _preparation.DisposeAsync();
         _hub?.Dispose();
         _membership?.Dispose();
         await _patients.Loaded.Data.DisposeAsync();
@@ -166,9 +173,10 @@ internal sealed class HospitalRole : IRole
                 ListDatasets = ListDatasets,
                 Trial = new TrialReader(_plan.Analyses, ThreadClock.Limit),
                 OnEnded = () => StudyEnded?.Invoke(),
+                OnAsked = _preparation!.OnAsked,
+                FindObstacle = _preparation.FindObstacle,
             },
-            AllowsStart = start =>
-                Privacy?.Policy.AllowedStarts.Contains(start) == true || _patients.Loaded.HasStart(start),
+            ReadFile = new FileStore(_plan.Data).Read,
             Store = store,
             Readings = _readings,
             Updates = _hospital.Limits,
@@ -196,11 +204,9 @@ internal sealed class HospitalRole : IRole
         };
     }
 
-    private IActorRef Connect(ActorSystem system, IActorRef agent)
+    private IActorRef Connect(ActorSystem system, IActorRef agent, HubClient https)
     {
-        var addresses = _hospital.ChooseHubs(_identity.Members.List.Hubs);
         var cluster = _hospital.Cluster;
-        var https = new HubClient(_identity, addresses, _hospital.Proxy, _clock, isMember: cluster is not null);
         _hub = cluster is null ? https : new ClusterHubClient(https, system, () => Join(system, cluster));
         _membership = new MembershipClient(_identity, _hospital.Proxy, _clock);
         var settings = new HubConnection.ConnectionSettings(

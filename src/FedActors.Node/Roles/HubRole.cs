@@ -155,6 +155,7 @@ internal sealed class HubRole : IRole
         var services = new PortServices(Operators.Requests!, _people.AddServices, app => _people.AddTo(app, Operators))
         {
             Cluster = _hub.Cluster,
+            Hub = Operators,
         };
         var listen = _hub.ListenBeside(address);
         var published = _identity.Members.List.Hubs.Select(hub => hub.Host);

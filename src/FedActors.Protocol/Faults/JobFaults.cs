@@ -100,11 +100,30 @@ public static class JobFaults
     /// <remedy>Follow the message, or try again in a moment.</remedy>
     public static readonly FaultNumber HubNotReady = new(7098, ExitCode.NotReady);
 
-    /// <summary>The hub takes start weights only for a submitted job that waits for them. They must have the size and
-    /// the SHA-256 that the job names.</summary>
-    /// <remedy>Send the job again with <c>fedactors job run</c>. It submits the job, and then uploads the
-    /// weights.</remedy>
-    public static readonly FaultNumber WeightsNotAwaited = new(8129, ExitCode.BadInput);
+    /// <summary>The hub lacks a file of a job, or does not expect it. It takes a file only with the size and the
+    /// SHA-256 that a proposed study or a submitted job names.</summary>
+    /// <remedy>On the machine that has the file, repeat the command that sent the job: <c>fedactors study propose</c>,
+    /// <c>study amend</c> or <c>job run</c>. It uploads the files that the hub lacks.</remedy>
+    public static readonly FaultNumber FileNotAtHub = new(8129, ExitCode.BadInput);
+
+    /// <summary>A hospital is still receiving or checking the files of a job. The job waits, and costs nothing.
+    /// </summary>
+    /// <remedy>Wait. If the upload was interrupted, repeat the command that sent the study or the job. If the hospital
+    /// cannot store the files, its log says why.</remedy>
+    public static readonly FaultNumber FilesInTransit = new(8143, ExitCode.NotReady);
+
+    /// <summary>The files of one author's unapproved jobs exceed <c>maximum-unapproved-files</c> in a hospital's
+    /// policy. The hospital does not fetch the files of this job yet.</summary>
+    /// <remedy>Ask the data officer to decide about this request or an earlier one, or to raise the limit. Or retract
+    /// a study, or abort a job.</remedy>
+    public static readonly FaultNumber FilesAboveLimit = new(8144, ExitCode.NotReady);
+
+    /// <summary>A hospital cannot run a network. It lacks the job's Python environment, PyTorch or a sandbox. Or the
+    /// network's file is not what the signed job describes. Nothing is charged.</summary>
+    /// <remedy>The hospital's operator declares the environment in <c>node.hospital.environments</c>, checks it with
+    /// <c>fedactors doctor</c>, and restarts the node. Then submit the job again. If the file is at fault, export the
+    /// network again.</remedy>
+    public static readonly FaultNumber CannotRunNetwork = new(8145, ExitCode.Refused);
 
     /// <summary>No study has this name, or you are not one of its people. At a hospital, the study has not arrived
     /// yet.</summary>

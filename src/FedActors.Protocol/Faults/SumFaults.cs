@@ -32,12 +32,10 @@ public static class SumFaults
     /// dishonest.</remedy>
     public static readonly FaultNumber SecaggWeakParameters = new(5007, ExitCode.Failed);
 
-    /// <summary>A hospital does not accept the weights that a job starts from. They are neither in its policy nor the
-    /// result of a job that it has signed. Or the job starts from an earlier job, and no hospital has sent that job's
-    /// result with enough signatures.</summary>
-    /// <remedy>For a program, name the file of its start weights as <c>node.hospital.trainers.NAME.start</c>. For other
-    /// weights, add their hash to the policy's <c>allowed-starts</c>. For an earlier job, start or resume its
-    /// hospitals, and submit the job again. If the earlier job is not done, export it first.</remedy>
+    /// <summary>A job's start weights are damaged at a hospital, or do not fit the job's model. Or the job starts from
+    /// an earlier job, and no hospital has sent that job's result with enough signatures.</summary>
+    /// <remedy>Submit the job again. For an earlier job, first start or resume its hospitals. If the earlier job is not
+    /// done, export it first.</remedy>
     public static readonly FaultNumber SecaggStartUnknown = new(5009, ExitCode.Failed);
 
     /// <summary>An offer has a serial that the hospital has used already. Its masks are wiped.</summary>

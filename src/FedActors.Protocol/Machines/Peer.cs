@@ -11,7 +11,7 @@ public abstract record Peer
 
     public static Peer Parent { get; } = new Role(nameof(Parent));
 
-    /// <summary>The hub's store of start weights, encrypted results and sealed sums.</summary>
+    /// <summary>The hub's store of jobs' files, encrypted results and sealed sums.</summary>
     public static Peer Blobs { get; } = new Role(nameof(Blobs));
 
     /// <summary>An actor that this machine has started.</summary>

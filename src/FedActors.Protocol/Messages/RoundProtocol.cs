@@ -156,12 +156,11 @@ public static class RoundProtocol
         public ICarriesPayload With(Payload payload) => this with { Rounds = [Rounds[0].With(payload)] };
     }
 
-    /// <summary>Hospital → coordinator. The hospital lacks the weights that the job starts from.</summary>
+    /// <summary>Hospital → coordinator. The hospital lacks the earlier result that the job starts from.</summary>
     public sealed record StartWanted(RoundId Id, HospitalId Hospital) : IRoundAnswer;
 
     /// <summary>Coordinator → hospital.</summary>
-    /// <param name="Start">The weights that the job brings, in the open. Or what another hospital has answered to
-    /// <see cref="ModelWanted"/>. Empty if the hub has neither.</param>
+    /// <param name="Start">What another hospital has answered to <see cref="ModelWanted"/>; empty if none has.</param>
     public sealed record StartSent(RoundId Id, Payload Start) : ICarriesPayload
     {
         public Payload GetPayload() => Start;

@@ -72,7 +72,7 @@ public static class StudyProtocol
     }
 
     /// <summary>What a hospital says about one study or job.</summary>
-    /// <param name="Reason">Whole sentences for the researcher; empty if the request is approved.</param>
+    /// <param name="Reason">Whole sentences for the researcher; may be empty if the request is approved.</param>
     public sealed record RequestVerdict(Digest Request, Verdict Verdict, string Reason = "", FaultNumber? Number = null)
     {
         /// <summary>For a study: the keys of its people in the officer's last approval. Empty if there was none.

@@ -39,6 +39,9 @@ public interface ISectionReader
 
     TimeSpan Duration(string key, TimeSpan minimum, TimeSpan maximum, TimeSpan? otherwise = null);
 
+    /// <summary>A number of bytes, written as 500M or 16G. The units are powers of 1024.</summary>
+    long Size(string key);
+
     /// <summary>A list of texts. A missing list reads as empty.</summary>
     IReadOnlyList<string> Texts(string key);
 

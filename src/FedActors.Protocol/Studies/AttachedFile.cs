@@ -52,6 +52,10 @@ public sealed record AttachedFile(string Name, Digest Sha256, long Bytes)
         return null;
     }
 
+    /// <summary>The bytes that these files occupy within one study. Equal contents are stored once.</summary>
+    public static long Measure(IEnumerable<AttachedFile> files) =>
+        files.DistinctBy(file => (file.Sha256, file.Bytes)).Sum(file => file.Bytes);
+
     /// <summary>Ignores whether the <see cref="Content"/> is here.</summary>
     public bool Equals(AttachedFile? other) => Name == other?.Name && Sha256 == other.Sha256 && Bytes == other.Bytes;
 

@@ -62,6 +62,9 @@ public sealed record StudyPlan(
     /// </summary>
     public bool ListsHospital() => Columns.Any(IsHospital);
 
+    /// <summary>The files of all planned jobs.</summary>
+    public IEnumerable<AttachedFile> ListFiles() => Jobs.SelectMany(job => job.Terms.Files);
+
     /// <summary>The values of <see cref="HospitalColumn"/>.</summary>
     public IEnumerable<string> NameHospitals() => Hospitals.Select(hospital => $"{hospital}");
 

@@ -55,6 +55,8 @@ public static class StudyRules
             yield return OutOfRange("jobs", $"Plan at most {MostPlanned} jobs.");
         if (plan.Length > LongestStudy)
             yield return OutOfRange("jobs", $"A study has at most {LongestStudy:#,0} characters. Plan fewer jobs.");
+        else if (plan.Jobs.Select(job => CheckFiles(job.Terms, plan)).OfType<string>().FirstOrDefault() is { } mistake)
+            yield return OutOfRange("jobs", PeerText.Safe(mistake));
         var names = plan.Jobs.CountBy(job => job.Terms.Name, StringComparer.OrdinalIgnoreCase);
         if (names.FirstOrDefault(name => name.Value > 1).Key is { } twice)
             yield return new Fault(InputFaults.DuplicateName,
@@ -77,6 +79,14 @@ public static class StudyRules
 
     public static Fault OutOfRange(string key, string fix) =>
         new(InputFaults.ValueOutOfRange, $"The study has no valid {key}.", $"study.{key}", fix);
+
+    // Nodes store the files of a planned job under its study's name, even if they cannot read the job.
+    private static string? CheckFiles(JobTerms job, StudyPlan plan)
+    {
+        if (!job.Files.IsEmpty && job.Study != plan.Name)
+            return "A planned job belongs to another study.";
+        return AttachedFile.FindMistake(job.Files);
+    }
 
     private static IEnumerable<Fault> CheckUnseenJobs(StudyPlan plan)
     {

@@ -7,7 +7,7 @@ namespace FedActors.Runtime.Commands;
 /// <summary>Describes jobs for people.</summary>
 internal static class JobStatusText
 {
-    public static string Write(JobAccepted accepted) => accepted.New || accepted.AwaitsWeights
+    public static string Write(JobAccepted accepted) => accepted.New
         ? $"Job '{accepted.Job}' is accepted. {accepted.Notice}".TrimEnd()
         : $"Job '{accepted.Job}' was already accepted. Nothing was changed.";
 

@@ -13,7 +13,7 @@ namespace FedActors.Runtime.Commands;
 public abstract record OperatorRequest
 {
     /// <param name="Signed">A <see cref="Protocol.Studies.SignedStudy"/> as <see cref="Storage.StudyJson"/>.</param>
-    public sealed record ProposeStudy(string Signed) : OperatorRequest;
+    public sealed record ProposeStudy(string Signed) : RequestWithFiles;
 
     public sealed record ListStudies : OperatorRequest;
 
@@ -31,14 +31,12 @@ public abstract record OperatorRequest
 
     /// <param name="Signed">A <see cref="Protocol.Studies.SignedJob"/> as <see cref="Storage.StudyJson"/>.</param>
     /// <param name="FilePath">The path of the job's file, for error messages.</param>
-    /// <param name="WithWeights">Whether the client can upload the weights that the job names.</param>
     /// <param name="KnownEnds">The <see cref="Api.JobStatus.Ends"/> that the client saw before it first sent this
     /// request. The job does not resume after a later end, so a retry undoes no abort. Null: it always resumes.</param>
     public sealed record SubmitJob(
         string Signed, [property: JsonPropertyName("file-path")] string FilePath = "job file",
-        [property: JsonPropertyName("with-weights")] bool WithWeights = false,
         [property: JsonPropertyName("known-ends")] int? KnownEnds = null)
-        : OperatorRequest;
+        : RequestWithFiles;
 
     public sealed record ListJobs : OperatorRequest;
 

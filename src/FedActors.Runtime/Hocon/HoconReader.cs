@@ -191,6 +191,19 @@ public sealed class HoconReader : ISectionReader
         return duration < minimum ? minimum : maximum;
     }
 
+    /// <inheritdoc />
+    public long Size(string key)
+    {
+        const string Units = "KMG";
+        var text = Text(key);
+        if (text is [.. var digits, var unit] && Units.Contains(unit) && uint.TryParse(digits, out var number))
+            return (long)number << 10 * (1 + Units.IndexOf(unit));
+        if (!IsFaulty(key))
+            Report(InputFaults.WrongType, $"'{text}' is not a size.", key,
+                "Write a whole number with the unit K, M or G, for example 500M or 16G.");
+        return 0;
+    }
+
     /// <summary>A list of texts. A missing list reads as empty.</summary>
     public IReadOnlyList<string> Texts(string key)
     {

@@ -11,7 +11,7 @@ public static class NodeText
     private static readonly string[] OfficerKeys =
     [
         "node.data", "node.identity", "node.hospital.datasets", "node.hospital.opted-out", "node.hospital.privacy",
-        "node.hospital.maximum-access", "node.hospital.trainers",
+        "node.hospital.maximum-access", "node.hospital.trainers", "node.hospital.environments",
     ];
 
     /// <summary>The node's own settings, without defaults.</summary>

@@ -144,7 +144,7 @@ public sealed class InProcessFederation : IAsyncDisposable
             Store = _setup.Storage.Hospitals,
             Folds = _folds,
             Privacy = _setup.Privacy.Of(hospital),
-            AllowsStart = start => start == _study.Run.NameStart(),
+            ReadFile = _ => ImmutableCollectionsMarshal.AsArray(_setup.Start?.ToBytes() ?? default),
         };
         if (_usesMasks)
         {
@@ -189,13 +189,7 @@ public sealed class InProcessFederation : IAsyncDisposable
     private async Task SubmitAsync()
     {
         await AskAsync<SchedulerProtocol.CommandAccepted>(new SchedulerProtocol.Propose(_study.Study));
-        var submit = new SchedulerProtocol.Submit(_study.Job, "job") { WithWeights = _setup.Start is not null };
-        await AskAsync<SchedulerProtocol.CommandAccepted>(submit);
-        if (await FindJobAsync() is not { AwaitsWeights: true })
-            return;
-        var weights = ImmutableCollectionsMarshal.AsArray(_setup.Start!.ToBytes())!;
-        await AskAsync<BlobProtocol.Stored>(new SchedulerProtocol.KeepStart(_study.JobName, new MemoryStream(weights)));
-        await AskAsync<SchedulerProtocol.CommandAccepted>(new SchedulerProtocol.StartKept(_study.JobName));
+        await AskAsync<SchedulerProtocol.CommandAccepted>(new SchedulerProtocol.Submit(_study.Job, "job"));
     }
 
     private async Task<ScheduledJob?> FindJobAsync()

@@ -68,7 +68,6 @@ public sealed class HospitalSetup(RehearsedJob job, RehearsedHospital hospital, 
     {
         // A node refuses a delta that is too large for its patients.
         var delta = Math.Min(SimulatedPrivacy.DeltaLifetime, Math.BitDecrement(0.1 / hospital.NominalPatients));
-        var start = job.Opened.Run.NameStart() is { } hash ? $"\"{hash}\"" : "";
         var encoders = EncodedColumns.List(job.Job.Dictionary).Select(encoded => $"\"{encoded.Identify()}\"");
         File.WriteAllText(PathOf(PolicyName), $$"""
             # This policy allows what a simulation allows. Never use it at a hospital: begin with hocon/policy.conf.
@@ -84,7 +83,6 @@ public sealed class HospitalSetup(RehearsedJob job, RehearsedHospital hospital, 
               delta-lifetime = {{delta}}
               delta-per-job = {{Math.Min(delta, SimulatedPrivacy.DeltaPerJob)}}
               minimum-noise-multiplier = {{PrivacyRange.LeastNoiseMultiplier}}
-              allowed-starts = [{{start}}]
               allowed-encoders = [{{string.Join(", ", encoders.Distinct())}}]
               minimum-hospitals = 1
               minimum-range = 1e-6

@@ -1,0 +1,185 @@
+using System.Collections.Immutable;
+using System.Threading.Channels;
+using Akka.Event;
+using FedActors.Hospital.Approvals;
+using FedActors.Hospital.Connection;
+using FedActors.Hospital.Records;
+using FedActors.Hospital.Sessions;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Identity;
+using FedActors.Protocol.Studies;
+using FedActors.Runtime.Logs;
+
+namespace FedActors.Node.Roles;
+
+/// <summary>
+/// Fetches the files of a hospital's jobs before their approval, finds out whether the node can run these jobs, and
+/// deletes unused files. It executes nothing of a job. It works beside the actors, and each file has its own task, so a
+/// slow or missing file delays only its own jobs. Thread-safe.
+/// </summary>
+internal sealed class JobPreparation(HospitalRole hospital, HubClient hub, TimeProvider clock, ILoggingAdapter log)
+    : IAsyncDisposable
+{
+    // The hub limits a hospital's connections, and its rounds need some.
+    private const int MaxRequests = 2;
+
+    // These times measure nothing of the federation, so they do not follow the node's clock.
+    private static readonly TimeSpan FirstPause = TimeSpan.FromMilliseconds(250);
+    private static readonly TimeSpan MaxPause = TimeSpan.FromSeconds(15);
+
+    private static readonly Fault InTransit = new(JobFaults.FilesInTransit,
+        "This hospital is still receiving or checking the job's files.", "",
+        "If their upload was interrupted, their author must repeat her command.");
+
+    private static readonly Fault AboveLimit = new(JobFaults.FilesAboveLimit,
+        "The files of this author's unapproved jobs exceed maximum-unapproved-files in this hospital's policy.", "",
+        "They arrive when the data officer approves the job, or raises that limit.");
+
+    private readonly FileStore _store = new(hospital.Started.Data);
+    private readonly JobFolder _jobs = new(Path.Combine(hospital.Started.Data, JobFolder.Name));
+    private readonly Dictionary<string, Task> _downloads = [];                  // by the file's path
+    private readonly SemaphoreSlim _requests = new(MaxRequests);
+    private readonly Channel<bool> _news = Channel.CreateBounded<bool>(1);
+    private readonly CancellationTokenSource _stop = new();
+    private ImmutableHashSet<Digest> _asked = [];
+    private volatile bool _hasHeardHub;
+    private volatile HashSet<string> _wanted = [];                              // the paths of all needed files
+    private volatile Dictionary<Digest, Fault?> _obstacles = [];
+    private Task _work = Task.CompletedTask;
+
+    /// <summary>Begins the work.</summary>
+    public void Start() => _work = Task.Run(RunAsync);
+
+    /// <inheritdoc cref="SiteStudies.OnAsked"/>
+    public void OnAsked(ImmutableArray<Digest> requests)
+    {
+        _asked = [.. requests];
+        _hasHeardHub = true;
+        Wake();
+    }
+
+    /// <inheritdoc cref="SiteStudies.FindObstacle"/>
+    public Fault? FindObstacle(CompiledJob job)
+    {
+        if (job.Terms.Files.IsEmpty)
+            return null;
+        if (_obstacles.TryGetValue(job.Hash, out var obstacle))
+            return obstacle;
+        // The hub does not list a running job again for a hospital that has restarted.
+        ImmutableInterlocked.Update(ref _asked, asked => asked.Add(job.Hash));
+        Wake();
+        return InTransit;
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        await _stop.CancelAsync();
+        await _work.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await Task.WhenAll(_downloads.Values).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+    }
+
+    private void Wake() => _news.Writer.TryWrite(true);
+
+    private async Task RunAsync()
+    {
+        await using var timer = new Timer(_ => Wake(), null, TimeSpan.Zero, MaxPause);
+        await foreach (var _ in _news.Reader.ReadAllAsync(_stop.Token))
+        {
+            try
+            {
+                if (hospital.Book.Read() is { Damage: null } book)
+                    Prepare(book);
+            }
+            catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+            {
+                log.Error("The files of jobs cannot be kept: {Reason}", e.Message);
+            }
+        }
+    }
+
+    private void Prepare(StudyBook book)
+    {
+        var hasHeardHub = _hasHeardHub;
+        var now = clock.GetUtcNow();
+        var limit = (hospital.Privacy?.Policy.Updates ?? hospital.Started.Settings.Limits).MaximumUnapprovedFiles;
+        var demands = FileDemand.List(book, now, IsUnfinished, limit);
+        var admitted = demands.Where(demand => !demand.IsAboveLimit).Select(demand => demand.Job.Terms).ToList();
+        Fetch(admitted);
+        _obstacles = demands.ToDictionary(demand => demand.Job.Hash, Check);
+
+        // Until the hub has listed its jobs, each one may be unfinished.
+        var unknown = hasHeardHub ? [] : FileDemand.List(book, now, _ => true, limit);
+        _store.KeepOnly(admitted.Concat(unknown.Select(demand => demand.Job.Terms)));
+        _store.WriteObstacles(
+            _obstacles.Where(job => job.Value is not null).ToDictionary(job => $"{job.Key}", job => $"{job.Value}"));
+    }
+
+    // A job that was aborted can still release its newest model, and replays its sums for that.
+    private bool IsUnfinished(JobEntry job) => _asked.Contains(job.Hash) || _asked.Contains(job.Signed.Job.Hash)
+        || job.Begun is not null && !File.Exists(_jobs.NameFile(job.Name, KeptFile.Result));
+
+    private Fault? Check(FileDemand demand)
+    {
+        if (demand.IsAboveLimit)
+            return AboveLimit;
+        if (FindLacking(demand.Job.Terms) is not null)
+            return InTransit;
+        return null;
+    }
+
+    private AttachedFile? FindLacking(JobTerms job) => job.Files.FirstOrDefault(file => !_store.Has(job.Study, file));
+
+    // Each job fetches one file at a time.
+    private void Fetch(List<JobTerms> jobs)
+    {
+        foreach (var path in _downloads.Keys.Where(path => _downloads[path].IsCompleted).ToList())
+            _downloads.Remove(path);
+        _wanted = [.. jobs.SelectMany(job => job.Files.Select(file => _store.Locate(job.Study, file)))];
+        foreach (var job in jobs)
+        {
+            if (FindLacking(job) is { } file && !_downloads.ContainsKey(_store.Locate(job.Study, file)))
+                _downloads[_store.Locate(job.Study, file)] = Task.Run(() => DownloadAsync(job, file));
+        }
+    }
+
+    private async Task DownloadAsync(JobTerms job, AttachedFile file)
+    {
+        string? trouble = null;
+        for (var pause = FirstPause; IsWanted(job, file); pause = pause < MaxPause ? pause * 1.2 : MaxPause)
+        {
+            try
+            {
+                if (await _store.ReceiveAsync(job.Study, file, part => FetchPartAsync(job, file, part)))
+                {
+                    log.Info(LogEvents.Transfer + " The file {File} of job {Job} has arrived, with {Bytes} bytes",
+                        file.Name, job.FullName, file.Bytes);
+                    Wake();
+                    return;
+                }
+            }
+            catch (Exception e) when (e is HubException or IOException or UnauthorizedAccessException)
+            {
+                if (trouble != e.Message)
+                    log.Warning("The file {File} of job {Job} cannot be fetched now: {Reason}",
+                        file.Name, job.FullName, e.Message);
+                trouble = e.Message;
+            }
+            await Task.Delay(pause, _stop.Token);
+        }
+    }
+
+    private bool IsWanted(JobTerms job, AttachedFile file) => _wanted.Contains(_store.Locate(job.Study, file));
+
+    private async Task<byte[]?> FetchPartAsync(JobTerms job, AttachedFile file, int part)
+    {
+        await _requests.WaitAsync(_stop.Token);
+        try
+        {
+            return IsWanted(job, file) ? await hub.FetchPartAsync(job.Study, file, part, _stop.Token) : null;
+        }
+        finally
+        {
+            _requests.Release();
+        }
+    }
+}
