@@ -9,7 +9,7 @@ namespace FedActors.Node.Tests;
 public sealed class FinishedModelOnNodesTests : StudyFixture
 {
     [Test]
-    public async Task Hospitals_test_their_model_and_refuse_its_weights_with_another_scale()
+    public async Task Hospitals_test_their_model_and_name_another_hash_for_its_weights_with_another_scale()
     {
         await StartAsync();
         Propose("fit", "training.algorithm = newton", study: "explore { analyses = [validate], jobs = 2 }");
@@ -19,45 +19,45 @@ public sealed class FinishedModelOnNodesTests : StudyFixture
 
         Research($"job run {WriteTest("test-1")} --study trial --out {In("test-1")}");
         Assert.That(ReadResult("test-1").Methods, Has.Some.Contain($"SHA-256 {trained.ModelSha256}"));
-        var released = CountReleases("paris");
 
         // A forger also corrects the hash in the result.
         trained.Model!["design"]!["features"]![0]!["scale"] = -4;
         var forged = ModelHash.Of(ModelJson.Read(trained.Model), Digest.Parse(trained.WeightsSha256!));
         await File.WriteAllBytesAsync(In("fit/result.json"), (trained with { ModelSha256 = $"{forged}" }).ToBytes());
-        var (exit, _, error) = Fedactors.RunHere(
-            "job", "run", WriteTest("test-2"), "--study", "trial", "--out", In("test-2"), "--identity",
-            Office.Researcher);
+        Research($"job run {WriteTest("test-2")} --study trial --out {In("test-2")}");
 
-        Assert.That(exit, Is.Not.Zero);
-        Assert.That(error, Does.Contain("does not know the model in job.model.from"));
-        Assert.That(CountReleases("paris"), Is.EqualTo(released));
+        Assert.That($"{forged}", Is.Not.EqualTo(trained.ModelSha256));
+        Assert.That(ReadResult("test-2").Methods, Has.Some.Contain($"SHA-256 {forged}"));
     }
 
     [Test]
-    public async Task An_exact_test_of_a_noisy_model_of_another_study_runs_only_after_the_officers_have_seen_that_job()
+    public async Task The_weights_of_a_planned_job_travel_with_its_study_and_are_deleted_at_its_end()
     {
         foreach (var hospital in StudyHospitals)
-            Federation.WritePolicy(hospital);
+            Federation.WritePolicy(hospital, hospital == "paris" ? "maximum-unapproved-files = 0K" : "");
         await StartAsync(SmallFederation.PrivacySection);
-        Propose("table", "analysis = describe");
-        ApproveEverywhere();
-        Federation.WriteJob("fit", "privacy { mode = patient-local, epsilon = 1 }, training.algorithm = dp-auto");
         await Federation.Study.ProposeAsync();
-        Research($"job run {In("fit.conf")} --study {OpenStudy.Usual} --out {In("fit")}");
-        var run = $"job run {WriteTest("test")} --study trial --out {In("test")}";
-        Research($"job submit {In("test.conf")} --study trial");
-        foreach (var hospital in StudyHospitals)
-        {
-            Assert.That(() => Run(null, $"study approve trial --job test --config {NodeOf(hospital)}"),
-                Is.EqualTo("0").After(60_000, 50));
-        }
-        Assert.That(() => $"{Research("job show test")}", Does.Contain("has not seen").After(60_000, 50));
+        var fit = Federation.WriteJob("fit", "training.algorithm = newton");
+        Research($"job run {fit} --study {OpenStudy.Usual} --out {In("fit")}");
+        WriteTest("test");
+        Propose("table", "analysis = describe", study: "jobs = [test.conf]");
+        Directory.Delete(In("fit"), recursive: true);
 
-        foreach (var hospital in StudyHospitals)
-            Decide(hospital, $"approve {OpenStudy.Usual} --job fit");
+        Assert.That(CountFiles, Is.EqualTo(2).After(60_000, 50));
+        Assert.That(() => $"{Research("study show trial")}", Does.Contain("FA-8144").After(60_000, 50));
+        Assert.That(() => $"{Decide("paris", "show trial")}", Does.Contain("FA-8144").After(60_000, 50));
 
-        Research(run);
+        await Federation.StopAsync("hub");
+        ApproveEverywhere();
+        await Federation.StartHub("");
+        Research($"study run trial --out {In("results")}");
+        Assert.That(CountFiles(), Is.EqualTo(3));
+
+        Research("study retract trial");
+        Assert.That(CountFiles, Is.Zero.After(60_000, 50));
+
+        int CountFiles() => StudyHospitals.Select(hospital => Office.PathOf(hospital, "state", "files", "trial"))
+            .Where(Directory.Exists).SelectMany(Directory.GetFiles).Count(file => !Path.HasExtension(file));
     }
 
     private JobResult ReadResult(string job) => JobResult.Parse(File.ReadAllBytes(In($"{job}/result.json")));

@@ -6,6 +6,7 @@ using System.Text.Json.Nodes;
 using FedActors.Node.Configuration;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
+using FedActors.Protocol.Studies;
 using FedActors.Runtime.Commands;
 using FedActors.Runtime.Hocon;
 using FedActors.Runtime.Membership;
@@ -62,38 +63,40 @@ public sealed class PeopleTests : IAsyncDisposable
     }
 
     [Test]
-    public async Task The_hub_keeps_weights_only_for_a_submitted_job_that_names_their_hash_and_size()
+    public async Task The_hub_keeps_a_file_only_for_the_study_whose_job_names_its_hash_and_size()
     {
         // Longer than the body of any other command.
         var weights = new byte[5 << 20];
         await _federation.StartHub("");
         await _federation.Study.ProposeAsync();
         using var researcher = ConnectAs("researcher-1");
-        Assert.That(await UploadAsync($"{Digest.Of(weights)}", weights), Is.EqualTo("FA-7093"));
+        var other = new OpenStudy(Office, "other");
+        await other.ProposeAsync();
+        Assert.That(await UploadAsync("study", weights), Is.EqualTo("FA-8129"));
 
-        var job = _federation.Study.SignJob(_federation.WriteJob("own", $$"""
-            model {
-              kind = external, trainer = own, sha256 = "{{Digest.Of([])}}", numbers = float32
-              start = "{{Digest.Of(weights)}}", tensors = ["w {{weights.Length / 4}}"]
-            }
-            """)).Job;
-        var request = new OperatorRequest.SubmitJob(JsonSerializer.Serialize(job, StudyJson.Options), "job", true);
-        using var submitted = await researcher.PostAsJsonAsync("fed/job/submit", request);
+        var job = _federation.Study.Compile(_federation.WriteJob("own"));
+        job = job with { Terms = job.Terms.Attach(AttachedFile.Of(AttachedFile.Start, weights)) };
+        var signed = JsonSerializer.Serialize(_federation.Study.Sign(job), StudyJson.Options);
+        using var submitted = await researcher.PostAsJsonAsync("fed/job/submit", new OperatorRequest.SubmitJob(signed));
 
-        Assert.That(await submitted.Content.ReadAsStringAsync(), Does.Contain("awaitsWeights"));
-        Assert.That(await UploadAsync("own", [.. weights, 0]), Is.EqualTo("FA-8129"));
-        Assert.That(await UploadAsync("own", [1, .. weights[1..]]), Is.EqualTo("FA-8129"));
+        var hash = $"{Digest.Of(weights)}";
+        Assert.That(await researcher.GetStringAsync("files/study"), Is.EqualTo(hash));
+        Assert.That(await UploadAsync("study", [.. weights, 0]), Is.EqualTo("FA-8129"));
+        Assert.That(await UploadAsync("study", [1, .. weights[1..]]), Is.EqualTo("FA-8129"));
+        Assert.That(await UploadAsync("other", weights), Is.EqualTo("FA-8129"));
         Assert.That(CountStoredBytes(), Is.Zero);
-        Assert.That(await UploadAsync("own", weights), Is.Empty);
+        Assert.That(await UploadAsync("study", weights), Is.Empty);
         Assert.That(CountStoredBytes(), Is.EqualTo(weights.Length));
-        Assert.That(await UploadAsync("own", weights), Is.EqualTo("FA-8129"));
+        Assert.That(await researcher.GetStringAsync("files/study"), Is.Empty);
+        Assert.That(await researcher.GetByteArrayAsync($"files/study/{hash}/4"), Has.Length.EqualTo(1 << 20));
+        Assert.That(await researcher.GetByteArrayAsync($"files/other/{hash}/4"), Is.Empty);
         Assert.That(Run(Office.Researcher, "job abort own"), Is.EqualTo("0"));
         Assert.That(CountStoredBytes, Is.Zero.After(60_000, 50));
 
         // Returns the number of the refusal.
         async Task<string> UploadAsync(string name, byte[] bytes)
         {
-            using var answer = await researcher.PutAsync($"weights/{name}", new ByteArrayContent(bytes));
+            using var answer = await researcher.PutAsync($"files/{name}", new ByteArrayContent(bytes));
             return FindFault(await answer.Content.ReadAsStringAsync());
         }
 
@@ -145,9 +148,9 @@ public sealed class PeopleTests : IAsyncDisposable
                 var fault = await CallAsync(person, command);
                 Assert.That(fault == "FA-7206", Is.EqualTo(!command.Roles.Contains(role)), $"{role} {command.Path}");
             }
-            foreach (var answer in await Task.WhenAll(person.GetAsync("models/1"), person.PutAsync("weights/1", null)))
+            foreach (var answer in await Task.WhenAll(person.GetAsync("models/1"), person.PutAsync("files/1", null)))
                 Assert.That(FindFault(await answer.Content.ReadAsStringAsync()),
-                    Is.EqualTo(role == Role.Researcher ? "FA-7093" : "FA-7206"));
+                    role == Role.Researcher ? Is.AnyOf("FA-7093", "FA-8129") : Is.EqualTo("FA-7206"));
         }
 
         static async Task<string> CallAsync(HttpClient person, OperatorCommand command)
@@ -187,7 +190,7 @@ public sealed class PeopleTests : IAsyncDisposable
         Assert.That((await auditor.GetAsync(file)).StatusCode, Is.EqualTo(HttpStatusCode.Forbidden));
         Assert.That((await auditor.PostAsync("v1/messages", null)).StatusCode, Is.EqualTo(HttpStatusCode.Forbidden));
         foreach (var answer in await Task.WhenAll(auditor.GetAsync("models/small"),
-            auditor.PutAsync("weights/0", null)))
+            auditor.PutAsync("files/0", null)))
             Assert.That(await answer.Content.ReadAsStringAsync(), Does.Contain("FA-7206"));
     }
 

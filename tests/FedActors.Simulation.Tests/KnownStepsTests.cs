@@ -95,7 +95,7 @@ public sealed class KnownStepsTests
         foreach (var hospital in SmallFederation.Hospitals)
         {
             WriteProgram(federation.Office.PathOf(hospital));
-            await federation.StartHospital(hospital, $"trainers.steps {{ {command}, start = start.safetensors, "
+            await federation.StartHospital(hospital, $"trainers.steps {{ {command}, "
                 + $"sha256 = [\"{ProgramHash.Compute("train.py", Script)}\"] }}");
         }
 

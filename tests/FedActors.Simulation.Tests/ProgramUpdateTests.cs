@@ -47,7 +47,7 @@ public sealed class ProgramUpdateTests
 
     private static string DescribeTrainer(int approved) => $$"""
         trainers.tiny {
-          command = [{{Needs.Python}}, train.py], start = start.safetensors
+          command = [{{Needs.Python}}, train.py]
           sha256 = ["{{ProgramHash.Compute("train.py", Script(approved))}}"]
         }
         """;

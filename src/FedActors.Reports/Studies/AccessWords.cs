@@ -22,7 +22,7 @@ public sealed class AccessWords(StudyPlan plan, ImmutableArray<StudyJob> jobs, l
 
     /// <summary>The risk that remains in each job with differential privacy.</summary>
     public const string SideChannels = "Differential privacy covers neither the duration nor the failure of a job. "
-        + "The researchers and the hub see both. Unless a job runs a script, your node does the same work for every "
+        + "The researchers and the hub see both. Your node does the same work for every "
         + "patient. That makes a crafted difference in time small, but not zero. A job that is slower, or fails, only "
         + "if one patient has a certain value can reveal that value for almost no epsilon. So check whether a job's "
         + "filter or variables single out few patients.";
@@ -70,7 +70,7 @@ public sealed class AccessWords(StudyPlan plan, ImmutableArray<StudyJob> jobs, l
         new("Totals", HasExactSums
             ? "The nodes of the study's hospitals. Totals without noise include exact counts, also small ones."
             : "The nodes of the study's hospitals. Each total has noise."),
-        new("The hub", "It reads the jobs, with any weights or score that they bring. Totals and results are encrypted "
+        new("The hub", "It reads the jobs, with any files or score that they bring. Totals and results are encrypted "
             + $"against it, unless one of the {plan.Hospitals.Length} hospitals runs it or helps it."),
         new("One hospital's sums", DescribeOwnSums()),
     ]);
@@ -108,8 +108,7 @@ public sealed class AccessWords(StudyPlan plan, ImmutableArray<StudyJob> jobs, l
 
     private string StateLevel() => Access.Level switch
     {
-        AccessLevel.Private => $"Epsilon bounds what this study reveals about a patient, if {Colluding} the hub, and "
-            + "approved scripts are honest.",
+        AccessLevel.Private => $"Epsilon bounds what this study reveals about a patient, if {Colluding} the hub.",
         AccessLevel.Planned => "Estimates are exact, and have no mathematical guarantee. Readers can derive small "
             + "counts, and partner hospitals see event times. Both can learn about single patients, even whole rows.",
         _ => "These people and hospitals can reconstruct all rows of the listed columns, and nobody sees their "
@@ -144,7 +143,7 @@ public sealed class AccessWords(StudyPlan plan, ImmutableArray<StudyJob> jobs, l
             yield return new Fact("UNPLANNED JOBS",
                 $"Up to {ResultText.Plural(plan.UnplannedJobs, "job")} with differential privacy may run that no "
                     + "officer sees first. The duration or the failure of a crafted job can reveal a patient's value. "
-                    + "Epsilon does not cover that.");
+                    + "Epsilon does not cover that. Such a job may bring its own network and start weights.");
         if (MayShowHospitals)
             yield return NameRisk("BY HOSPITAL", Name(job => job.Limits.ShowsHospitals), DescribeOwnFigures());
         if (Name(job => !job.HasNoise && job.Limits.MostCells > ManyFigures) is [_, ..] large)
@@ -156,13 +155,15 @@ public sealed class AccessWords(StudyPlan plan, ImmutableArray<StudyJob> jobs, l
         if (Name(job => job.HasNoise && job.Job.Terms.StartFrom is not null) is [_, ..] heirs)
             yield return NameRisk(
                 "EARLIER MODEL", heirs, "A job's noise does not protect the model that the job starts from.");
+        if (Name(job => job.HasNoise && !job.Job.Terms.Files.IsEmpty) is [_, ..] started)
+            yield return NameRisk("START WEIGHTS", started,
+                "Epsilon does not cover what start weights already hold, for example from an earlier training on "
+                + "your patients. The hub can read the files that a job brings.");
         if (Name(job => !job.HasNoise && job.Job.Terms is not { StartFrom: null, Weights: null }) is [_, ..] users)
             yield return NameRisk("GIVEN MODEL", users,
                 "A job without noise uses a model that this page cannot show. A crafted one can single out patients."
                     + (plan.Explore.Jobs > 0 ? "" : " The node accepts it only from your policy, or from jobs that "
                         + "you have seen."));
-        foreach (var trusted in jobs.SelectMany(job => job.Limits.Trusted).Distinct())
-            yield return new Fact("ASSUMPTION", trusted);
     }
 
     private string DescribeOwnFigures()

@@ -64,6 +64,8 @@ public static class Dossier
     [
         new("Snapshot", $"On the hospital's node. It is deleted after {words.Plan.Ends:yyyy-MM-dd}, and at a "
             + "withdrawal or a retraction. No backup of the node holds it. FedActors does not encrypt the disk."),
+        new("Files of jobs", "A job can bring a network and start weights. Hospitals delete them when the study ends, "
+            + "or earlier. The hub keeps a network for as long as it keeps the job's result."),
         new("Totals", "On the hospitals' nodes, until the job has ended."),
         new("Results", "At the hospitals and with the researchers. The hub keeps an encrypted copy. When the study "
             + "ends, each hospital deletes its key of a result and its file of a model's weights. It keeps the "

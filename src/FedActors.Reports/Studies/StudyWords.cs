@@ -108,6 +108,7 @@ public sealed class StudyWords(
             facts.Add(new("Filter", $"only the patients for whom {words.Write(settings.Where)}."));
         var changed = new ChangedSettings(words).List(job.Job, analyses.Find(settings.Analysis)!);
         facts.AddRange(changed.Select(setting => setting with { Text = $"{setting.Text}." }));
+        facts.AddRange(job.Job.Terms.Files.Select(DescribeFile));
         facts.AddRange(settings.Variables.Select(words.Define));
         var sentences = work.Select(one => $"{ResultText.Capital(one)}.");
         return [.. sentences, .. facts.Select(one => $"{one.Name}: {one.Text}")];
@@ -127,6 +128,9 @@ public sealed class StudyWords(
     /// <summary>The kinds of sum that the planned jobs send, in a sentence.</summary>
     public static string DescribeSums(IEnumerable<StudyJob> jobs) =>
         $"{ResultText.Capital(string.Join("; ", jobs.SelectMany(job => job.Limits.Sums).Distinct()))}.";
+
+    private static Fact DescribeFile(AttachedFile file) =>
+        new($"File {Quotation.Quote(file.Name)}", $"{file.Bytes:#,0} bytes, SHA-256 {file.Sha256}.");
 
     private static string Say(string text) => text.Length == 0 ? NotStated : Quotation.QuoteProse(text);
 

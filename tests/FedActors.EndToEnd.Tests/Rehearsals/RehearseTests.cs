@@ -148,12 +148,14 @@ public sealed class RehearseTests
             Is.All.LessThan(100_000));
         var finished = progress.Split('\n').Where(line => line.EndsWith("44 of 44 MB", StringComparison.Ordinal));
         string[] transfers =
-            ["Uploading the start weights", "Uploading a file", "Downloading a file", "Downloading the trained model"];
-        // Three hospitals get the start weights and two sums, and send two updates. One of them sends the model.
+            ["Uploading the file start", "Uploading a file", "Downloading a file", "Downloading the trained model"];
+        // Three hospitals get two sums, and send two updates. One of them sends the model.
         Assert.That(transfers.Select(name => finished.Count(line => line.Contains(name, StringComparison.Ordinal))),
-            Is.EqualTo([1, 7, 9, 1]), progress);
+            Is.EqualTo([1, 7, 6, 1]), progress);
+        Assert.That(progress.Split("has arrived, with 44000000 bytes"), Has.Length.EqualTo(1 + 3), progress);
         var database = Directory.GetFiles(job.PathOf("out", "nodes", "hub"), "state.db*", SearchOption.AllDirectories);
-        Assert.That(database.Sum(file => new FileInfo(file).Length), Is.InRange(numbers.Length, 1.2 * numbers.Length));
+        // The hub keeps the result, and the start weights of a planned job.
+        Assert.That(database.Sum(file => new FileInfo(file).Length) / (double)numbers.Length, Is.InRange(2, 2.2));
     }
 
     [Test]

@@ -119,7 +119,7 @@ public sealed class KillTests : SharedNodes
         var federation = new ProcessFederation();
         var script = Path.Combine(Fedactors.Root, "tests", "FedActors.Data.Tests", "Programs", "trainer.py");
         var version = ProgramHash.Compute("trainer.py", File.ReadAllText(script));
-        var trainer = $"trainers.adds {{ {Program}, start = start.safetensors, sha256 = [\"{version}\"] }}";
+        var trainer = $"trainers.adds {{ {Program}, sha256 = [\"{version}\"] }}";
         federation.Write("management.port = off", trainer, hasLedgers: true);
         foreach (var site in federation.Nodes)
         {

@@ -32,8 +32,8 @@ public sealed class PersonQuotaTests
     }
 
     [TestCase(PersonQuota.MostUnfinished, 0)]
-    [TestCase(4, PersonQuota.MostWeightBytes / 4)]
-    public void A_job_that_ends_makes_room_for_the_next_job_and_its_weights(int fitting, long bytes)
+    [TestCase(4, PersonQuota.MostFileBytes / 4)]
+    public void A_job_that_ends_makes_room_for_the_next_job_and_its_files(int fitting, long bytes)
     {
         for (var i = 0; i < fitting; i++)
         {
@@ -65,11 +65,23 @@ public sealed class PersonQuotaTests
         Assert.That(Ada.Check(Study), Is.Null);
     }
 
+    [Test]
+    public void The_files_of_planned_jobs_count_until_an_amendment_replaces_them()
+    {
+        var full = Study with { Jobs = [Submit("planned", bytes: PersonQuota.MostFileBytes).Signed.Job] };
+        Apply(new SchedulerEvent.StudyProposed(Now, new SignedStudy(default, full, "ada", default)));
+        var next = Submit("next", bytes: 1);
+
+        Assert.That(Ada.Check(next)?.Number, Is.EqualTo(HubFaults.QuotaReached));
+        Assert.That(Ada.Check(full with { Version = 2, Jobs = [next.Signed.Job] }), Is.Null);
+    }
+
     private static SchedulerEvent.JobSubmitted Submit(string job, int characters = 1, long bytes = 0)
     {
-        var terms = new JobTerms("", new ParticipationRules()).Attach(new(AttachedFile.Start, default, 0));
-        var signed = MadeUpStudy.Wrap(new CompiledJob(terms, new string('#', characters)));
-        return new(Now, job, signed with { Outline = signed.Outline with { ModelBytes = bytes } });
+        var terms = new JobTerms("", new ParticipationRules()) { Study = job };
+        if (bytes > 0)
+            terms = terms.Attach(new AttachedFile(AttachedFile.Start, Digest.Of([]), bytes));
+        return new(Now, job, MadeUpStudy.Wrap(new CompiledJob(terms, new string('#', characters))));
     }
 
     private void Apply(SchedulerEvent @event) => _state = _state.Apply(@event);

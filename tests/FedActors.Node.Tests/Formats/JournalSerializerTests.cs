@@ -64,7 +64,6 @@ public sealed class JournalSerializerTests : ActorTest
     {
         Fault = Failure,
         Progress = new JobProgress(3, At, TimeSpan.FromSeconds(2)),
-        HasWeights = true,
         Readers = [Two],
         NominalPatients = 1000,
         Signers = [A],
@@ -101,7 +100,6 @@ public sealed class JournalSerializerTests : ActorTest
         (new SchedulerEvent.JobResumed(At, "job"), "job-resumed/1"),
         (new SchedulerEvent.HospitalSuspended(At, A, "why"), "hospital-suspended/1"),
         (new SchedulerEvent.HospitalResumed(At, A), "hospital-resumed/1"),
-        (new SchedulerEvent.WeightsKept(At, "job"), "weights-kept/1"),
         (new SchedulerEvent.NewestModelAsked(At, "job"), "newest-model-asked/1"),
         (new SchedulerEvent.PatientsAdded(At, "job", 1000), "patients-added/1"),
         (new SchedulerEvent.JobEnded(At, "job", JobStage.Failed, "why") { Fault = Failure, Signers = [A] },

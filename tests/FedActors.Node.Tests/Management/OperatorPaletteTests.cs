@@ -365,7 +365,7 @@ public sealed class OperatorPaletteTests : IAsyncDisposable
             Assert.That(command.Description, Does.EndWith("."), command.Example);
             Assert.That(command.Arguments.Select(argument => argument.Name), Is.Unique.And.All.Match("^[a-z]+$"));
             var ofRequest = command.RequestType.GetConstructors().Single().GetParameters()
-                .Where(parameter => parameter.Name is not ("FilePath" or "Signed" or "WithWeights" or "KnownEnds"))
+                .Where(parameter => parameter.Name is not ("FilePath" or "Signed" or "KnownEnds"))
                 .Select(parameter => (parameter.Name!.ToLowerInvariant(), !parameter.IsOptional));
             Assert.That(command.Arguments.Select(one => (one.Name, one.IsRequired)), Is.EquivalentTo(ofRequest));
         }

@@ -87,19 +87,17 @@ public sealed class JobSchedulerTests : ActorTest
     [Test]
     public void A_person_with_too_many_unfinished_jobs_is_refused_until_one_ends()
     {
-        // These jobs wait for their weights, so none begins.
-        var model = $"model {{ kind = external, trainer = own, sha256 = \"{Digest.Of([])}\", "
-            + $"start = \"{Digest.Of([])}\", tensors = [\"w 2\"] }}";
-        for (var job = 0; job < PersonQuota.MostUnfinished; job++)
+        // The other jobs wait for the model of the first, so they do not begin.
+        Submit("first");
+        for (var job = 1; job < PersonQuota.MostUnfinished; job++)
             _scheduler.Tell(Sign($"j{job}"), ActorRefs.Nobody);
 
         Assert.That(
             Ask<SchedulerProtocol.CommandRefused>(Sign("last")).Faults[0].Number, Is.EqualTo(HubFaults.QuotaReached));
-        Accepted(new SchedulerProtocol.Abort("study.j0", "A test."));
+        Accepted(new SchedulerProtocol.Abort("study.j1", "A test."));
         Accepted(Sign("last"));
 
-        SchedulerProtocol.Submit Sign(string job) =>
-            _study.Sign(SmallFederation.JobText(job, model)) with { WithWeights = true };
+        SchedulerProtocol.Submit Sign(string job) => _study.Sign(SmallFederation.JobText(job, "start-from = first"));
     }
 
     private void Submit(string job) => Accepted(_study.Sign(SmallFederation.JobText(job)));
