@@ -20,11 +20,6 @@ public sealed record TrainerProgram(string Name, ImmutableArray<string> Command,
     /// a copy of these files, so that nobody can change them meanwhile.</summary>
     public ImmutableArray<string> Files { get; init; } = [];
 
-    /// <summary>
-    /// A file with weights from which jobs may start at this hospital; empty to let the policy decide.
-    /// </summary>
-    public string Start { get; init; } = "";
-
     /// <summary>The SHA-256 of each version of the files that the hospital has agreed to run. Null only in a
     /// simulation, which runs any version.</summary>
     public ImmutableArray<Digest>? Approved { get; init; }
