@@ -12,10 +12,6 @@
 
 Without a node, the same script does one round on its own. docs/trainers.md of FedActors is the guide.
 
-With noise for patients, the script gives the loss of one patient, and the node does the rest::
-
-    fa.torch.train_privately(model, lambda model, patient: criterion(model(read(patient)), label(patient)))
-
 A researcher works as with statsmodels. docs/python-and-r.md is the guide::
 
     study = fa.simulation(frame, hospital="centre")      # or, in a federation: fa.study("heparin")
@@ -25,11 +21,10 @@ A researcher works as with statsmodels. docs/python-and-r.md is the guide::
 from __future__ import annotations
 
 from operator import length_hint
-from typing import Any, Callable, Iterable, Iterator, Mapping, Optional, TypeVar
+from typing import Any, Iterable, Iterator, Mapping, Optional, TypeVar
 
 from . import safetensors, torch
 from ._command import JobError, unlock
-from ._patients import Patient
 from ._program import Program, Stopped
 from ._results import JobWarning, Report, Result
 from ._studies import (
@@ -43,8 +38,8 @@ __all__ = [
     "JobError", "JobWarning", "Report", "Result", "Simulation", "Study", "amend", "datasets", "dictionary",
     "dossier", "mock", "propose", "simulation", "study", "unlock", "write_study",
     # For training scripts.
-    "Patient", "Stopped", "Task", "init", "is_running", "progress", "receive", "safetensors", "send",
-    "steps", "torch", "train_privately",
+    "Stopped", "Task", "init", "is_running", "progress", "receive", "safetensors", "send",
+    "steps", "torch",
 ]
 
 _program: Optional[Program] = None
@@ -102,24 +97,6 @@ def send(
         task stays open.
     """
     _begun().send(weights, patients, loss, predictions, outcomes, metrics or {}, pictures or {})
-
-
-def train_privately(
-    gradient: Callable[[Mapping[str, Any], Patient], Mapping[str, Any]],
-    predict: Optional[Callable[[Mapping[str, Any], Patient], Any]] = None,
-) -> None:
-    """Answers all tasks of a job with noise for patients. Call it after ``init``, instead of the loop.
-
-    The node samples the patients, clips each gradient, adds the noise and takes the steps. It hands over one patient at
-    a time. One thing is trusted: the two functions remember no other patient. If one raises an error, that patient adds
-    nothing. The global generators of ``random``, NumPy and PyTorch are seeded for each patient.
-
-    :param gradient: Gets the read-only weights and one patient. Returns the gradient of her loss, name -> array.
-    :param predict: Returns one prediction for each of her rows: the probability of yes, a number in the target's unit,
-        or one probability for each class. It must be the function that ``gradient`` trains. Without it, the model
-        is not tested.
-    """
-    _begun().train_privately(gradient, predict)
 
 
 def progress(done: int, total: Optional[int] = None) -> None:

@@ -1,8 +1,6 @@
 from __future__ import annotations
 
 import atexit
-import csv
-import itertools
 import os
 import shutil
 import sys
@@ -13,13 +11,9 @@ from typing import Dict, Optional
 import numpy as np
 
 from . import safetensors
-from ._layout import Layout
-from ._patients import Answers, Gradient, Patient, Predict, describe_failure
 from ._task import Result, Task
 
 START = "start.safetensors"
-
-_TRIED_ROWS = 8
 
 
 class Alone:
@@ -39,25 +33,6 @@ class Alone:
         folder = Path(tempfile.mkdtemp(prefix="fedactors-"))
         atexit.register(shutil.rmtree, folder, ignore_errors=True)
         return Task(safetensors.read(START), data, round=1, seed=1, job="alone", settings={}, folder=folder)
-
-    def serve(self, layout: Layout, gradient: Gradient, predict: Optional[Predict]) -> None:
-        """Tries the first rows of ``patients.csv``, each as a patient, if there is such a file."""
-        data = _find_data()
-        rows = []
-        if (data / "patients.csv").exists():
-            with open(data / "patients.csv", newline="", encoding="utf-8") as file:
-                rows = list(itertools.islice(csv.DictReader(file), _TRIED_ROWS))
-        weights = safetensors.read(START)
-        answers = Answers(layout.join(weights), list(weights))
-        errors = []
-        for row in rows:
-            try:
-                answers.differentiate(gradient, Patient([row], data))
-            except Exception as error:  # as at a node, it costs only this patient
-                errors.append(describe_failure(error))
-        outcome = f"tried {len(rows)} gradients" if rows else "no patients.csv to try"
-        failure = f" The first error: {errors[0]}." if errors else ""
-        print(f"fedactors: without a node: {outcome}.{failure} Start weights: {START}", file=sys.stderr)
 
     def progress(self, done: int, total: Optional[int]) -> None:
         pass

@@ -8,12 +8,10 @@ from typing import Any, Dict, Mapping, Optional, Union
 
 import numpy as np
 
-from . import _pipes, _tests
+from . import _tests
 from ._alone import Alone
 from ._layout import Layout, to_array
 from ._node import Node
-from ._patients import Gradient, Predict
-from ._pipes import Pipes
 from ._task import Result, Task
 
 
@@ -35,7 +33,7 @@ class Program:
         if self._open is not None:
             raise RuntimeError(f"Round {self._open.round} has no result yet: call fedactors.send(...) first.")
         if self._ready is None:
-            task = self._require_rounds().next()
+            task = self._node.next()
             if task is not None:
                 weights = self._layout.join(task.weights)
                 self._ready = dataclasses.replace(task, weights=weights)
@@ -49,8 +47,7 @@ class Program:
         return self._open
 
     def progress(self, done: int, total: Optional[int]) -> None:
-        if not isinstance(self._node, Pipes):
-            self._node.progress(done, total)
+        self._node.progress(done, total)
 
     def send(
         self,
@@ -78,30 +75,19 @@ class Program:
             if not np.isfinite(array).all():
                 raise ValueError(f"{name} contains NaN or infinity. Perhaps the learning rate is too high.")
         known = None if loss is None or not math.isfinite(loss) else float(loss)  # JSON has no infinity
-        self._require_rounds().finish(Result(trained, int(patients), known, p, y, measured, drawn))
+        self._node.finish(Result(trained, int(patients), known, p, y, measured, drawn))
         self._open = None
         _tests.begin(None)
-
-    def train_privately(self, gradient: Gradient, predict: Optional[Predict]) -> None:
-        if isinstance(self._node, Node):
-            raise RuntimeError("train_privately needs a job with noise for patients. Set job.privacy.mode.")
-        self._node.serve(self._layout, gradient, predict)
 
     def close(self) -> None:
         self._node.close()
 
-    def _require_rounds(self) -> Union[Node, Alone]:
-        if isinstance(self._node, Pipes):
-            raise RuntimeError("The job has noise for patients. So the script must call fedactors.train_privately.")
-        return self._node
 
-
-def _connect(weights: Dict[str, np.ndarray]) -> Union[Node, Pipes, Alone]:
+def _connect(weights: Dict[str, np.ndarray]) -> Union[Node, Alone]:
     folder = os.environ.get("FEDACTORS_TRAINER")
     if not folder:
         return Alone(weights)
-    descriptors = os.environ.get(_pipes.VARIABLE)
-    return Pipes(Path(folder), descriptors) if descriptors else Node(Path(folder))
+    return Node(Path(folder))
 
 
 def _check_predictions(predictions: np.ndarray, outcomes: np.ndarray) -> None:

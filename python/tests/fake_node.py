@@ -107,39 +107,3 @@ class FakeDistantNode(FakeNode):
 
     def close(self) -> None:
         pass
-
-
-class FakePrivateNode:
-    """Speaks through pipes, as in a job with noise for patients. Queue all frames before the script reads them."""
-
-    def __init__(self, folder: Path) -> None:
-        self._script_reads, writing = os.pipe()
-        reading, self._script_writes = os.pipe()
-        self._to_script, self._from_script = os.fdopen(writing, "wb"), os.fdopen(reading, "rb")
-        os.environ.update(FEDACTORS_TRAINER=str(folder), FEDACTORS_PIPES=f"{self._script_reads},{self._script_writes}")
-
-    def give_model(self, weights: Mapping[str, np.ndarray], each: str = "gradients") -> None:
-        tensors = [{"name": name, "shape": array.shape} for name, array in weights.items()]
-        body = b"".join(array.astype("<f8").tobytes() for array in weights.values())
-        self._write({"type": "model", "each": each, "tensors": tensors, "data": "data", "settings": {"rate": 2}}, body)
-
-    def give_patient(self, *rows: Dict[str, str], seed: int = 1) -> None:
-        self._write({"type": "patient", "seed": seed, "numbers": len(rows)}, json.dumps(rows).encode())
-
-    def end(self) -> None:
-        self._to_script.close()
-
-    def read_answers(self) -> List[Tuple[Dict[str, Any], List[float]]]:
-        """Call it after the script has closed its pipes."""
-        os.close(self._script_reads)
-        os.close(self._script_writes)
-        answers = []
-        with self._from_script as pipe:
-            for head in iter(lambda: pipe.read(8), b""):
-                message, body = map(pipe.read, struct.unpack("<II", head))
-                answers.append((json.loads(message), np.frombuffer(body, "<f8").tolist()))
-        return answers
-
-    def _write(self, message: Dict[str, Any], body: bytes) -> None:
-        text = json.dumps(message).encode()
-        self._to_script.write(struct.pack("<II", len(text), len(body)) + text + body)

@@ -11,6 +11,12 @@ using FedActors.Tables.Questions;
 
 namespace FedActors.TestKit;
 
+/// <summary>A made-up trainer that gives the vectors of a step with noise itself.</summary>
+public interface IPatientGradients : ITrainer
+{
+    IPatientVectors SplitGradients(ReadOnlyMemory<double> weights);
+}
+
 /// <summary>A hospital that only trains and tests between rounds, with the same trainer in every job.</summary>
 public sealed class TrainerData(ITrainer trainer) : IHospitalData, ITrainingData
 {

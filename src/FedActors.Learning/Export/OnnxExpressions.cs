@@ -17,7 +17,6 @@ internal sealed class OnnxExpressions(OnnxGraph graph, Binder binder, ImmutableA
         ["-"] = "Sub",
         ["*"] = "Mul",
         ["/"] = "Div",
-        ["^"] = "Pow",
         ["log"] = "Log",
         ["sqrt"] = "Sqrt",
         ["exp"] = "Exp",
@@ -127,6 +126,7 @@ internal sealed class OnnxExpressions(OnnxGraph graph, Binder binder, ImmutableA
         return (call.Token.Text, parts) switch
         {
             ("-", [var x]) => graph.Add("Neg", x),
+            ("^", [var x, var y]) => AddPower(x, y),
             ("log2", [var x]) => Apply("Div", graph.Add("Log", x), PortableMath.Log(2)),
             ("log10", [var x]) => Apply("Div", graph.Add("Log", x), PortableMath.Log(10)),
             ("qlogis", [var p]) => graph.Add("Log", graph.Add("Div", p, graph.Add("Sub", graph.Constant(1), p))),
@@ -136,6 +136,14 @@ internal sealed class OnnxExpressions(OnnxGraph graph, Binder binder, ImmutableA
         };
 
         string KeepNaN(string result, string part) => graph.Add("Where", graph.Add("IsNaN", part), Missing, result);
+    }
+
+    private string AddPower(string number, string exponent)
+    {
+        var ofPositive = graph.Add("Pow", graph.Add("Abs", number), exponent);
+        var isWhole = Apply("Equal", graph.Add("Sub", exponent, graph.Add("Round", exponent)), 0);
+        var ofNegative = graph.Add("Where", isWhole, graph.Add("Pow", number, exponent), Missing);
+        return graph.Add("Where", Apply("Less", number, 0), ofNegative, ofPositive);
     }
 
     private string AddChoice(Syntax syntax, ImmutableArray<string> levels)

@@ -228,7 +228,7 @@ public sealed class Binder(Source source, DataDictionary dictionary)
         "-" => Compute(call, 2, x => x[0] - x[1]),
         "*" => Compute(call, 2, x => x[0] * x[1]),
         "/" => Compute(call, 2, x => x[0] / x[1]),
-        "^" => Compute(call, 2, x => x[0] < 0 && !double.IsInteger(x[1]) ? double.NaN : Math.Pow(x[0], x[1])),
+        "^" => Compute(call, 2, x => Power(x[0], x[1])),
         "pmin" => Compute(call, 2, x => Math.Min(x[0], x[1]), picks: true),
         "pmax" => Compute(call, 2, x => Math.Max(x[0], x[1]), picks: true),
         var name when Functions.TryGetValue(name, out var function) => Compute(call, 1, x => function(x[0])),
@@ -236,6 +236,14 @@ public sealed class Binder(Source source, DataDictionary dictionary)
             "Functions of a row are: I, factor, relevel, cut, is.na, ifelse, pmin, pmax, "
             + $"{string.Join(", ", Functions.Keys)}. In a formula, ns, offset and strata are terms of their own."),
     };
+
+    // Unlike IEEE 754, R has no root of minus infinity, and ignores the sign of a zero.
+    private static double Power(double number, double exponent)
+    {
+        if (number < 0 && !double.IsInteger(exponent))
+            return double.NaN;
+        return Math.Pow(number == 0 ? 0 : number, exponent);
+    }
 
     // "picks" says that the result is one of the arguments.
     private Expression Compute(Syntax call, int arguments, Func<double[], double> function, bool picks = false)

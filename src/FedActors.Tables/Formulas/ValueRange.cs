@@ -30,7 +30,7 @@ public readonly record struct ValueRange(double Low, double High)
     {
         List<double> corners = [Low, High];
         if (Low < 0 && High >= 0)
-            corners.Add(-0.0);
+            corners.AddRange(-0.0, -double.Epsilon);
         foreach (var turn in (double[])[-1, 0, 1])
         {
             if (Low < turn && turn < High)

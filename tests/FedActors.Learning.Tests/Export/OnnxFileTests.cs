@@ -38,6 +38,7 @@ public class OnnxFileTests
     [TestCase("I(ward %in% c('A', 'C')) + I(grade %in% 1:2) + is.na(ward) + is.na(crp)")]
     [TestCase("I(age > 60 & smokes) + I(!smokes | crp <= 3)")]
     [TestCase("ifelse(smokes, age, NA) + ifelse(age > 60, 'old', ifelse(smokes, 'at risk', NA))")]
+    [TestCase("plogis((-0 * age)^-1) + is.na((-1 / (0 * age))^0.5) + I((50 - age)^3)")]
     [TestCase("cut(age, c(45, 60, Inf)) + cut(breaks = c(0, 3, 6), x = crp, right = FALSE, include.lowest = TRUE)")]
     [TestCase("factor(grade) + factor(smokes) + factor(age > 60) + factor(smokes + (crp > 2))")]
     [TestCase("relevel(factor(ward), ref = 'C') + factor(grade, levels = c(3, 1))")]

@@ -146,20 +146,6 @@ public sealed class NetworkTrainingTests
     }
 
     [Test]
-    public async Task With_noise_running_statistics_keep_their_start_values()
-    {
-        var plan = WithNoise(PrivacyMode.PatientLocal);
-        var measured = new TestRound(plan, new Stepper(0, 20, (_, _) => 0));
-
-        var sent = (await measured.EncodeAsync()).Encoded;
-        var next = NextGlobalModel.For(plan).Advance(measured.Step.Weights, measured.Code.Decode(sent, parties: 1)!);
-
-        Assert.That(next.Parameters[Weight], Is.Not.Zero);
-        Assert.That(next.Parameters[Variance], Is.Zero);
-        Assert.That(TrainingCheck.ListNoiseWarnings(plan, hospitals: 5), Has.One.Contain("'bn.running_mean'"));
-    }
-
-    [Test]
     public async Task With_noise_only_the_hospital_learns_which_tensor_exceeded_the_range()
     {
         var plan = WithNoise(PrivacyMode.PatientLocal);

@@ -141,12 +141,11 @@ public sealed class TrainingNoiseTests
     }
 
     [Test]
-    public void Noise_for_patients_says_what_it_trusts_in_a_program()
+    public void A_script_cannot_train_with_noise()
     {
         var job = Shared.WithPrivacy(privacy => privacy with { SamplingRate = 1 })
             .ForProgram("chest", "weight 4").WithModel(model => model with { Sha256 = $"{Digest.Of("files"u8)}" });
 
-        Assert.That(job.FindFaults(10), Is.Empty);
-        Assert.That(job.Open().Limits.Trusted, Has.Length.EqualTo(1));
+        Assert.That(() => job.Open(), Throws.TypeOf<FaultException>().With.Message.Contain("PyTorch network"));
     }
 }
