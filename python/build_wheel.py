@@ -29,7 +29,8 @@ FORM = "Wheel-Version: 1.0\nGenerator: fedactors\nRoot-Is-Purelib: true\nTag: py
 def build_wheel(wheel_directory, config_settings=None, metadata_directory=None):
     """Returns the name of the file. The same sources give the same bytes."""
     about = f"fedactors-{VERSION}.dist-info"
-    files = {f"fedactors/{file.name}": file.read_bytes() for file in sorted(HERE.glob("fedactors/*")) if file.is_file()}
+    sources = sorted([*HERE.glob("fedactors/**/*.py"), HERE / "fedactors" / "py.typed"])
+    files = {file.relative_to(HERE).as_posix(): file.read_bytes() for file in sources}
     files[f"{about}/LICENSE"] = (HERE.parent / "LICENSE").read_bytes()
     files[f"{about}/METADATA"] = METADATA.encode()
     files[f"{about}/WHEEL"] = FORM.encode()

@@ -137,3 +137,81 @@ class _PrivateModel:
                 tensor.copy_(self._tensors[name])
         for module, name, start in self._buffers:
             setattr(module, name, start.clone())
+
+
+def dice_loss(output: Any, target: Any, smooth: float = 1.0) -> Any:
+    """Returns 1 minus the soft Dice of logits and a mask, as the mean over the rows of a batch.
+
+    :param smooth: Is added to overlap and size, so that an empty mask also has a gradient.
+    """
+    predicted, target = output.sigmoid().flatten(1), target.flatten(1)
+    overlap = (predicted * target).sum(1)
+    return 1 - ((2 * overlap + smooth) / (predicted.sum(1) + target.sum(1) + smooth)).mean()
+
+
+def random_flip(*dims: int, p: float = 0.5) -> Callable[..., Any]:
+    """Returns an ``augment`` that mirrors a row's images and mask together. It returns a tuple.
+
+    :param dims: Each of them is mirrored with the probability ``p``. Default: -1, left and right.
+    """
+    import torch
+
+    if not all(isinstance(dim, int) for dim in dims):
+        raise TypeError("Write augment=random_flip(), or name dimensions as in random_flip(-1, -2).")
+
+    def flip(*images: Any) -> Any:
+        for dim in dims or [-1]:
+            chosen = torch.rand(len(images[0]), device=images[0].device) < p
+            images = tuple(torch.where(chosen.view(-1, *[1] * (x.dim() - 1)), x.flip(dim), x) for x in images)
+        return images
+
+    return flip
+
+
+def random_affine(degrees: float = 10, translate: float = 0.05, scale: float = 0.1) -> Callable[..., Any]:
+    """Returns an ``augment`` that rotates, shifts and zooms a row's images and mask together. It returns a tuple.
+
+    All slices of a volume move alike. Pixels are interpolated, so the edge of a mask gets values between 0 and 1.
+
+    :param degrees: The largest rotation, in either direction.
+    :param translate: The largest shift, as a share of width and height.
+    :param scale: The largest change of size, as a share.
+    """
+    import torch
+    from torch.nn import functional as F
+
+    if torch.is_tensor(degrees):
+        raise TypeError("Write augment=random_affine(), with the brackets.")
+
+    def move(*images: Any) -> Any:
+        turn, zoom, right, down = 2 * torch.rand(4, len(images[0]), device=images[0].device) - 1
+        angle = torch.deg2rad(turn * degrees)
+        cos, sin = angle.cos() / (1 + zoom * scale), angle.sin() / (1 + zoom * scale)
+        aspect = images[0].shape[-2] / images[0].shape[-1]
+        matrix = torch.stack([cos, -sin * aspect, 2 * translate * right, sin / aspect, cos, 2 * translate * down], 1)
+        moved = []
+        for image in images:
+            slices = image.flatten(1, -3)
+            grid = F.affine_grid(matrix.view(-1, 2, 3), slices.shape, align_corners=False)
+            moved.append(F.grid_sample(slices, grid, align_corners=False).view(image.shape))
+        return tuple(moved)
+
+    return move
+
+
+def replace_batch_norm(model: Any) -> Any:
+    """Puts GroupNorm in the place of each BatchNorm, and returns the changed model. A frozen layer stays frozen."""
+    from torch import nn
+
+    if isinstance(model, nn.modules.batchnorm._BatchNorm) or getattr(model, "track_running_stats", False):
+        channels = model.num_features
+        # Without pixels, a group of few channels would lose nearly all that it holds.
+        groups = max((n for n in range(1, 33) if channels % n == 0 and channels // n >= 8), default=1)
+        norm = nn.GroupNorm(groups, channels, model.eps, model.affine)
+        norm.weight, norm.bias = model.weight, model.bias
+        # Some libraries put dropout and activation inside their BatchNorm.
+        inner = list(model.children())
+        return nn.Sequential(norm, *inner) if inner else norm
+    for name, child in model.named_children():
+        setattr(model, name, replace_batch_norm(child))
+    return model

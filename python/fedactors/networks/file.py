@@ -1,0 +1,81 @@
+"""A network's file: safetensors with the graphs in its metadata, and the trained weights at its end."""
+
+from __future__ import annotations
+
+import json
+import math
+import os
+from typing import Any, BinaryIO, Dict, Mapping, Union
+
+import torch
+
+from ._operations import require, require_shape
+
+FORMAT = 1
+CONSTANT = "#"  # begins the name of a tensor that belongs to a graph, and not to the module
+MAX_HEADER_BYTES = 16 << 20
+_TYPES = {
+    "F32": torch.float32, "I64": torch.int64, "I32": torch.int32, "I16": torch.int16, "I8": torch.int8,
+    "U8": torch.uint8, "BOOL": torch.bool,
+}
+
+
+class NetworkFile:
+    """Reads a file that may be hostile. It may end before the trained weights."""
+
+    def __init__(self, stream: BinaryIO) -> None:
+        length = int.from_bytes(stream.read(8), "little")
+        require(length <= MAX_HEADER_BYTES, f"The header has more than {MAX_HEADER_BYTES} bytes.")
+        self.tensors = json.loads(stream.read(length))
+        self.description = json.loads(self.tensors.pop("__metadata__")["network"])
+        require(self.description["format"] == FORMAT, "Another version of FedActors has written the network.")
+        self._stream = stream
+        self._start = 8 + length
+        self._bytes = stream.seek(0, os.SEEK_END) - self._start
+
+    def find_shape(self, name: str) -> tuple[int, ...]:
+        """Returns the shape of a tensor that a graph may use."""
+        require(self.tensors[name]["dtype"] == "F32", "A graph can use only float32 tensors.")
+        return require_shape(self.tensors[name]["shape"])
+
+    def read(self, name: str) -> torch.Tensor:
+        """Returns a copy of a tensor."""
+        entry = self.tensors[name]
+        dtype = _TYPES[entry["dtype"]]
+        first, end = entry["data_offsets"]
+        require(0 <= first <= end <= self._bytes, "A tensor lies outside the file.")
+        require(end - first == math.prod(entry["shape"]) * dtype.itemsize, "A tensor's bytes do not fit its shape.")
+        tensor = torch.zeros(entry["shape"], dtype=dtype)
+        self._stream.seek(self._start + first)
+        self._stream.readinto(tensor.view(-1).numpy())
+        return tensor
+
+
+def read_state_dict(path: Union[str, "os.PathLike[str]"]) -> Dict[str, torch.Tensor]:
+    """Returns all weights and buffers of a network, for ``load_state_dict``."""
+    with open(path, "rb") as stream:
+        file = NetworkFile(stream)
+        state = {name: file.read(name) for name in file.tensors if not name.startswith(CONSTANT)}
+    return state | {alias: state[name] for alias, name in file.description["tied"].items()}
+
+
+def serialize(description: Mapping[str, Any], tensors: Mapping[str, torch.Tensor]) -> bytes:
+    """Returns the bytes of a file."""
+    type_names = {dtype: name for name, dtype in _TYPES.items()}
+    frozen = sorted(tensors.keys() - description["trained"], key=lambda name: (-tensors[name].itemsize, name))
+    header: Dict[str, Any] = {"__metadata__": {"network": _to_json(description)}}
+    parts = []
+    end = 0
+    for name in frozen + description["trained"]:
+        tensor = tensors[name].detach()
+        offsets = [end, end + tensor.nbytes]
+        header[name] = {"dtype": type_names[tensor.dtype], "shape": tensor.shape, "data_offsets": offsets}
+        parts.append(tensor.numpy().tobytes())
+        end += tensor.nbytes
+    text = _to_json(header).encode()
+    text += b" " * (-len(text) % 8)
+    return b"".join([len(text).to_bytes(8, "little"), text, *parts])
+
+
+def _to_json(value: Any) -> str:
+    return json.dumps(value, separators=(",", ":"), allow_nan=False)
