@@ -14,7 +14,9 @@ const string imageTests = "tests/FedActors.Images.Tests";
 const string endToEndTests = "tests/FedActors.EndToEnd.Tests";
 const string nodeTests = "tests/FedActors.Node.Tests";
 const string pythonTests = "python/tests";
+const string networkTests = "python/tests/networks";
 const string artifacts = "artifacts";
+const string torchPython = "./artifacts/torch/bin/python3";
 
 Task("Clean").Does(() =>
 {
@@ -52,7 +54,8 @@ Task("BuildImages").Does(() => BuildProject(imageTests, isLint: false));
 Task("ExtendedTests").IsDependentOn("Build").IsDependentOn("BuildImages").Does(() =>
 {
     var projects = GetDirectories("tests/*.Tests").Select(folder => $"tests/{folder.GetDirectoryName()}").Order();
-    string[] longest = ["tests/FedActors.Simulation.Tests", "tests/FedActors.Structure.Tests", pythonTests];
+    string[] longest =
+        ["tests/FedActors.Simulation.Tests", "tests/FedActors.Structure.Tests", pythonTests, networkTests];
     var waiting = new ConcurrentQueue<string>(longest.Union(projects).Except([endToEndTests, nodeTests]));
     var failed = new ConcurrentQueue<string>();
 
@@ -109,6 +112,22 @@ Task("Faults").IsDependentOn("Build").Does(() => DotNetTest("tests/FedActors.Sim
 
 // Attacks differential privacy with new hostile jobs for --minutes=N. With --seed=N, it begins at that seed.
 Task("Neighbours").IsDependentOn("Build").Does(() => Fuzz("New_seeds_find_no_patient_who_changes_more", minutes: "1"));
+
+// Attacks the runner of networks with new graphs for --minutes=N. With --seed=N, it begins at that seed.
+Task("HostileGraphs").Does(() =>
+{
+    var fuzz = new ProcessSettings
+    {
+        Arguments = $"-m unittest discover -s {networkTests} -p test_fuzz.py",
+        EnvironmentVariables = new Dictionary<string, string>
+        {
+            ["FEDACTORS_FUZZ_MINUTES"] = Argument("minutes", "1"),
+            ["FEDACTORS_FUZZ_SEED"] = Argument("seed", ""),
+        },
+    };
+    if (StartProcess(torchPython, fuzz) != 0)
+        throw new CakeException("A graph has broken a rule of the runner.");
+});
 
 // Checks the counts and estimates of exact jobs with new small groups for --minutes=N. With --seed=N, it begins at that seed.
 Task("SmallCounts").IsDependentOn("Build").Does(() =>
@@ -241,6 +260,8 @@ int TestExtended(string part)
 {
     if (part == pythonTests)
         return StartProcess("/usr/bin/python3", $"-m unittest discover -s {part}");
+    if (part == networkTests)
+        return StartProcess(torchPython, $"-m unittest discover -s {part}");
     var selection = part == imageTests ? "cat != Measurement" : XmlPeek("tests/extended.runsettings", "//Where");
     if (isPublic)
         selection += " and cat != NeedsSharedData";

@@ -12,7 +12,9 @@ function number_after(label) {
 }
 /^Left out [0-9]+ tests / { skipped += $3 }
 /^Ran [0-9]+ tests? in / { passed += $2 }
-/^FAILED \(/ {
+/^(OK|FAILED) \(/ {
+  passed -= number_after("skipped=")
+  skipped += number_after("skipped=")
   wrong = number_after("failures=") + number_after("errors=")
   passed -= wrong
   failed += wrong

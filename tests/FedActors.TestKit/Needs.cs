@@ -21,8 +21,8 @@ public static class Needs
     /// <summary>Debian's Python. Another Python may come first on the path, and lack NumPy and PyTorch.</summary>
     public const string Python = "/usr/bin/python3";
 
-    /// <summary>The Python of the environment with MONAI that <c>.ci/run</c> creates.</summary>
-    public static string MonaiPython => Path.Combine(Checkout.Root, "artifacts", "monai", "bin", "python3");
+    /// <summary>The Python of <c>tests/environment.yml</c>, which <c>.ci/run</c> creates.</summary>
+    public static string TorchPython => Path.Combine(Checkout.Root, "artifacts", "torch", "bin", "python3");
 
     /// <summary>Fails the running test unless the test or its class has the category.</summary>
     public static void RequireCategory(string category)

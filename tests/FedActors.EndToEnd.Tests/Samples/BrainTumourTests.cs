@@ -16,7 +16,7 @@ public sealed class BrainTumourTests
     [SetUp]
     public void Need_MONAI()
     {
-        Needs.RequireProgram(Needs.MonaiPython, "monai");
+        Needs.RequireProgram(Needs.TorchPython, "monai");
         _folder = Directory.CreateTempSubdirectory("fedactors-").FullName;
     }
 
@@ -36,7 +36,7 @@ public sealed class BrainTumourTests
         Assert.That(File.ReadAllText(Path.Combine(_folder, "report.html")), Does.Not.Contain("image/png"));
         var script = $"import fedactors, train; fedactors.torch.load(train.build(), '{_folder}/model.safetensors')";
         using var load = new Fedactors.RunningProcess(
-            Needs.MonaiPython, ["-B", "-c", script], ("PYTHONPATH", $"python:{Sample}"));
+            Needs.TorchPython, ["-B", "-c", script], ("PYTHONPATH", $"python:{Sample}"));
         var (exitCode, _, error) = load.Wait();
         Assert.That(exitCode, Is.Zero, error);
     }
@@ -55,7 +55,7 @@ public sealed class BrainTumourTests
 
     private string Run(string command, params string[] options)
     {
-        var path = $"{Path.GetDirectoryName(Needs.MonaiPython)}:{Environment.GetEnvironmentVariable("PATH")}";
+        var path = $"{Path.GetDirectoryName(Needs.TorchPython)}:{Environment.GetEnvironmentVariable("PATH")}";
         using var run = Fedactors.Start([("PATH", path)], [command, $"{Sample}/job.conf", "--out", _folder, .. options]);
         var (exitCode, output, error) = run.Wait(Timeout);
         Assert.That(exitCode, Is.Zero, error);
